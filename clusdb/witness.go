@@ -239,7 +239,7 @@ func (k *witnessKeeper) testStore(ctx context.Context, question []byte) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
+	defer s.Close() //nolint:errcheck // nothing is buffered
 	r := &pb.WitnessReport{}
 	var latency time.Duration
 	if p.Copy != 0 {

@@ -205,7 +205,7 @@ func (k *witnessKeeper) format(ctx context.Context, setting *pb.WitnessStore) (*
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
-	defer s.Close()
+	defer s.Close()                              //nolint:errcheck // nothing is buffered
 	if _, err = proxy.Peek(ctx, s); err != nil { // before an ID is used up
 		return nil, fmt.Errorf("read the store: %w", err)
 	}

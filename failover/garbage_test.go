@@ -45,7 +45,7 @@ func garbageEvent(r *rand.Rand, s *State, i int) Event {
 	if l := s.Live.Resources[e.Resource]; l != nil && l.Op != nil && r.IntN(2) == 0 {
 		e.Kind, e.Number, e.Node, e.Incarnation = EventResult, l.Op.Number, l.Op.Place.Node, l.Op.Place.Incarnation
 	}
-	switch e.Kind {
+	switch e.Kind { //nolint:exhaustive // only the cases under test
 	case EventConfig:
 		e.Config = garbageConfig(r)
 	case EventRequest:

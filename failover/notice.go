@@ -32,7 +32,7 @@ func (s *State) announced(r, clone string, op Operation) bool {
 		return true
 	}
 	if s.asks[clone] == nil {
-		s.asks[clone] = map[Operation][]string{}
+		s.asks[clone] = make(map[Operation][]string)
 	}
 	s.asks[clone][op] = append(s.asks[clone][op], r)
 	return false

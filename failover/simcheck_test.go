@@ -150,7 +150,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 
 // note records what the event proves.
 func (c *checker) note(e Event, s *State) {
-	switch e.Kind {
+	switch e.Kind { //nolint:exhaustive // only the cases under test
 	case EventNodeUp:
 		c.up[e.Node], c.suspect[e.Node] = e.Incarnation, false
 		if !s.Config.Cluster.Strays {

@@ -156,7 +156,7 @@ func (w *world) randomRequest() {
 	)}
 	q.Node = uint32(1 + r.IntN(len(w.nodes)))
 	flags := func(known uint32) { q.Flags = uint32(r.IntN(64)) & known }
-	switch q.Kind {
+	switch q.Kind { //nolint:exhaustive // only the cases under test
 	case RequestOnlineGroup:
 		q.Object = pick(r, sortedKeys(w.s.Config.Groups)...)
 		flags(15)

@@ -85,7 +85,7 @@ func (c *checker) promise(r *Request, code uint32, s *State) {
 		g = m.Group
 	}
 	accepted := code == CodeOK || code == CodeIOPending
-	switch r.Kind {
+	switch r.Kind { //nolint:exhaustive // only the cases under test
 	case RequestRestartResource:
 		if accepted && !s.Config.Resources[r.Object].Online {
 			delete(c.promised, r.Object) // it goes back to its persistent state

@@ -1,3 +1,4 @@
+//nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package console
 
 import (
@@ -6,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb/archive"
 	"clusd/conformance/nodes"
 	"clusd/internal/clones"
 )
@@ -108,7 +108,7 @@ func (s *session) care(t *testing.T) {
 	s.b.do(t, "maintain", "Shop")
 	file := filepath.Join(t.TempDir(), "backup")
 	s.b.do(t, "backUp", file)
-	if _, err := archive.ReadFile(file); err != nil {
+	if err := nodes.Command("", nodes.Clusd(), "backup", "verify", file); err != nil {
 		t.Error(err)
 	}
 	s.b.do(t, "validate")

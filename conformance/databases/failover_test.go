@@ -271,7 +271,7 @@ func TestFailover(t *testing.T) {
 	all := serve(t, c, postgres{c, readGuide(t, "postgresql.md")}, redis{c, readGuide(t, "redis.md")}, stateful{c})
 	pg := all[0]
 	lose := func(fail, repair func(*nodes.Node) error) func(*testing.T) {
-		return func(t *testing.T) {
+		return func(t *testing.T) { //nolint:thelper // a subtest
 			old := pg.primary
 			each(t, all, func(s *subject) error {
 				if s.primary == old {

@@ -121,8 +121,8 @@ func TestValidate(t *testing.T) {
 	if now := c.Why("shop"); now != history {
 		t.Errorf("the resource was disturbed:\n%s\nbefore:\n%s", now, history)
 	}
-	if log, err := os.ReadFile(c.Nodes[0].LogFile()); err != nil || !strings.Contains(string(log), "validate the cluster") {
-		t.Errorf("the validation is not audited: %v", err)
+	if log, failed := os.ReadFile(c.Nodes[0].LogFile()); failed != nil || !strings.Contains(string(log), "validate the cluster") {
+		t.Errorf("the validation is not audited: %v", failed)
 	}
 
 	// A node that hangs is a finding, whether or not its lease has ended yet.
@@ -134,7 +134,7 @@ func TestValidate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.WaitActive(t)
-	defer hung.Resume() //nolint:errcheck // WaitActive would fail
+	defer hung.Resume()
 	_, problems = validateOn(t, c.Nodes[0], "nodes")
 	wantProblems(t, problems, hung.Name+" is (down|up), .* was not checked")
 }

@@ -65,13 +65,13 @@ func (c *msClient) enum(kind uint32) []string {
 	return names(r.ReturnEnum)
 }
 
-// waitGroup waits until the group G has a state (0 online, 1 offline), on the given node if not nil.
-func (c *msClient) waitGroup(state uint32, on *nodes.Node) {
+// waitOnline waits until the group G is online, on the given node if not nil.
+func (c *msClient) waitOnline(on *nodes.Node) {
 	c.t.Helper()
 	const name = "G"
 	g := c.group(name)
 	nodes.Wait(c.t, func() error {
-		if r := answer(c.GetGroupState(c.ctx, &clusapi3.GetGroupStateRequest{Group: g}))(c.t); r.State != state || on != nil && r.NodeName != on.Name {
+		if r := answer(c.GetGroupState(c.ctx, &clusapi3.GetGroupStateRequest{Group: g}))(c.t); r.State != 0 || on != nil && r.NodeName != on.Name {
 			return fmt.Errorf("%s: %+v", name, r)
 		}
 		return nil
@@ -237,11 +237,11 @@ func runSteps(cluster *nodes.Cluster) []step {
 		{"Start-ClusterGroup Move-ClusterGroup", func(c *msClient) {
 			g := c.group("G")
 			c.ok("start", answer(c.OnlineGroupEx(c.ctx, &clusapi3.OnlineGroupExRequest{Group: g}))(c.t).Return)
-			c.waitGroup(0, first)
+			c.waitOnline(first)
 			c.ok("move", answer(c.MoveGroupEx(c.ctx, &clusapi3.MoveGroupExRequest{Group: g}))(c.t).Return)
-			c.waitGroup(0, second)
+			c.waitOnline(second)
 			c.ok("move back", answer(c.MoveGroupToNodeEx(c.ctx, &clusapi3.MoveGroupToNodeExRequest{Group: g, Node: c.node(first)}))(c.t).Return)
-			c.waitGroup(0, first)
+			c.waitOnline(first)
 		}},
 		{"Suspend-ClusterNode Resume-ClusterNode", func(c *msClient) {
 			from, to := c.node(first), c.node(second)
@@ -254,10 +254,10 @@ func runSteps(cluster *nodes.Cluster) []step {
 				})
 			}
 			c.ok("drain", answer(c.PauseNodeEx(c.ctx, &clusapi3.PauseNodeExRequest{Node: from, DrainNode: true}))(c.t).Return)
-			c.waitGroup(0, second)
+			c.waitOnline(second)
 			resume(from)
 			c.ok("drain back", answer(c.PauseNodeWithDrainTarget(c.ctx, &clusapi3.PauseNodeWithDrainTargetRequest{Node: to, NodeDrainTarget: from}))(c.t).Return)
-			c.waitGroup(0, first)
+			c.waitOnline(first)
 			resume(to)
 		}},
 		{"Stop-ClusterResource Start-ClusterResource Test-ClusterResourceFailure", func(c *msClient) {

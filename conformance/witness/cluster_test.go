@@ -99,14 +99,13 @@ func lacks(text string, want ...string) error {
 	return nil
 }
 
-// shows waits until clusctl prints a text, whatever its exit code. It returns the whole output.
-func (c *cluster) shows(want string, args ...string) (out string) {
+// shows waits until clusctl prints a text, whatever its exit code.
+func (c *cluster) shows(want string, args ...string) {
 	c.tb.Helper()
 	c.wait(func() error {
-		out, _ = c.clusctl("", args...)
+		out, _ := c.clusctl("", args...)
 		return lacks(out, want)
 	})
-	return out
 }
 
 // must repeats clusctl until it succeeds.

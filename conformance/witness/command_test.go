@@ -19,7 +19,6 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/credential"
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
-	"clusd/clusdb/registry"
 	"clusd/conformance/nodes"
 	"clusd/internal/skip"
 	"clusd/internal/witness/location"
@@ -79,7 +78,7 @@ func (c *cluster) keepsSecret(resource string, secret location.Secret) {
 		c.check(filepath.WalkDir(n.Dir, func(path string, d os.DirEntry, _ error) error {
 			if info, err := d.Info(); err == nil && info.Mode().IsRegular() && info.Size() <= 128<<20 {
 				data, _ := os.ReadFile(path) // the node may have removed it
-				if text := string(data); strings.Contains(text, string(secret)) || strings.Contains(text, string(registry.EncodeSZ(string(secret)))) {
+				if text := string(data); strings.Contains(text, string(secret)) || strings.Contains(text, string(proplist.AppendText(nil, string(secret)))) {
 					return errors.New(path + " has the credential")
 				}
 			}
@@ -155,7 +154,7 @@ func administerCloud(c *cluster) {
 	token := signature(c, blob)
 	input := func(token string) []byte {
 		text := func(name, s string) proplist.Property {
-			return proplist.One(name, proplist.SyntaxSZ, registry.EncodeSZ(s))
+			return proplist.One(name, proplist.SyntaxSZ, proplist.AppendText(nil, s))
 		}
 		return proplist.Append(nil, []proplist.Property{text("PrimaryToken", token), text("AccountName", blob.User), text("EndpointInfo", blob.Address)})
 	}

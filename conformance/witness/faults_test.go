@@ -108,7 +108,7 @@ type trial struct {
 
 // victim returns the node that a fault kills, or nil.
 func (t *trial) victim(f fault) *nodes.Node {
-	return map[fault]*nodes.Node{killLeader: t.leader, killFollower: t.follower}[f]
+	return map[fault]*nodes.Node{killLeader: t.leader, killFollower: t.follower}[f] //nolint:exhaustive // the other faults have no node
 }
 
 // inject causes a fault, and returns the time by which it had happened.

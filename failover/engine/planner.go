@@ -145,10 +145,10 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 				}
 				continue
 			}
-			if p.clonesStale {
-				if err := p.reconcileClones(ctx); err != nil {
-					return err
-				}
+		}
+		if p.echo == 0 && p.clonesStale {
+			if err := p.reconcileClones(ctx); err != nil {
+				return err
 			}
 		}
 		timer, stop := p.timer()

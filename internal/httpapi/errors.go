@@ -30,7 +30,7 @@ func (e *apiError) Error() string { return e.Message }
 
 // explanations holds the texts that clusctl shows for Win32 codes.
 var explanations = sync.OnceValue(func() map[win32.Status]client.Explained {
-	byCode := map[win32.Status]client.Explained{}
+	byCode := make(map[win32.Status]client.Explained)
 	for _, e := range client.Explanations() {
 		byCode[win32.Status(e.Code)] = e
 	}

@@ -300,13 +300,13 @@ func (u *user) want(status int, request, body string, texts ...string) string {
 	return got
 }
 
-// await repeats a request until its answer has a text, and returns that answer.
-func (u *user) await(request, text string) string {
+// await repeats a request until its answer has a text.
+func (u *user) await(request, text string) {
 	u.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
 		got := u.want(200, request, "")
 		if strings.Contains(got, text) {
-			return got
+			return
 		}
 		if time.Now().After(end) {
 			u.Fatalf("%s: no %s in %s", request, text, got)

@@ -20,13 +20,13 @@ import (
 const maxValues = 256
 
 // classes maps the server's classes to the client's, which have the nouns and the help.
-var classes = map[schema.Class]*client.Class{
+var classes = map[schema.Class]*client.Class{ //nolint:exhaustive // the other classes have no route
 	0: client.Clusters, schema.ClassNode: client.Nodes, schema.ClassGroup: client.Groups, schema.ClassResource: client.Resources,
 	schema.ClassResourceType: client.Types, schema.ClassNetwork: client.Networks, schema.ClassNetInterface: client.Interfaces,
 }
 
 // typeNames maps the formats of properties to the types of the schema Property. All others are binary.
-var typeNames = map[proplist.Syntax]string{
+var typeNames = map[proplist.Syntax]string{ //nolint:exhaustive // the other formats have no editor
 	proplist.SyntaxDWord: "number", proplist.SyntaxWord: "number", proplist.SyntaxLong: "number",
 	proplist.SyntaxULarge: "bignumber", proplist.SyntaxLarge: "bignumber",
 	proplist.SyntaxSZ: "string", proplist.SyntaxExpandSZ: "string", proplist.SyntaxExpandedSZ: "string",

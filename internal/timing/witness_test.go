@@ -13,7 +13,7 @@ func TestFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for budget, want := range map[time.Duration]uint32{0: 4, 25 * time.Millisecond: 4, 100 * time.Millisecond: 7, 500 * time.Millisecond: 80} {
+	for budget, want := range map[time.Duration]uint32{0: 4, 25 * time.Millisecond: 4, 100 * time.Millisecond: 7, 500 * time.Millisecond: 80} { //nolint:exhaustive // only the cases under test
 		if fit, fitErr := fast.Fit(budget); fitErr != nil || fit.SameSubnetThreshold != want {
 			t.Errorf("%v: %+v, %v; want threshold %d", budget, fit, fitErr, want)
 		}

@@ -80,7 +80,7 @@ func (o *findings) check(summary string) report.Check {
 		return report.Check{Status: report.Skipped, Summary: summary, Findings: []report.Finding{}}
 	}
 	slices.SortStableFunc(o.list, func(a, b report.Finding) int { return b.Status.Rank() - a.Status.Rank() })
-	count := map[report.Status]int{}
+	count := make(map[report.Status]int)
 	for _, f := range o.list {
 		count[f.Status]++
 	}

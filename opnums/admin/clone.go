@@ -36,6 +36,7 @@ func (s *Session) ChangeClone(change clones.Change) error {
 		}
 		return errDryRun
 	})
+	//nolint:exhaustive // the other verbs need no request
 	kind := map[clones.Verb]failover.RequestKind{clones.BringOnline: failover.RequestOnlineClone, clones.TakeOffline: failover.RequestOfflineClone}[change.Verb]
 	switch {
 	case errors.Is(err, errDryRun):

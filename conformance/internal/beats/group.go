@@ -58,9 +58,9 @@ func NewLightGroup(tb testing.TB, c *nodes.Cluster, name string) *Group {
 
 func newGroup(tb testing.TB, c *nodes.Cluster, name string, members int, arguments string, names []string) *Group {
 	tb.Helper()
-	beat, err := program()
-	if err != nil {
-		tb.Fatal(err)
+	beat, failed := program()
+	if failed != nil {
+		tb.Fatal(failed)
 	}
 	g := &Group{c: c}
 	c.Nodes[0].Must(tb, func(s *rawrpc.Session) error {
@@ -100,7 +100,7 @@ func newGroup(tb testing.TB, c *nodes.Cluster, name string, members int, argumen
 		}
 		return err
 	})
-	if _, err = g.AwaitOnline(tb.Context(), c.Nodes...); err != nil {
+	if _, err := g.AwaitOnline(tb.Context(), c.Nodes...); err != nil {
 		tb.Fatal(err)
 	}
 	return g

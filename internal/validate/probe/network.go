@@ -80,7 +80,7 @@ func tryPath(ctx context.Context, t validate.Target) validate.Path {
 	case err != nil:
 		p.Err = "no answer"
 	default:
-		defer conn.Close() //nolint:errcheck // nothing depends on it
+		defer conn.Close()
 		if t.Size {
 			sendFullPacket(conn.(*net.TCPConn), &p)
 		}

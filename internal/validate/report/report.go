@@ -65,7 +65,7 @@ type Finding struct {
 
 // Verdict counts the checks by their status, in one line.
 func (r *Report) Verdict() string {
-	count := map[Status]int{}
+	count := make(map[Status]int)
 	for _, c := range r.Checks {
 		count[c.Status]++
 	}

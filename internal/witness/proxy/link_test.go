@@ -1,3 +1,4 @@
+//nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package proxy
 
 import (

@@ -97,7 +97,7 @@ type Server struct {
 // newServer returns a server with an empty home directory. The path is short, for Unix sockets.
 func newServer(tb testing.TB, at Host) *Server {
 	tb.Helper()
-	home, err := os.MkdirTemp("", "store")
+	home, err := os.MkdirTemp("", "store") //nolint:usetesting // the paths of sockets must be short
 	must(tb, err)
 	s := &Server{tb: tb, host: at, home: home}
 	tb.Cleanup(func() {

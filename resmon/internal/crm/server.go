@@ -217,7 +217,7 @@ func (a *action) serve(conn *net.UnixConn) Result {
 
 // finish sends a result and closes the connection. A short result never blocks.
 func finish(conn *net.UnixConn, r Result) {
-	defer conn.Close()
+	defer conn.Close()                                                           //nolint:errcheck // nothing is buffered
 	_ = conn.SetWriteDeadline(time.Now().Add(ioTimeout))                         // on failure, the write fails too
 	_, _ = conn.Write(append([]byte{byte(r.Code)}, r.Stderr+"\x00"+r.Stdout...)) // on failure, the command was killed
 }
