@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"clusd/clusdb/archive" //nolint:depguard // a format that clients read too
 	"clusd/conformance/nodes"
 	"clusd/internal/clones"
 )
@@ -108,7 +109,7 @@ func (s *session) care(t *testing.T) {
 	s.b.do(t, "maintain", "Shop")
 	file := filepath.Join(t.TempDir(), "backup")
 	s.b.do(t, "backUp", file)
-	if err := nodes.Command("", nodes.Clusd(), "backup", "verify", file); err != nil {
+	if _, err := archive.ReadFile(file); err != nil {
 		t.Error(err)
 	}
 	s.b.do(t, "validate")

@@ -26,7 +26,7 @@ var classes = map[schema.Class]*client.Class{ //nolint:exhaustive // the other c
 }
 
 // typeNames maps the formats of properties to the types of the schema Property. All others are binary.
-var typeNames = map[proplist.Syntax]string{ //nolint:exhaustive // the other formats have no editor
+var typeNames = map[proplist.Syntax]string{ //nolint:exhaustive // see above
 	proplist.SyntaxDWord: "number", proplist.SyntaxWord: "number", proplist.SyntaxLong: "number",
 	proplist.SyntaxULarge: "bignumber", proplist.SyntaxLarge: "bignumber",
 	proplist.SyntaxSZ: "string", proplist.SyntaxExpandSZ: "string", proplist.SyntaxExpandedSZ: "string",
