@@ -65,8 +65,8 @@ func (c *msClient) enum(kind uint32) []string {
 	return names(r.ReturnEnum)
 }
 
-// waitOnline waits until the group G is online, on the given node if not nil.
-func (c *msClient) waitOnline(on *nodes.Node) {
+// waitOwner waits until the group G is online, on the given node if not nil.
+func (c *msClient) waitOwner(on *nodes.Node) {
 	c.t.Helper()
 	const name = "G"
 	g := c.group(name)
@@ -237,11 +237,11 @@ func runSteps(cluster *nodes.Cluster) []step {
 		{"Start-ClusterGroup Move-ClusterGroup", func(c *msClient) {
 			g := c.group("G")
 			c.ok("start", answer(c.OnlineGroupEx(c.ctx, &clusapi3.OnlineGroupExRequest{Group: g}))(c.t).Return)
-			c.waitOnline(first)
+			c.waitOwner(first)
 			c.ok("move", answer(c.MoveGroupEx(c.ctx, &clusapi3.MoveGroupExRequest{Group: g}))(c.t).Return)
-			c.waitOnline(second)
+			c.waitOwner(second)
 			c.ok("move back", answer(c.MoveGroupToNodeEx(c.ctx, &clusapi3.MoveGroupToNodeExRequest{Group: g, Node: c.node(first)}))(c.t).Return)
-			c.waitOnline(first)
+			c.waitOwner(first)
 		}},
 		{"Suspend-ClusterNode Resume-ClusterNode", func(c *msClient) {
 			from, to := c.node(first), c.node(second)
@@ -254,10 +254,10 @@ func runSteps(cluster *nodes.Cluster) []step {
 				})
 			}
 			c.ok("drain", answer(c.PauseNodeEx(c.ctx, &clusapi3.PauseNodeExRequest{Node: from, DrainNode: true}))(c.t).Return)
-			c.waitOnline(second)
+			c.waitOwner(second)
 			resume(from)
 			c.ok("drain back", answer(c.PauseNodeWithDrainTarget(c.ctx, &clusapi3.PauseNodeWithDrainTargetRequest{Node: to, NodeDrainTarget: from}))(c.t).Return)
-			c.waitOnline(first)
+			c.waitOwner(first)
 			resume(to)
 		}},
 		{"Stop-ClusterResource Start-ClusterResource Test-ClusterResourceFailure", func(c *msClient) {
