@@ -134,7 +134,7 @@ test-system: ## the race detector, real clients, faults and upgrades (root; inst
 	echo "== make test-system: all passed, $$((SECONDS - start)) s"
 
 # The order of the steps of `make test-system`, which runs two at a time. The steps that load the
-# CPUs come first. faults and resources come last, because a node that gets no CPU loses its lease.
+# CPUs come first. Those with short leases come last, because a node that gets no CPU loses its lease.
 step-build: step-deps
 step-counts step-race-clients: step-build
 step-counts: step-witness-tools
@@ -146,8 +146,8 @@ step-console-check: step-management
 step-apidiff: step-console-check
 step-compat: step-apidiff
 step-backup: step-compat
-step-witness: step-race-packages step-backup
-step-databases: step-witness
+step-witness: step-backup
+step-databases: step-race-packages step-witness
 step-faults step-resources step-console-test: step-databases
 
 # A step writes its output to .cache/test, and prints it in one piece when it ends.
