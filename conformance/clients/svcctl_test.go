@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -22,6 +23,8 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp"
 	"github.com/oiweiwei/go-msrpc/ssp/credential"
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
+
+	"clusd/opnums/proplist"
 )
 
 const (
@@ -78,10 +81,11 @@ func TestServiceControlManager(t *testing.T) {
 				t.Fatalf("configuration %+v: %v", cfg, err)
 			}
 			enum, err := cli.EnumServicesStatusExW(ctx, &svcctl.EnumServicesStatusExWRequest{
-				ServiceManager: manager, ServiceType: 0x30, ServiceState: 3, BufferLength: 4096,
+				ServiceManager: manager, ServiceType: 0x30, ServiceState: 3, BufferLength: 128 << 10,
 			})
-			if err != nil || enum.ServicesReturned != 1 {
-				t.Fatalf("enumeration %+v: %v", enum, err)
+			// With windows.management, the list also has the machine's services.
+			if err != nil || enum.ServicesReturned == 0 || !bytes.Contains(enum.Buffer, proplist.AppendText(nil, "ClusSvc")) {
+				t.Fatalf("the enumeration lacks ClusSvc: %v", err)
 			}
 			wantNames(ctx, t, cli, manager)
 			if _, err = cli.CloseService(ctx, &svcctl.CloseServiceRequest{ServiceObject: service}); err != nil {

@@ -41,6 +41,8 @@ func TestDataDirectory(t *testing.T) {
 				c.WaitGroup(t, "Idle", "Offline")
 				w.verify(t, c)
 				after := readRegistry(t, c, n, "")
+				// Nodes report the types that they can run, and the previous release lacks this one.
+				delete(before, `ResourceTypes\Cloud Witness:PossibleNodes`)
 				for path, want := range before {
 					if got := after[path]; got != want {
 						t.Errorf("%s is %.200q, want %.200q", path, got, want)
