@@ -173,7 +173,11 @@ func TestEnforcement(t *testing.T) {
 		{"unknown security context", ntlm(auth.LevelPrivacy), edited(4, 8), FaultAccessDenied},
 		{"changed padding length", ntlm(auth.LevelPrivacy), edited(2, 3), FaultSecPackage},
 		{"changed reserved byte", ntlm(auth.LevelPrivacy), edited(3, 1), FaultSecPackage},
-		{"changed signature", ntlm(auth.LevelIntegrity), edited(trailerSize+5, 1), FaultSecPackage},
+		{"changed signature", ntlm(auth.LevelIntegrity), func(c *Client) []byte {
+			pdu := c.appendRequest(nil, flagFirst|flagLast, 50, 0, opEcho, 0, nil, []byte("x"))
+			pdu[len(pdu)-int(pdu[10])+5] ^= 1 // the signature is random, so a fixed value may be no change
+			return pdu
+		}, FaultSecPackage},
 		{"changed stub", ntlm(auth.LevelIntegrity), edited(-16, 'y'), FaultSecPackage},
 		{"changed header", ntlm(auth.LevelIntegrity), func(c *Client) []byte {
 			pdu := c.appendRequest(nil, flagFirst|flagLast, 50, 0, opEcho, 0, nil, []byte("x"))
