@@ -148,7 +148,8 @@ func TestSambaDomain(t *testing.T) {
 		t.Errorf("the keytab of the machine has, after the page was followed,\n%s", out)
 	}
 	w.replaceKeytab(keys)
-	w.startNode(domainConfig + "  groups: \"" + w.sidOf("group", "Archivists") + "=S-1-5-32-551\"\n") // Backup Operators
+	w.startNode(domainConfig + "  groups: \"" + w.sidOf("group", "Archivists") + "=S-1-5-32-551\"\n" + // Backup Operators
+		"windows: {smb: on, smb1: true}\n")
 	both := []string{"seal,krb5", "seal,spnego"}
 	run := func(name string, test func(w *world)) {
 		t.Run(name, func(t *testing.T) {
@@ -214,6 +215,7 @@ func TestSambaDomain(t *testing.T) {
 			w.ntlmServed(`CORP\`+user, password)
 		}
 	})
+	run("SMB", (*world).smbOfDomain)
 	run("documents", func(w *world) {
 		w.allow(w.sidOf("user", "alice"))
 		w.typeIn("CLIENT")

@@ -8,6 +8,52 @@ import (
 	"clusd/internal/skip"
 )
 
+const (
+	logText    = "the node's log"
+	smbRefused = "session setup failed: NT_STATUS_LOGON_FAILURE"
+)
+
+// overSMB runs one of Samba's clients with the tickets of a cache, and returns its output.
+func (w *world) overSMB(cache, program string, args ...string) string {
+	out, _ := w.try("", append([]string{
+		"env", "KRB5CCNAME=" + cache, program, "--configfile=" + w.path("client.conf"), "--use-krb5-ccache=" + cache, "--use-kerberos=required",
+	}, args...)...)
+	return out
+}
+
+// fetchLog reads a file from the share of logs, and checks the output.
+func (w *world) fetchLog(cache, host, want string, options ...string) {
+	w.t.Helper()
+	if out := w.overSMB(cache, "smbclient", append(options, "//"+host+"/ClusterLogs", "-c", "get smb.log -")...); !strings.Contains(out, want) {
+		w.t.Errorf("%s %s: got %q, want %q", host, options, out, want)
+	}
+}
+
+// readsRegistry checks that a client can use the pipe winreg.
+func (w *world) readsRegistry(cache string) {
+	w.t.Helper()
+	if out := w.overSMB(cache, "rpcclient", nodeHost, "-d10", "-c", "winreg_enumkey SOFTWARE"); !strings.Contains(out, "'Cluster'") {
+		w.t.Errorf("winreg:\n%s", out[max(0, len(out)-3000):])
+	}
+}
+
+// smbOfDomain is a part of TestSambaDomain, after reader has got read access.
+func (w *world) smbOfDomain() {
+	w.logged("serving SMB")
+	w.write("node/reports/smb.log", logText, 0o600)
+	admin := w.ticket(domainAdmin, adminPass)
+	for _, dialect := range []string{"NT1", "SMB2_10", "SMB3_11"} {
+		w.fetchLog(admin, nodeHost, logText, "--option=client min protocol=NT1", "--max-protocol="+dialect)
+	}
+	w.fetchLog(admin, clusterHost, logText) // the domain maps cifs/ to the SPN host/
+	w.readsRegistry(admin)
+	w.fetchLog(w.ticket("reader", password), nodeHost, logText)
+	w.logged(`"user":"reader","domain":"` + realmName + `","sid":"` + w.sidOf("user", "reader") + `"`)
+	w.fetchLog(w.ticket("keeper", password), nodeHost, logText) // through a group of the domain
+	w.fetchLog(w.ticket("stranger", password), nodeHost, smbRefused)
+	w.logged("the account may not read the cluster")
+}
+
 // TestSMBKerberos logs on to the node's SMB server with tickets of an MIT realm.
 func TestSMBKerberos(t *testing.T) {
 	skip.UnlessInstalled(t, "smbd", "smbclient", "rpcclient")
@@ -17,38 +63,23 @@ func TestSMBKerberos(t *testing.T) {
 	w.onlyKeys(17, 18, 23)
 	w.startNode("  principals: \"alice@" + realmName + "=S-1-5-32-544, bob@" + realmName + "=S-1-5-32-545\"\nwindows: {smb: on}\n")
 	w.logged("serving SMB")
-	w.write("node/reports/smb.log", "the node's log\n", 0o600)
-	run := func(user, program string, args ...string) string {
-		cache := w.ticket(user, password)
-		out, _ := w.try("", append([]string{
-			"env", "KRB5CCNAME=" + cache, program, "--configfile=" + w.path("client.conf"), "--use-krb5-ccache=" + cache, "--use-kerberos=required",
-		}, args...)...)
-		return out
-	}
+	w.write("node/reports/smb.log", logText, 0o600)
 	fetch := func(user, want string) {
 		t.Helper()
-		if out := run(user, "smbclient", "//"+nodeHost+"/ClusterLogs", "-c", "get smb.log -"); !strings.Contains(out, want) {
-			t.Errorf("%s: got %q, want %q", user, out, want)
-		}
+		w.fetchLog(w.ticket(user, password), nodeHost, want)
 	}
 
-	// MIT adds a PAC to tickets since 1.20. Older versions of Samba refuse any PAC, newer ones only
-	// that of a domain.
-	if out := run(mitUser, "smbclient", "//"+nodeHost+"/ClusterLogs", "-c", "get smb.log -"); !strings.Contains(out, "the node's log") {
-		w.logged("Samba accepts no ticket with a PAC")
-	}
-	w.kdc("kadmin.local", "-q", "modprinc +no_auth_data_required cifs/"+nodeHost)
-
-	fetch(mitUser, "the node's log")
+	fetch(mitUser, logText) // with MIT's PAC, which has no logon information
 	w.logged(`"user":"alice","domain":"` + realmName + `","sid":"S-1-5-32-544"`)
-	if out := run(mitUser, "rpcclient", nodeHost, "-d10", "-c", "winreg_enumkey SOFTWARE"); !strings.Contains(out, "'Cluster'") {
-		t.Errorf("winreg:\n%s", out[max(0, len(out)-3000):])
-	}
-	fetch(mitReadOnly, "NT_STATUS_ACCESS_DENIED")
+	w.kdc("kadmin.local", "-q", "modprinc +no_auth_data_required cifs/"+nodeHost)
+	fetch(mitUser, logText)
+	w.readsRegistry(w.ticket(mitUser, password))
+	fetch(mitReadOnly, smbRefused)
+	w.logged("the account may not read the cluster")
 	w.allow("S-1-5-32-545", "--read")
-	fetch(mitReadOnly, "the node's log")
-	fetch(localUser, "session setup failed") // a principal is not the local account of the same name
-	w.logged("auth.principals gives its principal no SID")
+	fetch(mitReadOnly, logText)
+	fetch(localUser, smbRefused) // a principal is not the local account of the same name
+	w.logged("the configuration gives it no SID")
 
 	config, err := os.ReadFile(w.config)
 	if err != nil {
@@ -57,6 +88,6 @@ func TestSMBKerberos(t *testing.T) {
 	w.write("clusd.yaml", strings.Replace(string(config), "bob@", "*@", 1), 0o600)
 	w.must("", w.program("clusd"), "reload", "--config", w.config)
 	w.listening(nodeAddr, "445")
-	fetch("carol", "the node's log")
-	w.logged(`"user":"*","domain":"` + realmName + `","sid":"S-1-5-32-545"`)
+	fetch("carol", logText)
+	w.logged(`"user":"carol","domain":"` + realmName + `","sid":"S-1-5-32-545"`)
 }

@@ -199,6 +199,35 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	l, err := a.check(r)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := a.reply(l.ticket, l.auth, l.flags, l.id)
+	if err == nil && a.messages != nil {
+		reply, err = a.gssReply(r, reply)
+	}
+	if err != nil {
+		return nil, l.refuse(err)
+	}
+	return reply, nil
+}
+
+// krbLogon is the content of a valid AP-REQ.
+type krbLogon struct {
+	ticket *encTicket
+	auth   *authenticator
+	flags  uint32 // of the authenticator's checksum
+	id     *Identity
+}
+
+// refuse returns the error that refuses the ticket's owner.
+func (l *krbLogon) refuse(why error) error {
+	return &LogonError{User: clip(l.ticket.client.String()), Domain: clip(l.ticket.realm), Reason: Reason(why.Error())}
+}
+
+// check decrypts and verifies an AP-REQ.
+func (a *krbAcceptor) check(r *apRequest) (*krbLogon, error) {
 	m := a.mech
 	refuse := func(why error) error {
 		return &LogonError{Domain: clip(r.realm), Reason: Reason(fmt.Sprintf("ticket for %q: %v", clip(r.server.String()), why))}
@@ -213,33 +242,21 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 	if err != nil {
 		return nil, refuse(err)
 	}
-	refuse = func(why error) error {
-		return &LogonError{User: clip(t.client.String()), Domain: clip(t.realm), Reason: Reason(why.Error())}
+	l := &krbLogon{ticket: t}
+	if l.auth, err = m.checkAuthenticator(r, t); err != nil {
+		return nil, l.refuse(err)
 	}
-	auth, err := m.checkAuthenticator(r, t)
-	if err != nil {
-		return nil, refuse(err)
-	}
-	flags, err := auth.gssFlags()
-	if err == nil {
-		err = a.checkStyle(r, auth, flags)
+	if l.flags, err = l.auth.gssFlags(); err == nil {
+		err = a.checkStyle(r, l.auth, l.flags)
 	}
 	if err != nil {
-		return nil, refuse(err)
+		return nil, l.refuse(err)
 	}
-	id, err := m.identify(r, t, key)
-	if err != nil {
-		return nil, refuse(err)
+	if l.id, err = m.identify(r, t, key); err != nil {
+		return nil, l.refuse(err)
 	}
-	id.Ended = endsAt(t.expires.Add(m.cfg.Skew), m.cfg.Now)
-	reply, err := a.reply(t, auth, flags, id)
-	if err == nil && a.messages != nil {
-		reply, err = a.gssReply(r, reply)
-	}
-	if err != nil {
-		return nil, refuse(err)
-	}
-	return reply, nil
+	l.id.Ended = endsAt(t.expires.Add(m.cfg.Skew), m.cfg.Now)
+	return l, nil
 }
 
 // clip truncates a name and makes it valid UTF-8, for the log.

@@ -73,6 +73,7 @@ type encTicket struct {
 	client                   principal
 	authTime, start, expires time.Time
 	authData                 cryptobyte.String // AuthorizationData; empty when absent
+	plain                    []byte            // the whole encoding
 }
 
 // authenticator is RFC 4120 5.5.1; checksum is the one of RFC 4121 4.1.1.
@@ -254,7 +255,7 @@ func parseEncTicket(plain []byte) (*encTicket, error) {
 	d := newDER(plain)
 	app := d.sub(appTag(tagEncTicket))
 	seq := app.sub(asn1.SEQUENCE)
-	t := &encTicket{}
+	t := &encTicket{plain: plain}
 	flags, key, realm, client := seq.explicit(0), seq.explicit(1), seq.explicit(2), seq.explicit(3)
 	t.flags, t.key, t.realm, t.client = flags.bits(), key.key(), realm.text(), client.principal()
 	seq.explicit(4) // transited: domain controllers check it

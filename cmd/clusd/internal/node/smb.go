@@ -13,6 +13,7 @@ import (
 	"clusd/cmd/clusd/internal/smb"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/msrpc"
+	"clusd/msrpc/auth"
 	"clusd/opnums/winreg"
 )
 
@@ -46,8 +47,8 @@ func (s *Service) openSMB(c *config.Config, logs *logging.Loggers) {
 	if c.Policy != config.PolicyKerberos {
 		cfg.Accounts = s.accounts
 	}
-	if c.Policy != config.PolicyLocal {
-		cfg.Keytab, cfg.Principals = c.Keytab, c.Principals
+	if kerberos, ok := s.mechanisms[auth.TypeKerberos].(*auth.Kerberos); ok {
+		cfg.Kerberos = auth.NewHandover(kerberos, auth.ClassCIFS)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,7 +1,10 @@
 package smb
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -18,14 +21,23 @@ import (
 // recheckInterval is how often a connection checks that its account is unchanged and has access.
 const recheckInterval = time.Second
 
+// Sizes in bytes.
+const (
+	headerSize      = 4        // of the frame around each SMB message
+	maxLogonMessage = 65 << 10 // a session setup with the largest token
+)
+
 // conn is one client's connection.
 type conn struct {
 	*Server
-	client *net.TCPConn
-	end    context.CancelFunc
-	users  *users
-	smbd   *smbd
-	user   atomic.Pointer[user] // set once, when an account with access has logged on
+	client  *net.TCPConn
+	end     context.CancelFunc
+	users   users
+	smbd    *smbd
+	tickets *auth.Handover // nil if the connection has no Kerberos
+
+	user       atomic.Pointer[user] // set once, when an account with access has logged on
+	ticketUser atomic.Pointer[user] // set once, before smbd gets the first ticket
 
 	// owned by the goroutine that relays responses
 	pending  []byte // the incomplete last line of the audit log
@@ -66,8 +78,11 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	if c.cfg.Accounts != nil {
 		accounts = c.cfg.Accounts.All()
 	}
-	c.users = newUsers(accounts, c.cfg.Principals, c.cfg.Security(ctx))
-	if err = c.configure(dir, c.users); err != nil {
+	c.users = newUsers(accounts, c.cfg.Security(ctx))
+	if k := c.cfg.Kerberos; k != nil && k.Available() {
+		c.tickets = k
+	}
+	if err = c.configure(dir); err != nil {
 		return fmt.Errorf("configure smbd: %w", err)
 	}
 	var wg sync.WaitGroup
@@ -81,7 +96,7 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	}
 	defer c.smbd.audit.Close() //nolint:errcheck // nothing is buffered
 	context.AfterFunc(ctx, func() { _ = c.smbd.conn.Close() })
-	wg.Go(func() { c.relayRequests(first) })
+	wg.Go(func() { c.relayRequests(ctx, first) })
 	wg.Go(func() { c.recheck(ctx) })
 	c.relayResponses(ctx)
 	exited, grace := ctx.Err() == nil, time.Duration(0)
@@ -90,7 +105,6 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	}
 	how := c.smbd.stop(grace)
 	c.readAudit(ctx) // a client that does not wait for the response is audited and counted too
-	c.auditTicket()
 	switch {
 	case !exited || how == nil:
 	case !c.answered:
@@ -102,16 +116,29 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 }
 
 // relayRequests copies from the client to smbd, and ends the connection when the client has left.
-func (c *conn) relayRequests(first []byte) {
-	buf := make([]byte, 16<<10)
-	for n := copy(buf, first); ; {
-		if _, err := c.smbd.conn.Write(buf[:n]); err != nil {
-			return // relayResponses notices that smbd has ended
-		}
-		var err error
-		if n, err = c.client.Read(buf); err != nil {
+func (c *conn) relayRequests(ctx context.Context, first []byte) {
+	in := bufio.NewReaderSize(io.MultiReader(bytes.NewReader(first), c.client), headerSize+maxLogonMessage)
+	for {
+		part, err := in.Peek(headerSize)
+		if err != nil {
 			c.end()
 			return
+		}
+		// The header has a type and 24 bits of length ([MS-SMB2] 2.1). A longer message than the
+		// buffer holds is relayed in parts.
+		size := headerSize + int(binary.BigEndian.Uint32(part)&0xffffff)
+		for left := size; left > 0; left -= len(part) {
+			if part, err = in.Peek(min(left, in.Size())); err != nil {
+				c.end()
+				return
+			}
+			if len(part) == size {
+				c.checkTicket(ctx, part[headerSize:])
+			}
+			if _, err = c.smbd.conn.Write(part); err != nil {
+				return // relayResponses notices that smbd has ended
+			}
+			_, _ = in.Discard(len(part)) // buffered bytes cannot fail
 		}
 	}
 }

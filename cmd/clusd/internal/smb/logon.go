@@ -2,7 +2,6 @@ package smb
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -104,9 +103,12 @@ func (c *conn) handleEvent(ctx context.Context, line []byte) error {
 	if a == nil {
 		return nil
 	}
-	u := c.users.find(a.Account, a.Domain, a.AuthType == "krb5")
+	u := c.users.find(a.Account)
+	if a.AuthType == "krb5" {
+		u = c.ticketUser.Load()
+	}
 	if u == nil {
-		c.refuse(&auth.LogonError{Domain: a.Domain, Reason: "the logon is anonymous, or auth.principals gives its principal no SID"})
+		c.refuse(&auth.LogonError{Domain: a.Domain, Reason: auth.ReasonAnonymous})
 		c.end()
 		return nil
 	}
@@ -148,18 +150,24 @@ func (c *conn) logOn(ctx context.Context, u *user) {
 		c.describe(c.audit.Info(), u).Msg("logged on")
 		return
 	}
-	c.describe(c.audit.Warn().Err(err), u).Str("outcome", "denied").Str("method", "SMB session").Msg("call")
+	c.deny(u, err)
 	// smbd itself denies every share and pipe to a listed user without access. That gives the
 	// client a clearer error than a closed connection.
-	if u.allowed || !slices.Contains(c.users.list, u) {
+	if u.allowed {
 		c.end()
 	}
 }
 
 var errNoAccess = errors.New("the account may not read the cluster")
 
-// stillValid returns an error if the account has changed since smbd started, or has no access now.
+// stillValid returns an error if the account has changed since smbd started, its ticket has expired,
+// or it has no access now.
 func (c *conn) stillValid(ctx context.Context, u *user) error {
+	if u.id.Ended != nil {
+		if err := u.id.Ended(); err != nil {
+			return err
+		}
+	}
 	if was := u.account; was != nil {
 		now, known := c.cfg.Accounts.Lookup(was.Name, "")
 		if !known || now.Disabled || now.SID != was.SID || now.NTHash != was.NTHash || !slices.Equal(now.Groups, was.Groups) {
@@ -172,19 +180,9 @@ func (c *conn) stillValid(ctx context.Context, u *user) error {
 	return nil
 }
 
-// auditTicket audits a ticket that smbd refused for its PAC. smbd's audit log has no failed
-// Kerberos logons, and this is the failure that users of a domain meet.
-func (c *conn) auditTicket() {
-	_, rest, found := strings.Cut(c.smbd.logText(), "Unexpected PAC for [")
-	if !found {
-		return
-	}
-	principal, _, _ := strings.Cut(rest[:min(len(rest), 256)], "]")
-	name, realm, _ := strings.Cut(principal, "@")
-	c.refuse(&auth.LogonError{
-		User: cmp.Or(name, "?"), Domain: realm,
-		Reason: "Samba accepts no ticket with a PAC here: use an account of the cluster for SMB (see docs/smb.md)",
-	})
+// deny audits the logon of a user who gets no access.
+func (c *conn) deny(u *user, why error) {
+	c.describe(c.audit.Warn().Err(why), u).Str("outcome", "denied").Str("method", "SMB session").Msg("call")
 }
 
 func (c *conn) describe(line *zerolog.Event, u *user) *zerolog.Event {

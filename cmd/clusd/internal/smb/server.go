@@ -2,13 +2,12 @@
 // share of logs. Samba's smbd speaks the protocol.
 //
 // clusd listens on port 445 itself. For each connection it starts one smbd, as inetd does, and
-// relays the bytes without parsing them. A resident smbd would have to restart whenever the
-// cluster's address moves, could not delay a logon, and would keep the sessions of removed
-// accounts.
+// relays the messages. A resident smbd would have to restart whenever the cluster's address moves,
+// could not delay a logon, and would keep the sessions of removed accounts.
 //
-// smbd checks the password or ticket, and writes the result to its audit log before it responds.
-// clusd reads that log before it passes each response on. It can therefore throttle and audit the
-// logon, and knows the account that uses the connection's pipes.
+// clusd checks Kerberos tickets, and smbd checks passwords. smbd writes each logon to its audit log
+// before it responds. clusd reads that log before it passes each response on. It can therefore
+// throttle and audit the logon, and knows the account that uses the connection's pipes.
 package smb
 
 import (
@@ -59,11 +58,10 @@ type Config struct {
 	LogDir string // the directory of the share; it also tells the nodes of one machine apart
 	SMB1   bool
 
-	Accounts   Accounts // nil: NTLM is refused
-	Keytab     string   // "": Kerberos is refused
-	Principals []auth.PrincipalSID
-	Security   func(context.Context) *sd.Descriptor // returns the cluster's security descriptor
-	Throttle   msrpc.Throttle
+	Accounts Accounts                             // nil: NTLM is refused
+	Kerberos *auth.Handover                       // nil: Kerberos is refused
+	Security func(context.Context) *sd.Descriptor // returns the cluster's security descriptor
+	Throttle msrpc.Throttle
 
 	// RPC configures the server behind the pipes, except for its limits. Its loggers are used for
 	// SMB too.

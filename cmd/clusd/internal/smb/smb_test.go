@@ -88,41 +88,61 @@ func TestUsers(t *testing.T) {
 		{Name: "ann lee", SID: "S-1-5-21-1-2-3-1000", Groups: admins},
 		{Name: "off", SID: "S-1-5-21-1-2-3-1001", Groups: admins, Disabled: true},
 		{Name: "guest", SID: "S-1-5-21-1-2-3-1002"},
-	}, []auth.PrincipalSID{
-		{Principal: "bob@R", SID: auth.SIDAdministrators},
-		{Principal: "a\"\nu1 = x@R", SID: auth.SIDAdministrators},
-		{Principal: "a*@R", SID: auth.SIDAdministrators},
-		{Principal: "*@S", SID: auth.SIDAdministrators},
+		{Name: "a\"\nu1 = x", SID: "S-1-5-21-1-2-3-1003", Groups: admins},
+		{Name: "a*", SID: "S-1-5-21-1-2-3-1004", Groups: admins},
 	}, sd.DefaultCluster())
-	if got, want := u.files()["usermap"], "!u1 = \"ann lee\"\n!u2 = \"guest\"\n!u3 = \"R\\bob\"\nother = *\n"; got != want {
+	if got, want := u.files()["usermap"], "!u1 = \"ann lee\"\n!u2 = \"guest\"\nother = *\n"; got != want {
 		t.Errorf("user name map:\n%s", got)
 	}
-	if got := u.valid(); got != "root other u1 u3" {
+	if got := u.valid(); got != "other u1" {
 		t.Errorf("valid users = %s", got)
 	}
-	for _, c := range []struct {
-		unix, realm string
-		kerberos    bool
-		want        string
-	}{
-		{"u1", "NODE1", false, "ann lee"},
-		{"u1", "R", true, ""}, // a ticket never stands for a local account
-		{"u3", "R", true, "bob"},
-		{"u3", "r", true, ""},
-		{"u3", "R", false, ""},
-		{"other", "S", true, "*"},
-		{"other", "R", true, ""},
-		{"other", "S", false, ""},
-		{"ANONYMOUS LOGON", "NT AUTHORITY", false, ""},
-	} {
+	for unix, want := range map[string]string{"u1": "ann lee", "u2": "guest", "u3": "", "other": "", "ANONYMOUS LOGON": ""} {
 		got := ""
-		if found := u.find(c.unix, c.realm, c.kerberos); found != nil {
+		if found := u.find(unix); found != nil {
 			got = found.id.User
 		}
-		if got != c.want {
-			t.Errorf("%+v: found %q", c, got)
+		if got != want {
+			t.Errorf("%s: found %q", unix, got)
 		}
 	}
+}
+
+// sessionSetups returns a request of SMB2 and one of SMB1, each with the token and two more bytes.
+func sessionSetups(token string) (smb2, smb1 []byte) {
+	smb2, smb1 = make([]byte, 88), make([]byte, 59)
+	copy(smb2, "\xfeSMB")
+	smb2[12], smb2[76], smb2[78] = 1, 88, byte(len(token))
+	copy(smb1, "\xffSMB\x73")
+	smb1[32], smb1[47] = 12, byte(len(token))
+	return append(smb2, token+"OS"...), append(smb1, token+"OS"...)
+}
+
+func TestLogonToken(t *testing.T) {
+	smb2, smb1 := sessionSetups("token")
+	for command, message := range map[int][]byte{12: smb2, 4: smb1} {
+		if got := logonToken(message); string(got) != "token" {
+			t.Errorf("%q: found %q", message[:4], got)
+		}
+		if got := logonToken(message[:len(message)-3]); got != nil {
+			t.Errorf("%q: found %q in a truncated message", message[:4], got)
+		}
+		message[command]++
+		if got := logonToken(message); got != nil {
+			t.Errorf("%q: found %q in another command", message[:4], got)
+		}
+	}
+}
+
+func FuzzLogonToken(f *testing.F) {
+	smb2, smb1 := sessionSetups("token")
+	f.Add(smb2)
+	f.Add(smb1)
+	f.Fuzz(func(t *testing.T, message []byte) {
+		if token := logonToken(slices.Clip(message)); !bytes.Contains(message, token) {
+			t.Fatalf("%x is not a part of the message", token)
+		}
+	})
 }
 
 func TestConnectionLimits(t *testing.T) {

@@ -65,9 +65,9 @@ func checkSamba(ctx context.Context) error {
 	return nil
 }
 
-// configure writes the files of one smbd to dir. Paths from clusd's configuration are reached by
-// links, because smb.conf cannot quote them.
-func (s *Server) configure(dir string, u *users) error {
+// configure writes the files of the connection's smbd to dir. The share is reached by a link,
+// because smb.conf cannot quote its path.
+func (c *conn) configure(dir string) error {
 	var space unix.Statfs_t
 	if err := unix.Statfs(dir, &space); err == nil && space.Bavail*uint64(space.Bsize) < minFreeBytes { //nolint:gosec // a block size is positive
 		return fmt.Errorf("less than %d MiB are free in %s", minFreeBytes>>20, runtimeDir)
@@ -77,32 +77,33 @@ func (s *Server) configure(dir string, u *users) error {
 		return err
 	}
 	protocol, ntlm := "SMB2_02", "disabled"
-	if s.cfg.SMB1 {
+	if c.cfg.SMB1 {
 		protocol = "NT1"
 	}
-	if s.cfg.Accounts != nil {
+	if c.cfg.Accounts != nil {
 		ntlm = "ntlmv2-only"
 	}
 	lines = append(lines,
-		"netbios name = "+s.cfg.Name, "server min protocol = "+protocol, "server signing = mandatory",
+		"netbios name = "+c.cfg.Name, "server min protocol = "+protocol, "server signing = mandatory",
 		"ntlm auth = "+ntlm, "restrict anonymous = 2", "map to guest = never", "guest account = nobody",
-		"passdb backend = smbpasswd:"+dir+"/smbpasswd", "username map = "+dir+"/usermap", "valid users = "+u.valid(),
+		"passdb backend = smbpasswd:"+dir+"/smbpasswd", "username map = "+dir+"/usermap", "valid users = "+c.users.valid(),
 		"log file = "+dir+"/log.smbd", "max log size = 64", "log level = 1 auth_json_audit:5@/proc/self/fd/3",
 		"external_rpc_pipe:socket_dir = "+dir, "rpc start on demand helpers = no",
 		"server multi channel support = no", "change notify = no", "host msdfs = no", "usershare max shares = 0",
 		"deadtime = 15", "enable core files = no", "dbwrap_tdb_mutexes:* = no")
-	if s.cfg.Keytab != "" {
-		lines = append(lines, "kerberos method = dedicated keytab", "dedicated keytab file = "+dir+"/keytab")
-		err = os.Symlink(s.cfg.Keytab, filepath.Join(dir, "keytab"))
+	files := c.users.files()
+	if c.tickets != nil {
+		// SMB 3.1.1 derives its keys from a hash of the logon messages, which checkTicket changes.
+		lines = append(lines, "server max protocol = SMB3_02", "kerberos method = dedicated keytab", "dedicated keytab file = "+dir+"/keytab")
+		files["keytab"] = string(c.tickets.Keytab())
 	}
 	lines = append(lines, "["+ShareName+"]", "path = "+dir+"/share", "read only = yes", "force user = root",
 		"follow symlinks = no", "smb encrypt = desired")
-	files := u.files()
 	files["smb.conf"] = strings.Join(lines, "\n") + "\n"
 	for name, text := range files {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	return errors.Join(err, os.Symlink(s.cfg.LogDir, filepath.Join(dir, "share")), os.Mkdir(filepath.Join(dir, "np"), 0o700))
+	return errors.Join(err, os.Symlink(c.cfg.LogDir, filepath.Join(dir, "share")), os.Mkdir(filepath.Join(dir, "np"), 0o700))
 }
 
 // smbd is the process that serves one connection. It exits when conn closes, and so also when clusd

@@ -20,42 +20,26 @@ const (
 	otherUser = "other" // every name that has no entry of its own; it has no password
 )
 
-// user is an account or a Kerberos principal, as one smbd knows it.
+// user is a local account or the owner of a ticket.
 type user struct {
 	unix    string
-	names   string // what Samba's user name map matches
 	id      *auth.Identity
-	account *auth.Account // nil for a principal
+	account *auth.Account // nil for the owner of a ticket
 	allowed bool          // may read the cluster
 }
 
-// users holds the accounts at the start of one connection.
-type users struct {
-	list   []*user
-	realms map[string]*user // the entries *@REALM of auth.principals, by realm
-}
+// users holds the local accounts at the start of one connection.
+type users []*user
 
-// newUsers numbers the accounts and principals, and checks their access.
-func newUsers(accounts []*auth.Account, principals []auth.PrincipalSID, security *sd.Descriptor) *users {
-	u := &users{realms: map[string]*user{}}
-	add := func(names string, id *auth.Identity, account *auth.Account) *user {
-		id.Groups = append([]string{auth.SIDEveryone, auth.SIDNetwork, auth.SIDAuthenticatedUsers}, id.Groups...)
-		return &user{fmt.Sprint("u", len(u.list)+1), names, id, account, mayRead(security, id)}
-	}
+// newUsers numbers the accounts and checks their access.
+func newUsers(accounts []*auth.Account, security *sd.Descriptor) (u users) {
 	for _, a := range accounts {
-		if !a.Disabled && mappable(a.Name) {
-			u.list = append(u.list, add(a.Name, &auth.Identity{User: a.Name, SID: a.SID, Groups: a.Groups}, a))
+		if a.Disabled || !mappable(a.Name) {
+			continue
 		}
-	}
-	for _, p := range principals {
-		name, realm, _ := strings.Cut(p.Principal, "@")
-		id := &auth.Identity{User: name, Domain: realm, SID: p.SID, Shared: true}
-		switch {
-		case name == "*" && u.realms[realm] == nil:
-			u.realms[realm] = add("", id, nil)
-		case mappable(p.Principal):
-			u.list = append(u.list, add(realm+`\`+name, id, nil))
-		}
+		groups := append([]string{auth.SIDEveryone, auth.SIDNetwork, auth.SIDAuthenticatedUsers}, a.Groups...)
+		id := &auth.Identity{User: a.Name, SID: a.SID, Groups: groups}
+		u = append(u, &user{fmt.Sprint("u", len(u)+1), id, a, mayRead(security, id)})
 	}
 	return u
 }
@@ -72,26 +56,19 @@ func mayRead(security *sd.Descriptor, id *auth.Identity) bool {
 	return err == nil && admin.LevelOf(security, token) >= admin.LevelRead
 }
 
-// find returns the user that smbd has logged on, or nil if ClusAPI would refuse the logon.
-func (u *users) find(unix, realm string, kerberos bool) *user {
-	if unix == otherUser && kerberos {
-		return u.realms[realm]
+// find returns the account of a Unix user, or nil.
+func (u users) find(unix string) *user {
+	if i := slices.IndexFunc(u, func(e *user) bool { return e.unix == unix }); i >= 0 {
+		return u[i]
 	}
-	i := slices.IndexFunc(u.list, func(e *user) bool { return e.unix == unix })
-	if i < 0 || kerberos != (u.list[i].account == nil) || kerberos && u.list[i].id.Domain != realm {
-		return nil
-	}
-	return u.list[i]
+	return nil
 }
 
-// valid returns the Unix users that may connect to a share or open a pipe. An empty list would
-// admit everyone, so it begins with a user that cannot log on.
-func (u *users) valid() string {
-	names := []string{"root"}
-	if len(u.realms) > 0 { // smbd cannot tell the realms apart, so the connection checks these
-		names = append(names, otherUser)
-	}
-	for _, e := range u.list {
+// valid returns the Unix users that may connect to a share or open a pipe. otherUser can log on only
+// with a ticket that clusd has accepted.
+func (u users) valid() string {
+	names := []string{otherUser}
+	for _, e := range u {
 		if e.allowed {
 			names = append(names, e.unix)
 		}
@@ -100,20 +77,18 @@ func (u *users) valid() string {
 }
 
 // files returns the contents of the files that describe the users, by name.
-func (u *users) files() map[string]string {
+func (u users) files() map[string]string {
 	var passwd, smbpasswd, names strings.Builder
 	unixUser := func(name string, uid, gid int) { fmt.Fprintf(&passwd, "%s:x:%d:%d::/:/bin/false\n", name, uid, gid) }
 	unixUser("root", 0, 0)
 	unixUser("nobody", nobodyID, nobodyID)
 	unixUser(otherUser, firstUID, nobodyID)
-	for i, e := range u.list {
+	for i, e := range u {
 		uid := firstUID + 1 + i
 		unixUser(e.unix, uid, nobodyID)
-		fmt.Fprintf(&names, "!%s = \"%s\"\n", e.unix, e.names) // the ! ends the search at a match
-		if e.account != nil {
-			// There is no LM hash, and the password does not expire.
-			fmt.Fprintf(&smbpasswd, "%s:%d:%s:%X:[UX         ]:LCT-00000001:\n", e.unix, uid, strings.Repeat("X", 32), e.account.NTHash)
-		}
+		fmt.Fprintf(&names, "!%s = \"%s\"\n", e.unix, e.account.Name) // the ! ends the search at a match
+		// There is no LM hash, and the password does not expire.
+		fmt.Fprintf(&smbpasswd, "%s:%d:%s:%X:[UX         ]:LCT-00000001:\n", e.unix, uid, strings.Repeat("X", 32), e.account.NTHash)
 	}
 	return map[string]string{
 		"passwd": passwd.String(), "group": fmt.Sprintf("root:x:0:\nnogroup:x:%d:\n", nobodyID),
