@@ -17,9 +17,13 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
+	"clusd/internal/crmclient"
 )
 
 func main() {
+	if code, isCommand := crmclient.Run(os.Args); isCommand {
+		os.Exit(code)
+	}
 	// The kernel sends the parent-death signal when the thread that started a child exits. Locking
 	// the main goroutine keeps that thread alive as long as the process.
 	runtime.LockOSThread()

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"clusd/resmon/internal/crmclient"
+	"clusd/internal/crmclient"
 	"clusd/resmon/types"
 )
 

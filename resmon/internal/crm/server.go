@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/crmclient"
+	"clusd/internal/crmclient"
 	"clusd/resmon/types"
 )
 

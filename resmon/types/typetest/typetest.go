@@ -21,6 +21,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/crmclient"
 	"clusd/internal/skip"
 	"clusd/resmon"
 	"clusd/resmon/guard"
@@ -39,6 +40,9 @@ const inside = "CLUSD_TYPETEST_INSIDE"
 // a resource host. Otherwise it re-executes itself in new network and mount namespaces with an
 // empty /run, and runs the tests there. Without root it skips all tests.
 func Main(m *testing.M, registry func() (*types.Registry, error)) {
+	if code, isCommand := crmclient.Run(os.Args); isCommand {
+		os.Exit(code)
+	}
 	mode := ""
 	if len(os.Args) > 1 {
 		mode = os.Args[1]

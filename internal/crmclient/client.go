@@ -1,10 +1,6 @@
 // Package crmclient makes the binary of a resource host act as Pacemaker's commands when it is
-// started under one of their names. It only passes the arguments to the host; package crm has the
-// commands.
-//
-// One monitor action of pgsql runs about 20 commands. Initializing all packages of clusd would triple
-// the cost of each. So this package does its work while it is initialized, and imports only packages
-// that are initialized early.
+// started under one of their names. It only passes the arguments to the host. The commands are in
+// resmon/internal/crm.
 package crmclient
 
 import (
@@ -27,17 +23,20 @@ func Names() []string {
 	return []string{"attrd_updater", "cibadmin", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_resource", "pacemakerd"}
 }
 
-func init() { //nolint:gochecknoinits // see the package comment
-	if len(os.Args) == 0 {
-		return
+// Run runs the command that args[0] names, and returns its exit code. If that is none of Names, it
+// does nothing and returns false. The main function of a resource host's binary calls it first.
+func Run(args []string) (code int, isCommand bool) {
+	if len(args) == 0 {
+		return 0, false
 	}
-	dir, name := os.Getenv("HA_SBIN_DIR"), os.Args[0]
+	dir, name := os.Getenv("HA_SBIN_DIR"), args[0]
 	if slash := strings.LastIndexByte(name, '/'); slash >= 0 { // this works without an environment
 		dir, name = name[:slash], name[slash+1:]
 	}
-	if slices.Contains(Names(), name) {
-		os.Exit(run(dir+"/"+Socket, name, os.Args[1:]))
+	if !slices.Contains(Names(), name) {
+		return 0, false
 	}
+	return run(dir+"/"+Socket, name, args[1:]), true
 }
 
 // run runs a command in the host and returns its exit code.
