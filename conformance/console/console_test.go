@@ -174,6 +174,7 @@ func (s *session) clone(t *testing.T) {
 	to := s.c.Next(s.c.WaitOnline(t, clones.RoleName("store"), nil))
 	s.b.do(t, "switchOver", clones.InstanceName("store", to.Name))
 	s.c.WaitOnline(t, clones.RoleName("store"), to)
+	s.b.do(t, "instanceStays", clones.InstanceName("store", to.Name))
 }
 
 func (s *session) finish(t *testing.T) {

@@ -139,6 +139,7 @@ func cloned(u *user) {
 	u.want(200, "GET /clones", "", "[]")
 	u.want(404, "POST /clones/agent/online", "", "there is no clone")
 	u.ok(u.admin.ChangeClone(clones.Change{Verb: clones.Create, Name: "agent", Type: "Generic Application"}))
+	u.want(200, "GET /resources/agent-N1", "", `"clone":"agent"`)
 	u.want(202, "POST /clones/agent/online", "")
 	u.await("GET /clones", `"group":"agent-N1","state":"Online"`)
 	u.want(202, "POST /clones/agent/offline", "")

@@ -826,6 +826,7 @@ components:
         state: {type: string, description: 'Online, Offline, Failed, OnlinePending, OfflinePending, Initializing or Unknown'}
         wanted: {type: boolean, description: It should be online}
         status: {type: string, description: What the resource says about itself}
+        clone: {type: string, description: 'The clone of which it is an instance. An instance and its group cannot be moved or deleted.'}
         maintenance: {type: boolean, description: The mode was turned on for this resource}
         dependencies: {type: array, items: {type: array, items: {type: string}}, description: Resource IDs; it needs one resource of each inner list}
         possibleOwners: {type: array, items: {type: string}, description: Node names}

@@ -164,3 +164,13 @@ export async function switchOver(page: Page, instance: string) {
   await button(dialog(page), "Switch over").click();
   await shows(page.getByRole("row", { name: instance }), "Primary");
 }
+
+/** Checks that the group of a clone's instance offers nothing that the cluster would refuse. */
+export async function instanceStays(page: Page, instance: string) {
+  await visit(page, "groups");
+  await button(page, `Actions for ${instance}`).click();
+  await page.getByRole("menuitem", { name: "Rename" }).waitFor();
+  const offered = await page.getByRole("menuitem", { name: /^(Move|Delete)/ }).allTextContents();
+  if (offered.length > 0) throw new Error(`${instance} offers ${offered.join(", ")}`);
+  await page.keyboard.press("Escape");
+}

@@ -37,6 +37,7 @@ type Resource struct {
 	State          string     `json:"state"`
 	Wanted         bool       `json:"wanted"`
 	Status         string     `json:"status,omitempty"`
+	Clone          string     `json:"clone,omitempty"`
 	Maintenance    bool       `json:"maintenance"`
 	Dependencies   [][]string `json:"dependencies"`
 	PossibleOwners []string   `json:"possibleOwners"`

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/clones/store"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
 	"clusd/opnums/property"
@@ -167,6 +168,7 @@ func (r *Reader) member(o admin.Named, groupID, group string) Resource {
 		State:          client.Resources.StateName(live.State),
 		Wanted:         r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
 		Maintenance:    r.number(o.Key, failover.ValueMaintenance, 0) != 0,
+		Clone:          r.text(o.Key, store.ValClone),
 		Dependencies:   append([][]string{}, expression...),
 		PossibleOwners: append([]string{}, owners...),
 		Revision:       r.revision(o.Key),

@@ -101,9 +101,11 @@ export function groupActions(g: Group) {
     );
   const rename = () => openDialog(<RenameDialog name={g.name} save={(name) => update({ name })} />);
   const running = resources.each(g.resources).some((r) => r.state !== "Offline");
+  const ofClone = resources.each(g.resources).some((r) => r.clone !== undefined);
+  const movable = !ofClone && nodes.all.some((n) => n.state === "Up" && n.name !== g.owner);
   return allowed([
     g.state !== "Online" && g.state !== "Pending" && onlineGroup(g),
-    nodes.all.some((n) => n.state === "Up" && n.name !== g.owner) && {
+    movable && {
       label: "Move",
       icon: ArrowRightLeft,
       main: true,
@@ -117,8 +119,9 @@ export function groupActions(g: Group) {
     },
     maintenanceAction({ class: "groups", id: g.id }, g.name, g.maintenance),
     addResource(g),
-    { label: "Preferred owners", icon: ListOrdered, run: editOwners },
+    !ofClone && { label: "Preferred owners", icon: ListOrdered, run: editOwners },
     { label: "Rename", icon: Pencil, run: rename },
-    !g.core && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(g) },
+    !g.core &&
+      !ofClone && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(g) },
   ]);
 }

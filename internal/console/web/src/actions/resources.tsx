@@ -97,8 +97,9 @@ export function resourceActions(r: Resource) {
     },
     maintenanceAction({ class: "resources", id: r.id }, r.name, r.maintenance),
     { label: "Dependencies", icon: Workflow, run: editDependencies },
-    { label: "Possible owners", icon: Server, run: editOwners },
+    !r.clone && { label: "Possible owners", icon: Server, run: editOwners },
     { label: "Rename", icon: Pencil, run: rename },
-    stopped && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(r) },
+    stopped &&
+      !r.clone && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(r) },
   ]);
 }
