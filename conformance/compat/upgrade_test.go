@@ -1,10 +1,16 @@
 package compat
 
 import (
+	"encoding/json"
+	"errors"
 	"slices"
 	"testing"
 
 	"clusd/conformance/nodes"
+	"clusd/internal/clones"
+	"clusd/internal/topology"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
 // Each node is stopped while it runs the application, and started with the new binary. The leader
@@ -52,6 +58,13 @@ func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *
 		c.WaitActive(t)
 		wantReleased(t, n, false)
 		w.progress(t)
+		if len(old) > 0 {
+			for _, err := range useNewFeatures(t, c, n) {
+				if !errors.Is(err, win32.ErrClusterUpgradeIncompatible) {
+					t.Errorf("a new feature beside %d old nodes: %v", len(old), err)
+				}
+			}
+		}
 
 		for _, to := range c.Nodes {
 			app.moveTo(t, to)
@@ -69,6 +82,25 @@ func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *
 	}
 	w.stop()
 	w.verify(t, c)
+	check(t, errors.Join(useNewFeatures(t, c, c.Nodes[0])...))
+}
+
+// useNewFeatures asks a node for objects that the previous release would ignore, and returns the
+// result for each.
+func useNewFeatures(t *testing.T, c *nodes.Cluster, n *nodes.Node) (results []error) {
+	t.Helper()
+	for code, change := range map[uint32]any{
+		topology.ControlChange: topology.Change{Rules: []topology.RuleEdit{{Verb: topology.Create, Name: "apart", Type: topology.DifferentNode}}},
+		clones.ControlChange:   clones.Change{Verb: clones.Create, Name: "agent", Type: "Generic Application"},
+	} {
+		in, err := json.Marshal(change)
+		check(t, err)
+		results = append(results, withClient(t.Context(), c, n, func(cl *client.Client) error {
+			_, failed := cl.Cluster().Control(code, in)
+			return failed
+		}))
+	}
+	return results
 }
 
 // leaderOf returns the name of the leader, or "" during an election.

@@ -68,6 +68,26 @@ func sharedCertificate(t *testing.T, c *nodes.Cluster) string {
 	return path
 }
 
+// TestOwnCertificate gives a node a certificate from OpenSSL, and replaces it while the node runs.
+func TestOwnCertificate(t *testing.T) {
+	skip.UnlessInstalled(t, "curl", "openssl")
+	dir := t.TempDir()
+	certificate, key := filepath.Join(dir, "own.crt"), filepath.Join(dir, "own.key")
+	issue := func(n *nodes.Node) error {
+		return nodes.Command("", "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
+			"-subj", "/CN=own", "-addext", "subjectAltName=IP:"+n.Address(), "-out", certificate, "-keyout", key)
+	}
+	c := nodes.Start(t, nodes.Options{
+		Nodes: 1, Before: issue, Config: fmt.Sprintf("http: {port: 3347}\ntls: {certificate: %q, key: %q}\n", certificate, key),
+	})
+	api := httpAPI{c, c.Nodes[0].Address(), certificate, []string{"-u", nodes.User + ":" + nodes.Password}}
+	api.await(t, `"name":"`+nodes.ClusterName+`"`, "GET /cluster")
+	if err := issue(c.Nodes[0]); err != nil {
+		t.Fatal(err)
+	}
+	api.await(t, `"name":"`+nodes.ClusterName+`"`, "GET /cluster")
+}
+
 // sentEvent is an event that a node has passed to the script.
 type sentEvent struct{ ID, Kind, Node, Group, From string }
 

@@ -142,10 +142,10 @@ func startFenced(t *testing.T) *fencedCluster {
 	return c
 }
 
-func (c *fencedCluster) setDevice(t *testing.T, property string) {
+func (c *fencedCluster) setDevice(t *testing.T, device nodes.Resource, properties ...string) {
 	t.Helper()
 	const stored = client.Status(5024) // ERROR_RESOURCE_PROPERTIES_STORED
-	if err := c.Set(c.bmc.device.Name, property); err != nil && !errors.Is(err, stored) {
+	if err := c.Set(device.Name, properties...); err != nil && !errors.Is(err, stored) {
 		t.Fatal(err)
 	}
 }
@@ -155,6 +155,7 @@ func TestPowerFencing(t *testing.T) {
 	c := startFenced(t)
 	c.fenceLostNode(t)
 	c.fenceOnRequest(t)
+	c.fenceBySecondDevice(t)
 	for _, b := range c.bmcs[:2] {
 		if got := b.switched(); got != "" {
 			t.Errorf("%s of the majority has switched %s", b.device.Name, got)
@@ -167,7 +168,7 @@ func TestPowerFencing(t *testing.T) {
 // the password is wrong, and fails over when the power is off.
 func (c *fencedCluster) fenceLostNode(t *testing.T) {
 	t.Helper()
-	c.setDevice(t, "password="+wrongPassword)
+	c.setDevice(t, c.bmc.device, "password="+wrongPassword)
 	noIPv6 := func(n *nodes.Node) error { return n.Host.Drop("meta nfproto ipv6") } // Partition covers only IPv4
 	if err := errors.Join(nodes.Each(c.Nodes, noIPv6), c.Network.Partition(c.victim.Host)); err != nil {
 		t.Fatal(err)
@@ -179,7 +180,7 @@ func (c *fencedCluster) fenceLostNode(t *testing.T) {
 	if state, _, err := c.Owner("Data"); err != nil || state != "Offline" || !c.victim.Running() {
 		t.Fatalf("with a wrong password the group is %s (%v), and the node runs: %v", state, err, c.victim.Running())
 	}
-	c.setDevice(t, "password="+bmcPassword)
+	c.setDevice(t, c.bmc.device, "password="+bmcPassword)
 	c.WaitElsewhere(t, "Data", c.victim)
 	if left, err := c.victim.Host.Processes(); err != nil || len(left) > 0 {
 		t.Fatalf("the disk has failed over while %v run on the lost node (%v)", left, err)
@@ -201,7 +202,7 @@ func (c *fencedCluster) fenceLostNode(t *testing.T) {
 // must not join before the attempt has ended.
 func (c *fencedCluster) fenceOnRequest(t *testing.T) {
 	t.Helper()
-	c.setDevice(t, "power_wait=3")
+	c.setDevice(t, c.bmc.device, "power_wait=3")
 	result := make(chan error, 1)
 	go func() {
 		out, err := clusctlLine(c.survivor, "node", "fence", c.victim.Name, "--yes")
@@ -218,6 +219,47 @@ func (c *fencedCluster) fenceOnRequest(t *testing.T) {
 	if err := <-result; err != nil {
 		t.Error(err)
 	}
+}
+
+// fenceBySecondDevice adds a device that is tried first and cannot log on. The victim's own device
+// then switches it off, and leaves it off.
+func (c *fencedCluster) fenceBySecondDevice(t *testing.T) {
+	t.Helper()
+	c.setDevice(t, c.bmc.device, "power_wait=0", "StayOff=1")
+	first := c.bmc.device
+	first.Name, first.Group = "Aardvark", "Fencing"
+	c.Create(t, first)
+	c.OnlineGroup(t, "Fencing")
+	c.WaitOnline(t, "Fencing", nil)
+	c.setDevice(t, first, "password="+wrongPassword)
+	failed, confirmed := c.uses(t, "failed"), c.uses(t, "confirmed")
+	out, err := clusctlLine(c.survivor, "node", "fence", c.victim.Name, "--yes")
+	if err = errors.Join(err, wantText(out, "is fenced by BMC NODE3")); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.bmc.switched(); got != "off on off on off" {
+		t.Errorf("with StayOff the controller has switched %s", got)
+	}
+	if f, ok := c.uses(t, "failed")-failed, c.uses(t, "confirmed")-confirmed; f != 1 || ok != 1 {
+		t.Errorf("the metrics count %v failed and %v confirmed uses, want one each", f, ok)
+	}
+	if err = errors.Join(c.victim.AwaitExit(), c.victim.Restart()); err != nil {
+		t.Fatal(err)
+	}
+	c.WaitActive(t)
+}
+
+// uses returns how often the nodes of the majority have used a device with a result.
+func (c *fencedCluster) uses(t *testing.T, result string) (sum float64) {
+	t.Helper()
+	for _, n := range c.Nodes[:2] {
+		value, err := n.Metric(`clusd_fencing_total{result="` + result + `"}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum += value
+	}
+	return sum
 }
 
 // checkPasswordsHidden searches the output of clusctl and all files of the nodes.

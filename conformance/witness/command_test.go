@@ -90,6 +90,18 @@ func (c *cluster) keepsSecret(resource string, secret location.Secret) {
 	}
 }
 
+// awaitMetric waits until a series of the leader is positive, or until it is zero.
+func (c *cluster) awaitMetric(series string, positive bool) {
+	c.tb.Helper()
+	c.wait(func() error {
+		value, err := c.WaitLeader(c.tb).Metric(series)
+		if err == nil && value > 0 != positive {
+			err = fmt.Errorf("%s is %v", series, value)
+		}
+		return err
+	})
+}
+
 func administerShare(c *cluster) {
 	const name = location.TypeShare
 	dir, share := directory(c).Location, served(storetest.Samba)(c).Location
@@ -114,10 +126,15 @@ func administerShare(c *cluster) {
 	c.shows("would keep quorum", "whatif", "witness")
 	c.shows("only its credentials can change", "resource", "set", name, "SharePath="+dir.Address)
 	c.keepsSecret(name, share.Key)
+	c.awaitMetric("clusd_witness_healthy", true)
+	c.awaitMetric(`clusd_witness_latency_seconds{node="NODE2"}`, true)
+	c.awaitMetric(`clusd_witness_operations_total{kind="read"}`, true)
 
 	c.must("resource", "set", name, "Password=wrong")
 	c.shows(name+" Failed", "resource", "list")
 	c.shows("log on as", "events")
+	c.awaitMetric("clusd_witness_healthy", false)
+	c.awaitMetric("clusd_witness_failures_total", true)
 	c.setWitness(share)
 	c.shows(name+" Online", "resource", "list")
 }
