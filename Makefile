@@ -9,8 +9,17 @@ MAKEFLAGS += --no-print-directory
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -X main.version=$(VERSION)
 
+# Each combination of these settings compiles all dependencies anew, which takes five minutes of
+# CPU time. So they are the same for the programs, the linter, the tests and what the tests build.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+
+# `make vet` makes the checks that go test would repeat. Fewer garbage collections save a fifth of
+# the compiler's time.
+GO_TEST := GOGC=300 go test -vet=off
+
 # Tools that are not part of the module are pinned here.
-LINT_VERSION := 2.15.0
+LINT_VERSION := 2.12.2
 VULN_VERSION := v1.1.4
 LINT := .cache/bin/golangci-lint-$(LINT_VERSION)
 
@@ -49,10 +58,15 @@ DEBS := gcc libc6-dev systemd git ca-certificates chromium samba-testsuite smbcl
 VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
 
 # packages-with lists the packages that have a test file which matches the pattern $1.
-packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.cache --exclude-dir=node_modules '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
+# sources-with does the same for the other Go files.
+grep-packages = $(sort $(shell grep -rlE $2 --exclude-dir=.cache --exclude-dir=node_modules '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
+packages-with = $(call grep-packages,$1,--include='*_test.go')
+sources-with = $(call grep-packages,$1,--include='*.go' --exclude='*_test.go')
 
-# Packages with concurrent code: `make race`.
-RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
+# The packages of the product that start goroutines or synchronize: `make race`. The tests of
+# cmd/clusd are left out, because they run a separate process.
+CONCURRENT := ^\s*go |\.Go\(|sync\.|atomic\.|AfterFunc
+RACE = $(filter-out clusd/conformance/% clusd/cmd/clusd,$(call sources-with,$(CONCURRENT)))
 # All packages except the suites that have a target of their own: `make counts`.
 COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|console|databases|faults|management|realms|rpcfuzz|resources|vm|witness)')
 # Those of COUNTS that start no resource hosts: `make unit`.
@@ -69,10 +83,19 @@ PLAIN = $(filter-out $(ROOTED) $(MIXED),$(COUNTS))
 # Tests that check the output of separate processes, in which the race detector would find nothing.
 PROCESSES := ^Test(Scripts|Document.*|Tshark.*|Mutants)$$
 
-# The packages that `make race-packages` runs in full, so that `make test-system` need not run them
-# twice. They have no test that -short reduces, that excludes the race detector or is in PROCESSES.
-FEWER := testing\.Short\(\)|^//go:build !race|^func Test(Scripts|Document|Tshark|Mutants)
-RACED = $(filter-out $(call packages-with,$(FEWER)),$(shell go list $(RACE)))
+# Tests of large data or of many crash points. The race detector makes each take up to minutes, so
+# `make test-system` runs them only without it. `make race` runs them with it.
+LARGE := BackupOfExtremeRegistry Batches BatchOfLargeValues CallsDoNotGrow CatalogFollowsChanges Compaction CrashLoop \
+	CrashPointsOfRestore CrashPointsOfThree DamagedTable DeniedCallsStayFew DependencyDepth DynamicVotes ErrorCodes \
+	ErrorCodesOfPairs Growth ImportRefuses Listings LongerLeases MemTableDamage Model OldValuesAreBounded Scale Scrub \
+	ShortenMerges TopologyAtItsLimits VolatileBounds
+LARGE_TESTS := Test($(shell echo $(LARGE) | tr ' ' '|'))
+RACE_TEST = CGO_ENABLED=1 $(GO_TEST) -race -short -p 3 -timeout 25m -skip '$(PROCESSES)$(if $(IN_TEST),|^$(LARGE_TESTS)$$)'
+
+# The packages that `make test-system` runs in full under the race detector, and so need not run
+# again without it.
+FEWER := testing\.Short\(\)|^//go:build !race|^func (Test(Scripts|Document|Tshark|Mutants)|$(LARGE_TESTS)\()
+RACED = $(filter-out $(call packages-with,$(FEWER)),$(RACE))
 
 # The prerequisites of a system test. `make test-system` sets IN_TEST and has made them already.
 READY = $(if $(IN_TEST),,build deps)
@@ -87,7 +110,7 @@ CASE ?=
 ##@ Build and install
 
 build: ## compile the programs into bin/
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
+	go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 
 run: build ## start a temporary cluster and print how to connect (ARGS="--cluster DEMO")
 	@bin/clusd dev $(ARGS)
@@ -99,7 +122,7 @@ package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb 
 	@mkdir -p dist
 	@sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
 	@for arch in $(ARCH); do \
-		CGO_ENABLED=0 GOOS=linux GOARCH=$$arch go build -trimpath -ldflags '$(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
+		GOOS=linux GOARCH=$$arch go build -ldflags '$(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
 		for format in $(FORMATS); do \
 			version='$(DEB_VERSION)'; [ $$format = deb ] || version=$${version//-/.}; \
 			ARCH=$$arch VERSION=$$version go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v$(NFPM_VERSION) package -p $$format -f packaging/nfpm.yaml -t dist/; \
@@ -114,8 +137,12 @@ generated: build
 
 cross: ## build clusctl for Windows and macOS in dist/
 	@for target in windows/amd64 darwin/amd64 darwin/arm64; do \
-		CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -trimpath -ldflags '$(LDFLAGS)' -o dist/$${target/\//-}/ ./cmd/clusctl; \
+		GOOS=$${target%/*} GOARCH=$${target#*/} go build -ldflags '$(LDFLAGS)' -o dist/$${target/\//-}/ ./cmd/clusctl; \
 	done
+
+# Checks that `make cross` would compile. Without optimization that takes half the time.
+other-systems:
+	@for system in windows darwin; do GOGC=300 GOOS=$$system go build -gcflags='all=-N -l -dwarf=false' -o /dev/null ./cmd/clusctl; done
 
 session: build ## record a failover on three nodes in docs/session.svg
 	@go run ./conformance/session -bin bin -out docs/session.svg
@@ -124,7 +151,7 @@ session: build ## record a failover on three nodes in docs/session.svg
 
 test: ## lint, vet and the tests that need only Go; needs no root and installs no system package
 	@start=$$SECONDS; mkdir -p .cache/test; \
-	$(MAKE) -j1 step-lint step-vet step-cross step-portable; \
+	$(MAKE) -j1 step-lint step-vet step-other-systems step-portable; \
 	echo "== make test: all passed, $$((SECONDS - start)) s"
 
 test-system: ## the race detector, real clients, faults and upgrades (root; installs Debian packages)
@@ -135,8 +162,8 @@ test-system: ## the race detector, real clients, faults and upgrades (root; inst
 
 # The order of the steps of `make test-system`, which runs two at a time. The steps that load the
 # CPUs come first. Those with short leases come last, because a node that gets no CPU loses its lease.
-step-build: step-deps
-step-counts step-race-clients: step-build
+step-witness-tools: step-deps
+step-counts step-race-clients: step-build step-deps
 step-counts: step-witness-tools
 step-race-packages: step-counts
 step-clients: step-race-clients
@@ -168,72 +195,69 @@ package-test: ## install, start, upgrade and purge the package in a fresh Debian
 	packaging/test dist/clusd_0.1.0_$$arch.deb dist/clusd_0.2.0_$$arch.deb
 
 portable: ## the tests of `make test`, without lint, vet and the cross builds
-	@go test -timeout 12m $(PLAIN)
-	@go test -short -timeout 12m $(MIXED)
+	@$(GO_TEST) -timeout 12m $(PLAIN)
+	@$(GO_TEST) -short -timeout 12m $(MIXED)
 
 # Database tests wait for the disk, so more packages run at once than there are CPUs.
 unit: ## a quick subset of `make test`
-	@GOGC=300 go test -short -p 3 $(UNIT)
+	@$(GO_TEST) -short -p 3 $(UNIT)
 
 counts: ## the tests of all packages without -short and without the race detector
-	@go test -timeout 25m ./clusdb
-	@go test -timeout 18m $(filter-out clusd/clusdb $(if $(IN_TEST),$(RACED) $(PLAIN)),$(COUNTS))
+	@$(GO_TEST) -timeout 25m $(filter-out $(if $(IN_TEST),$(RACED) $(PLAIN)),$(COUNTS))
 
 race: race-packages race-clients ## run the concurrent packages, and a node with real clients, under the race detector
 
-# clusdb's simulated clusters take longer than any other package, so it has its own time limit.
 # detect runs on one CPU. In Go 1.26 the timers of a synctest bubble share one context of the race
 # detector, which crashes when two threads run timers at once.
 race-packages: deps
-	@CGO_ENABLED=1 go test -race -short -timeout 25m -skip '$(PROCESSES)' ./clusdb
-	@CGO_ENABLED=1 go test -race -short -timeout 18m -skip '$(PROCESSES)' $(filter-out clusd/clusdb clusd/failover/detect,$(shell go list $(RACE)))
-	@CGO_ENABLED=1 go test -race -short -cpu 1 -timeout 18m ./failover/detect
+	@$(RACE_TEST) $(filter-out clusd/failover/detect,$(RACE))
+	@$(RACE_TEST) -cpu 1 ./failover/detect
 
 race-clients: deps
-	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
-	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 25m -skip '$(PROCESSES)' ./conformance/clients
+	@CGO_ENABLED=1 GOGC=300 go build -race -o .cache/race/clusd ./cmd/clusd
+	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -vet=off -count=1 -timeout 25m -skip '$(PROCESSES)' ./conformance/clients
 
 # The tests detect hangs with their own timeouts, so -timeout can be generous for slow machines.
 
 # In `make test-system`, race-clients has already run the client tests outside PROCESSES.
 clients: $(READY) ## real clients against bin/clusd: rpcclient, smbtorture, impacket, go-msrpc, tshark
-	@go test -count=1 -timeout 15m -tags wire ./msrpc
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m $(if $(IN_TEST),-run '$(PROCESSES)') ./conformance/clients
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/rpcfuzz
+	@go test -vet=off -count=1 -timeout 15m -tags wire ./msrpc
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m $(if $(IN_TEST),-run '$(PROCESSES)') ./conformance/clients
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m ./conformance/rpcfuzz
 	@go run ./conformance/session -bin bin -out /dev/null
 
 smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and NDR64, and count the passes
 	@SMBTORTURE=all CLUSD_BIN=$(CURDIR)/bin/clusd go test -v -count=1 -timeout 15m -run '^TestSmbtortureClusAPI$$' ./conformance/clients | grep -E 'passed,|FAIL|^ok'
 
 faults: $(READY) ## kill, cut off and starve nodes under load, and check what clients saw (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/faults/...
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m ./conformance/faults/...
 
 resources: $(READY) ## test addresses, DNS names, disks and services on three nodes (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/resources/...
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m ./conformance/resources/...
 
 databases: $(READY) ## fail over PostgreSQL, Redis and Stateful on three nodes, under writing clients (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/databases
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 20m ./conformance/databases
 
 realms: $(READY) ## test Kerberos with an MIT KDC and a Samba domain controller (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m ./conformance/realms
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 15m ./conformance/realms
 
 management: $(READY) ## test WS-Management, DCOM, WMI and SMB with impacket, go-msrpc, pywinrm and Samba's clients (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/management
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 20m ./conformance/management
 
 console-test: $(READY) console-deps ## drive the web console with headless Chromium on three nodes (root, Node.js)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/console
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 20m ./conformance/console
 
 console-check: console-deps ## check the console's types, and that its embedded files match the source (Node.js)
 	@npm --prefix $(WEB) run --silent check
 
 backup: $(READY) ## back up, freeze and restore real nodes, also with restic, age and hivex (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/backup
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 20m ./conformance/backup
 
 witness: $(READY) $(if $(IN_TEST),,witness-tools) ## fail two nodes with each kind of witness: directory, SMB, disk, Azure and S3 (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/witness
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m ./conformance/witness
 
 compat: $(READY) ## open the data of the previous release, and upgrade a running cluster from it (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m -v ./conformance/compat
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 20m -v ./conformance/compat
 
 apidiff: $(APIDIFF) ## fail if the exported Go API is incompatible with the previous release
 	@conformance/compat/apidiff $(CURDIR)/$(APIDIFF) $(RELEASE)
@@ -243,7 +267,7 @@ $(APIDIFF):
 	@mv .cache/bin/apidiff $@
 
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m) (root, or a free port 135)
-	@RPC_FUZZ=$(if $(filter file,$(origin TIME)),30m,$(TIME)) CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 12h -run '^TestFuzzRPC$$' ./conformance/rpcfuzz
+	@RPC_FUZZ=$(if $(filter file,$(origin TIME)),30m,$(TIME)) CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 12h -run '^TestFuzzRPC$$' ./conformance/rpcfuzz
 
 vuln: ## check the dependencies for known vulnerabilities, if the govulncheck database is reachable
 	@if [[ "$$(go run golang.org/x/vuln/cmd/govulncheck@$(VULN_VERSION) -version)" == *'DB updated'* ]]; then \
@@ -254,10 +278,10 @@ vuln: ## check the dependencies for known vulnerabilities, if the govulncheck da
 
 conformance: build deps ## list the methods, run the conformance suite and regenerate docs/conformance.md
 	@bin/clusd coverage
-	@UPDATE=1 CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m -v -run 'TestSuite$$|TestNodes$$' ./conformance/clients | grep -v -e ' INF ' -e ' WRN '
+	@UPDATE=1 CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 15m -v -run 'TestSuite$$|TestNodes$$' ./conformance/clients | grep -v -e ' INF ' -e ' WRN '
 
 mutants: deps ## inject bugs into the server, and list the conformance case that detects each
-	@MUTANTS=all go test -count=1 -timeout 15m -v -run '^TestMutants$$' ./conformance/clients
+	@MUTANTS=all go test -vet=off -count=1 -timeout 15m -v -run '^TestMutants$$' ./conformance/clients
 
 fuzz: ## run each fuzz target for TIME (10s)
 	@for pkg in $$(go list ./...); do \
@@ -292,7 +316,7 @@ cover: ## write the statement coverage to .cache/cover.html
 
 lint: $(LINT) ## run golangci-lint, which also checks the import order
 	@$(LINT) config verify
-	@$(LINT) run ./...
+	@GOGC=200 $(LINT) run ./...
 
 console: console-deps ## rebuild the embedded files of the web console from its source (Node.js)
 	@for script in format types build; do npm --prefix $(WEB) run --silent $$script; done
@@ -304,17 +328,20 @@ $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
 	@npm --prefix $(WEB) ci --ignore-scripts --no-audit --no-fund
 
 vet: ## run go vet
-	@go vet ./...
+	@GOGC=300 go vet ./...
 
 fix: $(LINT) ## format the code and apply the linters' fixes
 	@$(LINT) fmt ./...
 	@$(LINT) run --fix ./...
 
-# golangci-lint is compiled only if this version is not on PATH.
+# golangci-lint is compiled only if neither PATH nor conda-forge has this version.
 $(LINT):
 	@mkdir -p $(@D)
 	@if golangci-lint version 2>/dev/null | grep -q 'version $(LINT_VERSION) '; then \
 		ln -sf "$$(command -v golangci-lint)" $@; \
+	elif command -v micromamba > /dev/null && \
+		micromamba create -q -y -p $(CURDIR)/$@.conda --override-channels -c conda-forge golangci-lint=$(LINT_VERSION); then \
+		ln -sf $(@F).conda/bin/golangci-lint $@; \
 	else \
 		echo "installing golangci-lint $(LINT_VERSION)"; \
 		install() { GOBIN=$(CURDIR)/.cache/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION); }; \
@@ -354,6 +381,6 @@ help: ## print this list
 		/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross databases deps faults fix fuzz fuzz-rpc \
-	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
+	generated help install lint management mutants other-systems package package-test portable race race-clients race-packages realms resources \
 	bench-console console console-check console-deps console-test \
 	run session smbtorture soak test test-system test-vm unit vet vuln witness witness-tools
