@@ -29,6 +29,7 @@ type Config struct {
 	Refused    func(quota string) // called for each refusal caused by a quota; may be nil
 	Observer   Observer           // may be nil
 	Principal  string             // answered by rpc_mgmt_inq_princ_name, for example "host/node1"
+	Throttle   Throttle           // of another server, to share its count of failed logons; may be zero
 }
 
 // Server serves RPC interfaces on any number of listeners. All methods may be called from
@@ -46,7 +47,7 @@ type Server struct {
 	calls     budget
 	bufs      bufferPool
 	workers   workers
-	throttle  throttle
+	throttle  *throttle
 	refused   func(quota string)
 	observer  Observer
 	stats     stats
@@ -94,6 +95,7 @@ func NewServer(cfg Config) (*Server, error) {
 		principal: cfg.Principal,
 		refused:   cfg.Refused,
 		observer:  cmp.Or[Observer](cfg.Observer, noObserver{}),
+		throttle:  cmp.Or(cfg.Throttle.t, new(throttle)),
 		began:     time.Now(),
 		ifaces:    make(map[ifaceKey]*Interface),
 		listeners: make(map[net.Listener]struct{}),

@@ -171,7 +171,7 @@ func (c *conn) at(account string) string { return siteKey(c.addr, account) }
 type Throttle struct{ t *throttle }
 
 // Throttle returns the server's logon throttle.
-func (s *Server) Throttle() Throttle { return Throttle{&s.throttle} }
+func (s *Server) Throttle() Throttle { return Throttle{s.throttle} }
 
 // Before returns the wait before a token from remote is checked.
 func (t Throttle) Before(remote net.Addr) time.Duration {

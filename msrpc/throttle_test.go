@@ -95,6 +95,22 @@ func TestFailedLogonsAreSlowed(t *testing.T) {
 	})
 }
 
+// A second port gives no further free guesses.
+func TestSharedThrottle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := overPipes(t)
+		second := overPipes(t, func(c *Config) { c.Throttle = first.srv.Throttle() })
+		for range freeFailures {
+			if _, err := first.logon("wrong"); err == nil {
+				t.Fatal("a wrong password was accepted")
+			}
+		}
+		if took, err := second.logon("wrong"); err == nil || took < failureDelay {
+			t.Errorf("a failure on the second server took %s: %v", took, err)
+		}
+	})
+}
+
 // Behind a long queue of guesses, no logon gets a response, even on an authenticated connection.
 // Each such connection is eventually closed.
 func TestLongQueue(t *testing.T) {

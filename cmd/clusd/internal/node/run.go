@@ -138,7 +138,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	rpc, err := startServer(c, c.RPCPort, "rpc.port", msrpc.Config{
 		Interfaces: interfaces,
 		Mechanisms: svc.mechanisms, Logger: log, Audit: logs.Audit, Refused: svc.metrics.CountRefusal,
-		Observer: unsupported{svc.refusals}, Principal: "MSServerClusterMgmtAPI/" + c.NodeName,
+		Observer: unsupported{svc.refusals}, Principal: "MSServerClusterMgmtAPI/" + c.NodeName, Throttle: svc.epm.server.Throttle(),
 	})
 	if err != nil {
 		return err

@@ -104,6 +104,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	rpc := cfg.RPC
 	rpc.Interfaces, rpc.Limits = behindPipes(rpc.Interfaces), msrpc.Limits{Conns: maxPipes, ConnsPerAddr: maxPipes / 4}
+	rpc.Throttle = cfg.Throttle
 	var err error
 	if s.rpc, err = msrpc.NewServer(rpc); err != nil {
 		return nil, err
