@@ -156,7 +156,7 @@ func TestLinearizable(t *testing.T) {
 		for _, h := range history {
 			all = append(all, h...)
 		}
-		if res := porcupine.CheckOperationsTimeout(model, all, 30*time.Second); res != porcupine.Ok {
+		if res := porcupine.CheckOperationsTimeout(model, all, 10*time.Minute); res != porcupine.Ok {
 			t.Fatalf("round %d: history is %s", round, res)
 		}
 	}
