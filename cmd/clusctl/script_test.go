@@ -18,6 +18,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"clusd/internal/testnode"
 	"clusd/internal/witness/storetest"
 	"clusd/msrpc/auth"
 	"clusd/opnums/client"
@@ -141,6 +142,11 @@ func startCluster(tb testing.TB, dir string) string {
 	addr := fmt.Sprintf("127.%d.%d.1", 110+os.Getpid()>>8%80, 1+os.Getpid()%250)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute) // all scripts need it
 	cmd := exec.CommandContext(ctx, program, "dev", "--nodes", "3", "--addr", addr, "--user", clusterUser, "--password", clusterPassword, "--dir", dir)
+	agents, err := testnode.FewAgents(tb.TempDir())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	cmd.Args = append(cmd.Args, agents...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Minute
 	var stderr strings.Builder

@@ -34,5 +34,6 @@ Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 	f.BoolVar(&d.SMB, "smb", false, "serve SMB too (needs root, samba and libnss-wrapper)")
 	f.StringVar(&d.TypesDir, "types-dir", "", "directory of third-party resource types (default: that of clusd run)")
 	f.StringVar(&d.OCFDir, "ocf-dir", "", "directory of OCF agents, as PROVIDER/NAME (default: that of clusd run)")
+	f.StringVar(&d.FenceDir, "fence-dir", "", "directory of fence agents (default: that of clusd run)")
 	return cmd
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/skip"
+	"clusd/internal/testnode"
 )
 
 // demo is the cluster that the tests share.
@@ -118,7 +119,11 @@ func loopback(host int) string {
 // loopback(host), and the other nodes use the following addresses.
 func startCluster(bin, dir string, host int, args ...string) (*cluster, error) {
 	c := &cluster{dir: dir}
-	args = append(args, "--dir", dir, "--user", user, "--password", password, "--addr", loopback(host))
+	agents, err := testnode.FewAgents(dir + "-agents")
+	if err != nil {
+		return nil, err
+	}
+	args = append(append(agents, args...), "--dir", dir, "--user", user, "--password", password, "--addr", loopback(host))
 	c.cmd = exec.Command(bin, append([]string{"dev"}, args...)...)
 	c.cmd.Stderr = os.Stderr
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}

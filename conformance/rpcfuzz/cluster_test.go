@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"clusd/internal/testnode"
 )
 
 const (
@@ -57,13 +59,17 @@ func start(t *testing.T) *cluster {
 	c := &cluster{dir: t.TempDir()}
 	cmd := exec.Command(program(t, "clusd"), "dev", "--nodes", strconv.Itoa(nodes), "--dir", c.dir, "--user", user, "--password", password, "--version2",
 		"--addr", fmt.Sprintf("127.%d.%d.1", 100+pid>>8%100, 1+pid%250))
-	cmd.Stderr = os.Stderr
+	agents, err := testnode.FewAgents(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Args, cmd.Stderr = append(cmd.Args, agents...), os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
+	if err = cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -42,10 +42,11 @@ func (d *Cluster) configure(path string, i int, addr netip.Addr) (*config.Config
 
 // agrees reports whether an existing configuration has all settings that follow from the flags.
 func (d *Cluster) agrees(old, wanted *config.Config) bool {
-	types, ocf := old.ResourceDirs.Plugin, old.ResourceDirs.OCF
+	types, ocf, fence := old.ResourceDirs.Plugin, old.ResourceDirs.OCF, old.ResourceDirs.Fence
 	return old.Dir == wanted.Dir && old.NodeName == wanted.NodeName && old.NodeAddress == wanted.NodeAddress &&
 		old.EPMPort == wanted.EPMPort && old.Version2 == wanted.Version2 && (!d.SMB || old.SMB == config.SMBOn) &&
-		(!d.Version2 || len(old.UDPNetworks) > 0) && cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf
+		(!d.Version2 || len(old.UDPNetworks) > 0) &&
+		cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf && cmp.Or(d.FenceDir, fence) == fence
 }
 
 // configText returns the clusd.yaml of node i.
@@ -77,7 +78,7 @@ metrics:
 log:
   format: console
 `, dir, i, addr, mapperPort(addr), d.Version2, smb, udp, addr)
-	if d.TypesDir != "" || d.OCFDir != "" {
+	if d.TypesDir != "" || d.OCFDir != "" || d.FenceDir != "" {
 		text += "resources:\n"
 	}
 	if d.TypesDir != "" {
@@ -85,6 +86,9 @@ log:
 	}
 	if d.OCFDir != "" {
 		text += fmt.Sprintf("  ocf_dir: %q\n", d.OCFDir)
+	}
+	if d.FenceDir != "" {
+		text += fmt.Sprintf("  fence_dir: %q\n", d.FenceDir)
 	}
 	return text
 }

@@ -37,6 +37,7 @@ type Cluster struct {
 	SMB      bool
 	TypesDir string // "" keeps the default, or the setting of an earlier run
 	OCFDir   string // likewise
+	FenceDir string // likewise
 
 	IdentityGiven bool // --cluster or --persona was given
 	temporary     bool // remove Dir on exit
@@ -175,7 +176,7 @@ func (d *Cluster) check() (netip.Addr, error) {
 	case d.User == "":
 		return addr, exit.Errorf(exit.Usage, "--user: an empty name is not allowed")
 	}
-	for flag, dir := range map[string]*string{"--types-dir": &d.TypesDir, "--ocf-dir": &d.OCFDir} {
+	for flag, dir := range map[string]*string{"--types-dir": &d.TypesDir, "--ocf-dir": &d.OCFDir, "--fence-dir": &d.FenceDir} {
 		if *dir == "" {
 			continue
 		}
