@@ -320,7 +320,7 @@ func TestHalted(t *testing.T) {
 // A node that cannot stop a resource lets its lease expire, if it can be fenced. No renewal
 // restores the lease.
 func TestFence(t *testing.T) {
-	w := newWorld(t, 1)
+	w := newHastyWorld(t, 1)
 	w.group("g", "r1")
 	w.group("h", "r2")
 	m := w.list[0]
