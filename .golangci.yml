@@ -154,7 +154,7 @@ linters:
         - (io.Closer).Close
         - (io.ReadCloser).Close
     errorlint: {errorf: true}
-    exhaustive: {default-signifies-exhaustive: false, check: [switch, map]}
+    exhaustive: {default-signifies-exhaustive: false, check: [switch, mapliteral]}
     forbidigo:
       analyze-types: true
       forbid:

@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 GO_TEST := GOGC=300 go test -vet=off
 
 # Tools that are not part of the module are pinned here.
-LINT_VERSION := 2.12.2
+LINT_VERSION := 2.15.0
 VULN_VERSION := v1.1.4
 LINT := .cache/bin/golangci-lint-$(LINT_VERSION)
 
@@ -334,17 +334,14 @@ fix: $(LINT) ## format the code and apply the linters' fixes
 	@$(LINT) fmt ./...
 	@$(LINT) run --fix ./...
 
-# golangci-lint is compiled only if neither PATH nor conda-forge has this version.
+# golangci-lint is compiled only if this version is not on PATH.
 $(LINT):
 	@mkdir -p $(@D)
 	@if golangci-lint version 2>/dev/null | grep -q 'version $(LINT_VERSION) '; then \
 		ln -sf "$$(command -v golangci-lint)" $@; \
-	elif command -v micromamba > /dev/null && \
-		micromamba create -q -y -p $(CURDIR)/$@.conda --override-channels -c conda-forge golangci-lint=$(LINT_VERSION); then \
-		ln -sf $(@F).conda/bin/golangci-lint $@; \
 	else \
 		echo "installing golangci-lint $(LINT_VERSION)"; \
-		install() { GOBIN=$(CURDIR)/.cache/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION); }; \
+		install() { GOGC=300 GOBIN=$(CURDIR)/.cache/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION); }; \
 		install || install; \
 		mv .cache/bin/golangci-lint $@; \
 	fi
