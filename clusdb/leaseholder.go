@@ -47,7 +47,7 @@ type leaseHolder struct {
 	waking        atomic.Int32                // number of calls that wait in wake
 	poke          chan struct{}               // renew now
 	next          *time.Timer                 // fires when the next renewal is due
-	due           atomic.Int64                // when next fires, by Options.Clock
+	earliest      atomic.Int64                // the lease.Instant after which a heartbeat causes the next renewal
 }
 
 // bootClock reads CLOCK_BOOTTIME, which keeps running during suspend.
@@ -181,7 +181,7 @@ func (h *leaseHolder) renew() {
 // renewSoon renews now if a renewal is due before the next heartbeat. The leader then gets it with
 // the reply to this heartbeat, and can grant all leases in one round.
 func (h *leaseHolder) renewSoon() {
-	if lease.Instant(h.due.Load()) < h.db.o.Clock().Add(heartbeatTicks*h.db.tick()) {
+	if lease.Instant(h.earliest.Load()) < h.db.o.Clock() {
 		h.sendRequest()
 	}
 }
@@ -225,7 +225,8 @@ func (h *leaseHolder) renewalInterval() time.Duration {
 // request, or a report that an incarnation has ended.
 func (h *leaseHolder) sendRequest() {
 	wait, dormant := h.renewalInterval(), h.mayGoDormant()
-	h.due.Store(int64(h.db.o.Clock().Add(wait)))
+	// Each renewal causes a heartbeat. If that one could cause the next renewal, they would never stop.
+	h.earliest.Store(int64(h.db.o.Clock().Add(max(wait-heartbeatTicks*h.db.tick(), wait/5))))
 	h.next.Reset(wait)
 	self := lease.NodeID(h.db.NodeID())
 	h.mu.Lock()

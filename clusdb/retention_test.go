@@ -14,12 +14,24 @@ import (
 
 	"clusd/clusdb/internal/store"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // An idle node receives few frames, because wake-ups are the main cost of an idle machine.
 func TestIdle(t *testing.T) {
+	t.Run("default", func(t *testing.T) { testIdle(t, 0) })
+	t.Run("heartbeats are rarer than renewals", func(t *testing.T) { testIdle(t, 120) })
+}
+
+// testIdle counts the frames of an idle cluster. A threshold of 0 keeps the default.
+func testIdle(t *testing.T, threshold uint32) {
+	t.Helper()
 	bubble(t, 1, func(w *world) {
-		w.three()
+		if a, _, _ := w.three(); threshold != 0 {
+			update(t, a, func(tx *registry.Tx) error {
+				return tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold)
+			})
+		}
 		<-time.After(time.Minute)
 		w.mu.Lock()
 		w.frames = map[uint64]int{}
