@@ -92,6 +92,10 @@ LARGE := BackupOfExtremeRegistry Batches BatchOfLargeValues CallsDoNotGrow Catal
 LARGE_TESTS := Test($(shell echo $(LARGE) | tr ' ' '|'))
 RACE_TEST = CGO_ENABLED=1 $(GO_TEST) -race -short -p 3 -timeout 25m -skip '$(PROCESSES)$(if $(IN_TEST),|^$(LARGE_TESTS)$$)'
 
+# The tests of conformance/clients that `make test-system` runs against a node without the race
+# detector. The last three repeat the calls of TestSuite.
+UNRACED_CLIENTS := $(PROCESSES)|^Test(Nodes|SmbtortureClusAPI|SuiteOverLossyUDP)$$
+
 # The packages that `make test-system` runs in full under the race detector, and so need not run
 # again without it.
 FEWER := testing\.Short\(\)|^//go:build !race|^func (Test(Scripts|Document|Tshark|Mutants)|$(LARGE_TESTS)\()
@@ -163,6 +167,8 @@ test-system: ## the race detector, real clients, faults and upgrades (root; inst
 # The order of the steps of `make test-system`, which runs two at a time. The steps that load the
 # CPUs come first. Those with short leases come last, because a node that gets no CPU loses its lease.
 step-witness-tools: step-deps
+step-race-compile: step-build
+step-race-clients: step-race-compile
 step-counts step-race-clients: step-build step-deps
 step-counts: step-witness-tools
 step-race-packages: step-counts
@@ -213,16 +219,20 @@ race-packages: deps
 	@$(RACE_TEST) $(filter-out clusd/failover/detect,$(RACE))
 	@$(RACE_TEST) -cpu 1 ./failover/detect
 
+# Fills the build cache while the Debian packages are installed. The race detector needs gcc.
+race-compile:
+	@if command -v gcc > /dev/null; then CGO_ENABLED=1 GOGC=300 go build -race -o /dev/null ./cmd/clusd; fi
+
 race-clients: deps
 	@CGO_ENABLED=1 GOGC=300 go build -race -o .cache/race/clusd ./cmd/clusd
-	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -vet=off -count=1 -timeout 25m -skip '$(PROCESSES)' ./conformance/clients
+	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -vet=off -count=1 -timeout 25m -skip '$(if $(IN_TEST),$(UNRACED_CLIENTS),$(PROCESSES))' ./conformance/clients
 
 # The tests detect hangs with their own timeouts, so -timeout can be generous for slow machines.
 
-# In `make test-system`, race-clients has already run the client tests outside PROCESSES.
+# In `make test-system`, race-clients has already run the tests outside UNRACED_CLIENTS.
 clients: $(READY) ## real clients against bin/clusd: rpcclient, smbtorture, impacket, go-msrpc, tshark
 	@go test -vet=off -count=1 -timeout 15m -tags wire ./msrpc
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m $(if $(IN_TEST),-run '$(PROCESSES)') ./conformance/clients
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m $(if $(IN_TEST),-run '$(UNRACED_CLIENTS)') ./conformance/clients
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -vet=off -count=1 -timeout 40m ./conformance/rpcfuzz
 	@go run ./conformance/session -bin bin -out /dev/null
 
@@ -378,6 +388,6 @@ help: ## print this list
 		/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross databases deps faults fix fuzz fuzz-rpc \
-	generated help install lint management mutants other-systems package package-test portable race race-clients race-packages realms resources \
+	generated help install lint management mutants other-systems package package-test portable race race-clients race-compile race-packages realms resources \
 	bench-console console console-check console-deps console-test \
 	run session smbtorture soak test test-system test-vm unit vet vuln witness witness-tools
