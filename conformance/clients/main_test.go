@@ -36,6 +36,9 @@ const (
 	password    = "Pa$$w0rd-1"
 )
 
+// allAgents has the OCF agents that the documents use. Most clusters get only a few of them.
+const allAgents = "/usr/lib/ocf/resource.d"
+
 func TestMain(m *testing.M) {
 	code, err := runTests(m)
 	if err != nil {
@@ -60,7 +63,7 @@ func runTests(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 1, err
 	}
-	demo, err = startCluster(bin, filepath.Join(dir, "state"), 1, "--version2")
+	demo, err = startCluster(bin, filepath.Join(dir, "state"), 1, "--version2", "--ocf-dir", allAgents)
 	if err != nil {
 		return 1, err
 	}
@@ -83,6 +86,7 @@ func checkTools() error {
 		{"/usr/bin/rpcclient", "smbclient"},
 		{"/usr/bin/smbtorture", "samba-testsuite"},
 		{"/usr/bin/tshark", "tshark"},
+		{allAgents, "resource-agents"},
 		{"/usr/bin/text2pcap", "wireshark-common"},
 		{"/usr/lib/python3/dist-packages/impacket", "python3-impacket"},
 	} {

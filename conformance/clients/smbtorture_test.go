@@ -119,7 +119,7 @@ func TestSmbtortureClusAPI(t *testing.T) {
 // startAlone starts a cluster for one test.
 func startAlone(t *testing.T, host, nodes int) *cluster {
 	t.Helper()
-	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), host, "--nodes", strconv.Itoa(nodes), "--ocf-dir", "/usr/lib/ocf/resource.d")
+	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), host, "--nodes", strconv.Itoa(nodes), "--ocf-dir", allAgents)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 )
 
-// FewAgents returns the flags that limit `clusd dev` to three harmless OCF agents, where
+// FewAgents returns the flags that limit `clusd dev` to the OCF agents Dummy and Stateful, where
 // those are installed. It creates their directories in dir.
 //
 // A machine for system tests has over 200 agents. Each is a resource type, which slows down every
@@ -14,7 +14,7 @@ import (
 func FewAgents(dir string) (flags []string, err error) {
 	ocf, fence := filepath.Join(dir, "ocf"), filepath.Join(dir, "fence")
 	err = errors.Join(os.MkdirAll(filepath.Join(ocf, "heartbeat"), 0o755), os.MkdirAll(fence, 0o755))
-	for _, name := range []string{"heartbeat/Dummy", "heartbeat/Stateful", "heartbeat/pingd"} {
+	for _, name := range []string{"heartbeat/Dummy", "heartbeat/Stateful"} {
 		agent := filepath.Join("/usr/lib/ocf/resource.d", name)
 		if _, missing := os.Stat(agent); missing != nil {
 			continue
