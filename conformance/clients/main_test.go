@@ -36,8 +36,11 @@ const (
 	password    = "Pa$$w0rd-1"
 )
 
-// allAgents has the OCF agents that the documents use. Most clusters get only a few of them.
-const allAgents = "/usr/lib/ocf/resource.d"
+// The directories of the agents that the documents use. Most clusters get only a few agents.
+const (
+	allAgents   = "/usr/lib/ocf/resource.d"
+	fenceAgents = "/usr/sbin"
+)
 
 func TestMain(m *testing.M) {
 	code, err := runTests(m)
@@ -63,7 +66,7 @@ func runTests(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 1, err
 	}
-	demo, err = startCluster(bin, filepath.Join(dir, "state"), 1, "--version2", "--ocf-dir", allAgents)
+	demo, err = startCluster(bin, filepath.Join(dir, "state"), 1, "--version2", "--ocf-dir", allAgents, "--fence-dir", fenceAgents)
 	if err != nil {
 		return 1, err
 	}
@@ -87,6 +90,7 @@ func checkTools() error {
 		{"/usr/bin/smbtorture", "samba-testsuite"},
 		{"/usr/bin/tshark", "tshark"},
 		{allAgents, "resource-agents"},
+		{fenceAgents + "/fence_ipmilan", "fence-agents"},
 		{"/usr/bin/text2pcap", "wireshark-common"},
 		{"/usr/lib/python3/dist-packages/impacket", "python3-impacket"},
 	} {
