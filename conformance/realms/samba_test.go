@@ -215,7 +215,7 @@ func TestSambaDomain(t *testing.T) {
 			w.ntlmServed(`CORP\`+user, password)
 		}
 	})
-	run("SMB", (*world).smbOfDomain)
+	run("SMB", func(w *world) { w.smbOfDomain(admin) })
 	run("documents", func(w *world) {
 		w.allow(w.sidOf("user", "alice"))
 		w.typeIn("CLIENT")

@@ -37,11 +37,11 @@ func (w *world) readsRegistry(cache string) {
 	}
 }
 
-// smbOfDomain is a part of TestSambaDomain, after reader has got read access.
-func (w *world) smbOfDomain() {
+// smbOfDomain is a part of TestSambaDomain, after reader has got read access. admin is the ticket
+// cache of the domain's administrator.
+func (w *world) smbOfDomain(admin string) {
 	w.logged("serving SMB")
 	w.write("node/reports/smb.log", logText, 0o600)
-	admin := w.ticket(domainAdmin, adminPass)
 	for _, dialect := range []string{"NT1", "SMB2_10", "SMB3_11"} {
 		w.fetchLog(admin, nodeHost, logText, "--option=client min protocol=NT1", "--max-protocol="+dialect)
 	}
