@@ -90,15 +90,19 @@ func (c *cluster) keepsSecret(resource string, secret location.Secret) {
 	}
 }
 
-// awaitMetric waits until a series of the leader is positive, or until it is zero.
+// awaitMetric waits until a series is positive on some node, or until it is zero on some node. A
+// node with an open session does not notice a wrong password.
 func (c *cluster) awaitMetric(series string, positive bool) {
 	c.tb.Helper()
-	c.wait(func() error {
-		value, err := c.WaitLeader(c.tb).Metric(series)
-		if err == nil && value > 0 != positive {
-			err = fmt.Errorf("%s is %v", series, value)
+	c.wait(func() (all error) {
+		for _, n := range c.Nodes {
+			value, err := n.Metric(series)
+			if err == nil && value > 0 == positive {
+				return nil
+			}
+			all = errors.Join(all, err, fmt.Errorf("%s is %v on %s", series, value, n))
 		}
-		return err
+		return all
 	})
 }
 
