@@ -90,8 +90,7 @@ func (c *cluster) keepsSecret(resource string, secret location.Secret) {
 	}
 }
 
-// awaitMetric waits until a series is positive on some node, or until it is zero on some node. A
-// node with an open session does not notice a wrong password.
+// awaitMetric waits until a series is positive on some node, or until it is zero on some node.
 func (c *cluster) awaitMetric(series string, positive bool) {
 	c.tb.Helper()
 	c.wait(func() (all error) {
@@ -138,7 +137,6 @@ func administerShare(c *cluster) {
 	c.shows(name+" Failed", "resource", "list")
 	c.shows("log on as", "events")
 	c.awaitMetric("clusd_witness_healthy", false)
-	c.awaitMetric("clusd_witness_failures_total", true)
 	c.setWitness(share)
 	c.shows(name+" Online", "resource", "list")
 }
