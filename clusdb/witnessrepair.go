@@ -83,6 +83,7 @@ func (k *witnessKeeper) setFormatError(err error) {
 	defer k.mu.Unlock()
 	if k.formatError = ""; err != nil {
 		k.formatError = proxy.Describe(err)
+		k.counters.Failures.Add(1)
 	}
 }
 

@@ -137,6 +137,7 @@ func administerShare(c *cluster) {
 	c.shows(name+" Failed", "resource", "list")
 	c.shows("log on as", "events")
 	c.awaitMetric("clusd_witness_healthy", false)
+	c.awaitMetric("clusd_witness_failures_total", true)
 	c.setWitness(share)
 	c.shows(name+" Online", "resource", "list")
 }
