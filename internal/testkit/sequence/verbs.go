@@ -1,0 +1,172 @@
+package sequence
+
+// Verb names a fault, its repair, or an action of an administrator.
+type Verb string
+
+// Wait lets time pass. It is the only verb that a Cluster never sees.
+const Wait Verb = "wait"
+
+// Faults of the network. They add up until Heal.
+const (
+	Cut         Verb = "cut"          // the nodes reach only each other, and no witness
+	Split       Verb = "split"        // like Cut, but both sides reach the witness
+	CutLink     Verb = "cut-link"     // two nodes lose each other, and both reach all others
+	Mute        Verb = "mute"         // what the nodes send is lost
+	Deafen      Verb = "deafen"       // what is sent to the nodes is lost
+	LosePackets Verb = "lose-packets" // every link loses a fifth of its packets
+	Heal        Verb = "heal"
+
+	CutWitness  Verb = "cut-witness" // the nodes cannot reach the witness
+	HealWitness Verb = "heal-witness"
+)
+
+// Faults of machines and processes.
+const (
+	Kill     Verb = "kill"      // SIGKILL to clusd alone, followed by the service's `clusd sweep`
+	PowerOff Verb = "power-off" // all processes end silently, and what was not synced is lost
+	Stop     Verb = "stop"      // an orderly stop of clusd
+	Start    Verb = "start"     // starts clusd, and does not wait until it serves
+	Reload   Verb = "reload"    // a new clusd adopts the guardian and the resources
+
+	Pause  Verb = "pause" // SIGSTOP to clusd
+	Resume Verb = "resume"
+
+	HangGuardian   Verb = "hang-guardian" // SIGSTOP to the guardian
+	ResumeGuardian Verb = "resume-guardian"
+	KillGuardian   Verb = "kill-guardian"
+
+	HangHost   Verb = "hang-host" // SIGSTOP to the resource hosts
+	ResumeHost Verb = "resume-host"
+	KillHost   Verb = "kill-host"
+
+	SkewClock Verb = "skew-clock" // the clock changes its rate, within the assumed drift
+	Fail      Verb = "fail"       // a resource of the group crashes
+)
+
+// Faults of the disk that holds a node's database. They add up until MendDisk.
+const (
+	StallDisk Verb = "stall-disk" // no write completes
+	SlowDisk  Verb = "slow-disk"
+	FillDisk  Verb = "fill-disk"
+	MendDisk  Verb = "mend-disk"
+)
+
+// Actions of an administrator. The cluster may refuse each, or leave it unanswered.
+const (
+	Move         Verb = "move" // the group to the node
+	Switchover   Verb = "switchover"
+	Drain        Verb = "drain"
+	Undrain      Verb = "undrain"
+	Offline      Verb = "offline"
+	Online       Verb = "online"
+	Maintain     Verb = "maintain" // maintenance mode for the group
+	Unmaintain   Verb = "unmaintain"
+	KeepApart    Verb = "keep-apart"    // a hard affinity rule for groups 1 and 2
+	KeepTogether Verb = "keep-together" // likewise; it replaces the other rule
+	DropRule     Verb = "drop-rule"
+	Evict        Verb = "evict"
+	Join         Verb = "join" // an evicted node joins with an empty database; no effect on a member
+)
+
+// arity is the number of nodes that a verb takes.
+type arity uint8
+
+const (
+	noNode arity = iota
+	oneNode
+	twoNodes
+	someNodes // one or more
+)
+
+// trait is a set of facts about a verb.
+type trait uint8
+
+const (
+	ofGroup       trait = 1 << iota // it takes a group
+	byAdmin                         // an administrator asks for it
+	harmless                        // all nodes still run and reach each other
+	needsWitness                    // it applies only to a cluster with a witness
+	simulatedOnly                   // real nodes cannot do it
+	realOnly                        // the simulation cannot do it
+)
+
+// definition is what the parser, the generator and Run know of a verb.
+type definition struct {
+	verb   Verb
+	nodes  arity
+	traits trait
+	undo   Verb // ends its effect; "" if the cluster must recover without help
+	weight int  // its share of the random steps; 0 for a verb that only undoes another
+}
+
+func (d definition) has(t trait) bool { return d.traits&t != 0 }
+
+// vocabulary lists the verbs. Run undoes what is left of a sequence in this order: a disk must
+// work before a process can start, and the nodes must run before an administrator can act.
+var vocabulary = []definition{
+	{verb: Wait, traits: harmless},
+
+	{StallDisk, someNodes, harmless, MendDisk, 6},
+	{SlowDisk, someNodes, harmless, MendDisk, 3},
+	{FillDisk, oneNode, harmless, MendDisk, 3},
+	{MendDisk, someNodes, harmless, "", 0},
+
+	{Cut, someNodes, 0, Heal, 8},
+	{Split, someNodes, 0, Heal, 5},
+	{CutLink, twoNodes, 0, Heal, 3},
+	{Mute, oneNode, 0, Heal, 3},
+	{Deafen, oneNode, 0, Heal, 3},
+	{LosePackets, noNode, 0, Heal, 2},
+	{Heal, noNode, harmless, "", 0},
+	{CutWitness, someNodes, harmless | needsWitness, HealWitness, 6},
+	{HealWitness, someNodes, harmless | needsWitness, "", 0},
+
+	{Pause, oneNode, 0, Resume, 4},
+	{Resume, someNodes, harmless, "", 0},
+	{HangGuardian, oneNode, 0, ResumeGuardian, 3},
+	{ResumeGuardian, someNodes, harmless, "", 0},
+	{KillGuardian, oneNode, 0, "", 2},
+	{HangHost, oneNode, realOnly, ResumeHost, 2},
+	{ResumeHost, someNodes, harmless | realOnly, "", 0},
+	{KillHost, oneNode, 0, "", 2},
+	{Kill, someNodes, 0, Start, 6},
+	{PowerOff, someNodes, 0, Start, 8},
+	{Stop, someNodes, 0, Start, 4},
+	{Start, someNodes, harmless, "", 0},
+	{Reload, oneNode, 0, "", 3},
+	{SkewClock, oneNode, harmless | simulatedOnly, "", 2},
+	{Fail, noNode, ofGroup, "", 2},
+
+	{Evict, oneNode, byAdmin, Join, 2},
+	{Join, someNodes, byAdmin, "", 0},
+	{Drain, oneNode, byAdmin, Undrain, 3},
+	{Undrain, someNodes, byAdmin, "", 0},
+	{KeepApart, noNode, byAdmin, DropRule, 1},
+	{KeepTogether, noNode, byAdmin, DropRule, 1},
+	{DropRule, noNode, byAdmin, "", 0},
+	{Maintain, noNode, byAdmin | ofGroup, Unmaintain, 2},
+	{Unmaintain, noNode, byAdmin | ofGroup, "", 0},
+	{Offline, noNode, byAdmin | ofGroup, Online, 2},
+	{Online, noNode, byAdmin | ofGroup, "", 0},
+	{Move, oneNode, byAdmin | ofGroup, "", 4},
+	{Switchover, oneNode, byAdmin, "", 4},
+}
+
+// lookUp returns the definition of a verb.
+func lookUp(v Verb) (definition, bool) {
+	for _, d := range vocabulary {
+		if d.verb == v {
+			return d, true
+		}
+	}
+	return definition{}, false
+}
+
+// is reports whether the verb has a trait.
+func (v Verb) is(t trait) bool {
+	d, _ := lookUp(v)
+	return d.has(t)
+}
+
+// ByAdministrator reports whether the verb is an action of an administrator rather than a fault.
+func (v Verb) ByAdministrator() bool { return v.is(byAdmin) }
