@@ -43,20 +43,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// count returns short for `make unit`, whole for `make soak`, and otherwise normal.
+// count returns short under -short, whole for `make soak`, and otherwise normal.
 func count(short, normal, whole int) int {
 	if testing.Short() {
 		normal = short
 	}
 	return soak.Count(normal, whole)
-}
-
-// long skips a slow test of disks or sizes in `make unit` and under the race detector.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("slow; make counts runs it")
-	}
 }
 
 // rounds iterates up to count. In `make soak` it may also be limited by time.
@@ -258,7 +250,6 @@ func reopened(t *testing.T, dir string, a *acked) {
 
 // TestCrashPoints kills the process at each crash point on a write's way to the disk.
 func TestCrashPoints(t *testing.T) {
-	long(t)
 	t.Parallel()
 	for _, point := range []string{
 		"before log append", "after log append", "before badger commit", "after badger commit",

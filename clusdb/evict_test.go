@@ -3,7 +3,6 @@ package clusdb
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -368,26 +367,6 @@ func TestForcedState(t *testing.T) {
 		if n := s.Nodes[id]; n.Up || n.Since != 0 || n.Role != want {
 			t.Errorf("node %d is %+v", id, n)
 		}
-	}
-}
-
-// A database directory that is a mount point cannot be renamed. That is reported before anything is
-// copied.
-func TestMountPoint(t *testing.T) {
-	t.Parallel()
-	dir := mounted(t, "-t", "tmpfs", "tmpfs")
-	if err := Form(dir, FormOptions{Cluster: "CLUS1", Node: "NODE1", Interfaces: loopback()}); err != nil {
-		t.Fatal(err)
-	}
-	_, aside := SetAside(dir, "evicted")
-	_, forced := ForceQuorum(dir, testLog(t))
-	for _, err := range []error{aside, forced} {
-		if err == nil || !strings.Contains(err.Error(), "is a mount point") {
-			t.Error(err)
-		}
-	}
-	if _, err := os.Stat(disk.FreshDir(dir)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a copy was made: %v", err)
 	}
 }
 

@@ -35,7 +35,6 @@ func large(reads bool) func(tx *registry.Tx) error {
 // A newly forked child briefly holds all files of this process. That must not keep a database from
 // opening.
 func TestOpenWhileStarting(t *testing.T) {
-	long(t)
 	t.Parallel()
 	dir := formed(t)
 	stop := make(chan struct{})

@@ -27,7 +27,6 @@ func view(tb testing.TB, db *DB, fn func(tx *registry.Tx) error) {
 }
 
 func TestDepth(t *testing.T) {
-	long(t)
 	db := opened(t, formed(t))
 	name := strings.Repeat("n", registry.MaxKeyName)
 	id := registry.Root
@@ -61,7 +60,6 @@ func TestDepth(t *testing.T) {
 }
 
 func TestValueSize(t *testing.T) {
-	long(t)
 	db := opened(t, formed(t))
 	for _, n := range []int{registry.MaxValueSize, registry.HeadDataSize + 1, registry.HeadDataSize, 0, registry.MaxValueSize - 1, 3} {
 		data := bytes.Repeat([]byte{byte(n % 251)}, n)
@@ -120,7 +118,6 @@ func TestValueSize(t *testing.T) {
 
 // A key with the maximum number of values can be deleted by one command.
 func TestManyValues(t *testing.T) {
-	long(t)
 	db := opened(t, formed(t))
 	var id registry.KeyID
 	update(t, db, func(tx *registry.Tx) (err error) { id, _, err = tx.CreateKey(registry.Root, "Many", nil); return err })
@@ -156,7 +153,6 @@ func TestManyValues(t *testing.T) {
 
 // TestManyKeys enumerates 100,000 subkeys of one key in order with a cursor.
 func TestManyKeys(t *testing.T) {
-	long(t)
 	db := opened(t, formed(t))
 	const batch = 10000
 	total := count(2*batch, 10*batch, 10*batch)

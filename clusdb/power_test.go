@@ -1,3 +1,5 @@
+//go:build system || long
+
 package clusdb
 
 import (
@@ -7,44 +9,15 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/internal/raftlog"
-	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
-	"clusd/clusdb/registry"
 )
-
-// run runs a system command. It skips the test if the command is missing or not permitted.
-func run(t *testing.T, name string, args ...string) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root for " + name)
-	}
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skip("needs " + name)
-	}
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-// mounted mounts a file system until the test ends.
-func mounted(t *testing.T, args ...string) string {
-	t.Helper()
-	dir := t.TempDir()
-	run(t, "mount", append(args, dir)...)
-	t.Cleanup(func() { exec.Command("umount", "-l", dir).Run() })
-	return dir
-}
 
 // image creates an empty ext4 file system in a file.
 func image(t *testing.T) string {
@@ -114,7 +87,6 @@ func equalFiles(t *testing.T, a, b string) bool {
 // acknowledged writes survive. In some rounds, part of Badger's files is written back before the
 // cut, starting with the newest memtable's log.
 func TestPowerCut(t *testing.T) {
-	long(t)
 	t.Parallel()
 	img := image(t)
 	disk := mounted(t, "-o", "loop", img)
@@ -170,7 +142,6 @@ func TestPowerCut(t *testing.T) {
 // After a failed write, the kernel reports the error once and then serves the data from its cache.
 // The next process must write that data to the disk before it relies on it.
 func TestPowerCutAfterFailedSync(t *testing.T) {
-	long(t)
 	t.Parallel()
 	img := image(t)
 	dir := filepath.Join(mounted(t, "-o", "loop", img), logDir)
@@ -227,7 +198,6 @@ func wipe(t *testing.T, img string, block []byte) (n int) {
 
 // The files that Join creates are durable when it returns.
 func TestPowerCutAfterJoin(t *testing.T) {
-	long(t)
 	first, addr, _ := shifted(t)
 	img := image(t)
 	dir, own := filepath.Join(mounted(t, "-o", "loop", img), "db"), freeAddr(t)
@@ -240,23 +210,6 @@ func TestPowerCutAfterJoin(t *testing.T) {
 	waitReady(t, linked(t, filepath.Join(mounted(t, "-o", "loop", copied), "db"), own))
 }
 
-// A log whose creation fails is not left behind, so that creating the replica can be retried.
-func TestLogCreationIsAtomic(t *testing.T) {
-	t.Parallel()
-	dir, id := filepath.Join(t.TempDir(), logDir), &pb.LogID{Copy: 2}
-	m := &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1))}
-	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err == nil {
-		t.Fatal("a snapshot record without members was accepted")
-	}
-	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("left behind: %v", err)
-	}
-	m.ConfState = &raftpb.ConfState{Voters: []uint64{1}}
-	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err != nil {
-		t.Error(err)
-	}
-}
-
 // writeBack syncs the newest memtable log, as the kernel might.
 func writeBack(t *testing.T, tree string) {
 	t.Helper()
@@ -267,46 +220,4 @@ func writeBack(t *testing.T, tree string) {
 	if err := disk.SyncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
-}
-
-// A store that has lost the end of an older memtable is not trusted.
-func TestTreeGap(t *testing.T) {
-	t.Parallel()
-	dir := formed(t)
-	db := opened(t, dir)
-	update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, "before", "1") })
-	if err := db.snapshotter.snapshot(); err != nil {
-		t.Fatal(err)
-	}
-	from := db.node.log.SnapshotIndex()
-	for i := range 5 {
-		update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, fmt.Sprint("after", i), "1") })
-	}
-	// Delete the applied-index record of the second write, as if it had been in the lost part.
-	s := db.tree.Load()
-	if _, err := store.LastMark(s.Badger, from); err != nil {
-		t.Fatal(err)
-	}
-	skipped := s.Applied() + 2
-	m := db.mark(t)
-	m.Index, m.Prev = skipped, skipped-1
-	putMark(t, s.Badger, m)
-	if _, err := store.LastMark(s.Badger, from); err == nil || !strings.Contains(err.Error(), "lost the changes") {
-		t.Fatalf("the gap was not detected: %v", err)
-	}
-	if err := db.Close(); err != nil {
-		t.Fatal(err)
-	}
-	db = opened(t, dir) // rebuilds the store
-	if _, err := os.Stat(filepath.Join(dir, treeDir+".bad")); err != nil {
-		t.Fatal(err)
-	}
-	view(t, db, func(tx *registry.Tx) error {
-		for _, name := range []string{"before", "after0", "after4"} {
-			if v, err := tx.String(registry.Root, name); err != nil || v != "1" {
-				return fmt.Errorf("%s is %q: %w", name, v, err)
-			}
-		}
-		return nil
-	})
 }

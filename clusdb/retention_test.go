@@ -192,7 +192,6 @@ func TestCompaction(t *testing.T) {
 // A store with many SSTables is rebuilt from its snapshot, although no compaction runs during a
 // rebuild.
 func TestLargeSnapshot(t *testing.T) {
-	long(t)
 	t.Parallel()
 	dir := formed(t)
 	fill := func(from, to int) {

@@ -202,9 +202,6 @@ func TestTotalOutage(t *testing.T) {
 	t.Parallel()
 	for _, profile := range timing.Names() {
 		t.Run(profile, func(t *testing.T) {
-			if testing.Short() && profile != timing.Fast {
-				t.Skip("minutes of virtual time take too long under the race detector")
-			}
 			bubble(t, 1, func(w *world) {
 				a, b, c := w.three()
 				constants := w.useProfile(a, profile)

@@ -8,12 +8,16 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/internal/store"
+	"clusd/clusdb/pb"
 	"clusd/clusdb/registry"
 )
 
@@ -22,7 +26,6 @@ import (
 // that snapshot are kept.
 func TestReadersKeepVersions(t *testing.T) {
 	t.Parallel()
-	long(t)
 	in := defaultInternals()
 	in.logLimit = 1 << 30
 	db := openedAs(t, formed(t), in)
@@ -131,7 +134,6 @@ func TestReadersRace(t *testing.T) {
 // A store that is rebuilt from a snapshot has the same records.
 func TestSnapshotRoundTrip(t *testing.T) {
 	t.Parallel()
-	long(t)
 	dir := formed(t)
 	db := opened(t, dir)
 	r := rand.New(rand.NewPCG(7, 8))
@@ -190,7 +192,6 @@ func TestSnapshotRoundTrip(t *testing.T) {
 // be present after reopening.
 func TestLarge(t *testing.T) {
 	t.Parallel()
-	long(t)
 	dir := formed(t)
 	shortened := make(chan struct{}, 16)
 	in := defaultInternals()
@@ -250,4 +251,63 @@ func TestLarge(t *testing.T) {
 		t.Errorf("segments %v: %v", segs, err)
 	}
 	check(opened(t, dir))
+}
+
+// A log whose creation fails is not left behind, so that creating the replica can be retried.
+func TestLogCreationIsAtomic(t *testing.T) {
+	t.Parallel()
+	dir, id := filepath.Join(t.TempDir(), logDir), &pb.LogID{Copy: 2}
+	m := &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1))}
+	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err == nil {
+		t.Fatal("a snapshot record without members was accepted")
+	}
+	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("left behind: %v", err)
+	}
+	m.ConfState = &raftpb.ConfState{Voters: []uint64{1}}
+	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err != nil {
+		t.Error(err)
+	}
+}
+
+// A store that has lost the end of an older memtable is not trusted.
+func TestTreeGap(t *testing.T) {
+	t.Parallel()
+	dir := formed(t)
+	db := opened(t, dir)
+	update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, "before", "1") })
+	if err := db.snapshotter.snapshot(); err != nil {
+		t.Fatal(err)
+	}
+	from := db.node.log.SnapshotIndex()
+	for i := range 5 {
+		update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, fmt.Sprint("after", i), "1") })
+	}
+	// Delete the applied-index record of the second write, as if it had been in the lost part.
+	s := db.tree.Load()
+	if _, err := store.LastMark(s.Badger, from); err != nil {
+		t.Fatal(err)
+	}
+	skipped := s.Applied() + 2
+	m := db.mark(t)
+	m.Index, m.Prev = skipped, skipped-1
+	putMark(t, s.Badger, m)
+	if _, err := store.LastMark(s.Badger, from); err == nil || !strings.Contains(err.Error(), "lost the changes") {
+		t.Fatalf("the gap was not detected: %v", err)
+	}
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	db = opened(t, dir) // rebuilds the store
+	if _, err := os.Stat(filepath.Join(dir, treeDir+".bad")); err != nil {
+		t.Fatal(err)
+	}
+	view(t, db, func(tx *registry.Tx) error {
+		for _, name := range []string{"before", "after0", "after4"} {
+			if v, err := tx.String(registry.Root, name); err != nil || v != "1" {
+				return fmt.Errorf("%s is %q: %w", name, v, err)
+			}
+		}
+		return nil
+	})
 }

@@ -130,13 +130,6 @@ func (w *storeWorld) incident(db *DB) (text string) {
 	return text
 }
 
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("slow under the race detector")
-	}
-}
-
 // The survivor of a crash or a stop keeps its lease and all writes. While both nodes are up, a write
 // does not touch the store.
 func TestStorePairSurvives(t *testing.T) {
@@ -175,7 +168,6 @@ func TestStorePairSurvives(t *testing.T) {
 // content returns under a new raft ID.
 func TestStoreFaults(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 2, func(w *storeWorld) {
 		fail := func(f witnesstest.Fault, users ...uint64) func() { return func() { w.store.Fail(f, users...) } }
 		for _, c := range []struct {
@@ -219,7 +211,6 @@ func TestStoreFaults(t *testing.T) {
 // After a cut in one or both directions, exactly one node goes on. A node without a carrier loses.
 func TestStorePartition(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 2, func(w *storeWorld) {
 		for _, c := range []struct {
 			cuts              [][2]uint64
@@ -253,7 +244,6 @@ func TestStorePartition(t *testing.T) {
 // Four nodes and a store survive the loss of two at once, even with the leader among them.
 func TestStoreFourNodes(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 4, func(w *storeWorld) {
 		w.set(w.node(1), "n", 1)
 		w.crash(1)
@@ -299,7 +289,6 @@ func TestStoreColdStart(t *testing.T) {
 // A leader whose disk stalls hands over, although the store cannot commit its probe.
 func TestStoreStalledLeader(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	bubble(t, 1, func(world *world) {
 		var d disks
 		world.hook = d.hook
@@ -313,7 +302,6 @@ func TestStoreStalledLeader(t *testing.T) {
 // A store can be tested, refused, moved, given new credentials and removed.
 func TestSetWitness(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 2, func(w *storeWorld) {
 		a, ctx, second := w.node(1), w.t.Context(), WitnessStore{Name: "W", Location: []byte("second:secret"), LatencyBudget: 100 * time.Millisecond}
 		if p, err := a.TestWitness(ctx, []byte("first")); err != nil || len(p) != 2 || p[1].Name != "NODE2" || p[1].Latency != 20*time.Millisecond {
@@ -363,7 +351,6 @@ func TestSetWitness(t *testing.T) {
 // A restored cluster keeps its witness.
 func TestStoreRestore(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 2, func(w *storeWorld) {
 		r, a := w.restoreCluster(w.bare(), archiveOf(t, w.node(1)), RestoreOptions{Node: "NODE1"})
 		w.follow(a, 2)
@@ -377,7 +364,6 @@ func TestStoreRestore(t *testing.T) {
 // A clone of a cluster leaves the original's witness alone.
 func TestStoreRestoreAsClone(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	storeBubble(t, 2, func(w *storeWorld) {
 		backup, image := archiveOf(t, w.node(1)), w.store.Image()
 		w.options = nil // the clone has a key of its own

@@ -98,7 +98,6 @@ func TestDiskSignOfLife(t *testing.T) {
 // Without a usable copy, a disk acts as a share does.
 func TestDiskWithoutCopy(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	diskBubble(t, func(w *storeWorld) {
 		w.crash(2)
 		w.mustWrite(w.node(1))
@@ -126,7 +125,6 @@ func TestDiskWithoutCopy(t *testing.T) {
 // left always goes on from the disk, and no client sees the database go back.
 func TestDiskInVirtualTime(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 	seeds := 1
 	if soak.Wanted() {
 		seeds = 300

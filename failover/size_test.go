@@ -10,9 +10,6 @@ import (
 // TestSizeOfSteps checks that each step fits into one database command (4 MiB) when 10,000
 // resources start and lose their node.
 func TestSizeOfSteps(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	const nodes, groups, each, limit = 64, 1000, 10, 3 << 20
 	c := Config{Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{}, Groups: map[string]*GroupConfig{}, Resources: map[string]*ResourceConfig{}}
 	for n := range uint32(nodes) {

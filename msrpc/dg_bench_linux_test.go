@@ -13,12 +13,10 @@ import (
 
 const benchServerVariable = "MSRPC_BENCH_SERVER"
 
-// BenchmarkDatagramServer is the server process of BenchmarkDatagramAgainstTCP. It prints its
-// addresses, and then its CPU time for each line of input.
-func BenchmarkDatagramServer(b *testing.B) {
-	if os.Getenv(benchServerVariable) == "" {
-		b.Skip("only BenchmarkDatagramAgainstTCP runs this")
-	}
+// runBenchServer is the server process of BenchmarkDatagramAgainstTCP. It prints its addresses, and
+// then its CPU time for each line of input.
+func runBenchServer(b *testing.B) {
+	b.Helper()
 	f := overTCP(b)
 	report := os.NewFile(3, "report")
 	fmt.Fprintln(report, f.addr, overUDP(b, f))
@@ -37,7 +35,7 @@ func startBenchServer(b *testing.B) (tcp, udp string, cpu func() float64) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	cmd := exec.Command(os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkDatagramServer$", "-test.benchtime=1x", "-test.cpuprofile="+os.Getenv("SERVER_PROFILE"))
+	cmd := exec.Command(os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkDatagramAgainstTCP$", "-test.benchtime=1x", "-test.cpuprofile="+os.Getenv("SERVER_PROFILE"))
 	cmd.Env, cmd.ExtraFiles = append(os.Environ(), benchServerVariable+"=1"), []*os.File{w}
 	ask, _ := cmd.StdinPipe()
 	if err = cmd.Start(); err != nil {
@@ -95,6 +93,10 @@ func directCalls(b *testing.B, address string, stub []byte) func() ([]byte, erro
 // BenchmarkDatagramAgainstTCP compares the server's CPU time for a signed call over UDP with that for
 // a sealed call over TCP. An iteration makes 1,000 calls of each kind.
 func BenchmarkDatagramAgainstTCP(b *testing.B) {
+	if os.Getenv(benchServerVariable) != "" { // the process that startBenchServer starts
+		runBenchServer(b)
+		return
+	}
 	const calls = 1000
 	tcpAddress, udpAddress, cpu := startBenchServer(b)
 	tcp := (&fixture{t: b, addr: tcpAddress}).bound(sealedNTLM())

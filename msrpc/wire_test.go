@@ -1,4 +1,4 @@
-//go:build wire
+//go:build system || long
 
 // These tests run Samba's and impacket's clients against a server on port 135 of a loopback
 // address. They need root and the Debian packages samba-testsuite and python3-impacket.
@@ -18,6 +18,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 	"github.com/rs/zerolog"
 
+	"clusd/internal/testkit/need"
 	"clusd/msrpc/ndr"
 )
 
@@ -57,6 +58,7 @@ func (p *policies) Serve(c *Call) error {
 // wireServer serves an endpoint mapper and some interfaces that clients know.
 func wireServer(t *testing.T) {
 	t.Helper()
+	need.Root(t, "to listen on port 135")
 	serve := func(addr string, cfg Config) uint16 {
 		cfg.Mechanisms, cfg.Principal = testMechanisms(), "host/node1"
 		cfg.Logger = zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.ErrorLevel)
@@ -101,11 +103,8 @@ func wireServer(t *testing.T) {
 
 func run(t *testing.T, env []string, name string, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Fatalf("%v: install samba-testsuite and python3-impacket", err)
-	}
-	cmd := exec.CommandContext(t.Context(), path, args...)
+	need.Programs(t, name)
+	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -13,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/resmon/guard"
 )
 
@@ -31,9 +33,10 @@ type node struct {
 	stop   chan struct{}
 }
 
-// shortDir makes a directory that is short enough for sockets.
+// shortDir makes the directory of a node, with a name that is short enough for sockets.
 func shortDir(t *testing.T) string {
 	t.Helper()
+	need.Root(t, "for the cgroups of a node")
 	dir, err := os.MkdirTemp("/tmp", "rm") //nolint:usetesting // sockets need a short name
 	if err != nil {
 		t.Fatal(err)
@@ -219,7 +222,6 @@ func faultyResource(id string, pairs ...string) Resource {
 
 // root returns the parent cgroup of the scopes.
 func (n *node) root() string {
-	skip.UnlessRoot(n.t, "to create cgroups")
 	// The root stays the same even while the guardian is being replaced.
 	text, _ := os.ReadFile(filepath.Join(n.dir, guard.RootOf))
 	var root struct{ Cgroup string }

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -9,9 +11,6 @@ import (
 
 // Every page of the guardian's program is resident and locked, so that it needs no disk to act.
 func TestGuardianIsLockedInMemory(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("locking memory needs root")
-	}
 	status := newNode(t, nil).Status()
 	if !status.Locked {
 		t.Fatal("the guardian reports that its memory is not locked")

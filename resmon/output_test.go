@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -13,7 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/output"
-	"clusd/internal/skip"
 	"clusd/resmon/guard"
 )
 
@@ -105,7 +106,6 @@ func TestOutputOfFailures(t *testing.T) {
 
 // A program that has dropped its privileges can open its standard error by name.
 func TestOutputOfOtherUser(t *testing.T) {
-	skip.UnlessRoot(t, "to change the user")
 	n := newNode(t, keepOutput)
 	r := shellApp(`exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "echo by name >/dev/stderr"`)
 	if got := n.failure(r); !strings.HasSuffix(got, `status 0; last output: "by name"`) {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -16,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/resmon/guard"
 )
 
@@ -44,8 +46,7 @@ func newProc(t *testing.T, dir string, change func(*Options)) *proc {
 func newProcIn(t *testing.T, dir string, attr *syscall.SysProcAttr, by []string, change func(*Options)) *proc {
 	t.Helper()
 	if attr != nil && attr.Unshareflags != 0 {
-		skip.UnlessRoot(t, "to create namespaces")
-		skip.UnlessInstalled(t, "ip", "losetup", "mount", "nsenter")
+		need.Programs(t, "ip", "losetup", "mount", "nsenter")
 	}
 	o := Options{Dir: dir, Peers: dir, StopBudget: testStop, HostMemory: 256 << 20}
 	if change != nil {
@@ -191,7 +192,6 @@ func (p *proc) online(r Resource) {
 // apps brings several kinds of application online and returns their root cgroup.
 func (p *proc) apps() (cgroup string) {
 	p.t.Helper()
-	skip.UnlessRoot(p.t, "to create cgroups")
 	separate := app("separate", "sleep")
 	separate.SeparateMonitor = true
 	all := []Resource{app("plain", "sleep"), app("daemon", "fork"), app("stubborn", "ignore-term", "fork"), separate}

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -13,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/resmon/scope"
 )
 
@@ -21,7 +23,7 @@ import (
 // processes.
 func strays(t *testing.T) func() string {
 	t.Helper()
-	skip.UnlessRoot(t, "to create cgroups")
+	need.Root(t, "to create cgroups")
 	dir, err := scope.NewCgroup(fmt.Sprintf("test-stray-%d", os.Getpid()))
 	if err != nil {
 		t.Fatal(err)

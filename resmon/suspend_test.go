@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resmon
 
 import (
@@ -27,7 +29,7 @@ func newLapsingNode(t *testing.T, change func(*Options)) lapsingNode {
 		}
 	})
 	if !n.Status().Cgroups {
-		t.Skip("suspension needs a writable cgroup v2 hierarchy")
+		t.Fatal("suspension needs a writable cgroup v2 hierarchy")
 	}
 	return lapsingNode{n}
 }

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package regf
 
 import (
@@ -11,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 func hiveFile(t *testing.T, root *Key) string {
@@ -52,7 +54,7 @@ func submatches(pattern string, text []byte) (found []string) {
 }
 
 func TestHivexReadsHive(t *testing.T) {
-	skip.UnlessInstalled(t, "hivexml", "hivexget")
+	need.Programs(t, "hivexml", "hivexget")
 	tree := sortTree(largeTree(t))
 	path := hiveFile(t, tree)
 	xml := output(t, "hivexml", path)
@@ -74,7 +76,7 @@ func TestHivexReadsHive(t *testing.T) {
 }
 
 func TestLibregfReadsHive(t *testing.T) {
-	skip.UnlessInstalled(t, "regfinfo", "regfexport")
+	need.Programs(t, "regfinfo", "regfexport")
 	tree := sortTree(largeTree(t))
 	path := hiveFile(t, tree)
 	if info := string(output(t, "regfinfo", path)); !strings.Contains(info, "1.5") || strings.Contains(info, "corrupted") {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -18,6 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"clusd/internal/testkit/need"
 	"clusd/internal/testnode"
 	"clusd/internal/witness/storetest"
 	"clusd/msrpc/auth"
@@ -32,9 +35,8 @@ func TestMain(m *testing.M) {
 // in fresh, on the unchanged cluster; most others in parallel; those that pause nodes; the test
 // with many groups; and those that shut the cluster down.
 func TestScripts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster")
-	}
+	need.Root(t, "for OCF agents, which keep their state under /run")
+	need.Programs(t, "hivexget", "hivexml", "/usr/lib/ocf/resource.d/heartbeat/Stateful")
 	dir := t.TempDir()
 	hosts := startCluster(t, dir)
 	for _, node := range []string{"node1", "node2", "node3"} {
@@ -51,12 +53,6 @@ func TestScripts(t *testing.T) {
 		testscript.Run(t, testscript.Params{
 			Dir:  scripts,
 			Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"until": until, "get": get, "shown": matches},
-			Condition: func(name string) (bool, error) {
-				if name != "root" {
-					return false, fmt.Errorf("unknown condition %q", name)
-				}
-				return os.Geteuid() == 0, nil
-			},
 			Setup: func(env *testscript.Env) error {
 				env.Setenv("CLUSCTL_HOST", hosts)
 				first, _, _ := strings.Cut(hosts, ":")
@@ -123,11 +119,6 @@ func get(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), text, 0o600))
 }
-
-const (
-	clusterUser     = "admin"
-	clusterPassword = "Scripts-1-Scripts"
-)
 
 // startCluster starts clusd dev and returns its nodes as hosts, the second one first.
 func startCluster(tb testing.TB, dir string) string {

@@ -483,3 +483,8 @@ func TestCompatCalls(t *testing.T) {
 		}
 	}
 }
+
+const (
+	clusterUser     = "admin"
+	clusterPassword = "Scripts-1-Scripts"
+)

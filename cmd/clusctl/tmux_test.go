@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -11,16 +13,13 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // TestTerminal runs status and top in tmux at 80 and 200 columns. No line may exceed the width, the
 // important text must be visible, and top must restore the terminal. It also tests the prompts.
 func TestTerminal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster")
-	}
-	skip.UnlessInstalled(t, "tmux", "bash")
+	need.Programs(t, "tmux", "bash")
 	hosts := startCluster(t, t.TempDir())
 	bin := filepath.Join(t.TempDir(), "clusctl")
 	if out, err := exec.Command("go", "build", "-o", bin, ".").CombinedOutput(); err != nil {
@@ -41,9 +40,13 @@ func TestTerminal(t *testing.T) {
 		}
 	}
 	// Wait until new nodes have their votes and the groups are online.
-	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); {
-		if out, err := run("status"); err == nil && strings.Contains(out, "survives the loss of any one node") {
+	for limit := time.Now().Add(time.Minute); ; {
+		out, err := run("status")
+		if err == nil && strings.Contains(out, "survives the loss of any one node") {
 			break
+		}
+		if time.Now().After(limit) {
+			t.Fatalf("the nodes get no votes: %v\n%s", err, out)
 		}
 	}
 	for _, width := range []string{"80", "200"} {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -26,7 +28,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/testnode"
 )
 
@@ -68,7 +70,6 @@ func readBackup(t *testing.T, path string) *archive.Archive {
 // A node is backed up while it runs and after it has stopped, and the archives give a resource's
 // files back.
 func TestBackupOnNode(t *testing.T) {
-	testnode.SkipIfShort(t)
 	m, out := newMachine(t, "n1", testnode.Address(91)), t.TempDir()
 	fails := func(code int, message string, args ...string) {
 		t.Helper()
@@ -160,7 +161,6 @@ func (m *machine) checkNodeFiles(a *archive.Archive, identity age.Identity) {
 
 // A running node replaces its scheduled archives, and reports them in its metrics.
 func TestScheduledBackups(t *testing.T) {
-	testnode.SkipIfShort(t)
 	m, dir := newMachine(t, "n1", testnode.Address(93)), t.TempDir()
 	m.appendConfig("backup: {every: 1s, keep: 1, dir: " + dir + "}\nmetrics: {listen: " + m.address + ":3345}\n")
 	m.do("form", "--name", "c1")
@@ -199,8 +199,8 @@ func TestScheduledBackups(t *testing.T) {
 
 // A backup does not take the space that the database needs.
 func TestBackupLeavesTheReserve(t *testing.T) {
-	skip.UnlessRoot(t, "to mount")
-	skip.UnlessInstalled(t, "unshare", "mount")
+	need.Root(t, "to mount")
+	need.Programs(t, "unshare", "mount")
 	config, dir := testNode(t, testnode.Address(94))
 	const script = `set -e; mkdir "$2"; mount -t tmpfs -o size=700m,mode=700 none "$2"; "$0" form --name c1 --config "$1"
 mount -o remount,size=500m "$2"; "$0" backup create "$3" --local --config "$1"; "$0" backup prepare --local --config "$1" || ls -A "$2/backup"`

@@ -1,18 +1,16 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,9 +19,8 @@ import (
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"golang.org/x/sys/unix"
 
+	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -168,25 +165,6 @@ func TestNothingFormed(t *testing.T) {
 	wantFailure(t, exit.Database, dir+missing, "run", "--config", config)
 }
 
-// A disk mounted directly on db/ is refused at setup, while it is still easy to mount it elsewhere.
-func TestMountedDatabase(t *testing.T) {
-	skip.UnlessRoot(t, "to mount")
-	skip.UnlessInstalled(t, "unshare", "mount")
-	config, dir := testNode(t, testnode.Address(1))
-	db := filepath.Join(dir, "db")
-	if err := os.MkdirAll(db, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for _, args := range [][]string{{"form", "--name", "c1"}, {"join", testnode.Address(1), "--token", "x"}} {
-		args = append([]string{"--mount", "sh", "-c", `mount -t tmpfs none "$0" && mkdir "$0/lost+found" && exec "$@"`, db, program}, args...)
-		out, err := exec.CommandContext(t.Context(), "unshare", append(args, "--config", config)...).CombinedOutput()
-		if exitErr := (*exec.ExitError)(nil); !errors.As(err, &exitErr) || exitErr.ExitCode() != exit.Database ||
-			!strings.Contains(string(out), db+" is a mount point, where a database cannot be set aside: mount that disk at "+dir) {
-			t.Errorf("%v: %s", err, out)
-		}
-	}
-}
-
 // The configured node name must match the database.
 func TestOtherNode(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
@@ -223,55 +201,6 @@ func TestMovedFiles(t *testing.T) {
 	wantFailure(t, exit.Access, `the node .* is not running: no cluster database there: .* if dir was changed, stop clusd, move all its files, and start it`, "reload", "--config", config)
 }
 
-// A node started as a service waits for its address, as after a power failure, and can be stopped
-// while it waits.
-func TestAddressComes(t *testing.T) {
-	const absent, advice = "no adapter has node.address: waiting for it", "set node.address in clusd.yaml"
-	for _, last := range []string{absent, "serving"} {
-		if last != absent {
-			skip.UnlessRoot(t, "to create a network namespace")
-			skip.UnlessInstalled(t, "ip", "unshare", "nsenter")
-		}
-		cmd := exec.Command(program, "run", "--config", moved(t))
-		if last != absent {
-			cmd = exec.Command("unshare", append([]string{"--net", "sh", "-c", `ip link set lo up && exec "$0" "$@"`}, cmd.Args...)...)
-		}
-		socket := filepath.Join(t.TempDir(), "notify")
-		manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer manager.Close()
-		cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket)
-		said := map[string]int{}
-		follow(t, cmd, func(line logLine) {
-			said[line.Message]++
-			switch line.Message {
-			case last:
-				_ = cmd.Process.Signal(syscall.SIGTERM)
-			case absent:
-				if !strings.Contains(line.Error, advice) {
-					t.Errorf("logged %+v", line)
-				}
-				add := []string{"--net", "--target", strconv.Itoa(cmd.Process.Pid), "ip", "addr", "add", "192.0.2.1/32", "dev", "lo"}
-				if out, addErr := exec.Command("nsenter", add...).CombinedOutput(); addErr != nil {
-					t.Errorf("%v: %s", addErr, out)
-				}
-			}
-		})
-		if said[absent] != 1 || said[last] != 1 {
-			t.Errorf("logged %v", said)
-		}
-		status := make([]byte, 4096)
-		if err = manager.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-			t.Fatal(err)
-		}
-		if n, err := manager.Read(status); err != nil || !strings.HasPrefix(string(status[:n]), "STATUS=waiting: 192.0.2.1 ") {
-			t.Errorf("first notified %q, %v", status[:n], err)
-		}
-	}
-}
-
 func TestPortInUse(t *testing.T) {
 	l, err := net.Listen("tcp", testnode.Address(2)+":0")
 	if err != nil {
@@ -301,25 +230,6 @@ func TestDamagedDatabase(t *testing.T) {
 	}
 	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; in a cluster of one node, use clusd restore cluster`, "run", "--config", config)
 	wantFailure(t, exit.Database, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
-}
-
-// A user without permission gets a permission error, not a claim that the database is missing.
-func TestForceQuorumUnprivileged(t *testing.T) {
-	config, dir := formedNode(t, testnode.Address(1))
-	if err := os.Chmod(dir, 0); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.Chmod(dir, 0o700) }) // to be removed
-	args := []string{program, "run", "--force-quorum", "--confirm", "n1", "--config", config}
-	if os.Getuid() == 0 {
-		skip.UnlessInstalled(t, "setpriv")
-		args = append([]string{"setpriv", "--bounding-set=-dac_override,-dac_read_search"}, args...)
-	}
-	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
-	want := "clusd: only root may read the database in " + dir + "/db: use sudo\n"
-	if exitErr := (*exec.ExitError)(nil); !errors.As(err, &exitErr) || exitErr.ExitCode() != exit.Access || string(out) != want {
-		t.Errorf("%v\n%s\nwant %d\n%s", err, out, exit.Access, want)
-	}
 }
 
 // A database that only lacks its key is not reported as damaged, and quorum is not forced on it.
@@ -511,50 +421,31 @@ func TestExitCodesDocumented(t *testing.T) {
 	}
 }
 
-// logLine is a line of the log as JSON.
-type logLine struct{ Level, Time, Node, Sub, Message, Error string }
-
-// follow runs a node, which must exit successfully within a minute, and passes each log line to
-// see.
-func follow(t *testing.T, cmd *exec.Cmd, see func(logLine)) {
-	t.Helper()
-	out, err := cmd.StderrPipe()
-	if err != nil {
+// --node and --addr must match the configuration file, and create it if it is missing.
+func TestNodeFlags(t *testing.T) {
+	enter := func(*config.Config) error { return nil }
+	configPath, dir := testNode(t, testnode.Address(33))
+	form := []string{"form", "--name", "c1", "--config", configPath}
+	wantFailure(t, exit.Config, `--node: n2 is not node.name of `+configPath+`, N1`, append(form, "--node", "n2")...)
+	wantFailure(t, exit.Config, `--addr: 127.0.0.9 is not node.address of `+configPath+`, .*`, append(form, "--addr", "127.0.0.9")...)
+	if _, stderr, code := clusd(t, "", append(form, "--node", "n1", "--addr", testnode.Address(33))...); code != 0 {
+		t.Fatal(stderr)
+	}
+	wantFailure(t, exit.Access, `the node with its state in `+dir+` is not running: systemctl restart clusd, or clusd run`, "status", "--config", configPath)
+	missing := filepath.Join(t.TempDir(), "etc", "clusd.yaml")
+	wantFailure(t, exit.Usage, `(?s).*node.name: "-x" is not allowed.*`, "form", "--name", "c1", "--config", missing, "--node", "-x", "--addr", "127.0.0.9")
+	// A failed command leaves no file behind that would conflict with the corrected command.
+	made := []string{"form", "--config", missing, "--node", "n7", "--addr"}
+	wantFailure(t, exit.Usage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
+	wantFailure(t, exit.Config, `192.0.2.1 is not an address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
+	if _, err := os.Stat(missing); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a configuration is left: %v", err)
+	}
+	if err := withNodeConfig(missing, "n7", "127.0.0.9", enter); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	kill := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
-	defer kill.Stop()
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		var line logLine
-		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
-			t.Errorf("%v: %s", err, lines.Text())
-		}
-		if line.Level == "" || line.Time == "" || line.Node != "N1" || line.Sub == "" {
-			t.Errorf("not all of a line: %s", lines.Text())
-		}
-		see(line)
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Error(err)
-	}
-}
-
-// Without a terminal the log is JSON and names the subsystem of each line. A node runs without a
-// service manager.
-func TestRunLogsJSON(t *testing.T) {
-	config, _ := formedNode(t, testnode.Address(8))
-	cmd := exec.Command(program, "run", "--config", config)
-	seen := map[string]bool{}
-	follow(t, cmd, func(line logLine) {
-		seen[line.Sub+": "+line.Message] = true
-		if line.Message == "serving" {
-			_ = cmd.Process.Signal(syscall.SIGTERM)
-		}
-	})
-	if !seen["msrpc: serving"] || !seen["msrpc: stopping"] {
-		t.Errorf("logged only %v", seen)
+	c, err := config.Load(missing)
+	if err != nil || c.NodeName != "N7" || c.NodeAddress.String() != "127.0.0.9" || c.NodePort != 3344 {
+		t.Errorf("made %+v, %v", c, err)
 	}
 }

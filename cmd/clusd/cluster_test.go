@@ -1,10 +1,10 @@
+//go:build system || long
+
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testnode"
 )
@@ -39,7 +38,6 @@ func statusUntil(t *testing.T, config, want string) []string {
 
 // clusd dev makes three nodes; a killed one is seen as down, and a stopped cluster comes up again.
 func TestDevThreeNodes(t *testing.T) {
-	testnode.SkipIfShort(t)
 	dir := t.TempDir()
 	config := func(i string) string { return filepath.Join(dir, "node"+i, "clusd.yaml") }
 	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testnode.Address(31))
@@ -68,7 +66,6 @@ func TestDevThreeNodes(t *testing.T) {
 
 // A node keeps sending gossip while it slowly stops its resources, so no network appears to fail.
 func TestHeardWhileStopping(t *testing.T) {
-	testnode.SkipIfShort(t)
 	dir, clusctl := t.TempDir(), filepath.Join(filepath.Dir(program), "clusctl")
 	slow := filepath.Join(dir, "slow")
 	script := "#!/bin/sh\ntrap 'trap \"\" TERM; sleep 8; exit' TERM\nwhile :; do sleep 0.1; done\n"
@@ -121,34 +118,5 @@ func TestHeardWhileStopping(t *testing.T) {
 	statusUntil(t, file(leader, "clusd.yaml"), `(?m)^`+leaver+` .* down `)
 	if log := testnode.ReadFile(t, file(leader, "clusd.log"))[before:]; strings.Contains(log, "is Failed") {
 		t.Errorf("the leader says\n%s", log)
-	}
-}
-
-// --node and --addr must match the configuration file, and create it if it is missing.
-func TestNodeFlags(t *testing.T) {
-	enter := func(*config.Config) error { return nil }
-	configPath, dir := testNode(t, testnode.Address(33))
-	form := []string{"form", "--name", "c1", "--config", configPath}
-	wantFailure(t, exit.Config, `--node: n2 is not node.name of `+configPath+`, N1`, append(form, "--node", "n2")...)
-	wantFailure(t, exit.Config, `--addr: 127.0.0.9 is not node.address of `+configPath+`, .*`, append(form, "--addr", "127.0.0.9")...)
-	if _, stderr, code := clusd(t, "", append(form, "--node", "n1", "--addr", testnode.Address(33))...); code != 0 {
-		t.Fatal(stderr)
-	}
-	wantFailure(t, exit.Access, `the node with its state in `+dir+` is not running: systemctl restart clusd, or clusd run`, "status", "--config", configPath)
-	missing := filepath.Join(t.TempDir(), "etc", "clusd.yaml")
-	wantFailure(t, exit.Usage, `(?s).*node.name: "-x" is not allowed.*`, "form", "--name", "c1", "--config", missing, "--node", "-x", "--addr", "127.0.0.9")
-	// A failed command leaves no file behind that would conflict with the corrected command.
-	made := []string{"form", "--config", missing, "--node", "n7", "--addr"}
-	wantFailure(t, exit.Usage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
-	wantFailure(t, exit.Config, `192.0.2.1 is not an address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
-	if _, err := os.Stat(missing); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a configuration is left: %v", err)
-	}
-	if err := withNodeConfig(missing, "n7", "127.0.0.9", enter); err != nil {
-		t.Fatal(err)
-	}
-	c, err := config.Load(missing)
-	if err != nil || c.NodeName != "N7" || c.NodeAddress.String() != "127.0.0.9" || c.NodePort != 3344 {
-		t.Errorf("made %+v, %v", c, err)
 	}
 }

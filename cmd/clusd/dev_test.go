@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -20,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/testnode"
 	"clusd/opnums/client"
 )
@@ -43,7 +45,6 @@ func startDev(t *testing.T, args ...string) *devRun {
 
 func startDevAs(t *testing.T, cmd *exec.Cmd) *devRun {
 	t.Helper()
-	testnode.SkipIfShort(t)
 	d := &devRun{cmd: cmd}
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {
@@ -116,22 +117,11 @@ func TestDevStops(t *testing.T) {
 
 // Without permission for port 135, clusd dev uses another port and prints it.
 func TestDevWithoutPrivilege(t *testing.T) {
-	args := []string{program, "dev", "--addr", testnode.Address(7)}
-	if os.Getuid() == 0 {
-		skip.UnlessInstalled(t, "setpriv")
-		args = append([]string{"setpriv", "--bounding-set=-net_bind_service"}, args...)
-	}
-	d := startDevAs(t, exec.Command(args[0], args[1:]...))
-	first, err := strconv.Atoi(strings.TrimSpace(testnode.ReadFile(t, "/proc/sys/net/ipv4/ip_unprivileged_port_start")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if first <= 135 {
-		if !strings.Contains(d.ready, " epm=135 ") {
-			t.Errorf("any process may bind port 135, but: %s", d.ready)
-		}
-		return
-	}
+	need.Root(t, "to create a network namespace")
+	need.Programs(t, "ip", "unshare", "setpriv")
+	// In a new network namespace, port 135 is privileged whatever the machine's setting.
+	const script = `ip link set lo up && exec setpriv --bounding-set=-net_bind_service "$0" "$@"`
+	d := startDevAs(t, exec.Command("unshare", "--net", "sh", "-c", script, program, "dev", "--addr", testnode.Address(7)))
 	port := regexp.MustCompile(` epm=(\d+) `).FindStringSubmatch(d.ready)
 	if port == nil || port[1] == "135" || !strings.Contains(d.said, "the endpoint mapper is on port "+port[1]) {
 		t.Errorf("got\n%s%s", d.said, d.ready)
@@ -252,6 +242,7 @@ func TestLogFormat(t *testing.T) {
 
 // Without root, make deps names the missing packages.
 func TestMissingPackages(t *testing.T) {
+	need.Programs(t, "make")
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "id"), []byte("#!/bin/sh\necho 1000\n"), 0o700); err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -51,7 +53,6 @@ func TestErrorWithBlockedStderr(t *testing.T) {
 
 // A node runs its groups and reloads while its log is blocked, and survives the exit of the reader.
 func TestNodeWithBlockedStderr(t *testing.T) {
-	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(53))
 	m.do("form", "--name", "c1", "--timing", "fast")
 	started := filepath.Join(t.TempDir(), "started")

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -10,14 +12,14 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // A node announces the addresses of its adapters, except for resource addresses and adapters
 // without a link.
 func TestPeerAddresses(t *testing.T) {
-	skip.UnlessRoot(t, "to create a network namespace")
-	skip.UnlessInstalled(t, "ip", "unshare")
+	need.Root(t, "to create a network namespace")
+	need.Programs(t, "ip", "unshare")
 	config, dir := testNode(t, "10.0.0.1")
 	const script = `ip link add eth0 type veth peer name far0 && ip link set far0 up && ip link set eth0 up
 ip addr add 10.0.0.1/24 dev eth0 && ip addr add 10.0.0.100/32 dev eth0 preferred_lft 0

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -9,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/testnode"
 )
 
 // All threads of a node have a higher priority than applications. Resource hosts run at application
 // priority.
 func TestPriority(t *testing.T) {
-	skip.UnlessRoot(t, "to raise priorities")
-	skip.UnlessInstalled(t, "ps")
+	need.Root(t, "to raise priorities")
+	need.Programs(t, "ps")
 	d := startDev(t, "--dir", t.TempDir(), "--addr", testnode.Address(61))
 	wrong := "nobody has looked"
 	for limit := time.Now().Add(time.Minute); wrong != "" && time.Now().Before(limit); { // a process sets its priority after it has started
@@ -71,9 +73,8 @@ func wrongPriority(t *testing.T) string {
 // wantAutogroup checks the nice value of the session that a process leads.
 func wantAutogroup(t *testing.T, command string) {
 	t.Helper()
-	if _, err := os.Stat("/proc/self/autogroup"); err != nil {
-		t.Skipf("the kernel has no autogroups: %v", err)
-	}
+	_, err := os.Stat("/proc/self/autogroup")
+	need.Kernel(t, "autogroups", err)
 	out, err := exec.Command("ps", "-eo", "pid,args").Output()
 	if err != nil {
 		t.Fatal(err)

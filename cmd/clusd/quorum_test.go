@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -123,7 +125,6 @@ func (m *machine) token() string { m.t.Helper(); return strings.TrimSpace(m.do("
 // Two nodes with a witness survive the loss of any one of the three. Then the witness is evicted,
 // and a node leaves and rejoins with a new ID.
 func TestPairWithWitness(t *testing.T) {
-	testnode.SkipIfShort(t)
 	a, b, w := newMachine(t, "n1", testnode.Address(41)), newMachine(t, "n2", testnode.Address(42)), newMachine(t, "w", testnode.Address(43))
 	a.do("form", "--name", "c1", "--timing", "fast")
 	a.start("run")
@@ -229,7 +230,6 @@ func TestJoinRefused(t *testing.T) {
 
 // One of three nodes continues alone in a new epoch, and the others rejoin it.
 func TestForceQuorum(t *testing.T) {
-	testnode.SkipIfShort(t)
 	dir := t.TempDir()
 	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testnode.Address(45))
 	nodes := make([]*machine, 3)

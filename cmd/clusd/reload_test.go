@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -36,7 +38,6 @@ func (m *machine) application(line string) {
 
 // A stopping node lets its resources shut down, even if that takes longer than a lease and a poll.
 func TestStopIsPatient(t *testing.T) {
-	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(52))
 	m.do("form", "--name", "c1", "--timing", "fast")
 	log := filepath.Join(t.TempDir(), "log")
@@ -72,7 +73,6 @@ func TestStopIsPatient(t *testing.T) {
 
 // If the incarnation has ended during a reload, the new process restarts the resources.
 func TestReloadTooLate(t *testing.T) {
-	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(48))
 	m.do("form", "--name", "c1", "--timing", "fast")
 	dir := t.TempDir()

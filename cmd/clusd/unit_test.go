@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -10,7 +9,6 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -102,16 +100,6 @@ func TestUnitFile(t *testing.T) {
 	if said, set := strings.Count(document, "\n| `CAP_"), len(strings.Fields(unit["CapabilityBoundingSet"])); said != set {
 		t.Errorf("docs/security.md has %d capabilities, the unit %d", said, set)
 	}
-	t.Run("systemd-analyze", func(t *testing.T) {
-		skip.UnlessInstalled(t, "systemd-analyze")
-		// systemd-analyze prints problems even if it succeeds. The binary is not installed here.
-		out, _ := exec.Command("systemd-analyze", "verify", "--man=no", "clusd.service").CombinedOutput()
-		for line := range strings.Lines(string(out)) {
-			if !strings.Contains(line, "is not executable") {
-				t.Error(line)
-			}
-		}
-	})
 }
 
 // A service that is stopped during a reload does not execute the new binary.

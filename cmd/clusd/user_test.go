@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -44,7 +46,6 @@ func (m *machine) logOn(user, password string) (call func() error) {
 // An account is added, changed and removed once for all nodes. The accounts of users.json can be
 // moved in, and a node without quorum still lets administrators log on.
 func TestClusterAccounts(t *testing.T) {
-	testnode.SkipIfShort(t)
 	t.Setenv("SUDO_USER", "carol")
 	a, b, c := newMachine(t, "n1", testnode.Address(71)), newMachine(t, "n2", testnode.Address(72)), newMachine(t, "n3", testnode.Address(73))
 	a.do("form", "--name", "c1")

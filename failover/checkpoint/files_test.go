@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/testkit/need"
 )
 
 // lay creates files under dir: "name" is a file, "name/" a directory and "name@" a symbolic link.
@@ -72,16 +74,16 @@ func take(t *testing.T, path string) []file {
 	return list
 }
 
-// TestRestore checks that files, owners and modes are restored, and that nothing else changes.
-func TestRestore(t *testing.T) {
+func TestRestore(t *testing.T) { testRestore(t, os.Getuid(), os.Getgid()) }
+
+// testRestore checks that files, owners and modes are restored, and that nothing else changes. Some
+// of the files belong to the given user and group.
+func testRestore(t *testing.T, uid, gid int) {
+	t.Helper()
 	one, two := t.TempDir(), t.TempDir()
 	lay(t, one, map[string]string{"app/conf": "first", "app/empty": "", "app/sub/deep": "x", "app/none/": "", "app.conf": "single"})
-	owner := 0
-	if os.Getuid() == 0 {
-		owner = 1234
-		if err := errors.Join(os.Chown(one+"/app/conf", owner, owner), os.Chown(one+"/app/sub", owner, 0)); err != nil {
-			t.Fatal(err)
-		}
+	if err := errors.Join(os.Chown(one+"/app/conf", uid, gid), os.Chown(one+"/app/sub", uid, -1)); err != nil {
+		t.Fatal(err)
 	}
 	if err := errors.Join(os.Chmod(one+"/app/conf", 0o600|fs.ModeSetuid), os.Chmod(one+"/app/sub", 0o710)); err != nil {
 		t.Fatal(err)
@@ -252,7 +254,7 @@ func TestAccessControlLists(t *testing.T) {
 	}
 	err := errors.Join(unix.Setxattr(dir+"/listed/a", acls[0], acl, 0), unix.Setxattr(dir+"/down", acls[1], acl, 0))
 	if errors.Is(err, unix.ENOTSUP) {
-		t.Skip("this file system has no access control lists")
+		need.Kernel(t, "access control lists on this file system", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -13,14 +13,6 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// SkipIfShort skips a test that starts nodes when the tests run with -short.
-func SkipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("left to make counts")
-	}
-}
-
 // Address returns the nth loopback address of this test process. Concurrent test processes use
 // different ranges.
 func Address(n int) string {

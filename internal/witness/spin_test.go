@@ -1,3 +1,5 @@
+//go:build system || long
+
 package witness
 
 import (
@@ -8,14 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 func TestSpinModel(t *testing.T) {
-	skip.UnlessInstalled(t, "spin", "gcc")
-	if testing.Short() {
-		t.Skip("compiles a verifier for each case")
-	}
+	need.Programs(t, "spin", "gcc")
 	tests := []struct{ macros, want string }{
 		{"-DDISK", ""},
 		{"-DEPOCHS -DENTRIES=2", ""},

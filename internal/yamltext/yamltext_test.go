@@ -3,7 +3,6 @@ package yamltext
 import (
 	"errors"
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -124,27 +123,6 @@ func TestMarshal(t *testing.T) {
 	}{Z: []any{"192.0.2.1", "1", 1, 1.5, true, nil, map[string]string{"k": "/a b"}}, B: []int{}})
 	if want := "z:\n- 192.0.2.1\n- \"1\"\n- 1\n- 1.5\n- true\n- null\n- k: /a b\nb: []\n"; err != nil || string(out) != want {
 		t.Errorf("got %v\n%s", err, out)
-	}
-}
-
-// PyYAML implements YAML 1.1, which has the most implicit types.
-func TestMarshalForPyYAML(t *testing.T) {
-	if exec.Command("python3", "-c", "import yaml").Run() != nil {
-		t.Skip("needs python3-yaml")
-	}
-	out, err := Marshal(awkward)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command("python3", "-c", "import sys, yaml\nfor s in yaml.safe_load(sys.stdin.buffer): print(s.encode().hex())")
-	cmd.Stdin = strings.NewReader(string(out))
-	got, err := cmd.CombinedOutput()
-	want := ""
-	for _, s := range awkward {
-		want += fmt.Sprintf("%x\n", s)
-	}
-	if err != nil || string(got) != want {
-		t.Errorf("%v\ngot\n%s\nwant\n%s", err, got, want)
 	}
 }
 

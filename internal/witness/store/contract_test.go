@@ -1,3 +1,5 @@
+//go:build system || long
+
 //nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package store
 
@@ -12,9 +14,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"os"
 	"path"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,63 +25,6 @@ import (
 	"clusd/internal/witness/location"
 	"clusd/internal/witness/storetest"
 )
-
-const (
-	childArgument = "serve-store"
-	cluster       = "5b1c5a0e-7d0f-4c56-9a41-3f2f0e6d8c11"
-)
-
-func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == childArgument {
-		if Serve(os.Stdin, os.Stdout) != nil {
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
-	os.Exit(m.Run())
-}
-
-// newNode returns the opener of another node.
-func newNode(tb testing.TB) *Opener {
-	tb.Helper()
-	return &Opener{Args: []string{"store.test", childArgument}, LockFile: filepath.Join(tb.TempDir(), "lock")}
-}
-
-func openOn(tb testing.TB, o *Opener, l location.Location) witness.Store {
-	tb.Helper()
-	s, err := o.Open(tb.Context(), cluster, l.Encode())
-	must(tb, err)
-	tb.Cleanup(func() { s.Close() })
-	return s
-}
-
-// open opens a store in a new process, as another node.
-func open(tb testing.TB, l location.Location) witness.Store {
-	tb.Helper()
-	return openOn(tb, newNode(tb), l)
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
-func wantError(t *testing.T, err error, text string) {
-	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Fatalf("got %v, want an error with %q", err, text)
-	}
-}
-
-var key = []byte("key of the cluster")
-
-// format makes a witness with the given ID.
-func format(ctx context.Context, s witness.Store, id uint64) (witness.Header, error) {
-	h := witness.Header{Epoch: 1, ID: id, Slots: 8, SectorSize: s.SectorSize()}
-	return h, witness.Format(ctx, s, h, key)
-}
 
 // eachStore calls fn for every kind of store. The server is nil for a directory and a disk.
 func eachStore[T interface {
@@ -94,9 +37,6 @@ func eachStore[T interface {
 		"samba": storetest.Samba, "azurite": storetest.Azurite, "seaweedfs": storetest.SeaweedFS,
 	} {
 		t.Run(name, func(t T) {
-			if testing.Short() {
-				t.Skip("starts a server")
-			}
 			s := start(t, storetest.Host{})
 			fn(t, s.Location, s)
 		})
@@ -107,7 +47,7 @@ func TestContract(t *testing.T) {
 	eachStore(t, func(t *testing.T, l location.Location, server *storetest.Server) {
 		t.Parallel()
 		if !t.Run("missing", func(t *testing.T) { testMissing(t, l) }) {
-			return
+			t.FailNow()
 		}
 		t.Run("writers", func(t *testing.T) { testWriters(t, l) })
 		t.Run("votes", func(t *testing.T) { testVotes(t, l, 3) })

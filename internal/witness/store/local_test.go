@@ -1,3 +1,5 @@
+//go:build system || long
+
 package store
 
 import (
@@ -15,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/witness/location"
 	"clusd/internal/witness/storetest"
 )
@@ -53,7 +55,7 @@ func TestDirectoryRefusals(t *testing.T) {
 }
 
 func TestTmpfsIsRefused(t *testing.T) {
-	skip.UnlessRoot(t, "to mount a file system")
+	need.Root(t, "to mount a file system")
 	dir := t.TempDir()
 	must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, ""))
 	defer unix.Unmount(dir, unix.MNT_DETACH)
@@ -62,7 +64,7 @@ func TestTmpfsIsRefused(t *testing.T) {
 }
 
 func TestDiskKeepsForeignData(t *testing.T) {
-	skip.UnlessInstalled(t, "mkfs.ext4", "mkswap")
+	need.Programs(t, "mkfs.ext4", "mkswap")
 	l := storetest.Disk(t)
 	s := open(t, l)
 	const wipe = "dd if=/dev/zero of=%[1]s bs=1M count=2 oflag=direct; "
@@ -125,7 +127,7 @@ func TestDiskAreas(t *testing.T) {
 }
 
 func TestDiskIsFoundByItsPartition(t *testing.T) {
-	skip.UnlessInstalled(t, "partx")
+	need.Programs(t, "partx")
 	l := storetest.Disk(t)
 	device, err := filepath.EvalSymlinks(l.Address)
 	must(t, err)
@@ -137,9 +139,8 @@ func TestDiskIsFoundByItsPartition(t *testing.T) {
 	must(t, os.WriteFile(device, mbr, 0))
 	shell(t, "partx --add %s", device)
 	defer shell(t, "partx --delete %s", device)
-	if _, err = os.Stat(device + "p1"); err != nil {
-		t.Skipf("needs a /dev in which partitions appear: %v", err)
-	}
+	_, err = os.Stat(device + "p1")
+	need.Kernel(t, "a /dev in which partitions appear", err)
 	l.Address = fmt.Sprintf("PARTUUID=77%06x-01", id)
 	_, err = format(t.Context(), open(t, l), 1)
 	must(t, err)
@@ -148,7 +149,7 @@ func TestDiskIsFoundByItsPartition(t *testing.T) {
 
 // A frozen file system blocks a write beyond SIGKILL, as a dead mount can.
 func TestSuccessorWaitsForAWriteThatHangs(t *testing.T) {
-	skip.UnlessInstalled(t, "mkfs.ext4", "fsfreeze")
+	need.Programs(t, "mkfs.ext4", "fsfreeze")
 	dir := t.TempDir()
 	shell(t, "mkfs.ext4 -q %s; mount %[1]s %s", storetest.Disk(t).Address, dir)
 	defer unix.Unmount(dir, unix.MNT_DETACH)

@@ -180,7 +180,7 @@ func (s *Server) signal(signal syscall.Signal) {
 	}
 }
 
-// tool returns the path of a program that `make witness-tools` installs, or skips the test.
+// tool returns the path of a program that `make witness-tools` installs, or fails the test.
 func tool(tb testing.TB, name, installer string) string {
 	tb.Helper()
 	dir, err := os.Getwd()
@@ -192,7 +192,7 @@ func tool(tb testing.TB, name, installer string) string {
 	}
 	path := filepath.Join(dir, ".cache", "witness", name)
 	if _, err = os.Stat(path); err != nil {
-		tb.Skipf("needs %s, which make witness-tools installs if the machine has %s", path, installer)
+		tb.Fatalf("needs %s, which `make witness-tools` installs with %s", path, installer)
 	}
 	return path
 }

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/samba"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/witness/location"
 )
 
@@ -34,8 +34,8 @@ func Directory(tb testing.TB) location.Location {
 	var fs unix.Statfs_t
 	must(tb, unix.Statfs(dir, &fs))
 	if fs.Type == unix.OVERLAYFS_SUPER_MAGIC || fs.Type == unix.TMPFS_MAGIC || fs.Type == unix.FUSE_SUPER_MAGIC {
-		skip.UnlessRoot(tb, "to mount a file system, or a TMPDIR on a disk")
-		skip.UnlessInstalled(tb, "mkfs.ext4", "mount")
+		need.Root(tb, "to mount a file system, or a TMPDIR on a disk")
+		need.Programs(tb, "mkfs.ext4", "mount")
 		device := Disk(tb).Address
 		run(tb, "", "mkfs.ext4", "-q", device)
 		run(tb, "", "mount", device, dir)
@@ -47,8 +47,8 @@ func Directory(tb testing.TB) location.Location {
 // Disk returns an empty loop device of 64 MiB. Its address is a link, as in /dev/disk/by-id.
 func Disk(tb testing.TB) location.Location {
 	tb.Helper()
-	skip.UnlessRoot(tb, "for a loop device")
-	skip.UnlessInstalled(tb, "losetup", "blkid")
+	need.Root(tb, "for a loop device")
+	need.Programs(tb, "losetup", "blkid")
 	dir := tb.TempDir()
 	image, link := filepath.Join(dir, "image"), filepath.Join(dir, "disk")
 	must(tb, os.WriteFile(image, nil, 0o600))
@@ -62,8 +62,8 @@ func Disk(tb testing.TB) location.Location {
 // Samba starts smbd with one share.
 func Samba(tb testing.TB, at Host) *Server {
 	tb.Helper()
-	skip.UnlessRoot(tb, "to run smbd")
-	skip.UnlessInstalled(tb, "smbd", "smbpasswd")
+	need.Root(tb, "to run smbd")
+	need.Programs(tb, "smbd", "smbpasswd")
 	s, port := newServer(tb, at), at.freePorts(tb, 1)[0]
 	s.Dir = filepath.Join(s.home, "share")
 	must(tb, os.Mkdir(s.Dir, 0o755))
@@ -84,7 +84,7 @@ func Samba(tb testing.TB, at Host) *Server {
 func Azurite(tb testing.TB, at Host) *Server {
 	tb.Helper()
 	program := tool(tb, "azurite/node_modules/azurite/dist/src/blob/main.js", "npm")
-	skip.UnlessInstalled(tb, "node")
+	need.Programs(tb, "node")
 	s, port := newServer(tb, at), at.freePorts(tb, 1)[0]
 	key := base64.StdEncoding.EncodeToString([]byte(password))
 	s.locate("http://"+at.at(port)+"/"+account, key)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package ocf_test
 
 import (
@@ -229,7 +231,7 @@ func TestPrimaryAtEndOfLease(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c := newClone(t, types.Properties{types.AllowSuspend: test.suspend})
 			if !c.Status().Cgroups {
-				t.Skip("needs cgroup v2")
+				t.Fatal("needs a writable cgroup v2 hierarchy")
 			}
 			c.dir.write(t, "leave", fmt.Sprintf(`#!/bin/sh
 echo $$ >"$(findmnt -nt cgroup2 -o TARGET | head -1)$(sed -n s/^0:://p /proc/%d/cgroup)/cgroup.procs" && exec env -i "$@"`, os.Getpid()))

@@ -3,7 +3,6 @@ package ocf_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,80 +10,6 @@ import (
 	"clusd/resmon/types"
 	"clusd/resmon/types/ocf"
 )
-
-// Every agent in Debian's resource-agents becomes a type with consistent meta-data.
-func TestAgentsOfDebian(t *testing.T) {
-	cache := t.TempDir()
-	kinds, err := ocf.Folder(debian, cache).List(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := filepath.Glob(debian + "/*/[^.]*")
-	if err != nil || len(files) < 130 {
-		t.Fatalf("%d agents, %v: is the package resource-agents here?", len(files), err)
-	}
-	if len(kinds) != len(files)+1 { // and OCF Promotion
-		t.Errorf("%d types of %d agents", len(kinds), len(files))
-	}
-	for _, k := range kinds {
-		defaults := types.Properties{}
-		for _, p := range k.Properties {
-			if defaults.Get(p.Name) != nil {
-				t.Errorf("%s has the property %s twice", k.Name, p.Name)
-			}
-			defaults[p.Name] = p.Default
-		}
-		if err = k.Validate(defaults); err != nil && !strings.Contains(err.Error(), "Pacemaker only") {
-			t.Errorf("%s: its own defaults: %v", k.Name, err)
-		}
-		if k.LooksAlive <= 0 || k.IsAlive < k.LooksAlive || k.DisplayName == "" || k.File == "" {
-			t.Errorf("%s: %v, %v, %q, %q", k.Name, k.LooksAlive, k.IsAlive, k.DisplayName, k.File)
-		}
-	}
-	kept, err := os.ReadDir(cache)
-	if err != nil || len(kept) < len(kinds)-5 { // some are links to one file
-		t.Errorf("the cache holds %d, %v", len(kept), err)
-	}
-	again, err := ocf.Folder(debian, cache).List(t.Context())
-	if err != nil || len(again) != len(kinds) {
-		t.Errorf("from the cache: %d of %d, %v", len(again), len(kinds), err)
-	}
-}
-
-// An agent's type has the information from its meta-data.
-func TestInfo(t *testing.T) {
-	r, err := registry()
-	if err != nil {
-		t.Fatal(err)
-	}
-	k, err := r.Find("OCF:Heartbeat:filesystem")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if k.Name != "ocf:heartbeat:Filesystem" || k.LooksAlive != 20*time.Second || k.PendingTimeout != types.DefaultPendingTimeout || k.Contained {
-		t.Errorf("%q %v %v %v", k.Name, k.LooksAlive, k.PendingTimeout, k.Contained)
-	}
-	want := map[string]types.Property{
-		"device":          {Format: types.SZ, Default: "", Required: true},
-		"fast_stop":       {Format: types.DWORD, Default: uint32(0), Max: 1},
-		"force_unmount":   {Format: types.SZ, Default: "true"},
-		"OCF_CHECK_LEVEL": {Format: types.DWORD, Default: uint32(0), Max: 255},
-	}
-	for name, w := range want {
-		i := slices.IndexFunc(k.Properties, func(p types.Property) bool { return p.Name == name })
-		if w.Name = name; i < 0 || k.Properties[i] != w {
-			t.Errorf("%s: %+v", name, k.Properties)
-		}
-	}
-	if _, err := r.Find("ocf:heartbeat:nothing"); err == nil || !strings.Contains(err.Error(), "install the package") {
-		t.Error(err)
-	}
-	for name, part := range map[string]string{"pingd": "Pacemaker only", "ClusterMon": "Pacemaker only"} {
-		if err := r.Validate("ocf:heartbeat:"+name, types.Properties{}); err == nil || !strings.Contains(err.Error(), part) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
 
 // ParseMetadata accepts the forms that agents write, and rejects invalid input.
 func TestParseMetadata(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package plugin
 
 import (
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -16,6 +19,7 @@ import (
 // A type in another language needs only the protocol: testdata/flag.py uses the code that protoc
 // and gRPC generate from type.proto.
 func TestPython(t *testing.T) {
+	need.Programs(t, "protoc", "/usr/bin/python3")
 	dir := t.TempDir()
 	protoc := exec.Command("protoc", "-I", "../..", "--python_out", dir, "pb/type.proto", "pb/host.proto")
 	if out, err := protoc.CombinedOutput(); err != nil {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package storage
 
 import (
@@ -94,23 +96,4 @@ func TestStackedOn(t *testing.T) {
 	if got := blockdev.StackedOn(filepath.Join(dir, "sda/sda1")); !slices.Equal(got, []string{"254:0", "254:1"}) {
 		t.Errorf("got %q", got)
 	}
-}
-
-// The tag of any name is safe as a file name, and udev's link for it stands for the same tag.
-func FuzzTagOf(f *testing.F) {
-	for _, name := range []string{"UUID=1", "LABEL=../x", "/dev/disk/by-label/a", "/dev/disk/by-id/a", "/dev/mapper/mpatha"} {
-		f.Add(name)
-	}
-	f.Fuzz(func(t *testing.T, name string) {
-		tag := disks.TagOf(name)
-		if tag == "" {
-			return
-		}
-		if filepath.Base(tag) != tag || checkDevice(tag) != nil {
-			t.Errorf("%q has the tag %q", name, tag)
-		}
-		if again := disks.TagOf(disks.UdevLink(tag)); again != "" && again != tag {
-			t.Errorf("the link of %q stands for %q", tag, again)
-		}
-	})
 }

@@ -1,6 +1,9 @@
+//go:build system || long
+
 package storage
 
 import (
+	"fmt"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -8,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -29,8 +33,11 @@ func TestDiskStillWritten(t *testing.T) {
 	shell(t, "echo new >%s/file; fsfreeze --freeze %s; umount %s", point, point, point)
 	thaw := sync.OnceFunc(func() { shell(t, "mount %s %s; fsfreeze --unfreeze %s; umount %s", loop, point, point, point) })
 	t.Cleanup(thaw)
-	if _, there, err := mountAt(point); err != nil || there || !taken(loop) {
-		t.Skipf("this kernel keeps no frozen file system that is unmounted: mounted %t, %v", there, err)
+	if _, there, err := mountAt(point); err != nil || there {
+		t.Fatalf("after umount: mounted %t, %v", there, err)
+	}
+	if !taken(loop) {
+		need.Kernel(t, "frozen file systems that outlive their mount", fmt.Errorf("%s is free", loop))
 	}
 	if err := unix.Kill(host, unix.SIGKILL); err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package storage
 
 import (
@@ -556,5 +558,19 @@ func TestNFSShareWithoutDNS(t *testing.T) {
 	shell(t, "echo 192.0.2.7 web1.example.com >%s", hosts)
 	if got := shell(t, exporter+" -s"); strings.Contains(got, dir) {
 		t.Errorf("exported still: %s", got)
+	}
+}
+
+// A node without the program of a type cannot own its resources.
+func TestUnavailable(t *testing.T) {
+	all := searched
+	defer func() { searched = all }()
+	for _, searched = range [][]string{all, nil} {
+		for _, k := range Kinds() {
+			missing := strings.Contains(k.Unavailable, "is not installed")
+			if (k.Name == "Virtual Machine" || k.Name == "Container") && missing != (searched == nil) {
+				t.Errorf("%s, with programs in %v: %q", k.Name, searched, k.Unavailable)
+			}
+		}
 	}
 }

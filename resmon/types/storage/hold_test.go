@@ -1,3 +1,5 @@
+//go:build system || long
+
 package storage
 
 import (
@@ -224,5 +226,19 @@ func TestDiskDoesNotAnswer(t *testing.T) {
 	}
 	if e := n.Failure(r); !strings.Contains(e.Reason, "read /dev/loop") {
 		t.Errorf("%+v", e)
+	}
+}
+
+// A claim without a device matches no mount.
+func TestNoDevice(t *testing.T) {
+	if (mounted{source: "/dev/sda1"}).backs([]string{""}) {
+		t.Error("a disk of the node is that of a claim without devices")
+	}
+	h := hold{resource: resource(1, "Physical Disk", types.Properties{"Device": "/nowhere"})}
+	if err := h.note([]string{"/dev/sda1"}); err != nil {
+		t.Fatal(err)
+	}
+	if claim, err := os.ReadFile(h.file()); err == nil {
+		t.Errorf("claims %q without a device", claim)
 	}
 }

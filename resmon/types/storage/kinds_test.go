@@ -1,14 +1,12 @@
 package storage
 
 import (
-	"context"
 	"encoding/binary"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"clusd/resmon"
+	"clusd/internal/disks"
 	"clusd/resmon/types"
 )
 
@@ -99,91 +97,11 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// A node without the program of a type cannot own its resources.
-func TestUnavailable(t *testing.T) {
-	all := searched
-	defer func() { searched = all }()
-	for _, searched = range [][]string{all, nil} {
-		for _, k := range Kinds() {
-			missing := strings.Contains(k.Unavailable, "is not installed")
-			if (k.Name == "Virtual Machine" || k.Name == "Container") && missing != (searched == nil) {
-				t.Errorf("%s, with programs in %v: %q", k.Name, searched, k.Unavailable)
-			}
-		}
-	}
-}
-
-// A disk answers its control codes.
-func TestDiskControl(t *testing.T) {
-	n := start(t)
-	point := filepath.Join(n.Dir, "mnt")
-	d := &disk{resource: resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})}
-	r := d.resource
-	n.Run(resmon.Online, r, resmon.Onlined)
-	ask := func(code uint32, in []byte) ([]byte, uint32) { return d.Control(context.Background(), code, in) }
-	for _, code := range []uint32{getDiskInfo, getDiskInfoEx, getDiskInfoEx2} {
-		out, status := ask(code, nil)
-		seen := sizes(values(t, out))
-		if status != 0 || seen[syntaxDiskSignature] != 4 {
-			t.Errorf("%#x: %d %v", code, status, seen)
-		}
-		if _, ex := seen[syntaxDiskSize]; ex != (code != getDiskInfo) {
-			t.Errorf("%#x: %v", code, seen)
-		}
-	}
-	if out, status := ask(getMountPoints, nil); status != 0 || string(out) != string(append(wide(point), 0, 0)) {
-		t.Errorf("mount points: %q %d", out, status)
-	}
-	if out, status := ask(getDirty, nil); status != 0 || len(out) != 0 {
-		t.Errorf("dirty: %v %d", out, status)
-	}
-	if err := os.WriteFile(filepath.Join(point, "x"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	shell(t, "cd %s && mkdir other && mount -t tmpfs none other && touch other/x && ln -s /etc away && ln -s %s/x ../here", point, point)
-	for path, want := range map[string]uint32{
-		point: 0, point + "/x": 0, point + "/y": 3, "/etc": 3, point + "/../..": 3, point + "/other/x": 3, point + "/away": 3, n.Dir + "/here": 0,
-	} {
-		if _, status := ask(isPathValid, wide(path)); status != want {
-			t.Errorf("%s: %d, want %d", path, status, want)
-		}
-	}
-	shell(t, "umount %s/other", point)
-	if _, status := ask(isPathValid, nil); status != statusBadParameter {
-		t.Errorf("no path: %d", status)
-	}
-	if _, status := ask(0x01000001, nil); status != statusBadFunction {
-		t.Errorf("another code: %d", status)
-	}
-	n.Run(resmon.Offline, r, resmon.Stopped)
-	if _, status := ask(isPathValid, wide(point)); status != statusPathNotFound {
-		t.Errorf("the path of a disk that is not mounted: %d", status)
-	}
-	shell(t, "debugfs -w -R 'set_super_value state 0' %s", r.Properties.Text("Device"))
-	if out, status := ask(getDirty, nil); status != 0 || len(out) != 4 {
-		t.Errorf("dirty: %v %d", out, status)
-	}
-}
-
 // Lines of mountinfo as the kernel writes them.
 func TestParseMount(t *testing.T) {
 	m, ok := parseMount(`36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 - ext3 /dev/root\134x rw,errors=continue`)
 	if want := (mounted{"36", "35", "98:0", "/mnt 2", "rw,noatime", "ext3", `/dev/root\x`, "rw,errors=continue"}); !ok || m != want {
 		t.Errorf("%+v", m)
-	}
-}
-
-// A claim without a device matches no mount.
-func TestNoDevice(t *testing.T) {
-	if (mounted{source: "/dev/sda1"}).backs([]string{""}) {
-		t.Error("a disk of the node is that of a claim without devices")
-	}
-	h := hold{resource: resource(1, "Physical Disk", types.Properties{"Device": "/nowhere"})}
-	if err := h.note([]string{"/dev/sda1"}); err != nil {
-		t.Fatal(err)
-	}
-	if claim, err := os.ReadFile(h.file()); err == nil {
-		t.Errorf("claims %q without a device", claim)
 	}
 }
 
@@ -214,6 +132,27 @@ func FuzzPathText(f *testing.F) {
 		s, ok := types.WideText(b)
 		if got, again := types.WideText(wide(s)); ok && (!again || got != s) {
 			t.Errorf("%q: %q", b, s)
+		}
+	})
+}
+
+func registry() (*types.Registry, error) { return types.NewRegistry(Kinds()) }
+
+// The tag of any name is safe as a file name, and udev's link for it stands for the same tag.
+func FuzzTagOf(f *testing.F) {
+	for _, name := range []string{"UUID=1", "LABEL=../x", "/dev/disk/by-label/a", "/dev/disk/by-id/a", "/dev/mapper/mpatha"} {
+		f.Add(name)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		tag := disks.TagOf(name)
+		if tag == "" {
+			return
+		}
+		if filepath.Base(tag) != tag || checkDevice(tag) != nil {
+			t.Errorf("%q has the tag %q", name, tag)
+		}
+		if again := disks.TagOf(disks.UdevLink(tag)); again != "" && again != tag {
+			t.Errorf("the link of %q stands for %q", tag, again)
 		}
 	})
 }

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package storage
 
 import (
@@ -13,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -51,13 +53,12 @@ const listed = `group=%[2]s
 if [ "$1 $2" = '--config devices/use_devicesfile=0 devices/hints="none"' ]; then all=1; shift 2; elif [ -e %[1]s/unlisted ]; then group=; fi
 `
 
-// createVolumeGroup creates a real volume group with an inactive volume, or skips the test.
+// createVolumeGroup creates a real volume group with an inactive volume.
 func createVolumeGroup(t *testing.T, dir, group string) {
 	t.Helper()
-	skip.UnlessInstalled(t, "vgcreate")
-	if _, err := os.Stat("/dev/mapper/control"); err != nil {
-		t.Skipf("needs a kernel with the device mapper: %v", err)
-	}
+	_, err := os.Stat("/dev/mapper/control")
+	need.Kernel(t, "the device mapper", err)
+	need.Programs(t, "vgcreate")
 	file := filepath.Join(dir, "disk")
 	loop := shell(t, "truncate -s 64M %s && losetup -f --show %s", file, file)
 	t.Cleanup(func() { shell(t, "vgremove -ff -y %s; losetup -d %s", group, loop) })

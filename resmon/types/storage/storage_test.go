@@ -1,3 +1,5 @@
+//go:build system || long
+
 package storage
 
 import (
@@ -16,8 +18,6 @@ import (
 )
 
 func TestMain(m *testing.M) { typetest.Main(m, registry) }
-
-func registry() (*types.Registry, error) { return types.NewRegistry(Kinds()) }
 
 // start starts a node with a directory for disks.
 func start(t *testing.T) *typetest.Node {

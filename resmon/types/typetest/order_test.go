@@ -1,7 +1,8 @@
+//go:build system || long
+
 package typetest_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,15 +24,7 @@ func TestShutdownOrder(t *testing.T) {
 		"box":   "ExecStart=sleep 1000", // stands for the scope unit of a container
 		"clusd": "ExecStart=sleep 1000\nExecStop=sleep 1000",
 	})
-	dir := filepath.Join(group, "test")
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	cmd := inGroup(t, dir, "nsenter", "--pid", "--mount", "--cgroup", "--target", fmt.Sprint(pid), os.Args[0], "-test.run=^TestShutdownOrder$")
-	cmd.Env = append(os.Environ(), booted+"=1")
-	if err := cmd.Run(); err != nil {
-		t.Error(err)
-	}
+	runBooted(t, pid, filepath.Join(group, "test"))
 }
 
 // shutdownOrder checks that a unit's stop waits while clusd is stopping, until it is released.

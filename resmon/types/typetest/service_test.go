@@ -1,3 +1,5 @@
+//go:build system || long
+
 package typetest_test
 
 import (
@@ -16,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/scope"
@@ -48,6 +51,7 @@ exec /lib/systemd/systemd --system --unit=test.target --log-target=console --log
 // returns systemd's PID and cgroup.
 func startSystemd(t *testing.T, services map[string]string) (pid int, group string) {
 	t.Helper()
+	need.Programs(t, "/lib/systemd/systemd", "systemctl", "unshare", "nsenter")
 	group, err := scope.NewCgroup(fmt.Sprintf("test-systemd-%d", os.Getpid()))
 	if err != nil {
 		t.Fatalf("systemd needs a control group: %v", err)
@@ -108,9 +112,24 @@ func systemctl(t *testing.T, args ...string) {
 	}
 }
 
-// TestUnit boots a systemd and runs TestUnitBooted in its namespaces, since it answers only there.
+// runBooted runs the current test again in the namespaces of a systemd, which answers only there.
+// The process starts in the cgroup dir, which runBooted creates.
+func runBooted(t *testing.T, systemd int, dir string) {
+	t.Helper()
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cmd := inGroup(t, dir, "nsenter", "--pid", "--mount", "--cgroup", "--target", fmt.Sprint(systemd), os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), booted+"=1")
+	if err := cmd.Run(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestUnit boots a systemd, and runs itself again in its namespaces.
 func TestUnit(t *testing.T) {
 	if os.Getenv(booted) != "" {
+		serviceAsUnit(t)
 		return
 	}
 	write(t, filepath.Join(units, "called.socket"), "[Unit]\nDefaultDependencies=no\n[Install]\nWantedBy=test.target\n[Socket]\nListenStream=/run/called\n")
@@ -135,15 +154,7 @@ func TestUnit(t *testing.T) {
 		"last":   "ExecStart=sleep 1000\n[Unit]\nAfter=reached.target",
 		"brief":  "RemainAfterExit=yes\nExecStart=/bin/sh -c 'until test -e /run/enough; do sleep 0.01; done'",
 	})
-	service := filepath.Join(group, "clusd")
-	if err := os.Mkdir(service, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	cmd := inGroup(t, service, "nsenter", "--pid", "--mount", "--cgroup", "--target", fmt.Sprint(pid), os.Args[0], "-test.v", "-test.run=^TestUnitBooted$")
-	cmd.Env = append(os.Environ(), booted+"=1")
-	if err := cmd.Run(); err != nil {
-		t.Error(err)
-	}
+	runBooted(t, pid, filepath.Join(group, "clusd"))
 }
 
 // stopped fails the test if systemd has processes of a unit.
@@ -304,11 +315,9 @@ func suspended(t *testing.T, n *typetest.Node, writer, restarting types.Resource
 	typetest.Until(t, "it runs again", func() (string, bool) { return "", writes() > frozen })
 }
 
-// Generic Service as a unit of a real systemd.
-func TestUnitBooted(t *testing.T) {
-	if os.Getenv(booted) == "" {
-		return
-	}
+// serviceAsUnit checks Generic Service as a unit of a real systemd.
+func serviceAsUnit(t *testing.T) {
+	t.Helper()
 	typetest.Until(t, "systemd has booted", func() (string, bool) { return state("test.target"), state("test.target") == "active" })
 	reg, err := registry()
 	if err != nil {

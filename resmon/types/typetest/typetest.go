@@ -22,7 +22,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/crmclient"
-	"clusd/internal/skip"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/host"
@@ -38,7 +37,7 @@ const inside = "CLUSD_TYPETEST_INSIDE"
 
 // Main is called by TestMain. If the first argument says so, the test binary acts as a guardian or
 // a resource host. Otherwise it re-executes itself in new network and mount namespaces with an
-// empty /run, and runs the tests there. Without root it skips all tests.
+// empty /run, and runs the tests there. Without root it fails.
 func Main(m *testing.M, registry func() (*types.Registry, error)) {
 	if code, isCommand := crmclient.Run(os.Args); isCommand {
 		os.Exit(code)
@@ -57,7 +56,7 @@ func Main(m *testing.M, registry func() (*types.Registry, error)) {
 			err = host.Run(r)
 		}
 	case os.Geteuid() != 0:
-		skip.All("needs root to create namespaces")
+		err = errors.New("these tests need root to create namespaces")
 	case os.Getenv(inside) == "":
 		os.Exit(reexec())
 	default:

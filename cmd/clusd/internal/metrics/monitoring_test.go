@@ -2,9 +2,6 @@ package metrics
 
 import (
 	"encoding/json"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,7 +9,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -48,32 +44,6 @@ func dashboardQueries(t *testing.T) (queries []string) {
 		}
 	}
 	return queries
-}
-
-func promtool(t *testing.T, args ...string) {
-	t.Helper()
-	skip.UnlessInstalled(t, "promtool")
-	if out, err := exec.Command("promtool", args...).CombinedOutput(); err != nil {
-		t.Errorf("promtool: %v\n%s", err, out)
-	}
-}
-
-func TestAlertRulesWithPromtool(t *testing.T) { promtool(t, "test", "rules", rulesTests) }
-
-func TestDashboardQueriesParse(t *testing.T) {
-	var rules []map[string]string
-	for _, q := range dashboardQueries(t) {
-		rules = append(rules, map[string]string{"record": "panel", "expr": q})
-	}
-	text, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
-	file := filepath.Join(t.TempDir(), "rules.yaml")
-	if err == nil {
-		err = os.WriteFile(file, text, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	promtool(t, "check", "rules", "--lint=none", file)
 }
 
 func TestEveryAlertIsTestedAndDocumented(t *testing.T) {

@@ -72,7 +72,6 @@ func (c progressLines) Write(p []byte) (int, error) { c <- string(p); return len
 // An eviction waits for a group to move and reports that. Cancelling it keeps the node. After it
 // succeeds the node has no vote, even if it was the only voter.
 func TestEvictWaits(t *testing.T) {
-	testnode.SkipIfShort(t)
 	dir, first, second := t.TempDir(), testnode.Address(60), testnode.Address(61)
 	one, two := filepath.Join(dir, "1"), filepath.Join(dir, "2")
 	check := func(err error) {
