@@ -101,7 +101,19 @@ func child(dir string) error {
 	for w := range childKeys {
 		go func() { errs <- childWriter(db, w) }()
 	}
-	return <-errs
+	// The log grows further before each snapshot, so the later ones would take minutes to reach.
+	var snapshots <-chan time.Time
+	if os.Getenv(pointEnv) != "" {
+		snapshots = time.Tick(20 * time.Millisecond)
+	}
+	for {
+		select {
+		case err := <-errs:
+			return err
+		case <-snapshots:
+			db.snapshotter.wantSnapshot()
+		}
+	}
 }
 
 // childWriter increments its counter. Each step atomically changes two values and a large value,
@@ -260,9 +272,6 @@ func TestCrashPoints(t *testing.T) {
 			formIn(t, dir)
 			var a acked
 			for _, times := range []int{0, 2, 7}[:count(1, 3, 3)] {
-				if strings.HasPrefix(point, "after tree") {
-					times = 0 // reached only once per process
-				}
 				cmd, out, log := startChild(t, dir, fmt.Sprintf("%s=%s:%d", pointEnv, point, times))
 				if err := a.read(out, func(string) bool { return false }); err != nil {
 					t.Fatal(err)

@@ -151,11 +151,14 @@ func TestManyValues(t *testing.T) {
 	})
 }
 
-// TestManyKeys enumerates 100,000 subkeys of one key in order with a cursor.
-func TestManyKeys(t *testing.T) {
+func TestManyKeys(t *testing.T) { enumerateKeys(t, 20_000) }
+
+// enumerateKeys creates subkeys of one key, and enumerates them in order with a cursor. Their number
+// must be a multiple of 10,000, and not of 7.
+func enumerateKeys(t *testing.T, total int) {
+	t.Helper()
 	db := opened(t, formed(t))
 	const batch = 10000
-	total := count(2*batch, 10*batch, 10*batch)
 	var id registry.KeyID
 	update(t, db, func(tx *registry.Tx) (err error) { id, _, err = tx.CreateKey(registry.Root, "Many", nil); return err })
 	for n := 0; n < total; n += batch {

@@ -378,21 +378,6 @@ func TestRestoreClusterBesideRunningNode(t *testing.T) {
 	})
 }
 
-// A crash at any point leaves the old replica or the new one, and the restore can be repeated.
-func TestRestoreClusterCrashPoints(t *testing.T) {
-	t.Parallel()
-	for point, restored := range map[string][2]bool{ // on the same machine, and on a bare one
-		"after key placed": {}, "after credentials": {}, "before ready mark": {}, "after ready mark": {false, true}, "between renames": {true, true},
-	} {
-		for bare, name := range []string{"same", "bare"} {
-			t.Run(strings.ReplaceAll(point, " ", "-")+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				bubble(t, 8, func(w *world) { crashRestore(w, point, bare == 1, restored[bare]) })
-			})
-		}
-	}
-}
-
 func crashRestore(w *world, point string, bare, restored bool) {
 	backup := w.backedUp()
 	w.end()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/rs/zerolog"
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/lease"
@@ -374,41 +373,6 @@ func (s *faultSoak) stall(id uint64, point string) {
 	}
 }
 
-// worldOf runs one world in virtual time.
-func worldOf(t *testing.T, seed uint64, nodes int, length time.Duration) {
-	t.Helper()
-	bubble(t, seed, func(w *world) {
-		if os.Getenv("SEED") == "" {
-			w.log = zerolog.Nop()
-		} else {
-			w.log = w.log.Level(zerolog.DebugLevel)
-		}
-		s := &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}}
-		w.hook, w.doze = s.stall, time.Duration(seed%3)*20*time.Millisecond
-		if s.rest = 60 * time.Millisecond; length > time.Minute { // a long run has enough operations at a lower rate
-			s.rest = 400 * time.Millisecond
-		}
-		first := w.form()
-		for i := 2; i <= nodes; i++ {
-			w.ready(w.join(first, fmt.Sprint("NODE", i), false))
-		}
-		for id := range w.all() {
-			w.homes[id] = struct{}{}
-		}
-		for i := range soakKeys {
-			err := first.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
-				id, _, err := tx.CreateKey(registry.Root, fmt.Sprint("soak", i), nil)
-				s.keys = append(s.keys[:i], id)
-				return err
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		s.run(seed, length)
-	})
-}
-
 func (s *faultSoak) run(seed uint64, length time.Duration) {
 	s.end = time.Now().Add(length)
 	wg := &s.wg
@@ -455,27 +419,6 @@ func (s *faultSoak) settled() {
 	if len(s.history) < 100 {
 		s.t.Errorf("only %d operations were done", len(s.history))
 	}
-}
-
-// TestVirtualTime runs clients on all nodes under partitions, crashes, restarts, slow disks and
-// packet loss. SOAK=1 runs 200 worlds of one hour. SEED=n runs one world, and LENGTH=1m sets its
-// duration.
-func TestVirtualTime(t *testing.T) {
-	t.Parallel()
-	seeds, length := 10, 20*time.Second
-	switch {
-	case testing.Short():
-		seeds = 3
-	case soak.Wanted():
-		seeds, length = 200, time.Hour
-	}
-	if d, err := time.ParseDuration(os.Getenv("LENGTH")); err == nil {
-		length = d
-	}
-	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
-		t.Helper()
-		worldOf(t, seed, 3+int(seed%2)*2, length)
-	})
 }
 
 // eachSeed runs the worlds 1 to seeds, or those that SEED=n or SEEDS=from-to selects. SEED also

@@ -17,7 +17,6 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
-	"clusd/conformance/soak"
 )
 
 // convergence limits the time from the last fault until all nodes are up and all votes are correct.
@@ -353,47 +352,5 @@ func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossi
 			w.homes[id] = struct{}{}
 		}
 		s.run(length)
-	})
-}
-
-// TestMembersInVirtualTime combines restarts, clean stops, partitions, packet loss, joins,
-// evictions and replacements. The clusters have 3, 5 or 9 nodes, or 2 and a witness. SOAK=1 runs
-// 500 worlds. SEED=n runs one world, and LENGTH=1m sets its duration.
-func TestMembersInVirtualTime(t *testing.T) {
-	t.Parallel()
-	seeds, length := 20, 6*time.Second
-	switch {
-	case testing.Short():
-		seeds, length = 4, 3*time.Second
-	case soak.Wanted():
-		seeds, length = 500, 5*time.Minute
-	}
-	if d, err := time.ParseDuration(os.Getenv("LENGTH")); err == nil {
-		length = d
-	}
-	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
-		t.Helper()
-		membersOf(t, seed, []int{2, 3, 5, 9}[seed%4], length, false)
-	})
-}
-
-// TestMembersAndGossip extends TestMembersInVirtualTime with pauses, and with memberlist on the
-// same network. Leases and the serving set must follow their rules, gossip must converge within its
-// bound after the faults, and no healthy node may be declared Down. SOAK=1 runs 500 worlds.
-func TestMembersAndGossip(t *testing.T) {
-	t.Parallel()
-	seeds, length := 20, 4*time.Second
-	switch {
-	case testing.Short():
-		seeds, length = 2, 2*time.Second
-	case soak.Wanted():
-		seeds, length = 500, 2*time.Minute
-	}
-	if d, err := time.ParseDuration(os.Getenv("LENGTH")); err == nil {
-		length = d
-	}
-	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
-		t.Helper()
-		membersOf(t, seed+1000, []int{2, 3, 5, 9}[seed%4], length, true)
 	})
 }

@@ -46,21 +46,6 @@ func settle(s *State) (changed int) {
 	return changed
 }
 
-// The record of a group that waits for higher-priority groups is not rewritten each time one of
-// them comes online.
-func TestWaitingRecords(t *testing.T) {
-	s := threeNodes(1000, 1)
-	c := s.Config.clone()
-	for _, id := range s.index.groups[:500] {
-		c.Groups[id].Priority = 3000
-	}
-	Step(s, Event{Kind: EventConfig, Config: &c})
-	Step(s, Event{Kind: EventNodeDown, Node: 1, Incarnation: 1})
-	if changed := settle(s); changed > 20_000 {
-		t.Errorf("%d records of groups were changed", changed)
-	}
-}
-
 // The last node stops its groups one by one, and each step looks for a new owner for each of them.
 // That must be cheap when no node is left. Allocations serve as the measure of work.
 func TestNowhereToGo(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -174,7 +175,7 @@ func (p *proc) event(what string, fits func(Event) bool) Event {
 }
 
 // online brings a resource online. If the lease expires on a busy machine, it retries with a new
-// incarnation.
+// incarnation. Any other failure fails the test.
 func (p *proc) online(r Resource) {
 	p.t.Helper()
 	until(p.t, r.ID+" is online", func() (string, bool) {
@@ -183,10 +184,19 @@ func (p *proc) online(r Resource) {
 		p.send(toClusd{Do: &Command{Number: number, Kind: Online, Resource: r}})
 		e := p.event("the end of a command", func(e Event) bool { return e.Kind.ends() && e.Number == number })
 		if e.Kind != Onlined {
+			if !p.lostLease(e) {
+				p.t.Fatalf("%s is not online: %+v", r.ID, e)
+			}
 			p.send(toClusd{Lease: true})
 		}
 		return e.Reason, e.Kind == Onlined
 	})
+}
+
+// lostLease reports whether the end of the run lease explains a failed command.
+func (p *proc) lostLease(failure Event) bool {
+	return strings.Contains(failure.Reason, guard.LeaseOver) || strings.Contains(failure.Reason, "everything is being stopped") ||
+		slices.ContainsFunc(p.seen, func(e Event) bool { return e.Kind == Halting })
 }
 
 // apps brings several kinds of application online and returns their root cgroup.

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package lease_test
 
 import "testing"
@@ -39,9 +41,6 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"clients: honest guardian", mutation{honestGuardian: true, onlyClients: true}, 500},
 		{"clients: count from sending", mutation{sent: true, onlyClients: true, first: 650}, 750},
 		{"clients: election wait", mutation{election: true, onlyClients: true}, 500},
-	}
-	if testing.Short() {
-		cases = cases[:2]
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package main
 
 import (
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/testkit/need"
 	"clusd/internal/testnode"
 )
 
@@ -34,6 +37,7 @@ systemctl() {
 // TestKeyPutAway runs the recipe that protects the database key with a TPM. No failure loses the
 // key.
 func TestKeyPutAway(t *testing.T) {
+	need.Programs(t, "bash", "cmp", "sed")
 	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/security.md"), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("docs/security.md has %d blocks for a TPM", len(blocks))

@@ -167,6 +167,7 @@ func (n *node) resource() {
 // TestHangingFiles checks that a hung file system delays only the affected resource, for a limited
 // time.
 func TestHangingFiles(t *testing.T) {
+	t.Parallel()
 	n := newNode(t)
 	n.resource()
 	n.name(n.file)
@@ -205,6 +206,7 @@ func TestHangingFiles(t *testing.T) {
 // TestHangingStart checks that a resource whose restore hangs can be stopped, and that the
 // abandoned restore writes nothing afterwards.
 func TestHangingStart(t *testing.T) {
+	t.Parallel()
 	n := newNode(t)
 	n.name(n.file)
 	n.theirs("theirs")
@@ -264,6 +266,7 @@ func TestSynced(t *testing.T) {
 // TestStoppedWhileSyncing checks that a stop waits neither for an earlier sync nor for the final
 // one, which runs when another path is too large.
 func TestStoppedWhileSyncing(t *testing.T) {
+	t.Parallel()
 	for holder, other := range []string{"small", strings.Repeat("x", maxBytes+1)} {
 		n := newNode(t)
 		begun, hangs := make(chan struct{}, 9), make(chan struct{})

@@ -157,11 +157,8 @@ func TestProtocolSearch(t *testing.T) {
 		{"two nodes", protocolModel{nodes: 2, terms: 4, entries: 4, requests: 2}, ""},
 		{"without a fresh read per round", protocolModel{nodes: 2, terms: 2, entries: 1, requests: 2, cachedRounds: true}, "stale round"},
 		{"without writing first, in one term", protocolModel{nodes: 2, terms: 1, entries: 1, requests: 2, readFirst: true}, "two votes"},
-	}
-	if !testing.Short() {
-		tests = append(tests,
-			test{"three nodes", protocolModel{nodes: 3, terms: 4, entries: 4, requests: 2}, ""},
-			test{"three requests", protocolModel{nodes: 2, terms: 2, entries: 2, requests: 3}, ""})
+		{"three nodes", protocolModel{nodes: 3, terms: 4, entries: 4, requests: 2}, ""},
+		{"three requests", protocolModel{nodes: 2, terms: 2, entries: 2, requests: 3}, ""},
 	}
 	if soak.Wanted() {
 		tests = append(tests, test{"three requests of three nodes", protocolModel{nodes: 3, terms: 4, entries: 4, requests: 3}, ""})

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package witness
 
 import (
@@ -229,11 +231,8 @@ func TestSlotSearch(t *testing.T) {
 		{"without the maximum over a slot", slotModel{writers: 1, requests: 2, faults: 1, lateWrites: 1, oneSector: true}, lost},
 		{"without a slot for each replica", slotModel{writers: 2, requests: 2}, lost},
 		{"without claims", slotModel{writers: 1, requests: 2, faults: 1, lateWrites: 1, noClaims: true}, lost},
-	}
-	if !testing.Short() {
-		tests = append(tests,
-			test{"a format for another witness", slotModel{writers: 1, requests: 1, formatAs: 2}, ""},
-			test{"sectors are used again", slotModel{writers: 1, requests: sessions + 1, faults: sessions, lateWrites: 1}, ""})
+		{"a format for another witness", slotModel{writers: 1, requests: 1, formatAs: 2}, ""},
+		{"sectors are used again", slotModel{writers: 1, requests: sessions + 1, faults: sessions, lateWrites: 1}, ""},
 	}
 	if soak.Wanted() {
 		tests = append(tests, test{"a format and two requests", slotModel{writers: 1, requests: 2, formatAs: 2}, ""})
