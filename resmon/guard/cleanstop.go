@@ -1,29 +1,21 @@
 package guard
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
+	"clusd/internal/host/guardrules"
 	"clusd/resmon/pb"
 )
 
-// beginCleanStops takes each running group that has a stop time offline in the ordinary way. The
-// group may run for that time after the end of the last lease, because the other nodes wait as long.
-func (g *guardian) beginCleanStops(reason string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, group := range g.runningGroups() {
-		stopTime := slices.MinFunc(group, func(a, b Entry) int { return cmp.Compare(a.StopTime, b.StopTime) }).StopTime
-		end := g.lastUntil + stopTime
-		if stopTime <= 0 || g.stopping || end-g.StopBudget <= Now() {
-			continue
-		}
+// beginCleanStops takes groups offline in the ordinary way. g.mu is held.
+func (g *guardian) beginCleanStops(stops []guardrules.CleanStop, reason string) {
+	for _, stop := range stops {
+		group, end := g.entriesOf(stop.IDs), stop.End
 		ctx, abort := context.WithCancel(context.Background())
 		for _, e := range group {
-			g.setHold(e, hold{fate: stoppingSoft, end: end, abort: abort})
+			g.setHold(e, hold{state: guardrules.Stopping, end: end, abort: abort})
 		}
 		if g.clusd != nil {
 			_ = g.clusd.Notify(OpCleanStop, Held{Reason: reason, IDs: idsOf(group), Within: int64(remaining(end))}) // a lost clusd is noticed elsewhere
@@ -83,10 +75,10 @@ func (g *guardian) stopCleanly(ctx context.Context, group []Entry, force, end in
 // stopGently prepares the end of the guardian. It stops the groups that have a stop time cleanly and
 // all others by force, and returns when the clean stops have ended. stopAll must follow.
 func (g *guardian) stopGently(reason string) {
-	g.beginCleanStops(reason)
 	g.mu.Lock()
+	g.beginCleanStops(guardrules.CleanStops(g.situation()), reason)
 	for _, h := range g.holds {
-		if h.fate == suspended {
+		if h.state == guardrules.Suspended {
 			h.doom("")
 		}
 	}

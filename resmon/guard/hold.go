@@ -5,21 +5,14 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"clusd/internal/host/guardrules"
 )
 
-// fate is what the guardian does with a resource whose run lease has ended.
-type fate uint8
-
-const (
-	doomed       fate = iota // stopped by force, and never resumed
-	suspended                // frozen until the same incarnation has a lease again
-	stoppingSoft             // taken offline gracefully, within its stop time
-)
-
-// hold records the fate of a journal entry. An entry without a hold runs under the lease. A hold
-// ends when the entry is resumed or proved stopped.
+// hold records what the guardian does with a journal entry whose run lease has ended. An entry
+// without a hold runs under the lease. A hold ends when the entry is resumed or proved stopped.
 type hold struct {
-	fate        fate
+	state       guardrules.State
 	incarnation uint64 // whose lease it ran under
 	frozen      bool   // not stopped, but none of it is running
 	end         int64  // end of the suspension limit or the stop time, or 0
@@ -42,7 +35,7 @@ func (g *guardian) due(id string) (at int64, runs bool) {
 // spared reports whether a resource is suspended or stopping cleanly. g.mu is held.
 func (g *guardian) spared(id string) bool {
 	h := g.holds[id]
-	return h != nil && h.fate != doomed
+	return h != nil && h.state != guardrules.Killing
 }
 
 // unspared returns the entries that the end of the lease stops by force. g.mu is held.
@@ -65,10 +58,10 @@ func (g *guardian) setHold(e Entry, h hold) bool {
 
 // doom ends a suspension or a clean stop: the resource will be stopped by force.
 func (h *hold) doom(reason string) {
-	if h.fate == doomed {
+	if h.state == guardrules.Killing {
 		return
 	}
-	h.fate, h.reason = doomed, reason
+	h.state, h.reason = guardrules.Killing, reason
 	if h.abort != nil {
 		h.abort()
 	}
@@ -90,23 +83,35 @@ func (g *guardian) drop(id string) (held bool) {
 	return held
 }
 
-// runningGroups returns the entries of each group of which no resource has a hold. g.mu is held.
-func (g *guardian) runningGroups() [][]Entry {
-	groups := map[string][]Entry{}
+// situation describes the lease and the journal for the rules. g.mu is held.
+func (g *guardian) situation() guardrules.Situation {
+	s := guardrules.Situation{
+		Now: Now(), Lease: g.runLease(), Killing: g.stopping, Barred: g.over || g.retrying,
+		CanSuspend: g.SuspendLimit > 0 && g.root.Cgroup != "" && !g.detached && !g.over,
+	}
 	for _, e := range sorted(g.entries) {
-		groups[e.Group] = append(groups[e.Group], e)
+		r := guardrules.Resource{ID: e.ID, Group: e.Group, Suspendable: e.suspendable(), StopTime: e.StopTime}
+		if h := g.holds[e.ID]; h != nil {
+			r.State, r.Incarnation, r.Limit = h.state, h.incarnation, h.end
+		}
+		s.Resources = append(s.Resources, r)
 	}
-	delete(groups, "") // entries from a clusd that does not send groups
-	for id := range g.holds {
-		delete(groups, g.entries[id].Group)
+	return s
+}
+
+// entriesOf returns copies of the entries with the given IDs. g.mu is held.
+func (g *guardian) entriesOf(ids []string) []Entry {
+	entries := make([]Entry, len(ids))
+	for i, id := range ids {
+		entries[i] = *g.entries[id]
 	}
-	return slices.Collect(maps.Values(groups))
+	return entries
 }
 
 // groupSpared reports whether a resource of a group is suspended or stopping cleanly. g.mu is held.
 func (g *guardian) groupSpared(group string) bool {
 	for id, h := range g.holds {
-		if h.fate != doomed && g.entries[id].Group == group {
+		if h.state != guardrules.Killing && g.entries[id].Group == group {
 			return true
 		}
 	}
@@ -121,25 +126,36 @@ func (g *guardian) review() {
 	}
 }
 
-// leaseEnds decides what becomes of the resources: it suspends or stops them if the run lease is
-// about to end, and resumes them if it is valid again. It returns when to try again, or nil if no
-// resource is left running.
+// leaseEnds carries out what the rules decide for the resources. It returns when to try again, or
+// nil if no resource is left running.
 func (g *guardian) leaseEnds() (again <-chan time.Time) {
 	g.mu.Lock()
-	due := g.ready && g.lease.Until-g.StopBudget <= Now()
+	var plan guardrules.Plan
+	if g.ready {
+		plan = guardrules.Decide(g.situation())
+	}
 	detached := g.detached && !g.over // after OpStop, stopAndQuit ends the guardian
-	g.expireSuspensions()
+	for id, reason := range plan.Expired {
+		g.holds[id].doom(reason)
+	}
+	for _, id := range plan.Resume {
+		delete(g.holds, id)
+	}
+	g.beginCleanStops(plan.CleanStops, leaseOver)
+	resumed, groups := g.entriesOf(plan.Resume), make([][]Entry, len(plan.Suspend))
+	for i, ids := range plan.Suspend {
+		groups[i] = g.entriesOf(ids)
+	}
+	g.turn++
+	turn := g.turn
 	g.mu.Unlock()
-	if !due {
+	if !plan.Ending {
 		g.handOver()
-		g.resume()
+		g.resume(resumed, turn)
 		return nil
 	}
 	deadline := g.deadline()
-	g.beginCleanStops(leaseOver)
-	if !detached { // without a clusd no lease can come
-		g.suspend(deadline)
-	}
+	g.suspend(groups, turn, deadline)
 	g.mu.Lock()
 	running, reason := len(g.unspared()) > 0, g.doomReason()
 	g.mu.Unlock()
@@ -155,7 +171,7 @@ func (g *guardian) leaseEnds() (again <-chan time.Time) {
 // doomReason returns why resources are being stopped by force. g.mu is held.
 func (g *guardian) doomReason() string {
 	for _, h := range g.holds {
-		if h.fate == doomed && !h.reported && h.reason != "" {
+		if h.state == guardrules.Killing && !h.reported && h.reason != "" {
 			return h.reason
 		}
 	}
@@ -170,7 +186,7 @@ func (g *guardian) handOver() {
 	ended := Ended{Reason: g.doomReason()}
 	ending := ForcedStop{Ending: Ending{Reason: ended.Reason}, SparedHosts: slices.Collect(maps.Keys(g.hosts))}
 	for id := range g.entries {
-		if h := g.holds[id]; h != nil && h.fate == doomed && !h.reported {
+		if h := g.holds[id]; h != nil && h.state == guardrules.Killing && !h.reported {
 			h.reported = true
 			ended.Results = append(ended.Results, Result{ID: id, Reason: ended.Reason})
 		} else {

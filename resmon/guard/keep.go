@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/host/guardrules"
 	"clusd/resmon/link"
 )
 
@@ -16,36 +17,27 @@ const LeaseOver = "the run lease is over, or about to be"
 // errLeaseOver refuses a start without a valid lease.
 var errLeaseOver = errors.New(LeaseOver)
 
+// runLease returns the lease with the budget that is in effect. g.mu is held.
+func (g *guardian) runLease() guardrules.Lease {
+	return guardrules.Lease{Incarnation: g.lease.Incarnation, Until: g.lease.Until, Last: g.lastUntil, Budget: g.StopBudget}
+}
+
 // setLease applies a new end of the run lease. An end of 0 means that the incarnation has ended.
-//
-// When leases become much shorter, the new ones end before the last long one for a while. The long
-// lease keeps its end but takes the shorter stop budget; with its own, stopping would begin before
-// a new lease takes over. A longer budget applies only with a later lease, because the current one
-// may have less time left than that budget.
 func (g *guardian) setLease(l Lease) error {
 	g.mu.Lock()
-	shrinks := l.Until == g.lease.Until && l.StopBudget != 0 && l.StopBudget < g.StopBudget
-	if l.Incarnation == g.lease.Incarnation && l.Until <= g.lease.Until && l.Until != 0 && !shrinks {
-		g.mu.Unlock()
+	old, now := g.runLease(), Now()
+	next, changed := old.Update(l.Incarnation, l.Until, l.StopBudget, now)
+	if changed {
+		g.lease, g.lastUntil, g.StopBudget = l, next.Last, next.Budget
+	}
+	g.mu.Unlock()
+	if !changed {
 		return nil
 	}
-	lapsed := Now() >= g.lease.Until-g.StopBudget || l.Incarnation != g.lease.Incarnation
-	if g.lease = l; l.Until != 0 {
-		g.lastUntil = l.Until
-	} else {
-		g.lastUntil = min(g.lastUntil, Now())
-	}
-	if l.StopBudget != 0 {
-		// Leases may have become shorter before clusd knows it. Its old budget would then stop
-		// everything at once.
-		g.StopBudget = min(l.StopBudget, max(int64(DefaultStop), (l.Until-Now())/2))
-	}
-	begin := l.Until - g.StopBudget
-	g.mu.Unlock()
-	if lapsed {
+	if old.Ending(now) || next.Incarnation != old.Incarnation {
 		g.review()
 	}
-	return g.alarm.set(begin)
+	return g.alarm.set(next.ActAt())
 }
 
 // prolong applies a lease that arrives before the hello has been answered. Such a lease only says
@@ -122,7 +114,7 @@ func (g *guardian) mayBegin() error {
 	switch {
 	case g.stopping, g.over:
 		return errStopping
-	case g.retrying, Now() >= g.lease.Until-g.StopBudget:
+	case g.retrying, g.runLease().Ending(Now()):
 		return errLeaseOver
 	}
 	return nil

@@ -2,8 +2,8 @@ package guard
 
 import (
 	"encoding/json"
-	"time"
 
+	"clusd/internal/host/guardrules"
 	"clusd/resmon/scope"
 )
 
@@ -89,7 +89,7 @@ type Lease struct {
 }
 
 // DefaultStop is the StopBudget of a lease of 1 s.
-const DefaultStop = 250 * time.Millisecond
+const DefaultStop = guardrules.DefaultBudget
 
 // HostRequest asks for the named host.
 type HostRequest struct{ Name string }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/host/guardrules"
 	"clusd/resmon/pb"
 )
 
@@ -30,7 +31,7 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 	g.stopping = true
 	p := &purge{entries: g.unspared(), holds: map[string]hold{}, hosts: map[string]int{}}
 	for _, e := range p.entries {
-		g.setHold(e, hold{fate: doomed})
+		g.setHold(e, hold{state: guardrules.Killing})
 		g.holds[e.ID].reported = true
 		p.holds[e.ID] = *g.holds[e.ID]
 	}

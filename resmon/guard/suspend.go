@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/host/guardrules"
 	"clusd/resmon/pb"
 )
 
@@ -17,19 +18,10 @@ const DefaultSuspendLimit = time.Minute
 // minStep is the least time that a step of suspending or stopping gets, however late it begins.
 const minStep = 50 * time.Millisecond
 
-// suspend freezes each running group whose resources can all be suspended. It takes at most half of
-// the time until the deadline. A group that is not completely frozen by then is stopped by force.
-func (g *guardian) suspend(deadline int64) {
-	g.mu.Lock()
-	groups := slices.DeleteFunc(g.runningGroups(), func(group []Entry) bool {
-		return slices.ContainsFunc(group, func(e Entry) bool { return !e.suspendable() })
-	})
-	limit := time.Duration(g.SuspendLimit)
-	possible := limit > 0 && g.lease.Until != 0 && !g.over && g.root.Cgroup != ""
-	g.turn++
-	turn := g.turn
-	g.mu.Unlock()
-	if !possible || len(groups) == 0 {
+// suspend freezes groups. It takes at most half of the time until the deadline. A group that is not
+// completely frozen by then is stopped by force.
+func (g *guardian) suspend(groups [][]Entry, turn uint64, deadline int64) {
+	if len(groups) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(remaining(deadline)/2, minStep))
@@ -38,10 +30,11 @@ func (g *guardian) suspend(deadline int64) {
 
 	var ids []string
 	g.mu.Lock()
+	limit := time.Duration(g.SuspendLimit)
 	for i, group := range groups {
-		h := hold{fate: suspended, frozen: true, end: Now() + int64(limit)}
+		h := hold{state: guardrules.Suspended, frozen: true, end: Now() + int64(limit)}
 		if errs[i] != nil || g.stopping {
-			h = hold{fate: doomed}
+			h = hold{state: guardrules.Killing}
 		}
 		for _, e := range group {
 			if g.setHold(e, h) && h.frozen {
@@ -146,33 +139,8 @@ func (g *guardian) thaw(id string) error {
 	return s.Thaw()
 }
 
-// expireSuspensions dooms the suspended resources that must not resume. g.mu is held.
-func (g *guardian) expireSuspensions() {
-	for _, h := range g.holds {
-		switch {
-		case h.fate != suspended:
-		case h.incarnation != g.lease.Incarnation || g.lease.Until == 0:
-			h.doom("the cluster has declared this node down")
-		case Now() >= h.end:
-			h.doom("no run lease came within the suspension limit")
-		}
-	}
-}
-
-// resume lets the suspended resources run again if their incarnation has a valid lease. The cluster
-// takes groups over only from an incarnation that is Down, and never grants that one a lease.
-func (g *guardian) resume() {
-	var entries []Entry
-	g.mu.Lock()
-	for _, e := range sorted(g.entries) {
-		if h := g.holds[e.ID]; h != nil && h.fate == suspended && h.incarnation == g.lease.Incarnation && g.mayBegin() == nil {
-			delete(g.holds, e.ID)
-			entries = append(entries, e)
-		}
-	}
-	g.turn++
-	turn := g.turn
-	g.mu.Unlock()
+// resume lets suspended resources run again. Their holds have been removed.
+func (g *guardian) resume(entries []Entry, turn uint64) {
 	if len(entries) == 0 {
 		return
 	}

@@ -1,0 +1,67 @@
+package guardrules
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestDecide(t *testing.T) {
+	lease := Lease{Incarnation: 7, Until: 1000, Last: 1000, Budget: 250}
+	down := Lease{Incarnation: 7, Last: 800, Budget: 250}
+	running := []Resource{
+		{ID: "app", Group: "a", Suspendable: true},
+		{ID: "disk", Group: "b"},
+		{ID: "share", Group: "b", Suspendable: true},
+		{ID: "db", Group: "c", Suspendable: true, StopTime: 5000},
+		{ID: "log", Group: "c", Suspendable: true, StopTime: 3000},
+		{ID: "old", Suspendable: true},
+	}
+	frozen := []Resource{{ID: "app", Group: "a", Suspendable: true, State: Suspended, Incarnation: 7, Limit: 900}}
+	db := []string{"db", "log"}
+	const isDown, tooLong = "the cluster has declared this node down", "no run lease came within the suspension limit"
+	for name, c := range map[string]struct {
+		Situation
+		want Plan
+	}{
+		"under the lease": {Situation{Now: 749, Lease: lease, Resources: running, CanSuspend: true}, Plan{}},
+		"a budget before its end": {
+			Situation{Now: 750, Lease: lease, Resources: running, CanSuspend: true},
+			Plan{Ending: true, CleanStops: []CleanStop{{db, 4000}}, Suspend: [][]string{{"app"}}},
+		},
+		"without suspension": {Situation{Now: 750, Lease: lease, Resources: running}, Plan{Ending: true, CleanStops: []CleanStop{{db, 4000}}}},
+		"the node is down": {
+			Situation{Now: 800, Lease: down, Resources: running, CanSuspend: true}, Plan{Ending: true, CleanStops: []CleanStop{{db, 3800}}},
+		},
+		"the stop time is used up": {
+			Situation{Now: 3750, Lease: lease, Resources: running, CanSuspend: true}, Plan{Ending: true, Suspend: [][]string{{"app"}, db}},
+		},
+		"during a forced stop":     {Situation{Now: 750, Lease: lease, Resources: running, Killing: true}, Plan{Ending: true}},
+		"the lease is back":        {Situation{Now: 100, Lease: lease, Resources: frozen}, Plan{Resume: []string{"app"}}},
+		"the guardian is quitting": {Situation{Now: 100, Lease: lease, Resources: frozen, Barred: true}, Plan{}},
+		"still no lease":           {Situation{Now: 800, Lease: lease, Resources: frozen, CanSuspend: true}, Plan{Ending: true}},
+		"suspended for too long": {
+			Situation{Now: 900, Lease: lease, Resources: frozen}, Plan{Ending: true, Expired: map[string]string{"app": tooLong}},
+		},
+		"suspended on a node that is down": {
+			Situation{Now: 800, Lease: down, Resources: frozen}, Plan{Ending: true, Expired: map[string]string{"app": isDown}},
+		},
+		"a lease of the next incarnation": {
+			Situation{Now: 100, Lease: Lease{Incarnation: 8, Until: 1000}, Resources: frozen}, Plan{Expired: map[string]string{"app": isDown}},
+		},
+	} {
+		got := Decide(c.Situation)
+		if len(got.Expired) == 0 {
+			got.Expired = nil
+		}
+		if !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s:\n got %+v\nwant %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestEndOfIncarnationShortensTheStopTime(t *testing.T) {
+	l, changed := Lease{Incarnation: 7, Until: 1000, Last: 1000}.Update(7, 0, 0, 400)
+	if want := (Lease{Incarnation: 7, Last: 400}); l != want || !changed {
+		t.Errorf("the lease is %+v, want %+v", l, want)
+	}
+}
