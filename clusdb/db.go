@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -65,6 +66,19 @@ type Options struct {
 	// NoCarrier reports whether no client network of this node has a carrier. Such a node waits two
 	// leases before it asks a witness store for its vote. It must not block.
 	NoCarrier func() bool
+
+	// A simulation replaces the machine's network and observes its disk. The default is TCP.
+	Dial        func(ctx context.Context, addr string) (net.Conn, error)
+	NewListener func(ctx context.Context, addr string) (net.Listener, error)
+	Disk        Disk
+}
+
+// Disk lets a simulation delay the writes of a replica, and fill its disk.
+type Disk interface {
+	// Reach is called at each crash point, such as "before log append". It may block.
+	Reach(point string)
+	// FreeSpace returns the bytes that are available in a directory.
+	FreeSpace(dir string) (int64, error)
 }
 
 // Wire carries frames between replicas. Its methods are called from several goroutines.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -45,6 +46,8 @@ func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
 // Reporter reports the state of a node whose clusd has died to the other nodes. It runs in the
 // guardian's process and uses the node's certificate. It is safe for concurrent use.
 type Reporter struct {
+	Dial func(ctx context.Context, addr string) (net.Conn, error) // default TCP; set it before any report
+
 	cred *peer.Credentials
 	info GuardianInfo
 }
@@ -59,7 +62,7 @@ func NewReporter(info GuardianInfo) (*Reporter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Reporter{cred, info}, nil
+	return &Reporter{cred: cred, info: info}, nil
 }
 
 // ServerDead reports that the clusd of an incarnation has exited. Its resources may still run. The
@@ -121,7 +124,7 @@ func (r *Reporter) repeat(ctx context.Context, addr string, req []byte, done fun
 	for {
 		reply := &pb.ReportReply{}
 		try, cancel := context.WithTimeout(ctx, 4*reportWait)
-		b, err := peer.Call(try, r.cred, r.info.Epoch, addr, req)
+		b, err := peer.CallOver(try, r.Dial, r.cred, r.info.Epoch, addr, req)
 		cancel()
 		if err == nil {
 			err = proto.Unmarshal(b, reply)

@@ -86,6 +86,13 @@ func (db *DB) RunLease() (incarnation uint64, until lease.Instant) {
 	return db.incarnation.Load(), until
 }
 
+// RunLeaseLeft returns this node's incarnation and how long it may still run resources, by
+// Options.Clock. The time is 0 if it may run none.
+func (db *DB) RunLeaseLeft() (incarnation uint64, left time.Duration) {
+	incarnation, until := db.RunLease()
+	return incarnation, max(0, time.Duration(until-db.o.Clock()))
+}
+
 // OnRunLease registers f, which is called with the current end of the run lease and then with each
 // new one, in order. until 0 means that the incarnation is revoked and its resources must stop at
 // once. f must not block or call the database.

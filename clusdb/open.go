@@ -82,10 +82,14 @@ const logDir = "log"
 // cluster of one becomes StateReadWrite by itself. Use WaitReady to wait for that. Errors:
 // ErrInUse, ErrNoKey, ErrDamaged, *RestoredError.
 func Open(o Options) (*DB, error) {
-	if o.Listen != nil {
-		return openLinked(o, defaultInternals())
+	in := defaultInternals()
+	if o.Disk != nil {
+		in.hook, in.free = o.Disk.Reach, o.Disk.FreeSpace
 	}
-	return open(o, defaultInternals())
+	if o.Listen != nil {
+		return openLinked(o, in)
+	}
+	return open(o, in)
 }
 
 // internals are settings that only tests change.

@@ -56,7 +56,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 	}
 	l.until.Store(cred.NotAfter.Unix())
 	l.t, err = peer.NewTransport(peer.Config{
-		Credentials: cred, Epoch: logEpoch(id), Now: o.Now,
+		Credentials: cred, Epoch: logEpoch(id), Now: o.Now, Dial: o.Dial,
 		Handler:     func(from peer.ID, frame []byte) { l.db.Load().Receive(uint64(from), frame) },
 		BulkHandler: l.receiveBulk,
 		JoinHandler: func(ctx context.Context, r *peer.JoinRequest) (*peer.JoinReply, error) {
@@ -158,8 +158,11 @@ func (rs *refusals) forget(id peer.ID) {
 
 // serve begins to listen and to connect.
 func (l *link) serve(o Options, db *DB) error {
+	if o.NewListener == nil {
+		o.NewListener = peer.Listen
+	}
 	for _, addr := range o.Listen {
-		ln, err := peer.Listen(db.ctx, addr)
+		ln, err := o.NewListener(db.ctx, addr)
 		if err != nil {
 			for _, open := range l.listeners {
 				_ = open.Close()

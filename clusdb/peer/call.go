@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	"clusd/clusdb/peer/pb"
@@ -21,18 +22,30 @@ const MaxCall = 4 << 10
 // connections. The node at addr must be of the same cluster and epoch. Its Config.CallHandler
 // answers. ctx should have a deadline. A refusal is a *Refused.
 func Call(ctx context.Context, cred *Credentials, epoch uint64, addr string, req []byte) ([]byte, error) {
+	return CallOver(ctx, nil, cred, epoch, addr, req)
+}
+
+// CallOver is Call with a dial function like Config.Dial.
+func CallOver(
+	ctx context.Context, dial func(context.Context, string) (net.Conn, error), cred *Credentials, epoch uint64, addr string, req []byte,
+) ([]byte, error) {
 	if len(req) > MaxCall {
 		return nil, ErrTooLarge
 	}
-	reply, err := call(ctx, cred, epoch, addr, req)
+	if dial == nil {
+		dial = dialTCP
+	}
+	reply, err := call(ctx, dial, cred, epoch, addr, req)
 	if err != nil {
 		return nil, fmt.Errorf("call %s: %w", addr, ctxError(ctx, err))
 	}
 	return reply, nil
 }
 
-func call(ctx context.Context, cred *Credentials, epoch uint64, addr string, req []byte) ([]byte, error) {
-	nc, err := dialTCP(ctx, addr)
+func call(
+	ctx context.Context, dial func(context.Context, string) (net.Conn, error), cred *Credentials, epoch uint64, addr string, req []byte,
+) ([]byte, error) {
+	nc, err := dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

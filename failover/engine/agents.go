@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/clones/store"
-	"clusd/resmon/guard"
 	"clusd/resmon/types"
 )
 
@@ -37,12 +35,11 @@ func passing(err error) bool {
 // so an election must not fail one. It returns errNoLease once this node has no run lease.
 func (v agentView) whileLeased(ctx context.Context, fn func(context.Context) error) error {
 	for {
-		incarnation, until := v.e.db.RunLease()
-		left := int64(until) - guard.Now()
-		if incarnation == 0 || left <= 0 {
+		incarnation, left := v.e.db.RunLeaseLeft()
+		if incarnation == 0 || left == 0 {
 			return errNoLease
 		}
-		limited, cancel := context.WithTimeout(ctx, time.Duration(left))
+		limited, cancel := context.WithTimeout(ctx, left)
 		err := fn(limited)
 		if cancel(); !passing(err) || ctx.Err() != nil {
 			return err

@@ -13,7 +13,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/internal/fencing/stonith"
-	"clusd/resmon/guard"
 )
 
 const (
@@ -118,7 +117,7 @@ func (a *attempt) whileAllowed(ctx context.Context, deadline time.Time) (_ conte
 	ctx, release := context.WithDeadlineCause(ctx, deadline, errTooLate)
 	ctx, cancel := context.WithCancelCause(ctx)
 	check := func() {
-		if incarnation, until := a.s.db.RunLease(); incarnation != a.By.Incarnation || int64(until) <= guard.Now() {
+		if incarnation, left := a.s.db.RunLeaseLeft(); incarnation != a.By.Incarnation || left == 0 {
 			cancel(errNoLease)
 		}
 	}

@@ -22,7 +22,6 @@ import (
 	"clusd/failover/engine"
 	"clusd/failover/query"
 	"clusd/resmon"
-	"clusd/resmon/guard"
 )
 
 // clusterMetrics collects the cluster state on each scrape. Every node reports the whole cluster,
@@ -203,10 +202,10 @@ func (m *clusterMetrics) status(g gauges) error {
 			votes++
 		}
 	}
-	_, until := m.db.RunLease()
+	_, left := m.db.RunLeaseLeft()
 	g.set(metricInfo, 1, buildinfo.Version, s.Cluster, m.node)
 	g.setBool(metricServing, s.Serving)
-	g.set(metricLease, max(0, time.Duration(int64(until)-guard.Now()).Seconds()))
+	g.set(metricLease, left.Seconds())
 	g.set(metricTerm, float64(s.Term))
 	g.set(metricApplied, float64(s.Applied))
 	g.set(metricStable, float64(s.Stable))

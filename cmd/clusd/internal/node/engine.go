@@ -156,7 +156,7 @@ func (n *nodeEngine) awaitLeaseLoss(ctx context.Context) {
 			return
 		case <-look.C:
 		}
-		if _, until := n.db.RunLease(); int64(until) > guard.Now() {
+		if _, left := n.db.RunLeaseLeft(); left > 0 {
 			led = time.Now()
 		}
 	}
