@@ -378,52 +378,6 @@ func TestRestoreClusterBesideRunningNode(t *testing.T) {
 	})
 }
 
-func crashRestore(w *world, point string, bare, restored bool) {
-	backup := w.backedUp()
-	w.end()
-	dir := w.home(1)
-	if bare {
-		dir = w.bare()
-	}
-	r := w.prepareRestore(dir, backup, RestoreOptions{Node: "NODE1"})
-	r.hook = func(p string) {
-		if p == point {
-			panic(point) // no deferred call of Commit changes a file
-		}
-	}
-	func() {
-		defer func() {
-			if p := recover(); p != point {
-				w.t.Fatalf("ended with %v", p)
-			}
-		}()
-		r.Commit(context.Background())
-	}()
-	r.Close()
-	if there, err := Exists(dir); err != nil || there != (restored || !bare) {
-		w.t.Fatalf("a database exists: %t, %v", there, err)
-	}
-	if !restored && !bare {
-		w.ready(w.open(1), w.open(2), w.open(3))
-		if db := w.node(1); w.get(db, "n") != 2 || db.Epoch() != firstEpoch {
-			w.t.Error("the old replica has changed")
-		}
-	}
-	var db *DB
-	if restored {
-		db = w.openRestored(dir, r.Epoch)
-	} else {
-		_, db = w.restoreCluster(dir, backup, RestoreOptions{Node: "NODE1"})
-	}
-	if cred, err := loadCredentials(db.o.Dir); err != nil || uint64(cred.Copy) != db.copyID() {
-		w.t.Errorf("credentials %v: %v", cred, err)
-	}
-	w.follow(db, 2, 3)
-	if n := w.get(w.node(2), "n"); n != 1 {
-		w.t.Errorf("n is %d", n)
-	}
-}
-
 // A node whose own database is damaged is restored like a bare machine.
 func TestRestoreClusterOverDamage(t *testing.T) {
 	t.Parallel()

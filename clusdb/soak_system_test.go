@@ -5,6 +5,8 @@ package clusdb
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"net/netip"
 	"os"
 	"testing"
 	"time"
@@ -110,5 +112,39 @@ func TestMembersAndGossip(t *testing.T) {
 	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
 		t.Helper()
 		membersOf(t, seed+1000, []int{2, 3, 5, 9}[seed%4], length, true)
+	})
+}
+
+// membersOf runs one world with the given number of nodes. Two nodes get a witness.
+func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossip bool) {
+	t.Helper()
+	bubble(t, seed, func(w *world) {
+		if os.Getenv("SEED") == "" {
+			w.log = zerolog.Nop()
+		} else {
+			w.log = w.log.Level(zerolog.DebugLevel)
+		}
+		s := &memberSoak{
+			faultSoak: &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}},
+			rnd:       rand.New(rand.NewPCG(seed, 3)), done: map[string]int{}, names: nodes,
+		}
+		w.hook, w.doze = s.stall, time.Duration(seed%3)*20*time.Millisecond
+		if gossip {
+			s.detectors = &detectors{w: w, all: map[uint64]*detectorRun{}, socks: map[netip.Addr]*sock{}}
+			w.opened, w.ended = s.detectors.open, s.detectors.crash
+			defer s.detectors.end()
+		}
+		if nodes == 2 {
+			w.pair()
+		} else {
+			first := w.form()
+			for i := 2; i <= nodes; i++ {
+				w.ready(w.join(first, fmt.Sprint("NODE", i), false))
+			}
+		}
+		for id := range w.all() {
+			w.homes[id] = struct{}{}
+		}
+		s.run(length)
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 // An entry point that hangs costs its host, and has no other effect.
 func TestDeadlock(t *testing.T) {
+	t.Parallel()
 	for _, entry := range []string{"Open", "Online", "Terminate", "LooksAlive"} {
 		t.Run(entry, func(t *testing.T) {
 			n := newNode(t, nil)

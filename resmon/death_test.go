@@ -404,6 +404,7 @@ func TestBothStoppedAndWoken(t *testing.T) {
 }
 
 func TestHostKilled(t *testing.T) {
+	t.Parallel()
 	n := newNode(t, func(o *Options) { o.HostSilence = 5 * time.Second })
 	a, b, c := app("a1", "fork"), app("b1", "sleep"), app("c1", "fork")
 	c.SeparateMonitor = true

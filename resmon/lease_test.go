@@ -58,6 +58,7 @@ func detain(t *testing.T, pid int) (release func()) {
 
 // A resource whose Terminate is too slow still stops within the lease.
 func TestEndWithinLease(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name            string
 		stops, detained bool
@@ -146,6 +147,7 @@ func TestStopWaits(t *testing.T) {
 
 // A resource that cannot be stopped during shutdown fences the node when the lease ends.
 func TestStopFences(t *testing.T) {
+	t.Parallel()
 	p := newProc(t, shortDir(t), func(o *Options) { o.SelfFence = FenceReboot })
 	p.online(faultyResource("stubborn", "Terminate", "error"))
 	p.send(toClusd{Stop: true})

@@ -253,6 +253,7 @@ func TestCutShort(t *testing.T) {
 }
 
 func TestHostDies(t *testing.T) {
+	t.Parallel()
 	for _, what := range []string{"exit", "panic", "leak"} {
 		for _, entry := range []string{"Open", "Online", "Offline", "Terminate", "LooksAlive", "Close"} {
 			if what != "exit" && entry != "Online" && entry != "LooksAlive" {

@@ -140,3 +140,14 @@ func TestCopiedOnce(t *testing.T) {
 		t.Errorf("backups: %q", copies)
 	}
 }
+
+// dies simulates a crash: it stops the follower and starts new monitors.
+func (n *node) dies() {
+	n.t.Helper()
+	n.m.mu.Lock()
+	f := n.m.at[id]
+	n.m.mu.Unlock()
+	f.cancel()
+	<-f.over
+	n.start()
+}

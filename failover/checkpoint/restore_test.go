@@ -23,17 +23,6 @@ func (n *node) theirs(text string) {
 	})
 }
 
-// dies simulates a crash: it stops the follower and starts new monitors.
-func (n *node) dies() {
-	n.t.Helper()
-	n.m.mu.Lock()
-	f := n.m.at[id]
-	n.m.mu.Unlock()
-	f.cancel()
-	<-f.over
-	n.start()
-}
-
 // TestEmptied checks that a directory that the resource has emptied stays empty.
 func TestEmptied(t *testing.T) {
 	n := newNode(t)

@@ -263,3 +263,11 @@ func BenchmarkStores(b *testing.B) {
 		})
 	})
 }
+
+var key = []byte("key of the cluster")
+
+// format makes a witness with the given ID.
+func format(ctx context.Context, s witness.Store, id uint64) (witness.Header, error) {
+	h := witness.Header{Epoch: 1, ID: id, Slots: 8, SectorSize: s.SectorSize()}
+	return h, witness.Format(ctx, s, h, key)
+}

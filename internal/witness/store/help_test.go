@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,12 +57,4 @@ func wantError(t *testing.T, err error, text string) {
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("got %v, want an error with %q", err, text)
 	}
-}
-
-var key = []byte("key of the cluster")
-
-// format makes a witness with the given ID.
-func format(ctx context.Context, s witness.Store, id uint64) (witness.Header, error) {
-	h := witness.Header{Epoch: 1, ID: id, Slots: 8, SectorSize: s.SectorSize()}
-	return h, witness.Format(ctx, s, h, key)
 }

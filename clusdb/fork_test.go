@@ -1,36 +1,12 @@
 package clusdb
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
 	"os/exec"
 	"sync"
 	"testing"
 
 	"github.com/rs/zerolog"
-
-	"clusd/clusdb/registry"
 )
-
-// large returns a change that exceeds one Badger transaction. It either writes blindly or reads
-// back what it wrote.
-func large(reads bool) func(tx *registry.Tx) error {
-	return func(tx *registry.Tx) error {
-		for i := range 3 {
-			if err := tx.SetValue(registry.Root, fmt.Sprint("large", i), registry.TypeBinary, bytes.Repeat([]byte{byte(i)}, registry.MaxValueSize)); err != nil {
-				return err
-			}
-		}
-		if !reads {
-			return nil
-		}
-		if _, err := tx.Value(registry.Root, "large2"); err != nil {
-			return errors.New("this is what the caller makes of it")
-		}
-		return tx.SetDWord(registry.Root, "read", 1)
-	}
-}
 
 // A newly forked child briefly holds all files of this process. That must not keep a database from
 // opening.
