@@ -1,11 +1,13 @@
 package nodes
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -14,12 +16,24 @@ import (
 // diskSize holds a new database and clusd's free-space reserve of 512 MiB.
 const diskSize = 1500 << 20
 
-// Disk is an ext4 file system on a loop device, which a test can fill and throttle. Throttling
-// uses the blkio controller of cgroup v1.
+// Requests of ioctl(2), from linux/fs.h and linux/ext4.h.
+const (
+	ioctlFreeze     = 0xc0045877 // FIFREEZE
+	ioctlThaw       = 0xc0045878 // FITHAW
+	ioctlShutdown   = 0x8004587d // EXT4_IOC_SHUTDOWN
+	shutdownNoFlush = 2          // EXT4_GOING_FLAGS_NOLOGFLUSH
+)
+
+// Disk is an ext4 file system on a loop device, which a test can fill, throttle, freeze and cut off
+// from power. Throttling uses the blkio controller of cgroup v1.
 type Disk struct {
 	Dir    string // mount point
 	device string // "major:minor"
 	group  string // cgroup of the throttled processes
+
+	mu     sync.Mutex // guards what follows
+	writes int        // the limit per second; 0 for none
+	frozen bool
 }
 
 // NewDisk creates a file system and mounts it at dir, which must not exist. The name must be
@@ -53,11 +67,16 @@ func NewDisk(tb testing.TB, dir, name string) *Disk {
 
 // remove unmounts the disk, which no process may be using.
 func (d *Disk) remove() error {
-	err := errors.Join(Command("", "umount", d.Dir), os.Remove(d.Dir))
+	err := errors.Join(d.Thaw(), d.unmount(), os.Remove(d.Dir))
 	if rm := os.Remove(d.group); !errors.Is(rm, os.ErrNotExist) {
 		err = errors.Join(err, rm)
 	}
 	return err
+}
+
+// unmount waits for killed processes to release their files, and unmounts the disk.
+func (d *Disk) unmount() error {
+	return Poll(context.Background(), Patience, func() error { return unix.Unmount(d.Dir, 0) })
 }
 
 func (d *Disk) filler() string { return filepath.Join(d.Dir, "filler") }
@@ -80,7 +99,7 @@ func (d *Disk) Fill(free int64) error {
 		}
 		size -= fs.Bsize
 	}
-	return errors.Join(err, f.Close())
+	return errors.Join(err, f.Sync(), f.Close()) // the sync makes it outlast a loss of power
 }
 
 // Empty undoes Fill.
@@ -88,15 +107,96 @@ func (d *Disk) Empty() error { return os.Remove(d.filler()) }
 
 // Throttle limits a process's writes per second.
 func (d *Disk) Throttle(pid, writes int) error {
-	return errors.Join(
-		d.limit(writes),
-		os.WriteFile(filepath.Join(d.group, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0),
-	)
+	return errors.Join(d.limit(writes), d.admit(pid))
+}
+
+// admit subjects a process to the limit, if there is one. The process may have exited.
+func (d *Disk) admit(pid int) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.writes == 0 {
+		return nil
+	}
+	err := os.WriteFile(filepath.Join(d.group, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0)
+	if errors.Is(err, unix.ESRCH) {
+		return nil
+	}
+	return err
 }
 
 // Unthrottle undoes Throttle.
 func (d *Disk) Unthrottle() error { return d.limit(0) }
 
 func (d *Disk) limit(writes int) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.writes = writes
 	return os.WriteFile(filepath.Join(d.group, "blkio.throttle.write_iops_device"), fmt.Appendf(nil, "%s %d", d.device, writes), 0)
+}
+
+// Freeze syncs the file system, and blocks every later write until Thaw. A process that is blocked
+// in this way cannot be killed.
+func (d *Disk) Freeze() error { return d.setFrozen(true, ioctlFreeze) }
+
+// Thaw undoes Freeze.
+func (d *Disk) Thaw() error { return d.setFrozen(false, ioctlThaw) }
+
+// Frozen reports whether Freeze is in force.
+func (d *Disk) Frozen() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.frozen
+}
+
+func (d *Disk) setFrozen(frozen bool, request uint) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.frozen == frozen {
+		return nil
+	}
+	if err := ioctl(d.Dir, request, 0); err != nil {
+		return err
+	}
+	d.frozen = frozen
+	return nil
+}
+
+// LosePower drops all that was not synced, and mounts the file system again. It waits until no
+// process uses the disk, so kill them first. A disk that was frozen is frozen again.
+func (d *Disk) LosePower() error {
+	path, err := os.Readlink("/sys/dev/block/" + d.device)
+	if err != nil {
+		return err
+	}
+	loop, err := os.Open("/dev/" + filepath.Base(path)) // keeps the device attached while it is not mounted
+	if err != nil {
+		return err
+	}
+	defer loop.Close() //nolint:errcheck // nothing is written
+	frozen := d.Frozen()
+	// Removing the mount point also removes the copies of the mount in other mount namespaces.
+	err = errors.Join(ioctl(d.Dir, ioctlShutdown, shutdownNoFlush), d.Thaw(), d.unmount(), os.Remove(d.Dir), os.Mkdir(d.Dir, 0o700))
+	if err == nil {
+		err = unix.Mount(loop.Name(), d.Dir, "ext4", 0, "")
+	}
+	if err != nil {
+		return fmt.Errorf("mount %s again after a loss of power: %w", d.Dir, err)
+	}
+	if frozen {
+		return d.Freeze()
+	}
+	return nil
+}
+
+// ioctl sends a request to the file system that is mounted at dir.
+func ioctl(dir string, request uint, argument int) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close() //nolint:errcheck // nothing is written
+	if err := unix.IoctlSetPointerInt(int(f.Fd()), request, argument); err != nil {
+		return fmt.Errorf("ioctl %#x on %s: %w", request, dir, err)
+	}
+	return nil
 }

@@ -6,6 +6,7 @@
 //
 // [Start] forms a cluster for tests of resources, and checks that it stops cleanly.
 // [StartForFaults] forms a cluster for tests that kill nodes, drop packets and fill disks.
+// [Supervise] runs a node of such a cluster as systemd would.
 //
 // The name of every namespace, cgroup and directory contains the process ID of the test. [Main]
 // removes them when the tests end, and also removes those of an earlier run that was killed.

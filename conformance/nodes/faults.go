@@ -18,8 +18,11 @@ type FaultOptions struct {
 	Nodes    int
 	Loopback bool   // use loopback addresses; Cluster.Network and Node.Host are nil
 	Disks    bool   // give each node its own Disk
-	Witness  bool   // add a witness to two nodes
+	Witness  bool   // add a witness machine, on the host after those of the nodes
 	Timing   string // timing profile; the default is "fast"
+	Stay     bool   // run the nodes with --stay, as the systemd unit does
+	Config   string // extra lines for the configuration files
+	Servers  int    // further hosts for the test's own servers; they are the last of Network.Hosts
 }
 
 // StartForFaults forms a cluster and returns when all nodes serve clients. It differs from Start in
@@ -37,14 +40,15 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 	}
 	c := &Cluster{Nodes: newNodes(tb, hosts)}
 	if !o.Loopback {
-		c.Network = newNetwork(tb, hosts, 2, false)
+		c.Network = newNetwork(tb, hosts+o.Servers, 2, false)
 	}
 	for i, n := range c.Nodes {
 		if !o.Loopback {
 			n.Host = c.Network.Hosts[i]
 		}
+		n.stay = o.Stay
 		if o.Disks {
-			n.Disk = NewDisk(tb, filepath.Join(n.Dir, "disk"), n.Name)
+			n.Disk = NewDisk(tb, filepath.Join(n.Dir, "disk"), filepath.Base(filepath.Dir(n.Dir))+n.Name)
 		}
 		if err := os.Mkdir(n.StateDir(), 0o700); err != nil {
 			tb.Fatal(err)
@@ -55,16 +59,16 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 		c.Witness.witness = true
 	}
 	tb.Cleanup(func() { c.kill(tb) })
-	if err := c.formForFaults(tb.Context(), o.Timing); err != nil {
+	if err := c.formForFaults(tb.Context(), o); err != nil {
 		tb.Fatal(err)
 	}
 	return c
 }
 
-func (c *Cluster) formForFaults(ctx context.Context, timing string) error {
+func (c *Cluster) formForFaults(ctx context.Context, o FaultOptions) error {
 	ports := fmt.Sprintf("rpc:\n  port: %d\n  endpoint_mapper_port: %d\n", RPCPort, EndpointMapperPort)
 	for _, n := range c.Nodes {
-		if err := c.add(n, Options{Config: ports, Timing: timing}); err != nil {
+		if err := c.add(n, Options{Config: ports + o.Config, Timing: o.Timing}); err != nil {
 			return err
 		}
 		if err := n.Ready(ctx); err != nil {
@@ -85,7 +89,7 @@ func (c *Cluster) formForFaults(ctx context.Context, timing string) error {
 	if err != nil {
 		return err
 	}
-	return c.ThreeVotes(ctx)
+	return first.AwaitStatus(ctx, fmt.Sprintf("of %d votes needed", len(c.Nodes)|1))
 }
 
 // LoopbackAddress returns the loopback address with the given last byte. The other bytes derive

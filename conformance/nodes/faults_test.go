@@ -1,3 +1,5 @@
+//go:build system || long
+
 package nodes
 
 import (
@@ -15,17 +17,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
-// skipUnlessSystemTest skips a test that changes the machine, unless `make test-system` runs it.
-func skipUnlessSystemTest(t *testing.T) {
+func needRoot(t *testing.T) {
 	t.Helper()
-	const purpose = "for network namespaces, mounts and cgroups"
-	if testing.Short() {
-		t.Skip("skipped with -short: needs root " + purpose)
-	}
-	skip.UnlessRoot(t, purpose)
+	need.Root(t, "for network namespaces, mounts and cgroups")
 }
 
 // probe sends UDP packets from one host to another and returns the percentage that arrived. It
@@ -74,7 +71,7 @@ func probe(t *testing.T, from, to *Host, interconnect, packets, minPercent int) 
 }
 
 func TestNetworkFaults(t *testing.T) {
-	skipUnlessSystemTest(t)
+	needRoot(t)
 	n := newNetwork(t, 3, 2, false)
 	a, b, c := n.Hosts[0], n.Hosts[1], n.Hosts[2]
 	type path struct {
@@ -90,6 +87,9 @@ func TestNetworkFaults(t *testing.T) {
 		{"DropTo", func() error { return n.DropTo(b) }, []path{{a, b, 0, 0}, {b, a, 100, 100}, {a, c, 100, 100}}},
 		{"DropFrom", func() error { return n.DropFrom(b) }, []path{{b, a, 0, 0}, {a, b, 100, 100}}},
 		{"Partition", func() error { return n.Partition(c) }, []path{{a, c, 0, 0}, {c, b, 0, 0}, {a, b, 100, 100}}},
+		{"SetLoss", func() error {
+			return errors.Join(n.Partition(c), n.SetLoss(func(from, to int) int { return [3][3]int{0: {1: 100}, 2: {0: 50}}[from][to] }))
+		}, []path{{a, b, 0, 0}, {b, a, 100, 100}, {c, a, 25, 75}, {a, c, 100, 100}}},
 		{"50% loss", func() error { return n.DropAtRandom(50) }, []path{{a, b, 25, 75}}},
 	} {
 		if err := tt.inject(); err != nil {
@@ -114,7 +114,7 @@ func TestNetworkFaults(t *testing.T) {
 
 // Clients reach the hosts, and the machine itself gets no new interface.
 func TestNetworkIsPrivate(t *testing.T) {
-	skipUnlessSystemTest(t)
+	needRoot(t)
 	n := &Node{Host: newNetwork(t, 1, 1, false).Hosts[0]}
 	var l net.Listener
 	if err := n.Host.Do(func() (err error) {
@@ -143,7 +143,7 @@ func TestNetworkIsPrivate(t *testing.T) {
 }
 
 func TestDiskFaults(t *testing.T) {
-	skipUnlessSystemTest(t)
+	needRoot(t)
 	d := NewDisk(t, filepath.Join(t.TempDir(), "disk"), "probe")
 	f, err := os.Create(filepath.Join(d.Dir, "file"))
 	if err != nil {
@@ -206,9 +206,44 @@ func TestDiskFaults(t *testing.T) {
 	}
 }
 
+// A loss of power keeps what was synced, and drops the rest. A frozen disk stays frozen.
+func TestDiskLosesPower(t *testing.T) {
+	needRoot(t)
+	d := NewDisk(t, filepath.Join(t.TempDir(), "disk"), "power")
+	write := func(name string, flag int) error {
+		f, err := os.OpenFile(filepath.Join(d.Dir, name), os.O_CREATE|os.O_WRONLY|flag, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = f.WriteString("data")
+		return errors.Join(err, f.Close())
+	}
+	if err := errors.Join(write("synced", os.O_SYNC), write("cached", 0), d.LosePower()); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"synced": "data", "cached": ""} {
+		if got, err := os.ReadFile(filepath.Join(d.Dir, name)); string(got) != want {
+			t.Errorf("the file %s holds %q (%v), want %q", name, got, err, want)
+		}
+	}
+	if err := errors.Join(d.Freeze(), d.LosePower()); err != nil {
+		t.Fatal(err)
+	}
+	written := make(chan error, 1)
+	go func() { written <- write("late", 0) }()
+	select {
+	case err := <-written:
+		t.Fatalf("a write to a frozen disk ended: %v", err)
+	case <-time.After(200 * time.Millisecond):
+	}
+	if err := errors.Join(d.Thaw(), <-written); err != nil {
+		t.Error(err)
+	}
+}
+
 // Sweep removes the leftovers of a killed run, and nothing else.
 func TestSweep(t *testing.T) {
-	skipUnlessSystemTest(t)
+	needRoot(t)
 	const pid = 4194304 + 1 // process IDs are at most 2^22
 	dir := filepath.Join(os.TempDir(), PrefixOf(pid)+"nodes")
 	mounted := filepath.Join(dir, "disk")

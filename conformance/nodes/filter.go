@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // This file injects network faults with nftables. The rules drop IPv4 packets between hosts, and
@@ -78,13 +79,35 @@ func (n *Network) dropBetween(percent int, selected func(from, to *Host) bool) e
 			if from == to || percent == 0 || !selected(from, to) {
 				continue
 			}
-			var sources []string
-			for k := range from.links {
-				sources = append(sources, from.Address(k).Addr().String())
-			}
-			match := fmt.Sprintf("ip saddr { %s } numgen random mod 100 <= %d", strings.Join(sources, ", "), percent-1)
-			err = errors.Join(err, to.Drop(match))
+			err = errors.Join(err, to.Drop(from.packets(percent)))
 		}
 	}
 	return err
+}
+
+// packets returns an nftables expression that matches a percentage of the packets from the host.
+func (h *Host) packets(percent int) string {
+	var sources []string
+	for k := range h.links {
+		sources = append(sources, h.Address(k).Addr().String())
+	}
+	return fmt.Sprintf("ip saddr { %s } numgen random mod 100 <= %d", strings.Join(sources, ", "), percent-1)
+}
+
+// SetLoss replaces the rules of all hosts. The function returns the percentage of the packets to
+// drop between two hosts, given as indexes of Hosts. The rules of each host change atomically.
+func (n *Network) SetLoss(percent func(from, to int) int) error {
+	errs := make([]error, len(n.Hosts))
+	var wg sync.WaitGroup
+	for _, to := range n.Hosts {
+		rules := "flush chain inet faults in"
+		for _, from := range n.Hosts {
+			if p := percent(from.index, to.index); p > 0 && from != to {
+				rules += "\nadd rule inet faults in " + from.packets(p) + " drop"
+			}
+		}
+		wg.Go(func() { errs[to.index] = to.nft(rules) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
 }

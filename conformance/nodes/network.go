@@ -140,6 +140,15 @@ func (h *Host) Plug() error {
 	return Command(links, "ip", "-n", h.Namespace, "-batch", "-")
 }
 
+// unplug takes the host's interfaces down and removes their addresses. Plug undoes it.
+func (h *Host) unplug() error {
+	off := ""
+	for k := range h.links {
+		off += fmt.Sprintf("link set eth%d down\naddr flush dev eth%[1]d\n", k)
+	}
+	return Command(off, "ip", "-n", h.Namespace, "-batch", "-")
+}
+
 // Cable plugs or unplugs one of the host's cables at the switch. Unplugged, the host has no
 // carrier.
 func (h *Host) Cable(interconnect int, in bool) error {

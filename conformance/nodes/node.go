@@ -91,6 +91,15 @@ func (n *Node) Clusd(input string, args ...string) (out string, err error) {
 	return out, err
 }
 
+// ClusdContext is like Clusd without input, but kills the command when ctx is done.
+func (n *Node) ClusdContext(ctx context.Context, args ...string) (out string, err error) {
+	err = n.onHost(func() error {
+		out, err = output(ctx, "", n.program(), append(args, "--config", n.Config())...)
+		return err
+	})
+	return out, err
+}
+
 // token creates a join token. The node must be serving.
 func (n *Node) token() (string, error) {
 	out, err := n.Clusd("", "token", "create")
@@ -119,9 +128,24 @@ func (n *Node) Start() error {
 
 // StartWith is like Start, but takes clusd's command and flags.
 func (n *Node) StartWith(args ...string) error {
-	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	cmd, err := n.spawn(args...)
 	if err != nil {
 		return err
+	}
+	done := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // ExitState has the result
+		close(done)
+	}()
+	n.cmd, n.done = cmd, done
+	return nil
+}
+
+// spawn starts a clusd command in the node's namespaces and cgroup. The output goes to its log.
+func (n *Node) spawn(args ...string) (*exec.Cmd, error) {
+	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return nil, err
 	}
 	defer log.Close() //nolint:errcheck // the process has its own descriptor
 	argv := slices.Concat([]string{n.program()}, args, []string{"--config", n.Config()})
@@ -134,7 +158,7 @@ func (n *Node) StartWith(args ...string) error {
 	if n.Host != nil {
 		group, err := os.Open(n.Host.Group)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		defer group.Close() //nolint:errcheck // nothing is written
 		cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(group.Fd())
@@ -143,15 +167,9 @@ func (n *Node) StartWith(args ...string) error {
 		cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS // Go also makes the mounts private
 	}
 	if err := n.onHost(cmd.Start); err != nil {
-		return fmt.Errorf("start %s: %w", n.Name, err)
+		return nil, fmt.Errorf("start %s: %w", n.Name, err)
 	}
-	done := make(chan struct{})
-	go func() {
-		_ = cmd.Wait() // ExitState has the result
-		close(done)
-	}()
-	n.cmd, n.done = cmd, done
-	return nil
+	return cmd, nil
 }
 
 // Running reports whether clusd is running.
@@ -216,11 +234,7 @@ func (n *Node) AwaitExit() error {
 // Crash simulates a power failure: the host's interfaces go down and lose their addresses, and all
 // its processes are killed. Restart undoes it.
 func (n *Node) Crash() error {
-	off := ""
-	for k := range n.Host.links {
-		off += fmt.Sprintf("link set eth%d down\naddr flush dev eth%[1]d\n", k)
-	}
-	return errors.Join(Command(off, "ip", "-n", n.Host.Namespace, "-batch", "-"), n.Host.KillAll(), n.AwaitExit())
+	return errors.Join(n.Host.unplug(), n.Host.KillAll(), n.AwaitExit())
 }
 
 // Restart boots the host and starts clusd.

@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"clusd/internal/skip"
 )
 
 // Main implements TestMain for a package that starts clusters, and returns the exit status. It
@@ -32,8 +30,7 @@ func Main(m *testing.M) int {
 
 func run(m *testing.M) (code int, err error) {
 	if os.Getuid() != 0 {
-		skip.All("needs root for network namespaces and control groups")
-		return 0, nil
+		return 1, errors.New("needs root for network namespaces and control groups")
 	}
 	if err = Sweep(func(pid int) bool { return pid != os.Getpid() && unix.Kill(pid, 0) == unix.ESRCH }); err != nil {
 		return 1, fmt.Errorf("remove the leftovers of an earlier run: %w", err)
@@ -87,29 +84,31 @@ func Sweep(mine func(pid int) bool) error {
 		pid, err := strconv.Atoi(m[1])
 		return err == nil && mine(pid)
 	}
-	root, err := cgroupRoot()
+	mounts, err := mountsOf(ours)
 	errs := []error{err}
+	for _, at := range mounts { // a process cannot be killed while it waits for a frozen disk
+		_ = ioctl(at, ioctlThaw, 0) // most are not frozen
+	}
+	root, err := cgroupRoot()
+	errs = append(errs, err)
 	groups, err := filepath.Glob(filepath.Join(root, "clusdt-*"))
 	errs = append(errs, err)
-	for _, dir := range groups { // first, because their processes keep the rest busy
+	for _, dir := range groups { // early, because their processes keep the rest busy
 		if ours(dir) {
 			errs = append(errs, removeGroup(dir))
 		}
 	}
-	mounts, err := os.ReadFile("/proc/self/mounts")
+	mounts, err = mountsOf(ours) // the killed processes may have changed them
 	errs = append(errs, err)
+	for _, at := range mounts {
+		errs = append(errs, unix.Unmount(at, unix.MNT_DETACH))
+	}
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), "clusdt-*-nodes"))
 	errs = append(errs, err)
 	for _, dir := range dirs {
-		if !ours(dir) {
-			continue
+		if ours(dir) {
+			errs = append(errs, os.RemoveAll(dir))
 		}
-		for line := range strings.Lines(string(mounts)) {
-			if at := strings.Fields(line)[1]; strings.HasPrefix(at, dir+"/") {
-				errs = append(errs, unix.Unmount(at, unix.MNT_DETACH))
-			}
-		}
-		errs = append(errs, os.RemoveAll(dir))
 	}
 	for pattern, remove := range map[string]func(path string) error{
 		"/run/netns/clusdt-*": func(path string) error { return Command("", "ip", "netns", "del", filepath.Base(path)) },
@@ -126,6 +125,19 @@ func Sweep(mine func(pid int) bool) error {
 	return errors.Join(errs...)
 }
 
+// mountsOf lists the mount points below the directories of the runs that ours selects.
+func mountsOf(ours func(dir string) bool) (list []string, err error) {
+	mounts, err := os.ReadFile("/proc/self/mounts")
+	for line := range strings.Lines(string(mounts)) {
+		at := strings.Fields(line)[1]
+		below, found := strings.CutPrefix(at, filepath.Clean(os.TempDir())+"/")
+		if dir, _, deeper := strings.Cut(below, "/"); found && deeper && strings.HasSuffix(dir, "-nodes") && ours(dir) {
+			list = append(list, at)
+		}
+	}
+	return list, err
+}
+
 // Command runs a program with the given standard input. The error includes the program's output.
 func Command(input, name string, args ...string) error {
 	_, err := Output(input, name, args...)
@@ -134,7 +146,11 @@ func Command(input, name string, args ...string) error {
 
 // Output is like Command, but also returns the program's output.
 func Output(input, name string, args ...string) (string, error) {
-	cmd := exec.Command(name, args...)
+	return output(context.Background(), input, name, args...)
+}
+
+func output(ctx context.Context, input, name string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
