@@ -42,6 +42,9 @@ var program = sync.OnceValues(func() (string, error) {
 	return path, nodes.Command("", "go", "build", "-o", path, "clusd/conformance/internal/beats/beat")
 })
 
+// Program returns the path of the application, for a test that creates its own resources.
+func Program() (string, error) { return program() }
+
 // NewGroup creates a group and brings it online. The first application depends on a Network Name
 // resource for each of the given names.
 func NewGroup(tb testing.TB, c *nodes.Cluster, name string, names ...string) *Group {
@@ -186,6 +189,7 @@ func (g *Group) StartMove(ctx context.Context, by, to *nodes.Node) error {
 type Run struct {
 	PID         int
 	First, Last int64 // times of the first and last beat; see BootTime
+	Namespace   int64 // inode of its network namespace; see nodes.Host.Inode
 }
 
 // Runs reads an application's file and returns its runs, ordered by their first beats.
@@ -199,19 +203,20 @@ func Runs(file string) ([]Run, error) {
 	var list []Run
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
-		process, times, _ := strings.Cut(lines.Text(), " ")
-		began, stamp, _ := strings.Cut(times, " ")
-		pid, err := strconv.Atoi(process)
-		first, err1 := strconv.ParseInt(began, 10, 64)
-		now, err2 := strconv.ParseInt(stamp, 10, 64)
-		if errors.Join(err, err1, err2) != nil {
+		var beat [4]int64
+		fields := strings.Fields(lines.Text())
+		for i := 0; i < len(beat) && len(fields) == len(beat) && err == nil; i++ {
+			beat[i], err = strconv.ParseInt(fields[i], 10, 64)
+		}
+		if err != nil || len(fields) != len(beat) {
 			return nil, fmt.Errorf("%s: line %q", file, lines.Text())
 		}
+		pid, first, now, namespace := int(beat[0]), beat[1], beat[2], beat[3]
 		i, known := at[first]
 		if !known {
 			i = len(list)
 			at[first] = i
-			list = append(list, Run{pid, first, now})
+			list = append(list, Run{pid, first, now, namespace})
 		}
 		list[i].Last = now
 	}
