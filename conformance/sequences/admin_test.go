@@ -1,0 +1,214 @@
+//go:build system || long
+
+package sequences
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
+	"clusd/internal/testkit/sequence"
+)
+
+// This file carries out the actions of an administrator, with the commands that one would type.
+
+// Exit codes of clusctl.
+const (
+	exitUsage    = 2
+	exitNotFound = 4
+)
+
+// rule is the name of the affinity rule.
+const rule = "rule"
+
+// clusctlProgram returns the clusctl beside the clusd under test, and builds it if there is none.
+var clusctlProgram = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	path = filepath.Join(nodes.Dir(), "clusctl")
+	return path, nodes.Command("", "go", "build", "-o", path, "clusd/cmd/clusctl")
+})
+
+func endpoint(m *member) string { return fmt.Sprint(m.Address(), ":", nodes.EndpointMapperPort) }
+
+// run runs clusctl at the nodes that may answer, and kills it after the timeout.
+func (c *cluster) run(timeout time.Duration, input string, args ...string) error {
+	var hosts []string
+	for _, m := range c.answering() {
+		hosts = append(hosts, endpoint(m))
+	}
+	if len(hosts) == 0 {
+		return errors.New("no node runs")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, c.clusctl, args...)
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Env = []string{
+		"CLUSCTL_HOST=" + strings.Join(hosts, ","), "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,
+		"CLUSCTL_PROFILE=" + filepath.Join(nodes.Dir(), "no-profile"),
+	}
+	return c.network.Do(func() error {
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("clusctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
+		}
+		return nil
+	})
+}
+
+func exitCode(err error) int {
+	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
+		return exit.ExitCode()
+	}
+	return -1
+}
+
+// refusal wraps the failure of a command in sequence.ErrRefused, unless the test has misused it.
+func refusal(err error) error {
+	if err == nil || exitCode(err) == exitUsage {
+		return err
+	}
+	return fmt.Errorf("%w: %w", sequence.ErrRefused, err)
+}
+
+// ask runs clusctl for a step of a sequence.
+func (c *cluster) ask(args ...string) error { return refusal(c.run(c.stepTimeout(), "", args...)) }
+
+func (c *cluster) administer(a sequence.Action) error {
+	group := groupName(a.Group)
+	switch a.Verb { //nolint:exhaustive // the others take nodes
+	case sequence.Offline:
+		return c.ask("group", "offline", group, "--yes")
+	case sequence.Online:
+		return c.ask("group", "online", group)
+	case sequence.Maintain:
+		return c.ask("group", "maintenance", group, "on")
+	case sequence.Unmaintain:
+		return c.ask("group", "maintenance", group, "off")
+	case sequence.KeepApart:
+		return c.setRule("DifferentNode")
+	case sequence.KeepTogether:
+		return c.setRule("SameNode")
+	case sequence.DropRule:
+		return c.dropRule()
+	}
+	var err error
+	for _, n := range a.Nodes {
+		err = errors.Join(err, c.administerNode(a.Verb, group, c.members[n-1]))
+	}
+	return err
+}
+
+func (c *cluster) administerNode(verb sequence.Verb, group string, m *member) error {
+	switch verb { //nolint:exhaustive // the others take no node
+	case sequence.Move:
+		return c.ask("group", "move", group, m.Name, "--yes")
+	case sequence.Switchover:
+		return c.ask("clone", "switchover", instance, m.Name, "--yes")
+	case sequence.Drain:
+		return c.ask("node", "drain", m.Name, "--yes")
+	case sequence.Undrain:
+		return c.undrain(m)
+	case sequence.Evict:
+		err := c.ask("node", "evict", m.Name, "--yes")
+		m.doubted = m.doubted || err != nil
+		return err
+	case sequence.Join:
+		return c.join(m)
+	}
+	return fmt.Errorf("real nodes cannot %s", verb)
+}
+
+func (c *cluster) setRule(kind string) error {
+	if err := c.dropRule(); err != nil {
+		return err
+	}
+	return c.ask("affinity", "create", rule, "--type", kind, groupName(1), groupName(2))
+}
+
+func (c *cluster) dropRule() error {
+	if err := c.ask("affinity", "rm", rule, "--yes"); exitCode(err) != exitNotFound {
+		return err
+	}
+	return nil
+}
+
+// undrain resumes a node. The cluster refuses that for a node that is not paused, which is the goal.
+func (c *cluster) undrain(m *member) error {
+	refused := c.ask("node", "resume", m.Name)
+	if refused == nil || !errors.Is(refused, sequence.ErrRefused) {
+		return refused
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
+	defer cancel()
+	state := uint32(rawrpc.NodeDown)
+	err := withSession(ctx, m, func(s *rawrpc.Session) (err error) {
+		state, err = s.NodeState(m.Name)
+		return err
+	})
+	if err != nil || state != rawrpc.NodeUp {
+		return refused
+	}
+	return nil
+}
+
+// join makes a node a member again, unless it still is one. A node that runs must first learn of
+// its eviction and exit.
+func (c *cluster) join(m *member) error {
+	list := c.statuses()
+	at := slices.IndexFunc(list, func(s status) bool { return s.Active })
+	if at < 0 {
+		return refusal(errors.New("no node is active"))
+	}
+	s := list[at]
+	at = slices.IndexFunc(s.Copies, func(r replicaStatus) bool { return r.Name == m.Name && r.Role != "leaving" })
+	switch listed := at >= 0; {
+	case listed && m.hasDatabase() && m.doubted:
+		// An eviction first drains its node, and one that is interrupted leaves it so.
+		err := c.undrain(m)
+		m.doubted = err != nil
+		return err
+	case listed && m.hasDatabase():
+		return nil
+	case !m.service.AwaitIdle(c.stepTimeout()):
+		return refusal(fmt.Errorf("%s still runs", m.Name))
+	case m.Disk.Frozen() || m.isFull():
+		return refusal(fmt.Errorf("the disk of %s does not work", m.Name))
+	default:
+		return c.joinEmpty(m, c.members[c.number(s.Node)-1], listed)
+	}
+}
+
+// joinEmpty removes the databases of a node, joins it through another, and starts it. replace is
+// for a node whose earlier attempt to join was recorded but not answered.
+func (c *cluster) joinEmpty(m, through *member, replace bool) error {
+	old, err := filepath.Glob(m.databaseDir() + "*")
+	for _, path := range old {
+		err = errors.Join(err, os.RemoveAll(path))
+	}
+	if err = errors.Join(err, m.service.PowerOn()); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*c.stepTimeout())
+	defer cancel()
+	token, err := through.ClusdContext(ctx, "token", "create")
+	if err != nil {
+		return refusal(err)
+	}
+	if _, err = m.ClusdContext(ctx, "join", through.Address(), "--token", strings.TrimSpace(token), fmt.Sprint("--replace=", replace)); err != nil {
+		return errors.Join(refusal(err), os.RemoveAll(m.databaseDir())) // the command may have been killed halfway
+	}
+	m.doubted = false
+	return m.service.Start()
+}

@@ -1,0 +1,105 @@
+//go:build system || long
+
+package sequences
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
+	"clusd/internal/testkit/sequence"
+	"clusd/opnums/client"
+)
+
+// This file shows that the checks can fail.
+
+// meddler does something else in place of every action.
+type meddler struct {
+	*cluster
+	instead func() error
+}
+
+func (m meddler) Do(sequence.Action) error { return m.instead() }
+
+// startByHand runs a second copy of an application on a node for a moment.
+func (c *cluster) startByHand(m *member, name string) error {
+	program, err := beats.Program()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(program, c.estate.file(name))
+	if err := m.Host.Do(cmd.Start); err != nil {
+		return err
+	}
+	time.Sleep(500 * time.Millisecond)
+	err = cmd.Process.Kill()
+	_ = cmd.Wait() // it was killed
+	return err
+}
+
+// Each check reports damage that the test does behind the back of a harmless sequence.
+func TestChecksFail(t *testing.T) {
+	t.Parallel()
+	s := parse(t, "nodes=2: heal")
+	c := form(t, s.Shape)
+	ctx, first, second := t.Context(), c.members[0], c.members[1]
+	_, err := c.play(ctx, s, meddler{c, func() error {
+		return errors.Join(c.startByHand(first, groupName(2)), c.startByHand(second, primary), c.crash(groupName(1)),
+			first.Try(ctx, func(s *rawrpc.Session) error { // it fails until the clients have written the value
+				if _, err := s.QueryValue(c.ledgerKey(), valueName(0)); err != nil {
+					return err
+				}
+				return s.SetValue(c.ledgerKey(), valueName(0), []byte("damage"))
+			}),
+			os.WriteFile(second.StateDir()+"/run/guardian.log", []byte("panic: by the test\n"), 0o600),
+			second.service.Signal(syscall.SIGKILL))
+	}})
+	for _, want := range []string{
+		"g2 ran twice", "primary ran twice", "g1 was interrupted", `returned "damage"`, "panic: by the test", "clusd on NODE2 ended",
+	} {
+		expect(t, err, want)
+	}
+
+	// The service has restarted the killed node.
+	expect(t, c.checkWhole(ctx), "")
+	expect(t, second.signal(c.estate.file(instance), syscall.SIGSTOP), "")
+	expect(t, c.checkWhole(ctx), "instance does not run on NODE2")
+	expect(t, second.signal(c.estate.file(instance), syscall.SIGCONT), "")
+
+	c.bound = time.Second
+	_, err = c.play(ctx, s, meddler{c, func() error { return c.ask("group", "offline", groupName(1), "--yes") }})
+	expect(t, err, "group g1 is not online")
+}
+
+func TestCheckVoters(t *testing.T) {
+	shape := sequence.Shape{Nodes: 2, Witness: sequence.StoreWitness}
+	for want, damage := range map[string]func(list []status) []status{
+		"":                      func(list []status) []status { return list },
+		"only 1 of 2 nodes":     func(list []status) []status { return list[:1] },
+		"B counts 2 of 3":       func(list []status) []status { list[1].Copies[0].Serving = false; return list },
+		"A counts 2 of 3":       func(list []status) []status { list[0].Copies[2].State = "down"; return list },
+		"as up, and 2 of 3 vot": func(list []status) []status { list[0].Copies[2].Vote = false; return list },
+		"Active:false":          func(list []status) []status { list[1].Active = false; return list },
+	} {
+		var list []status
+		for _, name := range []string{"A", "B"} {
+			node := replicaStatus{State: "up", Serving: true, Vote: true}
+			list = append(list, status{Node: name, Active: true, Copies: []replicaStatus{node, node, {State: "up", Vote: true, Witness: true}}})
+		}
+		expect(t, checkVoters(shape, damage(list)), want)
+	}
+}
+
+func TestCheckEqual(t *testing.T) {
+	tree := func(value string, more ...*client.Tree) *client.Tree {
+		return &client.Tree{Keys: []*client.Tree{{Path: "Key", Values: []client.Value{{Name: value}}, Keys: more}}}
+	}
+	expect(t, checkEqual(tree("a"), tree("a")), "")
+	expect(t, checkEqual(tree("a"), tree("b")), `"Key" differs`)
+	expect(t, checkEqual(tree("a"), tree("a", &client.Tree{})), `"Key" differs`)
+}

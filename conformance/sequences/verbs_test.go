@@ -1,0 +1,145 @@
+//go:build system || long
+
+package sequences
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+
+	"clusd/conformance/nodes"
+	"clusd/internal/testkit/sequence"
+)
+
+// slowWrites is the number of writes per second that a slow disk allows.
+const slowWrites = 10
+
+// Do carries out an action, on all of its nodes at once.
+func (c *cluster) Do(a sequence.Action) error {
+	switch a.Verb { //nolint:exhaustive // the rest follows
+	case sequence.Cut, sequence.Split, sequence.CutLink, sequence.Mute, sequence.Deafen, sequence.LosePackets, sequence.Heal,
+		sequence.CutWitness, sequence.HealWitness:
+		return c.changeNetwork(a)
+	case sequence.Fail:
+		return c.crash(groupName(a.Group))
+	}
+	if a.Verb.ByAdministrator() {
+		return c.administer(a)
+	}
+	var list []*nodes.Node
+	for _, n := range a.Nodes {
+		list = append(list, c.members[n-1].Node)
+	}
+	return nodes.Each(list, func(n *nodes.Node) error { return c.members[n.Index].do(a.Verb, c.stepTimeout()) })
+}
+
+// stepTimeout is how long a step waits for the cluster before the sequence goes on.
+func (c *cluster) stepTimeout() time.Duration { return 2*time.Second + c.Lease() }
+
+// crash kills the application of a group, wherever it runs.
+func (c *cluster) crash(group string) (err error) {
+	for _, m := range c.members {
+		err = errors.Join(err, m.signal(c.estate.file(group), syscall.SIGKILL))
+	}
+	return err
+}
+
+// do carries out a fault of one machine, or its repair.
+func (m *member) do(verb sequence.Verb, timeout time.Duration) error {
+	switch verb { //nolint:exhaustive // Do handles the others
+	case sequence.Kill:
+		m.paused = false
+		return m.service.Kill()
+	case sequence.PowerOff:
+		m.paused = false
+		return m.service.PowerOff()
+	case sequence.Stop:
+		m.paused = false
+		err := m.service.Stop()
+		m.service.AwaitIdle(timeout)
+		return err
+	case sequence.Start:
+		if !m.hasDatabase() {
+			return nil
+		}
+		return m.service.Start()
+	case sequence.Reload:
+		return m.reload(timeout)
+	case sequence.Pause:
+		m.paused = m.service.Running()
+		return m.service.Signal(syscall.SIGSTOP)
+	case sequence.Resume:
+		m.paused = false
+		return m.service.Signal(syscall.SIGCONT)
+	case sequence.HangGuardian:
+		return m.signal(nodes.Guardian, syscall.SIGSTOP)
+	case sequence.ResumeGuardian:
+		return m.signal(nodes.Guardian, syscall.SIGCONT)
+	case sequence.KillGuardian:
+		return m.signal(nodes.Guardian, syscall.SIGKILL)
+	case sequence.HangHost:
+		return m.signal(nodes.ResourceHost, syscall.SIGSTOP)
+	case sequence.ResumeHost:
+		return m.signal(nodes.ResourceHost, syscall.SIGCONT)
+	case sequence.KillHost:
+		return m.signal(nodes.ResourceHost, syscall.SIGKILL)
+	case sequence.StallDisk:
+		return m.Disk.Freeze()
+	case sequence.SlowDisk:
+		return m.service.Throttle(slowWrites)
+	case sequence.FillDisk:
+		return m.fillDisk()
+	case sequence.MendDisk:
+		return m.mendDisk()
+	}
+	return fmt.Errorf("real nodes cannot %s", verb)
+}
+
+func (m *member) signal(argument string, s syscall.Signal) error {
+	_, err := m.Host.Signal(argument, s)
+	return err
+}
+
+// hasDatabase reports false for a node that has learned of its eviction, until it joins again.
+func (m *member) hasDatabase() bool {
+	_, err := os.Stat(m.databaseDir())
+	return err == nil
+}
+
+func (m *member) databaseDir() string { return m.StateDir() + "/db" }
+
+func (m *member) reload(timeout time.Duration) error {
+	if m.paused || !m.service.Running() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_, err := m.ClusdContext(ctx, "reload")
+	return refusal(err)
+}
+
+// period is a span of time. Its end is zero while it lasts.
+type period struct{ from, to time.Time }
+
+func (m *member) isFull() bool { return len(m.full) > 0 && m.full[len(m.full)-1].to.IsZero() }
+
+// fillDisk leaves no byte free. A stalled disk accepts no write anyway, and is mended with this one.
+func (m *member) fillDisk() error {
+	if m.isFull() || m.Disk.Frozen() {
+		return nil
+	}
+	m.full = append(m.full, period{from: time.Now()})
+	return m.Disk.Fill(0)
+}
+
+func (m *member) mendDisk() error {
+	err := errors.Join(m.Disk.Unthrottle(), m.Disk.Thaw())
+	if m.isFull() {
+		err = errors.Join(err, m.Disk.Empty())
+		m.full[len(m.full)-1].to = time.Now()
+	}
+	return err
+}

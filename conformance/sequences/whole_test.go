@@ -1,0 +1,174 @@
+//go:build system || long
+
+package sequences
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"clusd/conformance/nodes"
+	"clusd/internal/testkit/sequence"
+	"clusd/opnums/client"
+)
+
+// This file checks that a cluster has recovered.
+
+// recoveryBound is how long the cluster may take to become whole after the last repair. The fixed
+// part is for timeouts that do not depend on the lease, such as TCP's and the restart policy's.
+func recoveryBound(s sequence.Shape) time.Duration { return 30*time.Second + 6*s.Lease() }
+
+// awaitWhole waits until the cluster is whole, and is so again after the time settle without having
+// started anything. A cluster may seem whole before it has noticed the last fault. It returns the
+// time until the first of those two checks, and what the cluster lacked last.
+func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (took time.Duration, lacked string, err error) {
+	began := time.Now()
+	once := func() error {
+		before, err := c.estate.starts()
+		if err = errors.Join(err, c.checkWhole(ctx)); err != nil || settle == 0 {
+			return err
+		}
+		took = time.Since(began)
+		nodes.Sleep(ctx, settle)
+		if err := c.checkWhole(ctx); err != nil {
+			return err
+		}
+		after, err := c.estate.starts()
+		if err == nil && after != before {
+			err = errors.New("applications are still being started")
+		}
+		return err
+	}
+	err = nodes.Poll(ctx, bound, func() error {
+		err := once()
+		if err != nil {
+			lacked = err.Error()
+			nodes.Sleep(ctx, 200*time.Millisecond) // each check starts several processes
+		}
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.run(statusTimeout, "", "status")))
+	}
+	return took, lacked, err
+}
+
+// checkWhole returns an error unless all nodes serve and vote, and all applications run where the
+// cluster says. `clusctl status` must agree.
+func (c *cluster) checkWhole(ctx context.Context) error {
+	if err := checkVoters(c.Shape, c.statuses()); err != nil {
+		return err
+	}
+	if err := c.checkGroups(ctx); err != nil {
+		return err
+	}
+	return c.run(c.stepTimeout(), "", "status")
+}
+
+// checkVoters returns an error unless every node reports that all nodes and the witness are up, and
+// that the cluster has as many votes as its shape allows.
+func checkVoters(shape sequence.Shape, list []status) error {
+	replicas := shape.Nodes
+	if shape.Witness != sequence.NoWitness {
+		replicas++
+	}
+	if len(list) != shape.Nodes {
+		return fmt.Errorf("only %d of %d nodes answer: %+v", len(list), shape.Nodes, list)
+	}
+	for _, s := range list {
+		up, votes := 0, 0
+		for _, r := range s.Copies {
+			// Only the leader knows the state of a witness.
+			if r.State == "up" && (r.Serving || r.Witness) || r.State == "not known here" {
+				up++
+			}
+			if r.Vote {
+				votes++
+			}
+		}
+		if odd := (replicas - 1) | 1; !s.Active || up != replicas || len(s.Copies) != replicas || votes != odd {
+			return fmt.Errorf("%s counts %d of %d replicas as up, and %d of %d votes: %+v", s.Node, up, replicas, votes, odd, s)
+		}
+	}
+	return nil
+}
+
+func (c *cluster) checkGroups(ctx context.Context) error {
+	owners := map[string]string{}
+	since := c.estate.now()
+	err := c.withClient(ctx, c.members[0], func(cl *client.Client) error {
+		groups, err := cl.GroupList()
+		for _, g := range groups {
+			if client.Groups.StateName(g.State) == "Online" {
+				owners[g.Name] = g.Owner
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	nodes.Sleep(ctx, 5*beatInterval)
+	running := func(application, group string) error {
+		if owners[group] == "" {
+			return fmt.Errorf("group %s is not online", group)
+		}
+		runs, err := c.estate.runs(application)
+		return errors.Join(err, checkRunning(application, runs, owners[group], since))
+	}
+	for _, group := range singles() {
+		err = errors.Join(err, running(group, group))
+	}
+	for _, m := range c.members {
+		err = errors.Join(err, running(instance, instance+"-"+m.Name))
+	}
+	return err
+}
+
+// withClient calls fn with a client of one node.
+func (c *cluster) withClient(ctx context.Context, m *member, fn func(*client.Client) error) error {
+	return c.network.Do(func() error {
+		cl, err := client.Dial(ctx, client.Config{Nodes: []string{endpoint(m)}, User: nodes.User, Password: nodes.Password, Timeout: nodes.LongTimeout})
+		if err != nil {
+			return err
+		}
+		defer cl.Close() //nolint:errcheck // no call is pending
+		return fn(cl)
+	})
+}
+
+// checkReplicas waits until all nodes return the same registry. It has to wait because a write
+// whose client gave up may still be applied.
+func (c *cluster) checkReplicas(ctx context.Context) error {
+	return nodes.Poll(ctx, c.bound, func() error {
+		trees := make([]*client.Tree, len(c.members))
+		for i, m := range c.members {
+			err := c.withClient(ctx, m, func(cl *client.Client) (err error) {
+				trees[i], err = cl.ReadTree("")
+				return err
+			})
+			if err == nil {
+				err = checkEqual(trees[0], trees[i])
+			}
+			if err != nil {
+				return fmt.Errorf("compare the replicas of %s and %s: %w", c.members[0].Name, m.Name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// checkEqual returns an error that names the first key in which two trees differ.
+func checkEqual(a, b *client.Tree) error {
+	if a.Path != b.Path || len(a.Keys) != len(b.Keys) || !reflect.DeepEqual(a.Values, b.Values) {
+		return fmt.Errorf("the key %q differs", a.Path)
+	}
+	for i := range a.Keys {
+		if err := checkEqual(a.Keys[i], b.Keys[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
