@@ -1,0 +1,151 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// slowestShown is the number of tests whose times the summary lists.
+const slowestShown = 20
+
+// testID names a test. Test is empty for a package as a whole.
+type testID struct{ Package, Test string }
+
+func (t testID) String() string { return strings.TrimSpace(t.Package + " " + t.Test) }
+
+// event is a line of go test -json; see go doc cmd/test2json.
+type event struct {
+	testID
+	Action  string
+	Output  string
+	Elapsed float64 // seconds
+}
+
+// step is a command that has ended.
+type step struct {
+	command string
+	took    time.Duration
+	failed  bool
+}
+
+func (s step) String() string {
+	result := "ok"
+	if s.failed {
+		result = "FAILED"
+	}
+	return fmt.Sprintf("%5.0f s  %-6s  %s", s.took.Seconds(), result, s.command)
+}
+
+// report collects the results of steps and tests. Its numbers include subtests.
+type report struct {
+	out     io.Writer
+	allowed skipList
+
+	output          map[testID][]string // of the tests and packages that have not ended
+	failedPackages  map[string]bool     // running packages in which a test has failed
+	ended           []event             // of top-level tests
+	steps           []step
+	passed, skipped int
+	failures        []string
+}
+
+func newReport(out io.Writer, allowed skipList) *report {
+	return &report{out: out, allowed: allowed, output: map[testID][]string{}, failedPackages: map[string]bool{}}
+}
+
+// addLine records an event, and prints any other line.
+func (r *report) addLine(line []byte) {
+	var e event
+	if json.Unmarshal(line, &e) != nil || e.Action == "" {
+		fmt.Fprintf(r.out, "%s\n", line)
+		return
+	}
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case "output":
+		r.output[e.testID] = append(r.output[e.testID], e.Output)
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.endPackage(e)
+		} else {
+			r.endTest(e)
+		}
+		delete(r.output, e.testID)
+	}
+}
+
+func (r *report) endTest(e event) {
+	if !strings.Contains(e.Test, "/") {
+		r.ended = append(r.ended, e)
+	}
+	switch {
+	case e.Action == "pass":
+		r.passed++
+	case e.Action == "fail":
+		r.failedPackages[e.Package] = true
+		r.fail(e.testID, "")
+	case r.allowed.allows(e.testID):
+		r.skipped++
+	default:
+		r.fail(e.testID, ": skipped, but not in the list of skips")
+	}
+}
+
+// endPackage prints the result of a package. After a crash or a timeout, some of its tests have not
+// ended. They count as failed.
+func (r *report) endPackage(e event) {
+	for _, t := range slices.SortedFunc(maps.Keys(r.output), func(a, b testID) int { return cmp.Compare(a.Test, b.Test) }) {
+		if t.Package == e.Package && t.Test != "" {
+			if e.Action == "fail" {
+				r.failedPackages[e.Package] = true
+				r.fail(t, ": did not end")
+			}
+			delete(r.output, t)
+		}
+	}
+	switch {
+	case e.Action == "pass":
+		fmt.Fprintf(r.out, "ok    %s %.1fs\n", e.Package, e.Elapsed)
+	case e.Action == "skip": // it has no test files
+	case r.failedPackages[e.Package]:
+		r.printOutput(e.testID)
+	default:
+		r.fail(e.testID, "")
+	}
+	delete(r.failedPackages, e.Package)
+}
+
+// fail records a failure, and prints the output of its test.
+func (r *report) fail(t testID, remark string) {
+	r.failures = append(r.failures, t.String()+remark)
+	fmt.Fprintf(r.out, "FAILED %s%s\n", t, remark)
+	r.printOutput(t)
+}
+
+func (r *report) printOutput(t testID) { fmt.Fprint(r.out, strings.Join(r.output[t], "")) }
+
+func (r *report) printSummary() {
+	fmt.Fprintln(r.out, "\nSlowest tests:")
+	slices.SortStableFunc(r.ended, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
+	for _, e := range r.ended[:min(len(r.ended), slowestShown)] {
+		fmt.Fprintf(r.out, "%5.0f s  %s\n", e.Elapsed, e.testID)
+	}
+	fmt.Fprintln(r.out, "\nSteps:")
+	total := step{command: "all steps", failed: len(r.failures) > 0}
+	for _, s := range r.steps {
+		fmt.Fprintln(r.out, s)
+		total.took += s.took
+	}
+	fmt.Fprintln(r.out, total)
+	if len(r.failures) > 0 {
+		fmt.Fprintf(r.out, "\nFailures:\n  %s\n", strings.Join(r.failures, "\n  "))
+	}
+	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), r.skipped)
+}
