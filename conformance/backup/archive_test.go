@@ -1,3 +1,5 @@
+//go:build system || long
+
 package backup
 
 import (
@@ -9,14 +11,14 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
 // Programs that others wrote open an archive that the Go client has fetched: tar with zstd, hivex
 // and age. A node is lost during the transfer, so the client starts again at another one.
 func TestArchiveWithOtherTools(t *testing.T) {
-	skip.UnlessInstalled(t, "tar", "zstd", "hivexget", "age", "age-keygen")
+	need.Programs(t, "tar", "zstd", "hivexget", "age", "age-keygen")
 	c := nodes.Start(t, nodes.Options{Timing: "fast"})
 	dir := t.TempDir()
 	run := func(name string, args ...string) string {

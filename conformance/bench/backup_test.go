@@ -1,3 +1,5 @@
+//go:build long
+
 package bench
 
 import (
@@ -17,7 +19,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // BenchmarkBackup times clusctl backup create on three nodes with 10,000 resources, and etcdctl
@@ -27,7 +29,7 @@ import (
 func BenchmarkBackup(b *testing.B) {
 	const groups, members = 1000, 10
 	const mapperPort = ":4135" // as StartForFaults configures it
-	skip.UnlessInstalled(b, "etcdctl")
+	need.Programs(b, "etcdctl")
 	dir := b.TempDir()
 	program, file := filepath.Join(dir, "clusctl"), filepath.Join(dir, "backup")
 	if err := nodes.Command("", "go", "build", "-o", program, "clusd/cmd/clusctl"); err != nil {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package clients
 
 import (
@@ -19,6 +21,7 @@ import (
 	"time"
 
 	"clusd/conformance/suite"
+	"clusd/internal/testkit/need"
 )
 
 // udpRelay forwards datagrams between clients and the cluster, and records them.
@@ -187,11 +190,7 @@ func TestSuiteOverLossyUDP(t *testing.T) {
 
 // gss-ntlmssp logs on in datagram mode, and both sides accept each other's signatures.
 func TestDatagramsWithGSSNTLMSSP(t *testing.T) {
-	for _, file := range []string{"/etc/gss/mech.d/mech.ntlmssp.conf", "/usr/lib/python3/dist-packages/gssapi"} {
-		if _, err := os.Stat(file); err != nil {
-			t.Skip("needs the Debian packages gss-ntlmssp and python3-gssapi")
-		}
-	}
+	need.Files(t, "/etc/gss/mech.d/mech.ntlmssp.conf", "/usr/lib/python3/dist-packages/gssapi")
 	out, err := output(t, "/usr/bin/python3", "testdata/datagram.py", demo.address, user, password)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package clients
 
 import (
@@ -14,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -54,8 +55,7 @@ func TestMain(m *testing.M) {
 // runTests is the body of TestMain, so that its cleanup can be deferred.
 func runTests(m *testing.M) (code int, err error) {
 	if err = checkTools(); err != nil {
-		skip.All(err.Error())
-		return 0, nil
+		return 1, err
 	}
 	dir, err := os.MkdirTemp("", "clusd-clients-")
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package clients
 
 import (
@@ -134,30 +136,19 @@ func TestSambaRawProtocol(t *testing.T) {
 		return name == manyLogons || listed && e.failure == ""
 	}), processes, failures)
 
-	// Some cases give the server only 10 ms to respond, so a busy machine gets more attempts.
-	unexpected := func() (cases []string) {
-		for _, name := range all {
-			got, want := failures[name], exceptions[name].failure
-			if (got == "") != (want == "") || !strings.Contains(got, want) {
-				cases = append(cases, name)
-			}
-		}
-		return cases
-	}
-	for range 3 {
-		if again := unexpected(); len(again) > 0 {
-			t.Logf("repeating %s", again)
-			s.run(again, 1, failures)
+	passed := 0
+	for _, name := range all {
+		got := failures[name]
+		e, listed := exceptions[name]
+		switch {
+		case !listed && got == "":
+			passed++
+		case got == "" && e.failure != "":
+			t.Errorf("%s passes, but is listed: %s", name, e.reason)
+		case !listed || !strings.Contains(got, e.failure):
+			t.Errorf("%s failed:\n%s", name, got)
 		}
 	}
-	for _, name := range unexpected() {
-		if failures[name] == "" {
-			t.Errorf("%s passes, but is listed: %s", name, exceptions[name].reason)
-		} else {
-			t.Errorf("%s failed:\n%s", name, failures[name])
-		}
-	}
-	passed := len(all) - len(exceptions) - len(unexpected())
 	t.Logf("%d of %d cases passed", passed, len(all))
 	if passed < minPassed {
 		t.Errorf("want at least %d", minPassed)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package clients
 
 import (
@@ -9,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 const (
@@ -38,7 +40,7 @@ func (n *rawNode) write(name, text string) string {
 // startRawNode starts the KDC and the node. Both stop when the test ends.
 func startRawNode(t *testing.T, host int) *rawNode {
 	t.Helper()
-	skip.UnlessInstalled(t, "krb5kdc", "kdb5_util", "kadmin.local")
+	need.Programs(t, "krb5kdc", "kdb5_util", "kadmin.local")
 	n := &rawNode{t: t, dir: t.TempDir(), address: loopback(host)}
 	n.startKDC()
 

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package compat
 
 import (
@@ -9,48 +11,51 @@ import (
 	"clusd/opnums/client"
 )
 
-// The data directory of the previous release opens with every key and value, and its groups return
-// to their states. The cluster has one node, so no peer can supply what the directory lacks.
+// The data directory of each release opens with every key and value, and its groups return to their
+// states. The cluster has one node, so no peer can supply what the directory lacks.
 func TestDataDirectory(t *testing.T) {
-	for name, end := range map[string]func(*nodes.Node) error{
-		"clean stop": (*nodes.Node).Stop,
-		"kill -9":    (*nodes.Node).KillAll,
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := startReleased(t, 1)
-			n := c.Nodes[0]
-			wantReleased(t, n, true)
-			app := startApplication(t, c)
-			populate(t, c)
-			before := readRegistry(t, c, n, "")
-			w := startWriter(t, c)
-			w.progress(t)
-			check(t, end(n))
-			w.stop()
+	for _, r := range releases() {
+		t.Run(string(r)+" clean stop", func(t *testing.T) { openData(t, r, (*nodes.Node).Stop) })
+		t.Run(string(r)+" kill -9", func(t *testing.T) { openData(t, r, (*nodes.Node).KillAll) })
+	}
+}
 
-			check(t, install(n, nodes.Clusd()))
-			// The second start reads what the first one wrote on top of the old data.
-			for start := range 2 {
-				if start > 0 {
-					check(t, end(n))
-				}
-				check(t, n.Restart())
-				c.WaitActive(t)
-				wantReleased(t, n, false)
-				app.runsOn(t, n)
-				c.WaitGroup(t, "Idle", "Offline")
-				w.verify(t, c)
-				after := readRegistry(t, c, n, "")
-				// Nodes report the types that they can run, and the previous release lacks this one.
-				delete(before, `ResourceTypes\Cloud Witness:PossibleNodes`)
-				for path, want := range before {
-					if got := after[path]; got != want {
-						t.Errorf("%s is %.200q, want %.200q", path, got, want)
-					}
-				}
-				c.Group(t, fmt.Sprint("New", start))
+// openData ends a node of a release, and starts this version on its data.
+func openData(t *testing.T, r release, end func(*nodes.Node) error) {
+	t.Helper()
+	c := r.start(t, 1)
+	n := c.Nodes[0]
+	r.wantRunning(t, n, true)
+	app := startApplication(t, c)
+	populate(t, c)
+	before := readRegistry(t, c, n, "")
+	w := startWriter(t, c)
+	w.progress(t)
+	check(t, end(n))
+	w.stop()
+
+	check(t, install(n, nodes.Clusd()))
+	// The second start reads what the first one wrote on top of the old data.
+	for start := range 2 {
+		if start > 0 {
+			check(t, end(n))
+		}
+		check(t, n.Restart())
+		c.WaitActive(t)
+		r.wantRunning(t, n, false)
+		app.runsOn(t, n)
+		c.WaitGroup(t, "Idle", "Offline")
+		w.verify(t, c)
+		after := readRegistry(t, c, n, "")
+		if r == firstRelease { // nodes report the types that they can run
+			delete(before, `ResourceTypes\Cloud Witness:PossibleNodes`)
+		}
+		for path, want := range before {
+			if got := after[path]; got != want {
+				t.Errorf("%s is %.200q, want %.200q", path, got, want)
 			}
-		})
+		}
+		c.Group(t, fmt.Sprint("New", start))
 	}
 }
 

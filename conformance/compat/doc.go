@@ -1,6 +1,6 @@
-// Package compat tests this version of clusd against the binary of the previous release: it opens
-// that release's data directories, and replaces it node by node in a running cluster.
+// Package compat tests this version of clusd against the binaries of the releases in releases.txt:
+// it opens their data directories, and replaces them node by node in a running cluster.
 //
-// The tests build the previous release from the git history and keep the binary in .cache. They
-// need root, and skip if the history does not contain the release.
+// The tests build the releases from the git history and keep the binaries in .cache. They need root,
+// and fail if the history lacks a release.
 package compat

@@ -1,55 +1,53 @@
+//go:build system || long
+
 package compat
 
 import (
+	_ "embed"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"clusd/conformance/nodes"
 )
 
-// release is the commit of the previous release. RELEASE in the Makefile names the same commit.
-const release = "fc78f50"
+// release is the commit of an earlier release.
+type release string
 
-// repository is the root of the source tree, relative to this package.
-const repository = "../.."
+// firstRelease has no timing profiles, clones, affinity rules or cloud witnesses.
+const firstRelease release = "fc78f50"
+
+//go:embed releases.txt
+var releasesFile string
+
+// releases returns all earlier releases, the oldest first.
+func releases() (list []release) {
+	for commit := range strings.FieldsSeq(releasesFile) {
+		list = append(list, release(commit))
+	}
+	return list
+}
+
+func latestRelease() release { return releases()[len(releases())-1] }
 
 func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }
 
-// releasedBinary returns the path of the previous release's clusd, and builds it on first use.
-func releasedBinary(t *testing.T) string {
+// start starts a cluster whose nodes all run the release. It builds the release on first use.
+func (r release) start(t *testing.T, size int) *nodes.Cluster {
 	t.Helper()
-	path, err := filepath.Abs(filepath.Join(repository, ".cache", "bin", "clusd-"+release))
-	check(t, err)
-	if _, err = os.Stat(path); err == nil {
-		return path
-	}
-	if err = nodes.Command("", "git", "-C", repository, "cat-file", "-e", release+"^{commit}"); err != nil {
-		t.Skipf("needs commit %s, the previous release, in the git history: %v", release, err)
-	}
-	source, partial := t.TempDir(), fmt.Sprint(path, ".", os.Getpid())
-	archive := filepath.Join(source, "source.tar")
-	check(t, nodes.Command("", "git", "-C", repository, "archive", "-o", archive, release))
-	check(t, nodes.Command("", "tar", "-xf", archive, "-C", source))
-	check(t, nodes.Command("", "env", "CGO_ENABLED=0", "go", "build", "-C", source, "-trimpath",
-		"-ldflags", "-X main.version="+release, "-o", partial, "./cmd/clusd"))
-	check(t, os.Rename(partial, path))
-	return path
-}
-
-// startReleased starts a cluster whose nodes all run the previous release.
-func startReleased(t *testing.T, size int) *nodes.Cluster {
-	t.Helper()
-	binary := releasedBinary(t)
-	return nodes.Start(t, nodes.Options{
+	check(t, nodes.Command("", "./build-releases"))
+	o := nodes.Options{
 		Nodes:     size,
 		Threshold: 120, // a lease of 30 s, which a reload on a busy machine does not outlast
-		Timing:    nodes.NoTiming,
-		Before:    func(n *nodes.Node) error { return install(n, binary) },
-	})
+		Before:    func(n *nodes.Node) error { return install(n, "../../.cache/bin/clusd-"+string(r)) },
+	}
+	if r == firstRelease {
+		o.Timing = nodes.NoTiming
+	}
+	return nodes.Start(t, o)
 }
 
 // install replaces the node's binary as a package manager does, without touching its processes.
@@ -77,11 +75,11 @@ func statusOf(t *testing.T, n *nodes.Node) (s status) {
 	return s
 }
 
-// wantReleased fails the test unless the node's process is of the expected version.
-func wantReleased(t *testing.T, n *nodes.Node, want bool) {
+// wantRunning fails the test unless want says whether the node's process is of the release.
+func (r release) wantRunning(t *testing.T, n *nodes.Node, want bool) {
 	t.Helper()
-	if got := statusOf(t, n).Program; (got == release) != want {
-		t.Fatalf("%s runs clusd %s; expected the previous release: %t", n, got, want)
+	if got := statusOf(t, n).Program; (got == string(r)) != want {
+		t.Fatalf("%s runs clusd %s; expected the release %s: %t", n, got, r, want)
 	}
 }
 

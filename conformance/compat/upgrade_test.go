@@ -1,3 +1,5 @@
+//go:build system || long
+
 package compat
 
 import (
@@ -13,10 +15,15 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Each node is stopped while it runs the application, and started with the new binary. The leader
-// goes first, so that nodes of both versions take part in elections.
-func TestUpgradeByRestart(t *testing.T) {
-	upgradeCluster(t, true, func(app *application, n *nodes.Node) {
+func TestUpgradeByRestart(t *testing.T) { upgradeByRestart(t, latestRelease()) }
+
+func TestUpgradeByReload(t *testing.T) { upgradeByReload(t, latestRelease()) }
+
+// upgradeByRestart stops each node while it runs the application, and starts it with the new
+// binary. The leader goes first, so that nodes of both versions take part in elections.
+func upgradeByRestart(t *testing.T, r release) {
+	t.Helper()
+	upgradeCluster(t, r, true, func(app *application, n *nodes.Node) {
 		app.moveTo(t, n)
 		check(t, n.Stop())
 		app.runsOn(t, app.cluster.WaitElsewhere(t, group, n))
@@ -24,10 +31,12 @@ func TestUpgradeByRestart(t *testing.T) {
 	})
 }
 
-// Each node is reloaded while it runs the application, which must keep its process. The guardian
-// and the resource hosts keep the old version. The leader goes last, so that it leads new nodes.
-func TestUpgradeByReload(t *testing.T) {
-	upgradeCluster(t, false, func(app *application, n *nodes.Node) {
+// upgradeByReload reloads each node while it runs the application, which must keep its process. The
+// guardian and the resource hosts keep the old version. The leader goes last, so that it leads new
+// nodes.
+func upgradeByReload(t *testing.T, r release) {
+	t.Helper()
+	upgradeCluster(t, r, false, func(app *application, n *nodes.Node) {
 		before := app.moveTo(t, n)
 		out, err := n.Clusd("", "reload")
 		check(t, err)
@@ -40,9 +49,9 @@ func TestUpgradeByReload(t *testing.T) {
 
 // upgradeCluster upgrades three nodes one by one under a writing client. After each node, the
 // application must move to every node and fail over from a node that is killed.
-func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *nodes.Node)) {
+func upgradeCluster(t *testing.T, r release, leaderFirst bool, upgrade func(*application, *nodes.Node)) {
 	t.Helper()
-	c := startReleased(t, 3)
+	c := r.start(t, 3)
 	app, w := startApplication(t, c), startWriter(t, c)
 	w.progress(t)
 	for old := slices.Clone(c.Nodes); len(old) > 0; {
@@ -52,13 +61,13 @@ func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *
 		old = slices.Delete(old, next, next+1)
 		t.Logf("upgrading %s; the leader is %s", n, leader)
 
-		wantReleased(t, n, true)
+		r.wantRunning(t, n, true)
 		check(t, install(n, nodes.Clusd()))
 		upgrade(app, n)
 		c.WaitActive(t)
-		wantReleased(t, n, false)
+		r.wantRunning(t, n, false)
 		w.progress(t)
-		if len(old) > 0 {
+		if r == firstRelease && len(old) > 0 {
 			for _, err := range useNewFeatures(t, c, n) {
 				if !errors.Is(err, win32.ErrClusterUpgradeIncompatible) {
 					t.Errorf("a new feature beside %d old nodes: %v", len(old), err)
@@ -85,7 +94,7 @@ func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *
 	check(t, errors.Join(useNewFeatures(t, c, c.Nodes[0])...))
 }
 
-// useNewFeatures asks a node for objects that the previous release would ignore, and returns the
+// useNewFeatures asks a node for objects that the first release would ignore, and returns the
 // result for each.
 func useNewFeatures(t *testing.T, c *nodes.Cluster, n *nodes.Node) (results []error) {
 	t.Helper()

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package console
 
 import (
@@ -11,7 +13,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // modules holds the npm packages of the console, which include Playwright and esbuild.
@@ -23,12 +25,12 @@ type browser struct {
 	answers  *json.Decoder
 }
 
-// buildDriver compiles the driver and returns its path. It skips the test if a tool is missing.
+// buildDriver compiles the driver and returns its path.
 func buildDriver(tb testing.TB) string {
 	tb.Helper()
-	skip.UnlessInstalled(tb, "chromium", "node")
+	need.Programs(tb, "chromium", "node")
 	if _, err := os.Stat(modules); err != nil {
-		tb.Skipf("needs the npm packages that make console-deps installs: %v", err)
+		tb.Fatalf("needs the npm packages that make console-deps installs: %v", err)
 	}
 	driver := filepath.Join(tb.TempDir(), "driver.cjs")
 	err := nodes.Command("", modules+"/.bin/esbuild", "browser/driver.ts", "--bundle", "--platform=node",

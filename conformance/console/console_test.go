@@ -1,3 +1,5 @@
+//go:build system || long
+
 //nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package console
 

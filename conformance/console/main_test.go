@@ -1,3 +1,5 @@
+//go:build system || long
+
 package console
 
 import (
@@ -9,7 +11,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/clones"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -53,7 +55,7 @@ func start(tb testing.TB) (*nodes.Cluster, *browser) {
 func agentDir(tb testing.TB) string {
 	tb.Helper()
 	const agent = "/usr/lib/ocf/resource.d/heartbeat/Stateful"
-	skip.UnlessInstalled(tb, agent)
+	need.Programs(tb, agent)
 	dir := tb.TempDir()
 	if err := errors.Join(os.Mkdir(dir+"/heartbeat", 0o755), os.Symlink(agent, dir+"/heartbeat/Stateful")); err != nil {
 		tb.Fatal(err)

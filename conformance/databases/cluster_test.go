@@ -1,3 +1,5 @@
+//go:build system || long
+
 package databases
 
 import (
@@ -11,7 +13,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/clones"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 const agents = "/usr/lib/ocf/resource.d/heartbeat/"
@@ -41,7 +43,7 @@ type cluster struct {
 
 func start(tb testing.TB, o nodes.Options) *cluster {
 	tb.Helper()
-	skip.UnlessInstalled(tb, agents+"pgsql", psql, "pg_createcluster", "redis-server")
+	need.Programs(tb, agents+"pgsql", psql, "pg_createcluster", "redis-server")
 	dir, err := os.MkdirTemp(nodes.Dir(), "ocf") //nolint:usetesting // it must outlive the nodes
 	if err == nil {
 		err = os.Mkdir(dir+"/heartbeat", 0o755)

@@ -1,10 +1,10 @@
 // Package faults injects faults into clusters of clusd processes while clients use them. It checks
 // that no acknowledged write is lost, no read is stale and no resource runs on two nodes. The
-// package has only tests, which need root:
+// package has only tests. All except those of the checker need root:
 //
-//	CLUSD_BIN=$PWD/bin/clusd go test ./conformance/faults  # builds clusd if CLUSD_BIN is unset
-//	SOAK=1 ...                                             # long runs; SOAK=2m limits each test
-//	FAULTS_SEED=4711 ...                                   # repeats the faults of an earlier run
+//	make faults           # TAGS=long adds the slow tests
+//	SOAK=1 ...            # more rounds; SOAK=2m limits each test
+//	FAULTS_SEED=4711 ...  # repeats the faults of an earlier run
 //
 // Package nodes provides the hosts, networks and disks. Tests that only kill and restart nodes use
 // loopback addresses.

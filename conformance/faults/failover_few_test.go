@@ -1,3 +1,5 @@
+//go:build system || long
+
 package faults
 
 import (
@@ -37,42 +39,26 @@ func TestFailoverTwoNodesAndWitness(t *testing.T) {
 			t.Logf("%s: out for %s", tr.name, took)
 			expectNoOverlap(t, g)
 		}
-		// Losing the witness must not move the group. A stall of the machine can also restart
-		// resources, so the test makes up to three attempts.
-		undisturbed := false
-		for range 3 {
-			var err error
-			if undisturbed, err = c.withoutWitness(ctx, g); err != nil {
-				t.Fatal(err)
-			}
-			if undisturbed {
-				break
-			}
-		}
-		if !undisturbed {
-			t.Fatal("the loss of the witness moves the group")
-		}
+		unlessStalled(t, func() error { return c.withoutWitness(ctx, g) })
 	}
 }
 
-// withoutWitness kills and restarts the witness, and reports whether the group kept running.
-func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) (undisturbed bool, err error) {
-	if err = c.ThreeVotes(ctx); err != nil {
-		return false, err
+// withoutWitness kills and restarts the witness, and returns an error unless the group kept running.
+func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) error {
+	if err := c.redundant(ctx); err != nil {
+		return err
 	}
 	_, before, err := g.ShortestGap()
-	if err == nil {
-		err = c.Witness.KillAll()
-	}
-	if err != nil {
-		return false, err
+	if err = errors.Join(err, c.Witness.KillAll()); err != nil {
+		return err
 	}
 	nodes.Sleep(ctx, beyondLease)
-	if _, err = g.AwaitOnline(ctx, c.Nodes...); err != nil {
-		return false, err
-	}
+	_, offline := g.AwaitOnline(ctx, c.Nodes...)
 	_, after, err := g.ShortestGap()
-	return after == before, errors.Join(err, c.Witness.Start())
+	if err == nil && after != before {
+		err = fmt.Errorf("the loss of the witness has restarted %d applications", after-before)
+	}
+	return errors.Join(offline, err, c.Witness.Start())
 }
 
 // A node that has lost all others runs nothing until an administrator forces quorum on it. The

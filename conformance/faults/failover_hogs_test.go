@@ -1,8 +1,8 @@
+//go:build long
+
 package faults
 
 import (
-	"os/exec"
-	"syscall"
 	"testing"
 	"time"
 
@@ -11,30 +11,14 @@ import (
 	"clusd/conformance/soak"
 )
 
-// While four busy loops saturate two CPUs, no group moves and no resource restarts. The test takes
-// ten minutes, so only `make soak` runs it.
+// While four busy loops saturate two CPUs, no group moves and no resource restarts. With SOAK=1 the
+// test takes 10 minutes.
 func TestFailoverHogs(t *testing.T) {
-	lasts := soak.Time(0, 10*time.Minute)
-	if lasts == 0 {
-		return
-	}
 	c := start(t, nodes.FaultOptions{})
 	g := beats.NewGroup(t, c.Cluster, "hogs")
-	for range 4 {
-		hog := exec.Command("sh", "-c", "while :; do :; done")
-		hog.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := hog.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := hog.Process.Kill(); err != nil {
-				t.Error(err)
-			}
-			_ = hog.Wait() // it was killed
-		})
-	}
+	startHogs(t)
 	ctx := t.Context()
-	nodes.Sleep(ctx, lasts)
+	nodes.Sleep(ctx, soak.Time(30*time.Second, 10*time.Minute))
 	if _, err := g.AwaitOnline(ctx, c.Nodes...); err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package faults
 
 import (
@@ -240,6 +242,9 @@ func TestFailoverClients(t *testing.T) {
 	}
 	slices.Sort(outages)
 	t.Logf("%d failovers: the client's outage, median %s, longest %s", len(outages), outages[len(outages)/2], outages[len(outages)-1])
+	// A node that loses its lease also loses its counts of failures, and the groups that should
+	// return to it. A stall of the machine must not cause that.
+	f.setLease(t, 24, "6s")
 	t.Run("Offline and Online", func(t *testing.T) { process = all.offlineOnline(t, u) })
 	t.Run("Fail", func(t *testing.T) { process = all.fail(t, f, u, process) })
 	t.Run("Restart", func(t *testing.T) { process = all.restart(t, u, process) })
@@ -274,13 +279,13 @@ func (all goClients) offlineOnline(t *testing.T, u *tcpClient) (process int) {
 	return process
 }
 
-// fail makes the server fail until it exceeds RestartThreshold (1) and the group fails over. It
-// allows extra failures, because a stalled machine loses its lease, which resets the count.
+// fail makes the server fail twice. It restarts on its node after the first failure. The second
+// exceeds RestartThreshold (1), so the group fails over.
 func (all goClients) fail(t *testing.T, f *cluster, u *tcpClient, process int) int {
 	t.Helper()
 	owner := all.owner(t, f.Nodes)
 	c := all.at(owner)
-	for range 4 {
+	for _, wantMoved := range []bool{false, true} {
 		c.onServer(t, func(ctx context.Context, r *clusapi3.Resource) (uint32, error) {
 			out, err := c.cli.FailResource(ctx, &clusapi3.FailResourceRequest{Resource: r})
 			if out == nil {
@@ -294,11 +299,10 @@ func (all goClients) fail(t *testing.T, f *cluster, u *tcpClient, process int) i
 		}
 		process = next
 		all.waitGroupState(t, groupOnline)
-		if all.owner(t, f.Nodes) != owner {
-			return process
+		if now := all.owner(t, f.Nodes); (now != owner) != wantMoved {
+			t.Fatalf("the group was on %s and is on %s; want a failover: %t", owner.Name, now.Name, wantMoved)
 		}
 	}
-	t.Errorf("the group is still on %s", owner.Name)
 	return process
 }
 
@@ -320,20 +324,8 @@ func (all goClients) restart(t *testing.T, u *tcpClient, process int) int {
 	return next
 }
 
-// drain pauses the owner and resumes it with failback. It makes up to three attempts, because a
-// node that stalls loses its lease, and with it the groups that should return to it.
+// drain pauses the owner and resumes it with failback.
 func (all goClients) drain(t *testing.T, f *cluster) {
-	t.Helper()
-	for range 3 {
-		if all.drained(t, f) {
-			return
-		}
-	}
-	t.Error("the group does not come back to a node that is resumed")
-}
-
-// drained makes one attempt, and reports whether the group returned.
-func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 	t.Helper()
 	owner := all.owner(t, f.Nodes)
 	c := all[(owner.Index+1)%len(all)] // another node pauses it
@@ -372,29 +364,23 @@ func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 		return r.Return, err
 	})
 	all.waitNodeState(t, owner, rawrpc.NodeUp)
-	err := nodes.Poll(t.Context(), nodes.Patience, func() error {
+	nodes.Wait(t, func() error {
 		if all.owner(t, f.Nodes) != owner {
-			return errors.New("the group has not returned")
+			return errors.New("the group has not returned to the resumed node")
 		}
 		return nil
 	})
 	all.waitGroupState(t, groupOnline)
-	return err == nil
 }
 
 // evict evicts the owner. The group must continue on another node, and the evicted node must exit.
 func (all goClients) evict(t *testing.T, f *cluster, u *tcpClient) {
 	t.Helper()
-	var owner *nodes.Node
-	var process int
-	nodes.Wait(t, func() (err error) {
-		owner = all.owner(t, f.Nodes)
-		process, err = u.served(t.Context(), 0)
-		if now := all.owner(t, f.Nodes); err == nil && now != owner { // without its lease a node loses the group
-			err = fmt.Errorf("the group has moved from %s to %s", owner.Name, now.Name)
-		}
-		return err
-	})
+	owner := all.owner(t, f.Nodes)
+	process, unserved := u.served(t.Context(), 0)
+	if unserved != nil {
+		t.Fatal(unserved)
+	}
 	var rest goClients
 	for _, c := range all {
 		if c.n != owner {

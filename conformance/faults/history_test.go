@@ -25,6 +25,9 @@ const (
 
 func (k kind) String() string { return [...]string{"write", "read", "remove", "create", "add"}[k] }
 
+// keyExists is the model's value for a key that exists.
+const keyExists = "key"
+
 // outcome is the result of an operation as far as its client knows.
 type outcome uint8
 

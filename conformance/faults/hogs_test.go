@@ -1,19 +1,16 @@
+//go:build system || long
+
 package faults
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
@@ -24,12 +21,26 @@ import (
 const hogs = 4
 
 // While other processes keep all CPUs busy, no node is declared Down and writes continue. With
-// SOAK=1 the test takes 10 minutes. A disk that stalls for most of a lease also takes nodes Down,
-// so the test tries again after such a stall.
+// SOAK=1 the test takes 10 minutes.
 func TestProcessorHogs(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
-	c.WaitVoters(t, c.Nodes[0])
 	c.Nodes[0].Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Hogs"); return err })
+	startHogs(t)
+	unlessStalled(t, func() error {
+		c.WaitVoters(t, c.Nodes[0])
+		before := c.timesUp(t)
+		changes, slowest := c.changeFor(t, soak.Time(time.Second, 10*time.Minute))
+		t.Logf("%d changes, the slowest took %s", changes, slowest)
+		if after := c.timesUp(t); !slices.Equal(before, after) {
+			return fmt.Errorf("nodes were declared Down: they had come Up %v times, and then %v times", before, after)
+		}
+		return nil
+	})
+}
+
+// startHogs keeps all CPUs busy until the test ends.
+func startHogs(t *testing.T) {
+	t.Helper()
 	for range hogs {
 		cmd := exec.Command("sh", "-c", "while :; do :; done")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -40,20 +51,6 @@ func TestProcessorHogs(t *testing.T) {
 			_ = cmd.Process.Kill()
 			_ = cmd.Wait() // killed
 		})
-	}
-	const halfLease = 500 * time.Millisecond
-	for tries := 3; ; tries-- {
-		before, disk := c.timesUp(t), watchDisk(t)
-		changes, slowest := c.changeFor(t, soak.Time(time.Second, 10*time.Minute))
-		stall, after := disk(), c.timesUp(t)
-		t.Logf("%d changes, the slowest took %s; the slowest sync took %s", changes, slowest, stall)
-		if slices.Equal(before, after) {
-			return
-		}
-		if tries == 1 || stall < halfLease {
-			t.Fatalf("nodes were declared Down: they had come Up %v times, and then %v times", before, after)
-		}
-		c.WaitVoters(t, c.Nodes[0])
 	}
 }
 
@@ -67,35 +64,6 @@ func (c *cluster) changeFor(t *testing.T, duration time.Duration) (changes int, 
 		nodes.Sleep(t.Context(), 20*time.Millisecond)
 	}
 	return changes, slowest
-}
-
-// watchDisk repeatedly syncs a file on the disk that all nodes share. The returned function stops
-// that, and returns the longest sync.
-func watchDisk(t *testing.T) (stop func() (slowest time.Duration)) {
-	t.Helper()
-	f, err := os.CreateTemp(nodes.Dir(), "sync")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	var slowest time.Duration
-	wg.Go(func() {
-		for ; ctx.Err() == nil && err == nil; nodes.Sleep(ctx, 50*time.Millisecond) {
-			began := time.Now()
-			_, werr := f.WriteAt([]byte(began.String()), 0)
-			err = errors.Join(werr, unix.Fdatasync(int(f.Fd())))
-			slowest = max(slowest, time.Since(began))
-		}
-	})
-	return func() time.Duration {
-		cancel()
-		wg.Wait()
-		if err = errors.Join(err, f.Close()); err != nil {
-			t.Error(err)
-		}
-		return slowest
-	}
 }
 
 // timesUp counts in each node's log how often it has come Up.

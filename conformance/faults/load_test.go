@@ -1,3 +1,5 @@
+//go:build system || long
+
 package faults
 
 import (
@@ -63,9 +65,6 @@ func (b *object) performKey(s *rawrpc.Session, o *op) error {
 	}
 	return err
 }
-
-// keyExists is the model's value for a key that exists.
-const keyExists = "key"
 
 // read reads all parts at once, or one of them.
 func (b *object) read(s *rawrpc.Session, o *op) error {

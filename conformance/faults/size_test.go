@@ -1,3 +1,5 @@
+//go:build system || long
+
 package faults
 
 import (
@@ -12,22 +14,21 @@ import (
 	"clusd/conformance/soak"
 )
 
-// In clusters of 5 and 9 nodes, the largest possible minority is killed at once, including the
-// leader. The others keep serving, and nothing is lost when all are back.
-func TestMinorityDies(t *testing.T) {
+func TestMinorityDies(t *testing.T) { minorityDies(t, 5) }
+
+// minorityDies kills the largest possible minority of a cluster at once, including the leader. The
+// others must keep serving, and nothing may be lost when all are back.
+func minorityDies(t *testing.T, size int) {
+	t.Helper()
 	seed := newSeed(t)
-	for _, size := range []int{5, 9} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
-			c := start(t, nodes.FaultOptions{Nodes: size, Loopback: true})
-			for round := range soak.Rounds(t, 1, 20) {
-				c.loseMinority(t, seed+uint64(round), fmt.Sprint("minority", round))
-				if t.Failed() {
-					return
-				}
-			}
-			c.expectSameAfterRestart(t)
-		})
+	c := start(t, nodes.FaultOptions{Nodes: size, Loopback: true})
+	for round := range soak.Rounds(t, 1, 20) {
+		c.loseMinority(t, seed+uint64(round), fmt.Sprint("minority", round))
+		if t.Failed() {
+			return
+		}
 	}
+	c.expectSameAfterRestart(t)
 }
 
 func (c *cluster) loseMinority(t *testing.T, seed uint64, name string) {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -23,7 +25,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -94,7 +96,7 @@ func generateLog(t *testing.T, n *nodes.Node) string {
 // testFetchedLog fetches the log from the path that the node names, as Get-ClusterLog does.
 func testFetchedLog(t *testing.T, c *nodes.Cluster, n *nodes.Node) {
 	t.Helper()
-	skip.UnlessInstalled(t, "smbd", "smbclient")
+	need.Programs(t, "smbd", "smbclient")
 	share, file, _ := strings.Cut(generateLog(t, n), `\`)
 	nodes.Wait(t, func() error { // smbd may still be starting
 		out, err := runClient(t, c, "", "smbclient", "--configfile=/dev/null", "-U", reader+"%"+nodes.Password,
@@ -221,7 +223,7 @@ func sleeperGroup(t *testing.T, c *nodes.Cluster, name string) {
 // TestRemoveNodeAndCluster makes the calls of Remove-ClusterNode, Clear-ClusterNode and
 // Remove-Cluster.
 func TestRemoveNodeAndCluster(t *testing.T) {
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	c := start(t, nodes.Options{Nodes: 4, Stay: true})
 	gone, next, rest := c.Nodes[3], c.Nodes[2], c.Nodes[:2]
 	sleeperGroup(t, c, "Shop")

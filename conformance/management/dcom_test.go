@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -15,7 +17,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 //go:embed testdata/dcom.py
@@ -47,7 +49,7 @@ func TestDCOM(t *testing.T) {
 // testImpacketDCOM runs the script against an address that has the given name and is on node.
 func testImpacketDCOM(t *testing.T, c *nodes.Cluster, address, name, node string, rounds int) {
 	t.Helper()
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	got, err := runClient(t, c, dcomScript, python, "-", address, nodes.User, nodes.Password, fmt.Sprint(rounds))
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +78,7 @@ released: error RPC_E_DISCONNECTED
 // testDissectedDCOM has Wireshark read the node's answers to impacket.
 func testDissectedDCOM(t *testing.T, c *nodes.Cluster, n *nodes.Node) {
 	t.Helper()
-	skip.UnlessInstalled(t, python, "tshark", "text2pcap", "mergecap")
+	need.Programs(t, python, "tshark", "text2pcap", "mergecap")
 	const script = `import sys
 from impacket.dcerpc.v5 import dcomrt
 from impacket.uuid import string_to_bin

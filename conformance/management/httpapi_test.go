@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -11,7 +13,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // httpAPI calls the HTTP API with curl, which trusts only the cluster's certificate.
@@ -70,7 +72,7 @@ func sharedCertificate(t *testing.T, c *nodes.Cluster) string {
 
 // TestOwnCertificate gives a node a certificate from OpenSSL, and replaces it while the node runs.
 func TestOwnCertificate(t *testing.T) {
-	skip.UnlessInstalled(t, "curl", "openssl")
+	need.Programs(t, "curl", "openssl")
 	dir := t.TempDir()
 	certificate, key := filepath.Join(dir, "own.crt"), filepath.Join(dir, "own.key")
 	issue := func(n *nodes.Node) error {
@@ -116,7 +118,7 @@ func awaitEvent(t *testing.T, file string, want sentEvent) {
 // TestHTTPAPI manages a cluster through its address, while the node that has the address and leads
 // is lost. The session and the certificate stay valid, and each event is sent once.
 func TestHTTPAPI(t *testing.T) {
-	skip.UnlessInstalled(t, "curl")
+	need.Programs(t, "curl")
 	dir := t.TempDir()
 	script, events, jar := filepath.Join(dir, "hook"), filepath.Join(dir, "events"), filepath.Join(dir, "cookies")
 	if err := os.WriteFile(script, []byte("#!/bin/sh\ncat >>'"+events+"'\n"), 0o700); err != nil {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -8,7 +10,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -56,7 +58,7 @@ dcom.disconnect()
 `
 
 func TestWindowsReport(t *testing.T) {
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	c := start(t, nodes.Options{Nodes: 1})
 	n := c.Nodes[0]
 	if _, err := runClient(t, c, askForWhatIsMissing, python, "-", n.Address(), nodes.User, nodes.Password); err != nil {

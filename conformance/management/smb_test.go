@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -17,7 +19,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -28,7 +30,7 @@ type smbCluster struct {
 }
 
 func TestSMB(t *testing.T) {
-	skip.UnlessInstalled(t, "smbd", "smbclient", "rpcclient", python)
+	need.Programs(t, "smbd", "smbclient", "rpcclient", python)
 	c := start(t, nodes.Options{Before: func(n *nodes.Node) error {
 		if n.Index == 0 {
 			return nil

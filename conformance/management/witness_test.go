@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -5,13 +7,13 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/witness/storetest"
 )
 
 // TestWitnessByCIM sets, updates and removes a cloud witness through WS-Management.
 func TestWitnessByCIM(t *testing.T) {
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	c := start(t, nodes.Options{Timing: "standard"})
 	blob := storetest.Azurite(t, storetest.Host{IP: nodes.ClientAddress(0), Do: c.Network.Do}).Location
 	w := winrm{c: c, URL: "http://" + c.Nodes[0].Address() + ":5985/wsman"}

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package management
 
 import (
@@ -10,7 +12,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -61,7 +63,7 @@ func TestWMI(t *testing.T) {
 // testImpacketWMI runs the script. changes is its output for the calls that change the cluster.
 func testImpacketWMI(t *testing.T, c *nodes.Cluster, user string, rounds int, changes, description string) {
 	t.Helper()
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	got, err := runClient(t, c, wmiScript, python, "-", c.Nodes[1].Address(), user, nodes.Password, wmiGroup, "Front", fmt.Sprint(rounds))
 	if err != nil {
 		t.Fatal(err)
@@ -217,7 +219,7 @@ print(json.dumps(tables))
 // repeats both, because the states of networks settle after the nodes start.
 func testWMIQueries(t *testing.T, c *nodes.Cluster) {
 	t.Helper()
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	nodes.Wait(t, func() error {
 		cases := wmiCases(t, c)
 		var input []byte
@@ -241,7 +243,7 @@ func testWMIQueries(t *testing.T, c *nodes.Cluster) {
 // testWMIQueryTool runs impacket's own query tool against the cluster's address.
 func testWMIQueryTool(t *testing.T, c *nodes.Cluster) {
 	t.Helper()
-	skip.UnlessInstalled(t, python)
+	need.Programs(t, python)
 	out, err := runClient(t, c, "SELECT Name, State FROM MSCluster_Node\n", python, wmiquery, "-namespace", "//./root/MSCluster",
 		"-file", "-", reader+":"+nodes.Password+"@"+clusterAddress.Addr().String())
 	if err != nil || !strings.Contains(out, "| NODE1 | 0 |") || !strings.Contains(out, "| NODE2 | 0 |") {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 //nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package management
 
@@ -13,7 +15,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -147,7 +149,7 @@ func (w winrm) told(tb testing.TB, class *client.Class, name, property string) (
 const wsOddName = `R&D <"ü'>`
 
 func TestWSMan(t *testing.T) {
-	skip.UnlessInstalled(t, python, "wsl", "curl")
+	need.Programs(t, python, "wsl", "curl")
 	c := start(t, nodes.Options{})
 	c.Group(t, "Web", nodes.Resource{Name: "Server", Type: "Generic Application", Properties: []string{"CommandLine=/bin/sleep 1000"}})
 	c.Group(t, wsOddName)

@@ -1,25 +1,28 @@
+//go:build system || long
+
 package realms
 
 import (
 	"strings"
 	"testing"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // TestHTTPAPIKerberos logs curl on by Negotiate. curl sends channel bindings only from version 8.10
 // on, so the node does not require them. TestWSManKerberos tests that requirement.
 func TestHTTPAPIKerberos(t *testing.T) {
-	skip.UnlessInstalled(t, "curl")
+	need.Programs(t, "curl")
 	w := newWorld(t, "httpapi")
 	w.startMIT()
 	w.services("HTTP/" + nodeHost)
 	w.onlyKeys(17, 18)
 	w.startNode("  principals: \"alice@" + realmName + "=S-1-5-32-544\"\nhttp: {port: 3347, channel_binding: false}\n")
+	w.listening(nodeAddr, "3347")
 	curl := func(cache, want, path string, args ...string) {
 		t.Helper()
 		// The node does not know its domain here, so its certificate lacks nodeHost.
-		command := []string{"env", "KRB5CCNAME=" + cache, "curl", "-sSk", "--noproxy", "*", "--retry", "20", "--retry-delay", "1", "--retry-all-errors"}
+		command := []string{"env", "KRB5CCNAME=" + cache, "curl", "-sSk", "--noproxy", "*"}
 		if out, _ := w.try("", append(append(command, args...), "https://"+nodeHost+":3347/api/v1"+path)...); !strings.Contains(out, want) {
 			t.Errorf("%s %v: no %s in %s", path, args, want, out)
 		}

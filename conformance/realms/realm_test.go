@@ -1,3 +1,5 @@
+//go:build system || long
+
 package realms
 
 import (
@@ -15,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 // The names and addresses inside a namespace. Alias is another name of the node.
@@ -45,8 +47,8 @@ type world struct {
 
 func newWorld(t *testing.T, name string) *world {
 	t.Helper()
-	skip.UnlessRoot(t, "to create a network namespace")
-	skip.UnlessInstalled(t, "ip", "krb5kdc", "kinit", "samba-tool")
+	need.Root(t, "to create a network namespace")
+	need.Programs(t, "ip", "krb5kdc", "kinit", "samba-tool")
 	w := &world{t: t, ns: fmt.Sprintf("clusd-%s-%d", name, os.Getpid()), dir: t.TempDir(), addr: nodeAddr}
 	etc := filepath.Join("/etc/netns", w.ns)
 	t.Cleanup(func() {

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package realms
 
 import (
@@ -5,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 )
 
 const (
@@ -56,7 +58,7 @@ func (w *world) smbOfDomain(admin string) {
 
 // TestSMBKerberos logs on to the node's SMB server with tickets of an MIT realm.
 func TestSMBKerberos(t *testing.T) {
-	skip.UnlessInstalled(t, "smbd", "smbclient", "rpcclient")
+	need.Programs(t, "smbd", "smbclient", "rpcclient")
 	w := newWorld(t, "smb")
 	w.startMIT()
 	w.kdc("kadmin.local", "-q", "addprinc -pw "+password+" "+localUser)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resources
 
 import (
@@ -11,7 +13,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
 
@@ -151,7 +153,7 @@ func (c *fencedCluster) setDevice(t *testing.T, device nodes.Resource, propertie
 }
 
 func TestPowerFencing(t *testing.T) {
-	skip.UnlessInstalled(t, "fence_ipmilan", "ipmitool", "ipmi_sim")
+	need.Programs(t, "fence_ipmilan", "ipmitool", "ipmi_sim")
 	c := startFenced(t)
 	c.fenceLostNode(t)
 	c.fenceOnRequest(t)

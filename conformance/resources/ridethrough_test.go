@@ -1,3 +1,5 @@
+//go:build system || long
+
 package resources
 
 import (
@@ -150,7 +152,11 @@ func silence(t *testing.T, of ...*nodes.Node) (end func()) {
 
 // With a lease of 1 s, an outage of the whole network restarts no application and breaks no
 // connection.
-func TestNetworkOutage(t *testing.T) {
+func TestNetworkOutage(t *testing.T) { rideThrough(t, 2*time.Second, 8*time.Second) }
+
+// rideThrough silences all nodes once for each duration, and checks their services.
+func rideThrough(t *testing.T, outages ...time.Duration) {
+	t.Helper()
 	c := nodes.Start(t, nodes.Options{Timing: "fast"})
 	var services []*service
 	var conns []net.Conn
@@ -162,7 +168,7 @@ func TestNetworkOutage(t *testing.T) {
 	for _, s := range services {
 		conns = append(conns, s.dial(t))
 	}
-	for _, outage := range []time.Duration{2 * time.Second, 8 * time.Second, 30 * time.Second} {
+	for _, outage := range outages {
 		end := silence(t, c.Nodes...)
 		silent := bootTime()
 		time.Sleep(outage)

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package rpcfuzz
 
 import (
@@ -218,18 +220,15 @@ func (c *client) call(t *testing.T, m *wire.Method, in any, corrupt func([]byte)
 	}
 }
 
-// TestFuzzRPC makes a fixed number of calls that its seed determines. If RPC_FUZZ is a duration, it
-// runs at least that long from a random seed. RPC_FUZZ_SEED sets the first seed.
-func TestFuzzRPC(t *testing.T) {
-	const perConnection, connections, check = 500, 130, 13 // a check exports three registries, which is slow
-	long, seed := time.Duration(0), uint64(1)
-	if text := os.Getenv("RPC_FUZZ"); text != "" {
-		var err error
-		if long, err = time.ParseDuration(text); err != nil {
-			t.Fatal(err)
-		}
-		seed = rand.Uint64()
-	}
+// TestFuzzRPC makes a fixed number of calls that its seed determines.
+func TestFuzzRPC(t *testing.T) { fuzz(t, 1, 13, 0) }
+
+// fuzz makes at least the given number of connections, for at least the duration long. They use
+// successive seeds, and RPC_FUZZ_SEED overrides the first. It returns the methods that have never
+// answered.
+func fuzz(t *testing.T, seed uint64, connections int, long time.Duration) (silent map[method]bool) {
+	t.Helper()
+	const perConnection, check = 500, 13 // a check exports three registries, which is slow
 	if text := os.Getenv("RPC_FUZZ_SEED"); text != "" {
 		var err error
 		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
@@ -265,12 +264,10 @@ func TestFuzzRPC(t *testing.T) {
 			c.checkHealth(t)
 		}
 		if t.Failed() {
-			return
+			t.FailNow()
 		}
 		seed++
 	}
 	c.checkHealth(t)
-	for m := range silent {
-		t.Errorf("%s of version %d has never answered", m.api, m.version)
-	}
+	return silent
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package vm
 
 import (
@@ -82,7 +84,7 @@ func bootCluster(t *testing.T) *cluster {
 	t.Helper()
 	image := os.Getenv("VM_IMAGE")
 	if image == "" {
-		t.Skip("boots QEMU guests for many minutes: run make test-vm, which builds their image and sets VM_IMAGE")
+		t.Fatal("needs the image of the guests: run make test-vm, which builds it and sets VM_IMAGE")
 	}
 	dir := t.TempDir()
 	h := hardware{

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package witness
 
 import (
@@ -128,12 +130,14 @@ func (c *cluster) tryWitness(l location.Location, more ...string) (string, error
 	return c.clusctl(string(l.Key)+"\n", args...)
 }
 
-// setWitness makes a store the witness, and waits for its vote. On a busy machine the store may seem
-// too slow at first.
+// setWitness makes a store the witness, and waits for its vote. It tries again only if the nodes
+// have measured that the store is too slow, which a stall of the machine causes.
 func (c *cluster) setWitness(l location.Location, more ...string) (out string) {
 	c.tb.Helper()
 	c.wait(func() (err error) {
-		out, err = c.tryWitness(l, more...)
+		if out, err = c.tryWitness(l, more...); err != nil && !strings.Contains(out, "too slow") {
+			c.tb.Fatal(err)
+		}
 		return err
 	})
 	c.awaitRedundant()

@@ -1,3 +1,5 @@
+//go:build system || long
+
 package witness
 
 import (
@@ -20,7 +22,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/skip"
+	"clusd/internal/testkit/need"
 	"clusd/internal/witness/location"
 	"clusd/internal/witness/storetest"
 	"clusd/opnums/client"
@@ -30,7 +32,6 @@ import (
 
 // An administrator sets, replaces and removes witnesses. Each case begins without one.
 func TestAdministration(t *testing.T) {
-	t.Parallel()
 	shared := start(t, 2, "standard")
 	for _, s := range []struct {
 		name string
@@ -143,7 +144,7 @@ func administerShare(c *cluster) {
 }
 
 func administerDisk(c *cluster) {
-	skip.UnlessInstalled(c.tb, "mkfs.ext4", "e2fsck")
+	need.Programs(c.tb, "mkfs.ext4", "e2fsck")
 	used, empty := storetest.Disk(c.tb), storetest.Disk(c.tb)
 	c.check(nodes.Command("", "mkfs.ext4", "-q", used.Address))
 	c.refuses(used, "ext4")

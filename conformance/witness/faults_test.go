@@ -1,17 +1,17 @@
+//go:build system || long
+
 package witness
 
 import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"clusd/conformance/internal/beats"
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
-	"clusd/conformance/soak"
 )
 
 // fault is a failure of one part. The roles of the nodes are those at the start of the case.
@@ -29,6 +29,8 @@ type scenario struct {
 	name string
 	run  func(*trial)
 }
+
+var staleLeader = scenario{"start stale leader", func(t *trial) { t.staleStart(t.leader) }}
 
 // scenarios returns the cases that every kind meets, and those that the kinds share.
 func scenarios() (always, shared []scenario) {
@@ -51,30 +53,27 @@ func scenarios() (always, shared []scenario) {
 	}
 	return always, append(shared,
 		scenario{"start together", (*trial).powerOff},
-		scenario{"start stale leader", func(t *trial) { t.staleStart(t.leader) }},
+		staleLeader,
 		scenario{"start stale follower", func(t *trial) { t.staleStart(t.follower) }},
 		scenario{"force quorum", (*trial).force},
 	)
 }
 
-// Two nodes and a witness go on after any single fault. After any case, no group has run twice, and
-// both nodes have every acknowledged write.
-func TestFaults(t *testing.T) {
-	t.Parallel()
-	always, shared := scenarios()
-	var wg sync.WaitGroup // the kinds mostly wait, so the number of CPUs must not limit them
-	for i, k := range kinds() {
-		list := slices.Clone(always)
-		for j, s := range shared {
-			if soak.Wanted() || j%len(kinds()) == i {
-				list = append(list, s)
-			}
-		}
-		wg.Go(func() { t.Run(k.name, func(t *testing.T) { runScenarios(t, k, list) }) })
-	}
-	wg.Wait()
+func TestDirectoryWitness(t *testing.T) { runShortList(t, "directory") }
+
+func TestDiskWitness(t *testing.T) { runShortList(t, "disk") }
+
+// runShortList runs every single fault, and the start of a node that has missed changes.
+func runShortList(t *testing.T, name string) {
+	t.Helper()
+	always, _ := scenarios()
+	all := kinds()
+	k := all[slices.IndexFunc(all, func(k kind) bool { return k.name == name })]
+	runScenarios(t, k, append(always, staleLeader))
 }
 
+// runScenarios runs cases on two nodes and a witness, which must go on after any single fault. After
+// any case, no group has run twice, and both nodes have every acknowledged write.
 func runScenarios(t *testing.T, k kind, list []scenario) {
 	t.Helper()
 	c := start(t, 2, "standard")
