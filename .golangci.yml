@@ -1,4 +1,6 @@
 version: "2"
+run:
+  build-tags: [long] # selects the test files of all three tiers
 linters:
   default: none
   enable: # alphabetical
