@@ -41,7 +41,7 @@ func (o *outcome) String() string {
 }
 
 // playAll runs the trials that next returns, as subtests on one cluster. After a failure it forms a
-// new cluster and goes on.
+// new cluster and goes on. A failure to form one ends the test.
 func playAll(t *testing.T, shape sequence.Shape, next func() (trial, bool)) {
 	t.Helper()
 	for tr, more := next(); more; tr, more = next() {
@@ -55,7 +55,10 @@ func playAll(t *testing.T, shape sequence.Shape, next func() (trial, bool)) {
 				}
 			}
 		})
-		if !formed || !more {
+		if !formed {
+			t.Fatalf("no cluster was formed for %s", tr.name)
+		}
+		if !more {
 			break
 		}
 	}
