@@ -72,6 +72,23 @@ func sameVote(a, b *raftpb.HardState) bool {
 // termDurable reports whether the term and the vote that raft acts on are on the disk.
 func (q *logQueue) termDurable() bool { return sameVote(q.latest, q.saved) }
 
+// hold keeps back the messages that must wait until the term and the vote are durable, and returns
+// the others. Raft would send all at once. An answer to a heartbeat promises nothing, so it does
+// not wait: a follower whose disk stalls goes on confirming the rounds of a new leader. Step 2 of
+// the proof in lease/DESIGN.md allows that.
+func (q *logQueue) hold(messages []*raftpb.Message) []*raftpb.Message {
+	if q.termDurable() {
+		return messages
+	}
+	return slices.DeleteFunc(messages, func(m *raftpb.Message) bool {
+		waits := m.GetType() != raftpb.MessageType_MsgHeartbeatResp
+		if waits && len(q.held) < maxBacklog {
+			q.held = append(q.held, m)
+		}
+		return waits
+	})
+}
+
 // backlogged reports whether so many responses wait for the disk that no more should be added.
 func (q *logQueue) backlogged() bool {
 	responses := 0

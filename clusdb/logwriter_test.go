@@ -49,8 +49,9 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// A follower sends no raft message in a term that it has not yet stored.
-func TestNoAnswerBeforeTerm(t *testing.T) {
+// In a term that it has not yet stored, a follower answers heartbeats, but gives no vote and
+// acknowledges no entry.
+func TestOnlyHeartbeatsBeforeTerm(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		var d disks
@@ -60,17 +61,24 @@ func TestNoAnswerBeforeTerm(t *testing.T) {
 		thaw := d.stall(c.copyID())
 		defer thaw()
 		w.lead(b)
-		active := func() (is bool) {
-			w.on(b, func(n *raftNode) { is = n.rn.Status().Progress[c.copyID()].RecentActive })
+		w.crash(a.copyID())
+		w.keepRunning(3 * time.Second) // only c can confirm the rounds of b
+		acknowledged := func() (is bool) {
+			w.on(b, func(n *raftNode) { is = n.rn.Status().Progress[c.copyID()].Match > 0 })
 			return is
 		}
-		for range 200 {
-			if <-time.After(10 * time.Millisecond); active() {
-				t.Fatal("the follower has answered the new leader")
+		if acknowledged() {
+			t.Fatal("the follower has acknowledged an entry")
+		}
+		w.crash(b.copyID())
+		a = w.open(a.copyID())
+		for range 500 {
+			if <-time.After(10 * time.Millisecond); a.node.leader.Load() != 0 {
+				t.Fatal("the follower has voted")
 			}
 		}
 		thaw()
-		w.until("the follower answers", active)
+		w.ready(a)
 	})
 }
 

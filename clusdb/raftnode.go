@@ -374,12 +374,7 @@ func (n *raftNode) ready() error {
 			out = append(out, m)
 		}
 	}
-	// Raft would send these at once. The lease proof needs the term and the vote on the disk first.
-	if q := &n.writes; q.termDurable() {
-		n.send(out)
-	} else if len(q.held) < maxBacklog {
-		q.held = append(q.held, out...)
-	}
+	n.send(n.writes.hold(out))
 	if err := n.commit(apply); err != nil {
 		return err
 	}
