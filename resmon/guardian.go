@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -50,21 +49,17 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 	ctx, cancel := context.WithTimeout(ctx, guardianTime)
 	defer cancel()
 	for {
-		conn, err := net.Dial("unix", filepath.Join(m.o.Dir, guard.SocketOf))
+		conn, err := dialGuardian(m.o.Dir)
 		if err != nil {
 			return m.newGuardian(ctx)
 		}
 		g := &guardian{link: link.New(conn)}
 		m.wg.Go(func() { m.listen(g) })
-		if m.o.Adopt {
-			if err = g.link.Call(ctx, guard.OpHello, m.settings(), &g.welcome); err == nil {
-				g.process = openProcess(g.welcome.Process)
-				return g, nil
-			}
+		adopted, err := m.takeOver(ctx, conn, g)
+		if adopted {
+			return g, nil
 		}
-		var e guard.Ended
-		if err = g.link.Call(ctx, guard.OpStop, nil, &e); err == nil {
-			m.reportLeft(e.Results)
+		if err == nil {
 			g.link.Close()
 			return m.newGuardian(ctx) // it waits for the old one to exit
 		}
@@ -75,6 +70,25 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 			return nil, fmt.Errorf("an earlier guardian does not end: %w", errors.Join(ctx.Err(), err))
 		}
 	}
+}
+
+// takeOver adopts the guardian of an earlier clusd, or else has it stop everything. It kills a
+// guardian that hangs, and then fails.
+func (m *Monitor) takeOver(ctx context.Context, conn *net.UnixConn, g *guardian) (adopted bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel()
+	watch.Go(func() { m.o.watchEarlier(ctx, conn, g.link) })
+	if m.o.Adopt && g.link.Call(ctx, guard.OpHello, m.settings(), &g.welcome) == nil {
+		g.process = openProcess(g.welcome.Process)
+		return true, nil
+	}
+	var e guard.Ended
+	if err = g.link.Call(ctx, guard.OpStop, nil, &e); err == nil {
+		m.reportLeft(e.Results)
+	}
+	return false, err
 }
 
 // newGuardian starts a guardian and sends it the hello. The new guardian waits for an earlier one
@@ -287,6 +301,7 @@ func (g *guardian) awaitEnd(ctx context.Context) {
 // The hosts also exit by themselves when they see the guardian die, unless they hang.
 func (m *Monitor) replaceGuardian(old *guardian) {
 	old.process.kill()
+	old.welcome.Root.Strike() // first, because a guardian that hangs in the kernel does not exit
 	old.process.await(guardianTime)
 	reason := old.why()
 	m.o.Log("error", reason, nil)

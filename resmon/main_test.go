@@ -108,6 +108,7 @@ type (
 		Detach bool     `json:",omitempty"`
 		Stop   bool     `json:",omitempty"`
 		Lease  bool     `json:",omitempty"` // renew from now on
+		Cut    bool     `json:",omitempty"` // stop renewing
 	}
 	fromClusd struct {
 		Event  *Event  `json:",omitempty"`
@@ -192,8 +193,8 @@ func runClusd(options string) error {
 		switch {
 		case c.Do != nil:
 			m.Do(*c.Do)
-		case c.Lease:
-			renew <- true
+		case c.Lease, c.Cut:
+			renew <- c.Lease
 		case c.Detach, c.Stop:
 			end := m.Stop
 			if c.Detach {

@@ -117,12 +117,14 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 	m.reportLeft(g.welcome.Left)
 	m.setGuardian(g)
 	m.wg.Go(m.sendLeases)
+	m.wg.Go(m.watchGuardian)
 	return m, nil
 }
 
 // Sweep stops the resources that were left when clusd and its guardian died together. It should run
 // at once, because the next clusd may start only after the lease has ended. It does nothing while a
-// guardian is alive. It needs a dedicated process, which starts hosts as a guardian does.
+// guardian answers, and kills one that does not. It needs a dedicated process, which starts hosts
+// as a guardian does.
 func Sweep(o Options, as guard.Options) error {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -134,6 +136,7 @@ func Sweep(o Options, as guard.Options) error {
 	if err = errors.Join(err, dropOldJournal(o.Dir)); err != nil {
 		return err
 	}
+	o.killHungGuardian()
 	s := (&Monitor{o: o}).settings()
 	s.Held.Until = guard.Now() + s.StopBudget // clusd has only just died
 	return guard.Sweep(as, s)
@@ -231,11 +234,16 @@ func (m *Monitor) Lease(incarnation uint64, until int64) {
 // the next lease. 0 changes nothing.
 func (m *Monitor) StopBudget(d time.Duration) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	old := m.lease.StopBudget
-	m.lease.StopBudget = cmp.Or(int64(d), old)
-	if m.lease.StopBudget != old && m.lease.Until != 0 {
+	changed := d != 0 && int64(d) != m.lease.StopBudget
+	if changed {
+		m.lease.StopBudget = int64(d)
+	}
+	if changed && m.lease.Until != 0 {
 		m.pushLease()
+	}
+	m.mu.Unlock()
+	if changed {
+		saveBudget(m.o.Dir, d)
 	}
 }
 

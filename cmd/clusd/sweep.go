@@ -22,6 +22,7 @@ func sweepCommand() *cobra.Command {
 			c = config.Salvage(*path)
 		}
 		options, err := node.MonitorOptions(c)
+		options.Log = func(_, text string, _ map[string]string) { cmd.PrintErrln(text) }
 		if err == nil {
 			err = resmon.Sweep(options, guard.Options{})
 		}

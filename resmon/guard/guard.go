@@ -314,6 +314,8 @@ func (g *guardian) fromClusd(l *link.Conn, m link.Message) {
 	free, ready := g.clusd == nil || g.detached, g.ready
 	g.mu.Unlock()
 	switch {
+	case m.Op == OpPing:
+		l.Reply(m, nil, nil)
 	case !attached && m.Op != OpHello && (m.Op != OpStop || !free):
 		l.Reply(m, nil, errors.New("say hello first"))
 	case m.Op == OpStop:

@@ -14,6 +14,7 @@ const (
 
 	OpHello     = "hello"               // C request: Settings; reply Welcome. Always first
 	OpLease     = "lease"               // C request: Lease; empty reply
+	OpPing      = "ping"                // C request, also before OpHello: any reply shows that G is alive
 	OpHost      = "host"                // C request: HostRequest; reply HostReply. Finds or starts a host
 	OpKill      = "kill"                // C request: HostReply. Kills the host and replies when it is dead
 	OpStart     = "start"               // C request: Entry. Adds it to the journal; needs a valid run lease

@@ -25,7 +25,7 @@ type Resource struct {
 
 	State       State
 	Incarnation uint64 // if Suspended: whose lease it ran under
-	Limit       int64  // if Suspended: when it is killed
+	Limit       int64  // when its suspension or its stop time ends
 }
 
 // Situation is the input of Decide.

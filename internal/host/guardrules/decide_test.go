@@ -65,3 +65,37 @@ func TestEndOfIncarnationShortensTheStopTime(t *testing.T) {
 		t.Errorf("the lease is %+v, want %+v", l, want)
 	}
 }
+
+// Whenever the guardian hangs before it has acted, clusd gives up on it before the lease ends.
+func TestHungGuardianIsFoundInTime(t *testing.T) {
+	l := Lease{Incarnation: 1, Until: 4000, Budget: 1000}
+	for hangs := int64(0); hangs <= l.ActAt()+l.Budget/4; hangs += 50 {
+		check := l.NextCheck(0)
+		for check < hangs {
+			check = l.NextCheck(check)
+		}
+		if killed := check + l.Patience(); !l.NeedsGuardian(Resource{}, check, true) || killed > l.Until-l.Budget/4 {
+			t.Errorf("a guardian that hangs at %d is killed at %d", hangs, killed)
+		}
+	}
+}
+
+// A guardian that is slow costs no suspension and no clean stop while nothing depends on it.
+func TestGuardianIsNotNeeded(t *testing.T) {
+	l := Lease{Incarnation: 1, Until: 4000, Budget: 1000}
+	for _, c := range []struct {
+		Resource
+		now            int64
+		answered, want bool
+	}{
+		{Resource{}, 2999, false, false},
+		{Resource{State: Suspended}, 3200, false, true},
+		{Resource{State: Suspended}, 3200, true, false},
+		{Resource{State: Stopping, Limit: 9000}, 7999, false, false},
+		{Resource{State: Stopping, Limit: 9000}, 8000, true, true},
+	} {
+		if got := l.NeedsGuardian(c.Resource, c.now, c.answered); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
