@@ -66,6 +66,7 @@ type runner struct {
 	cluster Cluster
 	log     func(format string, args ...any)
 	begun   time.Time
+	actions int      // so far
 	last    []int    // the nodes that Same stands for
 	pending []Action // the actions whose effect may last, each with at most one node
 }
@@ -114,21 +115,28 @@ func (r *runner) nodesOf(t Target) []int {
 }
 
 // beyondPromise reports whether a verb would leave a node with neither a working clusd nor a
-// working guardian. Only a watchdog can stop the resources of such a node: see docs/safety.md.
+// working guardian. Only a watchdog can stop the resources of such a node: see docs/safety.md. The
+// sweep does replace a hung guardian after clusd was killed, but it needs most of a lease for that.
 func (r *runner) beyondPromise(v Verb, node int) bool {
 	inForce := func(other Verb) bool {
 		return slices.ContainsFunc(r.pending, func(a Action) bool { return a.Verb == other && slices.Contains(a.Nodes, node) })
 	}
-	if v == Pause {
+	switch v { //nolint:exhaustive // the others leave one of the two working
+	case Pause:
 		return inForce(HangGuardian)
+	case Kill:
+		return inForce(HangGuardian) && r.actions > 1
+	case HangGuardian, KillGuardian:
+		return inForce(Pause) || inForce(Kill)
 	}
-	return (v == HangGuardian || v == KillGuardian) && inForce(Pause)
+	return false
 }
 
 func (r *runner) do(a Action) error {
 	at := time.Since(r.begun).Seconds()
 	err := r.cluster.Do(a)
 	r.record(a)
+	r.actions++
 	if err != nil {
 		r.log("%8.3f %s: %s", at, a, strings.ReplaceAll(err.Error(), "\n", "; "))
 		return fmt.Errorf("%s: %w", a, err)

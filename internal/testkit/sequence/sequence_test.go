@@ -97,6 +97,8 @@ func TestRun(t *testing.T) {
 		{"kill all; start 2; mute primary; deafen 2; heal", "kill 1,2,3; start 2; mute 1; deafen 2; heal; start 1; start 3", 0},
 		{"kill same; cut-link leader,3", "", 0},
 		{"pause 1; hang-guardian 1; resume 1; hang-guardian 1; pause 1", "pause 1; resume 1; hang-guardian 1; resume-guardian 1", 0},
+		{"hang-guardian 1; kill 1,2; hang-guardian 2", "hang-guardian 1; kill 1,2; resume-guardian 1; start 1; start 2", 0},
+		{"cut 1; hang-guardian 1; kill 1,2", "cut 1; hang-guardian 1; kill 2; heal; resume-guardian 1; start 2", 0},
 		{"offline g2; online g2; pause 1", "offline g2; online g2; pause 1; resume 1; online g2", 0},
 		{"drain 1", "drain 1; undrain 1; undrain 1", 2},
 	} {
