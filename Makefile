@@ -50,6 +50,7 @@ PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -tags $(TIER) ./...))
 SUITES := backup clients compat databases faults management realms resources rpcfuzz sequences witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
 SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness)$$
+OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
 # The race detector runs these packages on one CPU. In Go 1.26 the timers of a synctest bubble share
 # one context of the detector, which crashes when two threads run timers at once.
 ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/detect
@@ -107,7 +108,7 @@ safety-cases: build deps
 	$(SUITE_TEST) -p 1 -run '$(SAFETY)' ./conformance/resources ./conformance/witness
 test-system: build deps witness-tools console-deps releases ## the system tier of conformance, except the tests of make safety
 	$(COMPILE) ./conformance/...
-	$(SUITE_TEST) -p 2 -skip '$(SAFETY)' $(filter-out clusd/conformance/faults clusd/conformance/sequences,$(shell go list -tags $(TIER) ./conformance/...))
+	$(SUITE_TEST) -p 2 -skip '$(SAFETY)' ./conformance/resources $(OTHER_SUITES) # the slowest first
 test-long: TAGS := long
 test-long: build deps witness-tools console-deps releases ## all three tiers of PKG; without PKG also the race detector, cross builds, vuln and fuzz
 	MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3h -skip '^TestGuests$$' $(PKG)
