@@ -267,9 +267,15 @@ func (n *raftNode) handOver(pos *registry.Position) {
 	if !must && n.hasNoWeight(m.Find(to)) {
 		return // the successor would have to hand over too
 	}
-	if to != 0 && (must || mute || !n.db.space.peerFull(to)) {
+	switch {
+	case to == 0:
+	case must:
 		n.db.log.Info().Uint64("to", to).Msg("leadership handed over")
 		n.rn.TransferLeader(to)
+	case mute:
+		n.handOverAfterProbe(to, "this node has no vote weight")
+	case !n.db.space.peerFull(to):
+		n.handOverAfterProbe(to, "the database disk of this node is full")
 	}
 }
 

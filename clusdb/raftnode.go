@@ -178,7 +178,7 @@ func (n *raftNode) advance() (err error) {
 // idle node.
 func (n *raftNode) idleTicks() int {
 	switch {
-	case n.leader.Load() == 0 || n.leading && n.reconcileDue || n.db.calls.waiting():
+	case n.leader.Load() == 0 || n.leading && (n.reconcileDue || n.probing()) || n.db.calls.waiting():
 		return 1
 	case n.leading:
 		return heartbeatTicks - (n.ticks-n.since)%heartbeatTicks
@@ -263,6 +263,9 @@ func (n *raftNode) step(m *raftpb.Message) {
 			return
 		}
 		n.sendCommitHint(m)
+		if n.awaitsStore(m) {
+			return
+		}
 		if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 			n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Uint64("from", m.GetFrom()).Msg("raft message dropped")
 		}
@@ -371,6 +374,7 @@ func (n *raftNode) ready() error {
 		case raft.LocalApplyThread:
 			apply = m
 		default:
+			n.markTransfer(m)
 			out = append(out, m)
 		}
 	}

@@ -1,15 +1,18 @@
 package clusdb
 
 import (
+	"go.etcd.io/raft/v3/raftpb"
+
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 )
 
-// A leader whose own disk is slow holds up all writes, so it hands leadership over. But an
-// election needs the disks of a majority. If they stall too, as on shared storage, a transfer
-// would leave the cluster without a leader and without leases. So the leader first appends an
-// empty entry, and transfers only if a majority makes it durable quickly. The successor must apply
-// it too, because a new leader grants nothing before it has applied an entry of its term.
+// A leader hands leadership over if its disk is slow or full, or if its node has no weight. But an
+// election needs the disks of a majority. If they stall, as on shared storage, a transfer would
+// leave the cluster without a leader and without leases. So the leader first appends an empty
+// entry, and transfers only if a majority makes it durable quickly. The successor must apply it
+// too, because a new leader grants nothing before it has applied an entry of its term. If the
+// majority is the successor and a witness store, the successor first checks that the store answers.
 
 // stallTicks is how long a write of the log may take before the leader's disk counts as stalled.
 const stallTicks = 2 * electionTicks
@@ -18,7 +21,13 @@ const stallTicks = 2 * electionTicks
 type diskProbe struct {
 	term, index uint64 // of the entry
 	sent        int    // tick
+	needsStore  bool   // the transfer that followed depends on the vote of a witness store
+	logged      bool   // a transfer was logged in this term
 }
+
+// storeNeeded is the context of a MsgTimeoutNow whose receiver can win only with the vote of a
+// witness store. Earlier releases ignore it.
+const storeNeeded = "store"
 
 // slow reports whether this leader's log or store does not keep up.
 func (n *raftNode) slow() bool {
@@ -38,30 +47,63 @@ func (l *leaseLeader) isBehind(node lease.NodeID, index uint64) bool {
 	return l.leader != nil && l.leader.Behind(node, index)
 }
 
-// handOverIfSlow takes the next step of a slow leader: it sends a probe, or acts on its result.
+// handOverIfSlow takes the next step of a slow leader.
 func (n *raftNode) handOverIfSlow(pos *registry.Position) {
-	if !n.slow() {
-		return
+	if n.slow() {
+		n.handOverAfterProbe(n.successor(n.db.members.Load(), pos), "the database disk of this node is slow")
 	}
-	s, m := n.rn.Status(), n.db.members.Load()
-	to := n.successor(m, pos)
+}
+
+// handOverAfterProbe takes the next step of a transfer that can wait: it sends a probe, or acts on
+// its result.
+func (n *raftNode) handOverAfterProbe(to uint64, why string) {
+	s := n.rn.Status()
 	if to == 0 || s.LeadTransferee != 0 {
 		return
 	}
 	sent := n.probe.term == s.GetTerm()
-	behind := s.GetCommit() < n.probe.index || n.db.leading.isBehind(m.Node(to), n.probe.index)
-	if s.Progress[s.ID].Match < n.probe.index && n.proxy.CanElect(to) {
-		behind = false // a store acknowledges nothing that this disk lacks, so the probe cannot commit
-	}
+	behind := s.GetCommit() < n.probe.index || n.db.leading.isBehind(n.db.members.Load().Node(to), n.probe.index)
+	// A store acknowledges nothing that this disk lacks, so the probe cannot commit.
+	needsStore := s.Progress[s.ID].Match < n.probe.index && n.proxy.CanElect(to)
 	switch {
-	case sent && (s.Progress[to].Match < n.probe.index || behind): // the others are slow too
-	case sent && n.ticks-n.probe.sent <= electionTicks:
-		n.db.log.Warn().Uint64("to", to).Msg("the database disk of this node is slow; handing leadership over")
+	case sent && (s.Progress[to].Match < n.probe.index || behind && !needsStore): // the others are slow too
+	case n.probing():
+		if !n.probe.logged {
+			n.db.log.Warn().Uint64("to", to).Msg(why + "; handing leadership over")
+		}
+		n.probe.needsStore, n.probe.logged = needsStore, true
 		n.rn.TransferLeader(to)
 	case n.rn.Propose(nil) == nil:
 		// The entry is the last of the next Ready, which records its index.
-		n.probe = diskProbe{term: s.GetTerm(), sent: n.ticks}
+		n.probe = diskProbe{term: s.GetTerm(), sent: n.ticks, logged: sent && n.probe.logged}
 	}
+}
+
+// probing reports whether a probe is recent enough for its result to count.
+func (n *raftNode) probing() bool {
+	return n.probe.term == n.term && n.ticks-n.probe.sent <= electionTicks
+}
+
+// markTransfer tells the successor if it needs the witness store.
+func (n *raftNode) markTransfer(m *raftpb.Message) {
+	if m.GetType() == raftpb.MessageType_MsgTimeoutNow && n.probe.needsStore {
+		m.Context, n.probe.needsStore = []byte(storeNeeded), false
+	}
+}
+
+// awaitsStore reports whether m asks for a campaign that needs the witness store. Raft then gets m
+// only if the store answers while the transfer lasts. Otherwise the leader stays.
+func (n *raftNode) awaitsStore(m *raftpb.Message) bool {
+	if m.GetType() != raftpb.MessageType_MsgTimeoutNow || string(m.GetContext()) != storeNeeded {
+		return false
+	}
+	asked := n.ticks
+	n.proxy.WhenStoreAnswers(func() {
+		if n.ticks-asked < electionTicks {
+			n.stepLocal(m)
+		}
+	})
+	return true
 }
 
 // noteIndex records the index of a probe that was just proposed. last is the end of raft's log.
