@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -46,40 +47,44 @@ func TestDoubt(t *testing.T) {
 // configuration, runs outside of its transaction, and ends when its client does.
 func TestQuestionsAreBounded(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 1)
-	w.group("g", "r")
-	for _, q := range []string{
-		`{"kind":"whatif","event":{"kind":"config","config":{"nodes":{"1":{}},"groups":{"a":{"priority":1}}}}}`,
-		`{"kind":"whatif","event":{"kind":"node-down","node":1,"config":{"nodes":{"1":{}}}}}`,
-	} {
-		if a, err := w.list[0].e.Ask(t.Context(), []byte(q)); !errors.Is(err, ErrQuestion) {
-			t.Errorf("%s: %s, %v", q, a, err)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.group("g", "r")
+		for _, q := range []string{
+			`{"kind":"whatif","event":{"kind":"config","config":{"nodes":{"1":{}},"groups":{"a":{"priority":1}}}}}`,
+			`{"kind":"whatif","event":{"kind":"node-down","node":1,"config":{"nodes":{"1":{}}}}}`,
+		} {
+			if a, err := w.list[0].e.Ask(t.Context(), []byte(q)); !errors.Is(err, ErrQuestion) {
+				t.Errorf("%s: %s, %v", q, a, err)
+			}
 		}
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	asked := func() time.Time { // the clock is read after the state is loaded
-		cancel()
-		return time.Now()
-	}
-	e, err := New(Config{DB: w.list[0].db, Monitor: w.list[0].mon, NodeID: 1, Wall: asked})
-	w.must(err)
-	if a, err := e.Ask(ctx, []byte(`{"kind":"whatif","event":{"kind":"node-down","node":1}}`)); !errors.Is(err, context.Canceled) {
-		t.Errorf("a client that has gone: %s, %v", a, err)
-	}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		asked := func() time.Time { // the clock is read after the state is loaded
+			cancel()
+			return time.Now()
+		}
+		e, err := New(Config{DB: w.list[0].db, Monitor: w.list[0].mon, NodeID: 1, Wall: asked})
+		w.must(err)
+		if a, err := e.Ask(ctx, []byte(`{"kind":"whatif","event":{"kind":"node-down","node":1}}`)); !errors.Is(err, context.Canceled) {
+			t.Errorf("a client that has gone: %s, %v", a, err)
+		}
+	})
 }
 
 // A why question reads the configuration of its own group only.
 func TestWhyReadsOneGroup(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 1)
-	w.group("g", "r1", "r2")
-	w.group("other", "r3")
-	w.must(w.list[0].db.View(t.Context(), func(tx *registry.Tx) error {
-		c, err := groupConfig(tx, "g")
-		if err == nil && (len(c.Groups) != 1 || len(c.Resources) != 2 || c.Resources["r2"].Group != "g" || c.Nodes[1].Name != "NODE1") {
-			t.Errorf("configuration: %+v", c)
-		}
-		return err
-	}))
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.group("g", "r1", "r2")
+		w.group("other", "r3")
+		w.must(w.list[0].db.View(t.Context(), func(tx *registry.Tx) error {
+			c, err := groupConfig(tx, "g")
+			if err == nil && (len(c.Groups) != 1 || len(c.Resources) != 2 || c.Resources["r2"].Group != "g" || c.Nodes[1].Name != "NODE1") {
+				t.Errorf("configuration: %+v", c)
+			}
+			return err
+		}))
+	})
 }

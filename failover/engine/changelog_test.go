@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -68,60 +69,58 @@ func (m *machine) answer(question string) (a Answer) {
 // answer to why has their times, and the history keeps the names of a deleted group.
 func TestChangesAreLogged(t *testing.T) {
 	t.Parallel()
-	log := &sharedLog{}
-	w := &world{t: t, dir: t.TempDir(), log: zerolog.New(log).Level(zerolog.InfoLevel), runs: map[string]map[uint32]bool{}}
-	t.Cleanup(w.end)
-	first := w.add()
-	w.must(first.db.Update(t.Context(), w.who, func(tx *registry.Tx) error { // leases that a slow machine keeps
-		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
-	}))
-	began := time.Now().Add(-time.Minute)
-	w.group("g", "r")
-	w.rename(schema.KeyGroups, "g", "Shop")
-	w.rename(schema.KeyResources, "r", "web")
-	first.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	first.until(failover.GroupOnline, 1)
-	w.add()
-	const web = `"resource":"web","group":"Shop","owner":"NODE1",`
-	log.await(t, web+`"state":"OnlinePending","was":"Offline"`, web+`"state":"Online","was":"OnlinePending"`,
-		`"group":"Shop","owner":"NODE1","state":"Online","was":"Pending","message":"group changed state"`, `"member":"NODE2","message":"node came up"`)
+	synctest.Test(t, func(t *testing.T) {
+		log := &sharedLog{}
+		w := emptyWorld(t, zerolog.New(log).Level(zerolog.InfoLevel))
+		first := w.add()
+		began := time.Now().Add(-time.Minute)
+		w.group("g", "r")
+		w.rename(schema.KeyGroups, "g", "Shop")
+		w.rename(schema.KeyResources, "r", "web")
+		first.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		first.until(failover.GroupOnline, 1)
+		w.add()
+		const web = `"resource":"web","group":"Shop","owner":"NODE1",`
+		log.await(t, web+`"state":"OnlinePending","was":"Offline"`, web+`"state":"Online","was":"OnlinePending"`,
+			`"group":"Shop","owner":"NODE1","state":"Online","was":"Pending","message":"group changed state"`, `"member":"NODE2","message":"node came up"`)
 
-	first.mon.Fail("r", "exit status 3")
-	log.await(t, `"level":"warn".*`+web+`"cause":"exit status 3","message":"resource failed"`, web+`"state":"Online"`)
-	first.mon.Fail("r", "exit status 4")
-	log.await(t, web+`"cause":"exit status 4","message":"resource failed"`, `"group":"Shop","from":"NODE1","to":"NODE2","kind":"failover".*"group moved"`)
-	first.until(failover.GroupOnline, 2)
-	if n := strings.Count(log.String(), `"resource failed"`); n != 2 {
-		t.Errorf("%d lines for 2 failures:\n%s", n, log)
-	}
-
-	first.do(failover.Request{Kind: failover.RequestPauseNode, Node: 2, Drain: true})
-	log.await(t, `"member":"NODE2","message":"drain started"`, `"member":"NODE2".*"node paused"`, `"from":"NODE2","to":"NODE1","kind":"drain"`)
-	first.until(failover.GroupOnline, 1)
-
-	a := first.answer(`{"kind":"why","group":"g"}`)
-	d := a.Detail
-	if d == nil || d.Busy || len(d.Members) != 1 || d.Members[0].Name != "web" || len(d.Decisions) != len(a.Why) {
-		t.Fatalf("why: %+v", d)
-	}
-	f := d.Members[0].Failure
-	if f == nil || f.Cause != "exit status 4" || f.Node != 1 {
-		t.Fatalf("last failure: %+v", f)
-	}
-	for _, at := range append(d.Decisions, f.Time, d.Since, d.Members[0].Since, d.Members[0].Decided) {
-		if at.Before(began) || at.After(time.Now().Add(time.Minute)) {
-			t.Errorf("why has the time %v: %+v", at, d)
+		first.mon.Fail("r", "exit status 3")
+		log.await(t, `"level":"warn".*`+web+`"cause":"exit status 3","message":"resource failed"`, web+`"state":"Online"`)
+		first.mon.Fail("r", "exit status 4")
+		log.await(t, web+`"cause":"exit status 4","message":"resource failed"`, `"group":"Shop","from":"NODE1","to":"NODE2","kind":"failover".*"group moved"`)
+		first.until(failover.GroupOnline, 2)
+		if n := strings.Count(log.String(), `"resource failed"`); n != 2 {
+			t.Errorf("%d lines for 2 failures:\n%s", n, log)
 		}
-	}
 
-	first.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
-	first.until(failover.GroupOffline, 1)
-	w.must(first.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-		return errors.Join(tx.DeleteKey(registry.Root, schema.KeyResources+`\r`), tx.DeleteKey(registry.Root, schema.KeyGroups+`\g`))
-	}))
-	if h := first.answer(`{"kind":"history","group":"g"}`).History[0]; h.GroupName != "Shop" || h.NodeNames[2] != "NODE2" {
-		t.Errorf("history of a deleted group: %+v", h)
-	}
+		first.do(failover.Request{Kind: failover.RequestPauseNode, Node: 2, Drain: true})
+		log.await(t, `"member":"NODE2","message":"drain started"`, `"member":"NODE2".*"node paused"`, `"from":"NODE2","to":"NODE1","kind":"drain"`)
+		first.until(failover.GroupOnline, 1)
+
+		a := first.answer(`{"kind":"why","group":"g"}`)
+		d := a.Detail
+		if d == nil || d.Busy || len(d.Members) != 1 || d.Members[0].Name != "web" || len(d.Decisions) != len(a.Why) {
+			t.Fatalf("why: %+v", d)
+		}
+		f := d.Members[0].Failure
+		if f == nil || f.Cause != "exit status 4" || f.Node != 1 {
+			t.Fatalf("last failure: %+v", f)
+		}
+		for _, at := range append(d.Decisions, f.Time, d.Since, d.Members[0].Since, d.Members[0].Decided) {
+			if at.Before(began) || at.After(time.Now().Add(time.Minute)) {
+				t.Errorf("why has the time %v: %+v", at, d)
+			}
+		}
+
+		first.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
+		first.until(failover.GroupOffline, 1)
+		w.must(first.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			return errors.Join(tx.DeleteKey(registry.Root, schema.KeyResources+`\r`), tx.DeleteKey(registry.Root, schema.KeyGroups+`\g`))
+		}))
+		if h := first.answer(`{"kind":"history","group":"g"}`).History[0]; h.GroupName != "Shop" || h.NodeNames[2] != "NODE2" {
+			t.Errorf("history of a deleted group: %+v", h)
+		}
+	})
 }
 
 // planned returns a state in which the groups g0, g1, ... each have one resource and run on NODE1.

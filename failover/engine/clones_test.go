@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -43,57 +44,59 @@ func (m *machine) untilClone(want string) {
 
 func TestClone(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 2)
-	one, two := w.list[0], w.list[1]
-	var mu sync.Mutex
-	var notices []string
-	one.mon.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		one, two := w.list[0], w.list[1]
+		var mu sync.Mutex
+		var notices []string
+		one.mon.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
+			mu.Lock()
+			defer mu.Unlock()
+			notices = append(notices, string(r.In))
+			return nil, 0
+		})
+		w.must(one.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			c := &store.Clone{Name: "Db", Type: "Generic Application", PromotedMax: 1, Notify: true, Online: true}
+			return errors.Join(c.AddSet(tx), c.AddRole(tx), c.Write(tx))
+		}))
+		one.untilClone("node1 node2")
+
+		score := types.Attribute{Lifetime: types.Reboot, Node: "NODE2", Name: "master-Db"}
+		w.must(agentView{one.e}.SetAttribute(t.Context(), "", score, new("5")))
+		if value, err := (agentView{two.e}).Attribute(t.Context(), "", score); value != "5" {
+			t.Errorf("another node reads %q, %v", value, err)
+		}
+		one.untilClone("node1 node2*")
+		checkRole(t, two)
+
+		three := w.add()
+		w.must(agentView{three.e}.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Forever, Name: "master-db"}, new("INFINITY")))
+		one.untilClone("node1 node2* node3")
+		for _, c := range three.mon.Done() {
+			if c.Resource.Clone != nil && !isRole(c.Resource.Type) && c.Resource.Name != "Db-NODE3" {
+				t.Errorf("NODE3 got a command for %s", c.Resource.Name)
+			}
+		}
+
+		two.do(failover.Request{Kind: failover.RequestEvictNode, Node: 2})
+		one.untilClone("node1 node3*")
+		w.must(one.db.Evict(t.Context(), w.who, 2))
+		for groups, deadline := 0, time.Now().Add(limit); groups != 2; time.Sleep(5 * time.Millisecond) {
+			w.must(one.db.View(t.Context(), func(tx *registry.Tx) error {
+				all, err := schema.Objects(tx, schema.ClassGroup)
+				groups = len(slices.DeleteFunc(all, func(o schema.Object) bool { return !strings.HasPrefix(o.Name, "Db-NODE") }))
+				return err
+			}))
+			if time.Now().After(deadline) {
+				t.Fatal("the evicted node keeps its instance")
+			}
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		notices = append(notices, string(r.In))
-		return nil, 0
+		if want := `{"when":"pre","operation":"demote","nodes":["node2"],"active":["node1","node2","node3"],"promoted":["node2"]}`; !slices.Contains(notices, want) {
+			t.Errorf("NODE1 did not get %s in\n%s", want, strings.Join(notices, "\n"))
+		}
 	})
-	w.must(one.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-		c := &store.Clone{Name: "Db", Type: "Generic Application", PromotedMax: 1, Notify: true, Online: true}
-		return errors.Join(c.AddSet(tx), c.AddRole(tx), c.Write(tx))
-	}))
-	one.untilClone("node1 node2")
-
-	score := types.Attribute{Lifetime: types.Reboot, Node: "NODE2", Name: "master-Db"}
-	w.must(agentView{one.e}.SetAttribute(t.Context(), "", score, new("5")))
-	if value, err := (agentView{two.e}).Attribute(t.Context(), "", score); value != "5" {
-		t.Errorf("another node reads %q, %v", value, err)
-	}
-	one.untilClone("node1 node2*")
-	checkRole(t, two)
-
-	three := w.add()
-	w.must(agentView{three.e}.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Forever, Name: "master-db"}, new("INFINITY")))
-	one.untilClone("node1 node2* node3")
-	for _, c := range three.mon.Done() {
-		if c.Resource.Clone != nil && !isRole(c.Resource.Type) && c.Resource.Name != "Db-NODE3" {
-			t.Errorf("NODE3 got a command for %s", c.Resource.Name)
-		}
-	}
-
-	two.do(failover.Request{Kind: failover.RequestEvictNode, Node: 2})
-	one.untilClone("node1 node3*")
-	w.must(one.db.Evict(t.Context(), w.who, 2))
-	for groups, deadline := 0, time.Now().Add(limit); groups != 2; time.Sleep(5 * time.Millisecond) {
-		w.must(one.db.View(t.Context(), func(tx *registry.Tx) error {
-			all, err := schema.Objects(tx, schema.ClassGroup)
-			groups = len(slices.DeleteFunc(all, func(o schema.Object) bool { return !strings.HasPrefix(o.Name, "Db-NODE") }))
-			return err
-		}))
-		if time.Now().After(deadline) {
-			t.Fatal("the evicted node keeps its instance")
-		}
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	if want := `{"when":"pre","operation":"demote","nodes":["node2"],"active":["node1","node2","node3"],"promoted":["node2"]}`; !slices.Contains(notices, want) {
-		t.Errorf("NODE1 did not get %s in\n%s", want, strings.Join(notices, "\n"))
-	}
 }
 
 // checkRole checks what the monitor of the primary was told about the role.
@@ -111,31 +114,33 @@ func checkRole(t *testing.T, m *machine) {
 // An attribute that lasts until a reboot ends with its node's incarnation, and the others do not.
 func TestAttributeLifetimes(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 3)
-	view, three := agentView{w.list[0].e}, w.list[2]
-	attribute := func(l types.Lifetime) types.Attribute { return types.Attribute{Lifetime: l, Node: "node3", Name: "a"} }
-	for _, l := range []types.Lifetime{types.Reboot, types.Forever, types.ClusterWide} {
-		w.must(view.SetAttribute(t.Context(), "", attribute(l), new(string(l))))
-	}
-	incarnation, _ := three.db.RunLease()
-	three.db.ReportLeft(incarnation)
-	three.die()
-	for deadline := time.Now().Add(limit); time.Now().Before(deadline) && w.list[0].db.NodeUp(3); {
-		time.Sleep(5 * time.Millisecond)
-	}
-	for l, want := range map[types.Lifetime]string{types.Reboot: "", types.Forever: "forever", types.ClusterWide: "cluster"} {
-		if value, err := view.Attribute(t.Context(), "", attribute(l)); value != want || errors.Is(err, types.ErrNoAttribute) != (want == "") {
-			t.Errorf("%s: %q, %v", l, value, err)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3)
+		view, three := agentView{w.list[0].e}, w.list[2]
+		attribute := func(l types.Lifetime) types.Attribute { return types.Attribute{Lifetime: l, Node: "node3", Name: "a"} }
+		for _, l := range []types.Lifetime{types.Reboot, types.Forever, types.ClusterWide} {
+			w.must(view.SetAttribute(t.Context(), "", attribute(l), new(string(l))))
 		}
-	}
-	for what, err := range map[string]error{
-		"an unknown node": view.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Reboot, Node: "x", Name: "a"}, nil),
-		"a long value":    view.SetAttribute(t.Context(), "", attribute(types.Forever), new(strings.Repeat("x", maxAttributeValue+1))),
-	} {
-		if err == nil {
-			t.Errorf("%s is accepted", what)
+		incarnation, _ := three.db.RunLease()
+		three.db.ReportLeft(incarnation)
+		three.die()
+		for deadline := time.Now().Add(limit); time.Now().Before(deadline) && w.list[0].db.NodeUp(3); {
+			time.Sleep(5 * time.Millisecond)
 		}
-	}
+		for l, want := range map[types.Lifetime]string{types.Reboot: "", types.Forever: "forever", types.ClusterWide: "cluster"} {
+			if value, err := view.Attribute(t.Context(), "", attribute(l)); value != want || errors.Is(err, types.ErrNoAttribute) != (want == "") {
+				t.Errorf("%s: %q, %v", l, value, err)
+			}
+		}
+		for what, err := range map[string]error{
+			"an unknown node": view.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Reboot, Node: "x", Name: "a"}, nil),
+			"a long value":    view.SetAttribute(t.Context(), "", attribute(types.Forever), new(strings.Repeat("x", maxAttributeValue+1))),
+		} {
+			if err == nil {
+				t.Errorf("%s is accepted", what)
+			}
+		}
+	})
 }
 
 func FuzzScore(f *testing.F) {

@@ -3,6 +3,7 @@ package engine
 import (
 	"maps"
 	"testing"
+	"testing/synctest"
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
@@ -23,64 +24,76 @@ func newSingle(t *testing.T) (*world, *machine) {
 // A node could not follow a fence order, and the resource then stopped after all. The node's next
 // process, which can fence, ignores that order.
 func TestFenceTooLate(t *testing.T) {
-	w, m := newSingle(t)
-	inc, _ := m.db.RunLease()
-	order := failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: inc}}
-	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, fenceRecord(order.Place), order) }))
-	m.mon.Watchdog()
-	m.replace()
-	m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}) // handled after all records were read
-	m.until(failover.GroupOffline, 1)
-	if m.e.executor.fenced.Load() != 0 {
-		t.Error("the node is fenced")
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, m := newSingle(t)
+		inc, _ := m.db.RunLease()
+		order := failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: inc}}
+		w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, fenceRecord(order.Place), order) }))
+		m.mon.Watchdog()
+		m.replace()
+		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}) // handled after all records were read
+		m.until(failover.GroupOffline, 1)
+		if m.e.executor.fenced.Load() != 0 {
+			t.Error("the node is fenced")
+		}
+	})
 }
 
 // A fence order applies if an unreadable record hides whether a resource is blocked.
 func TestFenceUnknown(t *testing.T) {
-	w, m := newSingle(t)
-	m.stop() // from here on the test drives the executor
-	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
-	if s := m.e.executor; !s.blocked(failover.Place{Node: 1, Incarnation: s.inc}) {
-		t.Error("the order was dropped permanently")
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, m := newSingle(t)
+		m.stop() // from here on the test drives the executor
+		w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
+		if s := m.e.executor; !s.blocked(failover.Place{Node: 1, Incarnation: s.inc}) {
+			t.Error("the order was dropped permanently")
+		}
+	})
 }
 
 // A fence order that arrives while the guardian is being replaced waits for the new one, which
 // knows whether the node can be fenced.
 func TestFenceWithoutGuardian(t *testing.T) {
-	w, m := newSingle(t)
-	m.stop() // from here on the test drives the executor
-	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error {
-		return put(tx, resourceRecord("r1"), failover.ResourceLive{At: &failover.Place{Node: 1, Incarnation: m.e.executor.inc}, Blocked: "it hangs"})
-	}))
-	s := m.e.executor
-	m.mon.Watchdog()
-	m.mon.Guardian(false)
-	s.action(failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: s.inc}})
-	s.retry()
-	if s.fenced.Load() != 0 {
-		t.Error("no node can fence this node yet")
-	}
-	m.mon.Guardian(true)
-	s.retry()
-	if s.fenced.Load() != s.inc {
-		t.Error("the order was dropped permanently")
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, m := newSingle(t)
+		m.stop() // from here on the test drives the executor
+		w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error {
+			return put(tx, resourceRecord("r1"), failover.ResourceLive{At: &failover.Place{Node: 1, Incarnation: m.e.executor.inc}, Blocked: "it hangs"})
+		}))
+		s := m.e.executor
+		m.mon.Watchdog()
+		m.mon.Guardian(false)
+		s.action(failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: s.inc}})
+		s.retry()
+		if s.fenced.Load() != 0 {
+			t.Error("no node can fence this node yet")
+		}
+		m.mon.Guardian(true)
+		s.retry()
+		if s.fenced.Load() != s.inc {
+			t.Error("the order was dropped permanently")
+		}
+	})
 }
 
 // A node that is being fenced rejoins when its last resource stops after all. Otherwise its
 // guardian would have nothing to stop at lease expiry, and would never allow another start.
 func TestFencedEmpty(t *testing.T) {
-	_, m := newSingle(t)
-	m.stop() // from here on the test drives the executor
-	s := m.e.executor
-	inc := s.inc
-	s.fenced.Store(inc)
-	for id := range maps.Clone(s.runs) { // the cluster's own group runs here, too
-		s.result(failover.Action{Kind: failover.ActionTerminate, Resource: id}, resmon.Event{Kind: resmon.Stopped, Resource: id})
-	}
-	if s.inc != 0 || s.over != inc {
-		t.Errorf("incarnation %d continues as %d", inc, s.inc)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, m := newSingle(t)
+		m.stop() // from here on the test drives the executor
+		s := m.e.executor
+		inc := s.inc
+		s.fenced.Store(inc)
+		for id := range maps.Clone(s.runs) { // the cluster's own group runs here, too
+			s.result(failover.Action{Kind: failover.ActionTerminate, Resource: id}, resmon.Event{Kind: resmon.Stopped, Resource: id})
+		}
+		if s.inc != 0 || s.over != inc {
+			t.Errorf("incarnation %d continues as %d", inc, s.inc)
+		}
+	})
 }

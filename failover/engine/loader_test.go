@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -79,88 +80,94 @@ func randomEdit(r *rand.Rand, tx *registry.Tx) error {
 // After random changes, the events of a loader that follows the watch give the same state and the
 // same actions as whole configurations from a new loader. The watch lags behind the snapshots.
 func TestLoaderFollowsChanges(t *testing.T) {
-	w := newWorld(t, 1)
-	m := w.list[0]
-	m.stop() // no planner writes to the registry
-	partial := 0
-	for seed := range uint64(4) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		watcher := m.db.WatchCommitted(0)
-		t.Cleanup(watcher.Close)
-		l := loader{}
-		l.reset()
-		var got, want failover.State
-		behind := 0 // changes that the watch has not delivered
-		for round := range 150 {
-			for range 1 + r.IntN(2) {
-				w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-					return errors.Join(randomEdit(r, tx), randomEdit(r, tx), tx.SetVolatile("round", fmt.Append(nil, tx.Index())))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		m := w.list[0]
+		m.stop() // no planner writes to the registry
+		partial := 0
+		for seed := range uint64(4) {
+			r := rand.New(rand.NewPCG(seed, 1))
+			watcher := m.db.WatchCommitted(0)
+			t.Cleanup(watcher.Close)
+			l := loader{}
+			l.reset()
+			var got, want failover.State
+			behind := 0 // changes that the watch has not delivered
+			for round := range 150 {
+				for range 1 + r.IntN(2) {
+					w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+						return errors.Join(randomEdit(r, tx), randomEdit(r, tx), tx.SetVolatile("round", fmt.Append(nil, tx.Index())))
+					}))
+					behind++
+				}
+				for ; behind > 0 && r.IntN(4) > 0; behind-- {
+					c, err := watcher.Next(t.Context())
+					w.must(err)
+					for i := range c.Ops {
+						l.note(c.Index, &c.Ops[i])
+					}
+				}
+				var e failover.Event
+				whole := failover.Event{Kind: failover.EventConfig}
+				w.must(m.db.Local(func(tx *registry.Tx) (err error) {
+					if e, err = l.update(tx, watcher.Index()); err == nil {
+						whole.Config, err = (&loader{}).config(tx)
+					}
+					return err
 				}))
-				behind++
-			}
-			for ; behind > 0 && r.IntN(4) > 0; behind-- {
-				c, err := watcher.Next(t.Context())
-				w.must(err)
-				for i := range c.Ops {
-					l.note(c.Index, &c.Ops[i])
+				var actions []failover.Action
+				if e.Config != nil {
+					actions = failover.Step(&got, e)
 				}
-			}
-			var e failover.Event
-			whole := failover.Event{Kind: failover.EventConfig}
-			w.must(m.db.Local(func(tx *registry.Tx) (err error) {
-				if e, err = l.update(tx, watcher.Index()); err == nil {
-					whole.Config, err = (&loader{}).config(tx)
+				if wanted := failover.Step(&want, whole); !reflect.DeepEqual(actions, wanted) {
+					t.Fatalf("seed %d, round %d: actions %s, want %s", seed, round, describe(actions), describe(wanted))
 				}
-				return err
-			}))
-			var actions []failover.Action
-			if e.Config != nil {
-				actions = failover.Step(&got, e)
+				if a, b := describe(got), describe(want); a != b {
+					t.Fatalf("seed %d, round %d, after a change of %v:\n%s, want\n%s", seed, round, e.Only, a, b)
+				}
+				partial += min(len(e.Only), 1)
 			}
-			if wanted := failover.Step(&want, whole); !reflect.DeepEqual(actions, wanted) {
-				t.Fatalf("seed %d, round %d: actions %s, want %s", seed, round, describe(actions), describe(wanted))
-			}
-			if a, b := describe(got), describe(want); a != b {
-				t.Fatalf("seed %d, round %d, after a change of %v:\n%s, want\n%s", seed, round, e.Only, a, b)
-			}
-			partial += min(len(e.Only), 1)
 		}
-	}
-	if partial < 200 {
-		t.Errorf("only %d events named groups", partial)
-	}
+		if partial < 200 {
+			t.Errorf("only %d events named groups", partial)
+		}
+	})
 }
 
 // A client changes a new group again before the plan that places it is committed. That plan starts
 // nothing, so the planner commits it and keeps its state.
 func TestSetUpWithoutReload(t *testing.T) {
-	w := newWorld(t, 1)
-	m := w.list[0]
-	w.group("g0", "a")
-	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g0"})
-	w.all(m, m.id, 1)
-	traced := func() string { // a new planner begins a new trace file with its state
-		data, err := os.ReadFile(filepath.Join(m.home(), traceNew))
-		w.must(err)
-		first, _, _ := strings.Cut(string(data), "\n")
-		return first
-	}
-	before := traced()
-	var once sync.Once
-	w.set(func(p point) error {
-		if p == beforeCommit {
-			once.Do(func() { w.group("g", "r") })
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		m := w.list[0]
+		w.group("g0", "a")
+		m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g0"})
+		w.all(m, m.id, 1)
+		traced := func() string { // a new planner begins a new trace file with its state
+			data, err := os.ReadFile(filepath.Join(m.home(), traceNew))
+			w.must(err)
+			first, _, _ := strings.Cut(string(data), "\n")
+			return first
 		}
-		return nil
+		before := traced()
+		var once sync.Once
+		w.set(func(p point) error {
+			if p == beforeCommit {
+				once.Do(func() { w.group("g", "r") })
+			}
+			return nil
+		})
+		w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, _, err := tx.CreateKey(registry.Root, schema.KeyGroups+`\g`, nil)
+			return errors.Join(err, tx.SetDWord(key, failover.ValueDefaultOwner, m.id))
+		}))
+		m.until(failover.GroupOffline, m.id)
+		m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		m.until(failover.GroupOnline, m.id)
+		if traced() != before {
+			t.Error("the planner has loaded its state again")
+		}
 	})
-	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-		key, _, err := tx.CreateKey(registry.Root, schema.KeyGroups+`\g`, nil)
-		return errors.Join(err, tx.SetDWord(key, failover.ValueDefaultOwner, m.id))
-	}))
-	m.until(failover.GroupOffline, m.id)
-	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	m.until(failover.GroupOnline, m.id)
-	if traced() != before {
-		t.Error("the planner has loaded its state again")
-	}
 }

@@ -3,43 +3,40 @@ package engine
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
-// All groups of a lost node come online elsewhere: 500 with SOAK, 60 without. The test logs how
-// long that took.
+// All groups of a lost node come online elsewhere: 500 with SOAK, 60 without.
 func TestManyGroups(t *testing.T) {
-	count := 60
-	if soak() {
-		count = 500
-	}
-	w := newHastyWorld(t, 3)
-	for i := range count {
-		g := fmt.Sprintf("g%03d", i)
-		w.group(g, g+"-a", g+"-b", g+"-c")
-	}
-	lost, rest := w.list[1], w.list[0]
-	began := time.Now()
-	for i := range count {
-		g := fmt.Sprintf("g%03d", i)
-		rest.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: g})
-	}
-	w.all(rest, 0, count)
-	t.Logf("%d groups online after %s", count, time.Since(began))
-	began = time.Now()
-	for i := range count {
-		rest.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: fmt.Sprintf("g%03d", i), Node: lost.id})
-	}
-	w.all(rest, lost.id, count)
-	t.Logf("moved to one node after %s", time.Since(began))
-	began = time.Now()
-	lost.die()
-	w.all(rest, 0, count)
-	t.Logf("online elsewhere %s after the node was lost", time.Since(began))
-	w.must(lost.mon.Stop(t.Context()))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		count := 60
+		if soak() {
+			count = 500
+		}
+		w := newHastyWorld(t, 3)
+		for i := range count {
+			g := fmt.Sprintf("g%03d", i)
+			w.group(g, g+"-a", g+"-b", g+"-c")
+		}
+		lost, rest := w.list[1], w.list[0]
+		for i := range count {
+			g := fmt.Sprintf("g%03d", i)
+			rest.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: g})
+		}
+		w.all(rest, 0, count)
+		for i := range count {
+			rest.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: fmt.Sprintf("g%03d", i), Node: lost.id})
+		}
+		w.all(rest, lost.id, count)
+		lost.die()
+		w.all(rest, 0, count)
+		w.must(lost.mon.Stop(t.Context()))
+	})
 }
 
 // all waits until count groups are online and settled on a node, or on any live node if node is 0.

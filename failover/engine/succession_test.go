@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -15,85 +16,97 @@ import (
 // Each node is reloaded in turn. Resources keep running, and the new processes carry out later
 // requests without reusing old numbers.
 func TestSuccession(t *testing.T) {
-	w := newWorld(t, 2)
-	w.group("g", "a", "b")
-	first := w.list[0]
-	first.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	first.until(failover.GroupOnline, 1)
-	for range 2 {
-		for _, m := range w.list {
-			before := w.commands()
-			m.replace()
-			m.until(failover.GroupOnline, 1) // it serves again
-			first.until(failover.GroupOnline, 1)
-			for what, n := range since(w.commands(), before) {
-				if kind := what[len("node 1: "):][:1]; kind != "7" { // Configure
-					t.Errorf("%s: %d times", what, n)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.group("g", "a", "b")
+		first := w.list[0]
+		first.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		first.until(failover.GroupOnline, 1)
+		for range 2 {
+			for _, m := range w.list {
+				before := w.commands()
+				m.replace()
+				m.until(failover.GroupOnline, 1) // it serves again
+				first.until(failover.GroupOnline, 1)
+				for what, n := range since(w.commands(), before) {
+					if kind := what[len("node 1: "):][:1]; kind != "7" { // Configure
+						t.Errorf("%s: %d times", what, n)
+					}
 				}
 			}
+			// Both nodes receive requests and carry out actions.
+			for _, m := range w.list {
+				m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
+				m.until(failover.GroupOnline, 2)
+				m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 1})
+				m.until(failover.GroupOnline, 1)
+			}
 		}
-		// Both nodes receive requests and carry out actions.
-		for _, m := range w.list {
-			m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
-			m.until(failover.GroupOnline, 2)
-			m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 1})
-			m.until(failover.GroupOnline, 1)
-		}
-	}
+	})
 }
 
 // Clients are served for a moment after Yield. The new process must not reuse their request
 // numbers, or it would mistake old replies for its own.
 func TestRequestAfterYield(t *testing.T) {
-	w := newWorld(t, 1)
-	w.group("g", "a")
-	m := w.list[0]
-	f, err := m.e.Yield(t.Context())
-	w.must(err)
-	m.do(failover.Request{Kind: failover.RequestSetLocked, Object: "a", Value: 1})
-	next := newExecutor(&Engine{})
-	next.succeed(f)
-	if last, first := m.e.numbers.Load(), next.e.numbers.Add(1); first <= last {
-		t.Errorf("%d after %d", first, last)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.group("g", "a")
+		m := w.list[0]
+		f, err := m.e.Yield(t.Context())
+		w.must(err)
+		m.do(failover.Request{Kind: failover.RequestSetLocked, Object: "a", Value: 1})
+		next := newExecutor(&Engine{})
+		next.succeed(f)
+		if last, first := m.e.numbers.Load(), next.e.numbers.Add(1); first <= last {
+			t.Errorf("%d after %d", first, last)
+		}
+	})
 }
 
 // A resource that stops during a reload is detected and restarted.
 func TestEndedMeanwhile(t *testing.T) {
-	w := newWorld(t, 1)
-	w.group("g", "a", "b")
-	m := w.list[0]
-	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	m.until(failover.GroupOnline, 1)
-	before := w.commands()
-	m.mon.Lose("b")
-	m.replace()
-	deadline := time.Now().Add(limit)
-	for since(w.commands(), before)["node 1: 2 b"] == 0 { // Online
-		if time.Now().After(deadline) {
-			t.Fatalf("done: %v", since(w.commands(), before))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.group("g", "a", "b")
+		m := w.list[0]
+		m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		m.until(failover.GroupOnline, 1)
+		before := w.commands()
+		m.mon.Lose("b")
+		m.replace()
+		deadline := time.Now().Add(limit)
+		for since(w.commands(), before)["node 1: 2 b"] == 0 { // Online
+			if time.Now().After(deadline) {
+				t.Fatalf("done: %v", since(w.commands(), before))
+			}
+			<-time.After(time.Millisecond)
 		}
-		<-time.After(time.Millisecond)
-	}
-	m.until(failover.GroupOnline, 1)
+		m.until(failover.GroupOnline, 1)
+	})
 }
 
 // A node with pending work is not handed over, and keeps running.
 func TestYieldBusy(t *testing.T) {
-	w := newWorld(t, 1)
-	w.group("g", "a")
-	m := w.list[0]
-	begun := m.hold("a")
-	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	<-begun
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := m.e.Yield(ctx); !errors.Is(err, ErrBusy) {
-		t.Errorf("%v", err)
-	}
-	m.mon.Release()
-	m.until(failover.GroupOnline, 1)
-	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "x", 1) }))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.group("g", "a")
+		m := w.list[0]
+		begun := m.hold("a")
+		m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		<-begun
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := m.e.Yield(ctx); !errors.Is(err, ErrBusy) {
+			t.Errorf("%v", err)
+		}
+		m.mon.Release()
+		m.until(failover.GroupOnline, 1)
+		w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "x", 1) }))
+	})
 }
 
 // An action held back by a failure prevents the handover, because the new process would consider it

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -23,87 +24,90 @@ type shelf struct {
 func (s *shelf) Types(context.Context) ([]resmon.TypeInfo, error) { return s.list, s.err }
 
 func TestPublishTypes(t *testing.T) {
-	w := newWorld(t, 1)
-	db := w.list[0].db
-	first := &shelf{list: []resmon.TypeInfo{
-		{Name: "Generic Script"},
-		{Name: "Physical Disk", Unavailable: "not here"},
-		{Name: "Bell Tower", Unavailable: "not here"},
-		{Name: "Acme Choir", File: "/usr/lib/clusd/types/choir", Unavailable: "sings on many nodes at once"},
-		{Name: "Acme Box", File: "/usr/lib/clusd/types/box", LooksAlive: time.Second, IsAlive: time.Minute, PendingTimeout: 3 * time.Minute},
-	}}
-	second := &shelf{list: []resmon.TypeInfo{{Name: "Generic Script"}, {Name: "DHCP Service"}}}
-	one, two := TypePublisher{DB: db, Node: 1, Source: first}, TypePublisher{DB: db, Node: 2, Source: second}
-	publish := func(p *TypePublisher) {
-		t.Helper()
-		if err := p.Publish(t.Context()); err != nil {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		db := w.list[0].db
+		first := &shelf{list: []resmon.TypeInfo{
+			{Name: "Generic Script"},
+			{Name: "Physical Disk", Unavailable: "not here"},
+			{Name: "Bell Tower", Unavailable: "not here"},
+			{Name: "Acme Choir", File: "/usr/lib/clusd/types/choir", Unavailable: "sings on many nodes at once"},
+			{Name: "Acme Box", File: "/usr/lib/clusd/types/box", LooksAlive: time.Second, IsAlive: time.Minute, PendingTimeout: 3 * time.Minute},
+		}}
+		second := &shelf{list: []resmon.TypeInfo{{Name: "Generic Script"}, {Name: "DHCP Service"}}}
+		one, two := TypePublisher{DB: db, Node: 1, Source: first}, TypePublisher{DB: db, Node: 2, Source: second}
+		publish := func(p *TypePublisher) {
+			t.Helper()
+			if err := p.Publish(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		nodes := func(name string) string { // "all", "none" or numbers
+			text := ""
+			err := db.Local(func(tx *registry.Tx) error {
+				key, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\`+name)
+				if errors.Is(err, registry.ErrNotFound) {
+					text = "deleted"
+					return nil
+				}
+				if err != nil {
+					return err
+				}
+				list, err := tx.Strings(key, schema.ValPossibleNodes)
+				if _, missing := tx.Value(key, schema.ValPossibleNodes); errors.Is(missing, registry.ErrNotFound) {
+					list = []string{"all"}
+				}
+				text = strings.Join(list, " ")
+				return err
+			})
+			if err != nil {
+				t.Fatal(name, err)
+			}
+			return text
+		}
+		want := func(pairs ...string) {
+			t.Helper()
+			for p := range slices.Chunk(pairs, 2) {
+				if got := nodes(p[0]); got != p[1] {
+					t.Errorf("nodes of %s: %q, want %q", p[0], got, p[1])
+				}
+			}
+		}
+		publish(&one)
+		want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "", "Acme Box", "1")
+		want("Bell Tower", "deleted", "Acme Choir", "") // an unusable type is listed, so that clients can ask why
+		publish(&two)
+		want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "2", "Acme Box", "1")
+		first.list = append(first.list, resmon.TypeInfo{Name: "dhcp service"})
+		second.list = append(second.list, resmon.TypeInfo{Name: "ACME BOX", File: "/opt/box"})
+		publish(&one)
+		publish(&two)
+		want("DHCP Service", "1 2", "Acme Box", "1 2")
+		first.list = first.list[:2]
+		first.err = errors.New("box: does not start")
+		if err := one.Publish(t.Context()); err == nil || !strings.Contains(err.Error(), "box") {
+			t.Errorf("what cannot be used is not told: %v", err)
+		}
+		want("DHCP Service", "2", "Acme Box", "2")
+
+		err := db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+			return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box\`+schema.KeyParameters)
+		})
+		if err == nil {
+			err = db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+				return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box`)
+			})
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	nodes := func(name string) string { // "all", "none" or numbers
-		text := ""
-		err := db.Local(func(tx *registry.Tx) error {
-			key, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\`+name)
-			if errors.Is(err, registry.ErrNotFound) {
-				text = "deleted"
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			list, err := tx.Strings(key, schema.ValPossibleNodes)
-			if _, missing := tx.Value(key, schema.ValPossibleNodes); errors.Is(missing, registry.ErrNotFound) {
-				list = []string{"all"}
-			}
-			text = strings.Join(list, " ")
-			return err
-		})
-		if err != nil {
-			t.Fatal(name, err)
-		}
-		return text
-	}
-	want := func(pairs ...string) {
-		t.Helper()
-		for p := range slices.Chunk(pairs, 2) {
-			if got := nodes(p[0]); got != p[1] {
-				t.Errorf("nodes of %s: %q, want %q", p[0], got, p[1])
-			}
-		}
-	}
-	publish(&one)
-	want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "", "Acme Box", "1")
-	want("Bell Tower", "deleted", "Acme Choir", "") // an unusable type is listed, so that clients can ask why
-	publish(&two)
-	want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "2", "Acme Box", "1")
-	first.list = append(first.list, resmon.TypeInfo{Name: "dhcp service"})
-	second.list = append(second.list, resmon.TypeInfo{Name: "ACME BOX", File: "/opt/box"})
-	publish(&one)
-	publish(&two)
-	want("DHCP Service", "1 2", "Acme Box", "1 2")
-	first.list = first.list[:2]
-	first.err = errors.New("box: does not start")
-	if err := one.Publish(t.Context()); err == nil || !strings.Contains(err.Error(), "box") {
-		t.Errorf("what cannot be used is not told: %v", err)
-	}
-	want("DHCP Service", "2", "Acme Box", "2")
-
-	err := db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
-		return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box\`+schema.KeyParameters)
+		publish(&two)
+		want("Acme Box", "deleted")
+		two = TypePublisher{DB: db, Node: 2, Source: second}
+		publish(&two)
+		want("Acme Box", "2")
 	})
-	if err == nil {
-		err = db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
-			return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box`)
-		})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	publish(&two)
-	want("Acme Box", "deleted")
-	two = TypePublisher{DB: db, Node: 2, Source: second}
-	publish(&two)
-	want("Acme Box", "2")
 }
 
 // A type that no node has can run nowhere.
@@ -124,18 +128,21 @@ func TestIntersect(t *testing.T) {
 // A group that is brought online moves to a node with its resource type if its owner lacks the type
 // or has not published it yet.
 func TestOnlineBeforeTypes(t *testing.T) {
-	w := newWorld(t, 2)
-	w.group("g", "r1")
-	a := w.list[0]
-	a.until(failover.GroupOffline, 1)
-	lamps := &TypePublisher{DB: w.list[1].db, Node: 2, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp"}}}}
-	w.must(lamps.Publish(t.Context()))
-	w.must(a.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
-		return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
-	}))
-	a.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	a.until(failover.GroupOnline, 2)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.group("g", "r1")
+		a := w.list[0]
+		a.until(failover.GroupOffline, 1)
+		lamps := &TypePublisher{DB: w.list[1].db, Node: 2, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp"}}}}
+		w.must(lamps.Publish(t.Context()))
+		w.must(a.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+			return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
+		}))
+		a.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		a.until(failover.GroupOnline, 2)
+	})
 }
 
 // dark is the monitor of a node that lacks the lamp type.
@@ -147,23 +154,26 @@ func (dark) FindType(name string) (TypeInfo, error) {
 
 // If no node has a resource's type, why quotes the type's reason.
 func TestWhyNowhere(t *testing.T) {
-	w := newWorld(t, 2)
-	w.group("g", "r1")
-	m := w.list[0]
-	lamps := &TypePublisher{DB: m.db, Node: 1, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp", Unavailable: "dark"}}}}
-	w.must(lamps.Publish(t.Context()))
-	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
-		return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
-	}))
-	code, err := m.e.Do(t.Context(), w.who, failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	if err != nil || code != failover.CodeNotResourceOwner {
-		t.Errorf("code %d, %v", code, err)
-	}
-	e, err := New(Config{DB: m.db, Monitor: dark{m.mon}, NodeID: 1})
-	w.must(err)
-	answer, err := e.Ask(t.Context(), []byte(`{"kind":"why","group":"g"}`))
-	if err != nil || !strings.Contains(string(answer), `"waits":"no node can run r1: no lamp burns here: use a candle"`) {
-		t.Errorf("%s, %v", answer, err)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.group("g", "r1")
+		m := w.list[0]
+		lamps := &TypePublisher{DB: m.db, Node: 1, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp", Unavailable: "dark"}}}}
+		w.must(lamps.Publish(t.Context()))
+		w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+			return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
+		}))
+		code, err := m.e.Do(t.Context(), w.who, failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		if err != nil || code != failover.CodeNotResourceOwner {
+			t.Errorf("code %d, %v", code, err)
+		}
+		e, err := New(Config{DB: m.db, Monitor: dark{m.mon}, NodeID: 1})
+		w.must(err)
+		answer, err := e.Ask(t.Context(), []byte(`{"kind":"why","group":"g"}`))
+		if err != nil || !strings.Contains(string(answer), `"waits":"no node can run r1: no lamp burns here: use a candle"`) {
+			t.Errorf("%s, %v", answer, err)
+		}
+	})
 }

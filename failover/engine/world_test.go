@@ -18,24 +18,29 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/lease"
+	"clusd/clusdb/peer/memnet"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
-	"clusd/resmon/guard"
 )
 
 // limit is how long a test waits for something that must happen.
 const limit = 40 * time.Second
 
-// world is a cluster of real databases on loopback, with fake monitors.
+// world is a cluster of real databases on a network in memory, with fake monitors. It runs in the
+// virtual time of a synctest bubble.
 type world struct {
 	t    *testing.T
 	dir  string
+	net  *memnet.Network
 	log  zerolog.Logger
 	who  registry.Who
 	list []*machine
+
+	monitors []*fakemon.Monitor // also those of nodes that have died
 
 	script              func(resmon.Command) fakemon.Behaviour // for new monitors; nil: all commands succeed
 	left                []string                               // their leftovers
@@ -59,26 +64,32 @@ type machine struct {
 	stop func()
 }
 
-// newWorld forms a cluster of size nodes. Leases are long enough not to expire on a slow machine.
+// newWorld forms a cluster of size nodes. Its leases of 60 s outlast the waits of a test.
 func newWorld(t *testing.T, size int) *world {
 	t.Helper()
 	return newWorldOf(t, size, 2000, 30)
 }
 
-// newHastyWorld is newWorld with leases of 8 s. A test can wait for them to expire, and they
-// survive a disk stall of 3 s.
+// newHastyWorld is newWorld with leases of 8 s. A test can wait for them to expire.
 func newHastyWorld(t *testing.T, size int) *world {
 	t.Helper()
 	return newWorldOf(t, size, 2000, 4)
 }
 
+func emptyWorld(t *testing.T, log zerolog.Logger) *world {
+	t.Helper()
+	w := &world{t: t, dir: t.TempDir(), net: memnet.New(100*time.Microsecond, 1<<20), log: log, runs: map[string]map[uint32]bool{}}
+	t.Cleanup(w.end)
+	return w
+}
+
 func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 	t.Helper()
-	w := &world{t: t, dir: t.TempDir(), log: zerolog.Nop(), runs: map[string]map[uint32]bool{}}
+	log := zerolog.Nop()
 	if testing.Verbose() {
-		w.log = zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.InfoLevel)
+		log = zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.InfoLevel)
 	}
-	t.Cleanup(w.end)
+	w := emptyWorld(t, log)
 	w.add()
 	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
 		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, delay), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold))
@@ -92,7 +103,8 @@ func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 // add joins another node, or forms the cluster with the first one.
 func (w *world) add() *machine {
 	w.t.Helper()
-	m := &machine{w: w, id: uint32(len(w.list) + 1), addr: freeAddr(w.t)}
+	m := &machine{w: w, id: uint32(len(w.list) + 1)}
+	m.addr = net.JoinHostPort(m.host(), "3344")
 	lo := []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
 	name := fmt.Sprint("NODE", m.id)
 	if m.id == 1 {
@@ -101,7 +113,9 @@ func (w *world) add() *machine {
 		first := w.list[0]
 		token, err := first.db.CreateToken(w.t.Context(), w.who, time.Minute, first.addr)
 		w.must(err)
-		_, err = clusdb.Join(w.t.Context(), m.home(), clusdb.JoinOptions{Host: first.addr, Token: token, Node: name, Interfaces: lo, Addresses: []string{m.addr}})
+		_, err = clusdb.Join(w.t.Context(), m.home(), clusdb.JoinOptions{
+			Host: first.addr, Token: token, Node: name, Interfaces: lo, Addresses: []string{m.addr}, Dial: w.net.Dialer(m.host()),
+		})
 		w.must(err)
 	}
 	w.list = append(w.list, m)
@@ -118,18 +132,10 @@ func (m *machine) ready() {
 	m.w.must(m.db.WaitReady(ctx))
 }
 
-// freeAddr returns an unused address that belongs to this process, so that other processes cannot
-// take it.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	pid := os.Getpid()
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+pid>>16, pid>>8&255, pid&255))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
+func (m *machine) host() string { return fmt.Sprint("127.0.0.", m.id) }
+
+// clock is CLOCK_BOOTTIME in virtual time.
+func clock() int64 { return time.Now().UnixNano() }
 
 func (w *world) must(err error) {
 	w.t.Helper()
@@ -161,11 +167,14 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	log := m.w.log.With().Uint32("node", m.id).Logger()
 	db, err := clusdb.Open(clusdb.Options{
 		Dir: m.home(), Listen: []string{m.addr}, Guarded: true, Reserve: 1, Logger: log, Former: former,
+		Clock: func() lease.Instant { return lease.Instant(clock()) }, Dial: m.w.net.Dialer(m.host()),
+		NewListener: func(_ context.Context, addr string) (net.Listener, error) { return m.w.net.Listen(addr) },
 	})
 	m.w.must(err)
 	m.db = db
 	if former == nil {
-		m.mon = fakemon.New(guard.Now, func(resource string, runs bool) { m.w.ran(m.id, resource, runs) })
+		m.mon = fakemon.New(clock, func(resource string, runs bool) { m.w.ran(m.id, resource, runs) })
+		m.w.monitors = append(m.w.monitors, m.mon)
 		m.mon.Script(m.w.script)
 		m.mon.Leave(m.w.left...)
 	} else if !db.Succeed(true) {
@@ -220,6 +229,9 @@ func (w *world) end() {
 		if err = errors.Join(err, m.db.Close()); err != nil {
 			w.t.Error(err)
 		}
+	}
+	for _, mon := range w.monitors {
+		w.must(mon.Stop(context.Background()))
 	}
 }
 
