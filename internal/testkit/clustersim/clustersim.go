@@ -1,0 +1,117 @@
+// Package clustersim simulates a whole cluster in virtual time.
+//
+// Each node runs the real database with its leases and TLS transport, the real failover engine and
+// the real package admin. The network, the disks' timing, the clocks and the resources are models.
+// So are the resource monitor and the guardian, but their decisions come from package guardrules.
+// docs/testing.md describes the checks and the limits.
+package clustersim
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"clusd/internal/testkit/sequence"
+)
+
+// Check names something that must hold in every run.
+type Check string
+
+// The checks.
+const (
+	NeverTwice    Check = "a resource runs on one node"
+	OnePrimary    Check = "a clone has one primary"
+	Linearizable  Check = "clients see one history"
+	NothingLost   Check = "every acknowledged write is kept"
+	NoOwnOutage   Check = "harmless faults interrupt no resource"
+	NoCrash       Check = "clusd does not exit by itself"
+	Heals         Check = "the cluster becomes whole by itself"
+	EqualReplicas Check = "all replicas end equal"
+)
+
+// Violation is a check that has failed.
+type Violation struct {
+	Check Check
+	At    time.Duration // since the first step
+	Text  string
+}
+
+// Result is the outcome of a run.
+type Result struct {
+	Violations []Violation // the first of each check
+	Evidence   string      // after a violation: the directory with the log and the engine's traces
+	Actions    []string    // the steps as they ran, with their times
+	Counts
+}
+
+// Counts show that a run has exercised the cluster.
+type Counts struct {
+	Simulated time.Duration
+	Healing   time.Duration // from the end of the last fault until the cluster was whole
+	Elections int
+	Failovers int // starts of a resource on another node than before
+	Writes    int // acknowledged
+	Reads     int
+}
+
+// Mutant is a defect that is built into a run, to prove that a check can fail.
+type Mutant string
+
+// The mutants.
+const (
+	NoMutant      Mutant = ""
+	LateGuardian  Mutant = "the guardian acts a lease late"
+	EarlyDown     Mutant = "a node is declared Down when a third of its lease has passed"
+	NoDemotion    Mutant = "demote leaves the instance promoted"
+	LyingDisk     Mutant = "a disk acknowledges writes before it has synced them"
+	StaleReads    Mutant = "reads do not check the lease"
+	LeaseOnDisk   Mutant = "a lease reaches the guardian through the disk"
+	SilentFailure Mutant = "the monitor does not report stopped resources"
+	LostKey       Mutant = "a crash loses the key of the database"
+	StuckWitness  Mutant = "the witness machine stops writing"
+)
+
+// Run forms the cluster of a sequence, carries the sequence out, and waits for the cluster to heal.
+// The text of the sequence seeds all delays. It does not fix the order in which Go runs goroutines,
+// or raft's election timeouts, so two runs can differ.
+func Run(t *testing.T, s sequence.Sequence, mutant Mutant) (r Result) {
+	t.Helper()
+	if !sequence.Simulation.CanRun(s) {
+		t.Fatalf("only real nodes can run %s", s)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, s)
+		defer func() { r = w.end() }()
+		if err := w.form(); err != nil {
+			w.fail(Heals, "form the cluster: %v", err)
+			return
+		}
+		w.play(mutant)
+	})
+	return r
+}
+
+// play runs the sequence under the load of clients, and then makes the final checks.
+func (w *world) play(mutant Mutant) {
+	w.locked(func() { w.mutant, w.begun, w.playing = mutant, time.Now(), true })
+	term := w.term()
+	stopClients := w.startClients()
+	err := sequence.Run(w.Sequence, w, w.logAction)
+	mended := time.Now()
+	if err == nil {
+		err = w.awaitWhole()
+	}
+	healing := time.Since(mended)
+	stopClients()
+	if err != nil {
+		w.fail(Heals, "%v", err)
+	} else {
+		w.checkWrites()
+		w.checkReplicas()
+	}
+	elections := int(w.term() - min(term, w.term()))
+	w.locked(func() {
+		w.playing = false
+		w.result.Healing, w.result.Simulated, w.result.Elections = healing, time.Since(w.begun), elections
+	})
+}

@@ -1,0 +1,5 @@
+//go:build !long
+
+package clustersim
+
+const defaultSeeds = ciSeeds
