@@ -44,7 +44,6 @@ func (c *cluster) startByHand(m *member, name string) error {
 
 // Each check reports damage that the test does behind the back of a harmless sequence.
 func TestChecksFail(t *testing.T) {
-	t.Parallel()
 	s := parse(t, "nodes=2: heal")
 	c := form(t, s.Shape)
 	ctx, first, second := t.Context(), c.members[0], c.members[1]
