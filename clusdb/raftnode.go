@@ -55,6 +55,7 @@ type raftNode struct {
 	writes            logQueue
 	early             earlyElection
 	probe             diskProbe
+	poll              transferPoll
 	proxy             *proxy.Proxy // answers for witnesses on storage
 
 	mu     sync.Mutex    // protects the following
@@ -263,10 +264,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 			return
 		}
 		n.sendCommitHint(m)
-		if n.awaitsStore(m) {
-			return
-		}
-		if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
+		if err := n.stepRaft(m); err != nil {
 			n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Uint64("from", m.GetFrom()).Msg("raft message dropped")
 		}
 		if m.GetType() == raftpb.MessageType_MsgHeartbeat {
@@ -282,9 +280,20 @@ func (n *raftNode) step(m *raftpb.Message) {
 
 // stepLocal gives raft a response from this node's own storage, or from a witness store.
 func (n *raftNode) stepLocal(m *raftpb.Message) {
-	if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
+	if err := n.stepRaft(m); err != nil {
 		n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Msg("raft refused a local message")
 	}
+}
+
+// stepRaft passes a message to raft, unless it belongs to the poll before a transfer.
+func (n *raftNode) stepRaft(m *raftpb.Message) error {
+	if m = n.awaitPoll(m); m == nil {
+		return nil
+	}
+	if err := n.rn.Step(m); !errors.Is(err, raft.ErrStepPeerNotFound) {
+		return err
+	}
+	return nil
 }
 
 // batch returns c and the calls that wait behind it, as many as share one sync.
@@ -374,7 +383,6 @@ func (n *raftNode) ready() error {
 		case raft.LocalApplyThread:
 			apply = m
 		default:
-			n.markTransfer(m)
 			out = append(out, m)
 		}
 	}

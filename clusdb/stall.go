@@ -1,8 +1,6 @@
 package clusdb
 
 import (
-	"go.etcd.io/raft/v3/raftpb"
-
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 )
@@ -11,8 +9,7 @@ import (
 // election needs the disks of a majority. If they stall, as on shared storage, a transfer would
 // leave the cluster without a leader and without leases. So the leader first appends an empty
 // entry, and transfers only if a majority makes it durable quickly. The successor must apply it
-// too, because a new leader grants nothing before it has applied an entry of its term. If the
-// majority is the successor and a witness store, the successor first checks that the store answers.
+// too, because a new leader grants nothing before it has applied an entry of its term.
 
 // stallTicks is how long a write of the log may take before the leader's disk counts as stalled.
 const stallTicks = 2 * electionTicks
@@ -21,13 +18,8 @@ const stallTicks = 2 * electionTicks
 type diskProbe struct {
 	term, index uint64 // of the entry
 	sent        int    // tick
-	needsStore  bool   // the transfer that followed depends on the vote of a witness store
 	logged      bool   // a transfer was logged in this term
 }
-
-// storeNeeded is the context of a MsgTimeoutNow whose receiver can win only with the vote of a
-// witness store. Earlier releases ignore it.
-const storeNeeded = "store"
 
 // slow reports whether this leader's log or store does not keep up.
 func (n *raftNode) slow() bool {
@@ -71,7 +63,7 @@ func (n *raftNode) handOverAfterProbe(to uint64, why string) {
 		if !n.probe.logged {
 			n.db.log.Warn().Uint64("to", to).Msg(why + "; handing leadership over")
 		}
-		n.probe.needsStore, n.probe.logged = needsStore, true
+		n.probe.logged = true
 		n.rn.TransferLeader(to)
 	case n.rn.Propose(nil) == nil:
 		// The entry is the last of the next Ready, which records its index.
@@ -82,28 +74,6 @@ func (n *raftNode) handOverAfterProbe(to uint64, why string) {
 // probing reports whether a probe is recent enough for its result to count.
 func (n *raftNode) probing() bool {
 	return n.probe.term == n.term && n.ticks-n.probe.sent <= electionTicks
-}
-
-// markTransfer tells the successor if it needs the witness store.
-func (n *raftNode) markTransfer(m *raftpb.Message) {
-	if m.GetType() == raftpb.MessageType_MsgTimeoutNow && n.probe.needsStore {
-		m.Context, n.probe.needsStore = []byte(storeNeeded), false
-	}
-}
-
-// awaitsStore reports whether m asks for a campaign that needs the witness store. Raft then gets m
-// only if the store answers while the transfer lasts. Otherwise the leader stays.
-func (n *raftNode) awaitsStore(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MessageType_MsgTimeoutNow || string(m.GetContext()) != storeNeeded {
-		return false
-	}
-	asked := n.ticks
-	n.proxy.WhenStoreAnswers(func() {
-		if n.ticks-asked < electionTicks {
-			n.stepLocal(m)
-		}
-	})
-	return true
 }
 
 // noteIndex records the index of a probe that was just proposed. last is the end of raft's log.

@@ -111,19 +111,6 @@ func (p *Proxy) CanElect(voter uint64) bool {
 	})
 }
 
-// WhenStoreAnswers reads each witness that votes, and runs f on raft's goroutine after a success.
-func (p *Proxy) WhenStoreAnswers(f func()) {
-	for _, id := range p.stores {
-		if l := p.host.Link(id); l != nil {
-			l.Submit(Question{Request: witness.Request{Kind: witness.Look}, Context: "campaign"}, func(_ witness.Answer, err error) {
-				if err == nil {
-					p.host.Post(f)
-				}
-			})
-		}
-	}
-}
-
 // Tick advances time. Call it before raft's own tick.
 func (p *Proxy) Tick() {
 	p.now++
