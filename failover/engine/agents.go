@@ -111,13 +111,18 @@ func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute
 		write = writeReboot
 	}
 	err := v.whileLeased(ctx, func(ctx context.Context) error {
-		return v.e.db.Update(ctx, registry.Who{Call: agentCall}, func(tx *registry.Tx) error {
-			node, failed := v.ownerOf(tx, a)
-			if failed != nil {
-				return failed
+		// Promotions depend on attributes, so they may use the reserve of a full disk.
+		failed := v.e.db.Commit(ctx, registry.Who{Call: agentCall}, func(tx *registry.Tx) error {
+			node, unknown := v.ownerOf(tx, a)
+			if unknown != nil {
+				return unknown
 			}
 			return write(tx, node, name, value)
 		})
+		if failed != nil {
+			return failed
+		}
+		return v.e.db.Settled(ctx)
 	})
 	if !errors.Is(err, errNoLease) || a.Lifetime != types.Reboot {
 		return err
