@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -177,6 +178,9 @@ func (d *Disk) LosePower() error {
 	// Removing the mount point also removes the copies of the mount in other mount namespaces.
 	err = errors.Join(ioctl(d.Dir, ioctlShutdown, shutdownNoFlush), d.Thaw(), d.unmount(), os.Remove(d.Dir), os.Mkdir(d.Dir, 0o700))
 	if err == nil {
+		err = awaitUnclaimed(loop.Name())
+	}
+	if err == nil {
 		err = unix.Mount(loop.Name(), d.Dir, "ext4", 0, "")
 	}
 	if err != nil {
@@ -186,6 +190,21 @@ func (d *Disk) LosePower() error {
 		return d.Freeze()
 	}
 	return nil
+}
+
+// awaitUnclaimed waits until the kernel has released the file system on a device. A mount before
+// that would get the old instance, which is shut down.
+func awaitUnclaimed(device string) error {
+	return Poll(context.Background(), Patience, func() error {
+		// A child between fork and exec would share the descriptor, and keep the claim.
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+		f, err := os.OpenFile(device, os.O_RDONLY|os.O_EXCL, 0)
+		if err != nil {
+			return err
+		}
+		return f.Close()
+	})
 }
 
 // ioctl sends a request to the file system that is mounted at dir.

@@ -20,7 +20,7 @@ type FaultOptions struct {
 	Disks    bool   // give each node its own Disk
 	Witness  bool   // add a witness machine, on the host after those of the nodes
 	Timing   string // timing profile; the default is "fast"
-	Stay     bool   // run the nodes with --stay, as the systemd unit does
+	Services bool   // prepare the nodes for Supervise: --stay, Disks, and their own boot ID and /run
 	Config   string // extra lines for the configuration files
 	Servers  int    // further hosts for the test's own servers; they are the last of Network.Hosts
 }
@@ -46,8 +46,12 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 		if !o.Loopback {
 			n.Host = c.Network.Hosts[i]
 		}
-		n.stay = o.Stay
-		if o.Disks {
+		if o.Services {
+			if err := n.prepareService(); err != nil {
+				tb.Fatal(err)
+			}
+		}
+		if o.Disks || o.Services {
 			n.Disk = NewDisk(tb, filepath.Join(n.Dir, "disk"), filepath.Base(filepath.Dir(n.Dir))+n.Name)
 		}
 		if err := os.Mkdir(n.StateDir(), 0o700); err != nil {

@@ -25,10 +25,24 @@ func restarts(state *os.ProcessState) bool {
 	return !slices.Contains([]int{0, 3, 5, 6}, state.ExitCode())
 }
 
+// prepareService gives a node the arguments of the unit, and what a machine loses when it boots.
+func (n *Node) prepareService() error {
+	n.stay, n.ownMounts = true, true
+	n.prelude = fmt.Sprintf("mount --bind '%s/id' /proc/sys/kernel/random/boot_id; mount --bind '%[1]s/run' /run", n.bootDir())
+	return n.boot()
+}
+
+func (n *Node) bootDir() string { return filepath.Join(n.Dir, "boot") }
+
+// boot gives the node a new boot ID and an empty /run.
+func (n *Node) boot() error {
+	id, err := os.ReadFile("/proc/sys/kernel/random/uuid")
+	return errors.Join(err, os.RemoveAll(n.bootDir()), os.MkdirAll(n.bootDir()+"/run", 0o755), os.WriteFile(n.bootDir()+"/id", id, 0o444))
+}
+
 // Service runs the clusd of a node as systemd runs cmd/clusd/clusd.service. It runs `clusd sweep`
 // after each exit, and restarts clusd after a failure. Stop and Kill do not wait for clusd, which
-// may be blocked on its disk. The node needs a Host and a Disk. A Service is safe for concurrent
-// use.
+// may be blocked on its disk. A Service is safe for concurrent use.
 type Service struct {
 	node  *Node
 	wg    sync.WaitGroup
@@ -49,8 +63,8 @@ type Exit struct {
 	State *os.ProcessState
 }
 
-// Supervise takes over a running node until the test ends. Meanwhile, do not use the methods of the
-// node that start, signal or wait for its process.
+// Supervise takes over a running node of FaultOptions.Services until the test ends. Meanwhile, do
+// not use the methods of the node that start, signal or wait for its process.
 func Supervise(tb testing.TB, n *Node) *Service {
 	tb.Helper()
 	s := &Service{node: n, wanted: true, idle: make(chan struct{})}
@@ -233,7 +247,7 @@ func (s *Service) Throttle(writes int) error {
 }
 
 // PowerOff ends all processes of the machine, so that no packet reports it, and drops all that they
-// have not synced. The kernel's boot ID and clock do not change.
+// have not synced. The next start sees a new boot ID, but the same clock.
 func (s *Service) PowerOff() error {
 	h := s.node.Host
 	s.mu.Lock()
@@ -253,7 +267,7 @@ func (s *Service) PowerOff() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(removeGroup(h.Group), os.Mkdir(h.Group, 0o755))
+	return errors.Join(removeGroup(h.Group), os.Mkdir(h.Group, 0o755), s.node.boot())
 }
 
 // AwaitIdle reports whether clusd and its sweep end within the timeout, with no start to follow.

@@ -166,7 +166,7 @@ func (c *cluster) undrain(m *member) error {
 // join makes a node a member again, unless it still is one. A node that runs must first learn of
 // its eviction and exit.
 func (c *cluster) join(m *member) error {
-	list := c.statuses()
+	list := c.statuses(c.stepTimeout())
 	at := slices.IndexFunc(list, func(s status) bool { return s.Active })
 	if at < 0 {
 		return refusal(errors.New("no node is active"))

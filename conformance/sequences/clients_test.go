@@ -46,16 +46,20 @@ func pace() time.Duration {
 	return rand.N(150 * time.Millisecond)
 }
 
-// withSession calls fn with a new session, which is closed when ctx is done.
+// withSession calls fn with a new session. Unlike Node.Connect, it ends the logon and every call
+// when ctx is done.
 func withSession(ctx context.Context, m *member, fn func(*rawrpc.Session) error) error {
-	s, err := m.Connect(ctx, nodes.LongTimeout)
-	if err == nil {
-		defer s.Close()
-		defer context.AfterFunc(ctx, s.Close)()
-		err = fn(s)
-	}
+	dialing, cancel := context.WithTimeout(ctx, nodes.ShortTimeout)
+	defer cancel()
+	conn, err := m.DialContext(dialing, "tcp", fmt.Sprint(m.Address(), ":", nodes.RPCPort))
 	if err != nil {
-		return fmt.Errorf("%s: %w", m.Name, err)
+		return err
 	}
-	return nil
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	s, err := rawrpc.Open(conn, nodes.User, nodes.Password, nodes.LongTimeout)
+	if err != nil {
+		return err
+	}
+	return fn(s)
 }

@@ -54,7 +54,7 @@ func form(t *testing.T, shape sequence.Shape) *cluster {
 		t.Fatal(err)
 	}
 	o := nodes.FaultOptions{
-		Nodes: shape.Nodes, Timing: shape.Timing, Disks: true, Stay: true, Witness: shape.Witness == sequence.MachineWitness,
+		Nodes: shape.Nodes, Timing: shape.Timing, Services: true, Witness: shape.Witness == sequence.MachineWitness,
 		Config: fmt.Sprintf("resources:\n  ocf_dir: %s\n", c.estate.ocfDir()),
 	}
 	if shape.Witness == sequence.StoreWitness {
@@ -132,8 +132,11 @@ type replicaStatus struct {
 	Serving, Vote, Witness bool
 }
 
-// statusTimeout limits the wait for a node that may hang.
-const statusTimeout = 2 * time.Second
+// Limits of the wait for one answer.
+const (
+	statusTimeout = 2 * time.Second  // during a sequence, when a node may hang
+	checkTimeout  = 15 * time.Second // after it, when only a busy machine delays the answer
+)
 
 // answering lists the nodes whose clusd runs and is not paused.
 func (c *cluster) answering() []*member {
@@ -141,8 +144,8 @@ func (c *cluster) answering() []*member {
 }
 
 // statuses returns the status of each node that answers, the highest term first.
-func (c *cluster) statuses() []status {
-	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
+func (c *cluster) statuses(timeout time.Duration) []status {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	asked := c.answering()
 	list := make([]status, len(asked))
@@ -168,7 +171,7 @@ func (c *cluster) number(name string) int {
 // application last started, which needs no working cluster.
 func (c *cluster) Find(role sequence.Target) int {
 	if role == sequence.Leader {
-		for _, s := range c.statuses() {
+		for _, s := range c.statuses(statusTimeout) {
 			if at := slices.IndexFunc(s.Copies, func(r replicaStatus) bool { return r.Role == "leader" }); at >= 0 {
 				return c.number(s.Copies[at].Name)
 			}

@@ -4,8 +4,9 @@
 // Clients write to the database and read it through every node. After each sequence the tests check
 // that nothing ran twice, that no write was lost, and that the cluster became whole by itself.
 //
-// The system tier runs the sequences that have failed before, and a few random ones. The long tier
-// runs random sequences for the time in SOAK, from the seed in SEED, or the one line in SEQUENCE:
+// The system tier runs some sequences that have failed before, and a few random ones. The long tier
+// runs all that have failed. It also runs random sequences for the time in SOAK, from the seed in
+// SEED, or the line in SEQUENCE:
 //
 //	SOAK=10m SEED=800 go test -tags long -timeout 0 -v -run TestRandom ./conformance/sequences
 //	SEQUENCE='nodes=3: cut owner; wait 3s' go test -tags long -v -run TestRandom ./conformance/sequences

@@ -50,7 +50,7 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 		return err
 	})
 	if err != nil {
-		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.run(statusTimeout, "", "status")))
+		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.run(checkTimeout, "", "status")))
 	}
 	return took, lacked, err
 }
@@ -58,13 +58,13 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 // checkWhole returns an error unless all nodes serve and vote, and all applications run where the
 // cluster says. `clusctl status` must agree.
 func (c *cluster) checkWhole(ctx context.Context) error {
-	if err := checkVoters(c.Shape, c.statuses()); err != nil {
+	if err := checkVoters(c.Shape, c.statuses(checkTimeout)); err != nil {
 		return err
 	}
 	if err := c.checkGroups(ctx); err != nil {
 		return err
 	}
-	return c.run(c.stepTimeout(), "", "status")
+	return c.run(checkTimeout, "", "status")
 }
 
 // checkVoters returns an error unless every node reports that all nodes and the witness are up, and
@@ -130,7 +130,7 @@ func (c *cluster) checkGroups(ctx context.Context) error {
 // withClient calls fn with a client of one node.
 func (c *cluster) withClient(ctx context.Context, m *member, fn func(*client.Client) error) error {
 	return c.network.Do(func() error {
-		cl, err := client.Dial(ctx, client.Config{Nodes: []string{endpoint(m)}, User: nodes.User, Password: nodes.Password, Timeout: nodes.LongTimeout})
+		cl, err := client.Dial(ctx, client.Config{Nodes: []string{endpoint(m)}, User: nodes.User, Password: nodes.Password, Timeout: checkTimeout})
 		if err != nil {
 			return err
 		}

@@ -51,3 +51,9 @@ func playRandom(t *testing.T) {
 	}
 	t.Logf("seeds %d to %d in %s", first, seed-1, time.Since(began).Round(time.Second))
 }
+
+// TestOtherRegressions runs the regressions for which TestSequences has no time.
+func TestOtherRegressions(t *testing.T) {
+	_, trials := regressions(t)
+	playByShape(t, trials)
+}
