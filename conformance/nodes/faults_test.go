@@ -254,7 +254,8 @@ func TestSweep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := Sweep(func(p int) bool { return p == pid }); err != nil {
+	// Several suites may start at once.
+	if err := Each(make([]*Node, 4), func(*Node) error { return Sweep(func(p int) bool { return p == pid }) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{dir, filepath.Join("/run/netns", namespace), group} {

@@ -17,10 +17,14 @@ func cgroupRoot() (string, error) {
 	return strings.TrimSpace(out), err
 }
 
-// removeGroup kills the processes in a cgroup and its descendants, and removes it.
+// removeGroup kills the processes in a cgroup and its descendants, and removes it if it exists.
 func removeGroup(dir string) error {
 	return Poll(context.Background(), Patience, func() error {
-		if err := os.WriteFile(filepath.Join(dir, "cgroup.kill"), []byte("1"), 0); err != nil {
+		err := os.WriteFile(filepath.Join(dir, "cgroup.kill"), []byte("1"), 0)
+		if _, gone := os.Stat(dir); errors.Is(gone, os.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		return Command("", "find", dir, "-type", "d", "-delete")

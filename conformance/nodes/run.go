@@ -73,8 +73,24 @@ func Clusd() string {
 const Blkio = "/sys/fs/cgroup/blkio"
 
 // Sweep removes the mounts, directories, cgroups and network namespaces of each run for whose
-// process ID mine returns true.
+// process ID mine returns true. Suites that start together would remove the same leftovers, so they
+// take turns.
 func Sweep(mine func(pid int) bool) error {
+	lock, err := os.OpenFile(sweepLock, os.O_CREATE|os.O_RDONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer lock.Close() //nolint:errcheck // nothing is written
+	if err = unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		return fmt.Errorf("lock %s: %w", sweepLock, err)
+	}
+	return sweep(mine)
+}
+
+// sweepLock is the file that Sweep locks.
+const sweepLock = "/run/clusdt-sweep.lock"
+
+func sweep(mine func(pid int) bool) error {
 	name := regexp.MustCompile(`^clusdt-(\d+)-`)
 	ours := func(path string) bool {
 		m := name.FindStringSubmatch(filepath.Base(path))
