@@ -33,7 +33,7 @@ func (c *cluster) startByHand(m *member, name string) error {
 		return err
 	}
 	cmd := exec.Command(program, c.estate.file(name))
-	if err := m.Host.Do(cmd.Start); err != nil {
+	if err = m.Host.Do(cmd.Start); err != nil {
 		return err
 	}
 	time.Sleep(500 * time.Millisecond)

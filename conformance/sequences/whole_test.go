@@ -25,34 +25,35 @@ func recoveryBound(s sequence.Shape) time.Duration { return 30*time.Second + 6*s
 // time until the first of those two checks, and what the cluster lacked last.
 func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (took time.Duration, lacked string, err error) {
 	began := time.Now()
-	once := func() error {
-		before, err := c.estate.starts()
-		if err = errors.Join(err, c.checkWhole(ctx)); err != nil || settle == 0 {
-			return err
-		}
-		took = time.Since(began)
-		nodes.Sleep(ctx, settle)
-		if err := c.checkWhole(ctx); err != nil {
-			return err
-		}
-		after, err := c.estate.starts()
-		if err == nil && after != before {
-			err = errors.New("applications are still being started")
-		}
-		return err
-	}
 	err = nodes.Poll(ctx, bound, func() error {
-		err := once()
-		if err != nil {
-			lacked = err.Error()
+		problem := c.checkWhole(ctx)
+		if took = time.Since(began); problem == nil && settle > 0 {
+			problem = c.checkSettled(ctx, settle)
+		}
+		if problem != nil {
+			lacked = problem.Error()
 			nodes.Sleep(ctx, 200*time.Millisecond) // each check starts several processes
 		}
-		return err
+		return problem
 	})
 	if err != nil {
 		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.run(checkTimeout, "", "status")))
 	}
 	return took, lacked, err
+}
+
+// checkSettled waits, and returns an error unless the cluster is then whole and has started nothing.
+func (c *cluster) checkSettled(ctx context.Context, settle time.Duration) error {
+	before, err := c.estate.starts()
+	nodes.Sleep(ctx, settle)
+	if err = errors.Join(err, c.checkWhole(ctx)); err != nil {
+		return err
+	}
+	after, err := c.estate.starts()
+	if err == nil && after != before {
+		err = errors.New("applications are still being started")
+	}
+	return err
 }
 
 // checkWhole returns an error unless all nodes serve and vote, and all applications run where the
@@ -115,8 +116,8 @@ func (c *cluster) checkGroups(ctx context.Context) error {
 		if owners[group] == "" {
 			return fmt.Errorf("group %s is not online", group)
 		}
-		runs, err := c.estate.runs(application)
-		return errors.Join(err, checkRunning(application, runs, owners[group], since))
+		runs, unread := c.estate.runs(application)
+		return errors.Join(unread, checkRunning(application, runs, owners[group], since))
 	}
 	for _, group := range singles() {
 		err = errors.Join(err, running(group, group))
@@ -134,7 +135,7 @@ func (c *cluster) withClient(ctx context.Context, m *member, fn func(*client.Cli
 		if err != nil {
 			return err
 		}
-		defer cl.Close() //nolint:errcheck // no call is pending
+		defer cl.Close()
 		return fn(cl)
 	})
 }
