@@ -53,7 +53,7 @@ SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCut
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
 # The race detector runs these packages on one CPU. In Go 1.26 the timers of a synctest bubble share
 # one context of the detector, which crashes when two threads run timers at once.
-ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/detect
+ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/engine clusd/failover/detect
 
 ##@ Build and install
 
@@ -121,9 +121,9 @@ console-test: build deps console-deps ## drive the web console with headless Chr
 	$(SUITE_TEST) ./conformance/console
 race: race-core race-simulation ## the race detector on the most concurrent packages and on the simulation
 race-core: deps
-	$(RACE_TEST) ./clusdb/peer ./failover/engine ./resmon/guard ./msrpc
+	$(RACE_TEST) ./clusdb/peer ./resmon/guard ./msrpc
 race-simulation: deps
-	$(RACE_TEST) -cpu 1 ./internal/testkit/clustersim
+	$(RACE_TEST) -cpu 1 ./internal/testkit/clustersim ./failover/engine
 race-packages: deps witness-tools ## the race detector on all packages outside conformance
 	$(RACE_TEST) -timeout 2h $(filter-out $(ONE_CPU),$(PRODUCT))
 	$(RACE_TEST) -cpu 1 $(ONE_CPU)
