@@ -9,6 +9,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/opnums/admin"
 )
 
 // counter is what the clients know about one counter in the database. Each write increments it, so
@@ -122,7 +123,7 @@ func (w *world) checkAnswer(m *machine, write, value, least uint32) {
 // checkWrites compares the database with the answers that the clients got. It takes the lock.
 func (w *world) checkWrites() {
 	stored := map[uint32]uint32{}
-	err := w.leader().db.Local(func(tx *registry.Tx) error {
+	read := func(tx *registry.Tx) error {
 		last, err := tx.DWord(registry.Root, counterName, 0)
 		for value := uint32(1); value <= last && err == nil; value++ {
 			var key registry.KeyID
@@ -131,11 +132,13 @@ func (w *world) checkWrites() {
 			}
 		}
 		return err
-	})
+	}
+	err := w.asAdministrator(func(s *admin.Session, _ *process) error { return s.View(read) })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
 		w.violate(NothingLost, "read the writes: %v", err)
+		return
 	}
 	for value, write := range w.counter.acked {
 		if stored[value] != write {

@@ -116,10 +116,10 @@ var mutants = []struct {
 	Check
 	aimed string
 }{
+	{LyingDisk, NothingLost, "nodes=2: wait 1s; power-off all; start all; wait 3s; power-off all; start all; wait 3s; power-off all"},
 	{LateGuardian, NeverTwice, "nodes=3: cut owner; wait 3s"},
 	{EarlyDown, NeverTwice, "nodes=3: cut owner; wait 3s"},
 	{NoDemotion, OnePrimary, "nodes=2: switchover 1; wait 2s; switchover 2; wait 2s"},
-	{LyingDisk, NothingLost, "nodes=2: wait 1s; power-off all"},
 	{StaleReads, Linearizable, "nodes=3: cut follower; wait 15s"},
 	{LeaseOnDisk, NoOwnOutage, "nodes=2: stall-disk all; wait 2s"},
 	{SilentFailure, Heals, "nodes=2: fail g1"},

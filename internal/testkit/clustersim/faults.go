@@ -19,7 +19,10 @@ func (w *world) Find(role sequence.Target) (number int) {
 		}
 		return 0
 	}
-	name := map[sequence.Target]string{sequence.Owner: resourceName(1, 0), sequence.Primary: roleName()}[role] //nolint:exhaustive // no others are asked for
+	name := resourceName(1, 0)
+	if role == sequence.Primary {
+		name = roleName()
+	}
 	w.locked(func() {
 		if m := w.runner(name); m != nil {
 			number = m.number

@@ -4,14 +4,15 @@ package clustersim
 
 import "testing"
 
-// The random sequences of CI are enough to find a defect of each promise.
+// The random sequences of CI are enough to find the first three mutants.
 func TestSeedsFindMutants(t *testing.T) {
 	t.Parallel()
-	checks := map[Mutant]Check{LyingDisk: NothingLost}
-	if !testing.Short() {
-		checks[LateGuardian], checks[EarlyDown] = NeverTwice, NeverTwice
+	list := mutants[:3]
+	if testing.Short() {
+		list = list[:1]
 	}
-	for mutant, check := range checks {
+	for _, m := range list {
+		mutant, check := m.Mutant, m.Check
 		t.Run(string(mutant), func(t *testing.T) {
 			t.Parallel()
 			for seed := uint64(1); seed <= ciSeeds; seed++ {

@@ -11,7 +11,7 @@ import (
 
 func TestDrawnSequencesParse(t *testing.T) {
 	for _, runner := range []Runner{Simulation, RealNodes} {
-		drawn, harmless := map[Verb]bool{}, 0
+		drawn, harmless := make(map[Verb]bool), 0
 		for seed := range uint64(600) {
 			s := Draw(seed, DrawShape(seed), runner)
 			if again, err := Parse(s.String()); err != nil || !reflect.DeepEqual(again, s) {
@@ -77,7 +77,7 @@ type recorder struct {
 	refusals int
 }
 
-func (*recorder) Find(role Target) int { return map[Target]int{Leader: 3, Owner: 2}[role] }
+func (*recorder) Find(role Target) int { return slices.Index([]Target{"", Owner, Leader}, role) + 1 }
 
 func (r *recorder) Do(a Action) error {
 	r.done = append(r.done, a.String())
