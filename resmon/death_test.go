@@ -222,6 +222,27 @@ func TestRestartWhileFailing(t *testing.T) {
 	})
 }
 
+// A host may die after the guardian has named it to the new clusd, and before it has listed its
+// resources. They then count as failed, and clusd goes on.
+func TestHostDiesDuringAdoption(t *testing.T) {
+	n := &node{t: t, dir: shortDir(t)}
+	n.again()
+	host := n.run(Online, app("a", "sleep"), Onlined).Host
+	online := n.number
+	if err := errors.Join(n.Detach(t.Context()), unix.Kill(host, unix.SIGSTOP)); err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(time.Second, func() { _ = unix.Kill(host, unix.SIGKILL) }) // the adoption waits for this
+	n.again()
+	if e := n.wait("the failure", func(e Event) bool { return e.Kind == Failed }); !e.Proved || e.Number != online {
+		t.Errorf("got %+v, want the failure of Online %d, proved stopped", e, online)
+	}
+	if err := n.Stop(t.Context()); err != nil {
+		t.Error(err)
+	}
+	nothingLeft(t, n.dir)
+}
+
 // again starts a monitor that adopts the previous one's resources.
 func (n *node) again(hostArgs ...string) {
 	n.t.Helper()

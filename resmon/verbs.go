@@ -451,9 +451,16 @@ func (m *Monitor) adopt(ctx context.Context, g *guardian) error {
 			}
 		}
 		m.wg.Go(h.watch) // it starts with all current states, so no report is lost
-		if err != nil {
-			return fmt.Errorf("list the resources of a resource host: %w", err)
+		if err == nil {
+			continue
 		}
+		select {
+		case <-h.died: // as when the lease ends during a reload; the journal still lists its resources
+			continue
+		case <-time.After(hostEnd):
+		case <-ctx.Done():
+		}
+		return fmt.Errorf("list the resources of a resource host: %w", err)
 	}
 	return nil
 }
