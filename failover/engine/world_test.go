@@ -121,6 +121,7 @@ func (w *world) add() *machine {
 	w.list = append(w.list, m)
 	m.start()
 	m.ready()
+	time.Sleep(time.Millisecond) // the cluster time 0 stands for "never"
 	return m
 }
 
