@@ -71,7 +71,11 @@ func (m *machine) crash(id, why string) {
 
 func (m *machine) programIDs() []string { return slices.Sorted(maps.Keys(m.programs)) }
 
+// endPrograms ends all resources at the same instant, so that none fails because of another.
 func (m *machine) endPrograms(why string) {
+	for _, p := range m.programs {
+		p.promoted = false
+	}
 	for _, id := range m.programIDs() {
 		m.endProgram(id, why)
 	}
