@@ -92,8 +92,8 @@ func (m *member) do(verb sequence.Verb, timeout time.Duration) error {
 		return m.service.Throttle(slowWrites)
 	case sequence.FillDisk:
 		return m.fillDisk()
-	case sequence.MendDisk:
-		return m.mendDisk()
+	case sequence.RepairDisk:
+		return m.repairDisk()
 	}
 	return fmt.Errorf("real nodes cannot %s", verb)
 }
@@ -126,7 +126,7 @@ type period struct{ from, to time.Time }
 
 func (m *member) isFull() bool { return len(m.full) > 0 && m.full[len(m.full)-1].to.IsZero() }
 
-// fillDisk leaves no byte free. A stalled disk accepts no write anyway, and is mended with this one.
+// fillDisk leaves no byte free. A stalled disk accepts no write anyway, and is repaired with this one.
 func (m *member) fillDisk() error {
 	if m.isFull() || m.Disk.Frozen() {
 		return nil
@@ -135,7 +135,7 @@ func (m *member) fillDisk() error {
 	return m.Disk.Fill(0)
 }
 
-func (m *member) mendDisk() error {
+func (m *member) repairDisk() error {
 	err := errors.Join(m.Disk.Unthrottle(), m.Disk.Thaw())
 	if m.isFull() {
 		err = errors.Join(err, m.Disk.Empty())

@@ -97,11 +97,11 @@ func (w *world) play(mutant Mutant) {
 	term := w.term()
 	stopClients := w.startClients()
 	err := sequence.Run(w.Sequence, w, w.logAction)
-	mended := time.Now()
+	repaired := time.Now()
 	if err == nil {
 		err = w.awaitWhole()
 	}
-	healing := time.Since(mended)
+	healing := time.Since(repaired)
 	stopClients()
 	if err != nil {
 		w.fail(Heals, "%v", err)

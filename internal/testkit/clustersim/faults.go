@@ -127,7 +127,7 @@ func (m *machine) disturb(v sequence.Verb) error {
 		m.disk.slow = true
 	case sequence.FillDisk:
 		m.disk.full = true
-	case sequence.MendDisk:
+	case sequence.RepairDisk:
 		m.disk.stalled, m.disk.slow, m.disk.full = false, false, false
 	case sequence.SkewClock:
 		m.skewClock()

@@ -93,7 +93,7 @@ func TestRun(t *testing.T) {
 		steps, want string
 		refusals    int
 	}{
-		{"kill leader; cut same; stall-disk follower,owner", "kill 3; cut 3; stall-disk 1,2; mend-disk 1; mend-disk 2; heal; start 3", 0},
+		{"kill leader; cut same; stall-disk follower,owner", "kill 3; cut 3; stall-disk 1,2; repair-disk 1; repair-disk 2; heal; start 3", 0},
 		{"kill all; start 2; mute primary; deafen 2; heal", "kill 1,2,3; start 2; mute 1; deafen 2; heal; start 1; start 3", 0},
 		{"kill same; cut-link leader,3", "", 0},
 		{"pause 1; hang-guardian 1; resume 1; hang-guardian 1; pause 1", "pause 1; resume 1; hang-guardian 1; resume-guardian 1", 0},

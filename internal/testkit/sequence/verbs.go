@@ -43,12 +43,12 @@ const (
 	Fail      Verb = "fail"       // a resource of the group crashes
 )
 
-// Faults of the disk that holds a node's database. They add up until MendDisk.
+// Faults of the disk that holds a node's database. They add up until RepairDisk.
 const (
-	StallDisk Verb = "stall-disk" // no write completes
-	SlowDisk  Verb = "slow-disk"
-	FillDisk  Verb = "fill-disk"
-	MendDisk  Verb = "mend-disk"
+	StallDisk  Verb = "stall-disk" // no write completes
+	SlowDisk   Verb = "slow-disk"
+	FillDisk   Verb = "fill-disk"
+	RepairDisk Verb = "repair-disk"
 )
 
 // Actions of an administrator. The cluster may refuse each, or leave it unanswered.
@@ -106,10 +106,10 @@ func (d definition) has(t trait) bool { return d.traits&t != 0 }
 var vocabulary = []definition{
 	{verb: Wait, traits: harmless},
 
-	{StallDisk, someNodes, harmless, MendDisk, 6},
-	{SlowDisk, someNodes, harmless, MendDisk, 3},
-	{FillDisk, oneNode, harmless, MendDisk, 3},
-	{MendDisk, someNodes, harmless, "", 0},
+	{StallDisk, someNodes, harmless, RepairDisk, 6},
+	{SlowDisk, someNodes, harmless, RepairDisk, 3},
+	{FillDisk, oneNode, harmless, RepairDisk, 3},
+	{RepairDisk, someNodes, harmless, "", 0},
 
 	{Cut, someNodes, 0, Heal, 8},
 	{Split, someNodes, 0, Heal, 5},
