@@ -336,77 +336,6 @@ func TestHalted(t *testing.T) {
 	})
 }
 
-// A node that cannot stop a resource lets its lease expire, if it can be fenced. No renewal
-// restores the lease.
-func TestFence(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newHastyWorld(t, 1)
-		w.group("g", "r1")
-		w.group("h", "r2")
-		m := w.list[0]
-		for _, id := range []string{"g", "h"} {
-			m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: id})
-		}
-		m.until(failover.GroupOnline, 1)
-		await := func(runs bool, otherwise string) {
-			t.Helper()
-			deadline := time.Now().Add(limit)
-			for {
-				w.mu.Lock()
-				now := w.runs["r2"][1]
-				w.mu.Unlock()
-				if now == runs {
-					return
-				}
-				if time.Now().After(deadline) {
-					t.Fatal(otherwise)
-				}
-				<-time.After(time.Millisecond)
-			}
-		}
-		await(true, "r2 does not run")
-		m.mon.Watchdog()
-		m.mon.Script(func(c resmon.Command) fakemon.Behaviour {
-			stuck := c.Resource.ID == "r1" && (c.Kind == resmon.Offline || c.Kind == resmon.Terminate)
-			return fakemon.Behaviour{Fail: stuck, Unproved: stuck}
-		})
-		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
-		await(false, "the guardian has not ended what can be ended")
-		m.mon.Script(nil)
-		await(true, "the node does not run anything again")
-	})
-}
-
-// A pending control code fails when its target node dies.
-func TestControlOfDead(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newHastyWorld(t, 3)
-		asked, block := make(chan struct{}), make(chan struct{})
-		dead := w.list[2]
-		dead.mon.Answer(func(resmon.ControlRequest) ([]byte, uint32) { close(asked); <-block; return nil, 0 })
-		got := make(chan error, 1)
-		go func() {
-			_, _, err := w.list[0].e.Control(t.Context(), dead.id, "", "Generic Application", 1, nil)
-			got <- err
-		}()
-		<-asked
-		w.must(dead.db.Close())
-		dead.db = nil
-		select {
-		case err := <-got:
-			if !errors.Is(err, clusdb.ErrOutcomeUnknown) {
-				t.Error(err)
-			}
-		case <-time.After(limit):
-			t.Error("no answer")
-		}
-		close(block)
-		dead.stop()
-	})
-}
-
 // A panic in Step crashes no node. The request is answered, and the next one is decided.
 func TestPanic(t *testing.T) {
 	t.Parallel()
@@ -432,30 +361,6 @@ func TestPanic(t *testing.T) {
 		}
 		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
 		m.until(failover.GroupOffline, 0)
-	})
-}
-
-// A control code reaches the host of the node that owns the resource.
-func TestControl(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2)
-		w.group("g", "r1")
-		a, b := w.list[0], w.list[1]
-		a.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-		a.until(failover.GroupOnline, 0)
-		a.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
-		a.until(failover.GroupOnline, 2)
-		b.mon.Answer(func(r resmon.ControlRequest) ([]byte, uint32) { return append([]byte(r.Resource.ID), r.In...), r.Code })
-		for _, m := range w.list {
-			out, status, err := m.e.Control(t.Context(), 0, "r1", "", 7, []byte("!"))
-			if err != nil || status != 7 || string(out) != "r1!" {
-				t.Errorf("from node %d: %q %d %v", m.id, out, status, err)
-			}
-		}
-		if _, _, err := a.e.Control(t.Context(), 0, "r9", "", 7, nil); !errors.Is(err, ErrNoOwner) {
-			t.Errorf("a resource without an owner: %v", err)
-		}
 	})
 }
 

@@ -4,9 +4,11 @@ import (
 	"maps"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
 )
 
@@ -95,5 +97,47 @@ func TestFencedEmpty(t *testing.T) {
 		if s.inc != 0 || s.over != inc {
 			t.Errorf("incarnation %d continues as %d", inc, s.inc)
 		}
+	})
+}
+
+// A node that cannot stop a resource lets its lease expire, if it can be fenced. No renewal
+// restores the lease.
+func TestFence(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newHastyWorld(t, 1)
+		w.group("g", "r1")
+		w.group("h", "r2")
+		m := w.list[0]
+		for _, id := range []string{"g", "h"} {
+			m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: id})
+		}
+		m.until(failover.GroupOnline, 1)
+		await := func(runs bool, otherwise string) {
+			t.Helper()
+			deadline := time.Now().Add(limit)
+			for {
+				w.mu.Lock()
+				now := w.runs["r2"][1]
+				w.mu.Unlock()
+				if now == runs {
+					return
+				}
+				if time.Now().After(deadline) {
+					t.Fatal(otherwise)
+				}
+				<-time.After(time.Millisecond)
+			}
+		}
+		await(true, "r2 does not run")
+		m.mon.Watchdog()
+		m.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+			stuck := c.Resource.ID == "r1" && (c.Kind == resmon.Offline || c.Kind == resmon.Terminate)
+			return fakemon.Behaviour{Fail: stuck, Unproved: stuck}
+		})
+		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
+		await(false, "the guardian has not ended what can be ended")
+		m.mon.Script(nil)
+		await(true, "the node does not run anything again")
 	})
 }
