@@ -61,7 +61,7 @@ func TestUnitFile(t *testing.T) {
 	// At shutdown these units must outlast the resources that depend on them.
 	for _, u := range []string{
 		"nfs-server.service", "open-iscsi.service", "iscsi.service", "iscsi-shutdown.service", "multipathd.service", "blk-availability.service",
-		"libvirtd.service", "virtqemud.service", "libvirt-guests.service", "virt-guest-shutdown.target",
+		"libvirtd.service", "virtqemud.service", "libvirt-guests.service", "virt-guest-shutdown.target", "resource-agents-deps.target",
 	} {
 		if !slices.Contains(strings.Fields(unit["After"]), u) {
 			t.Errorf("%s may stop before clusd", u)
@@ -69,6 +69,9 @@ func TestUnitFile(t *testing.T) {
 	}
 	if !slices.Contains(strings.Fields(unit["Wants"]), "virt-guest-shutdown.target") {
 		t.Error("guests of libvirt wait for a target that is not there")
+	}
+	if !slices.Contains(strings.Fields(unit["Wants"]), "resource-agents-deps.target") {
+		t.Error("nothing starts the units that OCF agents need")
 	}
 	// Without a bounding set the service has all capabilities. It must not have those of the first
 	// list, and needs those of the second.
