@@ -19,6 +19,7 @@ import (
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/lease"
 	"clusd/internal/witness"
+	"clusd/internal/witness/location"
 )
 
 // State is the protocol server state of this node ([MS-CMRP] 3.1.1.1).
@@ -63,6 +64,9 @@ type Options struct {
 	PreventQuorum bool
 	// OpenWitness opens a witness store. Without it, this node cannot use one.
 	OpenWitness witness.Opener
+	// InspectWitness returns the flaws of a witness store. It has the arguments of OpenWitness, and
+	// may be nil.
+	InspectWitness func(context.Context, string, []byte) ([]location.Flaw, error)
 	// NoCarrier reports whether no client network of this node has a carrier. Such a node waits two
 	// leases before it asks a witness store for its vote. It must not block.
 	NoCarrier func() bool

@@ -94,6 +94,9 @@ func (db *DB) answerQuestion(ctx context.Context, question *pb.Exchange) ([]byte
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit(question))
 	defer cancel()
+	if question.Inspect {
+		return db.witness.answerInspection(ctx, question.Data)
+	}
 	if question.Witness {
 		return db.witness.testStore(ctx, question.Data)
 	}

@@ -18,6 +18,7 @@ import (
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/internal/witness"
+	"clusd/internal/witness/location"
 	"clusd/internal/witness/mirror"
 	"clusd/internal/witness/proxy"
 )
@@ -27,6 +28,7 @@ import (
 type witnessKeeper struct {
 	db       *DB
 	counters proxy.Counters
+	flaws    witnessFlaws
 	changed  chan struct{} // holds a token when a link's condition has changed
 
 	mu          sync.Mutex // protects the following
@@ -147,6 +149,7 @@ func (k *witnessKeeper) startLink(p *pb.Member) error {
 	defer k.mu.Unlock()
 	k.links[p.Copy] = witnessLink{l, m, stop}
 	k.db.wg.Go(func() { l.Run(ctx) })
+	k.db.wg.Go(func() { k.watchFlaws(ctx, p, l) })
 	if m != nil {
 		k.db.wg.Go(func() { m.Run(ctx) })
 	}
@@ -160,7 +163,7 @@ func (k *witnessKeeper) target(p *pb.Member) (t proxy.Target, err error) {
 	if db.o.OpenWitness == nil {
 		return t, errors.New("this program supports no witness stores")
 	}
-	location, err := registry.WitnessLocation(db.o.Dir, s)
+	encoded, err := registry.WitnessLocation(db.o.Dir, s)
 	if err != nil {
 		return t, err
 	}
@@ -173,7 +176,7 @@ func (k *witnessKeeper) target(p *pb.Member) (t proxy.Target, err error) {
 		return t, fmt.Errorf("decode the cluster's GUID: %w", err)
 	}
 	t.Open = func(ctx context.Context) (witness.Store, error) {
-		return db.o.OpenWitness(ctx, db.ClusterID(), location)
+		return db.o.OpenWitness(ctx, db.ClusterID(), encoded)
 	}
 	t.Header = witness.Header{Epoch: db.Epoch(), ID: p.Copy, Slots: s.Slots, SectorSize: s.SectorSize}
 	copy(t.Header.Cluster[:], guid)
@@ -206,7 +209,7 @@ func (k *witnessKeeper) report(replica, id uint64) *pb.WitnessReport {
 	defer k.mu.Unlock()
 	if l, ok := k.links[id]; ok && replica == k.db.copyID() {
 		h := l.Health()
-		return &pb.WitnessReport{Id: id, Condition: uint32(h.Condition), Error: h.Error, Latency: int64(h.Latency)}
+		return &pb.WitnessReport{Id: id, Condition: uint32(h.Condition), Error: h.Error, Latency: int64(h.Latency), Flaws: k.flaws.of(id)}
 	}
 	if r := k.reports[replica]; r.GetId() == id {
 		return r
@@ -257,6 +260,9 @@ type WitnessStatus struct {
 	HoldsDatabase   bool   // a disk that gets the database whenever a node goes on without the other
 	DatabaseProblem string // why this node's last attempt to write or take that copy failed
 
+	Expires time.Time       `json:",omitzero"`  // the end of the credentials; zero if they state none
+	Flaws   []location.Flaw `json:",omitempty"` // of the credentials, and those that the nodes have reported
+
 	Reads, Writes, Failures uint64 // of this node, since Open
 }
 
@@ -270,6 +276,8 @@ func (db *DB) WitnessStatus() WitnessStatus {
 	if !s.Configured {
 		return s
 	}
+	l := k.flaws.location(db.o.Dir, m.Witness)
+	s.Expires, s.Flaws = l.Expires(), l.CredentialFlaws(db.o.Now())
 	q, _ := db.Quorum() // empty while the local store is rebuilt
 	s.WaitsFor = k.awaitedNode(m, q)
 	if s.ID = m.Store().GetCopy(); s.ID == 0 {
@@ -289,6 +297,7 @@ func (db *DB) WitnessStatus() WitnessStatus {
 		}
 		if r := k.report(v.Copy, s.ID); r != nil && k.dependsOnStore(v) {
 			s.Nodes = append(s.Nodes, WitnessProbe{v.Node, v.Name, durationOf(r.Latency), r.Error})
+			s.Flaws = addFlaws(s.Flaws, v.Name, r)
 			if r.Error != "" && s.Problem == "" {
 				s.Problem = v.Name + ": " + r.Error
 			}

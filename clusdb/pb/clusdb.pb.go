@@ -10,12 +10,11 @@
 package pb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -1279,6 +1278,7 @@ type WitnessReport struct {
 	Condition     uint32                 `protobuf:"varint,2,opt,name=condition,proto3" json:"condition,omitempty"` // proxy.Condition
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	Latency       int64                  `protobuf:"varint,4,opt,name=latency,proto3" json:"latency,omitempty"` // of one operation, nanoseconds
+	Flaws         []*WitnessFlaw         `protobuf:"bytes,5,rep,name=flaws,proto3" json:"flaws,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1341,6 +1341,74 @@ func (x *WitnessReport) GetLatency() int64 {
 	return 0
 }
 
+func (x *WitnessReport) GetFlaws() []*WitnessFlaw {
+	if x != nil {
+		return x.Flaws
+	}
+	return nil
+}
+
+// WitnessFlaw is a location.Flaw.
+type WitnessFlaw struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cause         string                 `protobuf:"bytes,1,opt,name=cause,proto3" json:"cause,omitempty"`
+	Remedy        string                 `protobuf:"bytes,2,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Serious       bool                   `protobuf:"varint,3,opt,name=serious,proto3" json:"serious,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WitnessFlaw) Reset() {
+	*x = WitnessFlaw{}
+	mi := &file_pb_clusdb_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WitnessFlaw) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WitnessFlaw) ProtoMessage() {}
+
+func (x *WitnessFlaw) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WitnessFlaw.ProtoReflect.Descriptor instead.
+func (*WitnessFlaw) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *WitnessFlaw) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *WitnessFlaw) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *WitnessFlaw) GetSerious() bool {
+	if x != nil {
+		return x.Serious
+	}
+	return false
+}
+
 // LeaseConstants: times in nanoseconds.
 type LeaseConstants struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1357,7 +1425,7 @@ type LeaseConstants struct {
 
 func (x *LeaseConstants) Reset() {
 	*x = LeaseConstants{}
-	mi := &file_pb_clusdb_proto_msgTypes[14]
+	mi := &file_pb_clusdb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1437,7 @@ func (x *LeaseConstants) String() string {
 func (*LeaseConstants) ProtoMessage() {}
 
 func (x *LeaseConstants) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[14]
+	mi := &file_pb_clusdb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1450,7 @@ func (x *LeaseConstants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseConstants.ProtoReflect.Descriptor instead.
 func (*LeaseConstants) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{14}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LeaseConstants) GetRenew() int64 {
@@ -1451,7 +1519,7 @@ type LeaseCommand struct {
 
 func (x *LeaseCommand) Reset() {
 	*x = LeaseCommand{}
-	mi := &file_pb_clusdb_proto_msgTypes[15]
+	mi := &file_pb_clusdb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1463,7 +1531,7 @@ func (x *LeaseCommand) String() string {
 func (*LeaseCommand) ProtoMessage() {}
 
 func (x *LeaseCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[15]
+	mi := &file_pb_clusdb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1476,7 +1544,7 @@ func (x *LeaseCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseCommand.ProtoReflect.Descriptor instead.
 func (*LeaseCommand) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{15}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LeaseCommand) GetKind() uint32 {
@@ -1554,7 +1622,7 @@ type LeaseState struct {
 
 func (x *LeaseState) Reset() {
 	*x = LeaseState{}
-	mi := &file_pb_clusdb_proto_msgTypes[16]
+	mi := &file_pb_clusdb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1566,7 +1634,7 @@ func (x *LeaseState) String() string {
 func (*LeaseState) ProtoMessage() {}
 
 func (x *LeaseState) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[16]
+	mi := &file_pb_clusdb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1579,7 +1647,7 @@ func (x *LeaseState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseState.ProtoReflect.Descriptor instead.
 func (*LeaseState) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{16}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LeaseState) GetNodes() []*LeaseNode {
@@ -1626,7 +1694,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1706,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1719,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *LeaseNode) GetNode() uint32 {
@@ -1738,7 +1806,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1818,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1831,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Frame) GetRaft() [][]byte {
@@ -1906,13 +1974,14 @@ type Exchange struct {
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`      // in an answer, in place of data
 	Witness       bool                   `protobuf:"varint,4,opt,name=witness,proto3" json:"witness,omitempty"` // the question is a Member whose store is to be tested; the answer is a WitnessReport
+	Inspect       bool                   `protobuf:"varint,5,opt,name=inspect,proto3" json:"inspect,omitempty"` // with witness: look for flaws of the store instead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1924,7 +1993,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1937,7 +2006,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Exchange) GetId() uint64 {
@@ -1968,6 +2037,13 @@ func (x *Exchange) GetWitness() bool {
 	return false
 }
 
+func (x *Exchange) GetInspect() bool {
+	if x != nil {
+		return x.Inspect
+	}
+	return false
+}
+
 // StoreReport tells the other replicas about the sender's store.
 type StoreReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1984,7 +2060,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +2072,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +2085,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StoreReport) GetIndex() uint64 {
@@ -2071,7 +2147,7 @@ type EntryID struct {
 
 func (x *EntryID) Reset() {
 	*x = EntryID{}
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2159,7 @@ func (x *EntryID) String() string {
 func (*EntryID) ProtoMessage() {}
 
 func (x *EntryID) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2172,7 @@ func (x *EntryID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryID.ProtoReflect.Descriptor instead.
 func (*EntryID) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EntryID) GetIndex() uint64 {
@@ -2125,7 +2201,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2137,7 +2213,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2150,7 +2226,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{22}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReportReply) GetDown() bool {
@@ -2193,7 +2269,7 @@ type LeaseMessage struct {
 
 func (x *LeaseMessage) Reset() {
 	*x = LeaseMessage{}
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2205,7 +2281,7 @@ func (x *LeaseMessage) String() string {
 func (*LeaseMessage) ProtoMessage() {}
 
 func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2218,7 +2294,7 @@ func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseMessage.ProtoReflect.Descriptor instead.
 func (*LeaseMessage) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{23}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeaseMessage) GetNode() uint32 {
@@ -2309,7 +2385,7 @@ type Session_Done struct {
 
 func (x *Session_Done) Reset() {
 	*x = Session_Done{}
-	mi := &file_pb_clusdb_proto_msgTypes[24]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2397,7 @@ func (x *Session_Done) String() string {
 func (*Session_Done) ProtoMessage() {}
 
 func (x *Session_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[24]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2447,7 @@ type Event_EventOp struct {
 
 func (x *Event_EventOp) Reset() {
 	*x = Event_EventOp{}
-	mi := &file_pb_clusdb_proto_msgTypes[25]
+	mi := &file_pb_clusdb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2459,7 @@ func (x *Event_EventOp) String() string {
 func (*Event_EventOp) ProtoMessage() {}
 
 func (x *Event_EventOp) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[25]
+	mi := &file_pb_clusdb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2533,12 +2609,17 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x16\n" +
 	"\x06owners\x18\x06 \x03(\x04R\x06owners\x12\x1d\n" +
 	"\n" +
-	"area_bytes\x18\a \x01(\x03R\tareaBytes\"m\n" +
+	"area_bytes\x18\a \x01(\x03R\tareaBytes\"\x9e\x01\n" +
 	"\rWitnessReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tcondition\x18\x02 \x01(\rR\tcondition\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
-	"\alatency\x18\x04 \x01(\x03R\alatency\"\xb2\x01\n" +
+	"\alatency\x18\x04 \x01(\x03R\alatency\x12/\n" +
+	"\x05flaws\x18\x05 \x03(\v2\x19.clusd.clusdb.WitnessFlawR\x05flaws\"U\n" +
+	"\vWitnessFlaw\x12\x14\n" +
+	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x16\n" +
+	"\x06remedy\x18\x02 \x01(\tR\x06remedy\x12\x18\n" +
+	"\aserious\x18\x03 \x01(\bR\aserious\"\xb2\x01\n" +
 	"\x0eLeaseConstants\x12\x14\n" +
 	"\x05renew\x18\x01 \x01(\x03R\x05renew\x12\x16\n" +
 	"\x06length\x18\x02 \x01(\x03R\x06length\x12\x1a\n" +
@@ -2594,12 +2675,13 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\x122\n" +
 	"\bquestion\x18\x11 \x01(\v2\x16.clusd.clusdb.ExchangeR\bquestion\x12.\n" +
 	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x125\n" +
-	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\"^\n" +
+	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\"x\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
-	"\awitness\x18\x04 \x01(\bR\awitness\"\xc7\x01\n" +
+	"\awitness\x18\x04 \x01(\bR\awitness\x12\x18\n" +
+	"\ainspect\x18\x05 \x01(\bR\ainspect\"\xc7\x01\n" +
 	"\vStoreReport\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\x06R\x06digest\x12\x1c\n" +
@@ -2683,42 +2765,40 @@ func file_pb_clusdb_proto_rawDescGZIP() []byte {
 	return file_pb_clusdb_proto_rawDescData
 }
 
-var (
-	file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-	file_pb_clusdb_proto_msgTypes  = make([]protoimpl.MessageInfo, 26)
-	file_pb_clusdb_proto_goTypes   = []any{
-		GuardKind(0),           // 0: clusd.clusdb.GuardKind
-		OpKind(0),              // 1: clusd.clusdb.OpKind
-		Code(0),                // 2: clusd.clusdb.Code
-		(*Command)(nil),        // 3: clusd.clusdb.Command
-		(*Who)(nil),            // 4: clusd.clusdb.Who
-		(*Guard)(nil),          // 5: clusd.clusdb.Guard
-		(*Op)(nil),             // 6: clusd.clusdb.Op
-		(*Result)(nil),         // 7: clusd.clusdb.Result
-		(*Session)(nil),        // 8: clusd.clusdb.Session
-		(*Mark)(nil),           // 9: clusd.clusdb.Mark
-		(*Counters)(nil),       // 10: clusd.clusdb.Counters
-		(*Event)(nil),          // 11: clusd.clusdb.Event
-		(*SnapshotHeader)(nil), // 12: clusd.clusdb.SnapshotHeader
-		(*LogID)(nil),          // 13: clusd.clusdb.LogID
-		(*Member)(nil),         // 14: clusd.clusdb.Member
-		(*WitnessStore)(nil),   // 15: clusd.clusdb.WitnessStore
-		(*WitnessReport)(nil),  // 16: clusd.clusdb.WitnessReport
-		(*LeaseConstants)(nil), // 17: clusd.clusdb.LeaseConstants
-		(*LeaseCommand)(nil),   // 18: clusd.clusdb.LeaseCommand
-		(*LeaseState)(nil),     // 19: clusd.clusdb.LeaseState
-		(*LeaseNode)(nil),      // 20: clusd.clusdb.LeaseNode
-		(*Frame)(nil),          // 21: clusd.clusdb.Frame
-		(*Exchange)(nil),       // 22: clusd.clusdb.Exchange
-		(*StoreReport)(nil),    // 23: clusd.clusdb.StoreReport
-		(*EntryID)(nil),        // 24: clusd.clusdb.EntryID
-		(*ReportReply)(nil),    // 25: clusd.clusdb.ReportReply
-		(*LeaseMessage)(nil),   // 26: clusd.clusdb.LeaseMessage
-		(*Session_Done)(nil),   // 27: clusd.clusdb.Session.Done
-		(*Event_EventOp)(nil),  // 28: clusd.clusdb.Event.EventOp
-	}
-)
-
+var file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_pb_clusdb_proto_goTypes = []any{
+	(GuardKind)(0),         // 0: clusd.clusdb.GuardKind
+	(OpKind)(0),            // 1: clusd.clusdb.OpKind
+	(Code)(0),              // 2: clusd.clusdb.Code
+	(*Command)(nil),        // 3: clusd.clusdb.Command
+	(*Who)(nil),            // 4: clusd.clusdb.Who
+	(*Guard)(nil),          // 5: clusd.clusdb.Guard
+	(*Op)(nil),             // 6: clusd.clusdb.Op
+	(*Result)(nil),         // 7: clusd.clusdb.Result
+	(*Session)(nil),        // 8: clusd.clusdb.Session
+	(*Mark)(nil),           // 9: clusd.clusdb.Mark
+	(*Counters)(nil),       // 10: clusd.clusdb.Counters
+	(*Event)(nil),          // 11: clusd.clusdb.Event
+	(*SnapshotHeader)(nil), // 12: clusd.clusdb.SnapshotHeader
+	(*LogID)(nil),          // 13: clusd.clusdb.LogID
+	(*Member)(nil),         // 14: clusd.clusdb.Member
+	(*WitnessStore)(nil),   // 15: clusd.clusdb.WitnessStore
+	(*WitnessReport)(nil),  // 16: clusd.clusdb.WitnessReport
+	(*WitnessFlaw)(nil),    // 17: clusd.clusdb.WitnessFlaw
+	(*LeaseConstants)(nil), // 18: clusd.clusdb.LeaseConstants
+	(*LeaseCommand)(nil),   // 19: clusd.clusdb.LeaseCommand
+	(*LeaseState)(nil),     // 20: clusd.clusdb.LeaseState
+	(*LeaseNode)(nil),      // 21: clusd.clusdb.LeaseNode
+	(*Frame)(nil),          // 22: clusd.clusdb.Frame
+	(*Exchange)(nil),       // 23: clusd.clusdb.Exchange
+	(*StoreReport)(nil),    // 24: clusd.clusdb.StoreReport
+	(*EntryID)(nil),        // 25: clusd.clusdb.EntryID
+	(*ReportReply)(nil),    // 26: clusd.clusdb.ReportReply
+	(*LeaseMessage)(nil),   // 27: clusd.clusdb.LeaseMessage
+	(*Session_Done)(nil),   // 28: clusd.clusdb.Session.Done
+	(*Event_EventOp)(nil),  // 29: clusd.clusdb.Event.EventOp
+}
 var file_pb_clusdb_proto_depIdxs = []int32{
 	4,  // 0: clusd.clusdb.Command.who:type_name -> clusd.clusdb.Who
 	5,  // 1: clusd.clusdb.Command.guards:type_name -> clusd.clusdb.Guard
@@ -2726,32 +2806,33 @@ var file_pb_clusdb_proto_depIdxs = []int32{
 	0,  // 3: clusd.clusdb.Guard.kind:type_name -> clusd.clusdb.GuardKind
 	1,  // 4: clusd.clusdb.Op.kind:type_name -> clusd.clusdb.OpKind
 	2,  // 5: clusd.clusdb.Result.code:type_name -> clusd.clusdb.Code
-	27, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
+	28, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
 	4,  // 7: clusd.clusdb.Event.who:type_name -> clusd.clusdb.Who
-	28, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
+	29, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
 	15, // 9: clusd.clusdb.Member.store:type_name -> clusd.clusdb.WitnessStore
-	17, // 10: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
-	20, // 11: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
-	17, // 12: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
-	26, // 13: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
-	26, // 14: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
-	26, // 15: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
-	26, // 16: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
-	26, // 17: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
-	26, // 18: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
-	26, // 19: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
-	26, // 20: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
-	24, // 21: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
-	23, // 22: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
-	22, // 23: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
-	22, // 24: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
-	16, // 25: clusd.clusdb.Frame.witness:type_name -> clusd.clusdb.WitnessReport
-	7,  // 26: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	17, // 10: clusd.clusdb.WitnessReport.flaws:type_name -> clusd.clusdb.WitnessFlaw
+	18, // 11: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
+	21, // 12: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
+	18, // 13: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
+	27, // 14: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
+	27, // 15: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
+	27, // 16: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
+	27, // 17: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
+	27, // 18: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
+	27, // 19: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
+	27, // 20: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
+	27, // 21: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
+	25, // 22: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
+	24, // 23: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
+	23, // 24: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
+	23, // 25: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
+	16, // 26: clusd.clusdb.Frame.witness:type_name -> clusd.clusdb.WitnessReport
+	7,  // 27: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_pb_clusdb_proto_init() }
@@ -2765,7 +2846,7 @@ func file_pb_clusdb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_clusdb_proto_rawDesc), len(file_pb_clusdb_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -102,6 +102,9 @@ func (v *votes) print(s *screen, format string) error {
 		}
 		if v.Store != nil {
 			fmt.Fprint(s, "\n", printable.String(witness.Describe(v.Store)))
+			for _, line := range witness.Remarks(v.Store) {
+				fmt.Fprint(s, "\n", printable.String(line))
+			}
 		}
 		fmt.Fprint(s, "\n\n")
 	}

@@ -148,12 +148,22 @@ func checkQuorum(f *Facts, out *findings) string {
 }
 
 func checkWitness(w *Witness, out *findings) {
+	for _, f := range w.Flaws {
+		report := out.warn
+		if f.Serious {
+			report = out.fail
+		}
+		report("", "To fix it, "+f.Remedy+".", "The witness %s is at risk: %s.", w.Name, f.Finding())
+	}
 	if w.Problem != "" {
 		out.fail("", "Make the witness reachable from every node, or replace it; clusctl quorum shows its state.",
 			"The witness %s does not work: %s.", w.Name, w.Problem)
 		return
 	}
 	out.pass("", "The witness %s works.", w.Name)
+	if !w.Expires.IsZero() {
+		out.pass("", "Its credentials are valid until %s.", w.Expires.UTC().Format(time.RFC3339))
+	}
 	for _, l := range w.Latencies {
 		if l.Time > w.Budget {
 			out.warn(l.Node, "If this persists, use faster storage for the witness.",

@@ -5,6 +5,8 @@ package validate
 import (
 	"net/netip"
 	"time"
+
+	"clusd/internal/witness/location"
 )
 
 // Facts is everything that the checks know about a cluster.
@@ -38,7 +40,9 @@ type Witness struct {
 	// Of a storage witness.
 	Budget      time.Duration // the latency of one operation that the lease allows for
 	Latencies   []Latency
-	CopyProblem string // why the coordinator failed to keep the database on a disk witness
+	CopyProblem string    // why the coordinator failed to keep the database on a disk witness
+	Expires     time.Time // the end of the credentials; zero if they state none
+	Flaws       []location.Flaw
 }
 
 // Latency is the duration of a node's last operation on a storage witness.

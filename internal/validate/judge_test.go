@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/witness/location"
+
 	"clusd/internal/validate/report"
 )
 
@@ -114,6 +116,10 @@ func TestFaults(t *testing.T) {
 			f.Witness = &Witness{Budget: time.Millisecond, Latencies: []Latency{{"N1", time.Millisecond}, {"N2", time.Second}}}
 		}},
 		{"quorum", warning, "copy of the database: small", func(f *Facts, _ *Node) { f.Witness = &Witness{CopyProblem: "small"} }},
+		{"quorum", warning, "W is at risk: it ends", func(f *Facts, _ *Node) { f.Witness = &Witness{Name: "W", Flaws: []location.Flaw{{Cause: "it ends"}}} }},
+		{"quorum", failure, "is at risk: N2: leases", func(f *Facts, _ *Node) {
+			f.Witness = &Witness{Flaws: []location.Flaw{{Cause: "leases", Serious: true, Nodes: []string{"N2"}}}}
+		}},
 		{"kerberos", warning, "N2: old key", func(_ *Facts, n *Node) { n.Kerberos.Value.Problems = []string{"old key"} }},
 		{"kerberos", warning, "off on N2", func(_ *Facts, n *Node) { n.Kerberos.Value = &Kerberos{} }},
 		{"kerberos", failure, "no client can log on", func(_ *Facts, n *Node) { n.Kerberos.Value = &Kerberos{Required: true} }},

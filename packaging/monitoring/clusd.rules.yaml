@@ -38,6 +38,12 @@ groups:
         annotations:
           summary: 'A node cannot use the witness of cluster {{ $labels.job }}.'
           description: clusctl quorum shows the cause.
+      - alert: WitnessCredentialsExpire
+        expr: min by (job) (clusd_witness_credentials_expiry_timestamp_seconds and on (job, instance) clusd_quorum == 1) - time() < 3 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: 'The credentials of the witness of cluster {{ $labels.job }} end within three days.'
+          description: Repeat clusctl quorum witness with a new shared access signature.
       - alert: GroupFailed
         expr: max by (job, group) (clusd_group_state{state="Failed"} and on (job, instance) clusd_quorum == 1) == 1
         for: 1m

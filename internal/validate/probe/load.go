@@ -59,7 +59,7 @@ func (r *run) load(ctx context.Context, db *clusdb.DB) error {
 }
 
 func storageWitness(s clusdb.WitnessStatus, budget time.Duration) *validate.Witness {
-	w := &validate.Witness{Name: s.Name, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem}
+	w := &validate.Witness{Name: s.Name, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem, Expires: s.Expires, Flaws: s.Flaws}
 	if !s.Healthy && w.Problem == "" {
 		w.Problem = "not all nodes have reached it yet"
 	}

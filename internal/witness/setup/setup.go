@@ -2,7 +2,11 @@
 // storage, and the rule that fits the cluster's timing to a store. Inputs and outputs are JSON.
 package setup
 
-import "time"
+import (
+	"time"
+
+	"clusd/internal/witness/location"
+)
 
 // Control codes of the cluster that only clusd has.
 const (
@@ -30,6 +34,8 @@ type Result struct {
 	TooSlow  bool    `json:"tooSlow,omitempty"` // only the lack of AdjustTiming caused the refusal
 	Votes    bool    `json:"votes,omitempty"`
 	Refusal  string  `json:"refusal,omitempty"`
+
+	Flaws []location.Flaw `json:"flaws,omitempty"` // those that have caused no refusal
 }
 
 // Probe is the result of one node's access to the store.
@@ -46,4 +52,7 @@ type State struct {
 	Votes   bool    `json:"votes"`
 	Problem string  `json:"problem,omitempty"`
 	Nodes   []Probe `json:"nodes,omitempty"`
+
+	Expires time.Time       `json:"expires,omitzero"` // the end of the credentials, if they state one
+	Flaws   []location.Flaw `json:"flaws,omitempty"`
 }

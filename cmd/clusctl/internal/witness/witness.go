@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/witness/location"
 	"clusd/internal/witness/setup"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -39,6 +40,25 @@ func Describe(s *setup.State) string {
 	return fmt.Sprintf("Witness: %s, %s, %s", s.Store, health, vote)
 }
 
+// Remarks returns the lines that follow the one of Describe.
+func Remarks(s *setup.State) (lines []string) {
+	if !s.Expires.IsZero() {
+		lines = append(lines, "Credentials: valid until "+s.Expires.UTC().Format(time.RFC3339))
+	}
+	return append(lines, flawLines(s.Flaws)...)
+}
+
+func flawLines(flaws []location.Flaw) (lines []string) {
+	for _, f := range flaws {
+		label := "Warning: "
+		if f.Serious {
+			label = "Problem: "
+		}
+		lines = append(lines, label+f.String())
+	}
+	return lines
+}
+
 // Set sends a request, and returns the lines that report its outcome. store names the store in them.
 func Set(c *client.Client, req setup.Request, store string) (report []string, err error) {
 	var r setup.Result
@@ -60,6 +80,7 @@ func Set(c *client.Client, req setup.Request, store string) (report []string, er
 		times = append(times, fmt.Sprintf("%s in %v", p.Node, p.Latency.Round(100*time.Microsecond)))
 	}
 	report = append(report, "the store answers "+strings.Join(times, ", "))
+	report = append(report, flawLines(r.Flaws)...)
 	if req.DryRun {
 		if r.Timing != "" {
 			report = append(report, "would adjust the timing: "+r.Timing)

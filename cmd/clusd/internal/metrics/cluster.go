@@ -87,6 +87,7 @@ var (
 	metricWitnessTime   = metric{"clusd_witness_latency_seconds", "Duration of a node's last successful check of that witness.", []string{"node"}}
 	metricWitnessOps    = metric{"clusd_witness_operations_total", "Operations of this node on that witness, by kind: read or write.", []string{"kind"}}
 	metricWitnessFailed = metric{"clusd_witness_failures_total", "Operations of this node on that witness that failed.", nil}
+	metricWitnessExpiry = metric{"clusd_witness_credentials_expiry_timestamp_seconds", "When the credentials of that witness end, in Unix time. No series unless they state an end.", nil}
 	metricFull          = metric{"clusd_database_full", "1 if the database refuses changes because the disk is full.", nil}
 	metricDamaged       = metric{"clusd_store_damaged", "1 while this node's store is being rebuilt, is disputed, or has a damaged file.", nil}
 	metricRepairs       = metric{"clusd_store_repairs_total", "Repairs of this node's store since it was opened, after a damaged file or a difference from the majority.", nil}
@@ -113,7 +114,7 @@ var (
 func metricFamilies() []metric {
 	return []metric{
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
-		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricFull, metricDamaged, metricRepairs,
+		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricWitnessExpiry, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
@@ -225,6 +226,9 @@ func witness(g gauges, w clusdb.WitnessStatus) {
 		return
 	}
 	g.setBool(metricWitness, w.Healthy)
+	if !w.Expires.IsZero() {
+		g.set(metricWitnessExpiry, float64(w.Expires.Unix()))
+	}
 	g.count(metricWitnessOps, float64(w.Reads), "read")
 	g.count(metricWitnessOps, float64(w.Writes), "write")
 	g.count(metricWitnessFailed, float64(w.Failures))

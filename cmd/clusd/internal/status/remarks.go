@@ -68,6 +68,13 @@ func witnessRemarks(w clusdb.WitnessStatus) (r Remarks) {
 		r.Problems = append(r.Problems, fmt.Sprintf("witness failed: %s (%s; it gets no vote until all nodes can use it: "+
 			"fix the cause, or choose another store with clusctl quorum witness)", w.Name, w.Problem))
 	}
+	for _, f := range w.Flaws {
+		list := &r.Notes
+		if f.Serious {
+			list = &r.Problems
+		}
+		*list = append(*list, fmt.Sprintf("witness at risk: %s (%s)", w.Name, f))
+	}
 	if w.DatabaseProblem != "" {
 		r.Notes = append(r.Notes, fmt.Sprintf("witness without the database: %s (%s; a node that was off cannot form the cluster from it)", w.Name, w.DatabaseProblem))
 	}

@@ -115,6 +115,28 @@ tests:
       - alertname: WitnessFailed
         eval_time: 15m
         exp_alerts: []
+  - name: WitnessCredentialsExpire fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_witness_credentials_expiry_timestamp_seconds{job="c",instance="a"}', values: 259500x15}
+    alert_rule_test:
+      - alertname: WitnessCredentialsExpire
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: warning}
+            exp_annotations:
+              summary: The credentials of the witness of cluster c end within three days.
+              description: Repeat clusctl quorum witness with a new shared access signature.
+  - name: WitnessCredentialsExpire is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_witness_credentials_expiry_timestamp_seconds{job="c",instance="a"}', values: 261000x15}
+    alert_rule_test:
+      - alertname: WitnessCredentialsExpire
+        eval_time: 15m
+        exp_alerts: []
   - name: GroupFailed fires
     interval: 1m
     input_series:
