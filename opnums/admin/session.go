@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -68,6 +69,9 @@ type Session struct {
 	usedCatalog bool     // the last update has read a whole catalog, and may have changed it
 	queued      bool     // the session holds the turn that queueStale gives
 	deleted     []string // names of the objects that the last update deleted
+
+	condition func(tx *registry.Tx) error // set by OnlyIf
+	joined    *registry.Tx                // set inside Atomically
 }
 
 // Session starts a session whose operations run on behalf of by and end when ctx is done.
@@ -88,8 +92,8 @@ func (s *Session) Deleted() []string { return s.deleted }
 // View runs fn on a linearizable snapshot, or as the session's Options say. It does not check
 // access.
 func (s *Session) View(fn func(tx *registry.Tx) error) error {
-	if s.opts.Snapshot != nil {
-		return fn(s.opts.Snapshot)
+	if tx := cmp.Or(s.joined, s.opts.Snapshot); tx != nil {
+		return fn(tx)
 	}
 	if s.opts.AllowStale && s.db.State() == clusdb.StateReadOnly {
 		return s.db.Local(fn)
@@ -104,12 +108,20 @@ const maxStaleRetries = 64
 // Update commits the writes of fn as one change and records the caller in the history. fn may run
 // several times. Update does not check access.
 func (s *Session) Update(fn func(tx *registry.Tx) error) error {
+	if s.joined != nil {
+		return fn(s.joined)
+	}
 	end := func() {}
 	defer func() { end() }()
 	for try := range maxStaleRetries {
 		err := s.db.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
 			s.updating, s.usedCatalog, s.deleted = true, false, nil
 			defer func() { s.updating = false }()
+			if s.condition != nil {
+				if failed := s.condition(tx); failed != nil {
+					return failed
+				}
+			}
 			return fn(tx)
 		})
 		if err == nil && s.usedCatalog {
