@@ -36,7 +36,7 @@ func outcomeOf(err error) (any, error) {
 }
 
 // act returns the handler of an operation without arguments.
-func act(do func(*admin.Session, admin.Object, admin.Action) error) func(*call, admin.Named) (any, error) {
+func act(do func(*admin.Session, admin.Object, admin.Action) error) objectHandler {
 	return func(c *call, o admin.Named) (any, error) { return outcomeOf(do(c.Session, o.Object, admin.Action{})) }
 }
 

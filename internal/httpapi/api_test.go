@@ -91,6 +91,8 @@ func objects(u *user) {
 
 func properties(u *user) {
 	u.want(200, "PATCH /cluster/properties", `{"common":{"QuarantineThreshold":7}}`, "done")
+	u.want(200, "GET /cluster/timing", "", `"current":{"profile":"custom","crossSubnet":false,"leaseSeconds":60,`,
+		`{"profile":"standard","crossSubnet":false,"leaseSeconds":4.75,"silenceSeconds":3,"takeoverSeconds":5.9,"properties":{`, `"SameSubnetThreshold":88`)
 	u.want(200, "GET /cluster/properties", "", `"name":"QuarantineThreshold","private":false,"type":"number","readOnly":false,"value":7,`)
 	u.want(200, "PATCH /groups/Shop/properties", `{"common":{"AntiAffinityClassNames":["a,b","c"],"CCFEpoch":"18446744073709551615","Priority":"default"}}`)
 	u.want(200, "PATCH /groups/Shop/properties", `{"private":{"CleanStopTime":500,"Mine:binary":"0a1b"}}`)
@@ -210,6 +212,10 @@ func (f *fixture) registryState() string {
 	return b.String() + f.as("admin").want(200, "GET /state", "")
 }
 
+// samples turns the pattern of a route into a request about an object of the fixture or of shop.
+var samples = strings.NewReplacer("groups/{id}", "groups/Shop", "resources/{id}", "resources/app", "nodes/{id}", "nodes/N1",
+	"types/{id}", "types/Generic%20Application", "networks/{id}", "networks/Cluster%20Network%201", "{id}", "N1%20-%20Ethernet")
+
 // A reader is refused on every route that the document does not open to readers, and changes nothing.
 func TestAccess(t *testing.T) {
 	t.Parallel()
@@ -218,12 +224,10 @@ func TestAccess(t *testing.T) {
 	f.as("admin").await("GET /groups/Shop", `"state":"Online"`)
 	f.as("admin").await("GET /overview", `"well":true`)
 	before := f.registryState()
-	objects := strings.NewReplacer("groups/{id}", "groups/Shop", "resources/{id}", "resources/app", "nodes/{id}", "nodes/N1",
-		"types/{id}", "types/Generic%20Application", "networks/{id}", "networks/Cluster%20Network%201", "{id}", "N1%20-%20Ethernet")
 	reader, nobody, stranger := f.browser("reader"), f.as("nobody"), f.as("")
 	reader.want(200, "GET /session", "", `"access":"read","mayChange":false,"mayBackup":false`)
 	for pattern, name := range f.operations() {
-		request := objects.Replace(pattern)
+		request := samples.Replace(pattern)
 		if name == "getOpenAPI" || name == "logout" {
 			continue
 		}

@@ -38,6 +38,7 @@ type call struct {
 
 	logon    logon
 	caller   admin.Caller
+	ifMatch  *ifMatch // nil without the header
 	names    []string // the objects and arguments, for the audit log
 	answered bool     // the handler has written the response
 }
@@ -75,13 +76,17 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
 	}
 }
 
-// run checks the caller's access and runs the handler.
+// run checks the caller's access and the request, and runs the handler.
 func (c *call) run() (body any, err error) {
 	if c.route.need != admin.LevelNone {
 		if err = c.admit(c.route.need); err != nil {
 			c.mention(c.r.PathValue("id"))
 			return nil, err
 		}
+	}
+	if err = c.checkInput(); err != nil {
+		c.mention(c.r.PathValue("id"))
+		return nil, err
 	}
 	err = c.holding(c.route.slots, func() (failed error) {
 		body, failed = c.route.handle(c)

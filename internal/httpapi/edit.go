@@ -67,7 +67,7 @@ func createGroup(c *call) (any, error) {
 			c.mention(fmt.Sprint("not online: ", err))
 		}
 	}
-	return readObject(c, group, (*state.Reader).Group)
+	return showGroup(c, group)
 }
 
 func (c *call) setUpGroup(group admin.Named, in *newGroup) error {
@@ -115,7 +115,7 @@ func createResource(c *call) (any, error) {
 	if err = c.setUpResource(r, &in); err != nil {
 		return nil, c.undo(err, func(s *admin.Session) error { return s.DeleteResource(r.Object) })
 	}
-	return readObject(c, r, (*state.Reader).Resource)
+	return showResource(c, r)
 }
 
 func (c *call) addResource(group admin.Named, in *newResource) (admin.Named, error) {
@@ -218,13 +218,29 @@ func (c *call) setPossibleOwners(r admin.Named, names []string) error {
 }
 
 // rename does nothing if name is nil.
-func (c *call) rename(o *admin.Named, name *string) error {
+func (c *call) rename(o admin.Named, name *string) error {
 	if name == nil || *name == o.Name {
 		return nil
 	}
 	c.mention(*name)
-	o.Name = *name
 	return about(c.Rename(o.Object, *name), "name %.256q", *name)
+}
+
+// edit runs change and then renames the object, all in one transaction. It returns the object with
+// its new name.
+func (c *call) edit(o admin.Named, name *string, change func() error) (admin.Named, error) {
+	mentioned := len(c.names)
+	err := c.Atomically(func() error {
+		c.names = c.names[:mentioned] // a conflict repeats the function
+		if err := change(); err != nil {
+			return err
+		}
+		return c.rename(o, name)
+	})
+	if name != nil {
+		o.Name = *name
+	}
+	return o, err
 }
 
 func updateGroup(c *call, group admin.Named) (any, error) {
@@ -232,17 +248,14 @@ func updateGroup(c *call, group admin.Named) (any, error) {
 		Name            *string
 		PreferredOwners []string
 	}
-	err := c.decode(&in)
-	if err == nil {
-		err = c.setPreferredOwners(group, in.PreferredOwners)
+	if err := c.decode(&in); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = c.rename(&group, in.Name)
-	}
+	edited, err := c.edit(group, in.Name, func() error { return c.setPreferredOwners(group, in.PreferredOwners) })
 	if err != nil {
 		return nil, err
 	}
-	return readObject(c, group, (*state.Reader).Group)
+	return showGroup(c, edited)
 }
 
 func updateResource(c *call, r admin.Named) (any, error) {
@@ -251,20 +264,32 @@ func updateResource(c *call, r admin.Named) (any, error) {
 		Dependencies   [][]string
 		PossibleOwners []string
 	}
-	err := c.decode(&in)
-	if err == nil && in.Dependencies != nil {
-		err = c.setDependencies(r, in.Dependencies)
+	if err := c.decode(&in); err != nil {
+		return nil, err
 	}
-	if err == nil && in.PossibleOwners != nil {
-		err = c.setPossibleOwners(r, in.PossibleOwners)
-	}
-	if err == nil {
-		err = c.rename(&r, in.Name)
-	}
+	edited, err := c.edit(r, in.Name, func() error {
+		if in.Dependencies != nil {
+			if err := c.setDependencies(r, in.Dependencies); err != nil {
+				return err
+			}
+		}
+		if in.PossibleOwners == nil {
+			return nil
+		}
+		return c.setPossibleOwners(r, in.PossibleOwners)
+	})
 	if err != nil {
 		return nil, err
 	}
-	return readObject(c, r, (*state.Reader).Resource)
+	return showResource(c, edited)
+}
+
+func showGroup(c *call, o admin.Named) (any, error) {
+	return withTag(shows((*state.Reader).Group))(c, o)
+}
+
+func showResource(c *call, o admin.Named) (any, error) {
+	return withTag(shows((*state.Reader).Resource))(c, o)
 }
 
 func deleteGroup(c *call, group admin.Named) (any, error) {

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,12 +38,11 @@ var explanations = sync.OnceValue(func() map[win32.Status]client.Explained {
 	return byCode
 })
 
+// newError returns an error that the API has found itself.
 func newError(status int, code win32.Status, format string, args ...any) *apiError {
-	e := &apiError{Message: fmt.Sprintf(format, args...), Code: uint32(code), Name: code.Name(), status: status}
-	if x, ok := explanations()[code]; ok {
-		e.Explanation = x.Means + ": " + x.Next
+	return &apiError{
+		Message: fmt.Sprintf(format, args...), Code: uint32(code), Name: code.Name(), Explanation: ownExplanations[status], status: status,
 	}
-	return e
 }
 
 // invalid returns the error for bad input.
@@ -60,10 +60,14 @@ func about(err error, format string, args ...any) error {
 
 // refusal returns the error for a Win32 code. In the text, it replaces the code by its meaning.
 func refusal(code win32.Status, text string) *apiError {
+	explanation := ""
 	if x, ok := explanations()[code]; ok {
 		text = strings.Replace(text, code.Error(), x.Means, 1)
+		explanation = x.Means + ": " + cmp.Or(nextSteps[code], x.Next)
 	}
-	return newError(httpStatus(code), code, "%s", strings.ReplaceAll(text, "\n", ": "))
+	e := newError(httpStatus(code), code, "%s", strings.ReplaceAll(text, "\n", ": "))
+	e.Explanation = explanation
+	return e
 }
 
 // translate converts an error to the one that the client gets. It returns nil for nil.

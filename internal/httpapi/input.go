@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,8 +19,40 @@ import (
 // Limits of a request body, in bytes.
 const (
 	maxBody      = 1 << 20
-	maxLoginBody = 4 << 10
+	maxSmallBody = 4 << 10 // of a login, and of a route that takes no body
 )
+
+// checkInput refuses every part of a request that the route would ignore.
+func (c *call) checkInput() error {
+	if err := checkQuery(c.r.URL.RawQuery, c.route); err != nil {
+		return err
+	}
+	if err := c.readPreconditions(); err != nil || c.route.body {
+		return err
+	}
+	return c.decodeAtMost(&struct{}{}, maxSmallBody) // some clients cannot send a POST without {}
+}
+
+// checkQuery checks that each parameter is one of the route's, and has exactly one value.
+func checkQuery(raw string, r *route) error {
+	query, err := url.ParseQuery(raw)
+	if err != nil {
+		return invalid("invalid query: %.200s", err.Error())
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		switch values := query[name]; {
+		case len(r.query) == 0:
+			return invalid("unknown query parameter %.40q: %s takes none", name, r.pattern)
+		case !slices.Contains(r.query, name):
+			return invalid("unknown query parameter %.40q: %s takes only %s", name, r.pattern, strings.Join(r.query, ", "))
+		case len(values) > 1:
+			return invalid("the query parameter %s is given %d times: give it once", name, len(values))
+		case values[0] == "":
+			return invalid("the query parameter %s is empty: give it a value, or leave it out", name)
+		}
+	}
+	return nil
+}
 
 // decode reads the body into v. An empty body leaves v unchanged.
 func (c *call) decode(v any) error { return c.decodeAtMost(v, maxBody) }

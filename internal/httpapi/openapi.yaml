@@ -11,6 +11,9 @@ info:
     than GET also needs the header `X-Requested-With` with any value. A request with that header
     gets a 401 without `WWW-Authenticate`, so that a browser shows no password dialog.
 
+    An unknown, repeated or empty query parameter is an error, and so is an unknown field of a body.
+    So is a precondition header that the operation does not list.
+
     Later versions add fields, events and states. Ignore those that you do not know.
 servers:
   - url: /api/v1
@@ -98,23 +101,28 @@ paths:
     get:
       operationId: getCluster
       summary: Get the cluster
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}
         default: {$ref: '#/components/responses/Error'}
   /cluster/properties:
     get:
       operationId: getClusterProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setClusterProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -126,12 +134,24 @@ paths:
     put:
       operationId: setClusterMaintenance
       summary: Turn maintenance mode on or off
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /cluster/timing:
+    get:
+      operationId: getTiming
+      summary: 'Get the lease, and the timing profiles with their effect'
+      description: |
+        To select a profile, set its properties as common properties of the cluster.
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Timing'}}}
         default: {$ref: '#/components/responses/Error'}
   /quorum:
     get:
@@ -162,6 +182,7 @@ paths:
       responses:
         "201":
           description: Created
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
         default: {$ref: '#/components/responses/Error'}
   /groups/{id}:
@@ -169,28 +190,33 @@ paths:
     get:
       operationId: getGroup
       summary: Get one group
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: updateGroup
       summary: Rename a group or set its preferred owners
       description: |
-        If a field is refused, others may have been applied.
+        It applies all fields or none.
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/GroupChange'}}}
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteGroup
       summary: Delete a group
       parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
         - {name: force, in: query, schema: {type: boolean}, description: Also stop and delete its resources}
       responses:
         "204": {description: Done}
@@ -200,14 +226,17 @@ paths:
     get:
       operationId: getGroupProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setGroupProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -220,6 +249,7 @@ paths:
     post:
       operationId: onlineGroup
       summary: Bring a group online
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -229,6 +259,7 @@ paths:
     post:
       operationId: offlineGroup
       summary: Take a group offline
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -238,6 +269,7 @@ paths:
     post:
       operationId: moveGroup
       summary: Move a group
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         content: {application/json: {schema: {$ref: '#/components/schemas/Target'}}}
       responses:
@@ -249,6 +281,7 @@ paths:
     put:
       operationId: setGroupMaintenance
       summary: Turn maintenance mode on or off
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
@@ -284,6 +317,7 @@ paths:
       responses:
         "201":
           description: Created
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
         default: {$ref: '#/components/responses/Error'}
   /resources/{id}:
@@ -291,27 +325,32 @@ paths:
     get:
       operationId: getResource
       summary: Get one resource
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: updateResource
       summary: 'Rename a resource, or set its dependencies or possible owners'
       description: |
-        If a field is refused, others may have been applied.
+        It applies all fields or none.
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/ResourceChange'}}}
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteResource
       summary: Delete an offline resource
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "204": {description: Done}
         default: {$ref: '#/components/responses/Error'}
@@ -320,14 +359,17 @@ paths:
     get:
       operationId: getResourceProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setResourceProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -340,6 +382,7 @@ paths:
     post:
       operationId: onlineResource
       summary: Bring a resource online
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -349,6 +392,7 @@ paths:
     post:
       operationId: offlineResource
       summary: Take a resource offline
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -358,6 +402,7 @@ paths:
     post:
       operationId: restartResource
       summary: Restart a resource
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -367,6 +412,7 @@ paths:
     put:
       operationId: setResourceMaintenance
       summary: Turn maintenance mode on or off
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
@@ -439,9 +485,11 @@ paths:
     get:
       operationId: getResourceType
       summary: Get one resource type
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ResourceType'}}}
         default: {$ref: '#/components/responses/Error'}
   /resource-types/{id}/properties:
@@ -449,14 +497,17 @@ paths:
     get:
       operationId: getResourceTypeProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setResourceTypeProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -488,9 +539,11 @@ paths:
     get:
       operationId: getNode
       summary: Get one node
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}
         default: {$ref: '#/components/responses/Error'}
   /nodes/{id}/properties:
@@ -498,14 +551,17 @@ paths:
     get:
       operationId: getNodeProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setNodeProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -518,6 +574,7 @@ paths:
     post:
       operationId: pauseNode
       summary: Place no more groups on a node
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -527,6 +584,7 @@ paths:
     post:
       operationId: drainNode
       summary: Pause a node and move its groups away
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         content: {application/json: {schema: {$ref: '#/components/schemas/Target'}}}
       responses:
@@ -538,6 +596,7 @@ paths:
     post:
       operationId: resumeNode
       summary: Let a node host groups again
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         content: {application/json: {schema: {$ref: '#/components/schemas/Resume'}}}
       responses:
@@ -558,9 +617,11 @@ paths:
     get:
       operationId: getNetwork
       summary: Get one network
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Network'}}}
         default: {$ref: '#/components/responses/Error'}
   /networks/{id}/properties:
@@ -568,14 +629,17 @@ paths:
     get:
       operationId: getNetworkProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setNetworkProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -597,9 +661,11 @@ paths:
     get:
       operationId: getInterface
       summary: Get one network interface
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Interface'}}}
         default: {$ref: '#/components/responses/Error'}
   /interfaces/{id}/properties:
@@ -607,14 +673,17 @@ paths:
     get:
       operationId: getInterfaceProperties
       summary: List the properties with their definitions
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       responses:
         "200":
           description: OK
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
         default: {$ref: '#/components/responses/Error'}
     patch:
       operationId: setInterfaceProperties
       summary: 'Change properties, all of one scope or none'
+      parameters: [{$ref: '#/components/parameters/ifMatch'}]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
@@ -682,6 +751,19 @@ components:
     cookie: {type: apiKey, in: cookie, name: __Host-clusd}
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, description: An ID or a name}
+    ifMatch:
+      name: If-Match
+      in: header
+      schema: {type: string}
+      description: |
+        A list of entity tags, or `*`. Unless the ETag of the object is a strong tag in the list, the
+        answer is 412. PATCH and DELETE check it in the transaction that makes the change. POST and
+        PUT check it just before they pass the request to the leader.
+  headers:
+    ETag:
+      required: true
+      schema: {type: string}
+      description: The version of the object's stored settings. It does not cover the state.
   responses:
     Done:
       description: Done
@@ -692,8 +774,8 @@ components:
     Error:
       description: |
         400 invalid input, 401 no logon, 403 no access, 404 no such object, 409 refused in the
-        present state, 413 too large, 415 not JSON, 429 over a quota, 503 the node has no quorum,
-        504 interrupted, so that a change may or may not have been made
+        present state, 412 If-Match does not hold, 413 too large, 415 not JSON, 429 over a quota,
+        503 the node has no quorum, 504 interrupted, so that a change may or may not have been made
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
   schemas:
     Error:
@@ -703,7 +785,7 @@ components:
         message: {type: string, description: 'What failed and why, for people'}
         code: {type: integer, description: The Win32 code}
         name: {type: string, description: Such as ERROR_GROUP_NOT_FOUND}
-        explanation: {type: string, description: What the code means}
+        explanation: {type: string, description: 'What the error means, and what to do'}
     Outcome:
       type: object
       required: [status]
@@ -797,6 +879,23 @@ components:
         description: {type: string}
         node: {type: string, description: The node that answered}
         maintenance: {type: boolean}
+    Timing:
+      type: object
+      required: [profiles]
+      properties:
+        current: {$ref: '#/components/schemas/TimingChoice'}
+        profiles: {type: array, items: {$ref: '#/components/schemas/TimingChoice'}, description: The fastest first}
+      description: The field current is absent if a client has written invalid values to the registry
+    TimingChoice:
+      type: object
+      required: [profile, crossSubnet, leaseSeconds, silenceSeconds, takeoverSeconds, properties]
+      properties:
+        profile: {type: string, description: 'fast, standard, tolerant or custom'}
+        crossSubnet: {type: boolean, description: 'The cross-subnet pair sets the lease, because two nodes share no network'}
+        leaseSeconds: {type: number}
+        silenceSeconds: {type: number, description: How long a node may be silent}
+        takeoverSeconds: {type: number, description: The time within which a dead node is replaced}
+        properties: {type: object, additionalProperties: {type: integer}, description: The four heartbeat properties}
     Group:
       type: object
       required: [id, name, description, state, owner, core, priority, wanted, maintenance, preferredOwners, resources, revision]

@@ -19,12 +19,20 @@ const (
 // handler returns the body of the response, or nil for none.
 type handler func(*call) (any, error)
 
+// objectHandler is a handler for the object of the path.
+type objectHandler func(*call, admin.Named) (any, error)
+
 // route is one operation of openapi.yaml.
 type route struct {
 	pattern string      // the method, and the path without prefix
 	name    string      // the operationId; it names the request in the audit log and the history
 	need    admin.Level // LevelNone: the handler logs the client on, if it must
 	handle  handler
+
+	// A request with any other input is refused.
+	query       []string // the names of the query parameters
+	body        bool     // the handler decodes the body
+	conditional bool     // If-Match applies to the object of the path
 
 	created   bool          // success is 201
 	unaudited bool          // it needs more than read access, but changes nothing
@@ -41,7 +49,27 @@ func changes(pattern, name string, h handler) route {
 }
 
 func creates(pattern, name string, h handler) route {
-	return route{pattern: pattern, name: name, need: admin.LevelAll, handle: h, created: true}
+	return route{pattern: pattern, name: name, need: admin.LevelAll, handle: h, created: true, body: true}
+}
+
+// readsObject returns a route that answers with the ETag of its object, and honours If-Match.
+func readsObject(class schema.Class, pattern, name string, h objectHandler) route {
+	return route{pattern: pattern, name: name, need: admin.LevelRead, handle: on(class, withTag(h)), conditional: true}
+}
+
+// changesObject returns a route that honours If-Match.
+func changesObject(class schema.Class, pattern, name string, h objectHandler) route {
+	return route{pattern: pattern, name: name, need: admin.LevelAll, handle: on(class, h), conditional: true}
+}
+
+func (r route) withQuery(names ...string) route {
+	r.query = names
+	return r
+}
+
+func (r route) withBody() route {
+	r.body = true
+	return r
 }
 
 func (r route) within(slots chan struct{}) route {
@@ -63,19 +91,20 @@ func (s *Server) routes() []route {
 func (s *Server) clusterRoutes() []route {
 	return []route{
 		{pattern: "GET /openapi.yaml", name: "getOpenAPI", handle: getOpenAPI},
-		{pattern: "POST /session", name: "login", handle: login},
+		{pattern: "POST /session", name: "login", handle: login, body: true},
 		{pattern: "DELETE /session", name: "logout", handle: logout},
 		reads("GET /session", "getSession", getSession),
 		reads("GET /overview", "getOverview", getOverview),
 		reads("GET /state", "getState", list((*state.Snapshot).JSON)),
 		{pattern: "GET /events", name: "streamEvents", need: admin.LevelRead, handle: streamEvents, stream: true},
-		reads("GET /cluster", "getCluster", getCluster),
-		reads("GET /cluster/properties", "getClusterProperties", on(0, getProperties)),
-		changes("PATCH /cluster/properties", "setClusterProperties", on(0, setProperties)),
-		changes("PUT /cluster/maintenance", "setClusterMaintenance", on(0, setMaintenance)),
+		readsObject(0, "GET /cluster", "getCluster", getCluster),
+		readsObject(0, "GET /cluster/properties", "getClusterProperties", getProperties),
+		changesObject(0, "PATCH /cluster/properties", "setClusterProperties", setProperties).withBody(),
+		changesObject(0, "PUT /cluster/maintenance", "setClusterMaintenance", setMaintenance).withBody(),
+		reads("GET /cluster/timing", "getTiming", getTiming),
 		reads("GET /quorum", "getQuorum", getQuorum),
-		reads("GET /history", "getHistory", getHistory).within(s.questions),
-		reads("POST /whatif", "whatIf", whatIf),
+		reads("GET /history", "getHistory", getHistory).withQuery("group", "limit", "moves").within(s.questions),
+		reads("POST /whatif", "whatIf", whatIf).withBody(),
 		reads("GET /backup", "getBackupStatus", getBackupStatus).within(s.questions),
 		{pattern: "POST /backup", name: "createBackup", need: admin.LevelBackup, handle: createBackup, slots: s.backups},
 		changes("POST /validation", "validate", validate),
@@ -87,12 +116,12 @@ func (s *Server) groupRoutes() []route {
 	return append(
 		objectRoutes("/groups", "Group", class, (*state.Reader).Group, func(s *state.Snapshot) json.RawMessage { return s.Groups.JSON() }),
 		creates("POST /groups", "createGroup", createGroup),
-		changes("PATCH /groups/{id}", "updateGroup", on(class, updateGroup)),
-		changes("DELETE /groups/{id}", "deleteGroup", on(class, deleteGroup)),
-		changes("POST /groups/{id}/online", "onlineGroup", on(class, act((*admin.Session).OnlineGroup))),
-		changes("POST /groups/{id}/offline", "offlineGroup", on(class, act((*admin.Session).OfflineGroup))),
-		changes("POST /groups/{id}/move", "moveGroup", on(class, moveGroup)),
-		changes("PUT /groups/{id}/maintenance", "setGroupMaintenance", on(class, setMaintenance)),
+		changesObject(class, "PATCH /groups/{id}", "updateGroup", updateGroup).withBody(),
+		changesObject(class, "DELETE /groups/{id}", "deleteGroup", deleteGroup).withQuery("force"),
+		changesObject(class, "POST /groups/{id}/online", "onlineGroup", act((*admin.Session).OnlineGroup)),
+		changesObject(class, "POST /groups/{id}/offline", "offlineGroup", act((*admin.Session).OfflineGroup)),
+		changesObject(class, "POST /groups/{id}/move", "moveGroup", moveGroup).withBody(),
+		changesObject(class, "PUT /groups/{id}/maintenance", "setGroupMaintenance", setMaintenance).withBody(),
 		reads("GET /groups/{id}/why", "explainGroup", on(class, explainGroup)).within(s.questions),
 	)
 }
@@ -102,14 +131,15 @@ func (s *Server) resourceRoutes() []route {
 	return append(
 		objectRoutes("/resources", "Resource", class, (*state.Reader).Resource, func(s *state.Snapshot) json.RawMessage { return s.Resources.JSON() }),
 		creates("POST /resources", "createResource", createResource),
-		changes("PATCH /resources/{id}", "updateResource", on(class, updateResource)),
-		changes("DELETE /resources/{id}", "deleteResource", on(class, deleteResource)),
-		changes("POST /resources/{id}/online", "onlineResource", on(class, act((*admin.Session).OnlineResource))),
-		changes("POST /resources/{id}/offline", "offlineResource", on(class, act((*admin.Session).OfflineResource))),
-		changes("POST /resources/{id}/restart", "restartResource", on(class, restartResource)),
-		changes("PUT /resources/{id}/maintenance", "setResourceMaintenance", on(class, setMaintenance)),
+		changesObject(class, "PATCH /resources/{id}", "updateResource", updateResource).withBody(),
+		changesObject(class, "DELETE /resources/{id}", "deleteResource", deleteResource),
+		changesObject(class, "POST /resources/{id}/online", "onlineResource", act((*admin.Session).OnlineResource)),
+		changesObject(class, "POST /resources/{id}/offline", "offlineResource", act((*admin.Session).OfflineResource)),
+		changesObject(class, "POST /resources/{id}/restart", "restartResource", restartResource),
+		changesObject(class, "PUT /resources/{id}/maintenance", "setResourceMaintenance", setMaintenance).withBody(),
 		reads("GET /resources/{id}/why", "explainResource", on(class, explainResource)).within(s.questions),
-		route{pattern: "GET /resources/{id}/output", name: "getOutput", need: admin.LevelAll, handle: on(class, getOutput), unaudited: true},
+		route{pattern: "GET /resources/{id}/output", name: "getOutput", need: admin.LevelAll, handle: on(class, getOutput), unaudited: true}.
+			withQuery("node", "tail", "from"),
 		reads("GET /resource-types/{id}/parameters", "getParameters", on(schema.ClassResourceType, getParameters)),
 	)
 }
@@ -118,9 +148,9 @@ func nodeRoutes() []route {
 	const class = schema.ClassNode
 	return append(
 		objectRoutes("/nodes", "Node", class, (*state.Reader).Node, func(s *state.Snapshot) json.RawMessage { return s.Nodes.JSON() }),
-		changes("POST /nodes/{id}/pause", "pauseNode", on(class, pauseNode)),
-		changes("POST /nodes/{id}/drain", "drainNode", on(class, drainNode)),
-		changes("POST /nodes/{id}/resume", "resumeNode", on(class, resumeNode)),
+		changesObject(class, "POST /nodes/{id}/pause", "pauseNode", pauseNode),
+		changesObject(class, "POST /nodes/{id}/drain", "drainNode", drainNode).withBody(),
+		changesObject(class, "POST /nodes/{id}/resume", "resumeNode", resumeNode).withBody(),
 	)
 }
 
@@ -128,23 +158,26 @@ func nodeRoutes() []route {
 func objectRoutes[T any](
 	path, name string, class schema.Class, one func(*state.Reader, admin.Named) T, all func(*state.Snapshot) json.RawMessage,
 ) []route {
-	get := func(c *call, o admin.Named) (any, error) { return readObject(c, o, one) }
 	return []route{
 		reads("GET "+path, "list"+name+"s", list(all)),
-		reads("GET "+path+"/{id}", "get"+name, on(class, get)),
-		reads("GET "+path+"/{id}/properties", "get"+name+"Properties", on(class, getProperties)),
-		changes("PATCH "+path+"/{id}/properties", "set"+name+"Properties", on(class, setProperties)),
+		readsObject(class, "GET "+path+"/{id}", "get"+name, shows(one)),
+		readsObject(class, "GET "+path+"/{id}/properties", "get"+name+"Properties", getProperties),
+		changesObject(class, "PATCH "+path+"/{id}/properties", "set"+name+"Properties", setProperties).withBody(),
 	}
 }
 
-// on returns a handler that finds the object of the path. Class 0 is the cluster.
-func on(class schema.Class, h func(*call, admin.Named) (any, error)) handler {
+// on returns a handler that finds the object of the path, and applies If-Match to it. Class 0 is the
+// cluster.
+func on(class schema.Class, h objectHandler) handler {
 	return func(c *call) (any, error) {
-		if class == 0 {
-			return h(c, admin.Named{})
+		var o admin.Named
+		if class != 0 {
+			var err error
+			if o, err = c.find(class, c.r.PathValue("id")); err != nil {
+				return nil, err
+			}
 		}
-		o, err := c.find(class, c.r.PathValue("id"))
-		if err != nil {
+		if err := c.requireMatch(o); err != nil {
 			return nil, err
 		}
 		return h(c, o)
@@ -167,8 +200,13 @@ func readObject[T any](c *call, o admin.Named, read func(*state.Reader, admin.Na
 	return v, err
 }
 
-func getCluster(c *call) (any, error) {
-	return readObject(c, admin.Named{}, func(r *state.Reader, _ admin.Named) state.Cluster { return r.Cluster() })
+// shows returns a handler that answers with the object.
+func shows[T any](read func(*state.Reader, admin.Named) T) objectHandler {
+	return func(c *call, o admin.Named) (any, error) { return readObject(c, o, read) }
+}
+
+func getCluster(c *call, cluster admin.Named) (any, error) {
+	return readObject(c, cluster, func(r *state.Reader, _ admin.Named) state.Cluster { return r.Cluster() })
 }
 
 func getOpenAPI(c *call) (any, error) {

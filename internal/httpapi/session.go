@@ -29,9 +29,7 @@ type logon struct {
 }
 
 func unauthorized(message string) *apiError {
-	e := newError(http.StatusUnauthorized, win32.ErrAccessDenied, "%s", message)
-	e.Explanation = "the request needs a valid logon"
-	return e
+	return newError(http.StatusUnauthorized, win32.ErrAccessDenied, "%s", message)
 }
 
 // checkOrigin refuses a change that another site has made a browser request. Browsers add cookies
@@ -128,7 +126,7 @@ func getSession(c *call) (any, error) {
 
 func login(c *call) (any, error) {
 	var in struct{ User, Password string }
-	err := c.decodeAtMost(&in, maxLoginBody)
+	err := c.decodeAtMost(&in, maxSmallBody)
 	switch {
 	case err != nil:
 	case in.User == "" && in.Password == "":

@@ -23,7 +23,7 @@ func TestSessions(t *testing.T) {
 		t.Errorf("a script gets the status %d and %v", response.StatusCode, response.Header)
 	}
 	u.want(401, "POST /session", `{"user":"admin","password":"wrong"}`, "is wrong")
-	u.want(413, "POST /session", strings.Repeat(" ", maxLoginBody+1))
+	u.want(413, "POST /session", strings.Repeat(" ", maxSmallBody+1))
 	response, _ := f.as("admin").do("POST /session", "")
 	set := response.Header.Get("Set-Cookie")
 	if !strings.HasSuffix(set, "; Path=/; HttpOnly; Secure; SameSite=Strict") {
