@@ -55,7 +55,11 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = AffinityVersion
+const CommandVersion = SecretsVersion
+
+// SecretsVersion is the first version whose nodes pass secrets to every type of resource. The other
+// features of the same release share the number. See AllKnow.
+const SecretsVersion = 9
 
 // AffinityVersion is the first version whose nodes keep affinity rules and fault domains, and obey
 // them. The other features of the same release share the number. See AllKnow.
