@@ -76,7 +76,7 @@ func TestFormatRefusesFlawedMocks(t *testing.T) {
 		"": "", "ignores If-Match": "only one may succeed", "revives": "has been deleted", "reads late": "did not return the last write",
 	} {
 		m := newMock(flaw)
-		err := newMedium(serveMock(t, m.ServeHTTP), cluster).Format(t.Context(), []byte("image"))
+		err := openHere(serveMock(t, m.ServeHTTP)).Format(t.Context(), []byte("image"))
 		blobs := 0
 		if want != "" {
 			wantError(t, err, want)
@@ -101,17 +101,17 @@ func TestMockGetsNoSecondWriteAfterAnUnknownOutcome(t *testing.T) {
 		m := newMock("")
 		var failing atomic.Bool
 		var writes atomic.Int32
-		medium := newMedium(serveMock(t, func(w http.ResponseWriter, r *http.Request) {
+		store := openHere(serveMock(t, func(w http.ResponseWriter, r *http.Request) {
 			if !failing.Load() || r.Method != http.MethodPut {
 				m.ServeHTTP(w, r)
 				return
 			}
 			writes.Add(1)
 			fail(w)
-		}), cluster)
-		must(t, medium.Format(t.Context(), []byte("image")))
+		}))
+		must(t, store.Format(t.Context(), []byte("image")))
 		failing.Store(true)
-		if _, err := medium.Exchange(t.Context(), 1, []byte("x"), 5); err == nil || writes.Load() != 1 || strings.Contains(err.Error(), signature) {
+		if _, err := store.Exchange(t.Context(), 1, []byte("x"), 5); err == nil || writes.Load() != 1 || strings.Contains(err.Error(), signature) {
 			t.Errorf("%s: %d writes, %v", name, writes.Load(), err)
 		}
 	}
@@ -166,10 +166,14 @@ func TestCheckHost(t *testing.T) {
 func FuzzParsers(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00\x01x"))
 	f.Add([]byte("<Error><Code>NoSuchKey</Code></Error>"))
+	f.Add([]byte("1 0 0:1 / / rw - cifs //s/a rw,nolease\n"))
+	f.Add(treeConnectResponse(1))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if text := parseRefusal(http.StatusForbidden, b).Error(); len(text) > 200 || strings.ContainsAny(text, "\n\x1b") {
 			t.Errorf("the error is %q", text)
 		}
+		announcesDFS(b)
+		mountFlaws(findMount("mnt_id:\t1\n", string(b)))
 		var header reply
 		var again bytes.Buffer
 		if data, err := readFrame(bytes.NewReader(b), &header); err == nil && (writeFrame(&again, header, data) != nil || !bytes.HasPrefix(b, again.Bytes())) {

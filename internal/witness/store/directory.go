@@ -18,10 +18,18 @@ const block = 4096
 // directory is a file in a mounted directory.
 type directory struct{ path, name string }
 
-func (d directory) with(_ context.Context, m mode, fn func(file) error) error {
+func (d directory) open() (*os.File, error) {
 	dir, err := os.OpenFile(d.path, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
-		return fmt.Errorf("the directory is not available on this node; is the share mounted? (%w)", err)
+		return nil, fmt.Errorf("the directory is not available on this node; is the share mounted? (%w)", err)
+	}
+	return dir, nil
+}
+
+func (d directory) with(_ context.Context, m mode, fn func(file) error) error {
+	dir, err := d.open()
+	if err != nil {
+		return err
 	}
 	defer dir.Close()                                           //nolint:errcheck // only read
 	flags := directFlags(m) | unix.O_NOFOLLOW | unix.O_NONBLOCK // others can write to a share

@@ -16,15 +16,28 @@ import (
 	"clusd/internal/disks"
 	"clusd/internal/disks/blockdev"
 	"clusd/internal/witness"
+	"clusd/internal/witness/location"
 )
 
 // disk is a raw block device.
 type disk struct {
 	name  string // a path, or a tag such as PARTUUID=
 	found string // the device that has the tag; it is looked up again after any failure
+
+	// writer stays open between writes. After each close of a device that was open for writing, udev
+	// would send a change event and probe the device.
+	writer *os.File
 }
 
+func (*disk) flaws(context.Context) ([]location.Flaw, error) { return nil, nil }
+
 func (d *disk) with(ctx context.Context, m mode, fn func(file) error) (err error) {
+	defer func() {
+		if err != nil { // do not hold on to a device that is dead or has another use
+			d.found = ""
+			d.closeWriter()
+		}
+	}()
 	path := d.name
 	if tag := disks.TagOf(d.name); tag != "" {
 		if d.found == "" || m == forFormat {
@@ -34,10 +47,24 @@ func (d *disk) with(ctx context.Context, m mode, fn func(file) error) (err error
 		}
 		path = d.found
 	}
-	if err = withDevice(path, m, fn); err != nil {
-		d.found = ""
+	f, err := d.open(path, m)
+	if err != nil {
+		return err
 	}
-	return err
+	opened := device{direct{f}}
+	if m != forExchange {
+		defer f.Close() //nolint:errcheck // writes are synchronous
+	} else if err = opened.checkHeader(); err != nil { // the name may lead to another device by now
+		return err
+	}
+	return fn(opened)
+}
+
+func (d *disk) closeWriter() {
+	if d.writer != nil {
+		_ = d.writer.Close() // writes are synchronous
+		d.writer = nil
+	}
 }
 
 func findTag(ctx context.Context, tag string) (string, error) {
@@ -53,12 +80,19 @@ func findTag(ctx context.Context, tag string) (string, error) {
 	return found[0], nil
 }
 
-func withDevice(path string, m mode, fn func(file) error) error {
-	if _, err := os.Stat(path); err != nil {
-		return fmt.Errorf("this node does not see the device: %w", err)
+// open opens the device at path. For an exchange it returns writer, which the caller must not close.
+func (d *disk) open(path string, m mode) (*os.File, error) {
+	named, err := os.Stat(path)
+	if err != nil {
+		return nil, fmt.Errorf("this node does not see the device: %w", err)
 	}
 	if blockdev.Number(path) == "" {
-		return errors.New("it is not a block device")
+		return nil, errors.New("it is not a block device")
+	}
+	if held, failed := d.writer.Stat(); failed != nil || !os.SameFile(held, named) {
+		d.closeWriter()
+	} else if m == forExchange {
+		return d.writer, nil
 	}
 	flags := directFlags(m)
 	if m == forFormat {
@@ -66,18 +100,12 @@ func withDevice(path string, m mode, fn func(file) error) error {
 	}
 	f, err := os.OpenFile(path, flags, 0)
 	if errors.Is(err, unix.EBUSY) {
-		return errors.New("the device is in use: it is mounted, or part of another device")
-	} else if err != nil {
-		return err
+		return nil, errors.New("the device is in use: it is mounted, or part of another device")
 	}
-	defer f.Close() //nolint:errcheck // writes are synchronous
-	d := device{direct{f}}
-	if m == forExchange { // the name may lead to another device by now
-		if err = d.checkHeader(); err != nil {
-			return err
-		}
+	if m == forExchange {
+		d.writer = f
 	}
-	return fn(d)
+	return f, err
 }
 
 // device is an open disk.

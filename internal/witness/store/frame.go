@@ -22,6 +22,7 @@ const (
 	opRead
 	opExchange
 	opFormat
+	opInspect
 	opCapacity // disks only, as are the following
 	opReadArea
 	opWriteArea
@@ -47,6 +48,7 @@ type setup struct {
 	Cluster  string
 	Location []byte
 	LockFile string
+	NamesDir string
 }
 
 func (s setup) encode() []byte {

@@ -1,10 +1,12 @@
 package store
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"clusd/internal/witness"
 	"clusd/internal/witness/location"
@@ -16,7 +18,10 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == childArgument {
+	if len(os.Args) >= 2 && os.Args[1] == childArgument {
+		if len(os.Args) == 3 {
+			net.DefaultResolver = resolverAt(os.Args[2])
+		}
 		if Serve(os.Stdin, os.Stdout) != nil {
 			os.Exit(1)
 		}
@@ -39,6 +44,28 @@ func openOn(tb testing.TB, o *Opener, l location.Location) witness.Store {
 	return s
 }
 
+// openHere opens a store in this process. Its address must have no host name.
+func openHere(l location.Location) medium { return newMedium(l, cluster, newNames(nil, "")) }
+
+// inspect returns the flaws that a node finds in a store.
+func inspect(tb testing.TB, o *Opener, l location.Location) []location.Flaw {
+	tb.Helper()
+	flaws, err := o.Inspect(tb.Context(), cluster, l.Encode())
+	must(tb, err)
+	return flaws
+}
+
+// wantFlaw checks that there is one flaw with the text, or none if that is empty.
+func wantFlaw(t *testing.T, flaws []location.Flaw, text string, serious bool) {
+	t.Helper()
+	if text == "" && len(flaws) == 0 {
+		return
+	}
+	if text == "" || len(flaws) != 1 || !strings.Contains(flaws[0].String(), text) || flaws[0].Serious != serious {
+		t.Errorf("got the flaws %q, want %q (serious: %v)", flaws, text, serious)
+	}
+}
+
 // open opens a store in a new process, as another node.
 func open(tb testing.TB, l location.Location) witness.Store {
 	tb.Helper()
@@ -56,5 +83,14 @@ func wantError(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("got %v, want an error with %q", err, text)
+	}
+}
+
+func waitFor(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out waiting for " + what)
+		}
 	}
 }

@@ -6,41 +6,52 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
-	"syscall"
+	"strings"
 	"time"
+
+	"clusd/internal/witness/location"
 )
 
 // errChanged means that the server has refused a conditional write, which thus has no effect.
 var errChanged = errors.New("the blob has changed")
 
+// version is the condition of a write. The zero value is no condition.
+type version struct {
+	etag string
+	bare bool // the server matches the ETag only without its quotes, as some Ceph gateways do
+}
+
+// bareHeader is metadata of a blob on S3. It records that the server has passed the test of
+// conditional writes only with bare ETags. So every node uses the form that was tested. A node must
+// not try the other form by itself, because a server may ignore a condition that it cannot parse.
+const bareHeader = "X-Amz-Meta-Bare-Etag"
+
 // object is the state of a blob.
 type object struct {
-	data []byte
-	etag string
+	version
+	data   []byte
+	header http.Header // of the answer
 }
 
 // service is an Azure container, or a prefix in an S3 bucket. It sends each write once, follows no
 // redirect and uses no credentials but those of the location.
 type service struct {
+	location  location.Location
 	base      string
 	transport http.RoundTripper
 	authorize func(r *http.Request, body []byte) error
+	warmth    warmth
 }
 
-func newService(base string, authorize func(*http.Request, []byte) error) *service {
-	dialer := &net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
-		host, _, _ := net.SplitHostPort(address)
-		return checkHost(host)
-	}}
+func newService(l location.Location, base string, n *names, authorize func(*http.Request, []byte) error) *service {
 	// With its own dialer a transport speaks HTTP/1.1 only, and repeats no PUT that it has sent.
-	return &service{base: base, authorize: authorize, transport: &http.Transport{
-		DialContext: dialer.DialContext, Proxy: proxy, DisableCompression: true,
+	return &service{location: l, base: base, authorize: authorize, warmth: warmth{answered: make(chan struct{}, 1)}, transport: &http.Transport{
+		DialContext: dialer{n, checkHost}.dial, Proxy: proxy, DisableCompression: true,
 		MaxIdleConnsPerHost: testRacers, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
 	}}
 }
@@ -63,35 +74,39 @@ func checkHost(host string) error {
 	return nil
 }
 
-// do sends one request for a blob. With an etag, the request is conditional.
-func (s *service) do(ctx context.Context, method, name, etag string, body []byte) (object, error) {
-	o, err := s.send(ctx, method, s.base+"/"+name, etag, body)
-	if err == nil && method != http.MethodDelete && o.etag == "" {
+// do sends one request for a blob. With an ETag in v, the request is conditional.
+func (s *service) do(ctx context.Context, method, name string, v version, body []byte) (object, error) {
+	o, err := s.send(ctx, method, s.base+"/"+name, v, body)
+	if err == nil && method != http.MethodDelete && strings.Trim(o.etag, `"`) == "" { // its bare form would be no condition
 		return object{}, unfit("its answer has no ETag")
 	}
 	return o, err
 }
 
 // create writes a blob without a condition. On Azure it creates a missing container, as Windows does.
-func (s *service) create(ctx context.Context, name string, body []byte) (object, error) {
-	o, err := s.do(ctx, http.MethodPut, name, "", body)
+func (s *service) create(ctx context.Context, name string, bare bool, body []byte) (object, error) {
+	o, err := s.do(ctx, http.MethodPut, name, version{bare: bare}, body)
 	if hasCode(err, "ContainerNotFound") {
-		if _, err = s.send(ctx, http.MethodPut, s.base+"?restype=container", "", nil); err != nil && !hasCode(err, "ContainerAlreadyExists") {
+		if _, err = s.send(ctx, http.MethodPut, s.base+"?restype=container", version{}, nil); err != nil && !hasCode(err, "ContainerAlreadyExists") {
 			return object{}, fmt.Errorf("create the container: %w", err)
 		}
-		return s.do(ctx, http.MethodPut, name, "", body)
+		return s.do(ctx, http.MethodPut, name, version{bare: bare}, body)
 	}
 	return o, err
 }
 
-func (s *service) send(ctx context.Context, method, target, etag string, body []byte) (object, error) {
+func (s *service) send(ctx context.Context, method, target string, v version, body []byte) (object, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	if err != nil {
 		return object{}, err
 	}
 	r.Header.Set("User-Agent", "clusd")
-	if etag != "" {
-		r.Header.Set("If-Match", etag)
+	if v.bare {
+		r.Header.Set(bareHeader, "1")
+		v.etag = strings.Trim(v.etag, `"`)
+	}
+	if v.etag != "" {
+		r.Header.Set("If-Match", v.etag)
 	}
 	if method == http.MethodGet {
 		r.Header.Set("Cache-Control", "no-cache")
@@ -106,15 +121,19 @@ func (s *service) send(ctx context.Context, method, target, etag string, body []
 	}
 	defer answer.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(answer.Body, maxImage+1))
+	s.warmth.record(answer)
+	expired := s.location.CheckExpiry(time.Now())
 	switch {
 	case err != nil:
 		return object{}, fmt.Errorf("read the answer: %w", err)
+	case answer.StatusCode == http.StatusForbidden && expired != nil:
+		return object{}, expired
 	case answer.StatusCode/100 != 2:
 		return object{}, parseRefusal(answer.StatusCode, data)
 	case len(data) > maxImage:
 		return object{}, fmt.Errorf("the blob has more than %d bytes", maxImage)
 	}
-	return object{data, answer.Header.Get("ETag")}, nil
+	return object{version{answer.Header.Get("ETag"), v.bare || answer.Header.Get(bareHeader) != ""}, data, answer.Header}, nil
 }
 
 // refusal is an answer that is not a success.

@@ -199,15 +199,6 @@ func TestSuccessorWaitsForAWriteThatHangs(t *testing.T) {
 	waitFor(t, "the killed process to exit", func() bool { return node.addStuck(dir, 0) == 0 })
 }
 
-func waitFor(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for " + what)
-		}
-	}
-}
-
 func TestChildIsReplaced(t *testing.T) {
 	node, l := newNode(t), storetest.Directory(t)
 	s := openOn(t, node, l)
@@ -226,4 +217,63 @@ func TestChildIsReplaced(t *testing.T) {
 	if _, err = s.Read(t.Context(), block); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("a read after Close: %v", err)
 	}
+}
+
+// udev watches a device for closes after writes, as this test does.
+func TestDiskWritesCauseNoChangeEvents(t *testing.T) {
+	l, other := storetest.Disk(t), storetest.Disk(t)
+	s := open(t, l)
+	h, err := format(t.Context(), s, 1)
+	must(t, err)
+	watch, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	must(t, err)
+	defer unix.Close(watch)
+	_, err = unix.InotifyAddWatch(watch, l.Address, unix.IN_CLOSE_WRITE)
+	must(t, err)
+	closed := func() bool { n, _ := unix.Read(watch, make([]byte, 1024)); return n > 0 }
+	for range 3 {
+		_, err = s.Exchange(t.Context(), block, make([]byte, block), h.Size())
+		must(t, err)
+		must(t, s.(*remote).WriteArea(t.Context(), 32<<20, make([]byte, block)))
+		_, err = s.Read(t.Context(), h.Size())
+		must(t, err)
+	}
+	if closed() {
+		t.Error("the device was closed after a write")
+	}
+
+	must(t, os.Rename(other.Address, l.Address))
+	if _, err = s.Exchange(t.Context(), block, make([]byte, block), h.Size()); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a write after the name has moved to an empty device: %v", err)
+	}
+	if !closed() {
+		t.Error("the former device is still open")
+	}
+}
+
+func TestLocalStoresHaveNoFlaws(t *testing.T) {
+	for _, l := range []location.Location{storetest.Directory(t), storetest.Disk(t)} {
+		wantFlaw(t, inspect(t, newNode(t), l), "", false)
+	}
+}
+
+// A witness whose share joins DFS goes on working.
+func TestSambaShareOfDFS(t *testing.T) {
+	server := storetest.Samba(t, storetest.Host{})
+	wantFlaw(t, inspect(t, newNode(t), server.Location), "", false)
+	for _, option := range []string{"msdfs root = yes", "server smb encrypt = desired"} {
+		server.ConfigureShare(option)
+		wantFlaw(t, inspect(t, newNode(t), server.Location), "DFS", true)
+	}
+	_, err := format(t.Context(), open(t, server.Location), 1)
+	must(t, err)
+}
+
+func TestSambaBehindASilentAddress(t *testing.T) {
+	l, dns := storetest.Samba(t, storetest.Host{}).Location, newNameServer(t, "127.0.0.2", "127.0.0.1")
+	server, _, _ := l.UNC()
+	silence(t, strings.Replace(server, "127.0.0.1", "127.0.0.2", 1))
+	l.Address = strings.Replace(l.Address, "127.0.0.1", storeHost, 1)
+	_, err := format(t.Context(), openOn(t, dns.node(t), l), 1)
+	must(t, err)
 }

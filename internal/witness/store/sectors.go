@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"clusd/internal/witness/location"
 )
 
 type mode int
@@ -17,9 +19,11 @@ const (
 
 // place is where a file or a device is.
 type place interface {
-	// with opens the file and calls fn. Every operation opens the file by its name: with a handle
+	// with opens the file and calls fn. Every operation finds the file by its name: with a handle
 	// that stayed open, a node could go on using a file that has been deleted or replaced.
 	with(ctx context.Context, m mode, fn func(file) error) error
+
+	flaws(context.Context) ([]location.Flaw, error)
 }
 
 // file is an open file or device.
@@ -34,6 +38,8 @@ type sectors struct {
 	place place
 	size  int // of a sector
 }
+
+func (s *sectors) flaws(ctx context.Context) ([]location.Flaw, error) { return s.place.flaws(ctx) }
 
 func (s *sectors) Read(ctx context.Context, size int) (image []byte, err error) {
 	err = s.place.with(ctx, forRead, func(f file) (failed error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"net"
 	"os"
 	"strings"
 
@@ -33,7 +34,14 @@ func Serve(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	w := worker{medium: newMedium(l, s.Cluster), location: l, lockFile: s.LockFile}
+	w := worker{names: newNames(net.DefaultResolver, s.NamesDir), location: l, lockFile: s.LockFile}
+	w.medium = newMedium(l, s.Cluster, w.names)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go w.names.refresh(ctx, lookupInterval)
+	if b, ok := w.medium.(*blob); ok && l.Kind == location.S3 {
+		go b.keepWarm(ctx, warmInterval)
+	}
 	for {
 		var next request
 		payload, failed := readFrame(in, &next)
@@ -48,24 +56,31 @@ func Serve(in io.Reader, out io.Writer) error {
 	}
 }
 
-func newMedium(l location.Location, cluster string) witness.Medium {
+// medium is a store as the child process sees it.
+type medium interface {
+	witness.Medium
+	flaws(context.Context) ([]location.Flaw, error) // changes nothing
+}
+
+func newMedium(l location.Location, cluster string, n *names) medium {
 	name, size := cluster+".witness", int(l.SectorSize())
 	switch l.Kind {
 	case location.Directory:
 		return &sectors{place: directory{l.Address, name}, size: size}
 	case location.SMB:
-		return &sectors{place: &share{location: l, name: name}, size: size}
+		return &sectors{place: &share{location: l, name: name, dialer: dialer{names: n}}, size: size}
 	case location.Disk:
 		return &sectors{place: &disk{name: l.Address}, size: size}
 	case location.Azure:
-		return &blob{service: newAzure(l), name: cluster}
+		return &blob{service: newAzure(l, n), name: cluster}
 	case location.S3:
 	}
-	return &blob{service: newS3(l), name: cluster}
+	return &blob{service: newS3(l, n), name: cluster}
 }
 
 type worker struct {
-	medium   witness.Medium
+	medium   medium
+	names    *names
 	location location.Location
 	lockFile string
 }
@@ -89,6 +104,8 @@ func (w *worker) do(ctx context.Context, q request, data []byte) ([]byte, error)
 		return nil, fmt.Errorf("a witness has at most %d bytes", maxImage)
 	case q.Op == opPing:
 		return nil, nil
+	case q.Op == opInspect:
+		return w.inspect(ctx)
 	case q.Op == opRead:
 		return w.medium.Read(ctx, int(q.Size))
 	case q.Op == opCapacity || q.Op == opReadArea:

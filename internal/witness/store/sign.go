@@ -22,10 +22,10 @@ import (
 // azureVersion is the version of the Blob service's REST API.
 const azureVersion = "2021-12-02"
 
-func newS3(l location.Location) *service {
+func newS3(l location.Location, n *names) *service {
 	base, region := l.Bucket()
 	signer := sigv4.New(func(o *v4.SignerOptions) { o.AddPayloadHashHeader, o.DisableDoublePathEscape = true, true })
-	return newService(base, func(r *http.Request, body []byte) error {
+	return newService(l, base, n, func(r *http.Request, body []byte) error {
 		hash := sha256.Sum256(body)
 		return signer.SignRequest(&sigv4.SignRequestInput{
 			Request: r, PayloadHash: hash[:], Service: "s3", Region: region,
@@ -35,8 +35,8 @@ func newS3(l location.Location) *service {
 }
 
 // newAzure uses the shared access signature if there is one, and otherwise the account key.
-func newAzure(l location.Location) *service {
-	return newService(l.Address, func(r *http.Request, body []byte) error {
+func newAzure(l location.Location, n *names) *service {
+	return newService(l, l.Address, n, func(r *http.Request, body []byte) error {
 		r.Header.Set("X-Ms-Version", azureVersion)
 		r.Header.Set("X-Ms-Date", time.Now().UTC().Format(http.TimeFormat))
 		if len(body) > 0 {

@@ -24,9 +24,11 @@ import (
 type share struct {
 	location location.Location
 	name     string
+	dialer   dialer
 
 	conn net.Conn // nil after a failure
 	tree *smb2.Share
+	dfs  bool // the server has marked the share as part of DFS
 }
 
 func (s *share) with(ctx context.Context, m mode, fn func(file) error) error {
@@ -47,15 +49,16 @@ func (s *share) connect(ctx context.Context) (err error) {
 	}
 	server, name, _ := s.location.UNC()
 	u := url.URL{Host: server}
-	if s.conn, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "445"))); err != nil {
+	if s.conn, err = s.dialer.dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "445"))); err != nil {
 		return err
 	}
 	logon := &smb2.NTLMInitiator{User: s.location.User, Password: string(s.location.Key)}
 	if domain, user, ok := strings.Cut(logon.User, `\`); ok {
 		logon.Domain, logon.User = domain, user
 	}
-	dialer := smb2.Dialer{Negotiator: smb2.Negotiator{RequireMessageSigning: true}, Initiator: logon}
-	session, err := dialer.DialConn(ctx, s.conn, u.Hostname())
+	client := smb2.Dialer{Negotiator: smb2.Negotiator{RequireMessageSigning: true}, Initiator: logon}
+	answers := &recorder{Conn: s.conn}
+	session, err := client.DialConn(ctx, answers, u.Hostname())
 	if refusesAccount(err) {
 		return fmt.Errorf("log on as %s: %w: %w", s.location.User, witness.ErrLogon, err)
 	} else if err != nil {
@@ -64,6 +67,7 @@ func (s *share) connect(ctx context.Context) (err error) {
 	if s.tree, err = session.Mount(name); err != nil {
 		return fmt.Errorf("connect to the share: %w", err)
 	}
+	s.dfs = announcesDFS(answers.stop())
 	return nil
 }
 

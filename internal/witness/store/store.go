@@ -42,6 +42,7 @@ var guidPattern = regexp.MustCompile(`^[0-9a-f-]{1,36}$`)
 type Opener struct {
 	Args     []string // the arguments with which this program calls Serve, including its name
 	LockFile string   // a local file; it is created if necessary
+	NamesDir string   // a local directory for the last good addresses of servers; it is created too
 
 	mu    sync.Mutex
 	stuck map[string]int // the killed children that have not exited, by address
@@ -49,6 +50,14 @@ type Opener struct {
 
 // Open implements witness.Opener. It starts the child process, and does not touch the store.
 func (o *Opener) Open(ctx context.Context, cluster string, encoded []byte) (witness.Store, error) {
+	r, err := o.open(ctx, cluster, encoded)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (o *Opener) open(ctx context.Context, cluster string, encoded []byte) (*remote, error) {
 	l, err := location.Decode(encoded)
 	if err != nil {
 		return nil, err
@@ -56,7 +65,7 @@ func (o *Opener) Open(ctx context.Context, cluster string, encoded []byte) (witn
 	if cluster = strings.ToLower(strings.Trim(cluster, "{}")); !guidPattern.MatchString(cluster) {
 		return nil, fmt.Errorf("the cluster's ID %q is not a GUID", cluster)
 	}
-	r := &remote{opener: o, location: l, setup: setup{Cluster: cluster, Location: encoded, LockFile: o.LockFile}.encode()}
+	r := &remote{opener: o, location: l, setup: setup{Cluster: cluster, Location: encoded, LockFile: o.LockFile, NamesDir: o.NamesDir}.encode()}
 	if _, err = r.call(ctx, operationTimeout, request{Op: opPing}, nil); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}

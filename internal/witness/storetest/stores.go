@@ -80,6 +80,16 @@ func Samba(tb testing.TB, at Host) *Server {
 	return s
 }
 
+// ConfigureShare adds a line to the share's section of smb.conf, and restarts Samba.
+func (s *Server) ConfigureShare(line string) {
+	s.tb.Helper()
+	s.Stop()
+	conf, err := os.ReadFile(filepath.Join(s.home, "smb.conf"))
+	must(s.tb, err)
+	s.write("smb.conf", string(conf)+line+"\n")
+	s.Start()
+}
+
 // Azurite starts Microsoft's emulator of Azure Blob storage, with one account and no container.
 func Azurite(tb testing.TB, at Host) *Server {
 	tb.Helper()

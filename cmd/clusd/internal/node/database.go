@@ -41,7 +41,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	}
 	o := clusdb.Options{Dir: c.DatabaseDir(), Logger: logs.For("clusdb"), Listen: []string{c.PeerListen()}, Guarded: true, PreventQuorum: prevent}
 	stores := newWitnessStores(c)
-	o.OpenWitness, o.NoCarrier = stores.open, stores.carrier.Lost
+	o.OpenWitness, o.InspectWitness, o.NoCarrier = stores.open, stores.opener.Inspect, stores.carrier.Lost
 	if previous != nil {
 		o.Former = previous.Database
 	}

@@ -25,13 +25,16 @@ type witnessStores struct {
 }
 
 func newWitnessStores(c *config.Config) *witnessStores {
-	lock := filepath.Join(c.Dir, "witness.lock")
-	if absolute, err := filepath.Abs(lock); err == nil { // the child runs in the root directory
-		lock = absolute
+	dir := c.Dir
+	if absolute, err := filepath.Abs(dir); err == nil { // the child runs in the root directory
+		dir = absolute
 	}
 	return &witnessStores{
-		opener: store.Opener{Args: []string{os.Args[0], WitnessStoreCommand}, LockFile: lock},
-		used:   make(chan struct{}),
+		opener: store.Opener{
+			Args:     []string{os.Args[0], WitnessStoreCommand},
+			LockFile: filepath.Join(dir, "witness.lock"), NamesDir: filepath.Join(dir, "witness.addresses"),
+		},
+		used: make(chan struct{}),
 	}
 }
 
