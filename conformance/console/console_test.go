@@ -37,6 +37,7 @@ func TestConsole(t *testing.T) {
 		{"lose the node", s.loseNode},
 		{"drain and resume", s.drain},
 		{"clone", s.clone},
+		{"timing", s.timing},
 		{"delete and log out", s.finish},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -177,6 +178,12 @@ func (s *session) clone(t *testing.T) {
 	s.b.do(t, "switchOver", clones.InstanceName("store", to.Name))
 	s.c.WaitOnline(t, clones.RoleName("store"), to)
 	s.b.do(t, "instanceStays", clones.InstanceName("store", to.Name))
+}
+
+func (s *session) timing(t *testing.T) {
+	s.b.do(t, "chooseTiming")
+	s.b.do(t, "setProperty", "cluster", "SameSubnetThreshold", "40")
+	s.b.do(t, "see", "cluster", "The profile is custom. The lease is 10 s")
 }
 
 func (s *session) finish(t *testing.T) {

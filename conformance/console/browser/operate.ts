@@ -52,6 +52,22 @@ export async function seeProperty(page: Page, name: string, value: string) {
   await page.waitForFunction(([e, want]) => (e as HTMLInputElement).value === want, [input, value]);
 }
 
+/** Chooses the longest lease, and checks that the way back warns. */
+export async function chooseTiming(page: Page) {
+  await see(page, "cluster", "The profile is custom", "4.75 s");
+  await button(page, "Use tolerant").click();
+  await shows(dialog(page), "The lease is 22 s");
+  await button(dialog(page), "Use profile").click();
+  await shows(page.getByRole("main"), "The profile is tolerant. The lease is 22 s");
+  await seeProperty(page, "SameSubnetThreshold", "88");
+  const field = page.locator(".field", { hasText: "it sets the lease" });
+  assert.equal(await field.count(), 4);
+  assert.equal(await button(field, "Use default").count(), 0);
+  await button(page, "Use standard").click();
+  await shows(dialog(page), "shortens the lease from 22 s to 4.75 s");
+  await button(dialog(page), "Cancel").click();
+}
+
 export async function followAdvice(page: Page, action: string) {
   await button(page.locator(".problems"), action).first().click();
   await shows(page.getByRole("main"), "All is well");

@@ -3,7 +3,8 @@ import { maintenanceAction } from "../actions/maintenance";
 import { api, call } from "../api/client";
 import type { Cluster } from "../api/types";
 import { Properties } from "../parts/Properties";
-import { overview } from "../state/cluster";
+import { TimingCard } from "../parts/TimingCard";
+import { overview, revision } from "../state/cluster";
 import { mayChange, session } from "../state/session";
 import { useLoad } from "../state/useLoad";
 import { ActionButton } from "../ui/ActionButton";
@@ -14,6 +15,9 @@ import { moment } from "../ui/time";
 
 export function ClusterPage({ cluster }: { cluster: Cluster }) {
   const backup = useLoad("backup", () => call(api.GET("/backup")));
+  const timing = useLoad("timing", () => call(api.GET("/cluster/timing")));
+  // A change of the cluster's properties causes no event.
+  const reloadAll = () => void revision.value++;
   const maintenance = maintenanceAction({ class: "cluster" }, "the cluster", cluster.maintenance);
   return (
     <Page
@@ -48,7 +52,8 @@ export function ClusterPage({ cluster }: { cluster: Cluster }) {
           <p class="muted">In this mode the cluster checks, restarts and moves no resources.</p>
         </Card>
       </div>
-      <Properties subject={{ class: "cluster" }} />
+      <TimingCard loaded={timing} onSaved={reloadAll} />
+      <Properties subject={{ class: "cluster" }} onSaved={timing.reload} />
     </Page>
   );
 }

@@ -9,15 +9,26 @@ import { matches } from "../ui/text";
 import { PropertyForm } from "./PropertyForm";
 import { essentials, isUseful } from "./propertyRules";
 
-/** The properties of an object as forms. The type is that of a resource. */
-export function Properties({ subject, type }: { subject: Subject; type?: string }) {
+interface Props {
+  subject: Subject;
+  /** The type of a resource. */
+  type?: string;
+  onSaved?: () => void;
+}
+
+/** The properties of an object as forms. */
+export function Properties({ subject, type, onSaved }: Props) {
   const loaded = useLoad(JSON.stringify(subject), () => getProperties(subject));
   const [filter, setFilter] = useState("");
   const [all, setAll] = useState(false);
   const essential = (p: Property) => p.private && essentials[type ?? ""]?.includes(p.name);
   const visible = (p: Property) =>
     filter ? matches(filter, p.name, p.help) : all || essential(p) || isUseful(p);
-  const shared = { subject, visible, onSaved: loaded.reload };
+  function saved() {
+    loaded.reload();
+    onSaved?.();
+  }
+  const shared = { subject, visible, onSaved: saved };
   return (
     <>
       <div class="row">

@@ -3,7 +3,7 @@ import { Field, type ControlProps } from "../ui/Field";
 import { Select } from "../ui/Select";
 import { words } from "../ui/text";
 import { duration } from "../ui/time";
-import { toText } from "./propertyRules";
+import { setsLease, toText } from "./propertyRules";
 
 interface Props {
   property: Property;
@@ -104,10 +104,11 @@ function helpOf(p: Property, text: string) {
 /** A form control that fits the type of a property, with the property's help. */
 export function PropertyField(props: Props) {
   const { property: p, text, onInput } = props;
-  const standard = toText(p.default);
+  const standard = setsLease(p) ? "" : toText(p.default);
   const help = (
     <>
-      {helpOf(p, text)}{" "}
+      {helpOf(p, text)}
+      {setsLease(p) && "; it sets the lease, see Timing above"}{" "}
       {onInput && standard !== "" && standard !== text && (
         <button type="button" class="link" onClick={() => onInput(standard)}>
           Use default

@@ -27,6 +27,10 @@ export const fromText = (p: Property, text: string): Value =>
 export const isDefault = (p: Property) =>
   p.value === undefined || toText(p.value) === toText(p.default);
 
+/** Reports whether a property sets the lease. The timing profiles replace its default. */
+export const setsLease = (p: Property) =>
+  !p.private && /^(Same|Cross)Subnet(Delay|Threshold)$/.test(p.name);
+
 /** Reports whether a property has an effect that an administrator can use. */
 export function isUseful(p: Property) {
   if (p.type === "binary" || p.readOnly || /^stored only|^refused|has no effect/.test(p.help ?? ""))
