@@ -2,6 +2,7 @@
 package documents
 
 import (
+	"cmp"
 	"os"
 	"regexp"
 	"strings"
@@ -14,8 +15,13 @@ import (
 //   - "console": the same, for the cluster that clusd dev starts.
 //   - "sh MACHINE": the whole block is one step, and its output is not checked.
 //   - "sh # REASON": the block is not run, for the given reason.
+//
+// Markdown does not display the info string. A block can name its machine for the reader in a first
+// line that starts with "# on ".
 type Step struct {
 	Page, Machine, Command string
+
+	Section string // the title of the last heading of level 2
 
 	Endless bool // the page interrupts the command with "^C" after the expected output
 
@@ -23,7 +29,8 @@ type Step struct {
 	any  bool
 }
 
-var blocks = regexp.MustCompile("(?ms)^```(console|sh \\w+)(?: (\\w+))?\n(.*?)^```$")
+// parts matches a code block with steps, or a heading of level 2.
+var parts = regexp.MustCompile("(?ms)^```(console|sh \\w+)(?: (\\w+))?\n(?:# on [^\n]*\n)?(.*?)^```$|^## ([^\n]+)")
 
 // Read returns the steps of a page in order.
 func Read(page string) ([]Step, error) {
@@ -32,14 +39,16 @@ func Read(page string) ([]Step, error) {
 		return nil, err
 	}
 	var steps []Step
-	for _, m := range blocks.FindAllStringSubmatch(string(text), -1) {
+	section := ""
+	for _, m := range parts.FindAllStringSubmatch(string(text), -1) {
+		section = cmp.Or(m[4], section)
 		if machine, ok := strings.CutPrefix(m[1], "sh "); ok {
-			steps = append(steps, Step{Page: page, Machine: machine, Command: "set -e\n" + m[3], any: true})
+			steps = append(steps, Step{Page: page, Section: section, Machine: machine, Command: "set -e\n" + m[3], any: true})
 			continue
 		}
 		for line := range strings.Lines(m[3]) {
 			if command, ok := strings.CutPrefix(line, "$ "); ok {
-				steps = append(steps, Step{Page: page, Machine: m[2], Command: command})
+				steps = append(steps, Step{Page: page, Section: section, Machine: m[2], Command: command})
 			} else if len(steps) > 0 {
 				steps[len(steps)-1].want += line
 			}

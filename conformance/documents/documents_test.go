@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -47,5 +48,45 @@ func TestBlocks(t *testing.T) {
 				t.Errorf("%s: no test runs the block %s", page, m[0])
 			}
 		}
+	}
+}
+
+// Markdown hides the info string of a block. On the pages that are read in an emergency, each block
+// for a machine must therefore name it in its first line.
+func TestMachinesAreVisible(t *testing.T) {
+	block := regexp.MustCompile("(?m)^```(?:sh|console) \\w+\n(.*)$")
+	for _, page := range []string{"backup", "cluster", "quorum", "troubleshooting"} {
+		text, err := os.ReadFile("../../docs/" + page + ".md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range block.FindAllStringSubmatch(string(text), -1) {
+			if !strings.HasPrefix(m[1], "# on ") {
+				t.Errorf("%s.md: the reader cannot see the machine of\n%s", page, m[0])
+			}
+		}
+	}
+}
+
+// The procedure for forced quorum shows only commands that a test runs on real nodes, and shows
+// --force-quorum only for the chosen node.
+func TestForcedQuorumOrder(t *testing.T) {
+	steps, err := Read("../../docs/cluster.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var order []string
+	for _, s := range steps {
+		if s.Section != "When a majority is lost for good" {
+			continue
+		}
+		order = append(order, s.Machine)
+		if strings.Contains(s.Command, "--force-quorum") && s.Machine != "CHOSEN" ||
+			strings.Contains(s.Command, "--prevent-quorum") && s.Machine != "RETURNING" {
+			t.Errorf("the page shows for %q: %s", s.Machine, s.Command)
+		}
+	}
+	if got, want := strings.Join(slices.Compact(order), " "), "SURVIVOR UNCHOSEN CHOSEN RETURNING"; got != want {
+		t.Errorf("the machines are %q, want %q", got, want)
 	}
 }

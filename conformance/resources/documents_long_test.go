@@ -35,10 +35,6 @@ func TestDocuments(t *testing.T) {
 	followPage(t, all, "quorum.md")
 	followPage(t, all, "cluster.md")
 
-	all["NODE1"].must(t, "clusctl quorum vote NODE2 on && clusctl quorum vote NODE1 off")
-	all["NODE2"].lose(t)
-	followPage(t, map[string]*machine{"LAST": all["NODE1"]}, "cluster.md")
-
 	replacements := map[string]*machine{"NEW1": all["NODE1"], "NEW2": all["NODE2"]}
 	for _, m := range replacements {
 		m.replace(t)
@@ -47,7 +43,6 @@ func TestDocuments(t *testing.T) {
 	all["NODE1"].must(t, "rm cluster.clusbak") // the restore uses the archive that restic has kept
 	followPage(t, map[string]*machine{"FETCH": all["NODE1"]}, "backup.md")
 	followPage(t, replacements, "backup.md")
-	all["NODE2"].must(t, "systemctl stop clusd")
 	followPage(t, map[string]*machine{"FIRST": all["NODE1"], "OTHER": all["NODE2"]}, "backup.md")
 }
 
@@ -63,14 +58,6 @@ func (m *machine) checkResticSnapshot(t *testing.T) {
 		if err != nil || strings.Contains(out, path) != want {
 			t.Fatalf("the snapshot has %q: %t, %v\n%s", path, !want, err, out)
 		}
-	}
-}
-
-// lose kills all processes of the machine at once.
-func (m *machine) lose(t *testing.T) {
-	t.Helper()
-	if err := m.host.KillAll(); err != nil {
-		t.Fatal(err)
 	}
 }
 
