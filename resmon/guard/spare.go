@@ -85,19 +85,25 @@ func (g *guardian) stopInSparedHosts(p *purge, deadline int64) (proved map[strin
 
 // callHost runs a verb for a resource in the host that brought it online.
 func (g *guardian) callHost(ctx context.Context, e Entry, verb pb.Verb, number uint64) error {
+	_, err := g.askHost(ctx, e, verb, number)
+	return err
+}
+
+// askHost is callHost that also returns the answer, which is nil if the host gave none.
+func (g *guardian) askHost(ctx context.Context, e Entry, verb pb.Verb, number uint64) (*pb.CallResult, error) {
 	hosts, _ := g.readyHosts()
 	i := slices.IndexFunc(hosts, func(h *host) bool { return h.Name == e.Host })
 	if i < 0 {
-		return fmt.Errorf("%s: the resource host has ended", verb)
+		return nil, fmt.Errorf("%s: the resource host has ended", verb)
 	}
 	answer, err := hosts[i].client.Call(ctx, &pb.CallRequest{Verb: verb, Id: e.ID, Number: number})
 	if err == nil && answer.GetError() != "" {
 		err = errors.New(answer.GetError())
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", verb, err)
+		return answer, fmt.Errorf("%s: %w", verb, err)
 	}
-	return nil
+	return answer, nil
 }
 
 // strike kills the processes of a bare entry without waiting. Any other entry may be running its

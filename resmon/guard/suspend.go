@@ -19,25 +19,26 @@ const DefaultSuspendLimit = time.Minute
 const minStep = 50 * time.Millisecond
 
 // suspend freezes groups. It takes at most half of the time until the deadline. A group that is not
-// completely frozen by then is stopped by force.
+// completely suspended by then is stopped by force. Those of its resources that are frozen have no
+// deadline for that.
 func (g *guardian) suspend(groups [][]Entry, turn uint64, deadline int64) {
 	if len(groups) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(remaining(deadline)/2, minStep))
 	defer cancel()
-	errs := g.freezeGroups(ctx, groups, turn)
+	frozen, errs := g.freezeGroups(ctx, groups, turn)
 
 	var ids []string
 	g.mu.Lock()
 	limit := time.Duration(g.SuspendLimit)
 	for i, group := range groups {
-		h := hold{state: guardrules.Suspended, frozen: true, end: Now() + int64(limit)}
-		if errs[i] != nil || g.stopping {
-			h = hold{state: guardrules.Killing}
-		}
 		for _, e := range group {
-			if g.setHold(e, h) && h.frozen {
+			h := hold{state: guardrules.Suspended, frozen: true, end: Now() + int64(limit)}
+			if errs[i] != nil || g.stopping {
+				h = hold{state: guardrules.Killing, frozen: frozen[e.ID]}
+			}
+			if g.setHold(e, h) && h.state == guardrules.Suspended {
 				ids = append(ids, e.ID)
 			}
 		}
@@ -64,19 +65,29 @@ func (e *Entry) suspendable() bool {
 	return e.Suspend && !slices.ContainsFunc(e.Things, func(t Thing) bool { return t.Kind != "address" })
 }
 
-// freezeGroups suspends groups and returns an error for each that is not completely suspended.
-func (g *guardian) freezeGroups(ctx context.Context, groups [][]Entry, turn uint64) []error {
+// freezeGroups suspends groups. It returns the resources of which nothing runs, and an error for
+// each group that is not completely suspended.
+func (g *guardian) freezeGroups(ctx context.Context, groups [][]Entry, turn uint64) (frozen map[string]bool, errs []error) {
 	all := slices.Concat(groups...)
 	for _, e := range all { // all applications first, before any is waited for
 		if s, err := g.root.Scope(e.ID, nil); err == nil && e.Bare {
 			_ = s.Freeze() // freezeOne meets the same error
 		}
 	}
-	errs := make([]error, len(groups))
+	frozen, errs = map[string]bool{}, make([]error, len(groups))
+	var mu sync.Mutex // guards frozen
 	var wg sync.WaitGroup
 	for i, group := range groups {
 		wg.Go(func() {
-			errs[i] = dependentsFirst(ctx, group, func(e Entry) error { return g.freezeOne(ctx, e, turn) })
+			errs[i] = dependentsFirst(ctx, group, func(e Entry) error {
+				still, err := g.freezeOne(ctx, e, turn)
+				mu.Lock()
+				defer mu.Unlock()
+				if frozen[e.ID] = still; err != nil {
+					return fmt.Errorf("resource %s: %w", e.ID, err)
+				}
+				return nil
+			})
 		})
 	}
 	// A process that has left its control group cannot be frozen.
@@ -85,24 +96,30 @@ func (g *guardian) freezeGroups(ctx context.Context, groups [][]Entry, turn uint
 	if len(left) > 0 {
 		err = fmt.Errorf("processes %v have left their control group and do not end", left)
 	}
+	if err != nil {
+		clear(frozen)
+	}
 	for i := range errs {
 		errs[i] = errors.Join(errs[i], err)
 	}
-	return errs
+	return frozen, errs
 }
 
-// freezeOne suspends one resource. A bare one needs nothing of its host.
-func (g *guardian) freezeOne(ctx context.Context, e Entry, turn uint64) error {
+// freezeOne suspends one resource. A bare one needs nothing of its host. A resource in the midst of
+// a start or a stop cannot resume, so it gives an error even if it is frozen.
+func (g *guardian) freezeOne(ctx context.Context, e Entry, turn uint64) (frozen bool, err error) {
 	s, err := g.root.Scope(e.ID, nil)
 	if err != nil {
-		return err
+		return false, err
 	}
+	var refusal error
 	if !e.Bare {
-		if err = g.callHost(ctx, e, pb.Verb_SUSPEND, turn); err == nil {
-			err = s.Freeze()
+		var answer *pb.CallResult
+		if answer, refusal = g.askHost(ctx, e, pb.Verb_SUSPEND, turn); refusal != nil && !answer.GetTaken() {
+			return false, refusal
 		}
-		if err != nil {
-			return fmt.Errorf("resource %s: %w", e.ID, err)
+		if err = s.Freeze(); err != nil {
+			return false, err
 		}
 	}
 	populated, err := s.AwaitFrozen(ctx)
@@ -112,10 +129,7 @@ func (g *guardian) freezeOne(ctx context.Context, e Entry, turn uint64) error {
 	for _, t := range e.Things {
 		err = errors.Join(err, removers[t.Kind](ctx, t.Value))
 	}
-	if err != nil {
-		return fmt.Errorf("resource %s: %w", e.ID, err)
-	}
-	return nil
+	return err == nil, errors.Join(refusal, err)
 }
 
 // thawDropped thaws the control groups of the resources that clusd has stopped meanwhile. A program

@@ -30,6 +30,10 @@ func (r *resource) InstanceScope(id string) (_ types.Scope, suspended func() boo
 	return s, s.suspended, err
 }
 
+// isRole reports whether the resource is the promoted role of a clone. Its processes are those of
+// the instance. r.mu is held.
+func (r *resource) isRole() bool { return r.spec.Clone != nil && r.spec.Clone.Instance != nil }
+
 // FailInstance reports that a role has stopped its instance. An instance in another host fails at
 // its next poll instead.
 func (r *resource) FailInstance(id, reason string) {

@@ -192,7 +192,10 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 	case pb.Verb_SETTLE:
 		return answer(false, false, r.settle(ctx, in.GetNumber())), nil
 	case pb.Verb_SUSPEND:
-		return answer(false, false, r.suspend(ctx, in.GetNumber())), nil
+		barred, err := r.suspend(ctx, in.GetNumber())
+		out := answer(false, false, err)
+		out.Taken = barred
+		return out, nil
 	case pb.Verb_RESUME:
 		return answer(false, false, r.resume(ctx, in.GetNumber())), nil
 	case pb.Verb_ONLINE:

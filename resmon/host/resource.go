@@ -168,8 +168,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 		err = context.Cause(ctx)
 	}
 	if idle && ctx.Err() == nil { // otherwise a Terminate proves it
-		r.phase, r.reason = pb.Phase_IDLE, ""
-		r.changed()
+		r.setIdle()
 	}
 	if err != nil {
 		return err
@@ -255,33 +254,48 @@ func (r *resource) terminate(ctx context.Context, number uint64) error {
 		r.cancel(errTerminated)
 	}
 	pending := r.cancel != nil
-	instance := r.instance
 	r.phase = pb.Phase_PENDING
 	r.round++
 	r.mu.Unlock()
-	err := r.terminateOnce(ctx, instance)
 	if pending {
-		// The interrupted call may have started something since.
-		if err = r.lockTurn(ctx); err != nil {
+		if err := r.endInterrupted(ctx); err != nil {
 			return err
 		}
-		r.mu.Lock()
-		instance = r.instance
-		r.mu.Unlock()
-		err = r.terminateOnce(ctx, instance)
 		defer r.turn.Unlock()
 	}
-	if err != nil {
+	if err := r.terminateOnce(ctx); err != nil {
 		return err
 	}
 	return r.prove(ctx)
+}
+
+// cancelTime is how long a cancelled call gets to return by itself.
+const cancelTime = 100 * time.Millisecond
+
+// endInterrupted locks r.turn once a cancelled call has returned. A call that ignores the
+// cancellation gets a Terminate, which proves nothing: the call may start something afterwards.
+func (r *resource) endInterrupted(ctx context.Context) error {
+	limit := cancelTime
+	if end, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(end)/10)
+	}
+	brief, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if r.lockTurn(brief) == nil {
+		return nil
+	}
+	_ = r.terminateOnce(ctx) // the caller repeats it
+	return r.lockTurn(ctx)
 }
 
 var errLate = errors.New("it did not finish in time")
 
 // terminateOnce runs the type's Terminate with an early deadline. At the real deadline the host is
 // killed, with all its other resources.
-func (r *resource) terminateOnce(ctx context.Context, instance types.Instance) error {
+func (r *resource) terminateOnce(ctx context.Context) error {
+	r.mu.Lock()
+	instance := r.instance
+	r.mu.Unlock()
 	done := r.server.calls.enter(r.id)
 	defer done()
 	ctx, cancel := types.Sooner(ctx, errLate)
@@ -317,9 +331,14 @@ func (r *resource) prove(ctx context.Context) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.phase, r.reason = pb.Phase_IDLE, ""
-	r.changed()
+	r.setIdle()
 	return nil
+}
+
+// setIdle records that no part of the resource is running. r.mu is held.
+func (r *resource) setIdle() {
+	r.phase, r.reason, r.suspended = pb.Phase_IDLE, "", false
+	r.changed()
 }
 
 // active reports whether any part of the resource is running.

@@ -13,6 +13,7 @@ import (
 var (
 	errSuspended = errors.New("the resource is suspended until this node has a run lease again")
 	errOvertaken = errors.New("a later suspension or resumption has overtaken this one")
+	errBusy      = errors.New("it is starting, stopping or has failed")
 )
 
 // takeTurn accepts a suspension or resumption unless the guardian has sent a later one. It cancels a
@@ -42,9 +43,27 @@ func (r *resource) takeTurn(ctx context.Context, number uint64) error {
 	return err
 }
 
-// suspend prepares an online resource for the guardian's freeze: polls end, no program starts in its
-// scope, and the type ends what it does outside of the scope.
-func (r *resource) suspend(ctx context.Context, number uint64) error {
+// suspend prepares a resource for the guardian's freeze. It refuses at once a resource that is
+// between offline and online, because that could not resume. barred then says that the freeze still
+// ends all its activity, so that the forced stop which follows need not hurry.
+func (r *resource) suspend(ctx context.Context, number uint64) (barred bool, err error) {
+	r.starts.Lock() // waits for programs that are being started
+	r.mu.Lock()
+	busy := r.phase == pb.Phase_PENDING || r.phase == pb.Phase_FAILED
+	_, actsInHost := r.instance.(types.Suspender)
+	barred = busy && (!actsInHost || r.isRole())
+	r.suspended = r.suspended || barred
+	r.mu.Unlock()
+	r.starts.Unlock()
+	if busy {
+		return barred, errBusy
+	}
+	return false, r.suspendOnline(ctx, number)
+}
+
+// suspendOnline ends the polls of an online resource, and lets no program start in its scope. The
+// type ends what it does outside of the scope.
+func (r *resource) suspendOnline(ctx context.Context, number uint64) error {
 	if err := r.takeTurn(ctx, number); err != nil {
 		return err
 	}

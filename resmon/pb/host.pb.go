@@ -250,7 +250,7 @@ type CallResult struct {
 	Active        bool                   `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"` // for CHECK
 	Proved        bool                   `protobuf:"varint,3,opt,name=proved,proto3" json:"proved,omitempty"` // the resource has stopped completely
 	Retry         string                 `protobuf:"bytes,4,opt,name=retry,proto3" json:"retry,omitempty"`    // after a failure: where another ONLINE may succeed; "" includes this node
-	Taken         bool                   `protobuf:"varint,5,opt,name=taken,proto3" json:"taken,omitempty"`   // for CONFIGURE: the running resource uses the new configuration
+	Taken         bool                   `protobuf:"varint,5,opt,name=taken,proto3" json:"taken,omitempty"`   // for CONFIGURE: the running resource uses the new configuration; for a failed SUSPEND: a freeze still ends all its activity
 	Output        []*OutputLine          `protobuf:"bytes,6,rep,name=output,proto3" json:"output,omitempty"`  // for READ_OUTPUT and AWAIT_OUTPUT
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

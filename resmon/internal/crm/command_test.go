@@ -114,7 +114,7 @@ func TestOutage(t *testing.T) {
 
 // Without clusd, a stop can change only what the cluster forgets with the node.
 func TestStopWithoutClusd(t *testing.T) {
-	caller := callerOf(&stopping{Cluster: clusterlink.Client{Dir: t.TempDir()}, node: "n1"}, new([]string))
+	caller := callerOf(&stopping{Cluster: clusterlink.Client{Dir: t.TempDir()}, node: "n1", timeout: stopTimeout}, new([]string))
 	for line, want := range map[string]int{
 		"crm_attribute -p -v -INFINITY": 0, "crm_attribute -l reboot -N n1 -n a -D": 0, "crm_mon -1X": 0, "crm_node -n": 0,
 		"crm_attribute -l reboot -N n2 -n a -D": 102, "crm_attribute -l forever -n a -v 1": 102, "crm_attribute -n a -G": 102,

@@ -17,7 +17,7 @@ var errUnavailable = errors.New("the cluster is unavailable")
 
 const (
 	retryTime   = 10 * time.Second // for a call that clusd answers with an error
-	stopTimeout = 2 * time.Second  // for a call of an action that stops
+	stopTimeout = 2 * time.Second  // for a call of an action that stops, at most
 )
 
 // retrying is the cluster of an action that starts, promotes, monitors or notifies. Its calls
@@ -81,8 +81,9 @@ func (r retrying) Ban(ctx context.Context, resource, clone, node string) error {
 // attributes are discarded, and all other writes fail.
 type stopping struct {
 	types.Cluster
-	node  string
-	alone atomic.Bool
+	node    string
+	timeout time.Duration // of a call
+	alone   atomic.Bool
 }
 
 // try makes a call unless an earlier one has failed. It returns errUnavailable on any failure.
@@ -90,7 +91,7 @@ func (s *stopping) try(ctx context.Context, call func(context.Context) error) er
 	if s.alone.Load() {
 		return errUnavailable
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	err := call(ctx)
 	if err == nil || isAnswer(err) {

@@ -108,6 +108,9 @@ func (s *Server) Dir() string { return s.dir }
 type Action struct {
 	Caller      // without Cluster
 	Stops  bool // it demotes or stops, so it must succeed without clusd
+	// Limit is the time that the action has. One that stops waits for clusd for a tenth of it, because
+	// a node that is cut off answers only when its lease has ended.
+	Limit time.Duration
 	// Abort kills the action. The server calls it if a query cannot be answered.
 	Abort context.CancelCauseFunc
 }
@@ -117,7 +120,7 @@ type Action struct {
 func (s *Server) Begin(a Action, start func() (pid int, err error)) (end func(), err error) {
 	a.Cluster = retrying{s.cluster, a.Abort}
 	if a.Stops {
-		a.Cluster = &stopping{Cluster: s.cluster, node: a.Node}
+		a.Cluster = &stopping{Cluster: s.cluster, node: a.Node, timeout: min(stopTimeout, a.Limit/10)}
 	}
 	s.mu.Lock() // so that the first command finds its action
 	defer s.mu.Unlock()

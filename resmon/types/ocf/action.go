@@ -182,7 +182,7 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	process, end, err := i.start(types.Command{
 		Path: i.path, Args: []string{action}, Env: i.environ(action, depth, interval, limit), Dir: "/",
 		Output: output.take, NoWait: true, ExtraOutput: true,
-	}, abort, func(how error) { ended <- how })
+	}, limit, abort, func(how error) { ended <- how })
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", action, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
@@ -42,7 +43,7 @@ func (i *instance) name() string {
 
 // start starts an action. The action of a clone can run Pacemaker's commands until end is called.
 // i.turn is held.
-func (i *instance) start(c types.Command, abort context.CancelCauseFunc, exited func(error)) (p types.Process, end func(), err error) {
+func (i *instance) start(c types.Command, limit time.Duration, abort context.CancelCauseFunc, exited func(error)) (p types.Process, end func(), err error) {
 	if i.resource.Clone == nil {
 		p, err = i.env.Scope().Start(c, exited)
 		return p, func() {}, err
@@ -54,7 +55,7 @@ func (i *instance) start(c types.Command, abort context.CancelCauseFunc, exited 
 	c.Env = i.cloneEnviron(c.Env, commands.Dir())
 	end, err = commands.Begin(crm.Action{
 		Caller: crm.Caller{Resource: i.resource.ID, Node: i.node(), Clone: *i.resource.Clone, Log: c.Output},
-		Stops:  i.stopping, Abort: abort,
+		Stops:  i.stopping, Limit: limit, Abort: abort,
 	}, func() (int, error) {
 		var failed error
 		if p, failed = i.env.Scope().Start(c, exited); failed != nil {

@@ -63,7 +63,7 @@ func newClone(t *testing.T, properties types.Properties) *clone {
 		t.Fatal(err)
 	}
 	c.Node = typetest.Start(t, r)
-	c.UseCluster(c.cluster)
+	c.UseCluster(cutOff{c.cluster})
 	of := types.Clone{Name: "st", Max: 3, Number: 2, PromotedMax: 1, Notify: true}
 	c.instance = types.Resource{
 		ID: "00000000-0000-0000-0000-00000000000a", Name: "instance", Type: "ocf:test:x", Group: "a", Node: "N1", Clone: new(of),

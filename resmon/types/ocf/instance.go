@@ -214,7 +214,10 @@ func (i *instance) terminate(ctx context.Context) error {
 	limit := i.limit("stop", 0)
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
-		limit = min(limit, left-min(left/2, secondStop))
+		if !i.promotable() || !urgent(ctx) { // otherwise the processes are dead already
+			left -= min(left/2, secondStop)
+		}
+		limit = min(limit, left)
 	}
 	stop := func(limit time.Duration) error {
 		defer types.KeepOn(ctx, i.env, "waiting for the agent to stop the resource", limit)()
@@ -293,6 +296,7 @@ func (i *instance) monitor(ctx context.Context, depth int, interval time.Duratio
 func (i *instance) Active(ctx context.Context) (bool, error) {
 	code := notRunning
 	err := i.exclusively(ctx, false, func(ctx context.Context) (err error) {
+		i.stopping = i.isStopped() // it proves the stop; the monitor of a running server must see the cluster
 		code, err = i.probe(ctx)
 		return err
 	})
@@ -303,7 +307,6 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 // notRunning after a successful stop, which is the proof that the OCF specification defines. i.turn
 // is held.
 func (i *instance) probe(ctx context.Context) (int, error) {
-	i.stopping = i.isStopped() // it proves the stop; the monitor of a running server must see the cluster
 	out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
 	if err != nil {
 		return notRunning, fmt.Errorf("cannot tell whether it is active: %w", err)

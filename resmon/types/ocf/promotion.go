@@ -177,6 +177,7 @@ func (p *promotion) Terminate(ctx context.Context) error {
 	if active, err := p.Active(ctx); err == nil && !active {
 		return nil
 	}
+	before, _ := readRecord(p.id) // with reports the error
 	defer p.env.FailInstance(p.id, "the instance was stopped because its promoted role had to end by force")
 	if urgent(ctx) || p.suspended() {
 		if err := p.passive.env.Scope().Kill(ctx); err != nil {
@@ -184,7 +185,7 @@ func (p *promotion) Terminate(ctx context.Context) error {
 		}
 	}
 	return p.with(ctx, p.passive, true, func(ctx context.Context, now role) error {
-		if now == roleUnpromoted {
+		if now == roleUnpromoted || now == roleNone && before.role == rolePromoted { // demoted or stopped meanwhile
 			return nil
 		}
 		return p.passive.terminate(ctx)
@@ -204,6 +205,7 @@ func (p *promotion) Active(ctx context.Context) (active bool, err error) {
 		if active = now == rolePromoted; now != roleNone {
 			return nil
 		}
+		p.passive.stopping = true // the probe may be the proof of a forced stop
 		code, err := p.passive.probe(ctx)
 		active = isPromoted(code)
 		return err

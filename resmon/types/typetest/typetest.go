@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -146,7 +147,30 @@ type Node struct {
 
 	seen   []resmon.Event
 	number uint64
+	log    *monitorLog
 }
+
+// monitorLog collects the log of a monitor and its guardian.
+type monitorLog struct {
+	mu   sync.Mutex // guards text
+	text strings.Builder
+}
+
+func (l *monitorLog) add(_, text string, fields map[string]string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintln(&l.text, text, fields)
+}
+
+// Log returns the log of the monitor and its guardian. A field has the form name:value.
+func (n *Node) Log() string {
+	n.log.mu.Lock()
+	defer n.log.mu.Unlock()
+	return n.log.text.String()
+}
+
+// Logged reports whether the log contains a text.
+func (n *Node) Logged(text string) bool { return strings.Contains(n.Log(), text) }
 
 // Start starts a monitor with a long lease, and checks for leftovers when the test ends.
 func Start(t *testing.T, registry *types.Registry) *Node {
@@ -156,8 +180,8 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 		t.Fatal(err)
 	}
 	before := leftovers(t)
-	n := &Node{T: t, Dir: dir}
-	if n.Monitor, err = resmon.Start(t.Context(), resmon.Options{Dir: dir, Types: registry, HostMemory: 256 << 20}); err != nil {
+	n := &Node{T: t, Dir: dir, log: &monitorLog{}}
+	if n.Monitor, err = resmon.Start(t.Context(), resmon.Options{Dir: dir, Types: registry, HostMemory: 256 << 20, Log: n.log.add}); err != nil {
 		t.Fatal(err)
 	}
 	n.Lease(1, guard.Now()+int64(time.Hour))
@@ -177,6 +201,7 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 			return strings.Join(left, "\n"), len(left) == 0
 		})
 		if t.Failed() {
+			t.Logf("log: %s", n.Log())
 			if b, err := os.ReadFile(filepath.Join(dir, "guardian.log")); err == nil {
 				t.Logf("guardian.log: %s", b)
 			}
