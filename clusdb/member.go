@@ -33,6 +33,7 @@ type membership struct {
 	db          *DB
 	transportMu sync.Mutex                   // orders the calls of Wire.SetMembers
 	settings    atomic.Pointer[voteSettings] // nil until the registry has been read
+	loads       atomic.Pointer[nodeLoads]    // nil until SetLoads is called
 	versions    sync.Map                     // by raft ID: the command version that a replica has reported since this node became leader
 }
 

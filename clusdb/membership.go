@@ -174,6 +174,7 @@ func (n *raftNode) reconcileMembers(pos *registry.Position) bool {
 	if !ok || n.db.integrity.storeFailed() {
 		return false
 	}
+	n.preferBusierNode(q)
 	for _, v := range q.Votes {
 		s, known := pos.State.Nodes[lease.NodeID(v.Node)]
 		switch {
@@ -251,7 +252,8 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 }
 
 // handOver transfers leadership if this node is unfit to lead: its store has failed, it is leaving
-// or not Up, it is a witness, it has no weight, or its disk is full and the successor's is not.
+// or not Up, it is a witness, it has no weight, or its disk is full and the successor's is not. It
+// also hands over to the node that should have the only vote.
 func (n *raftNode) handOver(pos *registry.Position) {
 	m := n.db.members.Load()
 	self := m.Find(n.log.ID.Copy)
@@ -260,7 +262,7 @@ func (n *raftNode) handOver(pos *registry.Position) {
 	// stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
 	must := unfit || n.db.integrity.storeFailed() || n.db.holding.isLeaving() || n.stuckDown(pos.State)
-	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
+	if !must && !full && !mute && !n.voteMove.begun || n.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
 	to := n.successor(m, pos)
@@ -274,7 +276,9 @@ func (n *raftNode) handOver(pos *registry.Position) {
 		n.rn.TransferLeader(to)
 	case mute:
 		n.handOverAfterProbe(to, "this node has no vote weight")
-	case !n.db.space.peerFull(to):
+	case n.movesVoteTo(to):
+		n.handOverAfterProbe(to, "the other node runs more, so it gets the only vote")
+	case full && !n.db.space.peerFull(to):
 		n.handOverAfterProbe(to, "the database disk of this node is full")
 	}
 }

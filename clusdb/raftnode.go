@@ -56,6 +56,7 @@ type raftNode struct {
 	early             earlyElection
 	probe             diskProbe
 	poll              transferPoll
+	voteMove          voteMove
 	proxy             *proxy.Proxy // answers for witnesses on storage
 
 	mu     sync.Mutex    // protects the following

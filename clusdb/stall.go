@@ -46,12 +46,24 @@ func (n *raftNode) handOverIfSlow(pos *registry.Position) {
 	}
 }
 
-// handOverAfterProbe takes the next step of a transfer that can wait: it sends a probe, or acts on
-// its result.
+// handOverAfterProbe takes the next step of a transfer that can wait.
 func (n *raftNode) handOverAfterProbe(to uint64, why string) {
-	s := n.rn.Status()
-	if to == 0 || s.LeadTransferee != 0 {
+	if to == 0 || !n.passesProbe(to) {
 		return
+	}
+	if !n.probe.logged {
+		n.db.log.Warn().Uint64("to", to).Msg(why + "; handing leadership over")
+	}
+	n.probe.logged = true
+	n.rn.TransferLeader(to)
+}
+
+// passesProbe reports whether a majority and a replica have just stored a probe. It sends one if
+// the last result is too old.
+func (n *raftNode) passesProbe(to uint64) bool {
+	s := n.rn.Status()
+	if s.LeadTransferee != 0 {
+		return false
 	}
 	sent := n.probe.term == s.GetTerm()
 	behind := s.GetCommit() < n.probe.index || n.db.leading.isBehind(n.db.members.Load().Node(to), n.probe.index)
@@ -60,15 +72,12 @@ func (n *raftNode) handOverAfterProbe(to uint64, why string) {
 	switch {
 	case sent && (s.Progress[to].Match < n.probe.index || behind && !needsStore): // the others are slow too
 	case n.probing():
-		if !n.probe.logged {
-			n.db.log.Warn().Uint64("to", to).Msg(why + "; handing leadership over")
-		}
-		n.probe.logged = true
-		n.rn.TransferLeader(to)
+		return true
 	case n.rn.Propose(nil) == nil:
 		// The entry is the last of the next Ready, which records its index.
 		n.probe = diskProbe{term: s.GetTerm(), sent: n.ticks, logged: sent && n.probe.logged}
 	}
+	return false
 }
 
 // probing reports whether a probe is recent enough for its result to count.

@@ -28,6 +28,8 @@ type Vote struct {
 	Leads   bool
 	Store   bool // a witness on storage
 	Mirror  bool // a store that can hold the database
+
+	Preferred bool // should have the only vote; see BusierNode
 }
 
 // Quorum describes the votes of a cluster. It is a plain value.
@@ -95,8 +97,8 @@ func (q Quorum) survivesWithout(v Vote) bool {
 
 // WantedVoters returns the sorted raft IDs of the replicas that should vote. With dynamic quorum
 // these are the nodes that are up. An even number is made odd by adding the witness or, without
-// one, by removing one vote. The leader keeps its vote, and no vote moves without need. If no node
-// could vote, nothing changes.
+// one, by removing one vote. The leader keeps its vote unless another node is Preferred, and no
+// vote moves without need. If no node could vote, nothing changes.
 func (q Quorum) WantedVoters() []uint64 {
 	var nodes, witness []Vote
 	for _, v := range q.Votes {
@@ -126,7 +128,8 @@ func (q Quorum) WantedVoters() []uint64 {
 		nodes = append(nodes, witness...)
 	case len(nodes)%2 == 0:
 		spare := slices.MinFunc(nodes, func(a, b Vote) int {
-			return cmp.Or(compareBool(a.Leads, b.Leads), compareBool(a.Votes, b.Votes), cmp.Compare(b.Node, a.Node))
+			return cmp.Or(compareBool(a.Preferred, b.Preferred), compareBool(a.Leads, b.Leads),
+				compareBool(a.Votes, b.Votes), cmp.Compare(b.Node, a.Node))
 		})
 		nodes = slices.DeleteFunc(nodes, func(v Vote) bool { return v.Copy == spare.Copy })
 	}

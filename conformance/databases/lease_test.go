@@ -60,7 +60,7 @@ func TestLeaseEndsDuringAction(t *testing.T) {
 
 	synchronous := pg.standbys[0]
 	third := c.Nodes[3-pg.primary.Index-synchronous.Index]
-	if err := interrupt(third, "start", "clusctl resource restart pg-"+third.Name); err != nil {
+	if err := interrupt(third, "start", "clusctl resource restart --yes pg-"+third.Name); err != nil {
 		t.Error(err)
 	}
 	c.WaitActive(t)

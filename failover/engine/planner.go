@@ -43,6 +43,8 @@ type planner struct {
 	clonesStale bool                        // nodes may lack instances, or have been evicted
 	scoresStale bool                        // the promotion scores must be read again
 	scores      map[uint64]map[string]int32 // as last stepped, by incarnation
+
+	weighing weighing
 }
 
 // input is an event for Step, with the name of its record if it has one.
@@ -130,6 +132,7 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 	if err := p.load(); err != nil {
 		return err
 	}
+	p.weighSoon()
 	for {
 		if err := p.take(); err != nil {
 			return err
@@ -143,6 +146,7 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 				if err := p.step(ctx, events); err != nil {
 					return err
 				}
+				p.weighSoon()
 				continue
 			}
 		}
@@ -161,6 +165,8 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 			return nil
 		case <-p.inbox.ready:
 		case <-timer:
+		case <-p.weighing.due:
+			p.weigh()
 		}
 		stop()
 	}
