@@ -9,6 +9,8 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/internal/cluster/audit"
+	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
 )
@@ -26,7 +28,7 @@ const (
 	lists                 // like scan, and also allowed on a node that is not serving yet
 	wait                  // Read, on a worker because it waits for an event
 	release               // closes a handle; a null handle is an error, not a fault
-	control               // depends on the control code
+	control               // depends on the control code, so call.control admits the call
 	change                // All, and the database must accept changes
 	enroll                // like change, but Read handles suffice: a group set handle always has All
 )
@@ -67,17 +69,30 @@ func (a access) reads() bool {
 
 // admit checks the state of this node and then the caller's access level.
 func (c *call) admit() error {
-	rule := c.op.access.rule()
-	if rule.level == admin.LevelRead && c.isV2() {
-		rule.level = admin.LevelAll // version 2 has no other level
-	}
-	if err := c.admitAt(rule.state, rule.level); err != nil {
+	if err := c.admitAt(c.op.access.rule().state, c.neededLevel()); err != nil {
 		return err
 	}
 	if c.op.access == scan || c.op.access == lists {
 		return c.rpc.TakeTurn()
 	}
 	return nil
+}
+
+// neededLevel returns the level that every call of the method requires.
+func (c *call) neededLevel() admin.Level {
+	level := c.op.access.rule().level
+	if level == admin.LevelRead && c.isV2() {
+		return admin.LevelAll // version 2 has no other level
+	}
+	return level
+}
+
+// readmit checks after a wait that the caller's logon and access are still valid.
+func (c *call) readmit() error {
+	if ended := c.rpc.Identity.Ended; ended != nil && ended() != nil {
+		return msrpc.FaultSecPackage // as for the next call; it makes clients log on again
+	}
+	return c.session.Recheck(c.neededLevel())
 }
 
 // admitAt has the session check the request with the levels that its handles were opened with.
@@ -97,17 +112,7 @@ func (c *call) admitAt(state clusdb.State, need admin.Level) error {
 
 // Who identifies the caller for the history and the audit log. With Token and TakeTurn it
 // implements admin.Client.
-func (c *call) Who() registry.Who {
-	id := c.rpc.Identity
-	who := registry.Who{SID: id.SID, User: id.User, Call: c.op.name}
-	if id.Domain != "" {
-		who.User = id.Domain + `\` + id.User
-	}
-	if c.rpc.Remote != nil {
-		who.Remote = c.rpc.Remote.String()
-	}
-	return who
-}
+func (c *call) Who() registry.Who { return audit.Caller(c.rpc.Identity, c.rpc.Remote, c.op.name) }
 
 // Token returns the caller's access token.
 func (c *call) Token() (*sd.Token, error) { return c.tokens.of(c.rpc.Identity) }

@@ -2,55 +2,62 @@ package opnums
 
 import (
 	"reflect"
+	"strings"
 
-	"github.com/rs/zerolog"
-
+	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/cluster/audit"
+	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
-
-// maxAuditNameLen limits the length of a client-supplied name in the audit log.
-const maxAuditNameLen = 256
 
 // audit logs a call that attempted a change or a backup, or was denied: the user, the address, the
 // method and its objects. The resulting writes are in the history of the database.
 func (c *call) audit(f framed, code win32.Status) {
-	var line *zerolog.Event
-	switch {
-	case code == win32.ErrAccessDenied:
-		line = c.auditLog.Warn().Str("outcome", "denied")
-	case !c.changes && c.action == "":
-		return
-	case code == 0 && c.session.Deleted() != nil: // a warning, so that the node retains the only record of the names
-		line = c.auditLog.Warn().Str("outcome", "changed")
-	case code == 0 || code == win32.ErrIOPending: // the request was accepted, and its work goes on
-		line = c.auditLog.Info().Str("outcome", "done")
-	default:
-		line = c.auditLog.Info().Str("outcome", "failed").Uint32("code", uint32(code))
-	}
-	if !line.Enabled() {
+	failed := code != 0 && code != win32.ErrIOPending // a pending request was accepted, and its work goes on
+	outcome := audit.OutcomeOf(c.changes || c.action != "", failed, code == win32.ErrAccessDenied)
+	if outcome == "" {
 		return
 	}
-	who := c.Who()
-	line = line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).Str("method", c.op.name)
+	r := audit.Record{Who: c.Who(), Outcome: outcome, Code: uint32(code), What: c.session.Asked(), Deleted: c.session.Deleted()}
+	if r.What == "" { // the call was denied early or changes the registry; its method tells the action
+		r.What = c.describeHandles()
+	}
 	if c.action != "" {
-		line = line.Str("action", c.action)
+		r.Fields = append(r.Fields, audit.Field{Key: "action", Value: c.action})
 	}
 	for _, arg := range c.args {
 		if o, ok := arg.(interface{ self() *object }); ok {
-			line = line.Str(auditKey(o.self().Class), o.self().ID)
+			r.Fields = append(r.Fields, audit.Field{Key: auditKey(o.self().Class), Value: o.self().ID})
 		}
 	}
-	names := c.session.Deleted()
-	if names == nil {
-		in := reflect.ValueOf(f.request()).Elem()
-		for _, i := range c.op.shape.texts {
-			if text := reflect.Indirect(in.Field(i)); text.IsValid() && text.Len() > 0 {
-				names = append(names, text.String()[:min(text.Len(), maxAuditNameLen)])
-			}
+	in := reflect.ValueOf(f.request()).Elem()
+	for _, i := range c.op.shape.texts {
+		if text := reflect.Indirect(in.Field(i)); text.IsValid() && text.Len() > 0 {
+			r.Names = append(r.Names, text.String())
 		}
 	}
-	line.Strs("names", names).Msg("call")
+	audit.Write(&c.auditLog, &r)
+}
+
+// describeHandles names the objects and keys of the handles in the request.
+func (c *call) describeHandles() string {
+	var labels []string
+	for _, arg := range c.args {
+		switch h := arg.(type) {
+		case interface{ self() *object }:
+			labels = append(labels, c.session.Label(admin.Object(*h.self())))
+		case *key:
+			_ = c.db.Local(func(tx *registry.Tx) error { // a deleted key has no path
+				path, err := tx.Path(h.id)
+				if err == nil {
+					labels = append(labels, `key \`+path)
+				}
+				return err
+			})
+		}
+	}
+	return strings.Join(labels, ", ")
 }
 
 // auditKey returns the name of the log field for the ID of an object.

@@ -90,7 +90,7 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 		return err
 	}
 	err := c.resolve(f)
-	if err == nil {
+	if err == nil && o.access != control {
 		err = c.admit()
 	}
 	if err == nil && o.shape.returned != nil && o.access != release { // reserve the handle first, so that creating an object cannot fail afterwards

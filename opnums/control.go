@@ -15,20 +15,6 @@ import (
 func (c *call) control(class schema.Class, typeName string, in controlRequest, out *wire.ControlResult) error {
 	c.code = in.code
 	info, known := c.controls[class][in.code]
-	if known && c.isV2() && slices.Contains(controlsOfV3, in.code) {
-		return win32.ErrInvalidFunction
-	}
-	c.action = info.Action
-	if info.NeedsBackup {
-		if err := c.admitAt(clusdb.StateReadOnly, admin.LevelBackup); err != nil {
-			return err
-		}
-	}
-	if in.code&admin.ControlModifies != 0 || info.NeedsAll {
-		if err := c.admitAt(clusdb.StateReadWrite, admin.LevelAll); err != nil {
-			return err
-		}
-	}
 	r := admin.ControlRequest{Target: admin.Object{Class: class, ID: typeName}, Code: in.code, Input: in.data, OutputSize: in.outputSize}
 	if class != 0 && class != schema.ClassResourceType {
 		r.Target = c.object(0)
@@ -36,6 +22,10 @@ func (c *call) control(class schema.Class, typeName string, in controlRequest, o
 	if c.args[1] != nil {
 		node := c.object(1)
 		r.Node = &node
+	}
+	if err := c.admitControl(info, known); err != nil {
+		c.session.AskControl(r)
+		return err
 	}
 	data, err := c.session.Control(r)
 	size, room := uint64(len(data)), uint64(in.outputSize)
@@ -47,6 +37,26 @@ func (c *call) control(class schema.Class, typeName string, in controlRequest, o
 		return c.keep(win32.ErrMoreData)
 	case size <= room:
 		out.OutBuffer, out.BytesReturned, out.Required = data, uint32(size), uint32(size)
+	}
+	return nil
+}
+
+// admitControl checks the state of this node and the caller's access for the call's control code.
+func (c *call) admitControl(info admin.ControlInfo, known bool) error {
+	if err := c.admit(); err != nil {
+		return err
+	}
+	if known && c.isV2() && slices.Contains(controlsOfV3, c.code) {
+		return win32.ErrInvalidFunction
+	}
+	c.action = info.Action
+	if info.NeedsBackup {
+		if err := c.admitAt(clusdb.StateReadOnly, admin.LevelBackup); err != nil {
+			return err
+		}
+	}
+	if c.code&admin.ControlModifies != 0 || info.NeedsAll {
+		return c.admitAt(clusdb.StateReadWrite, admin.LevelAll)
 	}
 	return nil
 }

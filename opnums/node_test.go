@@ -63,16 +63,15 @@ func TestOpenNodeErrors(t *testing.T) {
 	}
 }
 
-// A handle keeps its access level. A caller who loses access can still use open handles, but cannot
-// open new ones.
-func TestLevelStaysWithHandle(t *testing.T) {
+// A caller who loses access loses it for open handles too.
+func TestHandleLosesAccess(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)(A;;CC;;;AU)")
 	c := s.client(nobody())
 	h := openTestNode(t, c, 1)
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)")
-	wantStatus(t, "state by the handle", must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: h}).Status, 0)
+	wantStatus(t, "state by the handle", must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: h}).Status, win32.ErrAccessDenied)
 	wantStatus(t, "name without", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, win32.ErrAccessDenied)
 }
 

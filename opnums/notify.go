@@ -298,11 +298,13 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 	return nil
 }
 
-// servingCheckInterval is how often a waiting call checks that this node is still serving.
+// servingCheckInterval is how often a waiting call checks that this node is still serving,
+// and that its caller still has access.
 const servingCheckInterval = 5 * time.Second
 
 // take waits for events. A partitioned node receives none, so it returns an error, and the client
-// reconnects to another node ([MS-CMRP] 3.2.4.6).
+// reconnects to another node ([MS-CMRP] 3.2.4.6). A caller who has lost the account or the access
+// meanwhile gets no event.
 func (c *call) take(ctx context.Context, p *notify.Port, limit int) (list []notify.Item, err error) {
 	seen := p.Begin()
 	defer func() { p.Done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
@@ -310,8 +312,17 @@ func (c *call) take(ctx context.Context, p *notify.Port, limit int) (list []noti
 		wait, cancel := context.WithTimeout(ctx, servingCheckInterval)
 		list, err = p.Next(wait, limit, seen)
 		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
-			return list, err
+		if err != nil && (!errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil) {
+			return nil, err
+		}
+		if refused := c.readmit(); refused != nil {
+			if len(list) > 0 { // a caller who regains access must learn that events were lost
+				p.Push(notify.Item{Key: list[0].Key})
+			}
+			return nil, refused
+		}
+		if err == nil {
+			return list, nil
 		}
 		if err = c.checkServing(); err != nil {
 			return nil, err

@@ -33,6 +33,7 @@ type Tx struct {
 	guards  []*pb.Guard
 	guarded map[string]struct{}
 	newID   func() KeyID
+	action  string // see Describe
 }
 
 // localIndex marks the records that local has and the snapshot has not.
@@ -75,7 +76,7 @@ func (tx *Tx) Command(who Who) *pb.Command {
 	if len(tx.ops) == 0 {
 		return nil
 	}
-	return &pb.Command{Version: tx.version, Time: tx.now, Who: who.Encode(), Guards: tx.guards, Ops: tx.ops}
+	return &pb.Command{Version: tx.version, Time: tx.now, Who: who.WithAction(tx.action).Encode(), Guards: tx.guards, Ops: tx.ops}
 }
 
 // Discard releases the transaction. It is for the creator of the transaction only.

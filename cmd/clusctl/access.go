@@ -21,7 +21,10 @@ func (a *app) accessCommand() *cobra.Command {
 		Use:   "access",
 		Short: "Show and change which accounts may read or change the cluster",
 		Long: `Show and change which accounts may read or change the cluster. Accounts are given by their security identifiers (S-1-5-...),
-which clusd user list and clusctl cluster access list show.`,
+which clusd user list and clusctl cluster access list show.
+
+An account gets the most that any of its entries and groups allows, unless it is blocked. Changes also
+apply to clients that are connected.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -109,8 +109,8 @@ func TestRPCClientNodes(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, want := range []string{
-		`OfflineResource +asked +Resources\\\S+ \(Cluster Name\)`, `OnlineResource +asked +Resources\\\S+ \(Cluster Name\)`,
-		`PauseNode +asked +Nodes\\2 \(NODE2\)`, `ResumeNode +asked +Nodes\\2 \(NODE2\)`,
+		`OfflineResource +asked +resource Cluster Name offline`, `OnlineResource +asked +resource Cluster Name online`,
+		`PauseNode +asked +pause node NODE2`, `ResumeNode +asked +resume node NODE2`,
 	} {
 		if !regexp.MustCompile(`(?m)^\S+ \S+ +\S*` + user + ` +127\S+ +` + want + `$`).MatchString(out) {
 			t.Errorf("clusd audit has no line that matches %s:\n%s", want, out)

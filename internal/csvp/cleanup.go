@@ -2,12 +2,14 @@ package csvp
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"github.com/rs/zerolog"
-
+	"clusd/clusdb/registry"
+	"clusd/internal/cluster/audit"
 	"clusd/internal/dcom"
 	"clusd/internal/refusal"
+	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
 )
 
@@ -51,7 +53,7 @@ func cleanUpEvictedNode(c *dcom.Call, s *Server, in *cleanUpIn, out *dcom.Result
 	timeout := time.NewTimer(time.Duration(in.Timeout) * time.Millisecond)
 	defer timeout.Stop()
 	select {
-	case err := <-s.startCleanup(delay, in.Flags&flagDontStop == 0, s.audit(c, method)):
+	case err := <-s.startCleanup(delay, in.Flags&flagDontStop == 0, c.Identity, audit.Caller(c.Identity, c.Remote, method)):
 		out.Result = dcom.ResultOf(err)
 	case <-timeout.C:
 		out.Result = errTimeout
@@ -63,7 +65,7 @@ func cleanUpEvictedNode(c *dcom.Call, s *Server, in *cleanUpIn, out *dcom.Result
 
 // startCleanup runs a cleanup in the background and audits its outcome. The channel receives the
 // result.
-func (s *Server) startCleanup(delay time.Duration, mayStop bool, audit zerolog.Logger) <-chan error {
+func (s *Server) startCleanup(delay time.Duration, mayStop bool, id *auth.Identity, who registry.Who) <-chan error {
 	result := make(chan error, 1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,23 +75,30 @@ func (s *Server) startCleanup(delay time.Duration, mayStop bool, audit zerolog.L
 	}
 	s.cleanups <- struct{}{}
 	s.wg.Go(func() {
-		err := s.cleanUp(delay, mayStop)
+		err := s.cleanUp(delay, mayStop, id)
+		r := audit.Record{Who: who, Outcome: audit.Refused, What: "clean up node " + s.cfg.NodeName, Err: err}
 		if err == nil {
-			audit.Warn().Str("outcome", "changed").Strs("names", []string{"cleaned up " + s.cfg.NodeName}).Msg("call")
-		} else {
-			audit.Warn().Str("outcome", "refused").Err(err).Msg("call")
+			r.Outcome, r.What = audit.Changed, "cleaned up "+s.cfg.NodeName
+			r.Names = []string{r.What}
+		} else if errors.Is(err, dcom.AccessDenied) {
+			r.Outcome = audit.Denied
 		}
+		audit.Write(&s.cfg.Audit, &r)
 		<-s.cleanups
 		result <- err
 	})
 	return result
 }
 
-func (s *Server) cleanUp(delay time.Duration, mayStop bool) error {
+// cleanUp waits, and cleans up unless the caller has lost the account or the access meanwhile.
+func (s *Server) cleanUp(delay time.Duration, mayStop bool, id *auth.Identity) error {
 	select {
 	case <-time.After(delay):
 	case <-s.ctx.Done():
 		return s.ctx.Err()
+	}
+	if delay > 0 && (id.Ended != nil && id.Ended() != nil || s.cfg.Node.Access(s.ctx, id) < admin.LevelAll) {
+		return dcom.AccessDenied
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, maxCleanupTime)
 	defer cancel()

@@ -8,12 +8,12 @@ package csvp
 import (
 	"context"
 	"encoding/json"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"clusd/internal/cluster/audit"
 	"clusd/internal/dcom"
 	"clusd/internal/refusal"
 	"clusd/msrpc/auth"
@@ -135,14 +135,6 @@ func (s *Server) require(c *dcom.Call, method string, need admin.Level) error {
 	if s.cfg.Node.Access(c.Context(), c.Identity) >= need {
 		return nil
 	}
-	audit := s.audit(c, method)
-	audit.Warn().Str("outcome", "denied").Msg("call")
+	audit.Write(&s.cfg.Audit, &audit.Record{Who: audit.Caller(c.Identity, c.Remote, method), Outcome: audit.Denied, What: "node " + s.cfg.NodeName})
 	return dcom.AccessDenied
-}
-
-// audit returns a logger that names the caller and the method. The node keeps its warnings in files.
-func (s *Server) audit(c *dcom.Call, method string) zerolog.Logger {
-	id := c.Identity
-	return s.cfg.Audit.With().Str("user", strings.TrimPrefix(id.Domain+`\`+id.User, `\`)).Str("sid", id.SID).
-		Stringer("remote", c.Remote).Str("method", method).Logger()
 }

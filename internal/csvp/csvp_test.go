@@ -129,3 +129,17 @@ func TestCleanupTimers(t *testing.T) {
 		}
 	})
 }
+
+func TestDelayedCleanupEndsWithTheAccount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &fakeNode{level: admin.LevelAll}
+		s, c := newServer(t, n)
+		defer s.Close()
+		c.Identity.Ended = func() error { return auth.ReasonDisabled }
+		var out dcom.ResultOut
+		err := cleanUpEvictedNode(c, s, &cleanUpIn{Delay: 1000, Timeout: 2000}, &out)
+		if err != nil || out.Result != dcom.AccessDenied || n.cleanups.Load() != 0 {
+			t.Errorf("got %v, %v after %d cleanups", out.Result, err, n.cleanups.Load())
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"clusd/internal/cluster/audit"
 	"clusd/internal/dcom"
 	"clusd/internal/refusal"
 	"clusd/msrpc/ndr"
@@ -147,8 +148,10 @@ func (s *Server) generate(c *dcom.Call, in typedIn) pathOut {
 		s.cfg.Logger.Warn().Err(err).Msg("failed to write the cluster log for a client")
 		return pathOut{Result: errWriteFault}
 	}
-	audit := s.audit(c, method)
-	audit.Info().Str("file", name).Msg("call")
+	audit.Write(&s.cfg.Audit, &audit.Record{
+		Who: audit.Caller(c.Identity, c.Remote, method), Outcome: audit.Done, What: "write the log of node " + s.cfg.NodeName,
+		Fields: []audit.Field{{Key: "file", Value: name}},
+	})
 	return pathOut{Path: newBSTR(s.cfg.Share + `\` + name)}
 }
 

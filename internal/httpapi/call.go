@@ -6,13 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"clusd/clusdb"
-	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
-	"clusd/msrpc/auth"
+	"clusd/internal/cluster/audit"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
@@ -22,9 +19,6 @@ const (
 	// A response may take writeTimeout, and one second more for each minWriteRate bytes.
 	writeTimeout = 10 * time.Second
 	minWriteRate = 64 << 10
-
-	maxAuditNames   = 16
-	maxAuditNameLen = 256 // bytes
 )
 
 // call is one request.
@@ -112,20 +106,14 @@ func (c *call) holding(slots chan struct{}, fn func() error) error {
 // admit starts a session of package admin for the client that has logged on.
 func (c *call) admit(need admin.Level) error {
 	id := c.logon.identity
-	c.caller.Who = registry.Who{SID: id.SID, User: qualifiedName(id), Remote: c.r.RemoteAddr, Call: c.route.name}
+	c.caller.Who = audit.Caller(id, nil, c.route.name)
+	c.caller.Who.Remote = c.r.RemoteAddr
 	var err error
 	if c.caller.Token, err = sd.NewToken(id.SID, id.Groups...); err != nil || id.Anonymous {
 		return win32.ErrAccessDenied
 	}
 	c.Session = c.s.cfg.Cluster.Session(c.ctx, c.caller)
 	return c.Admit(clusdb.StateReadWrite, need)
-}
-
-func qualifiedName(id *auth.Identity) string {
-	if id.Domain == "" {
-		return id.User
-	}
-	return id.Domain + `\` + id.User
 }
 
 // find returns the object with a name or ID, and mentions it in the audit log.
@@ -141,30 +129,26 @@ func (c *call) find(class schema.Class, name string) (admin.Named, error) {
 
 // mention adds a name to the request's line in the audit log.
 func (c *call) mention(name string) {
-	if name != "" && len(c.names) < maxAuditNames {
-		c.names = append(c.names, name[:min(len(name), maxAuditNameLen)])
+	if name != "" && len(c.names) < audit.MaxNames {
+		c.names = append(c.names, name)
 	}
 }
 
-// audit logs a request that attempted a change or was denied, with the fields that ClusAPI uses.
+// audit logs a request that attempted a change or was denied.
 func (c *call) audit(failure *apiError) {
-	log, names, who := &c.s.cfg.HTTP.Audit, c.names, c.caller.Who
-	var line *zerolog.Event
-	switch {
-	case who.SID == "": // package httpauth records refused logons
+	if c.caller.Who.SID == "" { // package httpauth records refused logons
 		return
-	case failure != nil && failure.status == http.StatusForbidden:
-		line = log.Warn().Str("outcome", "denied")
-	case c.route.need <= admin.LevelRead || c.route.unaudited:
-		return
-	case failure != nil:
-		line = log.Info().Str("outcome", "failed").Uint32("code", failure.Code)
-	case c.Deleted() != nil: // a warning, so that the node retains the only record of the names
-		line, names = log.Warn().Str("outcome", "changed"), c.Deleted()
-	default:
-		line = log.Info().Str("outcome", "done")
 	}
-	line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).Str("method", who.Call).Strs("names", names).Msg("call")
+	r := audit.Record{Who: c.caller.Who, Names: c.names}
+	changes := c.route.need > admin.LevelRead && !c.route.unaudited
+	r.Outcome = audit.OutcomeOf(changes, failure != nil, failure != nil && failure.status == http.StatusForbidden)
+	if failure != nil {
+		r.Code = failure.Code
+	}
+	if c.Session != nil {
+		r.What, r.Deleted = c.Asked(), c.Deleted()
+	}
+	audit.Write(&c.s.cfg.HTTP.Audit, &r)
 }
 
 // respond writes the result of a handler.

@@ -43,8 +43,12 @@ func (e *enumerator) advance(count uint32, size func(wmio.Encoded) int) ([]wmio.
 	return e.rows[start:e.position], dcom.OK
 }
 
-func (e *enumerator) next(c *dcom.Call, in *countIn, out *nextOut) error {
+// nextObjects checks access itself, because even a refusal needs the requested size of the array.
+func (s *Server) nextObjects(e *enumerator, c *dcom.Call, in *countIn, out *nextOut) error {
 	out.Requested = in.Count
+	if err := s.mayRead(c); err != nil {
+		return err
+	}
 	if err := c.TakeTurn(); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ const (
 
 // activate creates the login object. It has no state, so its value is the Server.
 func (s *Server) activate(c *dcom.Call) (dcom.Object, error) {
-	if _, err := s.cfg.Open(c.Call, defaultNamespace); err != nil {
+	if err := s.mayRead(c); err != nil {
 		if cim.AsError(err).Status == cim.AccessDenied {
 			return dcom.Object{}, dcom.AccessDenied
 		}

@@ -87,19 +87,19 @@ func (s *Server) Interfaces() []*dcom.Interface {
 			25: refuse[resultOut](s, "IWbemServices.ExecMethodAsync"),
 		}},
 		{Name: "IEnumWbemClassObject", IID: iidEnumerator, Methods: methods{
-			3: handle((*enumerator).reset),
-			4: handle((*enumerator).next),
+			3: handleStored(s, (*enumerator).reset),
+			4: handle(s.nextObjects),
 			5: refuse[resultOut](s, "IEnumWbemClassObject.NextAsync"),
-			6: handle((*enumerator).clone),
-			7: handle((*enumerator).skip),
+			6: handleStored(s, (*enumerator).clone),
+			7: handleStored(s, (*enumerator).skip),
 		}},
-		{Name: "IWbemFetchSmartEnum", IID: iidFetchSmartEnum, Methods: methods{3: handle((*enumerator).getSmartEnum)}},
-		{Name: "IWbemWCOSmartEnum", IID: iidSmartEnum, Methods: methods{3: handle((*smartEnum).next)}},
+		{Name: "IWbemFetchSmartEnum", IID: iidFetchSmartEnum, Methods: methods{3: handleStored(s, (*enumerator).getSmartEnum)}},
+		{Name: "IWbemWCOSmartEnum", IID: iidSmartEnum, Methods: methods{3: handleStored(s, (*smartEnum).next)}},
 		{Name: "IWbemCallResult", IID: iidCallResult, Methods: methods{
-			3: handle((*outcome).getObject),
-			4: handle((*outcome).getString),
-			5: handle((*outcome).getServices),
-			6: handle((*outcome).getStatus),
+			3: handleStored(s, (*outcome).getObject),
+			4: handleStored(s, (*outcome).getString),
+			5: handleStored(s, (*outcome).getServices),
+			6: handleStored(s, (*outcome).getStatus),
 		}},
 	}
 }
@@ -144,6 +144,23 @@ func handle[T, In, Out any, P response[Out]](method func(T, *dcom.Call, *In, P) 
 		P(out).setResult(resultOf(method(object, c, in, out)))
 		return nil
 	})
+}
+
+// handleStored is handle for the methods of a stored result. A result can outlive its caller's
+// access, so each call checks that again.
+func handleStored[T, In, Out any, P response[Out]](s *Server, method func(T, *dcom.Call, *In, P) error) dcom.Method {
+	return handle(func(object T, c *dcom.Call, in *In, out P) error {
+		if err := s.mayRead(c); err != nil {
+			return err
+		}
+		return method(object, c, in, out)
+	})
+}
+
+// mayRead returns an error if the caller has no access.
+func (s *Server) mayRead(c *dcom.Call) error {
+	_, err := s.cfg.Open(c.Call, defaultNamespace)
+	return err
 }
 
 // refuse returns a method that is counted and fails with WBEM_E_NOT_SUPPORTED.

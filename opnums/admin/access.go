@@ -11,20 +11,9 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Level is a caller's access level. A higher level includes the lower ones ([MS-CMRP] 3.1.4).
-type Level uint8
-
-// The access levels.
-const (
-	LevelNone Level = iota
-	LevelRead
-	LevelBackup // "Read with Backup Privilege"
-	LevelAll
-)
-
 // Admit checks a whole request in advance. The node must be at least in the given state. Each of
-// the granted levels, which belong to the handles in the request, must include need. If there are
-// none, the cluster's security descriptor must grant need to the caller.
+// the granted levels, which belong to the handles in the request, must include need. The cluster's
+// current security descriptor must grant need too, so a handle loses its rights with its account.
 //
 // After Admit has succeeded, the session does not repeat the check for operations that need no
 // more. Calling Admit is optional: without it every operation does its own check.
@@ -43,12 +32,11 @@ func (s *Session) authorize(state clusdb.State, need Level, granted []Level) err
 	}
 	switch {
 	case need == LevelNone:
-	case len(granted) == 0:
-		return s.checkDescriptor(need)
-	case slices.Min(granted) < need:
+		return nil
+	case len(granted) > 0 && slices.Min(granted) < need:
 		return win32.ErrAccessDenied
 	}
-	return nil
+	return s.checkDescriptor(need)
 }
 
 // require checks an operation on some objects, unless Admit has already covered it.
@@ -103,7 +91,7 @@ func (s *Session) Grant(want sd.Mask) (Level, error) {
 	switch {
 	case best == LevelAll && want&(sd.ClusterChange|generic|sd.MaximumAllowed) != 0:
 		granted = LevelAll
-	case token.Privileges&sd.BackupPrivilege != 0:
+	case best >= LevelBackup && token.Privileges&sd.BackupPrivilege != 0:
 		granted = LevelBackup
 	}
 	s.admittedLevel = max(s.admittedLevel, granted)
@@ -129,6 +117,28 @@ func (s *Session) checkDescriptor(need Level) error {
 	if err != nil {
 		return err
 	}
+	return s.checkLevel(d, need)
+}
+
+// Recheck checks the caller's access again after a wait, before the caller gets what has happened
+// meanwhile. It reads this node's replica, which has every change that the caller could learn of,
+// and does not wait. A node that is shutting down uses the last descriptor that it read.
+func (s *Session) Recheck(need Level) error {
+	var d *sd.Descriptor
+	err := s.local(func(tx *registry.Tx) (failed error) {
+		d, failed = s.security.at(tx, s.readSecurity)
+		return failed
+	})
+	if last := s.security.last.Load(); err != nil && last != nil {
+		d, err = last.value, nil
+	}
+	if err != nil {
+		return err
+	}
+	return s.checkLevel(d, need)
+}
+
+func (s *Session) checkLevel(d *sd.Descriptor, need Level) error {
 	token, err := s.client.Token()
 	if err != nil {
 		return err
@@ -139,27 +149,11 @@ func (s *Session) checkDescriptor(need Level) error {
 	return nil
 }
 
-// LevelOf returns the highest level that a descriptor grants to a token. The backup privilege alone
-// grants read access.
-func LevelOf(d *sd.Descriptor, t *sd.Token) Level {
-	best := LevelNone
-	if t.Privileges&sd.BackupPrivilege != 0 {
-		best = LevelBackup
-	}
-	granted, err := sd.AccessCheck(d, t, sd.MaximumAllowed, sd.ClusterMapping())
-	switch {
-	case err != nil:
-		return best
-	case granted&sd.ClusterAll == sd.ClusterAll:
-		return LevelAll
-	case granted&sd.ClusterRead != 0:
-		return max(best, LevelRead)
-	}
-	return best
-}
-
 // descriptor returns the cluster's current security descriptor.
 func (s *Session) descriptor() (d *sd.Descriptor, err error) {
+	if s.joined != nil { // the cache must not get an uncommitted descriptor
+		return s.readSecurity(s.joined)
+	}
 	err = s.View(func(tx *registry.Tx) error {
 		d, err = s.security.at(tx, s.readSecurity)
 		return err
@@ -221,7 +215,7 @@ func (s *Session) checkNewDescriptor(raw []byte) error {
 		return err
 	}
 	if LevelOf(d, token) < LevelAll {
-		return win32.ErrInvalidParameter
+		return refusef(win32.ErrInvalidParameter, "the change would take full access from your own account: have another administrator make it")
 	}
 	return nil
 }

@@ -158,7 +158,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed := readable
 	closed.Level = LevelNone
 
-	unchecked := strings.Fields("Admit Atomically Deleted KeyToken OnlyIf PrepareValueWrite RegistryValue Update View")
+	unchecked := strings.Fields("Admit AskControl Asked Atomically Deleted KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
 	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion

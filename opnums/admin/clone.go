@@ -20,6 +20,7 @@ import (
 // ChangeClone creates, changes, starts, stops or deletes a clone. It does not wait for instances to
 // start or stop. If the change is invalid, the error is a *clones.Error.
 func (s *Session) ChangeClone(change clones.Change) error {
+	s.ask("%s", describeClone(&change))
 	if err := s.requireAll(); err != nil {
 		return err
 	}

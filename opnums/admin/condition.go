@@ -11,7 +11,7 @@ func (s *Session) OnlyIf(check func(tx *registry.Tx) error) { s.condition = chec
 // catalog, such as Rename, must be its last.
 func (s *Session) Atomically(fn func() error) error {
 	return s.Update(func(tx *registry.Tx) error {
-		s.joined = tx
+		s.joined, s.action = tx, ""
 		defer func() { s.joined = nil }()
 		return fn()
 	})

@@ -62,6 +62,7 @@ type ControlRequest struct {
 
 // Control executes a control code and returns its output.
 func (s *Session) Control(r ControlRequest) ([]byte, error) {
+	s.AskControl(r)
 	class := r.Target.Class
 	if int(class) >= len(s.controls.rows) {
 		return nil, win32.ErrInvalidFunction

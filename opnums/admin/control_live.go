@@ -101,6 +101,11 @@ func handledByType(fits func(knownType) bool) controlRow {
 			if x.class == schema.ClassResource {
 				resource = x.id
 			}
+			if x.code&ControlModifies != 0 { // the handler's change leaves no other record
+				if err := x.db.Commit(x.ctx, x.who(), func(tx *registry.Tx) error { return tx.Asked(x.key) }); err != nil {
+					return nil, err
+				}
+			}
 			out, code, err := x.engine.Control(x.ctx, x.host, resource, x.typeName(), x.code, x.in)
 			switch {
 			case errors.Is(err, engine.ErrNoOwner):

@@ -100,6 +100,7 @@ func (s *Session) notQuorum(tx *registry.Tx, list ...*entry) error {
 // AddDependency makes a resource depend on another resource of its group. It returns
 // ERROR_CIRCULAR_DEPENDENCY if that would create a cycle.
 func (s *Session) AddDependency(resource, provider Object) error {
+	s.ask("add dependency of %s on %s", s.Label(resource), s.Label(provider))
 	return s.change(func(tx *registry.Tx) error {
 		m, on, err := s.pair(tx, resource, provider)
 		if err != nil {
@@ -139,6 +140,7 @@ func (s *Session) states(tx *registry.Tx, m, on member) (first, second uint32, e
 
 // RemoveDependency removes the dependency of a resource on another.
 func (s *Session) RemoveDependency(resource, provider Object) error {
+	s.ask("remove dependency of %s on %s", s.Label(resource), s.Label(provider))
 	return s.change(func(tx *registry.Tx) error {
 		m, on, err := s.pair(tx, resource, provider)
 		if err != nil {
@@ -192,6 +194,7 @@ func (s *Session) CheckDependency(resource, provider Object) error {
 // resource is online, each "or" set needs an online provider; the specification asks for only one
 // in the whole expression.
 func (s *Session) SetDependencies(resource Object, expression string) error {
+	s.ask("set dependencies of %s to %q", s.Label(resource), expression)
 	if err := s.requireAll(resource); err != nil {
 		return err
 	}

@@ -185,6 +185,7 @@ var errDryRun = errors.New("dry run succeeded")
 // EvictNode removes a node from the cluster. The node's groups are moved away first. That cannot be
 // undone, so a dry run checks beforehand that the node may be evicted.
 func (s *Session) EvictNode(node Object) error {
+	s.ask("evict %s", s.Label(node))
 	if err := s.requireAll(node); err != nil {
 		return err
 	}
@@ -230,7 +231,7 @@ const undoTimeout = 30 * time.Second
 func (s *Session) undo(r failover.Request, o Object, left string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), undoTimeout)
 	defer cancel()
-	if _, err := s.engine.Do(ctx, s.client.Who(), r); err != nil {
+	if _, err := s.engine.Do(ctx, s.whoRequests(&r), r); err != nil {
 		s.log.Warn().Err(err).Str("object", o.ID).Msg(left)
 	}
 }

@@ -80,6 +80,7 @@ func (s *Session) hosts(tx *registry.Tx, kind *entry) ([]schema.Node, error) {
 
 // AddPossibleOwner allows a node to host a resource.
 func (s *Session) AddPossibleOwner(resource, node Object) error {
+	s.ask("add %s to the possible owners of %s", s.Label(node), s.Label(resource))
 	return s.changeOwners(resource, node, func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error) {
 		if contains(list, NodeNumber(n)) {
 			return nil, win32.ErrObjectAlreadyExists
@@ -101,6 +102,7 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 
 // RemovePossibleOwner forbids a node to host a resource. The resource must not be running there.
 func (s *Session) RemovePossibleOwner(resource, node Object) error {
+	s.ask("remove %s from the possible owners of %s", s.Label(node), s.Label(resource))
 	return s.changeOwners(resource, node, func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error) {
 		if len(list) == 0 { // an empty list means all nodes
 			var err error
@@ -173,6 +175,7 @@ func (s *Session) changeOwners(resource, node Object, fn func(tx *registry.Tx, r
 // list that they read, and a group with failback would then move to a node that no administrator
 // chose.
 func (s *Session) SetPreferredOwners(group Object, ids []string) error {
+	s.ask("set preferred owners of %s to %s", s.Label(group), s.nodeNames(ids))
 	return s.change(func(tx *registry.Tx) error {
 		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {

@@ -73,10 +73,16 @@ const quorumWithWitness = 0x400
 // With logSize 0, it switches to a majority of the nodes; resource is then the former quorum resource.
 // Other sizes ask for a disk that decides alone, which is refused.
 func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error {
+	majority := logSize == 0 && !s.opts.Version2 // in version 2, size 0 does not select a majority
+	if majority {
+		s.ask("set quorum to a majority of the nodes")
+	} else {
+		s.ask("make %s the quorum resource", s.Label(resource))
+	}
 	if err := s.requireAll(resource); err != nil {
 		return err
 	}
-	if logSize == 0 && !s.opts.Version2 { // in version 2, size 0 does not select a majority
+	if majority {
 		return s.setNodeMajority(resource)
 	}
 	var r *entry

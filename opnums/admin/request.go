@@ -35,7 +35,7 @@ func (s *Session) request(r failover.Request, objects ...Object) error {
 }
 
 func (s *Session) do(r failover.Request) error {
-	code, err := s.engine.Do(s.ctx, s.client.Who(), r)
+	code, err := s.engine.Do(s.ctx, s.whoRequests(&r), r)
 	if err == nil && code != 0 {
 		err = win32.Status(code)
 	}

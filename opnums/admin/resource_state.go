@@ -133,6 +133,7 @@ func (s *Session) sequence(tx *registry.Tx, class schema.Class, x *entry) (uint3
 // SetSharedVolume handles a request to share (1) or stop sharing (0) the volumes of a disk. It
 // always fails, because clusd has no shared volumes (EnableSharedVolumes is FALSE).
 func (s *Session) SetSharedVolume(resource Object, want uint32) error {
+	s.ask("%s shared volume %s", s.Label(resource), onOff(want != 0))
 	if err := s.requireAll(resource); err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ type Caller struct {
 }
 
 // Client is a Caller whose details are computed on demand. A protocol server implements it because
-// most of its requests are reads through a handle, which need neither Who nor Token.
+// most of its requests are reads, which do not need Who.
 type Client interface {
 	Who() registry.Who
 	Token() (*sd.Token, error)
@@ -72,6 +72,9 @@ type Session struct {
 
 	condition func(tx *registry.Tx) error // set by OnlyIf
 	joined    *registry.Tx                // set inside Atomically
+
+	action  string   // of the current operation; see ask
+	actions []string // of all operations so far
 }
 
 // Session starts a session whose operations run on behalf of by and end when ctx is done.
@@ -101,6 +104,14 @@ func (s *Session) View(fn func(tx *registry.Tx) error) error {
 	return s.db.View(s.ctx, fn)
 }
 
+// local runs fn on the session's snapshot, or else on this node's replica as it is. It never waits.
+func (s *Session) local(fn func(tx *registry.Tx) error) error {
+	if s.opts.Snapshot != nil {
+		return fn(s.opts.Snapshot)
+	}
+	return s.db.Local(fn)
+}
+
 // maxStaleRetries limits how often an update reloads a stale catalog. Each retry means that
 // another change was committed.
 const maxStaleRetries = 64
@@ -116,7 +127,10 @@ func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	for try := range maxStaleRetries {
 		err := s.db.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
 			s.updating, s.usedCatalog, s.deleted = true, false, nil
-			defer func() { s.updating = false }()
+			defer func() {
+				s.updating = false
+				tx.Describe(s.action) // the operations inside Atomically describe themselves in fn
+			}()
 			if s.condition != nil {
 				if failed := s.condition(tx); failed != nil {
 					return failed

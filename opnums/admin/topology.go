@@ -57,6 +57,7 @@ func (s *Session) topology(tx *registry.Tx) (*topology.Config, error) {
 // ChangeTopology changes affinity rules and fault domains in one update. If the change is invalid,
 // the error is a *topology.Error.
 func (s *Session) ChangeTopology(change topology.Change) error {
+	s.ask("%s", describeTopology(&change))
 	return s.change(func(tx *registry.Tx) error {
 		if !s.db.AllKnow(registry.AffinityVersion) {
 			return fmt.Errorf("affinity rules and fault domains need a newer version of clusd on every node: %w", win32.ErrClusterUpgradeIncompatible)

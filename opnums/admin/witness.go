@@ -49,6 +49,7 @@ func causeOf(err error) string {
 // and makes that the quorum resource. It deletes the former one. If the store is the witness already,
 // only its credentials and the timing change.
 func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error) {
+	s.ask("%s", describeWitness(&req))
 	if err = s.requireAll(); err != nil {
 		return result, err
 	}
@@ -199,7 +200,7 @@ func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) 
 // its place in the cluster. prepare runs first in that update.
 func (s *Session) commitWitness(r *entry, l location.Location, budget time.Duration, prepare func(*registry.Tx) error) error {
 	store := clusdb.WitnessStore{Name: l.String(), Location: l.Encode(), LatencyBudget: budget, ProbeInterval: l.ProbeInterval()}
-	probes, err := s.db.SetWitness(s.ctx, s.client.Who(), store, func(tx *registry.Tx) error {
+	probes, err := s.db.SetWitness(s.ctx, s.who(), store, func(tx *registry.Tx) error {
 		if err := prepare(tx); err != nil {
 			return err
 		}

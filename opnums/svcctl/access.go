@@ -3,12 +3,14 @@ package svcctl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
+	"clusd/opnums/admin"
 )
 
 // Rights on the manager and on a service ([MS-SCMR] 3.1.4).
@@ -46,7 +48,45 @@ func mapping(service bool) sd.Mapping {
 	}
 }
 
-// descriptor returns the cluster's security descriptor, translated to service or manager rights.
+// rights returns the rights that LevelRead and LevelAll have on a service or the manager.
+func rights(service bool) (read, all sd.Mask) {
+	if service {
+		return serviceRead, serviceAll
+	}
+	return managerRead, managerAll
+}
+
+// grant returns the desired rights on a service or the manager, if the caller's current level
+// includes them.
+func (c *call) grant(service bool, desired sd.Mask) (sd.Mask, error) {
+	id := c.rpc.Identity
+	token, err := sd.NewToken(id.SID, id.Groups...)
+	if err != nil {
+		return 0, fmt.Errorf("caller %s: %w", id.User, err)
+	}
+	allowed, all := rights(service)
+	switch admin.LevelOf(c.ClusterSecurity(c.rpc.Context()), token) {
+	case admin.LevelNone:
+		return 0, errAccessDenied
+	case admin.LevelRead, admin.LevelBackup:
+	case admin.LevelAll:
+		allowed = all
+	}
+	d := &sd.Descriptor{DACL: &sd.ACL{ACEs: []sd.ACE{{Type: sd.Allow, Mask: allowed, SID: token.User}}}}
+	return sd.AccessCheck(d, token, desired, mapping(service))
+}
+
+// demand checks that a handle was opened with the needed rights, and that the caller still has them.
+func (c *call) demand(h *handle, need sd.Mask) error {
+	if h.granted&need != need {
+		return errAccessDenied
+	}
+	_, err := c.grant(h.service, need)
+	return err
+}
+
+// descriptor returns the cluster's security descriptor, translated to service or manager rights. It
+// is only shown to clients.
 func (s *Service) descriptor(ctx context.Context, service bool) *sd.Descriptor {
 	return translate(s.ClusterSecurity(ctx), service)
 }
@@ -106,10 +146,7 @@ func (s *Service) clusterSecurity() *sd.Descriptor {
 
 // translate converts the cluster rights in d to the equivalent service or manager rights.
 func translate(d *sd.Descriptor, service bool) *sd.Descriptor {
-	read, all := managerRead, managerAll
-	if service {
-		read, all = serviceRead, serviceAll
-	}
+	read, all := rights(service)
 	r := *d
 	if d.DACL == nil {
 		return &r

@@ -1,23 +1,20 @@
 package svcctl
 
-import "github.com/rs/zerolog"
+import (
+	"strings"
 
-// audit logs calls that stopped or started the node, and calls that were denied. It logs at warning
-// level so that the node retains the lines; the database history does not record these calls.
+	"clusd/internal/cluster/audit"
+)
+
+// audit logs calls that stopped or started the node, and calls that were denied. The database
+// history does not record these calls.
 func (c *call) audit(method string, code status) {
-	var line *zerolog.Event
+	r := audit.Record{Who: audit.Caller(c.rpc.Identity, c.rpc.Remote, method), What: c.asked}
 	switch {
 	case code == errAccessDenied:
-		line = c.Audit.Warn().Str("outcome", "denied")
+		r.Outcome = audit.Denied
 	case c.changes != nil:
-		line = c.Audit.Warn().Str("outcome", "changed").Strs("names", c.changes)
-	default:
-		return
+		r.Outcome, r.Names, r.What = audit.Changed, c.changes, strings.Join(c.changes, ", ")
 	}
-	id := c.rpc.Identity
-	user := id.User
-	if id.Domain != "" {
-		user = id.Domain + `\` + user
-	}
-	line.Str("user", user).Str("sid", id.SID).Stringer("remote", c.rpc.Remote).Str("method", method).Msg("call")
+	audit.Write(&c.Audit, &r)
 }

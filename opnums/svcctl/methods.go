@@ -197,7 +197,7 @@ func controlService(c *call, in *ControlIn, out *StatusOut) error {
 	need := pauseService
 	switch code := in.Control; {
 	case code == controlStop:
-		need = stopService
+		need, c.asked = stopService, "stop of "+c.Node
 	case code == controlInterrogate:
 		need = interrogate
 	case code >= controlFirstUser && code <= controlLastUser:
@@ -223,7 +223,7 @@ func controlService(c *call, in *ControlIn, out *StatusOut) error {
 	if stop == nil {
 		return errCannotAcceptControl
 	}
-	c.changes = []string{"stop of " + c.Node}
+	c.changes = []string{c.asked}
 	out.Service = c.status()
 	stop()
 	return nil
@@ -253,8 +253,8 @@ func queryObjectSecurity(c *call, in *LevelIn, out *BufferOut) error {
 	if err != nil {
 		return err
 	}
-	if need := info.ToRead(); obj.granted&need != need {
-		return errAccessDenied
+	if err = c.demand(obj, info.ToRead()); err != nil {
+		return err
 	}
 	raw, err := sd.Select(c.descriptor(c.rpc.Context(), obj.service), info).Marshal()
 	if err != nil {

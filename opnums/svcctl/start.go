@@ -15,6 +15,7 @@ type Options struct {
 
 // start implements RStartServiceW.
 func start(c *call, in *StartIn, _ *StartOut) error {
+	c.asked = "start of " + c.Node
 	if err := c.object(in.Service, true, startService); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	if !c.beginStart() {
 		return errAlreadyRunning
 	}
-	c.changes = append([]string{"start of " + c.Node}, options...)
+	c.changes = append([]string{c.asked}, options...)
 	c.Start(Options{ClearQuarantine: has("cq"), ForceQuorum: has("fq"), PreventQuorum: has("pq")})
 	return nil
 }

@@ -3,7 +3,7 @@
 // Windows tools query that service before they connect, and use it to stop a node. It can also show
 // the machine's own services, for queries only.
 //
-// Access rights derive from the cluster's security descriptor: Read allows queries, and All allows
+// Access rights derive from the caller's current admin.Level: Read allows queries, and All allows
 // everything else. The service stays available while the node is stopped, so a client can see that
 // state and start the node. The package starts no goroutines.
 package svcctl
@@ -124,6 +124,7 @@ func (s *Service) Serve(rpc *msrpc.Call) error {
 type call struct {
 	*Service
 	rpc     *msrpc.Call
+	asked   string     // the change that the call asks for, for the audit log
 	changes []string   // changes made to the node, for the audit log
 	target  *installed // the service of the call's handle; nil for ClusSvc
 }
@@ -193,14 +194,9 @@ type handle struct {
 	target  *installed // nil for ClusSvc and the manager
 }
 
-// open returns a handle with the requested rights, if the object's descriptor grants them.
+// open returns a handle with the requested rights, if the caller's level includes them.
 func (c *call) open(service bool, need, desired sd.Mask) (SCHandle, error) {
-	identity := c.rpc.Identity
-	token, err := sd.NewToken(identity.SID, identity.Groups...)
-	if err != nil {
-		return SCHandle{}, fmt.Errorf("caller %s: %w", identity.User, err)
-	}
-	granted, err := sd.AccessCheck(c.descriptor(c.rpc.Context(), service), token, need|desired, mapping(service))
+	granted, err := c.grant(service, need|desired)
 	if err != nil {
 		return SCHandle{}, err
 	}
@@ -211,7 +207,7 @@ func (c *call) open(service bool, need, desired sd.Mask) (SCHandle, error) {
 	return SCHandle(h), err
 }
 
-// object checks that h is a handle of the expected kind and was opened with the needed rights.
+// object checks that h is a handle of the expected kind and has the needed rights.
 func (c *call) object(h SCHandle, service bool, need sd.Mask) error {
 	obj, err := c.any(h)
 	switch {
@@ -219,8 +215,9 @@ func (c *call) object(h SCHandle, service bool, need sd.Mask) error {
 		return err
 	case obj.service != service:
 		return errInvalidHandle
-	case obj.granted&need != need:
-		return errAccessDenied
+	}
+	if err = c.demand(obj, need); err != nil {
+		return err
 	}
 	if obj.target != nil {
 		if c.target = c.other(obj.target.name); c.target == nil { // its state may have changed

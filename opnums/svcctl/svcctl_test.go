@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,6 +63,24 @@ func newServer(tb testing.TB) *server {
 	s.iface = s.service.Interface
 	s.run()
 	return s
+}
+
+func (s *server) setSecurity(t *testing.T, sddl string) {
+	t.Helper()
+	d, err := sd.ParseSDDL(sddl)
+	if err != nil {
+		t.Fatal(err)
+	}
+	raw, err := d.Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = s.db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+		return tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, raw)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // run marks the node as running.
@@ -259,20 +278,7 @@ func TestAccess(t *testing.T) {
 	s := newServer(t)
 	c := s.client()
 	wantStatus(t, "no rights", invoke[OpenOut](t, c, 15, OpenManagerIn{Access: 1}).Status, errAccessDenied)
-	d, err := sd.ParseSDDL(sd.DefaultClusterSDDL + "(A;;CC;;;S-1-5-21-1-2-3-1000)")
-	if err != nil {
-		t.Fatal(err)
-	}
-	raw, err := d.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = s.db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
-		return tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, raw)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.setSecurity(t, sd.DefaultClusterSDDL+"(A;;CC;;;S-1-5-21-1-2-3-1000)")
 	manager, service := c.open(t, serviceRead)
 	for _, rights := range []sd.Mask{startService, stopService, serviceAll, sd.GenericAll} {
 		wantStatus(t, "more than Read", invoke[OpenOut](t, c, 16, OpenServiceIn{manager, "ClusSvc", uint32(rights)}).Status, errAccessDenied)
@@ -423,9 +429,9 @@ func TestAudit(t *testing.T) {
 	option := "/pq"
 	invoke[StartOut](t, admin, 19, StartIn{service, 1, []Argument{{&option}}})
 	const who = `"user":"someone","sid":"S-1-5-21-1-2-3-1000","remote":"127.0.0.1:4000","method":`
-	want := `{"level":"warn","outcome":"denied",` + who + `"OpenSCManager","message":"call"}
-{"level":"warn","outcome":"changed","names":["stop of NODE1"],` + who + `"ControlService","message":"call"}
-{"level":"warn","outcome":"changed","names":["start of NODE1","pq"],` + who + `"StartService","message":"call"}
+	want := `{"level":"warn","outcome":"denied",` + who + `"OpenSCManager","names":[],"message":"call"}
+{"level":"warn","outcome":"changed",` + who + `"ControlService","names":["stop of NODE1"],"what":"stop of NODE1","message":"call"}
+{"level":"warn","outcome":"changed",` + who + `"StartService","names":["start of NODE1","pq"],"what":"start of NODE1, pq","message":"call"}
 `
 	if got := s.audit.String(); got != want {
 		t.Errorf("got %s", got)
@@ -449,4 +455,24 @@ func FuzzStub(f *testing.F) {
 			t.Errorf("opnum %d: answer of %d bytes", opnum, len(reply))
 		}
 	})
+}
+
+// A backup operator needs no entry, and a handle has no more rights than its account has at present.
+func TestRightsFollowTheLevel(t *testing.T) {
+	s := newServer(t)
+	operator, administrator := s.client("S-1-5-32-551"), s.client(auth.SIDAdministrators)
+	_, readable := operator.open(t, serviceRead)
+	_, stoppable := administrator.open(t, serviceAll)
+	for _, step := range []struct {
+		entries string
+		query   status
+	}{{"(A;;CC;;;BA)", 0}, {"(D;;CCDC;;;S-1-5-21-1-2-3-1000)(A;;CCDC;;;BA)", errAccessDenied}} {
+		s.setSecurity(t, "O:BAG:BAD:"+step.entries)
+		wantStatus(t, "operator's query", invoke[StatusOut](t, operator, 6, HandleIn{readable}).Status, step.query)
+		wantStatus(t, "query", invoke[StatusOut](t, administrator, 6, HandleIn{stoppable}).Status, step.query)
+		wantStatus(t, "stop", invoke[StatusOut](t, administrator, 1, ControlIn{stoppable, controlStop}).Status, errAccessDenied)
+	}
+	if s.stopped != 0 || !strings.Contains(s.audit.String(), `"what":"stop of NODE1"`) {
+		t.Errorf("%d stops, and the audit log has:\n%s", s.stopped, &s.audit)
+	}
 }

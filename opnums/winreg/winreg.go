@@ -13,12 +13,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb/sd"
+	"clusd/internal/cluster/audit"
 	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -52,7 +52,8 @@ type service struct {
 // call is one call being served.
 type call struct {
 	*service
-	rpc *msrpc.Call
+	rpc   *msrpc.Call
+	asked string // the key of the call, for the audit log
 }
 
 // method is one method of the interface. serve appends the response without its status.
@@ -69,7 +70,7 @@ func (*service) Blocks(uint16) bool { return true }
 
 // Serve executes one call.
 func (s *service) Serve(rpc *msrpc.Call) error {
-	c := &call{s, rpc}
+	c := &call{service: s, rpc: rpc}
 	m, ok := s.methods[rpc.Opnum]
 	if !ok {
 		c.countOpnum()
@@ -79,9 +80,8 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if err := m.serve(c); err != nil && !errors.As(err, &status) {
 		return err
 	}
-	if id := rpc.Identity; status == win32.ErrAccessDenied {
-		s.Audit.Warn().Str("outcome", "denied").Str("user", strings.TrimPrefix(id.Domain+`\`+id.User, `\`)).Str("sid", id.SID).
-			Stringer("remote", rpc.Remote).Str("method", m.name).Msg("call")
+	if status == win32.ErrAccessDenied {
+		audit.Write(&s.Audit, &audit.Record{Who: audit.Caller(rpc.Identity, rpc.Remote, m.name), Outcome: audit.Denied, What: c.asked})
 	}
 	for len(rpc.Reply)%4 != 0 {
 		rpc.Reply = append(rpc.Reply, 0)
@@ -135,6 +135,7 @@ type handle struct {
 // open returns a handle of a key, if the caller's access to the cluster covers the wanted rights.
 func (c *call) open(path string, want sd.Mask) (ndr.Handle, error) {
 	const views = 0x300 // KEY_WOW64_64KEY and KEY_WOW64_32KEY: both views are the same
+	c.asked = `key HKLM\` + path
 	token, err := sd.NewToken(c.rpc.Identity.SID, c.rpc.Identity.Groups...)
 	if err != nil {
 		return ndr.Handle{}, fmt.Errorf("caller %s: %w", c.rpc.Identity.User, err)
@@ -161,14 +162,17 @@ func (c *call) open(path string, want sd.Mask) (ndr.Handle, error) {
 	return c.rpc.Assoc.NewHandle(c.rpc.Interface, &handle{k.path, granted}, nil)
 }
 
-// key returns the key of a handle that was opened with the needed rights.
+// key returns the key of a handle that was opened with the needed rights, if the caller may still
+// read the cluster.
 func (c *call) key(h ndr.Handle, need sd.Mask) (*key, error) {
 	obj, ok := c.rpc.Assoc.Handle(h, c.rpc.Interface)
 	if !ok {
 		return nil, msrpc.FaultContextMismatch
 	}
 	open := obj.(*handle)
-	if open.granted&need != need {
+	c.asked = `key HKLM\` + open.path
+	id := c.rpc.Identity
+	if open.granted&need != need || admin.LevelOfAccount(c.Security(c.rpc.Context()), id.SID, id.Groups) < admin.LevelRead {
 		return nil, win32.ErrAccessDenied
 	}
 	k := newTree(c.Node()).find(open.path)

@@ -1,25 +1,22 @@
 package mscluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/rs/zerolog"
-
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
 	"clusd/internal/cim"
+	"clusd/internal/cluster/audit"
 	"clusd/internal/refusal"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
 
-const (
-	maxInstances    = 200_000 // in one answer
-	maxAuditNameLen = 256     // of a client-supplied name in the audit log, in bytes
-)
+const maxInstances = 200_000 // in one answer
 
 // call is one request.
 type call struct {
@@ -195,28 +192,18 @@ func statusOf(code win32.Status) cim.Status {
 
 // mention adds a name to the request's line in the audit log.
 func (c *call) mention(name string) {
-	c.names = append(c.names, name[:min(len(name), maxAuditNameLen)])
+	if len(c.names) < audit.MaxNames {
+		c.names = append(c.names, name)
+	}
 }
 
-// audit logs a request that attempted a change or was denied, with the fields that ClusAPI uses.
+// audit logs a request that attempted a change or was denied.
 func (c *call) audit(failure *cim.Error) {
-	log, names := &c.ns.server.cfg.Audit, c.names
-	var line *zerolog.Event
-	switch {
-	case failure != nil && failure.Status == cim.AccessDenied:
-		line = log.Warn().Str("outcome", "denied")
-	case !c.audited:
-		return
-	case failure != nil && failure.Win32 != 0:
-		line = log.Info().Str("outcome", "failed").Uint32("code", failure.Win32)
-	case failure != nil:
-		line = log.Info().Str("outcome", "failed").Uint32("code", failure.HRESULT())
-	case c.Deleted() != nil: // a warning, so that the node retains the only record of the names
-		line, names = log.Warn().Str("outcome", "changed"), c.Deleted()
-	default:
-		line = log.Info().Str("outcome", "done")
+	r := audit.Record{Who: c.ns.caller.Who, What: c.Asked(), Names: c.names, Deleted: c.Deleted()}
+	r.Who.Call = c.operation
+	r.Outcome = audit.OutcomeOf(c.audited, failure != nil, failure != nil && failure.Status == cim.AccessDenied)
+	if failure != nil {
+		r.Code = cmp.Or(failure.Win32, failure.HRESULT())
 	}
-	who := c.ns.caller.Who
-	line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).
-		Str("method", c.operation).Strs("names", names).Msg("call")
+	audit.Write(&c.ns.server.cfg.Audit, &r)
 }

@@ -96,7 +96,7 @@ func TestPut(t *testing.T) {
 	stored, err := f.ns.Put(t.Context(), inst)
 	f.ok(err)
 	f.equal([]any{stored.Get("Description"), stored.Get("FailbackWindowStart"), stored.Get("State")}, "[web 3 1]")
-	f.equal(f.history()[0].Who, `{S-1-5-21-1-2-3-1000 LAB\ann 192.0.2.1:5 MSCluster_ResourceGroup.Put}`)
+	f.equal(f.history()[0].Who, `{S-1-5-21-1-2-3-1000 LAB\ann 192.0.2.1:5 MSCluster_ResourceGroup.Put: group Shop set Description, FailbackWindowStart=3}`)
 
 	put := func(pairs ...any) error {
 		_, failed := f.ns.Put(t.Context(), object(resourceClass, append(pairs, "Name", "App")...))

@@ -97,14 +97,14 @@ func executeControl() method {
 		} else if info.NeedsBackup {
 			err = m.Admit(clusdb.StateReadOnly, admin.LevelBackup)
 		}
+		request := admin.ControlRequest{Target: m.self.Object, Code: code, Input: arg[[]byte](m, "InputBuffer"), OutputSize: maxControlOutput}
 		if err != nil {
+			m.AskControl(request)
 			return err
 		}
 		var out []byte
 		err = m.inTurn(m.ns.server.probes, func() (failed error) {
-			out, failed = m.Control(admin.ControlRequest{
-				Target: m.self.Object, Code: code, Input: arg[[]byte](m, "InputBuffer"), OutputSize: maxControlOutput,
-			})
+			out, failed = m.Control(request)
 			return failed
 		})
 		if errors.Is(err, win32.ErrInvalidFunction) {

@@ -16,10 +16,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-const (
-	maxWait       = 10 * time.Minute // limits the parameter TimeOut
-	maxAuditNames = 16               // of the arguments of one call
-)
+const maxWait = 10 * time.Minute // limits the parameter TimeOut
 
 // method implements a method of a class. If it returns a uint32, ReturnValue defaults to 0.
 type method struct {
@@ -184,7 +181,7 @@ func (m *invocation) bindArguments(declared *cim.Method, in *cim.Instance) error
 		if err := m.in.Set(name, v); err != nil {
 			return cim.Errorf(cim.InvalidMethodParameters, "%w", err)
 		}
-		if text := arg[string](m, name); text != "" && !isSecret(name) && len(m.names) < maxAuditNames {
+		if text := arg[string](m, name); text != "" && !isSecret(name) {
 			m.mention(text)
 		}
 		if err := checkText(append(slices.Clip(arg[[]string](m, name)), arg[string](m, name))...); err != nil {

@@ -17,9 +17,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
-	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/internal/cim"
+	"clusd/internal/cluster/audit"
 	"clusd/internal/refusal"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -81,13 +81,7 @@ func (s *Server) Open(ctx context.Context, name string, id *auth.Identity, remot
 		return nil, cim.Errorf(cim.AccessDenied, "access is denied: %w", err)
 	}
 	n := &namespace{server: s, identity: id, remote: remote, model: s.models[cim.NormalizeNamespace(name)]}
-	n.caller = admin.Caller{Token: token, Who: registry.Who{SID: id.SID, User: id.User}}
-	if id.Domain != "" {
-		n.caller.Who.User = id.Domain + `\` + id.User
-	}
-	if remote != nil {
-		n.caller.Who.Remote = remote.String()
-	}
+	n.caller = admin.Caller{Token: token, Who: audit.Caller(id, remote, "")}
 	err = n.serve(ctx, "OpenNamespace", func(c *call) error {
 		if n.model != nil {
 			return nil

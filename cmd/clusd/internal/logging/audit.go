@@ -12,10 +12,12 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/cluster/audit"
 )
 
 // AuditQuery selects audit entries. A zero filter field matches everything.
@@ -25,10 +27,10 @@ type AuditQuery struct {
 	Limit   int
 }
 
-// The outcomes of a completed change and of a denied call.
+// The outcomes that decide where a line is stored.
 const (
-	outcomeChanged = "changed"
-	outcomeDenied  = "denied"
+	outcomeChanged = string(audit.Changed)
+	outcomeDenied  = string(audit.Denied)
 )
 
 // AuditEntry is one change, request or refusal.
@@ -92,18 +94,13 @@ func (l *Loggers) QueryAudit(ctx context.Context, db *clusdb.DB, q *AuditQuery) 
 // AuditAccountChange records that user has changed a local account with the given command.
 func (l *Loggers) AuditAccountChange(user, command, change string) {
 	log := l.Audit.Output(l.accounts)
-	log.Warn().Str("user", user).Str("method", command).
-		Str("outcome", outcomeChanged).Strs("names", []string{change}).Send()
+	audit.Write(&log, &audit.Record{Who: registry.Who{User: user, Call: command}, Outcome: audit.Changed, What: change, Names: []string{change}})
 }
 
 // AccountChangeBy returns the caller under which the history records a change of an account of the
 // cluster. The accounts have no registry path, so the call carries the description.
 func AccountChangeBy(user, command, change string) registry.Who {
-	call := command + ": " + change
-	if len(call) > registry.HistoryText { // the history would keep only the end
-		call = strings.ToValidUTF8(call[:registry.HistoryText-len("...")], "") + "..."
-	}
-	return registry.Who{User: user, Call: call}
+	return registry.Who{User: user, Call: command}.WithAction(change)
 }
 
 // readHistory reads the history of the database.
@@ -124,41 +121,71 @@ func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntr
 	return list, err
 }
 
-// entryOf converts a history event, and adds the names of the objects that still exist.
+// entryOf converts a history event. Writes to the registry, and the events of earlier releases, have
+// no action, so their operations are listed.
 func entryOf(tx *registry.Tx, e *registry.Event) (AuditEntry, error) {
-	if command, change, ok := strings.Cut(e.Who.Call, ": "); ok && strings.HasPrefix(command, "user ") { // see AccountChangeBy
-		return AuditEntry{e.Time, registry.Who{User: e.Who.User, Call: command}, outcomeChanged, change}, nil
+	entry := AuditEntry{Time: e.Time, Outcome: outcomeChanged}
+	entry.Who, entry.What = e.Who.CutAction()
+	isChange := func(o registry.EventOp) bool { return o.Kind != registry.Asked }
+	if !slices.ContainsFunc(e.Ops, isChange) && !strings.HasPrefix(entry.Who.Call, "user ") { // accounts have no registry path
+		entry.Outcome = "asked"
 	}
-	verbs := [registry.Asked + 1]string{
-		registry.KeyCreated: "new ", registry.KeyDeleted: "deleted ", registry.ValueDeleted: "deleted ", registry.SecuritySet: "security of ",
+	if entry.What != "" && len(e.Who.Call) < registry.HistoryText-utf8.UTFMax {
+		return entry, nil
 	}
-	var what, names []string
-	outcome := "asked"
+	if entry.What == "" {
+		entry.What = describeOps(e)
+	}
+	var names []string // of the objects that still exist; a long action may have lost them
 	for _, o := range e.Ops {
-		if o.Kind != registry.Asked {
-			outcome = outcomeChanged
-		}
-		text := verbs[min(int(o.Kind), len(verbs)-1)] + o.Path
-		if o.Name != "" {
-			text += ": " + o.Name
-		}
-		what = append(what, text)
 		name, err := objectName(tx, o.Path)
 		if err != nil {
 			return AuditEntry{}, err
 		}
-		if name != "" && !slices.Contains(names, name) {
+		if name != "" && !slices.Contains(names, name) && !hasWords(entry.What, name) {
 			names = append(names, name)
+		}
+	}
+	entry.What = withNames(entry.What, names)
+	return entry, nil
+}
+
+// describeOps lists the operations of an event, without the markers of schema.Touch.
+func describeOps(e *registry.Event) string {
+	verbs := map[registry.ChangeKind]string{ //nolint:exhaustive // the other kinds need no verb
+		registry.KeyCreated: "new ", registry.KeyDeleted: "deleted ", registry.ValueDeleted: "deleted ", registry.SecuritySet: "security of ",
+	}
+	var what []string
+	for _, o := range e.Ops {
+		switch {
+		case schema.IsTouch(o.Path, o.Name):
+		case o.Path != "" && o.Name != "":
+			what = append(what, verbs[o.Kind]+o.Path+": "+o.Name)
+		case o.Path == "" && o.Kind == registry.Asked:
+			what = append(what, "cluster")
+		default:
+			what = append(what, verbs[o.Kind]+cmp.Or(o.Path, o.Name, `\`))
 		}
 	}
 	if e.More > 0 {
 		what = append(what, fmt.Sprintf("and %d more", e.More))
 	}
-	text := strings.Join(what, ", ")
-	if len(names) > 0 {
-		text += " (" + strings.Join(names, ", ") + ")"
+	return strings.Join(what, ", ")
+}
+
+// hasWords reports whether text contains name as whole words.
+func hasWords(text, name string) bool {
+	spaced := strings.NewReplacer(", ", " ", "; ", " ")
+	return strings.Contains(" "+spaced.Replace(text)+" ", " "+spaced.Replace(name)+" ")
+}
+
+// withNames appends names to a text, in parentheses unless the text is empty.
+func withNames(text string, names []string) string {
+	list := strings.Join(names, ", ")
+	if text == "" || list == "" {
+		return text + list
 	}
-	return AuditEntry{e.Time, e.Who, outcome, text}, nil
+	return text + " (" + list + ")"
 }
 
 // objectName returns the name of the object whose key is or contains path, or "" if there is none.
@@ -183,16 +210,19 @@ func objectName(tx *registry.Tx, path string) (string, error) {
 func parseAuditLines(lines []json.RawMessage, q *AuditQuery) (list []AuditEntry) {
 	for _, text := range lines {
 		var line struct {
-			Time                                      time.Time
-			User, SID, Remote, Method, Outcome, Error string
-			Names                                     []string
-			Times                                     int
+			Time                                            time.Time
+			User, SID, Remote, Method, Outcome, Error, What string
+			Names                                           []string
+			Times                                           int
 		}
 		if json.Unmarshal(text, &line) != nil {
 			continue
 		}
 		who := registry.Who{SID: line.SID, User: line.User, Remote: line.Remote, Call: cmp.Or(line.Method, "logon")}
-		what := cmp.Or(line.Error, strings.Join(line.Names, ", "))
+		what := withNames(line.What, slices.DeleteFunc(line.Names, func(name string) bool { return hasWords(line.What, name) }))
+		if line.Error != "" {
+			what = strings.TrimPrefix(what+": "+line.Error, ": ")
+		}
 		if line.Times > 0 {
 			what += fmt.Sprintf(" (and others: %d denied in that minute)", line.Times)
 		}

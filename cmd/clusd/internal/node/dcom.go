@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"clusd/clusdb"
-	"clusd/clusdb/sd"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/smb"
@@ -115,11 +114,7 @@ func (d *dcomService) close() {
 
 // Access implements csvp.Node.
 func (d *dcomService) Access(ctx context.Context, id *auth.Identity) admin.Level {
-	token, err := sd.NewToken(id.SID, id.Groups...)
-	if err != nil {
-		return admin.LevelNone
-	}
-	return admin.LevelOf(d.service.ClusterSecurity(ctx), token)
+	return admin.LevelOfAccount(d.service.ClusterSecurity(ctx), id.SID, id.Groups)
 }
 
 // Log implements csvp.Node.

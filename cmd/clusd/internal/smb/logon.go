@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/cluster/audit"
 	"clusd/msrpc/auth"
 )
 
@@ -182,7 +183,11 @@ func (c *conn) stillValid(ctx context.Context, u *user) error {
 
 // deny audits the logon of a user who gets no access.
 func (c *conn) deny(u *user, why error) {
-	c.describe(c.audit.Warn().Err(why), u).Str("outcome", "denied").Str("method", "SMB session").Msg("call")
+	who := audit.Caller(u.id, c.client.RemoteAddr(), "SMB session")
+	who.User = u.id.User // the lines of SMB have the domain in a field of its own
+	audit.Write(&c.audit, &audit.Record{
+		Who: who, Outcome: audit.Denied, Err: why, Fields: []audit.Field{{Key: "domain", Value: u.id.Domain}, {Key: "protocol", Value: "smb"}},
+	})
 }
 
 func (c *conn) describe(line *zerolog.Event, u *user) *zerolog.Event {

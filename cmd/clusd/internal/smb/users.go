@@ -52,8 +52,7 @@ func mappable(name string) bool {
 
 // mayRead reports whether ClusAPI lets an account read the cluster and its logs.
 func mayRead(security *sd.Descriptor, id *auth.Identity) bool {
-	token, err := sd.NewToken(id.SID, id.Groups...)
-	return err == nil && admin.LevelOf(security, token) >= admin.LevelRead
+	return admin.LevelOfAccount(security, id.SID, id.Groups) >= admin.LevelRead
 }
 
 // find returns the account of a Unix user, or nil.
