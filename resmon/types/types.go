@@ -119,6 +119,9 @@ type Info struct {
 	// they act on notices.
 	Promotable, Notifies bool
 
+	// Unique lists the sets of properties that identify an instance of an OCF agent.
+	Unique [][]string
+
 	Check func(Properties) error // additional validation of the properties, or nil
 
 	// Describe is set if Properties is empty because finding them is slow. It returns the whole

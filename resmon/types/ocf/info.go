@@ -72,7 +72,7 @@ func (a Agent) checkClone(clone *types.Clone) error {
 func (a Agent) Info() types.Info {
 	info := types.Info{
 		Name: a.TypeName(), LooksAlive: 10 * time.Second, IsAlive: time.Minute, PendingTimeout: types.DefaultPendingTimeout,
-		Check: a.check, Unavailable: a.Refused(),
+		Check: a.check, Unavailable: a.Refused(), Unique: a.uniqueSets(),
 	}
 	for _, name := range []string{"start", "stop"} {
 		advertised, _ := a.action(name, 0)
@@ -98,6 +98,21 @@ func (a Agent) Info() types.Info {
 	}
 	slices.SortFunc(info.Properties, func(x, y types.Property) int { return cmp.Compare(x.Name, y.Name) })
 	return info
+}
+
+// uniqueSets returns the names of the unique parameters, by unique-group.
+func (a Agent) uniqueSets() (sets [][]string) {
+	position := map[string]int{}
+	for _, p := range a.Parameters {
+		if !p.Unique {
+			continue
+		}
+		if _, seen := position[p.UniqueGroup]; !seen {
+			position[p.UniqueGroup], sets = len(sets), append(sets, nil)
+		}
+		sets[position[p.UniqueGroup]] = append(sets[position[p.UniqueGroup]], p.Name)
+	}
+	return sets
 }
 
 // property returns the property for a parameter. An integer or boolean parameter remains a string

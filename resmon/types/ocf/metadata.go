@@ -33,8 +33,9 @@ type Parameter struct {
 	Default     string
 	HasDefault  bool // an empty default counts too
 	Required    bool
-	Unique      bool // no two resources of the type may have the same value
-	Reloadable  bool // reload-agent can apply a new value
+	Unique      bool   // it helps to identify an instance
+	UniqueGroup string // names the parameters that do so together; "" for those that are only unique
+	Reloadable  bool   // reload-agent can apply a new value
 	Short, Long string
 	Options     []string // the allowed values, if any are listed
 }
@@ -166,7 +167,7 @@ func english(all []xmlText) string {
 func (x xmlParameter) parameter() Parameter {
 	p := Parameter{
 		Name: x.Name, Kind: strings.ToLower(strings.TrimSpace(x.Content.Kind)), Required: yes(x.Required), Reloadable: yes(x.Reloadable),
-		Unique: yes(x.Unique) || x.UniqueGroup != "", Short: english(x.Short), Long: english(x.Long),
+		Unique: yes(x.Unique) || x.UniqueGroup != "", UniqueGroup: x.UniqueGroup, Short: english(x.Short), Long: english(x.Long),
 	}
 	if x.Content.Default != nil {
 		p.Default, p.HasDefault = *x.Content.Default, true
