@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"fmt"
 	"net"
 	"slices"
 
@@ -171,7 +172,8 @@ func reconnect(t *T) {
 func queryPrivate(t *T) {
 	const kind = "IP Address"
 	made := t.resOf(t.group(), kind)
-	t.assign(made, setPrivate, text("Address", "10.1.2.3"), text("SubnetMask", "255.255.255.0"))
+	address := fmt.Sprintf("10.1.%d.%d", 2+t.worker.number/250, 3+t.worker.number%250) // a server refuses one that is in use
+	t.assign(made, setPrivate, text("Address", address), text("SubnetMask", "255.255.255.0"))
 	names, err := enumerate(t.Session, 4)
 	if err != nil {
 		t.Fatalf("list the resources: %v", err)
@@ -196,7 +198,7 @@ func queryPrivate(t *T) {
 		if _, err = t.control(r, 1<<24|getPrivate, nil, size.Required); err != nil {
 			t.Fatalf("with a buffer of the required %d bytes: %v", size.Required, err)
 		}
-		t.equal("address", t.valueOf(r, getPrivate, "Address"), sz("10.1.2.3"))
+		t.equal("address", t.valueOf(r, getPrivate, "Address"), sz(address))
 		t.do(&wire.CloseResourceIn{Resource: r})
 		return
 	}

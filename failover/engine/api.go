@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/internal/cluster/claimindex"
 	"clusd/internal/fencing"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -79,6 +80,9 @@ type Engine struct {
 	stopped       chan struct{}   // closed by halted
 	stop          sync.Once       // closes stopped
 	ended         <-chan struct{} // closed when Run's context ends
+
+	claims   *claimindex.Index // use Claims
+	indexing sync.Once         // creates claims
 
 	ending func(node uint32, incarnation uint64) bool // clusdb's LeaseEnding
 	hook   func(point) error                          // injects failures in tests

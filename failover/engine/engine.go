@@ -22,6 +22,7 @@ func (e *Engine) run(ctx context.Context) error {
 	e.db.OnTold(e.directReports.put)
 	watcher := e.db.WatchCommitted(0)
 	defer watcher.Close()
+	e.Claims().Lost()
 	e.lookUp()
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -37,11 +38,13 @@ func (e *Engine) run(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
+			e.Claims().Follow(c)
 			e.wake(c)
 			planning.put(c)
 			acting.put(c)
 			e.wakeFencing(c)
 		case errors.Is(err, clusdb.ErrLost):
+			e.Claims().Lost()
 			planning.lose()
 			acting.lose()
 			e.fencing.Wake()

@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/internal/api/claims"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -46,6 +47,9 @@ type executor struct {
 	// These two index runs. They may name resources that have stopped since.
 	failed     map[string]bool            // resources whose failure was reported
 	dependents map[string]map[string]bool // by provider
+
+	started claims.Table // the claims with which each resource last started here
+	skipped bool         // skipClaimed has ended a probe, and afterSkips has not run since
 
 	halting  string // why the guardian is stopping resources; "" if it is not
 	lastHalt string // the reason for its last halt
@@ -103,6 +107,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 	again := time.NewTicker(sweepTick)
 	defer again.Stop()
 	for {
+		x.afterSkips()
 		select {
 		case <-ctx.Done():
 			return
@@ -299,6 +304,7 @@ func (x *executor) forget(id string) {
 	delete(x.probes, id)
 	delete(x.failed, id)
 	delete(x.dependents, id)
+	x.started.Remove(id)
 	if !x.out { // deleting a resource is a way out for one that cannot be stopped
 		x.dismiss(id)
 	}
@@ -446,12 +452,12 @@ func (x *executor) held(a failover.Action) bool {
 			return true
 		}
 	}
-	return false
+	return x.awaitsRival(a)
 }
 
 // begin passes an action to the monitor.
 func (x *executor) begin(a failover.Action) {
-	if x.refuse(a) {
+	if x.refuse(a) || x.refuseClaimed(a) {
 		return
 	}
 	if a.Kind == failover.ActionOnline {

@@ -164,6 +164,9 @@ func (x *executor) ask() {
 // inquire sends the monitor a probe or a stop for a stray now.
 func (x *executor) inquire(id string) {
 	r, resource := x.left[id], x.resource(id)
+	if x.skipClaimed(&resource) {
+		return
+	}
 	r.asked, r.identity = true, identity(resource.Type, resource.Properties)
 	if !r.placed {
 		r.held = 0
@@ -328,4 +331,5 @@ func (x *executor) retry() {
 	x.ask()
 	x.cleared()
 	x.reportStrays()
+	x.beginReady() // a start may have waited for a stray that is stuck by now
 }

@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/cluster/claimindex"
 	"clusd/resmon"
 )
 
@@ -115,6 +116,11 @@ func (p *TypePublisher) mark(tx *registry.Tx, key registry.KeyID, t *resmon.Type
 		next = append(next, self)
 	}
 	slices.Sort(next)
+	if t != nil { // if the nodes have different versions of an agent, the first node's counts
+		if err = claimindex.SetUnique(tx, key, t.Unique, next[0] == self); err != nil {
+			return err
+		}
+	}
 	if !absent && slices.Equal(next, list) {
 		return nil
 	}
