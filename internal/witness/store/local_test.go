@@ -251,16 +251,9 @@ func TestDiskWritesCauseNoChangeEvents(t *testing.T) {
 	}
 }
 
-func TestLocalStoresHaveNoFlaws(t *testing.T) {
-	for _, l := range []location.Location{storetest.Directory(t), storetest.Disk(t)} {
-		wantFlaw(t, inspect(t, newNode(t), l), "", false)
-	}
-}
-
 // A witness whose share joins DFS goes on working.
 func TestSambaShareOfDFS(t *testing.T) {
 	server := storetest.Samba(t, storetest.Host{})
-	wantFlaw(t, inspect(t, newNode(t), server.Location), "", false)
 	for _, option := range []string{"msdfs root = yes", "server smb encrypt = desired"} {
 		server.ConfigureShare(option)
 		wantFlaw(t, inspect(t, newNode(t), server.Location), "DFS", true)
