@@ -97,14 +97,15 @@ func (r *inventoryReader) topKey(top registry.SubKey) error {
 
 // nameOf returns the name of an object, or that of its key if it has none.
 func (r *inventoryReader) nameOf(container string, k registry.SubKey) string {
-	key, value := k.ID, schema.ValName
+	key := k.ID
 	switch container {
 	case schema.KeyNodes:
-		value = schema.ValNodeName
+		name, _ := r.tx.String(key, schema.ValNodeName)
+		return cmp.Or(name, k.Name)
 	case schema.KeyCheckpoints:
 		key, _ = r.tx.OpenKey(registry.Root, schema.KeyResources+`\`+k.Name) // key 0 has no values
 	}
-	name, _ := r.tx.String(key, value)
+	name, _ := schema.ObjectName(r.tx, key, k.Name)
 	return cmp.Or(name, k.Name)
 }
 

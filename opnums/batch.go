@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/opnums/admin"
 	"clusd/opnums/notify"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -33,6 +34,7 @@ type batchCursor struct {
 	rights         sd.Mask
 	noKey          error // why there is no current key; value commands return it
 	firstBaseWrite int   // the first command that set a value of the base key, which may be deleted
+	names          admin.NameWrites
 }
 
 // start returns a cursor at the key of the request.
@@ -96,7 +98,7 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 		p.noKey = win32.ErrInvalidParameter
 		return p.deleteKey(cmd.Name)
 	case BatchSetValue, BatchDeleteValue:
-		if err := p.may(sd.KeySetValue); err != nil {
+		if err := p.mayWrite(cmd); err != nil {
 			return err
 		}
 	case BatchControl:
@@ -128,6 +130,18 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 		p.firstBaseWrite = number
 	}
 	return p.tx.SetValue(p.id, cmd.Name, registry.ValueType(cmd.ValueType), cmd.Data)
+}
+
+// mayWrite checks that the caller may set or delete a value of the current key.
+func (p *batchCursor) mayWrite(cmd *BatchCommand) error {
+	if err := p.may(sd.KeySetValue); err != nil {
+		return err
+	}
+	v := registry.Value{Name: cmd.Name}
+	if cmd.Type == BatchSetValue {
+		v.Type, v.Data = registry.ValueType(cmd.ValueType), cmd.Data
+	}
+	return p.names.Check(&p.c.session, p.tx, p.id, v)
 }
 
 // may checks that there is a current key and that the caller has a right on it.

@@ -268,7 +268,7 @@ func TestSetClusterName(t *testing.T) {
 	set := func(name string) uint32 {
 		return must[wire.SetClusterNameOut](t, c, 2, wire.SetClusterNameIn{NewClusterName: name}).Status
 	}
-	long := fmt.Sprintf("%063d", 0)
+	long := fmt.Sprintf("a%062d", 0)
 	for _, x := range []struct {
 		name string
 		want win32.Status

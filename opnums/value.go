@@ -3,6 +3,7 @@ package opnums
 import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -31,6 +32,10 @@ func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 		return win32.ErrInvalidParameter
 	}
 	return c.update(func(tx *registry.Tx) error {
+		v := registry.Value{Name: in.ValueName, Type: registry.ValueType(in.Type), Data: in.Data}
+		if err := new(admin.NameWrites).Check(&c.session, tx, k.id, v); err != nil {
+			return err
+		}
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, in.Data); err != nil {
 			return err
 		}
@@ -45,6 +50,9 @@ func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error 
 		return err
 	}
 	return c.update(func(tx *registry.Tx) error {
+		if err := new(admin.NameWrites).Check(&c.session, tx, k.id, registry.Value{Name: in.ValueName}); err != nil {
+			return err
+		}
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, nil); err != nil {
 			return err
 		}

@@ -99,7 +99,7 @@ func addRefusals(tx *registry.Tx, resource, path string, list map[string][]strin
 	if err != nil {
 		return err
 	}
-	name, err := tx.String(of, ValName)
+	name, err := ObjectName(tx, of, resource)
 	if err != nil {
 		return err
 	}

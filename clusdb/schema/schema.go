@@ -267,17 +267,17 @@ func Objects(tx *registry.Tx, c Class) ([]Object, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", c.Container(), err)
 	}
-	name := ValName
-	if c == ClassNode {
-		name = ValNodeName
-	}
 	var list []Object
 	for k, err := range tx.SubKeys(top) {
 		if err != nil {
 			return nil, err
 		}
 		o := Object{ID: k.Name, Key: k.ID}
-		o.Name, err = tx.String(k.ID, name)
+		if c == ClassNode {
+			o.Name, err = tx.String(k.ID, ValNodeName)
+		} else {
+			o.Name, err = ObjectName(tx, k.ID, k.Name)
+		}
 		if err == nil && c == ClassNetwork {
 			o.Role, err = tx.DWord(k.ID, ValRole, RoleInternalAndClient)
 		}

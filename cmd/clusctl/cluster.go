@@ -34,6 +34,9 @@ func (a *app) renameClusterCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
+				if err := client.Clusters.CheckName(args[0]); err != nil {
+					return err
+				}
 				now, _, err := c.ClusterName()
 				fmt.Fprintf(cmd.OutOrStdout(), "would rename cluster %s to %s\n", now, printable.String(args[0]))
 				return err

@@ -29,6 +29,7 @@ type verb struct {
 	anyway     *other                                                   // likewise; it overrides a policy
 	always     bool                                                     // waits even without --wait
 	removes    bool                                                     // the name no longer exists afterwards
+	check      func(class *client.Class, args []string) error           // validates args for --dry-run
 	ask        string                                                   // confirmation prompt, for verbs that interrupt service
 	classes    []*client.Class                                          // classes of args, for completion and --dry-run
 	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run

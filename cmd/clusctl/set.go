@@ -124,6 +124,9 @@ func (a *app) createGroupCommand() *cobra.Command {
 // create creates an object and sets its properties. If the properties are rejected, it deletes the
 // object again. In a dry run it calls check, if not nil, to verify the prerequisites.
 func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, check, do func(c *client.Client) error) error {
+	if err := class.CheckName(args[0]); err != nil {
+		return err
+	}
 	tries, free := 0, false // free: the name was unused before the first attempt
 	return a.run(cmd.Context(), func(c *client.Client) error {
 		if dry {

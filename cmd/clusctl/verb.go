@@ -30,7 +30,8 @@ func method(opnum uint16) ops.Action {
 func renameVerb() verb {
 	return verb{
 		use: "rename NAME NEWNAME", short: "Rename the object", args: []string{"NEWNAME"}, removes: true,
-		do: func(_ *client.Client, o *client.Object, args []string) error { return o.Rename(args[0]) },
+		do:    func(_ *client.Client, o *client.Object, args []string) error { return o.Rename(args[0]) },
+		check: func(class *client.Class, args []string) error { return class.CheckName(args[0]) },
 	}
 }
 
@@ -381,6 +382,11 @@ func whenIdle(do ops.Action, deadline time.Time) ops.Action {
 
 // dryVerb checks that the named objects exist and prints what the verb would do.
 func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error {
+	if v.check != nil {
+		if err := v.check(n.class, args[1:]); err != nil {
+			return err
+		}
+	}
 	return a.run(cmd.Context(), func(c *client.Client) error {
 		return c.With(n.class, args[0], func(o *client.Object) error {
 			for i, class := range v.classes {

@@ -72,7 +72,7 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 		}
 	case schema.ClassGroupSet:
 		s := failover.DefaultSet()
-		s.Name, s.Groups, s.DependsOn = short(b.text(schema.ValName)), b.list(schema.ValGroups), b.list(schema.ValDependsOn)
+		s.Name, s.Groups, s.DependsOn = b.name(o.id), b.list(schema.ValGroups), b.list(schema.ValDependsOn)
 		s.Global = b.dword(schema.ValIsGlobal, 0) != 0
 		s.StartupSetting = b.dword("StartupSetting", s.StartupSetting)
 		s.StartupCount = b.dword("StartupCount", s.StartupCount)
@@ -94,7 +94,7 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 
 func (o *read) readGroup(b valueMap) {
 	g := failover.DefaultGroup()
-	g.Name = short(b.text(schema.ValName))
+	g.Name = b.name(o.id)
 	g.Online = b.dword(schema.ValPersistentState, 0) == 1
 	g.PreferredOwners = numbers(b.list(schema.ValPreferredOwners))
 	g.Priority = b.dword("Priority", g.Priority)
@@ -118,7 +118,7 @@ func (o *read) readGroup(b valueMap) {
 
 func (o *read) readResource(b valueMap) {
 	r := failover.DefaultResource()
-	r.Name, r.Type = short(b.text(schema.ValName)), b.text(schema.ValType)
+	r.Name, r.Type = b.name(o.id), b.text(schema.ValType)
 	r.Core = b.dword(schema.ValFlags, 0)&schema.FlagCore != 0
 	state := b.dword(schema.ValPersistentState, failover.Infinite)
 	r.Online, o.inherits = state == 1, state > 1
@@ -244,6 +244,11 @@ func (b valueMap) text(name string) string {
 		return registry.DecodeSZ(v.Data)
 	}
 	return ""
+}
+
+// name returns the name of the object with the given ID.
+func (b valueMap) name(id string) string {
+	return schema.ShownName(b[strings.ToLower(schema.ValName)], id)
 }
 
 func (b valueMap) list(name string) []string {

@@ -68,7 +68,7 @@ func loadOwn(tx *registry.Tx, id string, around *nodeInfo) (r resmon.Resource, b
 
 // fillResource completes a resource from the values of its key.
 func fillResource(tx *registry.Tx, r *resmon.Resource, b valueMap, around *nodeInfo) (err error) {
-	r.Name, r.Type = b.text(schema.ValName), b.text(schema.ValType)
+	r.Name, r.Type = b.name(r.ID), b.text(schema.ValType)
 	r.PendingTimeout, r.DeadlockTimeout = b.pendingTimeout(), b.milliseconds(schema.ValDeadlockTimeout)
 	r.LooksAlive, r.IsAlive = b.milliseconds(schema.ValLooksAlive), b.milliseconds(schema.ValIsAlive)
 	r.SeparateMonitor = b.dword(schema.ValSeparate, 0) != 0

@@ -87,7 +87,7 @@ func Provider(tx *registry.Tx, id string) (p types.Provider, further [][]string,
 	if err != nil {
 		return p, nil, err
 	}
-	p = types.Provider{ID: id, Name: b.text(schema.ValName), Type: b.text(schema.ValType)}
+	p = types.Provider{ID: id, Name: b.name(id), Type: b.text(schema.ValType)}
 	p.Properties, err = loadProperties(tx, id, p.Type)
 	return p, expression(b.text(schema.ValDependencies)), err
 }
@@ -121,9 +121,11 @@ func networks(tx *registry.Tx, node uint32) ([]types.Network, error) {
 	}
 	var out []types.Network
 	for _, o := range list {
-		n := types.Network{ID: o.ID, Name: o.Name, Role: o.Role}
+		// Properties refer to a network by its stored name, also if that is shown by a substitute.
+		stored, unread := tx.String(o.Key, schema.ValName)
+		n := types.Network{ID: o.ID, Name: stored, Role: o.Role}
 		known, err := schema.SubnetsOf(tx, o.Key)
-		if err != nil {
+		if err = errors.Join(err, unread); err != nil {
 			return nil, err
 		}
 		for _, p := range known {

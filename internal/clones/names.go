@@ -3,15 +3,12 @@
 // explains them.
 package clones
 
-import (
-	"fmt"
-	"regexp"
-)
+import "clusd/internal/api/names"
 
 // Limits on clones.
 const (
 	MaxClones   = 256
-	MaxName     = 64
+	MaxName     = names.MaxClone
 	MaxPromoted = 64
 )
 
@@ -21,16 +18,8 @@ const (
 	RoleProperty = "Clone"
 )
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-
-// CheckName returns an error unless a clone may have the name. Agents put the name into shell
-// commands and patterns without quoting it.
-func CheckName(name string) error {
-	if len(name) > MaxName || !validName.MatchString(name) {
-		return fmt.Errorf(`the name of a clone has at most %d letters, digits, "_", "." and "-", and starts with a letter or digit`, MaxName)
-	}
-	return nil
-}
+// CheckName returns an error unless a clone may have the name.
+func CheckName(name string) error { return names.CheckClone(name) }
 
 // InstanceName returns the name of a clone's instance on a node, and of the instance's group.
 func InstanceName(clone, node string) string { return clone + "-" + node }

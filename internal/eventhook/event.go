@@ -224,7 +224,7 @@ func ofDecision(n names, data []byte) *Event {
 // names looks up the names of objects. An object that no longer exists is named by its ID.
 type names struct{ tx *registry.Tx }
 
-func (n names) value(class, id, value string) string {
+func (n names) of(class, id string) string {
 	if id == "" {
 		return ""
 	}
@@ -232,15 +232,16 @@ func (n names) value(class, id, value string) string {
 	if err != nil {
 		return id
 	}
-	name, _ := n.tx.String(key, value)
+	name, _ := schema.ObjectName(n.tx, key, id)
+	if class == schema.KeyNodes {
+		name, _ = n.tx.String(key, schema.ValNodeName)
+	}
 	return cmp.Or(name, id)
 }
-
-func (n names) of(class, id string) string { return n.value(class, id, schema.ValName) }
 
 func (n names) node(id uint32) string {
 	if id == 0 {
 		return ""
 	}
-	return n.value(schema.KeyNodes, strconv.FormatUint(uint64(id), 10), schema.ValNodeName)
+	return n.of(schema.KeyNodes, strconv.FormatUint(uint64(id), 10))
 }

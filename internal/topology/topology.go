@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"clusd/internal/api/names"
 	"clusd/internal/usertext"
 	"clusd/opnums/win32"
 )
@@ -23,7 +24,6 @@ const (
 	MaxRules      = 512
 	MaxRuleGroups = 64  // groups in one rule
 	MaxDomains    = 256 // sites, racks and chassis
-	MaxName       = 100 // characters
 	MaxText       = 1024
 	MaxEdits      = 2048    // edits in one change
 	MaxBytes      = 4 << 20 // of a change in JSON, or of an XML document
@@ -152,9 +152,8 @@ func printable(text string, limit int) bool {
 }
 
 func checkName(noun, name string) error {
-	if name == "" || name != strings.TrimSpace(name) || strings.Contains(name, `\`) || !printable(name, MaxName) {
-		return refuse(win32.ErrInvalidName,
-			"invalid %s name %.40q: use 1 to %d characters, without backslashes, control characters or outer spaces", noun, name, MaxName)
+	if err := names.CheckTopology(name); err != nil {
+		return refuse(win32.ErrInvalidName, "invalid %s name %s: %v", noun, names.Quote(name), err)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+
+	"clusd/internal/api/names"
 )
 
 var (
@@ -96,6 +98,10 @@ func (u *Users) change(edit func(*usersFile) error) error {
 func (u *Users) Add(name, password string, groups []string) (*Account, error) {
 	if err := checkPassword(password); err != nil {
 		return nil, err
+	}
+	// Stored accounts need to pass only checkName, so that a file of an earlier release still loads.
+	if err := names.Check(name); err != nil && checkName(name) == nil {
+		return nil, fmt.Errorf("user %q: %w", name, err)
 	}
 	err := u.change(func(f *usersFile) error {
 		if _, err := f.find(name); err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/names"
 	"clusd/internal/bulk"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -76,8 +77,8 @@ func (c *checker) object(o *bulk.Object) (values [2][]property.Assignment, err e
 	}
 	if e == nil {
 		e = &entry{name: o.Name, kind: o.Type}
-		if !validName(o.Name) {
-			c.report(o.Ref, "the name is blank")
+		if invalid := names.Check(o.Name); invalid != nil {
+			c.report(o.Ref, "%v", invalid)
 		}
 		if reservedGroupType(o.GroupType) {
 			c.report(o.Ref, "type %d is reserved for the cluster's own groups", o.GroupType)

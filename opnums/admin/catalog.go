@@ -219,7 +219,7 @@ func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry,
 	case schema.ClassNode:
 		e.name, err = tx.String(k.ID, schema.ValNodeName)
 	case schema.ClassGroup, schema.ClassGroupSet, schema.ClassResource, schema.ClassNetwork, schema.ClassNetInterface, schema.ClassAffinityRule:
-		e.name, err = tx.String(k.ID, schema.ValName)
+		err = e.readName(tx)
 	}
 	if err != nil {
 		return e, err
@@ -251,18 +251,27 @@ func invalidateCatalog(tx *registry.Tx, key registry.KeyID, value string) error 
 	if !inCatalog(value) {
 		return nil
 	}
+	class, err := classOfKey(tx, key)
+	if err != nil || class == 0 {
+		return err
+	}
+	return schema.Touch(tx, class)
+}
+
+// classOfKey returns the class whose container is the parent of key, or 0 if there is none.
+func classOfKey(tx *registry.Tx, key registry.KeyID) (schema.Class, error) {
 	info, err := tx.Key(key)
 	if err != nil || key == registry.Root {
-		return err
+		return 0, err
 	}
 	above, err := tx.Key(info.Parent)
 	if err != nil || above.Parent != registry.Root {
-		return err
+		return 0, err
 	}
 	for class := schema.ClassNode; class <= schema.ClassAffinityRule; class++ {
 		if registry.SameName(class.Container(), above.Name) {
-			return schema.Touch(tx, class)
+			return class, nil
 		}
 	}
-	return nil
+	return 0, nil
 }

@@ -22,6 +22,9 @@ type entry struct {
 	members []string // the resource IDs of a group, or the group IDs of a group set
 
 	providers []string // the groups that a group depends on, and perhaps some that it did earlier
+
+	substituted bool   // the stored name is invalid, and name is its substitute
+	storedName  string // if substituted, the stored name up to its first NUL
 }
 
 // catalog is a cached list of the objects of one class, ordered by ID. It is valid while the
@@ -56,6 +59,7 @@ const (
 	roleName
 	roleMember
 	roleProvider
+	roleStoredName
 )
 
 func compareEntries(a, b *entry) int { return registry.CompareNames(a.id, b.id) }
@@ -94,6 +98,9 @@ func (cat *catalog) seal(top registry.KeyInfo, index uint64) {
 // links returns all links to an entry.
 func (e *entry) links() []link {
 	list := []link{{roleID, registry.FoldName(e.id), e}, {roleName, registry.FoldName(e.name), e}}
+	if e.storedName != "" {
+		list = append(list, link{roleStoredName, registry.FoldName(e.storedName), e})
+	}
 	for _, id := range e.members {
 		list = append(list, link{roleMember, registry.FoldName(id), e})
 	}
@@ -143,12 +150,15 @@ func (cat *catalog) follow(r role, text string) (*entry, bool) {
 }
 
 // find returns the object with the given name or ID. Names are tried first; no name can equal
-// another object's ID.
+// another object's ID. An invalid name that an earlier release stored is tried last.
 func (cat *catalog) find(name string) (*entry, bool) {
 	if e, ok := cat.follow(roleName, name); ok {
 		return e, true
 	}
-	return cat.id(name)
+	if e, ok := cat.id(name); ok {
+		return e, true
+	}
+	return cat.follow(roleStoredName, name)
 }
 
 // id returns the object with the given ID.

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"unicode/utf16"
 
@@ -10,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/names"
 	"clusd/opnums/win32"
 )
 
@@ -52,9 +54,6 @@ func readOperational(tx *registry.Tx) (v OperationalVersion, err error) {
 	return v, err
 }
 
-// maxClusterName is the maximum length of a cluster name in UTF-16 units, without the NUL.
-const maxClusterName = 63
-
 // SetName renames the cluster. While the cluster name resource is online, only the case of the name
 // can change, and the result is ERROR_RESOURCE_PROPERTIES_STORED.
 func (s *Session) SetName(name string) error {
@@ -91,14 +90,16 @@ func (s *Session) SetName(name string) error {
 
 // mayNameCluster checks that name is valid as the cluster's name.
 func (s *Session) mayNameCluster(tx *registry.Tx, name string) error {
-	switch {
-	case len(utf16.Encode([]rune(name))) > maxClusterName:
-		return win32.ErrStringTooLong
+	switch invalid := names.CheckHost(name, names.MaxHost); {
+	case len(utf16.Encode([]rune(name))) > names.MaxHost:
+		return fmt.Errorf("%w: %w", win32.ErrStringTooLong, invalid)
+	case invalid != nil:
+		return invalidName(invalid)
 	case !s.validNetworkName(name):
-		return win32.ErrInvalidName
+		return invalidName(errors.New("its first 15 characters are not a NetBIOS name: add a letter to them"))
 	}
 	if _, err := s.lookup(tx, schema.ClassNode, name); !errors.Is(err, win32.ErrClusterNodeNotFound) {
-		return cmp.Or(err, error(win32.ErrInvalidName))
+		return cmp.Or(err, invalidName(errors.New("a node has this name: choose another one")))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/names"
 	"clusd/internal/fencing/stonith"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -74,6 +75,7 @@ func (x *controlOp) properties() (*property.Object, error) {
 func (s *Session) propertiesOf(tx *registry.Tx, class schema.Class, e *entry) (*property.Object, error) {
 	name := property.ClassName(class)
 	p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: s.schemas.Common(name), Computed: s.computedOf(tx, class, e)}
+	showName(p, e)
 	if e.key == 0 { // a planned object has only its type
 		p.Computed = func(name string) ([]byte, bool, error) { return registry.EncodeSZ(e.kind), name == schema.ValType, nil }
 	}
@@ -336,6 +338,8 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 			list[i].Data = nil
 		case x.class == schema.ClassResource && a.Name == failover.ValueRepeatRetry:
 			err = x.checkRepeatRetry(a.Data)
+		case x.class == schema.ClassResourceType && a.Name == schema.ValName:
+			err = checkDisplayName(names.Decode(a.Data))
 		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal && x.planned == nil: // bulk.Check validates the whole start order
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == schema.ClassNetwork && a.Name == schema.ValRole && a.Data != nil:

@@ -27,8 +27,8 @@ func (s *Session) AddDisk(req disks.AddRequest) (resource Object, name string, e
 	if err = s.requireAll(); err != nil {
 		return Object{}, "", err
 	}
-	if req.Name != "" && !validName(req.Name) {
-		return Object{}, "", win32.ErrInvalidName
+	if err = checkName(req.Name); err != nil && req.Name != "" {
+		return Object{}, "", err
 	}
 	d, err := s.availableDisk(req.Disk)
 	if err != nil {

@@ -68,8 +68,8 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 	if reservedGroupType(groupType) {
 		return Object{}, win32.ErrInvalidParameter
 	}
-	if !validName(name) {
-		return Object{}, win32.ErrInvalidName
+	if err := checkName(name); err != nil {
+		return Object{}, err
 	}
 	id := schema.NewID()
 	return s.create(func(tx *registry.Tx) (Object, error) {

@@ -35,8 +35,8 @@ func (s *Session) CreateGroupSet(name string) (Object, error) {
 	if err := s.requireAll(); err != nil {
 		return Object{}, err
 	}
-	if !validName(name) {
-		return Object{}, win32.ErrInvalidName
+	if err := checkName(name); err != nil {
+		return Object{}, err
 	}
 	id := schema.NewID()
 	return s.create(func(tx *registry.Tx) (Object, error) {

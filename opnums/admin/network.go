@@ -44,7 +44,11 @@ func (s *Session) NetworkMetrics(names []string) (map[string]uint32, error) {
 // renameNetworkReferences updates the private properties of resources and resource types that refer
 // to a renamed network. With the old name, an address could not come online again, and a name would
 // be registered on an excluded network.
-func (s *Session) renameNetworkReferences(tx *registry.Tx, from, to string) error {
+func (s *Session) renameNetworkReferences(tx *registry.Tx, network *entry, to string) error {
+	from := []string{network.name}
+	if network.storedName != "" {
+		from = append(from, network.storedName)
+	}
 	var lists []*catalog
 	for _, class := range []schema.Class{schema.ClassResource, schema.ClassResourceType} { // catalogs must be read before the first write
 		cat, err := s.catalog(tx, class)
@@ -69,16 +73,16 @@ func (s *Session) renameNetworkReferences(tx *registry.Tx, from, to string) erro
 	return nil
 }
 
-// renameWithin replaces a name in a private property. The property is a single name, a list of
-// strings, or names separated by semicolons or commas.
-func renameWithin(tx *registry.Tx, object registry.KeyID, prop, from, to string) error {
+// renameWithin replaces the names from in a private property. The property is a single name, a list
+// of strings, or names separated by semicolons or commas.
+func renameWithin(tx *registry.Tx, object registry.KeyID, prop string, from []string, to string) error {
 	key, err := tx.OpenKey(object, schema.KeyParameters)
 	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
 	follow := func(list []string) []string {
 		for i, name := range list {
-			if registry.SameName(strings.TrimSpace(name), from) {
+			if contains(from, name) || contains(from, strings.TrimSpace(name)) {
 				list[i] = to
 			}
 		}

@@ -148,9 +148,6 @@ func (s *Session) lookup(tx *registry.Tx, class schema.Class, name string) (*ent
 	return nil, MissingStatus(class).Unknown
 }
 
-// validName reports whether name is valid for an object ([MS-CMRP] 3.1.1.1.4).
-func validName(name string) bool { return strings.Trim(name, " \t\r\n") != "" }
-
 // Rename renames a group, a resource or a network. The name must not match the name or ID of
 // another object of the class.
 func (s *Session) Rename(o Object, name string) error {
@@ -160,8 +157,8 @@ func (s *Session) Rename(o Object, name string) error {
 	if err := requireClass(o, schema.ClassGroup, schema.ClassResource, schema.ClassNetwork); err != nil {
 		return err
 	}
-	if !validName(name) {
-		return win32.ErrInvalidName
+	if err := checkName(name); err != nil {
+		return err
 	}
 	return s.Update(func(tx *registry.Tx) error {
 		e, err := s.entry(tx, o)
@@ -177,7 +174,7 @@ func (s *Session) Rename(o Object, name string) error {
 			return win32.ErrAlreadyExists
 		}
 		if class == schema.ClassNetwork {
-			if err := s.renameNetworkReferences(tx, e.name, name); err != nil {
+			if err := s.renameNetworkReferences(tx, e, name); err != nil {
 				return err
 			}
 		}

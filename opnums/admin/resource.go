@@ -22,8 +22,8 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 	if flags&^separateMonitor != 0 {
 		return Object{}, win32.ErrInvalidParameter
 	}
-	if !validName(name) {
-		return Object{}, win32.ErrInvalidName
+	if err := checkName(name); err != nil {
+		return Object{}, err
 	}
 	id := schema.NewID()
 	// Checked outside the update, which would otherwise conflict with each resource that comes

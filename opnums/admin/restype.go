@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/names"
 	"clusd/opnums/win32"
 )
 
@@ -109,8 +111,8 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 	if err := s.requireAll(); err != nil {
 		return err
 	}
-	if !validName(t.Name) {
-		return win32.ErrInvalidName
+	if err := cmp.Or(invalidName(names.CheckKey(t.Name)), checkDisplayName(t.DisplayName)); err != nil {
+		return err
 	}
 	return s.Update(func(tx *registry.Tx) error {
 		types, err := s.catalog(tx, schema.ClassResourceType)
@@ -119,9 +121,6 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 		}
 		if _, ok := types.find(t.Name); ok {
 			return win32.ErrAlreadyExists
-		}
-		if strings.Contains(t.Name, `\`) {
-			return win32.ErrInvalidName
 		}
 		o, err := createObject(tx, schema.ClassResourceType, t.Name, t.DisplayName)
 		if err != nil {

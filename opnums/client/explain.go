@@ -24,7 +24,7 @@ var explanations = map[win32.Status]explained{
 	win32.ErrInvalidTargetHandle:             {"the destination key is not valid", "list keys with: clusctl reg ls"},
 	win32.ErrCallNotImplemented:              {"this protocol version does not have the method", "use a newer protocol version"},
 	win32.ErrInsufficientBuffer:              {"the response does not fit in the buffer", "request less data at a time"},
-	win32.ErrInvalidName:                     {"the name is not allowed", "choose one without \\ / : * ? \" < > |; a cluster has 1 to 15 letters, digits and hyphens"},
+	win32.ErrInvalidName:                     {"the name is not allowed", "use 1 to 255 characters, none of them a control character; a cluster's name has only letters, digits and hyphens, and is not that of a node"},
 	win32.ErrDirNotEmpty:                     {"it is not empty", "delete its contents first; for a group, use clusctl group rm --resources"},
 	win32.ErrBusy:                            {"too many concurrent changes", "try again"},
 	win32.ErrAlreadyExists:                   {"it already exists", "choose another name, or change the existing object"},

@@ -10,12 +10,15 @@ import (
 
 // CreateGroupSet creates an empty group set.
 func (c *Client) CreateGroupSet(name string) error {
+	if err := GroupSets.CheckName(name); err != nil {
+		return err
+	}
 	out, err := call[createOut](c, GroupSets.create, &nameIn{name})
 	if err != nil {
 		return fmt.Errorf("group set %q: %w", name, err)
 	}
-	_, err = call[closeOut](c, GroupSets.close, &handleIn{out.Handle})
-	return err
+	c.release(GroupSets, out.Handle)
+	return nil
 }
 
 // Groups lists the members of a group set.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"clusd/msrpc/ndr"
@@ -133,6 +134,9 @@ func (k *Key) Modified() (time.Time, error) {
 // Set sets a value.
 func (k *Key) Set(v Value) error {
 	_, err := call[wire.Result](k.c, 32, &wire.SetValueIn{Key: k.h, ValueName: v.Name, Type: v.Type, Data: v.Data, DataSize: uint32(len(v.Data))})
+	if strings.EqualFold(v.Name, "Name") {
+		return explainNameValue(err, v.Data)
+	}
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -88,6 +89,9 @@ const GetResourceType = 0x2d
 
 // CreateGroup creates a group. A kind other than 0 is its CLUSGROUP_TYPE.
 func (c *Client) CreateGroup(name string, kind uint32) (err error) {
+	if err = Groups.CheckName(name); err != nil {
+		return err
+	}
 	var out *createOut
 	if kind == 0 {
 		out, err = call[createOut](c, Groups.create, &nameIn{name})
@@ -109,6 +113,9 @@ func (c *Client) release(class *Class, h ndr.Handle) {
 
 // CreateResource creates a resource of type kind in a group.
 func (c *Client) CreateResource(group, name, kind string) error {
+	if err := Resources.CheckName(name); err != nil {
+		return err
+	}
 	return c.With(Groups, group, func(g *Object) error {
 		out, err := call[wire.CreateResourceOut](c, 9, &wire.CreateResourceIn{Group: wire.HGroup(g.h), ResourceName: name, ResourceType: kind})
 		if err != nil {
@@ -255,6 +262,9 @@ func (o *Object) Evict() error {
 // RenameCluster renames the cluster.
 func (c *Client) RenameCluster(name string) error {
 	_, err := call[wire.Result](c, 2, &wire.SetClusterNameIn{NewClusterName: name})
+	if invalid := Clusters.CheckName(name); invalid != nil && errors.Is(err, win32.ErrInvalidName) { // other servers allow more
+		return invalid
+	}
 	return err
 }
 

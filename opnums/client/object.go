@@ -275,6 +275,9 @@ func (o *Object) ID() (string, error) {
 
 // Rename renames the object.
 func (o *Object) Rename(name string) error {
+	if err := o.Class.CheckName(name); err != nil {
+		return err
+	}
 	_, err := call[wire.Result](o.c, o.Class.rename, &renameIn{o.h, name})
 	return err
 }

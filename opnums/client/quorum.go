@@ -3,6 +3,7 @@ package client
 import (
 	"encoding/binary"
 
+	"clusd/internal/api/names"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
@@ -58,6 +59,12 @@ func (c *Client) Shutdown() error {
 // CreateType creates a resource type whose handler is library. The poll intervals are in
 // milliseconds.
 func (c *Client) CreateType(name, display, library string, looksAlive, isAlive uint32) error {
+	if err := Types.CheckName(name); err != nil {
+		return err
+	}
+	if cause := names.Check(display); cause != nil && display != "" {
+		return invalidName("display", display, cause)
+	}
 	_, err := call[wire.Result](c, 26, &wire.CreateResourceTypeIn{TypeName: name, DisplayName: display, DLLName: library, LooksAlive: looksAlive, IsAlive: isAlive})
 	return err
 }

@@ -184,9 +184,11 @@ func (r *Reader) member(o admin.Named, groupID, group string) Resource {
 func (r *Reader) ResourceType(o admin.Named) ResourceType {
 	hosts, err := r.session.EnumOfType(o.ID, admin.EnumHosts)
 	r.check(err)
+	shown, err := schema.ObjectName(r.tx, o.Key, o.ID)
+	r.check(err)
 	return ResourceType{
 		Available: len(hosts.Items) > 0,
-		ID:        o.ID, Name: o.ID, DisplayName: cmp.Or(r.text(o.Key, schema.ValName), o.ID), Description: r.text(o.Key, schema.ValDescription),
+		ID:        o.ID, Name: o.ID, DisplayName: cmp.Or(shown, o.ID), Description: r.text(o.Key, schema.ValDescription),
 	}
 }
 

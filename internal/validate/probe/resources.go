@@ -51,7 +51,7 @@ func (r *resource) load(tx *registry.Tx) error {
 		return err
 	}
 	var errs [4]error
-	r.name, errs[0] = tx.String(key, schema.ValName)
+	r.name, errs[0] = schema.ObjectName(tx, key, r.id)
 	r.kind, errs[1] = tx.String(key, schema.ValType)
 	r.owners, errs[2] = tx.Strings(key, schema.ValPossibleOwners)
 	r.checkpoints, _, errs[3] = schema.Checkpoints(tx, r.id)

@@ -133,8 +133,8 @@ func (n *node) export(t *testing.T) (text string) {
 const everything = `
 groups:
 - {name: "A {1}]", type: 111, properties: {Priority: 1000, "x:list": "a,b"}, preferredOwners: [NODE1], dependsOn: [B], dependsOnSet: T, state: offline, resources: [
-    {name: "a\e]", type: Generic Application, properties: {"CommandLine:string": /bin/a, RestartDelay: 10}, checkpoints: [/a, /b]},
-    {name: b, type: Generic Service, dependsOn: [["a\e]", c], d]}, {name: c, type: Generic Service}, {name: d, type: Generic Service}]}
+    {name: "a]", type: Generic Application, properties: {"CommandLine:string": /bin/a, RestartDelay: 10}, checkpoints: [/a, /b]},
+    {name: b, type: Generic Service, dependsOn: [["a]", c], d]}, {name: c, type: Generic Service}, {name: d, type: Generic Service}]}
 - {name: B, state: offline}
 - {name: C, state: offline}
 groupSets:
@@ -169,7 +169,7 @@ groupSets: [{name: T, dependsOn: [S], properties: {IsGlobal: 0}}, {name: S, depe
 		"groups: [{name: B, type: 111}]":                              "its type is 9999, not 111",
 		"groups: [{name: B, properties: {Priority: 1, priority: 2}}]": "property Priority is set twice",
 
-		"groups: [{name: B, resources: [{name: e, type: Generic Service, checkpoints: [/a/b]}]}]": `overlaps "/a" of resource "a\x1b]"`,
+		"groups: [{name: B, resources: [{name: e, type: Generic Service, checkpoints: [/a/b]}]}]": `overlaps "/a" of resource "a]"`,
 		"groups: [{name: B, resources: [{name: e, type: Generic Service, dependsOn: [c]}]}]":      `group "B" has no such resource`,
 		"groups: [{name: B, properties: {Password:dword: hunter2}}]":                              "Password takes a value of type dword",
 	} {

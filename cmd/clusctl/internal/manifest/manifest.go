@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/names"
 	"clusd/internal/usertext"
 	"clusd/internal/yamltext"
 )
@@ -115,7 +116,7 @@ func (p *problems) add(file string, line int, format string, args ...any) {
 
 // of adds a problem of a declared object.
 func (p *problems) of(o *object, format string, args ...any) {
-	p.add(o.file, o.line, "%s %q: %s", o.noun, o.Name, fmt.Sprintf(format, args...))
+	p.add(o.file, o.line, "%s %s: %s", o.noun, names.Quote(o.Name), fmt.Sprintf(format, args...))
 }
 
 // err returns an error with one line for each problem, or nil.
@@ -165,9 +166,11 @@ func (m *Manifest) check(p *problems) {
 	first := map[[2]string]*object{}
 	declare := func(o *object) {
 		key := [2]string{o.noun, fold(o.Name)}
-		switch other := first[key]; {
+		switch other, invalid := first[key], names.Check(o.Name); {
 		case strings.TrimSpace(o.Name) == "":
 			p.add(o.file, o.line, "%s has no name", withArticle(o.noun))
+		case invalid != nil:
+			p.of(o, "%v", invalid)
 		case other != nil:
 			p.of(o, "it is already declared at %s:%d, and names are unique in a cluster", other.file, other.line)
 		default:

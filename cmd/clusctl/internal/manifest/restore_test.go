@@ -149,7 +149,7 @@ groupSets: [{name: U, groups: ["A {1}]", B]}]`)
 ~ group set "S" groups: B -> (none)
 + group set "U"
 ~ resource "b" checkpoints: (none) -> /c
-~ resource "b" dependsOn: ([a`+"\x1b"+`]] or [c]) and [d] -> (none)
+~ resource "b" dependsOn: ([a]] or [c]) and [d] -> (none)
 ~ resource "c" dependsOn: (none) -> [new]
 ~ resource "c" ServiceName: (default) -> x
 ~ resource "d" group: A {1}] -> C
@@ -173,7 +173,7 @@ func TestRestoreRecreatesObjectsOffline(t *testing.T) {
 	n.set(t, client.Resources, "b", "PersistentState=1")
 	saved := n.backUp(t)
 	n.apply(t, `{groups: [{name: "A {1}]", dependsOn: [], dependsOnSet: ""}], groupSets: [{name: S, dependsOn: []}]}`)
-	n.remove(t, client.Resources, "b", "a\x1b]", "c", "d", "name", "other")
+	n.remove(t, client.Resources, "b", "a]", "c", "d", "name", "other")
 	n.remove(t, client.Groups, "A {1}]", "B", "Größe")
 	n.remove(t, client.GroupSets, "S", "T")
 
@@ -182,7 +182,7 @@ func TestRestoreRecreatesObjectsOffline(t *testing.T) {
 			`the backup has no group "b c"`:         {Groups: []string{"B", "b c"}},
 			`the backup has no resource "Größe"`:    {Resources: []string{"Größe"}},
 			`group "A {1}]": there is no group "B"`: {Groups: []string{"A {1}]"}},
-			`resource "b": it depends on "c"`:       {Resources: []string{"b", "a\x1b]"}},
+			`resource "b": it depends on "c"`:       {Resources: []string{"b", "a]"}},
 		} {
 			if _, _, err := saved.PlanRestore(c, selection); err == nil || !strings.HasPrefix(err.Error(), want) {
 				t.Errorf("got %v, want %s", err, want)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/clusdb/regf"
+	"clusd/internal/api/names"
 	"clusd/internal/bulk"
 	"clusd/internal/clones"
 	"clusd/internal/topology"
@@ -227,14 +228,14 @@ func (k *objectKey) noteKey(parent string, sub *regf.Key) {
 	}
 }
 
-// container lists the objects below a key. It skips those without a name of their own.
+// container lists the objects below a key. It skips those without a name of their own. An invalid
+// name gets the substitute that a running cluster shows.
 func (r *registryReader) container(parent *regf.Key, class bulk.Class, nameValue string) container {
-	const maxNameBytes = 16 << 10 // a longer name would make each reference to it costly
 	c, taken := container{byID: map[string]*objectKey{}}, map[string]bool{}
 	for _, key := range parent.SubKeys {
 		k := r.open(key, bulk.Ref{Class: class, Name: key.Name})
-		switch name := k.text(nameValue); {
-		case strings.TrimSpace(name) == "", len(name) > maxNameBytes:
+		switch name := names.Shown(k.take(nameValue, proplist.SyntaxSZ), key.Name); {
+		case name == "":
 			k.notef("left out, because it has no valid name")
 		case taken[fold(name)]:
 			k.notef("left out, because another %s has its name %q", class, name)

@@ -95,6 +95,18 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestInvalidNamesAreLeftOut(t *testing.T) {
+	const agent = ` class="ocf" provider="heartbeat" type="Dummy"/>`
+	m, notes, err := Convert([]byte(`<cib><configuration><resources><primitive id="good"` + agent + `<primitive id="a&#10;b"` + agent +
+		`<group id="` + strings.Repeat("g", 300) + `"><primitive id="inside"` + agent + `</group></resources></configuration></cib>`))
+	if err != nil || len(m.Groups) != 1 || m.Groups[0].Name != "good" {
+		t.Fatalf("got %+v, %v", m, err)
+	}
+	if text := fmt.Sprint(notes); !strings.Contains(text, "contains a line break") || !strings.Contains(text, "has 300 characters") {
+		t.Errorf("the notes are %s", text)
+	}
+}
+
 func FuzzConvert(f *testing.F) {
 	f.Add(sample(f))
 	f.Add(bytes.ReplaceAll(sample(f), []byte(` id="c`), []byte(` id-ref="c`)))

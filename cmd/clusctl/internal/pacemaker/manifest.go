@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"clusd/internal/api/names"
 )
 
 // Manifest has the keys of docs/manifest.md that a conversion writes.
@@ -146,6 +148,8 @@ func (c *converter) declareRules() (rules []Rule) {
 		case p.score == 0 || len(r.Groups) == 1:
 		case len(rules) == maxRules || len(r.Groups) > maxGroups || r.Name == "":
 			c.lose(p.from, "a cluster has up to %d rules, each with a name and up to %d groups", maxRules, maxGroups)
+		case names.CheckTopology(r.Name) != nil:
+			c.lose(p.from, "%v", names.CheckTopology(r.Name))
 		default:
 			if p.score < 0 {
 				r.Type = "DifferentNode"

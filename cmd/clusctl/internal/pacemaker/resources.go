@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/clones"
 )
 
@@ -72,6 +73,10 @@ func (c *converter) resources(section *element) {
 }
 
 func (c *converter) addGroup(e *element, primitives []*element, parent ...*element) {
+	if err := names.Check(e.peek("id")); err != nil && parent != nil {
+		c.lose(e, "%v", err)
+		return
+	}
 	g, meta := &group{name: e.peek("id"), scores: scores{}}, c.settingsOf("meta_attributes", parent...)
 	meta.accept("collocated", yes...)
 	ordered := !oneOf(meta.take("ordered"), no...)
@@ -165,6 +170,10 @@ func (c *converter) primitive(e *element, parents ...*element) (*resource, setti
 	r := &resource{Resource: Resource{Name: e.peek("id"), Properties: properties{}}}
 	if r.Name == "" || c.names[strings.ToLower(r.Name)] {
 		c.lose(e, "its name is not unique in clusd, which ignores case")
+		return nil, nil
+	}
+	if err := names.Check(r.Name); err != nil {
+		c.lose(e, "%v", err)
 		return nil, nil
 	}
 	if !c.setType(r, e, owners[len(owners)-1]) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/internal/api/names"
 	"clusd/internal/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
@@ -183,21 +184,7 @@ const (
 
 // ValidName reports whether s is a valid node or cluster name: a DNS label that is also a NetBIOS
 // name, as Windows clients expect.
-func ValidName(s string) bool {
-	if s == "" || len(s) > 15 || s[0] == '-' || s[len(s)-1] == '-' {
-		return false
-	}
-	letters := false
-	for _, r := range s {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r == '-':
-			letters = true
-		case r < '0' || r > '9':
-			return false
-		}
-	}
-	return letters
-}
+func ValidName(s string) bool { return names.CheckHost(s, names.MaxNetBIOS) == nil }
 
 func setPort(port *uint16, v string) bool {
 	n, err := strconv.ParseUint(v, 10, 16)

@@ -265,7 +265,7 @@ func (e *eviction) waitingFor() string {
 				continue
 			}
 			key, keyErr := tx.OpenKey(registry.Root, schema.KeyGroups+`\`+live.Group)
-			name, nameErr := tx.String(key, schema.ValName)
+			name, nameErr := schema.ObjectName(tx, key, live.Group)
 			if keyErr == nil && nameErr == nil && !slices.Contains(groups, name) {
 				groups = append(groups, name)
 			}
