@@ -68,8 +68,8 @@ func TestMachinesAreVisible(t *testing.T) {
 	}
 }
 
-// The procedure for forced quorum shows only commands that a test runs on real nodes, and shows
-// --force-quorum only for the chosen node.
+// The procedure for forced quorum names its machines in a safe order, and shows --force-quorum only
+// for the chosen node.
 func TestForcedQuorumOrder(t *testing.T) {
 	steps, err := Read("../../docs/cluster.md")
 	if err != nil {

@@ -35,6 +35,8 @@ func TestDocuments(t *testing.T) {
 	followPage(t, all, "quorum.md")
 	followPage(t, all, "cluster.md")
 
+	all["NODE3"].lose(t)
+	all["WITNESS"].lose(t)
 	replacements := map[string]*machine{"NEW1": all["NODE1"], "NEW2": all["NODE2"]}
 	for _, m := range replacements {
 		m.replace(t)
