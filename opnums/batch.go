@@ -141,6 +141,9 @@ func (p *batchCursor) mayWrite(cmd *BatchCommand) error {
 	if cmd.Type == BatchSetValue {
 		v.Type, v.Data = registry.ValueType(cmd.ValueType), cmd.Data
 	}
+	if err := admin.CheckHeartbeatWrite(p.tx, p.id, v); err != nil {
+		return err
+	}
 	return p.names.Check(&p.c.session, p.tx, p.id, v)
 }
 

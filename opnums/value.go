@@ -36,6 +36,9 @@ func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 		if err := new(admin.NameWrites).Check(&c.session, tx, k.id, v); err != nil {
 			return err
 		}
+		if err := admin.CheckHeartbeatWrite(tx, k.id, v); err != nil {
+			return err
+		}
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, in.Data); err != nil {
 			return err
 		}
@@ -50,7 +53,11 @@ func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error 
 		return err
 	}
 	return c.update(func(tx *registry.Tx) error {
-		if err := new(admin.NameWrites).Check(&c.session, tx, k.id, registry.Value{Name: in.ValueName}); err != nil {
+		v := registry.Value{Name: in.ValueName}
+		if err := new(admin.NameWrites).Check(&c.session, tx, k.id, v); err != nil {
+			return err
+		}
+		if err := admin.CheckHeartbeatWrite(tx, k.id, v); err != nil {
 			return err
 		}
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, nil); err != nil {

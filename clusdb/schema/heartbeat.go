@@ -28,6 +28,7 @@ type Heartbeat struct {
 }
 
 // DefaultHeartbeat returns the values that apply if the database has none: the profile "fast".
+// All releases read a missing value in this way. New clusters and resets get timing.Default.
 func DefaultHeartbeat() Heartbeat {
 	return Heartbeat{uint32(registry.DefaultDelay / time.Millisecond), registry.DefaultThreshold, 1000, registry.DefaultThreshold}
 }

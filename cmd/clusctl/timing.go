@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,11 +14,7 @@ import (
 
 // clusterTiming describes the heartbeat settings in force.
 type clusterTiming struct {
-	Profile     string  `json:"profile"`
-	CrossSubnet bool    `json:"crossSubnet"` // the cross-subnet pair sets the lease
-	Lease       float64 `json:"leaseSeconds"`
-	Silence     float64 `json:"silenceSeconds"`
-	Takeover    float64 `json:"takeoverSeconds"`
+	timing.Effect
 
 	values timing.Values
 }
@@ -29,20 +24,6 @@ func (t *clusterTiming) String() string {
 	return fmt.Sprintf("timing %s: a node may be silent for %g s, a dead node is replaced within %g s", t.Profile, t.Silence, t.Takeover)
 }
 
-type timingProperty struct {
-	name  string
-	value *uint32
-}
-
-func timingProperties(v *timing.Values) []timingProperty {
-	return []timingProperty{
-		{"SameSubnetDelay", &v.SameSubnetDelay},
-		{"SameSubnetThreshold", &v.SameSubnetThreshold},
-		{"CrossSubnetDelay", &v.CrossSubnetDelay},
-		{"CrossSubnetThreshold", &v.CrossSubnetThreshold},
-	}
-}
-
 // readTiming reads the heartbeat settings of the cluster.
 func readTiming(c *client.Client) (*clusterTiming, error) {
 	have, err := c.Cluster().Properties()
@@ -50,32 +31,28 @@ func readTiming(c *client.Client) (*clusterTiming, error) {
 		return nil, err
 	}
 	var v timing.Values
-	for _, p := range timingProperties(&v) {
+	for _, p := range v.Properties() {
 		var n uint64
-		if n, err = strconv.ParseUint(ops.ValueOf(have, p.name), 10, 32); err != nil {
-			return nil, fmt.Errorf("read cluster property %s: %w", p.name, err)
+		if n, err = strconv.ParseUint(ops.ValueOf(have, p.Name), 10, 32); err != nil {
+			return nil, fmt.Errorf("read cluster property %s: %w", p.Name, err)
 		}
-		*p.value = uint32(n)
+		*p.Value = uint32(n)
 	}
 	near, err := v.Constants(false)
 	if err != nil {
 		return nil, err
 	}
-	used := near
+	cross := false
 	if far, farErr := v.Constants(true); farErr != nil || far != near {
-		cross, err := crossesSubnets(c)
-		if err == nil {
-			used, err = v.Constants(cross)
-		}
-		if err != nil {
+		if cross, err = crossesSubnets(c); err != nil {
 			return nil, err
 		}
 	}
-	seconds := func(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }
-	return &clusterTiming{
-		Profile: v.Name(), CrossSubnet: used != near, values: v,
-		Lease: seconds(used.Length), Silence: seconds(timing.Silence(used)), Takeover: seconds(timing.Takeover(used)),
-	}, nil
+	effect, err := v.Effect(cross)
+	if err != nil {
+		return nil, err
+	}
+	return &clusterTiming{effect, v}, nil
 }
 
 // crossesSubnets reports whether two nodes share no network.
@@ -94,8 +71,8 @@ func crossesSubnets(c *client.Client) (bool, error) {
 func (t *clusterTiming) document() *document {
 	return &document{t, t.Profile, func(s *screen, _ bool) {
 		fmt.Fprintln(s, t)
-		for _, p := range timingProperties(&t.values) {
-			fmt.Fprintf(s, "%s=%d ", p.name, *p.value)
+		for _, p := range t.values.Properties() {
+			fmt.Fprintf(s, "%s=%d ", p.Name, *p.Value)
 		}
 		fmt.Fprintf(s, "(lease %g s)\n", t.Lease)
 		if t.CrossSubnet {
@@ -111,8 +88,8 @@ func timingSettings(profile string) ([]string, error) {
 		return nil, exit.Usagef("timing profile %s", err)
 	}
 	var settings []string
-	for _, p := range timingProperties(&v) {
-		settings = append(settings, fmt.Sprintf("%s=%d", p.name, *p.value))
+	for _, p := range v.Properties() {
+		settings = append(settings, fmt.Sprintf("%s=%d", p.Name, *p.Value))
 	}
 	return settings, nil
 }

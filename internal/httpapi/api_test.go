@@ -288,6 +288,7 @@ func TestBadInput(t *testing.T) {
 		{400, properties, `{"common":{"Description":"a\u0000b"}}`, "NUL"},
 		{400, properties, `{"common":{"Name":"x"}}`, "read-only"},
 		{400, properties, `{}`, "either common or private"},
+		{400, "PATCH /cluster/properties", `{"common":{"SameSubnetThreshold":"default"}}`, "would shorten the lease from 1m0s to 38s"},
 		{400, "PUT /cluster/maintenance", `{}`, "enabled"},
 		{400, "POST /whatif", `{"event":"drain"}`, "needs the field node"},
 	} {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -389,45 +388,6 @@ func (x *controlOp) applyClusterName(list []property.Assignment) error {
 		return err
 	}
 	return nameCluster(x.tx, r, name)
-}
-
-// checkHeartbeat rejects heartbeat properties that would violate the timing constraints of the
-// leases. Values within the documented ranges cannot do that, unless a client wrote another of the
-// values directly to the registry.
-func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
-	h, err := schema.ReadHeartbeat(x.tx)
-	if err != nil {
-		return err
-	}
-	def := schema.DefaultHeartbeat()
-	changed := false
-	for _, p := range []struct {
-		name   string
-		to     *uint32
-		absent uint32
-	}{
-		{schema.ValSameSubnetDelay, &h.SameSubnetDelay, def.SameSubnetDelay},
-		{schema.ValSameSubnetThreshold, &h.SameSubnetThreshold, def.SameSubnetThreshold},
-		{schema.ValCrossSubnetDelay, &h.CrossSubnetDelay, def.CrossSubnetDelay},
-		{schema.ValCrossSubnetThreshold, &h.CrossSubnetThreshold, def.CrossSubnetThreshold},
-	} {
-		for _, a := range list {
-			if a.Name != p.name {
-				continue
-			}
-			changed, *p.to = true, p.absent
-			if len(a.Data) == 4 {
-				*p.to = binary.LittleEndian.Uint32(a.Data)
-			}
-		}
-	}
-	if !changed {
-		return nil
-	}
-	if h.Check() == nil {
-		return checkWitnessTiming(x.tx, h)
-	}
-	return errors.Join(win32.ErrInvalidParameter, h.Check()) // the client gets the status, the log gets the constraint
 }
 
 // validateWithType asks the resource's type to validate the private properties as they would be

@@ -277,7 +277,7 @@ func (*mirror) propertyOf(s *property.Schema, v registry.Value, set, private boo
 	}
 	name, syntax, def := v.Name, proplist.SyntaxBinary, []byte(nil)
 	if known {
-		name, syntax, def = row.Name, row.Syntax, row.Default
+		name, syntax, def = row.Name, row.Syntax, row.Unstored()
 	} else if own, ok := property.SyntaxOf(v); ok {
 		syntax = own
 	}

@@ -193,7 +193,7 @@ func (p *Object) value(r *Definition, stored ...values) ([]byte, error) {
 			return data, nil
 		}
 	}
-	return r.Default, nil
+	return r.Unstored(), nil
 }
 
 // Normalize returns a stored value as clients see it. It returns false if the value does not match

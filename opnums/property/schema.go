@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/timing"
 	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"
 )
@@ -61,6 +62,15 @@ type Definition struct {
 	Min, Max uint64
 	least    string // the property that holds the minimum; if empty, Min applies
 	Default  []byte // encoded as in a property list; nil if there is none
+	unstored []byte // the value while none is stored, if that is not Default
+}
+
+// Unstored returns the value that the property has while none is stored, or nil.
+func (r *Definition) Unstored() []byte {
+	if r.unstored != nil {
+		return r.unstored
+	}
+	return r.Default
 }
 
 // Schema defines the common properties of a class, or the private properties of a resource type.
@@ -123,6 +133,15 @@ func Load() (Schemas, error) {
 		s.byName[p.folded] = len(s.Rows)
 		s.byName[registry.FoldName(p.value)] = len(s.Rows)
 		s.Rows = append(s.Rows, p)
+	}
+	// A cluster with the profile fast stores no heartbeat properties.
+	fast := timing.Values(schema.DefaultHeartbeat())
+	for _, p := range fast.Properties() {
+		row, ok := all.Common(ClassName(0)).Find(p.Name)
+		if !ok {
+			return nil, fmt.Errorf("properties: the cluster has no row for %s", p.Name)
+		}
+		row.unstored = registry.EncodeDWord(*p.Value)
 	}
 	return all, nil
 }

@@ -129,7 +129,7 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 		all[bulk.Ref{Class: class, Name: fold(name)}] = &settings{name, fields, properties}
 	}
 	sorted := func(names []string) string { return strings.Join(slices.Sorted(slices.Values(names)), ", ") }
-	add(classCluster, "", nil, configured(c.properties, clusterScope, scope{}))
+	add(classCluster, "", nil, clusterSettings(c.properties))
 	for _, node := range c.nodes {
 		add("node", node, nil, configured(nil, scope{}, scope{}))
 	}

@@ -277,7 +277,7 @@ func (r *restorer) declareSets(restored map[string]bool) {
 
 // clusterProperties returns the step that restores the cluster's properties, if any differ.
 func (r *restorer) clusterProperties() []Step {
-	saved, have := configured(r.saved.properties, clusterScope, scope{}), configured(r.now.properties, clusterScope, scope{})
+	saved, have := clusterSettings(r.saved.properties), clusterSettings(r.now.properties)
 	all := maps.Clone(have)
 	maps.Copy(all, saved)
 	var list []bulk.Property
