@@ -61,8 +61,8 @@ export function CreateRoleDialog() {
       )}
       <TextField
         label="IP address"
-        help="Optional. Clients use this address, which moves with the role."
-        placeholder="192.0.2.80/24"
+        help="Optional. An unused address for clients, which moves with the role."
+        placeholder="ADDRESS/PREFIX"
         value={address}
       />
       <details>
