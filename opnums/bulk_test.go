@@ -22,7 +22,7 @@ func TestClaimOfPlannedResource(t *testing.T) {
 	cluster := openAllObjects(t, w.client).cluster
 	for device, want := range map[string]win32.Status{"LABEL=x": win32.ErrInvalidParameter, "LABEL=y": 0} {
 		disk := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: device}, Group: device, Type: admin.TypePhysicalDisk}
-		for name, value := range map[string]string{"Device": device, "MountPoint": "/srv"} {
+		for name, value := range map[string]string{"Device": device, "MountPoint": "/mnt/" + device} {
 			disk.Properties = append(disk.Properties, bulk.Property{Name: name, Private: true, Syntax: proplist.SyntaxSZ, Data: registry.EncodeSZ(value)})
 		}
 		in, err := json.Marshal(bulk.CreateRequest{Objects: []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: device}}, disk}})

@@ -27,7 +27,7 @@ func private(list ...string) []byte {
 	return proplist.Append(nil, all)
 }
 
-// A resource cannot use the disk, volume group or guest of another online resource under any of its
+// A resource cannot use the disk, address, name or service of another resource under any of its
 // names, unless both may share it. The error names the other resource.
 func TestClaims(t *testing.T) {
 	t.Parallel()
@@ -51,6 +51,10 @@ func TestClaims(t *testing.T) {
 		{"group", pool, []string{"VolumeGroup=vg0"}},
 		{"btrfs", pool, []string{"Devices=/dev/disk/by-id/ata-1,/dev/disk/by-id/ata-2", "MountPoint=/srv/h"}},
 		{"guest", machine, []string{"Domain=web1"}},
+		{"four", "IP Address", []string{"Address=192.0.2.80"}},
+		{"six", "IPv6 Address", []string{"Address=2001:db8::80"}},
+		{"name", "Network Name", []string{"Name=WEB"}},
+		{"unit", "Generic Service", []string{"ServiceName=web"}},
 	} {
 		first[x.name] = c.makeResource(t, a, x.name, x.kind)
 		wantStatus(t, x.name, c.ctl(t, first[x.name], set, private(x.properties...), 0).Status, 0)
@@ -64,31 +68,38 @@ func TestClaims(t *testing.T) {
 		properties []string
 		holder     string // "": no resource has it exclusively
 	}{
-		{b, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, "uuid"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3", "MountOptions=ro"}, "uuid"},
-		{a, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, ""}, // never on two nodes
-		{b, disk, []string{"Device=UUID=6ab3"}, ""},                      // it only monitors the device
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-uuid/6ab3"}, "uuid"},
-		{b, disk, []string{"MountPoint=/srv/b", "device=LABEL=6ab3"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/mapper/vg--0-mail"}, "volume"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-id/dm-name-vg--0-mail"}, "volume"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/vg/0-mail"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-id/scsi-35000c500a1b2c3d4"}, "wwn"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-id/dm-uuid-mpath-35000c500a1b2c3d4"}, "wwn"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/srv/shared.img"}, "file"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/srv/Shared.img"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/srv/image.iso"}, "image"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/srv/image.iso", "MountOptions=ro"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=LABEL=all", "FileSystem=ocfs2"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=LABEL=raw"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/vg0/local"}, ""}, // a different device on the other node
+		{b, disk, []string{"MountPoint=/mnt", "Device=UUID=6ab3"}, "uuid"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=UUID=6ab3", "MountOptions=ro"}, "uuid"},
+		{a, disk, []string{"MountPoint=/mnt", "Device=UUID=6ab3"}, ""}, // never on two nodes
+		{b, disk, []string{"Device=UUID=6ab3"}, ""},                    // it only monitors the device
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/disk/by-uuid/6ab3"}, "uuid"},
+		{b, disk, []string{"MountPoint=/mnt", "device=LABEL=6ab3"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/mapper/vg--0-mail"}, "volume"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/disk/by-id/dm-name-vg--0-mail"}, "volume"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/vg/0-mail"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/disk/by-id/scsi-35000c500a1b2c3d4"}, "wwn"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/disk/by-id/dm-uuid-mpath-35000c500a1b2c3d4"}, "wwn"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/srv/shared.img"}, "file"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/srv/Shared.img"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/srv/image.iso"}, "image"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/srv/image.iso", "MountOptions=ro"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=LABEL=all", "FileSystem=ocfs2"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=LABEL=raw"}, ""},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/vg0/local"}, ""}, // a different device on the other node
 		{b, pool, []string{"VolumeGroup=vg0"}, "group"},
 		{b, pool, []string{"VolumeGroup=vg1"}, ""},
-		{b, pool, []string{"MountPoint=/srv/b", "Devices=/dev/disk/by-id/ata-0,/dev/disk/by-id/ata-2"}, "btrfs"},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-id/ata-2"}, "btrfs"},
+		{b, pool, []string{"MountPoint=/mnt", "Devices=/dev/disk/by-id/ata-0,/dev/disk/by-id/ata-2"}, "btrfs"},
+		{b, disk, []string{"MountPoint=/mnt", "Device=/dev/disk/by-id/ata-2"}, "btrfs"},
 		{b, machine, []string{"Domain=web1", "URI=qemu:///system"}, "guest"},
 		{b, machine, []string{"Domain=web1", "URI=xen:///system"}, ""},
 		{b, machine, []string{"Domain=web2"}, ""},
+		{b, disk, []string{"MountPoint=/srv/b/", "Device=LABEL=new"}, "volume"},
+		{a, machine, []string{"Domain=web1"}, "guest"},
+		{a, "IP Address", []string{"Address=192.0.2.80"}, `resource "four"`},
+		{b, "IPv6 Address", []string{"Address=2001:DB8:0::80"}, `resource "six"`},
+		{b, "Network Name", []string{"Name=OTHER", "Aliases=web"}, `resource "name"`},
+		{b, "Network Name", []string{"Name=" + strings.ToLower(testNode)}, "node " + testNode},
+		{b, "Generic Service", []string{"ServiceName=web.service"}, `resource "unit"`},
 		{b, "Generic Service", []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, ""},
 	} {
 		r, in := c.makeResource(t, x.group, fmt.Sprint("second ", i), x.kind), private(x.properties...)
@@ -108,14 +119,14 @@ func TestClaims(t *testing.T) {
 	wantStatus(t, "the list that there is", c.ctl(t, first["uuid"], set, c.ask(t, first["uuid"], getPrivate, nil), 0).Status, 0)
 }
 
-// A disk can move to another resource, and two resources can swap disks, once the holder is
-// offline. Until then the holder keeps its claim, whatever is stored.
+// A disk can move to another resource once the holder has another disk and is offline. Until then
+// the holder keeps its claim, whatever is stored.
 func TestClaimHandedOver(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	set := func(what string, r wire.HRes, device string, want win32.Status) {
 		t.Helper()
-		wantStatus(t, what, w.ctl(t, r, 0x01400086, private("Device="+device, "MountPoint=/srv"), 0).Status, want)
+		wantStatus(t, what, w.ctl(t, r, 0x01400086, private("Device="+device, fmt.Sprintf("MountPoint=/srv/%x", r)), 0).Status, want)
 	}
 	a, b := w.makeResource(t, w.group(), "A", admin.TypePhysicalDisk), w.makeResource(t, w.group(), "B", admin.TypePhysicalDisk)
 	set("first", a, "LABEL=x", 0)
@@ -128,9 +139,8 @@ func TestClaimHandedOver(t *testing.T) {
 	must[wire.OfflineResourceOut](t, w.client, 18, wire.OfflineResourceIn{Resource: a})
 	w.until(t, "offline", a, failover.ResourceOffline)
 	set("what ran", b, "LABEL=x", 0)
-	set("both at first", a, "LABEL=x", 0)
-	set("exchanged", b, "LABEL=z", 0)
+	set("what an offline resource has", a, "LABEL=x", win32.ErrInvalidParameter)
 	w.online(a)
-	set("online again", b, "LABEL=x", win32.ErrInvalidParameter)
-	set("what was stored", b, "LABEL=y", 0)
+	set("what an earlier run had", b, "LABEL=y", 0)
+	set("what it runs with now", b, "LABEL=z", win32.ErrInvalidParameter)
 }

@@ -51,6 +51,7 @@ func TestOneNameGiven(t *testing.T) {
 		if got := registry.DecodeSZ(c.ask(t, r, 0x01000175, nil)); got != x.full {
 			t.Errorf("%s: DNS name %q, want %q", x.title, got, x.full)
 		}
+		must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}) // it would keep its name from the next
 	}
 }
 

@@ -182,7 +182,12 @@ func TestAddressRefused(t *testing.T) {
 	}
 	c.Group(t, "Taken", ipv4("Taken IP", taken))
 	c.Group(t, "Taken6", ipv6("Taken IPv6", taken6))
-	c.Group(t, "Own", ipv4("Own IP", c.Nodes[0].Host.Address(0)))
+	c.Group(t, "Own", ipv4("Own IP", nodes.Free(0, 111)))
+	own := c.Nodes[0].Host.Address(0).Addr().String()
+	if err := c.Set("Own IP", "Address="+own); err == nil || !strings.Contains(err.Error(), "already used by node "+c.Nodes[0].Name) {
+		t.Errorf("a node's address: %v", err)
+	}
+	storeUnchecked(t, c, "Own IP", "Address", own)
 	for _, name := range []string{"Taken IP", "Taken IPv6", "Own IP"} { // no restarts
 		if err := c.Set(name, "RestartAction=0"); err != nil {
 			t.Fatal(err)
@@ -203,7 +208,6 @@ func TestAddressRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %v", set, err, invalid)
 		}
 	}
-	// On its own node the address belongs to the host. On the other nodes it is a duplicate.
 	c.WaitGroup(t, "Own", "Failed")
 	if has, err := c.Nodes[0].Host.Has(c.Nodes[0].Host.Address(0).Addr()); err != nil || !has {
 		t.Errorf("the node still has its own address: %t, %v", has, err)

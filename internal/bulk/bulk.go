@@ -95,6 +95,11 @@ type CheckRequest struct {
 	Objects     []Object     `json:"objects,omitempty"`
 	Checkpoints []Checkpoint `json:"checkpoints,omitempty"`
 	StartOrder  []Order      `json:"startOrder,omitempty"`
+	// Claims lists the resources that get another address, disk or other thing that only one may
+	// have. ClaimsApart says that such a list covers Objects, which are otherwise checked for that
+	// too.
+	Claims      []Object `json:"claims,omitempty"`
+	ClaimsApart bool     `json:"claimsApart,omitempty"`
 }
 
 // CreateRequest lists new groups, each followed by its new resources. The server creates all of them
@@ -108,7 +113,8 @@ type Object struct {
 	Ref
 	GroupType  uint32     `json:"groupType,omitempty"` // of a new group
 	Type       string     `json:"type,omitempty"`      // of a new resource
-	Group      string     `json:"group,omitempty"`     // of a new resource
+	Group      string     `json:"group,omitempty"`     // of a new resource, and in Claims
+	Owners     []string   `json:"owners,omitempty"`    // in Claims: the possible owners, if they are planned
 	Properties []Property `json:"properties,omitempty"`
 }
 
@@ -132,4 +138,7 @@ type Order struct {
 type Problem struct {
 	Ref
 	Reason string `json:"reason"`
+	// Release is set instead of Reason, and only for CheckRequest.Claims. The listed properties of
+	// the resource must be reset before any are set, because another resource is to get what it has.
+	Release bool `json:"release,omitempty"`
 }

@@ -22,6 +22,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
+	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/property"
 )
 
@@ -52,6 +53,7 @@ type Cluster struct {
 	schemas  property.Schemas
 	types    typeTable
 	controls *controlTable
+	claims   *claimindex.Index
 
 	downloads downloads
 
@@ -76,6 +78,7 @@ func New(cfg Config) (*Cluster, error) {
 	if c.engine == nil {
 		c.engine = NoEngine{}
 	}
+	c.claims = c.claimIndex()
 	if c.version == (schema.Version{}) {
 		c.version = schema.Personas()[schema.DefaultPersona]
 	}

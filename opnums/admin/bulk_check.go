@@ -43,7 +43,10 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(c.checkpoints(req.Checkpoints), c.order(req.StartOrder)); err != nil {
+	if req.ClaimsApart {
+		req.Objects = nil
+	}
+	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.problems)
@@ -103,27 +106,6 @@ func (c *checker) object(o *bulk.Object) (values [2][]property.Assignment, err e
 		}
 	}
 	return values, nil
-}
-
-// claimForPlanned is claim for a resource that does not exist yet.
-func (x *controlOp) claimForPlanned(list []property.Assignment) error {
-	if claimProperties[x.types.of(x.kind).Name] == nil {
-		return nil
-	}
-	kind, err := x.lookup(x.tx, schema.ClassResourceType, x.kind)
-	if err != nil {
-		return err
-	}
-	x.entry = &entry{key: kind.key, kind: x.kind} // like a new resource, its type restricts no owners
-	wants, err := x.claimsOf(x.tx, x.entry, list)
-	if err != nil {
-		return err
-	}
-	var members []string
-	if g, missing := x.lookup(x.tx, schema.ClassGroup, x.planned.Group); missing == nil {
-		members = g.members
-	}
-	return x.checkTargetsFree(x.tx, wants, members)
 }
 
 // checkpoints reports each added path that would overlap another checkpoint.

@@ -53,6 +53,9 @@ func (s *Session) createAll(tx *registry.Tx, objects []newObject) error {
 	if err := s.mayCreateAll(tx, objects); err != nil || len(objects) == 0 {
 		return err
 	}
+	if err := s.claimAll(tx, objects); err != nil {
+		return err
+	}
 	var group Object
 	for _, o := range objects {
 		var created Object

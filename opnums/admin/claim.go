@@ -1,222 +1,230 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/failover"
+	"clusd/internal/api/claims"
+	"clusd/internal/bulk"
+	"clusd/internal/clones"
+	"clusd/internal/clones/store"
+	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/property"
+	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
-// claimProperties lists, by resource type, the properties that name the disk, volume group or guest
-// that a resource writes to. Two resources with the same target could be online on different nodes,
-// and neither node would notice.
-var claimProperties = map[string][]string{
-	TypePhysicalDisk:  {"Device", "MountPoint", "MountOptions", "FileSystem"},
-	TypeStoragePool:   {"Devices", "VolumeGroup", "MountOptions"},
-	"Virtual Machine": {"Domain", "URI"},
-}
+// This file refuses properties that give a resource an address, a disk or another thing that a node
+// or another resource has. Package claims has the rule.
 
-// claims holds the targets that a resource writes to.
-type claims struct {
-	targets map[string]string // descriptions for messages, by canonical name
-	shared  bool              // safe to share: mounted read-only, or a cluster file system
-}
-
-// valueRunsWith names the value that is stored when a running resource is given another disk or
-// guest. It holds the run number and the target that the resource keeps until that run ends.
-const valueRunsWith = "RunsWith"
-
-// claim rejects private properties that would make the resource write to the target of another
-// resource that is running or set to run. Two offline resources may share a target: the next step
-// of clusctl apply may give one of them another disk or other possible owners.
-func (x *controlOp) claim(list []property.Assignment) error {
-	names := claimProperties[x.types.of(x.kind).Name]
-	switch {
-	case x.compared || !slices.ContainsFunc(list, func(a property.Assignment) bool { return contains(names, a.Name) }):
-		return nil
-	case !x.updating:
-		return x.compare(x.tx, list)
+// claimIndex returns the engine's index of claims, or a new one if the engine keeps none.
+func (c *Cluster) claimIndex() *claimindex.Index {
+	if e, ok := c.engine.(interface{ Claims() *claimindex.Index }); ok {
+		return e.Claims()
 	}
-	return errStale{schema.ClassResource, func(tx *registry.Tx) error { // in a view, so that other resources do not become preconditions
-		err := x.compare(tx, list)
-		x.compared = err == nil
-		return err
-	}}
+	return claimindex.New(c.db, c.engine.ViewResource)
 }
 
-func (x *controlOp) compare(tx *registry.Tx, list []property.Assignment) error {
-	has, err := x.claimsOf(tx, x.entry, nil)
+// changeOf returns the change that stores private properties. id is "" for a new resource. ok is
+// false if the properties cannot affect a claim.
+func changeOf(id, name, kind string, list []property.Assignment) (change claimindex.Change, ok bool) {
+	change = claimindex.Change{ID: id, Name: name, Type: kind, Set: map[string]string{}}
+	for _, a := range list {
+		switch {
+		case !claims.Reads(kind, a.Name):
+		case a.Data == nil:
+			change.Reset = append(change.Reset, a.Name)
+		default:
+			change.Set[a.Name] = claimindex.Text(a.Type, a.Data)
+		}
+	}
+	return change, len(change.Set)+len(change.Reset) > 0
+}
+
+func (s *Session) judgeClaims(changes []claimindex.Change) (verdicts []claimindex.Verdict, err error) {
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	err = s.claims.View(func(v *claimindex.View) (failed error) {
+		verdicts, failed = v.Check(changes)
+		return failed
+	})
+	return verdicts, err
+}
+
+// takeClaims refuses changes that conflict with another holder. In an update, only one of two
+// concurrent requests for a thing succeeds.
+func (s *Session) takeClaims(tx *registry.Tx, changes ...claimindex.Change) error {
+	verdicts, err := s.judgeClaims(changes)
 	if err != nil {
 		return err
 	}
-	wants, err := x.claimsOf(tx, x.entry, list)
-	if err != nil || maps.Equal(has.targets, wants.targets) && has.shared == wants.shared { // clients send unchanged values too
-		return err
-	}
-	if x.runsWith, err = x.runsWithValue(tx, has); err != nil {
-		return err
-	}
-	g, err := x.groupOf(tx, x.entry)
-	if err != nil {
-		return err
-	}
-	return x.checkTargetsFree(tx, wants, g.members)
-}
-
-// checkTargetsFree rejects claims on a disk that another resource uses, unless that is among
-// members.
-func (x *controlOp) checkTargetsFree(tx *registry.Tx, wants claims, members []string) error {
-	cat, err := x.catalog(tx, schema.ClassResource)
-	if err != nil {
-		return err
-	}
-	for r := range cat.entries() {
-		if claimProperties[x.types.of(r.kind).Name] == nil || contains(members, r.id) { // resources of one group are always on the same node
+	for i := range verdicts {
+		w := &verdicts[i]
+		if w.Conflict != nil {
+			return refusef(win32.ErrInvalidParameter, "%s", w.Conflict.Refusal())
+		}
+		if !s.updating {
 			continue
 		}
-		other, err := x.claimsOf(tx, r, nil)
-		if err != nil {
-			return fmt.Errorf("properties of %s: %w", r.name, err)
+		if err = w.Guard(tx); err != nil {
+			return err
 		}
-		for what, name := range wants.targets {
-			if other.targets[what] == "" || other.shared && wants.shared {
-				continue
-			}
-			if both, err := x.couldRunApart(tx, r); err != nil {
-				return err
-			} else if both {
-				return fmt.Errorf("%s is already used by resource %q, and the two resources could be online on different nodes at once: take that resource offline first, or choose another: %w",
-					name, r.name, win32.ErrInvalidParameter)
-			}
+		if changes[i].ID == "" {
+			continue
+		}
+		key, failed := tx.OpenKey(registry.Root, schema.KeyResources+`\`+changes[i].ID)
+		if failed != nil {
+			return failed
+		}
+		if err = w.Keep(tx, key, s.engine.ViewResource); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// runsWithValue returns the content of valueRunsWith, or "" if the resource is not running or there
-// is nothing to record. Storage pools are exempt, because btrfs can release a device while it is
-// online.
-func (x *controlOp) runsWithValue(tx *registry.Tx, has claims) (string, error) {
-	live, err := x.liveResource(tx, x.entry)
-	if err != nil || live.At == nil || has.shared || len(has.targets) != 1 || isType(x.types.of(x.kind), TypeStoragePool) {
-		return "", err
+// claim checks new private properties of the target. Planned changes are checked together, by
+// checker.claims or claimAll.
+func (x *controlOp) claim(list []property.Assignment) error {
+	change, ok := changeOf(x.id, x.entry.name, x.kind, list)
+	if !ok || x.planned != nil {
+		return nil
 	}
-	for what := range has.targets {
-		return strconv.FormatUint(live.Run, 10) + " " + what, nil
-	}
-	return "", nil
+	return x.takeClaims(x.tx, change)
 }
 
-// couldRunApart reports whether r is running or set to run, and has at least two possible owners in
-// common with this resource. With fewer, the same device name may mean a local disk on each node.
-func (x *controlOp) couldRunApart(tx *registry.Tx, r *entry) (bool, error) {
-	live, err := x.liveResource(tx, r)
-	if err != nil || live.At == nil && live.Writer == 0 && live.Persistent != failover.WishOnline {
-		return false, err
-	}
-	mine, err := x.possibleOwners(tx, x.entry)
-	if err != nil {
-		return false, err
-	}
-	theirs, err := x.possibleOwners(tx, r)
-	common := 0
-	for _, n := range mine {
-		if slices.Contains(theirs, n) {
-			common++
+// claimAll checks the properties of new groups and resources.
+func (s *Session) claimAll(tx *registry.Tx, objects []newObject) error {
+	var changes []claimindex.Change
+	group := ""
+	for _, o := range objects {
+		if o.Class == bulk.ClassGroup {
+			group = o.id
+		} else if change, ok := changeOf("", o.Name, o.Type, o.properties[property.Private]); ok {
+			change.Group = group
+			changes = append(changes, change)
 		}
 	}
-	return common > 1, err
+	return s.takeClaims(tx, changes...)
 }
 
-// claimsOf returns the targets of a resource. If list is not nil, it returns the targets that the
-// resource would have with those properties.
-func (s *Session) claimsOf(tx *registry.Tx, r *entry, list []property.Assignment) (claims, error) {
-	key, err := tx.OpenKey(r.key, schema.KeyParameters)
-	if err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return claims{}, err
-	}
-	values := map[string][]byte{}
-	for _, name := range claimProperties[s.types.of(r.kind).Name] {
-		if key != 0 {
-			v, err := tx.Value(key, name)
-			if err != nil && !errors.Is(err, registry.ErrNotFound) {
-				return claims{}, err
-			}
-			values[name] = v.Data
-		}
-		for _, a := range list {
-			if registry.SameName(a.Name, name) {
-				values[name] = a.Data
-			}
-		}
-	}
-	text := func(name string) string { return registry.DecodeSZ(values[name]) }
-	has := claims{
-		targets: map[string]string{},
-		shared:  slices.Contains(strings.Split(text("MountOptions"), ","), "ro") || slices.Contains([]string{"gfs2", "ocfs2"}, text("FileSystem")),
-	}
-	devices := registry.DecodeMultiSZ(values["Devices"])
-	if text("MountPoint") != "" { // otherwise the disk is only monitored
-		devices = append(devices, text("Device"))
-	}
-	for _, device := range devices {
-		if device != "" {
-			has.targets[canonicalDevice(device)] = "the disk " + device
-		}
-	}
-	if group := text("VolumeGroup"); group != "" {
-		has.targets["group "+group] = "the volume group " + group
-	}
-	if domain := text("Domain"); domain != "" {
-		has.targets["guest "+domain+" "+cmp.Or(text("URI"), "qemu:///system")] = "the guest " + domain
-	}
-	if list != nil {
-		return has, nil
-	}
-	return has, s.addRunning(tx, r, &has)
+// claimDisk checks the properties of a new Physical Disk.
+func (s *Session) claimDisk(tx *registry.Tx, g *entry, name string, list []property.Assignment) error {
+	change, _ := changeOf("", name, TypePhysicalDisk, list)
+	change.Group = g.id
+	return s.takeClaims(tx, change)
 }
 
-// addRunning adds the target that a running resource still uses although its properties have
-// changed.
-func (s *Session) addRunning(tx *registry.Tx, r *entry, has *claims) error {
-	noted, err := tx.String(r.key, valueRunsWith)
-	run, what, ok := strings.Cut(noted, " ")
-	if err != nil || !ok {
-		return err
+// claimClusterName checks a new name of the cluster, whose name resource is r.
+func (s *Session) claimClusterName(tx *registry.Tx, r *entry, short, full string) error {
+	return s.takeClaims(tx, claimindex.Change{ID: r.id, Set: map[string]string{schema.ValName: short, schema.ValDNSName: full}})
+}
+
+// claim checks new properties of a clone. Its first instance stands for all.
+func (e *cloneEdit) claim(tx *registry.Tx, c *store.Clone) error {
+	change, ok := changeOf("", c.Name, c.Type, e.properties[property.Private])
+	if !ok {
+		return nil
 	}
-	live, err := s.liveResource(tx, r)
-	if err == nil && run == strconv.FormatUint(live.Run, 10) {
-		has.targets[what], has.shared = what, false
+	if change.Clone, change.Owners = c.Name, []string{}; len(c.Instances) > 0 {
+		change.ID = c.Instances[0].Resource
+	}
+	for _, node := range c.Nodes {
+		change.Owners = append(change.Owners, strconv.FormatUint(uint64(node), 10))
+	}
+	err := e.takeClaims(tx, change)
+	if errors.Is(err, win32.ErrInvalidParameter) {
+		return clones.Refuse(win32.ErrInvalidParameter, "%s", causeOf(err))
 	}
 	return err
 }
 
-// canonicalDevice maps the different udev and LVM names of a device to one name. It works on the
-// text alone and does not inspect the device.
-func canonicalDevice(name string) string {
-	if by, value, ok := strings.Cut(name, "="); ok && !strings.Contains(by, "/") { // for example UUID=
-		return "/dev/disk/by-" + strings.ToLower(by) + "/" + value
-	}
-	for _, same := range [][2]string{
-		{"/dev/disk/by-id/wwn-0x", "/dev/disk/by-id/scsi-3"},
-		{"/dev/disk/by-id/dm-uuid-mpath-", "/dev/disk/by-id/scsi-"},
-		{"/dev/disk/by-id/dm-name-", "/dev/mapper/"},
-	} {
-		if rest, ok := strings.CutPrefix(name, same[0]); ok {
-			return same[1] + rest
+// claims reports the planned resources that would conflict with a holder or with each other. If the
+// client can release claims, it is also told which resources must do that first.
+func (c *checker) claims(objects []bulk.Object, releases bool) error {
+	var changes []claimindex.Change
+	var refs []bulk.Ref
+	for i := range objects {
+		change, ok, err := c.plannedChange(&objects[i])
+		if err != nil {
+			return err
+		}
+		if ok {
+			changes, refs = append(changes, change), append(refs, objects[i].Ref)
 		}
 	}
-	if part := strings.Split(name, "/"); len(part) == 4 && part[1] == "dev" && part[2] != "mapper" { // a logical volume: /dev/GROUP/VOLUME
-		return "/dev/mapper/" + strings.ReplaceAll(part[2], "-", "--") + "-" + strings.ReplaceAll(part[3], "-", "--")
+	verdicts, err := c.judgeClaims(changes)
+	for i, w := range verdicts {
+		if w.Conflict != nil {
+			c.report(refs[i], "%s", w.Conflict.Refusal())
+		}
 	}
-	return name
+	for i, w := range verdicts {
+		if w.Yields && releases {
+			c.problems = append(c.problems, bulk.Problem{Ref: refs[i], Release: true})
+		} else if w.Yields {
+			c.report(refs[i], "another resource is to get what it has: change its properties first")
+		}
+	}
+	return err
 }
+
+// plannedChange returns the change that a planned object makes to claims, if any.
+func (c *checker) plannedChange(o *bulk.Object) (change claimindex.Change, ok bool, err error) {
+	if o.Class != bulk.ClassResource {
+		return change, false, nil
+	}
+	e, err := c.find(o.Ref)
+	if e == nil {
+		e = &entry{name: o.Name, kind: o.Type}
+	}
+	if change, ok = changeOf(e.id, e.name, e.kind, privateValues(o.Properties)); !ok || err != nil {
+		return change, false, err
+	}
+	if o.Group != "" {
+		if change.Group, err = c.orderID(bulk.Ref{Class: bulk.ClassGroup, Name: o.Group}); err != nil {
+			return change, false, err
+		}
+	}
+	if o.Owners == nil {
+		return change, true, nil
+	}
+	nodes, err := c.allNodes(c.tx)
+	change.Owners = []string{}
+	for _, n := range nodes {
+		if contains(o.Owners, n.Name) {
+			change.Owners = append(change.Owners, NodeNumber(n))
+		}
+	}
+	if len(change.Owners) == len(nodes) {
+		change.Owners = []string{}
+	}
+	return change, true, err
+}
+
+// privateValues returns the private ones of planned properties, unvalidated.
+func privateValues(properties []bulk.Property) (list []property.Assignment) {
+	for _, p := range properties {
+		a := property.Assignment{Name: p.Name, Type: registry.TypeBinary, Data: p.Data}
+		switch {
+		case !p.Private:
+			continue
+		case len(p.Data) == 0:
+			a.Data = nil
+		case slices.Contains([]proplist.Syntax{proplist.SyntaxSZ, proplist.SyntaxExpandSZ}, p.Syntax):
+			a.Type = registry.TypeSZ
+		case slices.Contains([]proplist.Syntax{proplist.SyntaxDWord, proplist.SyntaxLong}, p.Syntax):
+			a.Type = registry.TypeDWord
+		case p.Syntax == proplist.SyntaxMultiSZ:
+			a.Type = registry.TypeMultiSZ
+		}
+		list = append(list, a)
+	}
+	return list
+}
+
+func canonicalDevice(name string) string { return claims.Device(name) }

@@ -146,9 +146,6 @@ type controlOp struct {
 
 	planned *bulk.Object // set by bulk.Check; entry has no key if the object does not exist yet
 
-	compared bool   // the new properties conflict with no other resource
-	runsWith string // the valueRunsWith to store, if not empty
-
 	warning error             // a status to return although the change succeeded
 	request *failover.Request // the request for the engine
 	host    uint32            // the node whose handler must answer; 0 means any

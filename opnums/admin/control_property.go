@@ -267,10 +267,7 @@ func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 		if err != nil || s == property.Common {
 			return nil, err
 		}
-		if err = x.applyClusterName(list); err == nil && x.runsWith != "" {
-			err = x.tx.SetString(x.key, valueRunsWith, x.runsWith)
-		}
-		return nil, err
+		return nil, x.applyClusterName(list)
 	}
 }
 
@@ -311,12 +308,8 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		err = checkNoDeviceDefaults(x.id, list)
 	}
 	if err == nil && s == property.Private && x.class == schema.ClassResource {
-		claim := x.claim
-		if x.key == 0 {
-			claim = x.claimForPlanned
-		}
 		if err = cmp.Or(x.validateWithType(p, list), x.checkWitnessStays(p, list)); err == nil {
-			err = claim(list)
+			err = x.claim(list)
 		}
 	}
 	if err != nil || s == property.Private {

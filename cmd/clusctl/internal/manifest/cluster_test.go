@@ -216,7 +216,7 @@ func TestBatches(t *testing.T) {
 	text := "groups:\n"
 	for i := range groups {
 		text += fmt.Sprintf("- {name: G%d, type: %d, properties: {Priority: low}, resources: [{name: a%[1]d, type: generic service}, "+
-			"{name: b%[1]d, type: Generic Service, properties: {RestartDelay: 1, ServiceName: b}}]}\n", i, i%2*111)
+			"{name: b%[1]d, type: Generic Service, properties: {RestartDelay: 1, ServiceName: b%[1]d}}]}\n", i, i%2*111)
 	}
 	batched, single := startNode(t), startNode(t)
 	single.noBulk.Store(true)

@@ -107,8 +107,10 @@ func (p *planner) inspect(class *client.Class, name string, fn func(o *client.Ob
 func (p *planner) askServer() {
 	requests := []bulk.CheckRequest{{Checkpoints: p.check.Checkpoints, StartOrder: p.check.StartOrder}}
 	for part := range slices.Chunk(p.check.Objects, bulk.MaxObjects) {
-		requests = append(requests, bulk.CheckRequest{Objects: part})
+		requests = append(requests, bulk.CheckRequest{Objects: part, ClaimsApart: true})
 	}
+	requests = append(requests, p.claimRequests()...)
+	releases := map[bulk.Ref]bool{}
 	for i := 0; i < len(requests) && p.failure.err == nil; i++ {
 		var found []bulk.Problem
 		err := callBulk(p.c, bulk.Check, requests[i], &found)
@@ -117,7 +119,16 @@ func (p *planner) askServer() {
 		}
 		p.failure.err = err
 		for _, problem := range found {
+			if problem.Release {
+				releases[problem.Ref] = true
+				continue
+			}
 			p.of(cmp.Or(p.objects[problem.Ref], &object{Name: problem.Name, noun: string(problem.Class)}), "%s", problem.Reason)
+		}
+	}
+	for i := range p.check.Claims {
+		if o := &p.check.Claims[i]; releases[o.Ref] {
+			p.release(o)
 		}
 	}
 }
@@ -188,10 +199,15 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec) {
 	case fold(from) != fold(g.Name):
 		p.add(phaseConfigure, p.moveStep(r.Name, from, g.Name))
 	}
-	p.add(phaseConfigure, p.properties(&change, client.Resources, r.Properties, func() []client.Property { return p.typeOf(r.Type).formats })...)
+	set := p.properties(&change, client.Resources, r.Properties, func() []client.Property { return p.typeOf(r.Type).formats })
+	if !p.noteClaims(g, r, &change) {
+		p.add(phaseConfigure, set...)
+		set = nil
+	}
 	if r.PossibleOwners != nil {
 		p.owners(g, r, have)
 	}
+	p.add(phaseConfigure, set...) // whether a claim conflicts depends on the possible owners
 	if r.Checkpoints != nil {
 		p.checkpoints(r, have)
 	}
