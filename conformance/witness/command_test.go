@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
@@ -38,6 +39,7 @@ func TestAdministration(t *testing.T) {
 		run  func(*cluster)
 	}{
 		{"share", administerShare},
+		{"DFS", administerDFS},
 		{"disk", administerDisk},
 		{"cloud", administerCloud},
 		{"Set-ClusterQuorum", setClusterQuorum},
@@ -172,7 +174,7 @@ func administerCloud(c *cluster) {
 	c.keepsSecret(location.TypeCloud, blob.Key)
 
 	const validateCredentials, updateToken = 0x0020e1, 0x4020e6
-	token := signature(c, blob)
+	token := signature(c, blob, time.Now().AddDate(2, 0, 0))
 	input := func(token string) []byte {
 		text := func(name, s string) proplist.Property {
 			return proplist.One(name, proplist.SyntaxSZ, proplist.AppendText(nil, s))
@@ -184,6 +186,7 @@ func administerCloud(c *cluster) {
 	c.control(client.Resources, updateToken, input(token), nil)
 	c.keepsSecret(location.TypeCloud, location.Secret(token))
 	c.awaitRedundant()
+	checkExpiry(c, blob)
 }
 
 // control sends a control code to the type Cloud Witness, or to the resource of that name.
@@ -207,8 +210,9 @@ func (c *cluster) control(class *client.Class, function uint32, in []byte, want 
 }
 
 // signature returns a shared access signature for the whole account.
-func signature(c *cluster, l location.Location) string {
-	const permissions, version, expiry = "rwdlac", "2020-12-06", "2099-01-01T00:00:00Z"
+func signature(c *cluster, l location.Location, end time.Time) string {
+	const permissions, version = "rwdlac", "2020-12-06"
+	expiry := end.UTC().Format(time.RFC3339)
 	key, err := base64.StdEncoding.DecodeString(string(l.Key))
 	c.check(err)
 	mac := hmac.New(sha256.New, key)

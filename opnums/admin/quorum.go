@@ -110,6 +110,9 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 	if err != nil {
 		return err
 	}
+	if _, err = s.inspect(l); err != nil {
+		return err
+	}
 	return s.commitWitness(r, l, fit.Budget, unchanged(r, l))
 }
 

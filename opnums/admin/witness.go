@@ -75,6 +75,9 @@ func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error)
 	if result.Nodes, fit, err = s.measure(l); err != nil {
 		return result, err
 	}
+	if result.Flaws, err = s.inspect(l); err != nil {
+		return result, err
+	}
 	if result.Timing = fit.Change; fit.Change != "" && !req.AdjustTiming {
 		result.TooSlow = true
 		return result, refusef(win32.ErrInvalidParameter, "%s", fit.Change)
@@ -87,10 +90,16 @@ func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error)
 	} else {
 		result.Resource, err = s.replaceWitness(former, l, fit.Budget)
 	}
-	if err == nil {
-		result.Votes = len(result.Nodes)%2 == 0 && s.await(func() bool { return s.db.WitnessStatus().Votes })
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	if l.IsCloud() { // only a blob that exists shows whether it has versions
+		if flaws, failed := s.inspect(l); failed == nil {
+			result.Flaws = flaws
+		}
+	}
+	result.Votes = len(result.Nodes)%2 == 0 && s.await(func() bool { return s.db.WitnessStatus().Votes })
+	return result, nil
 }
 
 // presentWitness returns the quorum resource and its store, or nil and the zero Location.
@@ -131,6 +140,9 @@ func (s *Session) checkWitnessDevice(tx *registry.Tx, l location.Location, own *
 // measure tests a store from all nodes that are up, and returns the timing that it needs. A store that
 // seems slow is measured again, so that one busy moment does not lengthen every failover.
 func (s *Session) measure(l location.Location) (probes []setup.Probe, fit setup.Timing, err error) {
+	if err = checkExpiry(l); err != nil {
+		return nil, fit, err
+	}
 	var h schema.Heartbeat
 	if err = s.View(func(tx *registry.Tx) (failed error) {
 		h, failed = schema.ReadHeartbeat(tx)
@@ -345,7 +357,9 @@ func clusterWitnessControls() []controlRow {
 // witnessState implements setup.ControlState.
 func witnessState(x *controlOp) ([]byte, error) {
 	w := x.db.WitnessStatus()
-	return json.Marshal(setup.State{Store: w.Name, Healthy: w.Healthy, Votes: w.Votes, Problem: w.Problem, Nodes: probesOf(w.Nodes)})
+	return json.Marshal(setup.State{
+		Store: w.Name, Healthy: w.Healthy, Votes: w.Votes, Problem: w.Problem, Nodes: probesOf(w.Nodes), Expires: w.Expires, Flaws: w.Flaws,
+	})
 }
 
 // setWitness implements setup.ControlSet.

@@ -150,6 +150,9 @@ func setPrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
 	case !l.SameStore(was):
 		return errWitnessMoves
 	}
+	if err = checkExpiry(l); err != nil {
+		return err
+	}
 	store.Location = l.Encode()
 	return clusdb.ChangeWitness(tx, *store)
 }
@@ -236,6 +239,9 @@ func validateCredentials(x *controlOp) ([]byte, error) {
 	l, err := location.FromProperties(location.TypeCloud, func(name string) string { return registry.DecodeSZ(givenValue(list, name)) })
 	if err != nil {
 		return nil, refusef(win32.ErrInvalidParameter, "%v", err)
+	}
+	if err = checkExpiry(l); err != nil {
+		return nil, err
 	}
 	probes, err := x.db.TestWitness(x.ctx, l.Encode())
 	return nil, witnessError(l, probes, err)
