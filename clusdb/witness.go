@@ -134,14 +134,14 @@ func (db *DB) TestWitness(ctx context.Context, location []byte) ([]WitnessProbe,
 	if err != nil {
 		return nil, err
 	}
-	probes, _, err := db.testOnAllNodes(ctx, &pb.Member{Store: &pb.WitnessStore{Location: sealed}})
-	return probes, err
+	results, err := db.testOnAllNodes(ctx, &pb.Member{Store: &pb.WitnessStore{Location: sealed}})
+	return results.probes(), err
 }
 
 // SetWitness makes a store the cluster's witness, in place of any former store. It formats the
-// store, has every Up node write and read it, and then commits the change in one update with that
-// of the function with, which may be nil. That function also runs once, without effect, before the
-// store is touched.
+// store, has every Up node write it and read the others' writes, and then commits the change in one
+// update with that of the function with, which may be nil. That function also runs once, without
+// effect, before the store is touched.
 //
 // A store that holds the present witness is only read. The leader formats it once that witness has
 // left. The vote follows after SetWitness has returned. Errors: ErrWitnessTest, and those of
@@ -164,64 +164,93 @@ func (db *DB) SetWitness(ctx context.Context, who registry.Who, s WitnessStore, 
 	if !errors.Is(err, errDryRun) {
 		return nil, err
 	}
-	probes, holds, err := db.testOnAllNodes(ctx, &pb.Member{Store: setting})
+	results, err := db.testOnAllNodes(ctx, &pb.Member{Store: setting})
+	probes := results.probes()
 	if err != nil {
 		return probes, err
 	}
-	if m := db.members.Load(); m.IsStore(holds) || bytes.Equal(m.Witness.GetLocation(), setting.Location) {
+	if m := db.members.Load(); m.IsStore(results.holds()) || bytes.Equal(m.Witness.GetLocation(), setting.Location) {
 		return probes, db.Update(ctx, who, change)
 	}
 	p, err := db.witness.format(ctx, setting)
 	if err != nil {
 		return probes, fmt.Errorf("%w: %w", ErrWitnessTest, err)
 	}
-	if probes, _, err = db.testOnAllNodes(ctx, p); err != nil {
+	if probes, err = db.testSharing(ctx, p); err != nil {
 		return probes, err
 	}
 	return probes, db.Update(ctx, who, func(tx *registry.Tx) error { return cmp.Or(change(tx), tx.SetMember(p)) })
 }
 
-// testOnAllNodes runs testStore on every Up node. holds is the raft ID of the witness that a node
-// has found in the store, or 0.
-func (db *DB) testOnAllNodes(ctx context.Context, p *pb.Member) (probes []WitnessProbe, holds uint64, err error) {
+// storeTest is one node's answer to a test of a store.
+type storeTest struct {
+	node quorum.Vote
+	*pb.WitnessReport
+}
+
+type storeTests []storeTest
+
+func (ts storeTests) probes() (probes []WitnessProbe) {
+	for _, t := range ts {
+		probes = append(probes, WitnessProbe{t.node.Node, t.node.Name, durationOf(t.Latency), t.Error})
+	}
+	return probes
+}
+
+// holds returns the raft ID of the witness that a node has found in the store, or 0.
+func (ts storeTests) holds() (id uint64) {
+	for _, t := range ts {
+		id = max(id, t.Id)
+	}
+	return id
+}
+
+// failure returns an error that names the nodes whose test has failed, or nil.
+func (ts storeTests) failure() error {
+	var failures []string
+	for _, t := range ts {
+		if t.Error != "" {
+			failures = append(failures, t.node.Name+": "+t.Error)
+		}
+	}
+	if len(failures) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrWitnessTest, strings.Join(failures, "; "))
+}
+
+// testOnAllNodes runs testStore on every Up node. Tests that write run one after the other, in the
+// order of the results.
+func (db *DB) testOnAllNodes(ctx context.Context, p *pb.Member) (storeTests, error) {
 	if !db.AllKnow(registry.WitnessVersion) {
-		return nil, 0, ErrOldNodes
+		return nil, ErrOldNodes
 	}
 	q, err := db.Quorum()
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	question, err := proto.Marshal(p)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	nodes := slices.DeleteFunc(q.Votes, func(v quorum.Vote) bool { return v.Witness || v.Leaving || !v.Up })
-	reports := make([]pb.WitnessReport, len(nodes))
+	results := make(storeTests, len(nodes))
 	var wg sync.WaitGroup
 	for i, v := range nodes {
+		r := &pb.WitnessReport{}
+		results[i] = storeTest{v, r}
 		wg.Go(func() {
 			answer, askErr := db.askNode(ctx, v.Node, &pb.Exchange{Data: question, Witness: true})
-			if askErr = cmp.Or(askErr, proto.Unmarshal(answer, &reports[i])); askErr != nil {
-				reports[i].Error = proxy.Describe(askErr)
+			if askErr = cmp.Or(askErr, proto.Unmarshal(answer, r)); askErr != nil {
+				r.Error = proxy.Describe(askErr)
 			}
 		})
 		if p.Copy != 0 {
-			wg.Wait() // writers of one blob would slow each other down
+			wg.Wait()
 		}
 	}
 	wg.Wait()
-	var failures []string
-	for i, v := range nodes {
-		r := &reports[i]
-		probes, holds = append(probes, WitnessProbe{v.Node, v.Name, durationOf(r.Latency), r.Error}), max(holds, r.Id)
-		if r.Error != "" {
-			failures = append(failures, v.Name+": "+r.Error)
-		}
-	}
-	if len(failures) > 0 {
-		err = fmt.Errorf("%w: %s", ErrWitnessTest, strings.Join(failures, "; "))
-	}
-	return probes, holds, err
+	return results, results.failure()
 }
 
 // testStore answers a question of testOnAllNodes. It writes this replica's slot if the witness has
@@ -243,7 +272,9 @@ func (k *witnessKeeper) testStore(ctx context.Context, question []byte) ([]byte,
 	r := &pb.WitnessReport{}
 	var latency time.Duration
 	if p.Copy != 0 {
-		latency, err = proxy.MeasureWrite(ctx, s, t)
+		var w proxy.WriteTest
+		w, err = proxy.MeasureWrite(ctx, s, t)
+		latency, r.Stamp, r.Stamps = w.Latency, w.Stamp, w.Stamps
 	} else {
 		var found witness.Header
 		if latency, found, err = proxy.MeasureRead(ctx, s); found.Cluster == t.Header.Cluster {

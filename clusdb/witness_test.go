@@ -143,7 +143,7 @@ func TestStorePairSurvives(t *testing.T) {
 			for range 20 {
 				w.set(w.node(victim), "n", uint32(round))
 			}
-			if s := w.node(1).WitnessStatus(); s.Writes != before.Writes || s.Reads > before.Reads+1 {
+			if s := w.node(1).WitnessStatus(); s.Writes > before.Writes+1 || s.Reads > before.Reads+2 { // probes and stamps
 				t.Errorf("writes used the store: %+v, then %+v", before, s)
 			}
 			if round < 2 {

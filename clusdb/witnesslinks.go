@@ -82,6 +82,7 @@ func (k *witnessKeeper) linkLoop() error {
 			if news && proxy.Condition(r.GetCondition()).Bad() {
 				k.db.log.Warn().Str("cause", r.Error).Msg("this node cannot use the witness store")
 			}
+			news = news || r.GetStamp() != sent.GetStamp() || !slices.Equal(r.GetSees(), sent.GetSees())
 			for _, to := range m.List {
 				if r != nil && (news || n%reportAllEvery == 0 || to.Copy == k.db.node.leader.Load()) {
 					k.db.sendFrame(to.Copy, false, &pb.Frame{Witness: r})
@@ -125,6 +126,7 @@ func (k *witnessKeeper) startLink(p *pb.Member) error {
 	l, err := proxy.NewLink(proxy.LinkOptions{
 		Target: t, Interval: max(durationOf(p.Store.ProbeInterval), minProbeInterval), Counters: &k.counters,
 		Lease: func() time.Duration { return k.db.Constants().Length },
+		Peer:  func(slot int) (string, bool) { return k.slotOwner(p.Copy, slot) },
 		Changed: func() {
 			select {
 			case k.changed <- struct{}{}:
@@ -148,6 +150,9 @@ func (k *witnessKeeper) startLink(p *pb.Member) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.links[p.Copy] = witnessLink{l, m, stop}
+	for from := range k.reports {
+		k.passOn(from)
+	}
 	k.db.wg.Go(func() { l.Run(ctx) })
 	k.db.wg.Go(func() { k.watchFlaws(ctx, p, l) })
 	if m != nil {
@@ -201,6 +206,7 @@ func (k *witnessKeeper) receiveReport(from uint64, r *pb.WitnessReport) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.reports[from] = r
+	k.passOn(from)
 }
 
 // report returns what a replica has last said about the witness id, or nil.
@@ -209,7 +215,10 @@ func (k *witnessKeeper) report(replica, id uint64) *pb.WitnessReport {
 	defer k.mu.Unlock()
 	if l, ok := k.links[id]; ok && replica == k.db.copyID() {
 		h := l.Health()
-		return &pb.WitnessReport{Id: id, Condition: uint32(h.Condition), Error: h.Error, Latency: int64(h.Latency), Flaws: k.flaws.of(id)}
+		s := l.Sharing() // after Health, so that a store which works has a stamp
+		return &pb.WitnessReport{
+			Id: id, Condition: uint32(h.Condition), Error: h.Error, Latency: int64(h.Latency), Flaws: k.flaws.of(id), Stamp: s.Stamp, Sees: s.Sees,
+		}
 	}
 	if r := k.reports[replica]; r.GetId() == id {
 		return r
@@ -223,8 +232,9 @@ func (k *witnessKeeper) dependsOnStore(v quorum.Vote) bool {
 }
 
 // judgeStores sets the state of the stores in q from the nodes' reports. A store gets a vote when
-// all nodes have used it, and loses the vote when one cannot. While it is needed it keeps the vote,
-// because a slow store is better than no majority.
+// all nodes have used it and seen each other's writes. It loses the vote when one cannot use it, or
+// misses a write. While it is needed it keeps the vote, because a slow store is better than no
+// majority.
 func (k *witnessKeeper) judgeStores(q quorum.Quorum, needed bool) {
 	for i := range q.Votes {
 		s := &q.Votes[i]
@@ -241,7 +251,7 @@ func (k *witnessKeeper) judgeStores(q quorum.Quorum, needed bool) {
 		if m := k.mirror(s.Copy); m != nil {
 			s.Mirror = m.Fits()
 		}
-		s.Ready = working || s.Votes && !bad
+		s.Ready = s.Votes && !bad || working && k.provenShared(q, s.Copy)
 		s.Live, s.Up = s.Ready, s.Ready || s.Votes && needed
 	}
 }
@@ -252,7 +262,7 @@ type WitnessStatus struct {
 	Name       string
 	ID         uint64 // raft ID; 0 while the store is not formatted
 	Votes      bool
-	Healthy    bool           // all nodes that are up can use it
+	Healthy    bool           // all nodes that are up can use it, and share it
 	Problem    string         // why they cannot; empty if that is not known yet
 	WaitsFor   string         // the node without which this one cannot form the cluster
 	Nodes      []WitnessProbe // the last results of the nodes that are up
@@ -299,7 +309,7 @@ func (db *DB) WitnessStatus() WitnessStatus {
 			s.Nodes = append(s.Nodes, WitnessProbe{v.Node, v.Name, durationOf(r.Latency), r.Error})
 			s.Flaws = addFlaws(s.Flaws, v.Name, r)
 			if r.Error != "" && s.Problem == "" {
-				s.Problem = v.Name + ": " + r.Error
+				s.Problem = v.Name + ": " + r.Error + k.disagreement(q, r)
 			}
 		}
 	}

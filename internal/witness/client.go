@@ -2,7 +2,9 @@ package witness
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 )
 
 // Medium is a file, a device or a blob that all nodes share. A write that has returned is durable,
@@ -30,7 +32,10 @@ func Format(ctx context.Context, m Medium, h Header, key []byte) error {
 		return err
 	}
 	image, err := m.Read(ctx, int(h.SectorSize))
-	if old, bad := ParseHeader(image); err == nil && bad == nil { // a failed read may mean a missing file
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("look for another witness: %w", err)
+	}
+	if old, bad := ParseHeader(image); bad == nil {
 		if old.Cluster != h.Cluster {
 			return fmt.Errorf("%w, that of another cluster", ErrReplaced)
 		}
@@ -50,6 +55,7 @@ type Client struct {
 	slot   int
 	writer writer
 	seen   []Record // the highest values that reads have returned, by slot
+	stamp  uint64   // of the last write that has returned
 }
 
 // NewClient returns the client for a slot. It does not touch the medium.
@@ -67,6 +73,19 @@ func NewClient(m Medium, h Header, key []byte, slot int) (*Client, error) {
 // Probe prepares the client.
 func (c *Client) Prepared() bool { return c.writer.claimed }
 
+// Stamp returns the stamp of the client's last write that has returned, or 0. Every read that begins
+// later, on any node, finds at least this stamp in the client's slot.
+func (c *Client) Stamp() uint64 { return c.stamp }
+
+// Stamps returns the stamps that the last answered request has read, by slot.
+func (c *Client) Stamps() []uint64 {
+	stamps := make([]uint64, len(c.seen))
+	for i, r := range c.seen {
+		stamps[i] = r.Session
+	}
+	return stamps
+}
+
 // Ask returns the witness's answer. After an error the witness has not answered, and raft must get
 // no message. For a Round, call Ask only after raft has sent the heartbeat.
 func (c *Client) Ask(ctx context.Context, r Request) (Answer, error) {
@@ -77,6 +96,7 @@ func (c *Client) Ask(ctx context.Context, r Request) (Answer, error) {
 			return Answer{}, err
 		}
 		c.writer.done(s, slots[c.slot])
+		c.stamp = max(c.stamp, s.record.Session)
 		if s.last {
 			return r.answer(c.slot, slots), nil
 		}

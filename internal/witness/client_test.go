@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"testing"
 )
 
@@ -17,10 +18,14 @@ var (
 type memory struct {
 	image   []byte
 	late    bool
+	unread  error // of each read
 	written []int
 }
 
 func (m *memory) Read(_ context.Context, size int) ([]byte, error) {
+	if m.unread != nil {
+		return nil, m.unread
+	}
 	return bytes.Clone(m.image[:min(size, len(m.image))]), nil
 }
 
@@ -121,6 +126,49 @@ func TestFormatSparesOtherWitnesses(t *testing.T) {
 		if err := Format(t.Context(), m, h, testKey); !errors.Is(err, ErrReplaced) {
 			t.Errorf("format for %s: error = %v", name, err)
 		}
+	}
+}
+
+// A read that fails may hide the witness of another cluster. Only "not found" means that there is none.
+func TestFormatNeedsRead(t *testing.T) {
+	m, _, _ := newPair(t)
+	before, h := bytes.Clone(m.image), testHeader
+	h.Cluster[0]++
+	m.unread = errors.New("503 Service Unavailable")
+	if err := Format(t.Context(), m, h, testKey); !errors.Is(err, m.unread) || !bytes.Equal(m.image, before) {
+		t.Errorf("format after a failed read: error = %v", err)
+	}
+	m.image, m.unread = nil, fs.ErrNotExist
+	if err := Format(t.Context(), m, h, testKey); err != nil || m.image == nil {
+		t.Errorf("format of a missing file: error = %v", err)
+	}
+}
+
+// Each probe has a higher stamp, also after a restart. It stays in the sector of its session, and
+// changes no vote.
+func TestStamps(t *testing.T) {
+	m, a, b := newPair(t)
+	ask(t, a, Request{Append, 2, Tag{2, 5}}, true)
+	for range 2 * sessions {
+		m.written = nil
+		for range 3 {
+			before := a.Stamp()
+			ask(t, a, Request{Kind: Probe}, false)
+			ask(t, b, Request{PreVote, 3, Tag{2, 4}}, false)
+			ask(t, b, Request{PreVote, 3, Tag{2, 5}}, true)
+			if a.Stamp() <= before || b.Stamps()[0] != a.Stamp() {
+				t.Fatalf("stamp %x after %x; the other client reads %x", a.Stamp(), before, b.Stamps())
+			}
+		}
+		if w := m.written; w[len(w)-1] != w[len(w)-3] {
+			t.Fatalf("offsets of three probes: %v", w)
+		}
+		a.writer = writer{}
+	}
+	before := a.Stamp()
+	m.late = true
+	if _, err := a.Ask(t.Context(), Request{Kind: Probe}); err == nil || a.Stamp() != before {
+		t.Errorf("a failed write has the stamp %x, error = %v", a.Stamp(), err)
 	}
 }
 

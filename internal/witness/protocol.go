@@ -15,7 +15,7 @@ func (t Tag) Compare(o Tag) int {
 
 // Record is what one replica has told the witness. Each field only grows.
 type Record struct {
-	Session uint64 // selects the sectors that the replica writes; see writer
+	Session uint64 // selects the sectors that the replica writes, and is its stamp; see writer
 	Term    uint64 // the highest term in which it asked for a vote or wrote a tag
 	Tag     Tag    // the last entry that it asked the witness to acknowledge
 }
@@ -35,7 +35,7 @@ type Kind uint8
 // The kinds of request. The last four correspond to raft's messages.
 const (
 	Look    Kind = iota // read the store
-	Probe               // write the own record unchanged, which also prepares later writes
+	Probe               // write the own record with a new stamp, which also prepares later writes
 	PreVote             // MsgPreVote
 	Vote                // MsgVote
 	Round               // MsgHeartbeat with a ReadIndex context

@@ -6,6 +6,18 @@ const (
 	sectorsPerSlot = 2 * sessions
 )
 
+// Record.Session has three parts. The upper 32 bits count the sessions, and the lowest 2 select the
+// session's sectors. The bits between them count its probes. So each probe writes a higher number
+// than all earlier ones, its stamp, by which another replica can tell that it sees this write.
+const (
+	sessionShift = 32
+	stampStep    = sessions
+)
+
+// nextSession returns the first number of the session after that of n. The result does not depend on
+// the probes of that session, because the last one may land late.
+func nextSession(n uint64) uint64 { return (n>>sessionShift+1)<<sessionShift | (n+1)%sessions }
+
 // writer chooses the sectors that a replica writes, so that a write which lands late undoes nothing.
 //
 // A session is a series of writes to one sector, each after the previous one has returned. It ends
@@ -35,10 +47,14 @@ func (w writer) next(r Request) step {
 	}
 	if !w.claimed {
 		claim := w.own
-		claim.Session++
+		claim.Session = nextSession(claim.Session)
 		return step{write: true, sector: 2 * int(claim.Session%sessions), record: claim}
 	}
-	return step{write: true, sector: 2*int(w.own.Session%sessions) + 1, record: w.own.merge(r.record()), last: true}
+	record := w.own.merge(r.record())
+	if r.Kind == Probe {
+		record.Session += stampStep
+	}
+	return step{write: true, sector: 2*int(record.Session%sessions) + 1, record: record, last: true}
 }
 
 // done records that a step has succeeded, and has read own from the writer's slot.

@@ -13,7 +13,10 @@ import (
 // a write has returned sees that write, or gives no answer. Each sector read and write is a step.
 
 // cell is the content of a sector. id is the witness that sealed it, or 0 for damage.
-type cell struct{ id, session, term uint8 }
+type cell struct{ id, session, low, term uint8 }
+
+// number returns the cell's Record.Session.
+func (c cell) number() uint64 { return uint64(c.session)<<sessionShift | uint64(c.low) }
 
 // cells are the header and the sectors of one slot.
 type cells [1 + sectorsPerSlot]cell
@@ -34,6 +37,7 @@ func (r *reading) advance(store *cells) (complete bool) {
 type writerState struct {
 	writer writer
 	term   uint8 // of its request; 0 if it has none
+	kind   Kind
 	step   step
 	reading
 }
@@ -48,8 +52,10 @@ type slotState struct {
 	writers   [2]writerState
 	late      [2]lateWrite
 	reader    reading
-	floor     uint8 // acked when the reader began
-	acked     uint8 // the highest term whose write has returned
+	floor     uint8  // acked when the reader began
+	acked     uint8  // the highest term whose write has returned
+	stamp     uint64 // the highest stamp whose write has returned
+	reported  uint64 // stamp when the reader began
 	requests  uint8
 	faults    uint8
 	formatted uint8 // the number of sectors that the second format has written
@@ -61,6 +67,7 @@ type slotModel struct {
 	lateWrites                int   // how many may be pending at once
 	formatAs                  uint8 // if not 0, a format with this ID may start at any time
 	damage                    bool
+	probes                    bool // a request may also be a probe, and readers check the stamps
 
 	// Each of these removes a rule.
 	damageIsEmpty bool
@@ -86,7 +93,7 @@ func (m *slotModel) decode(seen cells) *Record {
 		case i == 0:
 			copy(image, codec.seal(0, codec.encode()))
 		default:
-			at, r := codec.offset(0, i-1), Record{Session: uint64(c.session), Term: uint64(c.term)}
+			at, r := codec.offset(0, i-1), Record{Session: c.number(), Term: uint64(c.term)}
 			copy(image[at:], codec.sealRecord(at, r))
 		}
 	}
@@ -115,15 +122,15 @@ func (m *slotModel) next(s slotState, visit func(slotState)) string {
 	}
 	m.disturb(s, visit)
 	if !s.reader.active {
-		s.reader.active, s.floor = true, s.acked
+		s.reader.active, s.floor, s.reported = true, s.acked, s.stamp
 	}
-	if s.floor == 0 { // any result would be right
+	if s.floor == 0 && s.reported == 0 { // any result would be right
 		return ""
 	}
 	if !s.reader.advance(&s.store) {
 		visit(s)
-	} else if r := m.decode(s.reader.seen); r != nil && r.Term < uint64(s.floor) {
-		return fmt.Sprintf("lost record: read %v after the write of term %d", s.reader.seen, s.floor)
+	} else if r := m.decode(s.reader.seen); r != nil && (r.Term < uint64(s.floor) || r.Session < s.reported) {
+		return fmt.Sprintf("lost record: read %v after the write of term %d and stamp %x", s.reader.seen, s.floor, s.reported)
 	}
 	return ""
 }
@@ -148,17 +155,23 @@ func (m *slotModel) write(s slotState, i int, visit func(slotState)) {
 			return
 		}
 		s.requests++
-		w.term = s.requests
+		w.term, w.kind = s.requests, Vote
+		if m.probes {
+			n := s
+			n.writers[i].kind = Probe
+			visit(n)
+		}
 	}
 	if m.noClaims && w.writer.read && !w.writer.claimed {
-		w.writer.own.Session, w.writer.claimed = w.writer.own.Session+2, true
+		w.writer.own.Session, w.writer.claimed = nextSession(nextSession(w.writer.own.Session)), true
 	}
-	w.step, w.active = w.writer.next(Request{Kind: Vote, Term: uint64(w.term)}), true
+	w.step, w.active = w.writer.next(Request{Kind: w.kind, Term: uint64(w.term)}), true
 	if !w.step.write {
 		visit(s)
 		return
 	}
-	write := lateWrite{uint8(1 + w.step.sector), cell{1, uint8(w.step.record.Session), uint8(w.step.record.Term)}}
+	r := w.step.record
+	write := lateWrite{uint8(1 + w.step.sector), cell{1, uint8(r.Session >> sessionShift), uint8(r.Session), uint8(r.Term)}}
 	if m.oneSector {
 		write.sector = 1
 	}
@@ -176,8 +189,11 @@ func (m *slotModel) write(s slotState, i int, visit func(slotState)) {
 		n.late[free], n.writers[i], n.faults = write, writerState{}, s.faults+1
 		visit(n)
 	}
-	if s.store[write.sector] = write.cell; w.step.last {
+	if s.store[write.sector] = write.cell; w.step.last && w.kind == Vote {
 		s.acked = max(s.acked, w.term)
+	}
+	if m.probes {
+		s.stamp = max(s.stamp, r.Session)
 	}
 	visit(s)
 }
@@ -190,7 +206,7 @@ func (m *slotModel) finishStep(w *writerState) {
 	}
 	w.writer.done(w.step, *own)
 	if w.step.last {
-		w.term = 0
+		w.term, w.kind = 0, Look
 	}
 	w.step, w.reading = step{}, reading{}
 }
@@ -225,6 +241,7 @@ func TestSlotSearch(t *testing.T) {
 	}
 	tests := []test{
 		{"crashes and late writes", slotModel{writers: 1, requests: 3, faults: 2, lateWrites: 2}, ""},
+		{"stamps", slotModel{writers: 1, requests: 3, faults: 2, lateWrites: 2, probes: true}, ""},
 		{"damage", slotModel{writers: 1, requests: 2, damage: true}, ""},
 		{"without silence on damage", slotModel{writers: 1, requests: 1, damage: true, damageIsEmpty: true}, lost},
 		{"without a new ID for each format", slotModel{writers: 1, requests: 1, formatAs: 1}, lost},

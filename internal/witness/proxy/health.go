@@ -19,6 +19,7 @@ const (
 	Failing              // it is unreachable, full or too slow
 	Damaged              // it is reachable, but does not hold this witness
 	RolledBack           // it has lost records; the replica never asks it again
+	Unshared             // it works, but does not show what another replica has written
 )
 
 // Bad reports whether the store should have no vote.
@@ -40,6 +41,9 @@ type judge struct {
 	failures, successes int // consecutive
 }
 
+// steady reports whether the store works, and the last request has not failed.
+func (j *judge) steady() bool { return j.Condition == Working && j.failures == 0 }
+
 // failed records a request that failed or was too slow.
 func (j *judge) failed(err error) {
 	j.failures, j.successes = j.failures+1, 0
@@ -50,12 +54,18 @@ func (j *judge) failed(err error) {
 		j.Condition = RolledBack
 	case j.failures < streak && !errors.Is(err, witness.ErrLogon):
 		return
-	case errors.Is(err, witness.ErrDamaged), errors.Is(err, witness.ErrUnformatted), errors.Is(err, witness.ErrReplaced), errors.Is(err, fs.ErrNotExist):
+	case lacksWitness(err):
 		j.Condition = Damaged
 	default:
 		j.Condition = Failing
 	}
 	j.Error = Describe(err)
+}
+
+// lacksWitness reports whether an error means that the store is reachable, but does not hold the
+// witness.
+func lacksWitness(err error) bool {
+	return errors.Is(err, witness.ErrDamaged) || errors.Is(err, witness.ErrUnformatted) || errors.Is(err, witness.ErrReplaced) || errors.Is(err, fs.ErrNotExist)
 }
 
 // succeeded records a request that was answered in time, by a client whose last write succeeded.

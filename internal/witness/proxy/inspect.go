@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"time"
@@ -27,16 +28,27 @@ func MeasureRead(ctx context.Context, s witness.Store) (latency time.Duration, h
 	return latency, h, err
 }
 
-// MeasureWrite writes a slot of a witness that is no member yet, and returns the latency of that.
-func MeasureWrite(ctx context.Context, s witness.Store, t Target) (time.Duration, error) {
+// WriteTest is the result of MeasureWrite.
+type WriteTest struct {
+	Latency time.Duration
+	Stamp   uint64   // of the last write
+	Stamps  []uint64 // of the last read, by slot
+}
+
+// MeasureWrite writes a slot of a witness that has just been formatted and is no member yet.
+func MeasureWrite(ctx context.Context, s witness.Store, t Target) (WriteTest, error) {
 	c, err := witness.NewClient(s, t.Header, t.Key, t.Slot)
 	if err != nil {
-		return 0, err
+		return WriteTest{}, err
 	}
-	return measure(func() error {
+	latency, err := measure(func() error {
 		_, askErr := c.Ask(ctx, witness.Request{Kind: witness.Probe})
 		return askErr
 	})
+	if lacksWitness(err) {
+		err = fmt.Errorf("%w, although it has just been formatted; %s", err, MayBeUnshared)
+	}
+	return WriteTest{latency, c.Stamp(), c.Stamps()}, err
 }
 
 // measure returns the median time of three calls. An earlier call sets up the connection.

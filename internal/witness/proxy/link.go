@@ -15,7 +15,7 @@ import (
 const (
 	openTimeout   = 10 * time.Second
 	retryInterval = time.Second     // between probes while the store does not work
-	writeInterval = time.Hour       // between probes that write
+	writeInterval = time.Hour       // between probes that write, while no peer checks the stamps
 	reopenAfter   = 5               // consecutive failures
 	staleFor      = 5 * time.Second // how long a refusal by the tag is reported; elections repeat sooner
 )
@@ -39,8 +39,12 @@ type LinkOptions struct {
 	Target
 	Interval time.Duration        // between probes
 	Lease    func() time.Duration // returns the current length of a lease
-	Changed  func()               // called when the condition changes; must not block
+	Changed  func()               // called when the condition or the Sharing changes; must not block
 	Counters *Counters
+
+	// Peer returns the name of a slot's owner, and whether that votes or may get a vote. It must
+	// not block or call the link.
+	Peer func(slot int) (name string, mayVote bool)
 }
 
 // Question is a request with the context of its raft message.
@@ -61,13 +65,15 @@ type Link struct {
 	medium    timedMedium
 	client    *witness.Client
 	wake      chan struct{}
-	refusedAt time.Time   // when the store last refused the account
-	work      chan func() // operations on the areas of a disk
+	early     chan struct{} // holds a token when a report calls for a probe before its time
+	refusedAt time.Time     // when the store last refused the account
+	work      chan func()   // operations on the areas of a disk
 
 	mu      sync.Mutex // protects the following
 	waiting []job      // at most one of each kind, oldest first
 	running Question
 	judge   judge
+	sharing sharing
 	silent  bool // the last request got no answer
 	staleAt time.Time
 	refusal witness.Answer
@@ -76,6 +82,7 @@ type Link struct {
 // NewLink returns a link, which does nothing until Run is called.
 func NewLink(o LinkOptions) (*Link, error) {
 	l := &Link{o: o, wake: make(chan struct{}, 1), work: make(chan func()), medium: timedMedium{counters: o.Counters}}
+	l.early, l.sharing = make(chan struct{}, 1), newSharing(o.Header.Slots, o.Slot, o.Interval)
 	var err error
 	l.client, err = witness.NewClient(&l.medium, o.Header, o.Key, o.Slot)
 	return l, err
@@ -105,14 +112,18 @@ func (l *Link) Submit(q Question, answer func(witness.Answer, error)) {
 func (l *Link) Health() Health {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.judge.Health
+	h := l.judge.Health
+	if err := l.unshared(); err != nil && h.Condition == Working {
+		h.Condition, h.Error = Unshared, Describe(err)
+	}
+	return h
 }
 
-// Answers reports whether the store has answered the last request, however slowly.
+// Answers reports whether the store has answered the last request, however slowly, and may be asked.
 func (l *Link) Answers() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.silent
+	return !l.silent && l.unshared() == nil
 }
 
 // Refusal returns the witness's answer, if it refuses this replica its vote because the replica
@@ -135,13 +146,15 @@ func (l *Link) Run(ctx context.Context) {
 			return
 		case <-l.wake:
 			for j, ok := l.take(); ok && ctx.Err() == nil; j, ok = l.take() {
-				j.answer(l.ask(ctx, j.Request))
+				j.answer(l.askIfShared(ctx, j.Request))
 			}
 		case f := <-l.work:
 			f()
+		case <-l.early:
+			l.probeEarly(ctx)
 		case <-probe.C:
 			kind := witness.Look
-			if !l.client.Prepared() || time.Since(written) >= writeInterval {
+			if l.stampDue() || !l.client.Prepared() || time.Since(written) >= writeInterval {
 				kind, written = witness.Probe, time.Now()
 			}
 			probe.Reset(l.probe(ctx, kind))
@@ -175,7 +188,7 @@ func (l *Link) probe(ctx context.Context, kind witness.Kind) time.Duration {
 	} else {
 		l.record(witness.Request{}, witness.Answer{}, err)
 	}
-	if err != nil || l.Health().Condition != Working || l.medium.slowest > l.o.Lease()/4 {
+	if c := l.Health().Condition; err != nil || c != Working && c != Unshared || l.medium.slowest > l.o.Lease()/4 {
 		return min(l.o.Interval, retryInterval)
 	}
 	return l.o.Interval
@@ -193,7 +206,11 @@ func (l *Link) ask(ctx context.Context, r witness.Request) (witness.Answer, erro
 		return witness.Answer{}, errNotOpen
 	}
 	l.medium.timeout, l.medium.slowest = max(l.o.Lease(), time.Second), 0
+	began := l.beginRead()
 	a, err := l.client.Ask(ctx, r)
+	if err == nil {
+		l.endRead(began)
+	}
 	if errors.Is(err, witness.ErrLogon) {
 		l.refusedAt = time.Now()
 	}
@@ -206,7 +223,8 @@ func (l *Link) record(r witness.Request, a witness.Answer, err error) {
 	limit := l.o.Lease() / 4 // a slower round is abandoned
 	l.mu.Lock()
 	before := l.judge.Condition
-	if l.silent = err != nil; err == nil {
+	// A stamp does not count, so that the latency does not alternate between reads and writes.
+	if l.silent = err != nil; err == nil && (r.Kind != witness.Probe || before != Working) {
 		l.judge.Latency = l.medium.slowest
 	}
 	switch {

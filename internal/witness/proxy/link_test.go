@@ -25,6 +25,7 @@ func withLink(t *testing.T, f func(t *testing.T, l *Link, m *witnesstest.Memory)
 		}
 		l, err := NewLink(LinkOptions{
 			Target: target, Interval: time.Second, Lease: func() time.Duration { return time.Second }, Changed: func() {}, Counters: &Counters{},
+			Peer: func(int) (string, bool) { return "NODE2", true },
 		})
 		if err = errors.Join(err, witness.Format(t.Context(), m.Open(1), target.Header, target.Key)); err != nil {
 			t.Fatal(err)

@@ -27,6 +27,23 @@ type Fault struct {
 	Logon bool          // the account is refused
 }
 
+// View is how a host sees a store. The areas of a disk are always shared.
+type View uint8
+
+// The views. The last two take a copy of the store at the host's next operation, and then show no
+// write of another host.
+const (
+	Shared View = iota
+	Cached      // the host's own writes also reach the store
+	Forked      // they are lost when the view changes
+)
+
+// hostCopy is the content of a store as a host with a view other than Shared sees it.
+type hostCopy struct {
+	view  View
+	image []byte // nil until the host finds the store formatted
+}
+
 // Memory is a store that several users share. The zero value is an empty store.
 type Memory struct {
 	mu      sync.Mutex // protects the following
@@ -36,10 +53,28 @@ type Memory struct {
 	all     Fault
 	faults  map[uint64]Fault
 	written map[uint64][]int
+	copies  map[uint64]*hostCopy // by host
 }
 
-// Open returns a user's access to the store.
-func (m *Memory) Open(user uint64) witness.Disk { return handle{m, user} }
+// Open returns a user's access to the store. The user's host has the same number.
+func (m *Memory) Open(user uint64) witness.Disk { return m.OpenOn(user, user) }
+
+// OpenOn returns a user's access to the store through a host's view.
+func (m *Memory) OpenOn(host, user uint64) witness.Disk { return handle{m, host, user} }
+
+// SetView sets the view of some hosts, and drops their copies.
+func (m *Memory) SetView(v View, hosts ...uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.copies == nil {
+		m.copies = map[uint64]*hostCopy{}
+	}
+	for _, host := range hosts {
+		if m.copies[host] = (&hostCopy{view: v}); v == Shared {
+			delete(m.copies, host)
+		}
+	}
+}
 
 // Fail sets the fault of some users. Without users it sets that of all.
 func (m *Memory) Fail(f Fault, users ...uint64) {
@@ -92,8 +127,24 @@ func (m *Memory) Written(user uint64) []int {
 }
 
 type handle struct {
-	m    *Memory
-	user uint64
+	m          *Memory
+	host, user uint64
+}
+
+// images returns the images that the user's writes change. Reads use the first one. The caller
+// holds the store's lock.
+func (h handle) images() []*[]byte {
+	c := h.m.copies[h.host]
+	if c == nil {
+		return []*[]byte{&h.m.image}
+	}
+	if c.image == nil {
+		c.image = bytes.Clone(h.m.image)
+	}
+	if c.view == Forked {
+		return []*[]byte{&c.image}
+	}
+	return []*[]byte{&c.image, &h.m.image}
 }
 
 func (handle) SectorSize() uint32 { return SectorSize }
@@ -138,10 +189,11 @@ func sleep(ctx context.Context, d time.Duration) error {
 
 func (h handle) Read(ctx context.Context, size int) (image []byte, err error) {
 	err = h.do(ctx, false, func() error {
-		if h.m.image == nil {
+		seen := *h.images()[0]
+		if seen == nil {
 			return fs.ErrNotExist
 		}
-		image = bytes.Clone(h.m.image[:min(size, len(h.m.image))])
+		image = bytes.Clone(seen[:min(size, len(seen))])
 		return nil
 	})
 	return image, err
@@ -149,23 +201,31 @@ func (h handle) Read(ctx context.Context, size int) (image []byte, err error) {
 
 func (h handle) Exchange(ctx context.Context, offset int, sector []byte, size int) (image []byte, err error) {
 	err = h.do(ctx, true, func() error {
-		m := h.m
-		if offset+len(sector) > len(m.image) {
-			return fs.ErrNotExist
+		m, images := h.m, h.images()
+		for _, b := range images {
+			if offset+len(sector) > len(*b) {
+				return fs.ErrNotExist
+			}
+			copy((*b)[offset:], sector)
 		}
-		copy(m.image[offset:], sector)
 		if m.written == nil {
 			m.written = map[uint64][]int{}
 		}
 		m.written[h.user] = append(m.written[h.user], offset)
-		image = bytes.Clone(m.image[:min(size, len(m.image))])
+		seen := *images[0]
+		image = bytes.Clone(seen[:min(size, len(seen))])
 		return nil
 	})
 	return image, err
 }
 
 func (h handle) Format(ctx context.Context, image []byte) error {
-	return h.do(ctx, true, func() error { h.m.image = bytes.Clone(image); return nil })
+	return h.do(ctx, true, func() error {
+		for _, b := range h.images() {
+			*b = bytes.Clone(image)
+		}
+		return nil
+	})
 }
 
 func (h handle) Capacity(ctx context.Context) (size int64, err error) {
