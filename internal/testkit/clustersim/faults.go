@@ -9,6 +9,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/internal/testkit/sequence"
+	"clusd/internal/witness/witnesstest"
 )
 
 // Find implements sequence.Cluster. It takes the lock.
@@ -129,6 +130,12 @@ func (m *machine) disturb(v sequence.Verb) error {
 		m.disk.full = true
 	case sequence.RepairDisk:
 		m.disk.stalled, m.disk.slow, m.disk.full = false, false, false
+	case sequence.SplitWitness:
+		m.w.store.SetView(witnesstest.Cached, uint64(m.number))
+	case sequence.ForkWitness:
+		m.w.store.SetView(witnesstest.Forked, uint64(m.number))
+	case sequence.MergeWitness:
+		m.w.store.SetView(witnesstest.Shared, uint64(m.number))
 	case sequence.SkewClock:
 		m.skewClock()
 	case sequence.Start:

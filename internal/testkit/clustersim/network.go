@@ -126,7 +126,7 @@ func (w *world) updateLinks() {
 
 // openWitness implements witness.Opener.
 func (p *process) openWitness(context.Context, string, []byte) (witness.Store, error) {
-	return p.m.w.store.Open(p.id), nil
+	return p.m.w.store.OpenOn(uint64(p.m.number), p.id), nil
 }
 
 // dial takes the lock and connects to another machine. The connection ends with the process.

@@ -72,6 +72,9 @@ func (s Shape) parseStep(words []string) (Step, error) {
 	if d.has(needsWitness) && s.Witness == NoWitness {
 		return step, errors.New("the cluster has no witness")
 	}
+	if d.has(needsStore) && s.Witness != StoreWitness {
+		return step, errors.New("the cluster has no witness store")
+	}
 	if d.has(ofGroup) {
 		number, prefixed := strings.CutPrefix(next(), "g")
 		if step.Group, known = numberUpTo(number, Groups); !prefixed || !known {

@@ -28,7 +28,7 @@ func TestDrawnSequencesParse(t *testing.T) {
 			}
 		}
 		for _, d := range vocabulary {
-			if drawn[d.verb] == d.has(runner.lacks()) {
+			if drawn[d.verb] == d.has(runner.lacks()|neverDrawn) {
 				t.Errorf("runner %d: %s was drawn: %t", runner, d.verb, drawn[d.verb])
 			}
 		}
@@ -48,6 +48,7 @@ func TestParseNamesTheMistake(t *testing.T) {
 		"nodes=2: pause all":      "needs one node",
 		"nodes=2: cut-link 1":     "needs two nodes",
 		"nodes=2: cut-witness 1":  "has no witness",
+		"nodes=2: fork-witness 1": "has no witness store",
 		"nodes=2: move 1":         "needs a group",
 		"nodes=2: wait -1s":       "needs a time",
 		"nodes=2: heal 1; kill 1": `step "heal 1": unexpected "1"`,

@@ -20,6 +20,13 @@ const (
 	HealWitness Verb = "heal-witness"
 )
 
+// Faults of a witness store that the nodes must notice.
+const (
+	SplitWitness Verb = "split-witness" // each of the nodes reads the store through a cache of its own
+	ForkWitness  Verb = "fork-witness"  // each gets a copy of the store, as from a replica
+	MergeWitness Verb = "merge-witness" // they see the store itself again; the copies are lost
+)
+
 // Faults of machines and processes.
 const (
 	Kill     Verb = "kill"      // SIGKILL to clusd alone, followed by the service's `clusd sweep`
@@ -79,16 +86,21 @@ const (
 )
 
 // trait is a set of facts about a verb.
-type trait uint8
+type trait uint16
 
 const (
 	ofGroup       trait = 1 << iota // it takes a group
 	byAdmin                         // an administrator asks for it
 	harmless                        // all nodes still run and reach each other
 	needsWitness                    // it applies only to a cluster with a witness
+	needsStore                      // it applies only to a witness store
+	neverDrawn                      // a second fault soon after it may break a promise: see docs/safety.md
 	simulatedOnly                   // real nodes cannot do it
 	realOnly                        // the simulation cannot do it
 )
+
+// ofStoreView has the traits of the verbs that change how a node sees the witness store.
+const ofStoreView = harmless | needsStore | neverDrawn | simulatedOnly
 
 // definition is what the parser, the generator and Run know of a verb.
 type definition struct {
@@ -96,7 +108,7 @@ type definition struct {
 	nodes  arity
 	traits trait
 	undo   Verb // ends its effect; "" if the cluster must recover without help
-	weight int  // its share of the random steps; 0 for a verb that only undoes another
+	weight int  // its share of the random steps; 0 for a verb that only undoes another, or is never drawn
 }
 
 func (d definition) has(t trait) bool { return d.traits&t != 0 }
@@ -120,6 +132,9 @@ var vocabulary = []definition{
 	{Heal, noNode, harmless, "", 0},
 	{CutWitness, someNodes, harmless | needsWitness, HealWitness, 6},
 	{HealWitness, someNodes, harmless | needsWitness, "", 0},
+	{SplitWitness, someNodes, ofStoreView, MergeWitness, 0},
+	{ForkWitness, someNodes, ofStoreView, MergeWitness, 0},
+	{MergeWitness, someNodes, ofStoreView, "", 0},
 
 	{Pause, oneNode, 0, Resume, 4},
 	{Resume, someNodes, harmless, "", 0},
