@@ -49,7 +49,7 @@ PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -tags $(TIER) ./...))
 # The directories of conformance that have a target of their own.
 SUITES := backup clients compat databases faults management realms resources rpcfuzz sequences witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
-SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness)$$
+SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
 # The race detector runs these packages on one CPU. In Go 1.26 the timers of a synctest bubble share
 # one context of the detector, which crashes when two threads run timers at once.

@@ -34,10 +34,13 @@ func (n *Node) prepareService() error {
 
 func (n *Node) bootDir() string { return filepath.Join(n.Dir, "boot") }
 
+// RunDir returns the directory that a node with FaultOptions.Services sees as /run.
+func (n *Node) RunDir() string { return filepath.Join(n.bootDir(), "run") }
+
 // boot gives the node a new boot ID and an empty /run.
 func (n *Node) boot() error {
 	id, err := os.ReadFile("/proc/sys/kernel/random/uuid")
-	return errors.Join(err, os.RemoveAll(n.bootDir()), os.MkdirAll(n.bootDir()+"/run", 0o755), os.WriteFile(n.bootDir()+"/id", id, 0o444))
+	return errors.Join(err, os.RemoveAll(n.bootDir()), os.MkdirAll(n.RunDir(), 0o755), os.WriteFile(n.bootDir()+"/id", id, 0o444))
 }
 
 // Service runs the clusd of a node as systemd runs cmd/clusd/clusd.service. It runs `clusd sweep`
