@@ -192,10 +192,6 @@ func withNames(text string, names []string) string {
 func objectName(tx *registry.Tx, path string) (string, error) {
 	container, rest, _ := strings.Cut(path, `\`)
 	id, _, _ := strings.Cut(rest, `\`)
-	value := schema.ValName
-	if registry.SameName(container, schema.KeyNodes) {
-		value = schema.ValNodeName
-	}
 	key, err := tx.OpenKey(registry.Root, container+`\`+id)
 	if id == "" || errors.Is(err, registry.ErrNotFound) {
 		return "", nil
@@ -203,7 +199,10 @@ func objectName(tx *registry.Tx, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return tx.String(key, value)
+	if registry.SameName(container, schema.KeyNodes) {
+		return tx.String(key, schema.ValNodeName)
+	}
+	return schema.ObjectName(tx, key, id)
 }
 
 // parseAuditLines converts the lines of an audit file that match q.

@@ -42,9 +42,7 @@ func New(c *config.Config) *Loggers {
 	format := func(w io.Writer) io.Writer { return w }
 	terminal := IsTerminal(os.Stderr)
 	if c.LogFormat == "console" || c.LogFormat == "auto" && terminal {
-		format = func(w io.Writer) io.Writer {
-			return zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "2006-01-02 15:04:05.000"}
-		}
+		format = func(w io.Writer) io.Writer { return newConsole(w, terminal) }
 	}
 	out := format(Stderr)
 	l := &Loggers{
