@@ -284,12 +284,23 @@ func updateResource(c *call, r admin.Named) (any, error) {
 	return showResource(c, edited)
 }
 
+// showStored answers a change that is stored with the object as it is now. If that cannot be read, the
+// answer has no body: an error would tell the client that nothing has changed.
+func showStored(c *call, o admin.Named, show objectHandler) (any, error) {
+	body, err := withTag(show)(c, o)
+	if err != nil {
+		c.s.log.Warn().Err(err).Str("method", c.route.name).Str("object", o.ID).Msg("failed to read an object after its change")
+		return nil, nil
+	}
+	return body, nil
+}
+
 func showGroup(c *call, o admin.Named) (any, error) {
-	return withTag(shows((*state.Reader).Group))(c, o)
+	return showStored(c, o, shows((*state.Reader).Group))
 }
 
 func showResource(c *call, o admin.Named) (any, error) {
-	return withTag(shows((*state.Reader).Resource))(c, o)
+	return showStored(c, o, shows((*state.Reader).Resource))
 }
 
 func deleteGroup(c *call, group admin.Named) (any, error) {

@@ -3,6 +3,10 @@ package httpapi
 import (
 	"strings"
 	"testing"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/failover/engine"
 )
 
 func TestInvalidNamesChangeNothing(t *testing.T) {
@@ -23,4 +27,21 @@ func TestInvalidNamesChangeNothing(t *testing.T) {
 		t.Errorf("the objects were\n%s\nand are\n%.2000s", before, after)
 	}
 	u.want(200, "GET /resources/app", "", `"Web"`)
+}
+
+// unreadable is an engine with which no resource can be read.
+type unreadable struct{ nodeEngine }
+
+func (unreadable) ViewStatus(*registry.Tx, string) (*engine.Status, error) {
+	return nil, clusdb.ErrNotReady
+}
+
+func TestStoredChangeIsNoError(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.server.cfg.Engine = unreadable{f.server.cfg.Engine.(nodeEngine)}
+	u := f.as("admin")
+	u.want(204, "POST /resources", `{"name": "app", "type": "Generic Application", "group": "Cluster Group"}`)
+	u.want(204, "PATCH /resources/app", `{"name": "renamed"}`)
+	u.want(503, "GET /resources/renamed", "")
 }

@@ -184,6 +184,7 @@ paths:
           description: Created
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
+        "204": {$ref: '#/components/responses/Unread'}
         default: {$ref: '#/components/responses/Error'}
   /groups/{id}:
     parameters: [{$ref: '#/components/parameters/id'}]
@@ -211,6 +212,7 @@ paths:
           description: OK
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
+        "204": {$ref: '#/components/responses/Unread'}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteGroup
@@ -319,6 +321,7 @@ paths:
           description: Created
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
+        "204": {$ref: '#/components/responses/Unread'}
         default: {$ref: '#/components/responses/Error'}
   /resources/{id}:
     parameters: [{$ref: '#/components/parameters/id'}]
@@ -346,6 +349,7 @@ paths:
           description: OK
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
+        "204": {$ref: '#/components/responses/Unread'}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteResource
@@ -768,6 +772,8 @@ components:
     Done:
       description: Done
       content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+    Unread:
+      description: The change is stored, but the object could not be read back
     Pending:
       description: Accepted and still in progress
       content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}

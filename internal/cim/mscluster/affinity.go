@@ -35,9 +35,10 @@ func (m *invocation) setFound(parameter string, find func(*topology.Config) []ro
 	return m.out.Set(parameter, list[0])
 }
 
-// returnFound is setFound for a method that has changed the cluster, and so has no snapshot.
-func (m *invocation) returnFound(parameter string, find func(*topology.Config) []row) error {
-	return m.view(func() error { return m.setFound(parameter, find) })
+// returnFound is setFound for a method that has changed the cluster, and so has no snapshot. The
+// parameter stays null if the object cannot be read.
+func (m *invocation) returnFound(parameter string, find func(*topology.Config) []row) {
+	m.readBack(func() error { return m.setFound(parameter, find) })
 }
 
 // optional returns an argument, or nil if it is null.
@@ -105,10 +106,11 @@ func createRule(m *invocation) error {
 	if err := m.changeTopology(topology.Change{Rules: []topology.RuleEdit{e}}); err != nil {
 		return err
 	}
-	return m.returnFound("CreatedAffinityRule", func(c *topology.Config) []row {
+	m.returnFound("CreatedAffinityRule", func(c *topology.Config) []row {
 		if r := c.Rule(e.Name); r != nil {
 			return ruleRows(*r)
 		}
 		return nil
 	})
+	return nil
 }

@@ -67,6 +67,14 @@ func (c *call) admitChange() error {
 // view runs fn on one snapshot. fn must not change the cluster, and may run several times.
 func (c *call) view(fn func() error) error { return c.viewInTurn(nil, fn) }
 
+// readBack is view for reading the result of a change that is stored. It only logs a failure, because
+// an error would tell the client that nothing has changed.
+func (c *call) readBack(fn func() error) {
+	if err := c.view(fn); err != nil {
+		c.ns.server.cfg.Logger.Warn().Err(err).Str("method", c.operation).Msg("failed to read an object after its change")
+	}
+}
+
 // viewInTurn is view, but holds a semaphore while fn runs unless that is nil.
 func (c *call) viewInTurn(turns chan struct{}, fn func() error) error {
 	live := c.Session

@@ -71,7 +71,8 @@ func createDomain(m *invocation) error {
 	if err := m.changeTopology(topology.Change{Domains: []topology.DomainEdit{e}}); err != nil {
 		return err
 	}
-	return m.returnFound("CreatedFaultDomain", domainNamed(e.Name))
+	m.returnFound("CreatedFaultDomain", domainNamed(e.Name))
+	return nil
 }
 
 func getParent(m *invocation) error {

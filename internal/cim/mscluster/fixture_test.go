@@ -36,9 +36,10 @@ const (
 // scriptedEngine records requests and leaves them pending. Tests set the states of resources.
 type scriptedEngine struct {
 	admin.NoEngine
-	requests chan failover.Request
-	states   sync.Map // uint32 by resource ID
-	diskInfo []byte
+	requests  chan failover.Request
+	states    sync.Map // uint32 by resource ID
+	diskInfo  []byte
+	readError func(*registry.Tx) error // if set, its error fails the reading of a resource
 }
 
 func (e *scriptedEngine) Do(_ context.Context, _ registry.Who, r failover.Request) (uint32, error) {
@@ -49,11 +50,14 @@ func (e *scriptedEngine) Do(_ context.Context, _ registry.Who, r failover.Reques
 	return uint32(win32.ErrIOPending), nil
 }
 
-func (e *scriptedEngine) ViewResource(_ *registry.Tx, id string) (live *failover.ResourceLive, _ error) {
+func (e *scriptedEngine) ViewResource(tx *registry.Tx, id string) (live *failover.ResourceLive, err error) {
+	if e.readError != nil {
+		err = e.readError(tx)
+	}
 	if state, ok := e.states.Load(id); ok {
 		live = &failover.ResourceLive{State: state.(uint32)}
 	}
-	return live, nil
+	return live, err
 }
 
 func (e *scriptedEngine) Control(context.Context, uint32, string, string, uint32, []byte) ([]byte, uint32, error) {

@@ -147,13 +147,14 @@ func createSet(m *invocation) error {
 		}
 		return fmt.Errorf("add the groups and providers of group set %q: %w", name, err)
 	}
-	return m.view(func() error {
+	m.readBack(func() error {
 		created, failed := m.instance(m.self.table.adopt(objectRows(admin.Named{Object: set, Name: name}))[0])
 		if failed != nil {
 			return failed
 		}
 		return m.out.Set("CreatedSet", created)
 	})
+	return nil
 }
 
 func addGroupToSet(m *invocation) error {

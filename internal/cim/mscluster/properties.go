@@ -54,10 +54,15 @@ func (n *namespace) Put(ctx context.Context, inst *cim.Instance) (stored *cim.In
 		if failed != nil {
 			return failed
 		}
-		return c.view(func() (unread error) {
-			stored, unread = c.instance(r)
+		stored = inst // the answer if the object cannot be read
+		c.readBack(func() error {
+			now, unread := c.instance(r)
+			if unread == nil {
+				stored = now
+			}
 			return unread
 		})
+		return nil
 	})
 	return stored, err
 }
