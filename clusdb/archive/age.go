@@ -110,21 +110,9 @@ func decrypt(data []byte, identities []Identity) ([]byte, error) {
 		data, err = io.ReadAll(r)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: decrypt: %w", ErrDamaged, err)
+		return nil, decryptError(err)
 	}
 	return data, nil
-}
-
-// decryptFile decrypts an archive that was encrypted as a whole.
-func decryptFile(data []byte, identities []Identity) ([]byte, error) {
-	if len(identities) == 0 {
-		return nil, fmt.Errorf("%w: give the age identity that it was encrypted to", ErrEncrypted)
-	}
-	plain, err := decrypt(data, identities)
-	if errors.Is(err, errNoIdentity) {
-		return nil, fmt.Errorf("%w: %w", ErrEncrypted, err)
-	}
-	return plain, err
 }
 
 // Decrypt returns the content of an encrypted member, such as MemberNode.

@@ -34,19 +34,11 @@ func ReadFile(path string, identities ...Identity) (*Archive, error) {
 // is encrypted. It does not check who wrote the archive: see Authenticate. Errors: ErrNotArchive,
 // ErrCut, ErrDamaged, ErrNewer, ErrEncrypted, ErrTooLarge.
 func Read(r io.Reader, identities ...Identity) (*Archive, error) {
-	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+	data, encrypted, err := load(r, identities)
 	if err != nil {
 		return nil, err
 	}
-	if len(data) > MaxSize {
-		return nil, ErrTooLarge
-	}
-	a := &Archive{members: map[string][]byte{}, encrypted: isEncrypted(data)}
-	if a.encrypted {
-		if data, err = decryptFile(data, identities); err != nil {
-			return nil, err
-		}
-	}
+	a := &Archive{members: map[string][]byte{}, encrypted: encrypted}
 	if err = a.decode(data); err != nil {
 		return nil, err
 	}
@@ -80,10 +72,9 @@ func checkTrailer(data []byte) ([]byte, error) {
 		return data[:end], nil
 	case len(data) == 0:
 		return nil, fmt.Errorf("%w: the file is empty", ErrCut)
-	case !bytes.HasPrefix([]byte(zstdMagic), data[:min(len(data), len(zstdMagic))]):
-		return nil, fmt.Errorf("%w: the file is not compressed with zstd", ErrNotArchive)
-	case beginsOtherwise(data):
-		return nil, fmt.Errorf("%w: the file does not begin with %s", ErrNotArchive, memberManifest)
+	}
+	if err := checkBeginning(data); err != nil {
+		return nil, err
 	}
 	return nil, fmt.Errorf("%w: there is no final checksum after %d bytes", ErrCut, len(data))
 }

@@ -12,7 +12,8 @@ var (
 	// ErrDirty means that the hive was copied while Windows was changing it.
 	ErrDirty = errors.New(`the hive was copied while it was in use, and its last changes are in its log files; make a clean copy with "reg save"`)
 
-	errTooDeep = fmt.Errorf("keys are nested more than %d levels deep", MaxDepth)
+	errTruncated = errors.New("the hive is truncated")
+	errTooDeep   = fmt.Errorf("keys are nested more than %d levels deep", MaxDepth)
 )
 
 // Read parses a hive of version 1.3 to 1.6. It fails on any inconsistency, so that damage never
@@ -45,7 +46,7 @@ func checkBaseBlock(data []byte) error {
 	case !IsHive(data):
 		return ErrNotHive
 	case len(data) < blockSize:
-		return fmt.Errorf("the hive is truncated: it has only %d bytes", len(data))
+		return fmt.Errorf("%w: it has only %d bytes", errTruncated, len(data))
 	}
 	field := func(at int) uint32 { return le.Uint32(data[at:]) }
 	size := blockSize + int64(field(baseBinsSize))
@@ -61,7 +62,7 @@ func checkBaseBlock(data []byte) error {
 	case size > MaxSize:
 		return errTooLarge
 	case size > int64(len(data)):
-		return fmt.Errorf("the hive is truncated: it has %d of %d bytes", len(data), size)
+		return fmt.Errorf("%w: it has %d of %d bytes", errTruncated, len(data), size)
 	case size%blockSize != 0:
 		return fmt.Errorf("the hive is damaged: its header has the invalid size %d", size)
 	}

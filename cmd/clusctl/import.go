@@ -1,9 +1,8 @@
 package main
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,17 +33,13 @@ input.
 This command is experimental: it has not been tested with the database of a Windows cluster.`,
 		Args: takes("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			convert, limit := importRegistry, regf.MaxSize
+			convert := importRegistry
 			if cib {
-				convert, limit = importCIB, pacemaker.MaxSize
+				convert = importCIB
 			}
-			data, err := usertext.Load(cmd.InOrStdin(), args[0], limit)
+			result, err := convert(cmd.InOrStdin(), args[0])
 			if err != nil {
 				return exit.With(exit.Usage, err)
-			}
-			result, err := convert(data)
-			if err != nil {
-				return exit.With(exit.Usage, usertext.InFile(args[0], err))
 			}
 			return result.print(cmd)
 		},
@@ -60,10 +55,14 @@ type imported struct {
 	notes    []string
 }
 
-func importCIB(data []byte) (*imported, error) {
-	m, notes, err := pacemaker.Convert(data)
+func importCIB(stdin io.Reader, path string) (*imported, error) {
+	data, err := usertext.Load(stdin, path, pacemaker.MaxSize)
 	if err != nil {
 		return nil, err
+	}
+	m, notes, err := pacemaker.Convert(data)
+	if err != nil {
+		return nil, usertext.InFile(path, err)
 	}
 	result := &imported{manifest: m, groups: len(m.Groups)}
 	for _, n := range notes {
@@ -73,32 +72,57 @@ func importCIB(data []byte) (*imported, error) {
 }
 
 // importRegistry converts a cluster's registry to a manifest with notes.
-func importRegistry(data []byte) (*imported, error) {
-	root, err := parseRegistry(data)
+func importRegistry(stdin io.Reader, path string) (*imported, error) {
+	root, err := loadRegistry(stdin, path)
 	if err != nil {
 		return nil, err
 	}
 	saved, err := manifest.FromRegistry(root)
 	if err != nil {
-		return nil, err
+		return nil, usertext.InFile(path, err)
 	}
 	m, notes := saved.Import()
 	return &imported{m, len(m.Groups), notes}, nil
 }
 
-// parseRegistry reads a hive, a backup or a registry file.
-func parseRegistry(data []byte) (*regf.Key, error) {
-	if regf.IsHive(data) {
-		return regf.Read(data)
-	}
-	switch b, err := archive.Read(bytes.NewReader(data)); {
-	case err == nil:
-		return hiveOfBackup(b)
-	case !errors.Is(err, archive.ErrNotArchive):
+// loadRegistry reads a hive, a backup or a registry file. Errors name the file.
+func loadRegistry(stdin io.Reader, path string) (root *regf.Key, err error) {
+	f, err := usertext.Open(stdin, path)
+	if err != nil {
 		return nil, err
-	case len(data) > maxRegFile:
-		return nil, fmt.Errorf("it is not a hive or a backup, and a registry file may have only %d MiB", maxRegFile>>20)
 	}
+	defer f.Close()
+	head, err := f.Head()
+	switch {
+	case err != nil:
+		return nil, err
+	case regf.IsHive(head):
+		root, err = regf.Load(f)
+	case archive.Begins(head):
+		root, err = registryOfBackup(f)
+	default:
+		text, unread := f.Text(maxRegFile)
+		if unread != nil {
+			return nil, fmt.Errorf("%w; it is not a hive or a backup either", unread)
+		}
+		root, err = parseRegistry(text)
+	}
+	if err != nil {
+		return nil, usertext.InFile(path, err)
+	}
+	return root, nil
+}
+
+func registryOfBackup(r io.Reader) (*regf.Key, error) {
+	b, err := archive.Read(r)
+	if err != nil {
+		return nil, err
+	}
+	return hiveOfBackup(b)
+}
+
+// parseRegistry reads the text of a registry file.
+func parseRegistry(data []byte) (*regf.Key, error) {
 	sections, err := regfile.Read(data)
 	if err != nil {
 		return nil, err

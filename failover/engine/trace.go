@@ -135,6 +135,9 @@ func Replay(r io.Reader, w io.Writer) error {
 	var state *failover.State
 	differ := 0
 	for n := 1; ; n++ {
+		if first, _ := lines.Peek(1); len(first) == 1 && first[0] != '{' { // a wrong file may have no line break
+			return fmt.Errorf("line %d: not a line of a trace", n)
+		}
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) { // ignore a truncated last line
 			break

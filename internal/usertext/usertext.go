@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -55,28 +54,6 @@ func ReadFile(path string, limit int) (string, error) {
 		return "", InFile(path, err)
 	}
 	return text, nil
-}
-
-// Load returns the undecoded bytes of a file of at most limit bytes. If stdin is not nil, the path
-// "-" selects it. Errors name the file.
-func Load(stdin io.Reader, path string, limit int) ([]byte, error) {
-	in := stdin
-	if in == nil || path != "-" {
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = f.Close() }()
-		in = f
-	}
-	data, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > limit {
-		return nil, fmt.Errorf("%s: the file is larger than the limit of %s", path, size(limit))
-	}
-	return data, nil
 }
 
 func size(n int) string {

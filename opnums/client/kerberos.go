@@ -19,6 +19,7 @@ import (
 	"github.com/oiweiwei/gokrb5.fork/v9/credentials"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/errorcode"
 
+	"clusd/internal/usertext"
 	"clusd/msrpc/auth"
 )
 
@@ -70,10 +71,13 @@ func LoadTickets(getenv func(string) string) (*Tickets, error) {
 	return t, nil
 }
 
+// maxKerberosFile limits the size of krb5.conf and of a credential cache, in bytes.
+const maxKerberosFile = 16 << 20
+
 // defaultCache returns default_ccache_name from the configuration, or "" if it is unset. On Fedora
 // and related systems that cache is not a file.
 func defaultCache(path string) string {
-	text, err := os.ReadFile(configPath(path))
+	text, err := usertext.LoadBinary(configPath(path), maxKerberosFile)
 	if err != nil {
 		return ""
 	}
@@ -98,7 +102,7 @@ func ticketCache(name string) (string, error) {
 	case kind == "DIR" && strings.HasPrefix(path, ":"):
 		return path[1:], nil
 	case kind == "DIR":
-		primary, err := os.ReadFile(filepath.Join(path, "primary"))
+		primary, err := usertext.LoadBinary(filepath.Join(path, "primary"), maxKerberosFile)
 		if errors.Is(err, fs.ErrNotExist) {
 			return filepath.Join(path, "tkt"), nil
 		}
@@ -111,7 +115,7 @@ func ticketCache(name string) (string, error) {
 // readCache reads a credential cache. It recovers from panics, because the parser does not check
 // bounds in a damaged file.
 func readCache(path string) (c *credentials.CCache, err error) {
-	text, err := os.ReadFile(path)
+	text, err := usertext.LoadBinary(path, maxKerberosFile)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +137,7 @@ func configPath(value string) string {
 // realmConfig reads krb5.conf if it exists. Realms that it does not describe are looked up in DNS.
 func realmConfig(path string) (*config.Config, error) {
 	path = configPath(path)
-	text, err := os.ReadFile(path)
+	text, err := usertext.LoadBinary(path, maxKerberosFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/usertext"
 	"clusd/resmon/types"
 )
 
@@ -317,7 +318,8 @@ func retryLibvirt(ctx context.Context, ask func(context.Context) (bool, error)) 
 // libvirt would otherwise generate at each start. The guest thus keeps its identity on every node.
 // For a domain that libvirt already knows, the UUID must stay the same.
 func (g *guest) configured(ctx context.Context, file string) (string, error) {
-	text, err := os.ReadFile(file)
+	const maxConfigFile = 4 << 20
+	text, err := usertext.Load(nil, file, maxConfigFile)
 	if err != nil {
 		return "", fmt.Errorf("property ConfigFile: %w", err)
 	}
