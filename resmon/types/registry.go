@@ -151,11 +151,21 @@ func (r *Registry) Validate(name string, properties Properties) error {
 	if err != nil {
 		return nil //nolint:nilerr // another node may have the type
 	}
-	return k.Validate(properties)
+	if err = k.Validate(properties); err != nil {
+		return err
+	}
+	if strict, ok := k.Code.(newValueChecker); ok {
+		return strict.CheckNew(k.Adapt(properties))
+	}
+	return nil
 }
 
-// Complete is like Validate, but also checks that the resource has all the properties that it needs
-// to come online.
+// newValueChecker is the code of a type that refuses some new values, but still starts a resource
+// that has them. An upgrade then stops nothing that works.
+type newValueChecker interface{ CheckNew(Properties) error }
+
+// Complete checks that a resource has all the properties that it needs to come online, and that it
+// can run with their values.
 func (r *Registry) Complete(name string, properties Properties) error {
 	k, err := r.Find(name)
 	if err != nil {

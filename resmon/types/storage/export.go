@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"golang.org/x/sys/unix"
 
@@ -27,14 +28,19 @@ const exports = "/run/clusd-exports"
 // checkExport validates the properties of an NFS share.
 func checkExport(p types.Properties) error {
 	for _, c := range p.Texts("Clients") {
-		if c == "" || strings.ContainsAny(c, " \t()") || strings.HasPrefix(c, "-") {
+		if c == "" || breaksExport(c) || strings.HasPrefix(c, "-") {
 			return fmt.Errorf("property Clients: %q is not a host, a network or * for all", c)
 		}
 	}
-	if o := p.Text("Options"); strings.ContainsAny(o, " \t()") || strings.HasPrefix(o, "-") {
+	if o := p.Text("Options"); breaksExport(o) || strings.HasPrefix(o, "-") {
 		return fmt.Errorf("property Options: %q is not of the form rw,sync,fsid=1", o)
 	}
 	return absolute(p, "Path")
+}
+
+// breaksExport reports whether a client or an option would not stay one word of the NFS server's table.
+func breaksExport(word string) bool {
+	return strings.ContainsAny(word, ` ()"#`) || strings.ContainsFunc(word, unicode.IsControl)
 }
 
 // exportOptions is the default of Options.

@@ -64,7 +64,7 @@ func checkServer(p types.Properties) error {
 	if name := p.Text("Name"); name != "" && !netbios(name) {
 		return fmt.Errorf("property Name: %q is not a NetBIOS name: 1 to 15 letters, digits and hyphens", name)
 	}
-	return nil
+	return checkPasswordDatabase(p)
 }
 
 func netbios(name string) bool {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func checkShare(p types.Properties) error {
 	if strings.HasPrefix(name, "-") {
 		return fmt.Errorf("property ShareName: %q begins with a hyphen", name)
 	}
-	if err := absolute(p, "Path"); err != nil {
+	if err := cmp.Or(checkSambaValue(p, "ShareName"), absolute(p, "Path"), checkSambaValue(p, "Path")); err != nil {
 		return err
 	}
 	for _, o := range p.Texts("Options") {
@@ -112,8 +113,13 @@ func (s *share) Online(ctx context.Context) error {
 		}
 		return "no"
 	}
+	remark := p.Text("Remark")
+	if err := checkSambaValue(p, "Remark"); err != nil { // an earlier release stored it, which is no reason to keep clients out
+		remark = ""
+		s.env.Status("the share is served without its remark: "+err.Error(), 0)
+	}
 	parameters := []string{
-		owner + " = " + s.resource.ID, "comment = " + p.Text("Remark"),
+		owner + " = " + s.resource.ID, "comment = " + remark,
 		"guest ok = " + yes("GuestAccess"), "read only = " + yes("ReadOnly"), "browseable = " + opposite(yes("Hidden")),
 	}
 	if n := p.Number("MaxUsers"); n != 0 && n != noLimit {
@@ -231,7 +237,7 @@ func (s *share) LooksAlive(ctx context.Context) error {
 	if d, err := os.Stat(s.resource.Properties.Text("Path")); err != nil || !d.IsDir() {
 		return fmt.Errorf("%s is not a directory any more", s.resource.Properties.Text("Path"))
 	}
-	return nil
+	return checkSambaValue(s.resource.Properties, "Path") // an earlier release may have started the share
 }
 
 func (s *share) IsAlive(ctx context.Context) error {
