@@ -338,6 +338,9 @@ var valueHandlers = []valueHandler{
 func noteName(_ *mirror, _ *changeSet, d *delta, v registry.Value) {
 	d.renamed = true
 	d.name = valueText(v)
+	if registry.SameName(v.Name, schema.ValName) {
+		d.name = schema.ShownName(v, d.id)
+	}
 }
 
 // noteTime records a timeout that resources inherit from their type.
