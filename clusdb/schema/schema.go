@@ -316,9 +316,8 @@ func Touch(tx *registry.Tx, c Class) error {
 	if err != nil {
 		return err
 	}
-	const mark = "Changed"
-	if err := tx.SetDWord(top, mark, 0); err != nil {
+	if err := tx.SetDWord(top, touchMark, 0); err != nil {
 		return err
 	}
-	return tx.DeleteValue(top, mark)
+	return tx.DeleteValue(top, touchMark)
 }

@@ -57,6 +57,7 @@ func readOperational(tx *registry.Tx) (v OperationalVersion, err error) {
 // SetName renames the cluster. While the cluster name resource is online, only the case of the name
 // can change, and the result is ERROR_RESOURCE_PROPERTIES_STORED.
 func (s *Session) SetName(name string) error {
+	s.askRename(Object{}, name)
 	if err := s.requireAll(); err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ const errNotClusterable = win32.Status(0x34)
 // AddDisk creates an offline Physical Disk resource for an available disk, and returns the resource
 // and its name.
 func (s *Session) AddDisk(req disks.AddRequest) (resource Object, name string, err error) {
+	s.ask("%s", describeDisk(&req))
 	if err = s.requireAll(); err != nil {
 		return Object{}, "", err
 	}

@@ -62,6 +62,7 @@ func (s *Session) CancelGroupOperation(group Object) error {
 // CreateGroup creates an empty, offline group on this node. It returns ERROR_OBJECT_ALREADY_EXISTS
 // if name matches the name or ID of another group.
 func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
+	s.ask("create group %s", name)
 	if err := s.requireAll(); err != nil {
 		return Object{}, err
 	}
@@ -90,6 +91,7 @@ func reservedGroupType(t uint32) bool { return t == 1 || t == 2 || t == 4 || t =
 // DeleteGroup deletes a group. Without force the group must be empty. With force its resources are
 // stopped and deleted too.
 func (s *Session) DeleteGroup(group Object, force bool) error {
+	s.ask("delete %s", s.Label(group))
 	if err := s.requireAll(group); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ type Domains struct{ Fault, Update uint32 }
 // AddToGroupSet adds a group that is in no set to a set. domains may be nil. Read access to the
 // group is enough, because a set is always opened with LevelAll.
 func (s *Session) AddToGroupSet(set, group Object, domains *Domains) error {
+	s.ask("add %s to %s", s.Label(group), s.Label(set))
 	if err := s.require(clusdb.StateReadWrite, LevelRead, set, group); err != nil {
 		return err
 	}
@@ -24,6 +25,7 @@ func (s *Session) AddToGroupSet(set, group Object, domains *Domains) error {
 
 // MoveToGroupSet adds a group to a set and removes it from its previous set.
 func (s *Session) MoveToGroupSet(set, group Object) error {
+	s.ask("move %s to %s", s.Label(group), s.Label(set))
 	if err := s.requireAll(set, group); err != nil {
 		return err
 	}
@@ -32,6 +34,7 @@ func (s *Session) MoveToGroupSet(set, group Object) error {
 
 // CreateGroupSet creates an empty group set.
 func (s *Session) CreateGroupSet(name string) (Object, error) {
+	s.ask("create group set %s", name)
 	if err := s.requireAll(); err != nil {
 		return Object{}, err
 	}
@@ -53,6 +56,7 @@ func (s *Session) CreateGroupSet(name string) (Object, error) {
 
 // DeleteGroupSet deletes a group set, unless another set or a group depends on it.
 func (s *Session) DeleteGroupSet(set Object) error {
+	s.ask("delete %s", s.Label(set))
 	return s.change(func(tx *registry.Tx) error {
 		gs, err := s.entryOf(tx, set, schema.ClassGroupSet)
 		if err != nil {
@@ -136,6 +140,7 @@ func (s *Session) RemoveFromGroupSet(group Object) error { return s.leaveSet(nil
 func (s *Session) LeaveGroupSet(set, group Object) error { return s.leaveSet(&set, group) }
 
 func (s *Session) leaveSet(set *Object, group Object) error {
+	s.ask("remove %s from its group set", s.Label(group))
 	return s.change(func(tx *registry.Tx) error {
 		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
@@ -235,6 +240,7 @@ func (s *Session) twoObjects(tx *registry.Tx, a, b Object, aClass, bClass schema
 
 // AddGroupSetDependency makes a group set depend on another. Neither set may be empty.
 func (s *Session) AddGroupSetDependency(set, provider Object) error {
+	s.ask("add dependency of %s on %s", s.Label(set), s.Label(provider))
 	return s.change(func(tx *registry.Tx) error {
 		gs, on, err := s.twoObjects(tx, set, provider, schema.ClassGroupSet, schema.ClassGroupSet)
 		if err != nil {
@@ -256,6 +262,7 @@ func (s *Session) AddGroupSetDependency(set, provider Object) error {
 
 // AddGroupDependency makes a group depend on another, in addition to its present providers.
 func (s *Session) AddGroupDependency(group, provider Object) error {
+	s.ask("add dependency of %s on %s", s.Label(group), s.Label(provider))
 	return s.change(func(tx *registry.Tx) error {
 		g, on, err := s.twoObjects(tx, group, provider, schema.ClassGroup, schema.ClassGroup)
 		if err != nil {
@@ -275,6 +282,7 @@ func (s *Session) AddGroupDependency(group, provider Object) error {
 // AddGroupDependencyOnSet makes a group depend on a group set. A group can depend on at most one
 // set.
 func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
+	s.ask("add dependency of %s on %s", s.Label(group), s.Label(set))
 	return s.change(func(tx *registry.Tx) error {
 		g, on, err := s.twoObjects(tx, group, set, schema.ClassGroup, schema.ClassGroupSet)
 		if err != nil {
@@ -308,6 +316,7 @@ func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
 // SetProviders replaces the groups that a group depends on, or the sets that a group set depends
 // on. The expression has the form "[a] and [b]".
 func (s *Session) SetProviders(dependent Object, expression string) error {
+	s.ask("set dependencies of %s to %q", s.Label(dependent), expression)
 	if err := s.requireAll(dependent); err != nil {
 		return err
 	}
@@ -341,6 +350,7 @@ func (s *Session) SetProviders(dependent Object, expression string) error {
 
 // RemoveProvider removes the dependency of a group on a group, or of a group set on a group set.
 func (s *Session) RemoveProvider(dependent, provider Object) error {
+	s.ask("remove dependency of %s on %s", s.Label(dependent), s.Label(provider))
 	return s.change(func(tx *registry.Tx) error {
 		o, on, err := s.twoObjects(tx, dependent, provider, provider.Class, dependent.Class)
 		if err != nil {
@@ -359,6 +369,7 @@ func (s *Session) RemoveProvider(dependent, provider Object) error {
 
 // RemoveGroupDependencyOnSet removes the dependency of a group on a group set.
 func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
+	s.ask("remove dependency of %s on %s", s.Label(group), s.Label(set))
 	return s.change(func(tx *registry.Tx) error {
 		g, on, err := s.twoObjects(tx, group, set, schema.ClassGroup, schema.ClassGroupSet)
 		if err != nil {

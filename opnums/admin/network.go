@@ -137,6 +137,7 @@ func (x *controlOp) checkClientRole(role uint32) error {
 // SetNetworkOrder sets the order in which nodes use the internal networks, by assigning ascending
 // metrics. IDs must list every internal network exactly once.
 func (s *Session) SetNetworkOrder(ids []string) error {
+	s.ask("order the networks: %s", listOf(ids, func(id string) string { return s.nameOf(Object{Class: schema.ClassNetwork, ID: id}) }))
 	return s.change(func(tx *registry.Tx) error {
 		networks, err := s.catalog(tx, schema.ClassNetwork)
 		if err != nil {

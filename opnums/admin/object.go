@@ -151,6 +151,7 @@ func (s *Session) lookup(tx *registry.Tx, class schema.Class, name string) (*ent
 // Rename renames a group, a resource or a network. The name must not match the name or ID of
 // another object of the class.
 func (s *Session) Rename(o Object, name string) error {
+	s.askRename(o, name)
 	if err := s.requireAll(o); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ const separateMonitor = 1 // CLUSTER_RESOURCE_SEPARATE_MONITOR
 // resource host of its own. It returns ERROR_OBJECT_ALREADY_EXISTS if name matches the name or ID
 // of another resource.
 func (s *Session) CreateResource(group Object, name, typeName string, flags uint32) (Object, error) {
+	s.ask("create resource %s of type %s in %s", name, typeName, s.Label(group))
 	if err := s.requireAll(group); err != nil {
 		return Object{}, err
 	}
@@ -97,6 +98,7 @@ func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fres
 // DeleteResource deletes a resource. It must be stopped, must have no dependents and must not be a
 // core resource.
 func (s *Session) DeleteResource(resource Object) error {
+	s.ask("delete %s", s.Label(resource))
 	return s.change(func(tx *registry.Tx) error {
 		m, err := s.member(tx, resource)
 		if err != nil {
@@ -149,6 +151,7 @@ func (s *Session) dropResource(tx *registry.Tx, r *entry) error {
 // MoveResource moves a resource to another group, together with all resources that are connected to
 // it by dependencies.
 func (s *Session) MoveResource(resource, group Object) error {
+	s.ask("move %s to %s", s.Label(resource), s.Label(group))
 	if err := s.requireAll(resource, group); err != nil {
 		return err
 	}

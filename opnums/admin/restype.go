@@ -108,6 +108,7 @@ func (t typeTable) of(name string) knownType { return t[registry.FoldName(name)]
 
 // CreateResourceType registers a resource type.
 func (s *Session) CreateResourceType(t ResourceType) error {
+	s.ask("create resource type %s", t.Name)
 	if err := s.requireAll(); err != nil {
 		return err
 	}
@@ -136,6 +137,7 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 
 // DeleteResourceType deletes a resource type that has no resources.
 func (s *Session) DeleteResourceType(name string) error {
+	s.ask("delete resource type %s", name)
 	return s.change(func(tx *registry.Tx) error {
 		kind, err := s.lookup(tx, schema.ClassResourceType, name)
 		if err != nil {
