@@ -87,7 +87,7 @@ func checkWitness(tx *registry.Tx, n joiningNode, node uint32, cluster string) e
 	case i >= 0 && registry.SameName(m.List[i].Name, n.Node) && (!n.witness || !n.replace):
 		return refused(peer.ErrNameTaken, "name is taken: %s is the witness of cluster %s", n.Node, cluster)
 	case !n.witness:
-		return nil
+		return checkSecrets(tx, n, m, cluster)
 	case node != 0:
 		return refused(peer.ErrNameTaken, "name is taken: %s is node %d of cluster %s", n.Node, node, cluster)
 	case i >= 0 && !n.replace:

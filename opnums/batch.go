@@ -310,6 +310,7 @@ func (p *batchCursor) readValue(result *BatchCommand) error {
 		return err
 	}
 	v, err := p.tx.Value(p.id, result.Name)
+	v = p.c.session.ConcealValue(p.tx, p.id, v)
 	result.ValueType, result.Data = uint32(v.Type), v.Data
 	return err
 }

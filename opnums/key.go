@@ -198,6 +198,9 @@ func queryInfoKey(c *call, _ *wire.QueryInfoKeyIn, out *wire.QueryInfoKeyOut) er
 		if err != nil {
 			return err
 		}
+		if info.MaxValueLen, err = c.largestValue(tx, &info); err != nil {
+			return err
+		}
 		raw, err := d.Marshal()
 		*out = wire.QueryInfoKeyOut{
 			SubKeys:                info.SubKeys,

@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -21,15 +22,10 @@ func keyDescriptor(tx *registry.Tx, id registry.KeyID) (*sd.Descriptor, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := sd.Parse(raw)
+	d, err := admin.EffectiveDescriptor(raw, id, from)
 	if err != nil {
 		return nil, fmt.Errorf("%w: of key %d: %s", errDamagedDescriptor, id, err.Error())
 	}
-	untouched := from <= registry.Root && d.IsDefaultKey()
-	if from != id {
-		d = sd.Inherit(d, sd.KeyMapping())
-	}
-	d.Untouched = untouched
 	return d, nil
 }
 

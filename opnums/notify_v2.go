@@ -92,6 +92,9 @@ func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error
 		return err
 	}
 	list, err := c.take(c.context(), p, maxEventsPerReply)
+	if err == nil {
+		err = c.concealEvents(list)
+	}
 	if err != nil {
 		return err
 	}
@@ -136,17 +139,21 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 			const errNotifyEnumDir win32.Status = 1022 // ERROR_NOTIFY_ENUM_DIR: the client must re-read the keys
 			return errNotifyEnumDir
 		}
-		err = c.view(func(tx *registry.Tx) error {
+		err = c.view(func(tx *registry.Tx) (failed error) {
 			keys := list[0].Keys
 			if id, oerr := tx.OpenKey(registry.Root, port.BatchPath); oerr == nil { // the key may have been recreated since the port was opened
 				keys = append(keys[:len(keys):len(keys)], id)
 			}
-			return c.mayReadAll(tx, keys)
+			if denied := c.mayReadAll(tx, keys); denied != nil {
+				return denied
+			}
+			out.Data, failed = c.concealBatch(tx, port.BatchPath, list[0].Batch)
+			return failed
 		})
 		if errors.Is(err, sd.ErrDenied) {
 			continue
 		}
-		out.Data, out.DataSize = list[0].Batch, uint32(len(list[0].Batch))
+		out.DataSize = uint32(len(out.Data))
 		return err
 	}
 }

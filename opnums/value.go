@@ -100,6 +100,7 @@ func enumValue(c *call, in *wire.EnumValueIn, out *wire.EnumValueOut) error {
 		if err != nil {
 			return err
 		}
+		v = c.session.ConcealValue(tx, k.id, v)
 		out.ValueName, out.Type, out.TotalSize = v.Name, uint32(v.Type), uint32(len(v.Data))
 		if out.TotalSize > in.DataSize {
 			return c.keep(win32.ErrMoreData)

@@ -21,6 +21,26 @@ func (tx *Tx) Secret(name string) ([]byte, error) { return tx.Sealed(hiddenSecre
 // SetSecret writes a secret, or deletes it if data is empty. It adds no precondition.
 func (tx *Tx) SetSecret(name string, data []byte) error { return tx.SetSealed(hiddenSecret+name, data) }
 
+// HasSecret reports whether a secret exists. It needs no key.
+func (tx *Tx) HasSecret(name string) (bool, error) {
+	data, err := tx.Hidden(hiddenSecret + name)
+	return data != nil, err
+}
+
+// SecretNames returns the names of the secrets that have a prefix. It adds no precondition.
+func (tx *Tx) SecretNames(prefix string) (names []string, err error) {
+	err = tx.EachHidden(hiddenSecret+prefix, func(name string, _ []byte) error {
+		names = append(names, name[len(hiddenSecret):])
+		return nil
+	})
+	return names, err
+}
+
+// OpenSecret decrypts the record that a backup of this cluster has for a secret.
+func (tx *Tx) OpenSecret(name string, data []byte) ([]byte, error) {
+	return tx.unseal(hiddenSecret+name, data)
+}
+
 // SecretsFile returns the path of the key that encrypts the cluster's secrets. It is beside the
 // database directory, not in it. All nodes have the same key, and receive it when they join.
 func SecretsFile(dir string) string { return filepath.Clean(dir) + ".key" }
@@ -53,6 +73,10 @@ func (tx *Tx) Sealed(name string) ([]byte, error) {
 	if err != nil || data == nil {
 		return nil, err
 	}
+	return tx.unseal(name, data)
+}
+
+func (tx *Tx) unseal(name string, data []byte) ([]byte, error) {
 	c, err := SecretsCipher(tx.home)
 	if err != nil {
 		return nil, err

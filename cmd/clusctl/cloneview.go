@@ -34,6 +34,9 @@ func newCloneResult(c *clones.Clone) cloneResult {
 	for _, p := range storedProperties(c) {
 		result.Properties[p.Name] = p.Text()
 	}
+	for _, p := range c.Concealed {
+		result.Properties[cmp.Or(p.Name, "*")] = "(" + string(p.Reason) + ")"
+	}
 	return result
 }
 

@@ -73,25 +73,22 @@ func importCIB(stdin io.Reader, path string) (*imported, error) {
 
 // importRegistry converts a cluster's registry to a manifest with notes.
 func importRegistry(stdin io.Reader, path string) (*imported, error) {
-	root, err := loadRegistry(stdin, path)
+	saved, err := loadRegistry(stdin, path)
 	if err != nil {
 		return nil, err
-	}
-	saved, err := manifest.FromRegistry(root)
-	if err != nil {
-		return nil, usertext.InFile(path, err)
 	}
 	m, notes := saved.Import()
 	return &imported{m, len(m.Groups), notes}, nil
 }
 
-// loadRegistry reads a hive, a backup or a registry file. Errors name the file.
-func loadRegistry(stdin io.Reader, path string) (root *regf.Key, err error) {
+// loadRegistry reads the objects in a hive, a backup or a registry file. Errors name the file.
+func loadRegistry(stdin io.Reader, path string) (saved *manifest.Saved, err error) {
 	f, err := usertext.Open(stdin, path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+	var root *regf.Key
 	head, err := f.Head()
 	switch {
 	case err != nil:
@@ -99,7 +96,7 @@ func loadRegistry(stdin io.Reader, path string) (root *regf.Key, err error) {
 	case regf.IsHive(head):
 		root, err = regf.Load(f)
 	case archive.Begins(head):
-		root, err = registryOfBackup(f)
+		saved, err = loadBackupObjects(f)
 	default:
 		text, unread := f.Text(maxRegFile)
 		if unread != nil {
@@ -107,18 +104,22 @@ func loadRegistry(stdin io.Reader, path string) (root *regf.Key, err error) {
 		}
 		root, err = parseRegistry(text)
 	}
+	if err == nil && saved == nil {
+		saved, err = manifest.FromRegistry(root)
+	}
 	if err != nil {
 		return nil, usertext.InFile(path, err)
 	}
-	return root, nil
+	return saved, nil
 }
 
-func registryOfBackup(r io.Reader) (*regf.Key, error) {
+func loadBackupObjects(r io.Reader) (*manifest.Saved, error) {
 	b, err := archive.Read(r)
 	if err != nil {
 		return nil, err
 	}
-	return hiveOfBackup(b)
+	_, saved, err := objectsOfBackup(b)
+	return saved, err
 }
 
 // parseRegistry reads the text of a registry file.

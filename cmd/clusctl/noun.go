@@ -142,7 +142,7 @@ func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	case client.Groups:
 		return []*cobra.Command{a.createGroupCommand(), a.dependCommand(class), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Resources:
-		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
+		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.resourceSecretCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Types:
 		return []*cobra.Command{a.createTypeCommand(), a.ownersCommand(class)}
 	}

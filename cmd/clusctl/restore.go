@@ -33,16 +33,28 @@ func hiveOfBackup(b *archive.Archive) (*regf.Key, error) {
 	return regf.Read(b.Member(archive.MemberHive))
 }
 
+// objectsOfBackup returns the registry of a backup, and the objects in it with their secrets.
+func objectsOfBackup(b *archive.Archive) (*regf.Key, *manifest.Saved, error) {
+	root, err := hiveOfBackup(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	saved, err := manifest.FromRegistry(root)
+	if err != nil {
+		return nil, nil, err
+	}
+	sealed, err := b.Secrets()
+	saved.AddSecrets(sealed)
+	return root, saved, err
+}
+
 // withBackup reads a backup, checks that it is of the cluster, and calls fn with a connection.
 func (a *app) withBackup(cmd *cobra.Command, file, identity string, fn func(c *client.Client, s *savedCluster) error) (err error) {
 	var s savedCluster
 	if s.backup, _, err = loadBackup(cmd, file, identity); err != nil {
 		return err
 	}
-	if s.root, err = hiveOfBackup(s.backup); err == nil {
-		s.Saved, err = manifest.FromRegistry(s.root)
-	}
-	if err != nil {
+	if s.root, s.Saved, err = objectsOfBackup(s.backup); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return a.run(cmd.Context(), func(c *client.Client) error {
@@ -76,13 +88,15 @@ setting that has changed. The exit code is %d when there is a difference.`, exit
 	identity := cmd.Flags().String("identity", "", encryptedBackupHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var list []manifest.Difference
+		var notes []string
 		err := a.withBackup(cmd, args[0], *identity, func(c *client.Client, s *savedCluster) (failed error) {
-			list, failed = s.Diff(c, args[1:])
+			list, notes, failed = s.Diff(c, args[1:])
 			return failed
 		})
 		if err != nil {
 			return err
 		}
+		printNotes(cmd, notes)
 		if a.format == "json" || a.format == "yaml" {
 			err = encode(cmd.OutOrStdout(), a.format, map[string][]manifest.Difference{"differences": append([]manifest.Difference{}, list...)})
 		} else {
@@ -185,7 +199,7 @@ func (a *app) restoreKey(cmd *cobra.Command, file string, f *restoreFlags) error
 			}
 		})
 		d, failed = compare(c, keys, false)
-		notes = nil
+		notes = s.SecretsBelow(path)
 		for _, at := range protected {
 			notes = append(notes, fmt.Sprintf("key %#q had its own access list, which is not restored: see clusctl reg access", at))
 		}

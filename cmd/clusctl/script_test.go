@@ -73,6 +73,7 @@ func TestScripts(t *testing.T) {
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
 	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
+	t.Run("secrets", func(t *testing.T) { run(t, "testdata/secrets") })
 	t.Run("promoted", func(t *testing.T) { run(t, "testdata/promoted") })
 	t.Run("witness", func(t *testing.T) { run(t, "testdata/witness", "STORE="+storetest.Directory(t).Address) })
 	t.Run("many", func(t *testing.T) { testMany(t, hosts) })

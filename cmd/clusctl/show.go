@@ -50,7 +50,9 @@ the state.`,
 		}
 		d := &description{Name: args[0], class: n.class, asObject: asObject}
 		return d, c.With(n.class, args[0], func(o *client.Object) (err error) {
-			d.properties, err = o.Properties()
+			if d.properties, err = o.Properties(); err == nil && o.Class == client.Resources {
+				d.properties, err = markConcealed(c, args[0], d.properties)
+			}
 			if err != nil || a.format != "table" && a.format != "wide" && !asObject {
 				return err
 			}
@@ -169,6 +171,12 @@ func (l propertyList) print(s *screen, format string) error {
 			notes = append(notes, "read-only")
 		}
 		value := p.Text()
+		if p.Concealed != "" {
+			notes = append(notes, p.Concealed)
+		}
+		if value == "" && p.Concealed != "" && (format == "table" || format == "wide") {
+			value = "(" + p.Concealed + ")"
+		}
 		if format == "table" {
 			value = cmp.Or(p.Word(), value)
 		}

@@ -473,7 +473,7 @@ func (x *executor) begin(a failover.Action) {
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action
 		x.setConfiguration(r)
-		x.clean[a.Resource] = identity(r.Type, r.Properties)
+		x.clean[a.Resource] = identityOf(&r)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 	case failover.ActionOffline:
 		x.command(resmon.Offline, r, a)

@@ -12,7 +12,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/clones/store"
-	"clusd/internal/fencing"
 	"clusd/resmon"
 )
 
@@ -75,7 +74,7 @@ func fillResource(tx *registry.Tx, r *resmon.Resource, b valueMap, around *nodeI
 	if r.Properties, err = loadProperties(tx, r.ID, r.Type); err != nil {
 		return err
 	}
-	if err = fencing.AddSecrets(tx, r.ID, r.Type, r.Properties); err != nil {
+	if err = addSecrets(tx, r); err != nil {
 		return err
 	}
 	providers := expression(b.text(schema.ValDependencies))
@@ -138,7 +137,7 @@ func loadProperties(tx *registry.Tx, id, kind string) (resmon.Properties, error)
 	for _, v := range all {
 		setProperty(p, v)
 	}
-	return p, nil
+	return p, dropSecretDefaults(tx, id, p)
 }
 
 // networkName returns the name of the first Network Name among the direct and indirect providers,

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/bulk"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"
@@ -49,6 +50,15 @@ func identity(typeName string, p resmon.Properties) string {
 	}
 	const digits = 16
 	return digest(counted)[:digits]
+}
+
+// identityOf is identity for a configuration that has its secrets. The planner does not read those.
+func identityOf(r *resmon.Resource) string {
+	p := maps.Clone(r.Properties)
+	for _, name := range r.Secrets {
+		delete(p, name)
+	}
+	return identity(r.Type, p)
 }
 
 // private is what the loader has derived from the private properties of a group or resource.
@@ -113,7 +123,7 @@ func loadStopTime(tx *registry.Tx, group string) (uint32, error) {
 func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	top, rest, _ := strings.Cut(o.Path, `\`)
 	id, below, _ := strings.Cut(rest, `\`)
-	if !strings.EqualFold(below, schema.KeyParameters) && (below != "" || o.Kind != registry.KeyDeleted) {
+	if !strings.EqualFold(below, schema.KeyParameters) && !strings.EqualFold(below, bulk.KeySecrets) && (below != "" || o.Kind != registry.KeyDeleted) {
 		return false
 	}
 	key := idOf(schema.ClassResource, id)

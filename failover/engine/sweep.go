@@ -167,7 +167,7 @@ func (x *executor) inquire(id string) {
 	if x.skipClaimed(&resource) {
 		return
 	}
-	r.asked, r.identity = true, identity(resource.Type, resource.Properties)
+	r.asked, r.identity = true, identityOf(&resource)
 	if !r.placed {
 		r.held = 0
 	}

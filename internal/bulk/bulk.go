@@ -1,4 +1,4 @@
-// Package bulk defines three cluster control codes that only clusd has. They let clusctl read,
+// Package bulk defines cluster control codes that only clusd has. They let clusctl read,
 // validate and create thousands of objects in a few calls. Input and output are JSON. List and Check
 // need read access, and Create needs full access.
 package bulk
@@ -38,39 +38,42 @@ type Property struct {
 
 // Group is a group with its resources. It refers to other objects by name.
 type Group struct {
-	ID              string     `json:"id"`
-	Name            string     `json:"name"`
-	Type            uint32     `json:"type"` // CLUSGROUP_TYPE
-	Core            bool       `json:"core,omitempty"`
-	State           uint32     `json:"state"`
-	Status          uint64     `json:"status,omitempty"` // the property StatusInformation
-	Owner           string     `json:"owner"`
-	Stored          []Property `json:"stored,omitempty"` // the properties that do not use their default
-	PreferredOwners []string   `json:"preferredOwners,omitempty"`
-	Providers       []string   `json:"providers,omitempty"` // the groups that start before it
-	ProviderSet     string     `json:"providerSet,omitempty"`
-	Resources       []Resource `json:"resources,omitempty"`
+	ID              string      `json:"id"`
+	Name            string      `json:"name"`
+	Type            uint32      `json:"type"` // CLUSGROUP_TYPE
+	Core            bool        `json:"core,omitempty"`
+	State           uint32      `json:"state"`
+	Status          uint64      `json:"status,omitempty"` // the property StatusInformation
+	Owner           string      `json:"owner"`
+	Stored          []Property  `json:"stored,omitempty"` // the properties that do not use their default
+	Concealed       []Concealed `json:"concealed,omitempty"`
+	PreferredOwners []string    `json:"preferredOwners,omitempty"`
+	Providers       []string    `json:"providers,omitempty"` // the groups that start before it
+	ProviderSet     string      `json:"providerSet,omitempty"`
+	Resources       []Resource  `json:"resources,omitempty"`
 }
 
 // Resource is a resource of a Group.
 type Resource struct {
-	ID             string     `json:"id"`
-	Name           string     `json:"name"`
-	Type           string     `json:"type"`
-	State          uint32     `json:"state"`
-	Wanted         bool       `json:"wanted,omitempty"` // the persistent state is online
-	Stored         []Property `json:"stored,omitempty"`
-	PossibleOwners []string   `json:"possibleOwners"`
-	Dependencies   string     `json:"dependencies,omitempty"` // an expression of resource IDs
-	Checkpoints    []string   `json:"checkpoints,omitempty"`
+	ID             string      `json:"id"`
+	Name           string      `json:"name"`
+	Type           string      `json:"type"`
+	State          uint32      `json:"state"`
+	Wanted         bool        `json:"wanted,omitempty"` // the persistent state is online
+	Stored         []Property  `json:"stored,omitempty"`
+	Concealed      []Concealed `json:"concealed,omitempty"`
+	PossibleOwners []string    `json:"possibleOwners"`
+	Dependencies   string      `json:"dependencies,omitempty"` // an expression of resource IDs
+	Checkpoints    []string    `json:"checkpoints,omitempty"`
 }
 
 // Set is a group set.
 type Set struct {
-	Name      string     `json:"name"`
-	Stored    []Property `json:"stored,omitempty"`
-	Groups    []string   `json:"groups,omitempty"`
-	Providers []string   `json:"providers,omitempty"` // the sets that start before it
+	Name      string      `json:"name"`
+	Stored    []Property  `json:"stored,omitempty"`
+	Concealed []Concealed `json:"concealed,omitempty"`
+	Groups    []string    `json:"groups,omitempty"`
+	Providers []string    `json:"providers,omitempty"` // the sets that start before it
 }
 
 // Class is the kind of an object.

@@ -18,14 +18,15 @@ const (
 
 // Clone is the configuration and the state of a clone. It refers to other objects by name.
 type Clone struct {
-	Name        string          `json:"name"`
-	Type        string          `json:"type"`
-	Promotable  bool            `json:"promotable"`
-	PromotedMax uint32          `json:"promotedMax"`
-	Notify      bool            `json:"notify"`
-	Nodes       []string        `json:"nodes"`            // empty: all
-	Wanted      bool            `json:"wanted"`           // the persistent state is online
-	Stored      []bulk.Property `json:"stored,omitempty"` // the properties of every instance
+	Name        string           `json:"name"`
+	Type        string           `json:"type"`
+	Promotable  bool             `json:"promotable"`
+	PromotedMax uint32           `json:"promotedMax"`
+	Notify      bool             `json:"notify"`
+	Nodes       []string         `json:"nodes"`               // empty: all
+	Wanted      bool             `json:"wanted"`              // the persistent state is online
+	Stored      []bulk.Property  `json:"stored,omitempty"`    // the properties of every instance
+	Concealed   []bulk.Concealed `json:"concealed,omitempty"` // those whose values the caller does not get
 
 	State     string     `json:"state"`    // as for a group
 	Promoted  []string   `json:"promoted"` // the nodes whose role is online

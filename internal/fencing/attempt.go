@@ -166,7 +166,7 @@ func (a *attempt) open(d Device) (stonith.Device, error) {
 		info, err = info.Describe()
 	}
 	if err == nil {
-		err = a.s.db.Local(func(tx *registry.Tx) error { return AddSecrets(tx, d.ID, d.Type, d.Properties) })
+		err = a.s.db.Local(d.addSecrets)
 	}
 	return stonith.Device{Type: info, Properties: d.Properties}, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/cluster/secrets"
 	"clusd/internal/fencing/stonith"
 	"clusd/resmon/types"
 )
@@ -60,6 +61,8 @@ func edit(tx *registry.Tx, node uint32, change func(r *Record, target registry.N
 type Device struct {
 	ID, Name, Type string
 	Properties     types.Properties // without the secrets
+
+	key registry.KeyID
 }
 
 // Devices returns the devices that may be used, in the order in which they are tried: by name. That
@@ -71,7 +74,7 @@ func Devices(tx *registry.Tx) ([]Device, error) {
 	}
 	var list []Device
 	for _, o := range resources {
-		d := Device{ID: o.ID, Name: o.Name}
+		d := Device{ID: o.ID, Name: o.Name, key: o.Key}
 		if d.Type, err = tx.String(o.Key, schema.ValType); err != nil {
 			return nil, err
 		}
@@ -123,22 +126,10 @@ func readProperties(tx *registry.Tx, resource registry.KeyID) (types.Properties,
 	return p, nil
 }
 
-// AddSecrets adds the credentials of a device to its properties. It does nothing for a resource of
-// another type.
-func AddSecrets(tx *registry.Tx, id, typeName string, p types.Properties) error {
-	if !stonith.IsType(typeName) {
-		return nil
-	}
-	for _, name := range stonith.Secrets() {
-		secret, err := tx.Secret(schema.CredentialName(id, name))
-		if err != nil {
-			return fmt.Errorf("read the property %s: %w", name, err)
-		}
-		if len(secret) > 0 {
-			p[name] = string(secret)
-		}
-	}
-	return nil
+// addSecrets adds the credentials of a device to its properties.
+func (d *Device) addSecrets(tx *registry.Tx) error {
+	_, err := secrets.Owner{Key: d.key, ID: d.ID, Type: d.Type}.AddTo(tx, d.Properties)
+	return err
 }
 
 // devicesOf returns the name of a node and its devices.

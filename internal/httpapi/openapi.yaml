@@ -1060,6 +1060,7 @@ components:
         type: {type: string, enum: [number, bignumber, string, strings, binary, time]}
         readOnly: {type: boolean}
         required: {type: boolean, description: The resource cannot come online without it}
+        concealed: {type: string, enum: [secret, lost, hidden, closed], description: Why the value of a resource's property is not the real one}
         value: {$ref: '#/components/schemas/Value'}
         default: {$ref: '#/components/schemas/Value'}
         min: {type: integer, description: Of the type number}

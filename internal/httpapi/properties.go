@@ -38,18 +38,19 @@ var units = map[string]string{"milliseconds": "ms", "seconds": "s", "minutes": "
 
 // propertyInfo is the schema Property.
 type propertyInfo struct {
-	Name     string   `json:"name"`
-	Private  bool     `json:"private"`
-	Type     string   `json:"type"`
-	ReadOnly bool     `json:"readOnly"`
-	Required bool     `json:"required,omitempty"`
-	Value    any      `json:"value,omitempty"`
-	Default  any      `json:"default,omitempty"`
-	Min      *uint64  `json:"min,omitempty"`
-	Max      *uint64  `json:"max,omitempty"`
-	Unit     string   `json:"unit,omitempty"`
-	Choices  []choice `json:"choices,omitempty"`
-	Help     string   `json:"help,omitempty"`
+	Name      string   `json:"name"`
+	Private   bool     `json:"private"`
+	Type      string   `json:"type"`
+	ReadOnly  bool     `json:"readOnly"`
+	Required  bool     `json:"required,omitempty"`
+	Concealed string   `json:"concealed,omitempty"`
+	Value     any      `json:"value,omitempty"`
+	Default   any      `json:"default,omitempty"`
+	Min       *uint64  `json:"min,omitempty"`
+	Max       *uint64  `json:"max,omitempty"`
+	Unit      string   `json:"unit,omitempty"`
+	Choices   []choice `json:"choices,omitempty"`
+	Help      string   `json:"help,omitempty"`
 
 	syntax proplist.Syntax
 }
@@ -157,14 +158,28 @@ func (c *call) markRequired(list []propertyInfo, resourceType string) {
 	}
 }
 
+// markConcealed marks the private properties whose real values the caller does not get.
+func (c *call) markConcealed(list []propertyInfo, o admin.Named) error {
+	concealed, err := c.Concealed(o.Object)
+	for _, p := range concealed {
+		for i := range list {
+			if p.Private && (p.Name == "" || registry.SameName(list[i].Name, p.Name)) {
+				list[i].Concealed = string(p.Reason)
+			}
+		}
+	}
+	return err
+}
+
 func getProperties(c *call, o admin.Named) (any, error) {
 	common, err := c.properties(o, property.Common)
 	if err != nil {
 		return nil, err
 	}
 	private, err := c.properties(o, property.Private)
-	if o.Class == schema.ClassResource {
+	if o.Class == schema.ClassResource && err == nil {
 		c.markRequired(private, o.Type)
+		err = c.markConcealed(private, o)
 	}
 	return append(common, private...), err
 }

@@ -227,5 +227,8 @@ func (s *Session) PrepareValueWrite(tx *registry.Tx, key registry.KeyID, name st
 	if key == registry.Root && registry.SameName(name, schema.ValSecurity) {
 		return s.checkNewDescriptor(data)
 	}
+	if err := checkRawWrite(tx, key, name, data); err != nil {
+		return err
+	}
 	return invalidateCatalog(tx, key, name)
 }

@@ -158,8 +158,8 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed := readable
 	closed.Level = LevelNone
 
-	unchecked := strings.Fields("Admit AskControl Asked Atomically Deleted KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
-	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
+	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
+	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
 		Properties Quorum ResourceState StateSequence Topology TypeOf

@@ -90,9 +90,10 @@ func (l *lister) names(class schema.Class, e *entry, of func(*registry.Tx, *entr
 
 func (l *lister) group(g *entry) bulk.Group {
 	out := bulk.Group{
-		ID: g.id, Name: g.name, Stored: l.stored(schema.ClassGroup, g), PreferredOwners: l.names(schema.ClassNode, g, preferredOwnerIDs),
+		ID: g.id, Name: g.name, PreferredOwners: l.names(schema.ClassNode, g, preferredOwnerIDs),
 		Providers: l.names(schema.ClassGroup, g, providers),
 	}
+	out.Stored, out.Concealed = l.stored(schema.ClassGroup, g)
 	if set := l.names(schema.ClassGroupSet, g, providerSet); len(set) > 0 {
 		out.ProviderSet = set[0]
 	}
@@ -116,7 +117,8 @@ func preferredOwnerIDs(tx *registry.Tx, g *entry) ([]string, error) {
 }
 
 func (l *lister) resource(r *entry) bulk.Resource {
-	out := bulk.Resource{ID: r.id, Name: r.name, Type: r.kind, Stored: l.stored(schema.ClassResource, r)}
+	out := bulk.Resource{ID: r.id, Name: r.name, Type: r.kind}
+	out.Stored, out.Concealed = l.stored(schema.ClassResource, r)
 	var err error
 	out.State, err = l.resourceState(l.tx, r)
 	l.ok(err)
@@ -144,8 +146,9 @@ func (l *lister) sets() (list []bulk.Set) {
 		return nil
 	}
 	for set := range cat.entries() {
+		stored, concealed := l.stored(schema.ClassGroupSet, set)
 		list = append(list, bulk.Set{
-			Name: set.name, Stored: l.stored(schema.ClassGroupSet, set),
+			Name: set.name, Stored: stored, Concealed: concealed,
 			Groups: l.names(schema.ClassGroup, set, memberIDs), Providers: l.names(schema.ClassGroupSet, set, providers),
 		})
 	}
@@ -154,18 +157,13 @@ func (l *lister) sets() (list []bulk.Set) {
 
 func memberIDs(_ *registry.Tx, e *entry) ([]string, error) { return e.members, nil }
 
-// stored returns the writable properties of an object that have a value in the registry.
-func (l *lister) stored(class schema.Class, e *entry) (list []bulk.Property) {
+// stored returns the writable properties of an object that have a value in the registry, and names
+// those whose values the caller does not get.
+func (l *lister) stored(class schema.Class, e *entry) (list []bulk.Property, concealed []bulk.Concealed) {
 	p, err := l.propertiesOf(l.tx, class, e)
-	if !l.ok(err) {
-		return nil
+	if l.ok(err) {
+		list, concealed, err = l.storedOf(p, e)
+		l.ok(err)
 	}
-	for _, scope := range []property.Scope{property.Common, property.Private} {
-		all, failed := p.Stored(scope)
-		l.ok(failed)
-		for _, one := range all {
-			list = append(list, bulk.Property{Name: one.Name, Private: scope == property.Private, Syntax: one.Values[0].Syntax, Data: one.Values[0].Data})
-		}
-	}
-	return list
+	return list, concealed
 }

@@ -224,21 +224,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *store.Clone, taken store.T
 	if err = cmp.Or(err, e.mayDelete(tx, surplus)); err != nil {
 		return err
 	}
-	template, err := c.Template(tx)
-	keys := []registry.KeyID{template}
-	for _, i := range c.Instances {
-		if key, gone := tx.OpenKey(registry.Root, schema.KeyResources+`\`+i.Resource); gone == nil {
-			keys = append(keys, key)
-		}
-	}
-	for _, key := range keys {
-		for scope, list := range e.properties {
-			if err == nil && len(list) > 0 {
-				err = (&property.Object{Tx: tx, Key: key}).Write(property.Scope(scope), list)
-			}
-		}
-	}
-	if err != nil {
+	if err = writeCloneProperties(tx, c, e.properties); err != nil {
 		return err
 	}
 	return c.Reconcile(tx, nodes, taken)

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/bulk"
 	"clusd/internal/clones"
 	"clusd/internal/clones/store"
 )
@@ -96,7 +97,7 @@ func (l *cloneLister) clone(c *store.Clone, roles []*entry) clones.Clone {
 		out.Nodes = append(out.Nodes, l.nodeName(id))
 	}
 	if key, err := l.tx.OpenKey(c.Key, store.KeyTemplate); !errors.Is(err, registry.ErrNotFound) && l.ok(err) {
-		out.Stored = l.stored(schema.ClassResource, &entry{key: key, kind: c.Type})
+		out.Stored, out.Concealed = l.stored(schema.ClassResource, &entry{key: key, id: bulk.CloneOwner(c.Name), kind: c.Type})
 	}
 	for _, r := range roles {
 		role := l.cloneMember(r)

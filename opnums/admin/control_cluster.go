@@ -27,6 +27,7 @@ func clusterControls() []controlRow {
 		explainType(),
 		validateCluster(),
 		{code: 0x07000000 | bulk.List, run: none, then: inTurn(listInBulk)},
+		{code: 0x07000000 | bulk.ListConcealed, run: listConcealed},
 		{code: 0x07000000 | bulk.Check, run: none, then: inTurn(checkInBulk)},
 		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},
 		{code: 0x07000000 | topology.ControlRead, run: none, then: inTurn(readTopology)},

@@ -13,6 +13,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/internal/api/names"
+	"clusd/internal/cluster/secrets"
 	"clusd/internal/fencing/stonith"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -214,11 +215,14 @@ func ControlObject(class schema.Class) byte {
 // getProperties is GET_[RO_]{COMMON,PRIVATE}_PROPERTIES.
 func getProperties(s property.Scope, readOnly bool) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
-		p, err := x.properties()
+		p, err := x.visible(x.properties())
 		if err != nil {
 			return nil, err
 		}
 		list, err := p.Read(s, readOnly)
+		if err == nil {
+			list, _, err = x.conceal(p, x.entry, s, list, readOnly)
+		}
 		if err == nil {
 			list, err = x.shown(s, list)
 		}
@@ -234,6 +238,9 @@ func propertyLists(s property.Scope, write func([]proplist.Property) []byte) fun
 			return nil, err
 		}
 		list, err := p.Writable(s)
+		if err == nil {
+			list, _, err = x.conceal(p, x.entry, s, list, false)
+		}
 		if err == nil {
 			list, err = x.shown(s, list)
 		}
@@ -278,7 +285,7 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	if x.class != schema.ClassResource {
 		return nil, nil
 	}
-	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(credentialsOf(x.kind), a.Name) }) // they apply at once
+	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(secrets.Fixed(x.kind), a.Name) }) // they apply at once
 	changes, err := p.ChangesAtNextStart(s, list)
 	if !changes || err != nil {
 		return nil, err
@@ -303,7 +310,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	if err != nil {
 		return nil, nil, err
 	}
-	list, err := p.Check(s, wanted)
+	list, err := x.checkList(p, s, wanted)
 	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
 		err = checkNoDeviceDefaults(x.id, list)
 	}
@@ -413,7 +420,7 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 		return err
 	}
 	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
-		return fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+		return fmt.Errorf("%w: %w", withoutPasswords(err, merged, list), win32.ErrInvalidParameter)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (s *Session) enumProperties(class schema.Class, names, readOnly []string, e
 		}
 		for e := range cat.entries() {
 			p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: common, Computed: s.computedOf(tx, class, e)}
-			props, err := writable.List(p)
+			props, err := s.selected(writable, p)
 			if err != nil {
 				return err
 			}

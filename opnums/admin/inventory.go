@@ -112,10 +112,13 @@ func (s *Session) AllProperties(o Object, scope property.Scope) (list []proplist
 		if o.Class == schema.ClassResource && s.pinned != nil {
 			p, failed = s.pinnedProperties(tx, x.entry)
 		} else {
-			p, failed = x.properties()
+			p, failed = s.visible(x.properties())
 		}
 		if failed == nil {
 			list, failed = p.All(scope)
+		}
+		if failed == nil {
+			list, _, failed = s.conceal(p, x.entry, scope, list, false)
 		}
 		return failed
 	})
@@ -125,7 +128,7 @@ func (s *Session) AllProperties(o Object, scope property.Scope) (list []proplist
 // pinnedProperties is propertiesOf for a resource inside Snapshot. It reads each type only once.
 func (s *Session) pinnedProperties(tx *registry.Tx, r *entry) (*property.Object, error) {
 	shared, err := remember(s, typeKey(r.kind), func() (*property.Object, error) {
-		return s.propertiesOf(tx, schema.ClassResource, r)
+		return s.visible(s.propertiesOf(tx, schema.ClassResource, r))
 	})
 	if err != nil {
 		return nil, err

@@ -135,6 +135,9 @@ func (x *controlOp) withoutSubstitutes(o *property.Object, wanted []proplist.Pro
 // access.
 func (s *Session) RegistryValue(tx *registry.Tx, key registry.KeyID, name string) (registry.Value, error) {
 	v, err := tx.Value(key, name)
+	if err == nil {
+		return s.ConcealValue(tx, key, v), nil
+	}
 	if !s.opts.Version2 || !errors.Is(err, registry.ErrNotFound) || !registry.SameName(name, valueAdminExtensions) {
 		return v, err
 	}

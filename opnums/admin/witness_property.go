@@ -9,7 +9,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/fencing/stonith"
+	"clusd/internal/cluster/secrets"
 	"clusd/internal/timing"
 	"clusd/internal/witness/location"
 	"clusd/opnums/property"
@@ -19,56 +19,9 @@ import (
 
 // The private properties of a witness that hold credentials.
 const (
-	propPassword = "Password"
-	propKey      = "PrimaryKey"
-	propToken    = "PrimaryToken"
+	propKey   = "PrimaryKey"
+	propToken = "PrimaryToken"
 )
-
-// credentialsOf returns the properties of a resource type that are stored as secrets. No client
-// can read them back.
-func credentialsOf(kind string) []string {
-	switch {
-	case registry.SameName(kind, location.TypeShare):
-		return []string{propPassword}
-	case registry.SameName(kind, location.TypeCloud):
-		return []string{propKey, propToken}
-	case stonith.IsType(kind):
-		return stonith.Secrets()
-	}
-	return nil
-}
-
-// writePrivate stores the private properties of a resource, and its credentials as secrets. An empty
-// string leaves a credential as it is, because clients send back the lists that they have read.
-// Resetting a credential to its default deletes it.
-func writePrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
-	list = slices.Clone(list)
-	for i := 0; i < len(list); i++ {
-		a := &list[i]
-		if !contains(credentialsOf(r.kind), a.Name) {
-			continue
-		}
-		text := registry.DecodeSZ(a.Data)
-		if text == "" && a.Data != nil {
-			list = slices.Delete(list, i, i+1)
-			i--
-			continue
-		}
-		if err := tx.SetSecret(schema.CredentialName(r.id, a.Name), []byte(text)); err != nil {
-			return err
-		}
-		a.Data = nil // deletes a value that an earlier release has stored in the clear
-	}
-	return (&property.Object{Tx: tx, Key: r.key}).Write(property.Private, list)
-}
-
-// dropCredentials deletes the secrets of a resource.
-func dropCredentials(tx *registry.Tx, r *entry) (err error) {
-	for _, name := range credentialsOf(r.kind) {
-		err = errors.Join(err, tx.SetSecret(schema.CredentialName(r.id, name), nil))
-	}
-	return err
-}
 
 // locationOf returns the store that a resource describes. It reads no catalog. A resource that
 // describes none is ERROR_NOT_QUORUM_CAPABLE.
@@ -81,7 +34,7 @@ func locationOf(tx *registry.Tx, r *entry) (location.Location, error) {
 		return location.Location{}, refusef(win32.ErrNotQuorumCapable, "resource %q has no private properties", r.name)
 	}
 	l, unfit := location.FromProperties(r.kind, func(name string) string {
-		if contains(credentialsOf(r.kind), name) {
+		if contains(secrets.Fixed(r.kind), name) {
 			secret, failed := tx.Secret(schema.CredentialName(r.id, name))
 			if err = errors.Join(err, failed); len(secret) > 0 {
 				return string(secret)
@@ -127,7 +80,7 @@ var errWitnessMoves = refusef(win32.ErrInvalidParameter, "this resource is the w
 // setPrivate stores the private properties of a resource. If it is the witness, the nodes use the new
 // credentials at once.
 func setPrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
-	if err := writePrivate(tx, r, list); err != nil || credentialsOf(r.kind) == nil {
+	if err := writePrivate(tx, r, list); err != nil || secrets.Fixed(r.kind) == nil {
 		return err
 	}
 	if q, err := readQuorum(tx); err != nil || !registry.SameName(q.resource, r.id) {

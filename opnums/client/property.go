@@ -22,6 +22,8 @@ type Property struct {
 	ReadOnly bool
 	Syntax   proplist.Syntax
 	Data     []byte
+
+	Concealed string // why Data is not the real value, such as "secret"; Properties leaves it empty
 }
 
 // The function numbers of the property control codes ([MS-CMRP] 3.1.4.3), including the modify bit.
@@ -269,6 +271,7 @@ var kinds = []kind{
 	{"time", proplist.SyntaxFileTime, formTime, 8},
 	{"binary", proplist.SyntaxBinary, formHex, 0},
 	{"security", proplist.SyntaxSecurity, formHex, 0},
+	{"secret", proplist.SyntaxSecret, formText, 0},
 }
 
 func kindOf(s proplist.Syntax) *kind {

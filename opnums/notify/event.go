@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"clusd/clusdb/registry"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
 
@@ -159,6 +160,9 @@ type Event struct {
 
 	ID, Parent, Name, TypeName string // for version 2
 	Buffer                     []byte
+
+	ValuesOf registry.KeyID // if Buffer is a property list: the key that stores the properties
+	Scope    property.Scope // of those properties
 }
 
 // Size returns the number of bytes that an event is charged in a queue.

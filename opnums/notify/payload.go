@@ -1,9 +1,12 @@
 package notify
 
 import (
+	"cmp"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
 
@@ -214,16 +217,14 @@ func (e *eventBuilder) nodeOf(id string, flag uint64) {
 // properties adds the events for common and private properties.
 func (e *eventBuilder) properties() {
 	if len(e.common) > 0 {
-		e.add(e.kinds.property, e.kinds.v2Common, proplist.Append(nil, newest(e.common)))
+		e.add(e.kinds.property, e.kinds.v2Common, proplist.Append(nil, newest(e.common))).ValuesOf = e.key
 	}
 	if len(e.private) == 0 {
 		return
 	}
-	var buffer []byte
-	if e.kinds.privateList {
-		buffer = proplist.Append(nil, newest(e.private))
+	if ev := e.add(e.kinds.property, e.kinds.v2Private, nil); e.kinds.privateList {
+		ev.Buffer, ev.ValuesOf, ev.Scope = proplist.Append(nil, newest(e.private)), cmp.Or(e.params, e.key), property.Private
 	}
-	e.add(e.kinds.property, e.kinds.v2Private, buffer)
 }
 
 // published returns the type-specific event for the properties that a resource's handler has set.
@@ -234,6 +235,7 @@ func (m *mirror) published(d *delta) []*Event {
 	}
 	return []*Event{{
 		Type: TypeResourceType, V2: V2TypeSpecific, Key: kind.key, Name: kind.name, Buffer: proplist.Append(nil, newest(d.private)),
+		ValuesOf: cmp.Or(d.params, d.key), Scope: property.Private,
 	}}
 }
 

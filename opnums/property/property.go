@@ -321,6 +321,9 @@ type Assignment struct {
 	Name string
 	Type registry.ValueType
 	Data []byte
+
+	Secret   bool   // the caller stores Data elsewhere, so Write deletes the value
+	Revision uint64 // of a secret that is restored; otherwise 0
 }
 
 // Check validates a property list and returns the values to store. Data in the wrong format is
@@ -379,7 +382,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 		return Assignment{}, fmt.Errorf("has a value in the wrong format: %w", win32.ErrInvalidData)
 	}
 	v.Data = unpadded(kind, v.Data)
-	a := Assignment{x.Name, kind, v.Data}
+	a := Assignment{Name: x.Name, Type: kind, Data: v.Data}
 	if ok {
 		a.Name = row.value
 		a.Type, _ = RegistryType(row.Syntax)
@@ -465,7 +468,7 @@ func (p *Object) Write(s Scope, list []Assignment) error {
 		}
 	}
 	for _, a := range list {
-		if a.Data != nil {
+		if a.Data != nil && !a.Secret {
 			if err := p.Tx.SetValue(key, a.Name, a.Type, a.Data); err != nil {
 				return err
 			}

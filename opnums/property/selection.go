@@ -42,6 +42,14 @@ func (s Selection) List(p *Object) ([]byte, error) {
 	if !s.asked {
 		return nil, nil
 	}
-	list, err := p.rows(p.Common, p.Key, 0, func(r *Definition) bool { return s.rows[r.Name] })
+	list, err := s.Read(p)
 	return proplist.Append(nil, list), err
+}
+
+// Read returns the selected properties of an object.
+func (s Selection) Read(p *Object) ([]proplist.Property, error) {
+	if !s.asked {
+		return nil, nil
+	}
+	return p.rows(p.Common, p.Key, 0, func(r *Definition) bool { return s.rows[r.Name] })
 }

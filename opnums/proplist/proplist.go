@@ -35,6 +35,13 @@ const (
 	SyntaxFileTime   Syntax = 0x0001000c
 )
 
+// The syntaxes with which a client sets a property as a secret. Only clusd has them; their formats
+// start at CLUSPROP_FORMAT_USER. A server without secrets refuses them, and no server returns them.
+const (
+	SyntaxSecret = 0x00018000 // a string
+	SyntaxSealed = 0x00018001 // an encrypted secret from a backup of the same cluster
+)
+
 // The syntaxes of disk information.
 const (
 	SyntaxDiskSignature    Syntax = 0x00050002
@@ -60,7 +67,7 @@ func (s Syntax) Size() int {
 		return 8
 	case SyntaxName, SyntaxBinary, SyntaxSZ, SyntaxExpandSZ, SyntaxMultiSZ, SyntaxExpandedSZ,
 		SyntaxSecurity, SyntaxPartitionInfo, SyntaxDiskSerial, SyntaxDiskGUID,
-		SyntaxPartitionInfoEx, SyntaxPartitionInfoEx2:
+		SyntaxPartitionInfoEx, SyntaxPartitionInfoEx2, SyntaxSecret, SyntaxSealed:
 		return 0
 	case SyntaxEnd:
 	}

@@ -175,7 +175,12 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 		s.output.discard(in.GetNumber())
 		return &pb.CallResult{Output: s.output.read(ctx, verb == pb.Verb_AWAIT_OUTPUT)}, nil
 	}
-	return s.callResource(ctx, in)
+	r := s.find(in.GetId())
+	result, err := s.callResource(ctx, in)
+	if r != nil && result != nil {
+		result.Error = strings.ToValidUTF8(r.hide.remove(result.GetError()), "?")
+	}
+	return result, err
 }
 
 // callResource runs an entry point of an open resource.
@@ -200,7 +205,7 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 		return answer(false, false, r.resume(ctx, in.GetNumber())), nil
 	case pb.Verb_ONLINE:
 		err := r.online(ctx, in.GetNumber(), in.GetIn())
-		return answer(false, err != nil && r.idle(), r.last.quoteError(err)), nil
+		return answer(false, err != nil && r.idle(), r.last.quoteError(r.hide.removeFrom(err))), nil
 	case pb.Verb_OFFLINE:
 		err := r.offline(ctx, in.GetNumber(), in.GetIn())
 		return answer(false, err == nil, err), nil
@@ -266,6 +271,7 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 		sc = sc.Whole()
 	}
 	r := &resource{server: s, id: spec.ID, info: kind.Info, scope: sc, spec: spec, phase: pb.Phase_IDLE}
+	r.hide.add(&spec)
 	if !kind.Contained { // its stop may wait for processes of a dead host, where others are killed
 		go sc.AdoptOutput(r.KeepOutput("leftover"))
 	}
@@ -273,7 +279,7 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 	r.instance, err = kind.Code.Open(r, spec)
 	done()
 	if err != nil {
-		return err
+		return r.hide.removeFrom(err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

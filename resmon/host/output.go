@@ -163,6 +163,7 @@ func (r *resource) KeepOutput(source string) func(line string) {
 			r.server.output.add(r.id, output.Notice, "skipped "+rest)
 			return
 		}
+		line = r.hide.remove(line)
 		r.server.output.add(r.id, source, line)
 		if line = strings.TrimSpace(line); line != "" {
 			r.last.add(source, line)

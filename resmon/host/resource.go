@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,7 @@ type resource struct {
 	starts sync.RWMutex // held for reading while a program starts in the scope; taken before mu
 	busy   atomic.Int32 // calls in progress
 	last   lastLines    // the output since the last Online began
+	hide   passwords
 
 	mu           sync.Mutex // guards what follows; never held while calling the type
 	instance     types.Instance
@@ -139,7 +141,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	if on {
 		return nil
 	}
-	if err := r.server.types.Complete(spec.Type, spec.Properties); err != nil {
+	if err := cmp.Or(spec.CheckSecrets(), r.server.types.Complete(spec.Type, spec.Properties)); err != nil {
 		return err
 	}
 	if err := r.reopen(); err != nil {
@@ -187,7 +189,7 @@ func (r *resource) explain(ctx context.Context, err error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.text, r.cut = clip(types.CutShort+err.Error()), true
+	r.text, r.cut = clip(types.CutShort+r.hide.remove(err.Error())), true
 	r.changed()
 }
 
@@ -396,6 +398,7 @@ func (r *resource) configure(ctx context.Context, spec types.Resource) error {
 // respecify replaces the configuration, and reports whether an online instance needs a reload.
 func (r *resource) respecify(spec types.Resource) bool {
 	kind, err := r.server.types.Find(spec.Type) // may run a program
+	r.hide.add(&spec)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
@@ -420,6 +423,7 @@ func (r *resource) respecify(spec types.Resource) bool {
 
 // fail records a failure if the resource is online or pending.
 func (r *resource) fail(reason string) {
+	reason = r.hide.remove(reason)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch r.phase {
@@ -455,7 +459,7 @@ func (r *resource) Progress(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.progress++
-	r.progressText = clip(text)
+	r.progressText = clip(r.hide.remove(text))
 	r.changed()
 }
 
@@ -463,7 +467,7 @@ func (r *resource) Progress(text string) {
 func (r *resource) Status(text string, information uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.text, r.bits = clip(text), information
+	r.text, r.bits = clip(r.hide.remove(text)), information
 	r.changed()
 }
 
@@ -515,12 +519,12 @@ func (r *resource) Register(kind, value string) error {
 }
 
 // Environ returns the environment for the resource's processes: the host's own, plus the resource's
-// ID and name.
+// secret variables, ID and name.
 func (r *resource) Environ() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "PLUGIN_") || strings.HasPrefix(v, "CLUSD_") || strings.HasPrefix(v, "NOTIFY_SOCKET=")
 	})
-	return append(env, "CLUSD_RESOURCE_ID="+r.id, "CLUSD_RESOURCE_NAME="+r.spec.Name)
+	return append(types.Override(env, r.spec.SecretVariables()...), "CLUSD_RESOURCE_ID="+r.id, "CLUSD_RESOURCE_NAME="+r.spec.Name)
 }

@@ -20,6 +20,9 @@ func FromResource(r types.Resource) *Resource {
 	if r.Clone != nil {
 		m.Properties = append(m.Properties, fromClone(r.Clone))
 	}
+	if len(r.Secrets) > 0 {
+		m.Properties = append(m.Properties, &Property{Format: secretsFormat, Texts: r.Secrets})
+	}
 	for _, p := range r.Providers {
 		m.Providers = append(m.Providers, &Provider{Id: p.ID, Name: p.Name, Type: p.Type, Properties: FromProperties(p.Properties)})
 	}
@@ -33,6 +36,9 @@ func FromResource(r types.Resource) *Resource {
 
 // cloneFormat is the format of the property that holds a Clone.
 const cloneFormat = 0x100
+
+// secretsFormat is the format of the property that names the secrets.
+const secretsFormat = 0x101
 
 func fromClone(c *types.Clone) *Property {
 	m := &Clone{Name: c.Name, Max: uint32(c.Max), Number: uint32(c.Number), PromotedMax: uint32(c.PromotedMax), Notify: c.Notify}
@@ -91,6 +97,11 @@ func ToResource(m *Resource) types.Resource {
 		LooksAlive: time.Duration(m.GetLooksAlive()), IsAlive: time.Duration(m.GetIsAlive()),
 		SeparateMonitor: m.GetSeparateMonitor(), Maintenance: m.GetMaintenance(), NetworkName: m.GetNetworkName(),
 		Cluster: m.GetCluster(), Node: m.GetNode(), Clone: toClone(m.GetProperties()),
+	}
+	for _, p := range m.GetProperties() {
+		if p.GetFormat() == secretsFormat {
+			r.Secrets = p.GetTexts()
+		}
 	}
 	for _, p := range m.GetProviders() {
 		r.Providers = append(r.Providers, types.Provider{ID: p.GetId(), Name: p.GetName(), Type: p.GetType(), Properties: ToProperties(p.GetProperties())})

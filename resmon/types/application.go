@@ -21,6 +21,7 @@ type application struct{}
 type applicationInstance struct {
 	env         Env
 	properties  Properties
+	secrets     []string // variables that replace those of the property Environment
 	networkName string
 
 	mu      sync.Mutex // guards what follows
@@ -38,7 +39,7 @@ var errLeft = errors.New("the program has left its control group, as su and sudo
 	"run it with /usr/bin/setpriv --reuid=USER --regid=GROUP --init-groups PROGRAM")
 
 func (application) Open(env Env, r Resource) (Instance, error) {
-	return &applicationInstance{env: env, properties: r.Properties, networkName: r.NetworkName}, nil
+	return &applicationInstance{env: env, properties: r.Properties, secrets: r.SecretVariables(), networkName: r.NetworkName}, nil
 }
 
 // Online starts the program.
@@ -77,7 +78,7 @@ func (a *applicationInstance) Online(context.Context) error {
 
 func (a *applicationInstance) environ() []string {
 	p := a.properties
-	env := Override(a.env.Environ(), p.Texts("Environment")...)
+	env := Override(Override(a.env.Environ(), p.Texts("Environment")...), a.secrets...)
 	if p.Number("UseNetworkName") == 1 && a.networkName != "" {
 		// The variable that Windows sets.
 		env = Override(env, "_CLUSTER_NETWORK_NAME_="+a.networkName)

@@ -22,6 +22,7 @@ type Resource struct {
 	Type string // type name, case-insensitive
 
 	Properties Properties // private properties
+	Secrets    []string   // the names of those that are secrets
 
 	// Group is the ID of the resource's group. When the run lease ends, the guardian suspends or
 	// stops a group as a whole.

@@ -29,13 +29,6 @@ func identifier(name string) string {
 	return name
 }
 
-// isSecret reports whether the name of a property or parameter suggests a secret.
-func isSecret(name string) bool {
-	name = strings.ToLower(name)
-	return slices.ContainsFunc([]string{"password", "passwd", "passphrase", "secret", "token", "primarykey", "accountkey"},
-		func(suffix string) bool { return strings.HasSuffix(name, suffix) })
-}
-
 // typeOfSyntax returns the CIM type that holds the values of a syntax.
 func typeOfSyntax(s proplist.Syntax) cim.Type {
 	switch s { //nolint:exhaustive // the others are bytes

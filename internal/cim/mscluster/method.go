@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/cim"
 	"clusd/internal/refusal"
+	"clusd/internal/text/redact"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -181,7 +182,7 @@ func (m *invocation) bindArguments(declared *cim.Method, in *cim.Instance) error
 		if err := m.in.Set(name, v); err != nil {
 			return cim.Errorf(cim.InvalidMethodParameters, "%w", err)
 		}
-		if text := arg[string](m, name); text != "" && !isSecret(name) {
+		if text := arg[string](m, name); text != "" && !redact.IsPassword(name) {
 			m.mention(text)
 		}
 		if err := checkText(append(slices.Clip(arg[[]string](m, name)), arg[string](m, name))...); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"clusd/clusdb/schema"
 	"clusd/internal/cim"
+	"clusd/internal/text/redact"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -121,7 +122,7 @@ func (c *call) readPrivate(o admin.Named) (*cim.Instance, *privateClass, error) 
 	}
 	inst := cim.NewInstance(class.Class)
 	for _, p := range list {
-		if i := class.index[p.Name]; !isSecret(p.Name) {
+		if i := class.index[p.Name]; !redact.IsPassword(p.Name) {
 			inst.Values[i] = decode(p.Values[0], class.Properties[i].Type)
 		}
 	}

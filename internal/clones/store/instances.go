@@ -8,7 +8,9 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/bulk"
 	"clusd/internal/clones"
+	"clusd/internal/cluster/secrets"
 )
 
 // Taken reports whether a group or resource has a name.
@@ -143,6 +145,12 @@ func (c *Clone) copyTemplate(tx *registry.Tx, resource string) error {
 				return err
 			}
 		}
+		if below == "" {
+			template := secrets.Owner{Key: from, ID: bulk.CloneOwner(c.Name), Type: c.Type}
+			if err = template.CopyTo(tx, secrets.Owner{Key: to, ID: resource, Type: c.Type}); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -154,7 +162,7 @@ func (c *Clone) Remove(tx *registry.Tx, i Instance) error {
 	own := slices.DeleteFunc([]string{i.Resource, i.Role}, func(id string) bool { return id == "" })
 	var errs []error
 	for _, id := range own {
-		errs = append(errs, tx.DeleteTree(registry.Root, schema.KeyResources+`\`+id), tx.DeleteTree(registry.Root, schema.ContentsKey(id)))
+		errs = append(errs, tx.DeleteTree(registry.Root, schema.KeyResources+`\`+id), tx.DeleteTree(registry.Root, schema.ContentsKey(id)), secrets.Drop(tx, id))
 	}
 	path := schema.KeyGroups + `\` + i.Group
 	errs = append(errs, editList(tx, path, schema.ValContains, nil, own), editList(tx, schema.KeyGroupSets+`\`+c.Set, schema.ValGroups, nil, []string{i.Group}))

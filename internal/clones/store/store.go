@@ -14,7 +14,9 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/bulk"
 	"clusd/internal/clones"
+	"clusd/internal/cluster/secrets"
 )
 
 // Keys and values of clones.
@@ -204,5 +206,5 @@ func (c *Clone) Delete(tx *registry.Tx) error {
 	if c.Set != "" {
 		err = tx.DeleteTree(registry.Root, schema.KeyGroupSets+`\`+c.Set)
 	}
-	return errors.Join(err, tx.DeleteTree(registry.Root, KeyClones+`\`+c.Name), touch(tx))
+	return errors.Join(err, tx.DeleteTree(registry.Root, KeyClones+`\`+c.Name), secrets.Drop(tx, bulk.CloneOwner(c.Name)), touch(tx))
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"clusd/internal/text/redact"
 	"clusd/resmon/types"
 )
 
@@ -38,7 +39,7 @@ func (r result) problem(p types.Properties) error {
 	if exit := (*types.Exit)(nil); errors.As(err, &exit) {
 		err = fmt.Errorf("the agent %w", err)
 	}
-	for _, line := range slices.Backward(strings.Split(redact(r.output, p), "\n")) {
+	for _, line := range slices.Backward(strings.Split(withoutSecrets(r.output, p), "\n")) {
 		if _, message, logged := strings.Cut(line, "ERROR: "); logged {
 			line = message
 		}
@@ -49,19 +50,15 @@ func (r result) problem(p types.Properties) error {
 	return err
 }
 
-// redact replaces the secrets of a device in text.
-func redact(text string, p types.Properties) string {
-	var secrets []string
-	for _, name := range Secrets() {
-		if secret := strings.TrimSpace(p.Text(name)); secret != "" {
-			secrets = append(secrets, secret)
+// withoutSecrets replaces the secrets of a device in text.
+func withoutSecrets(text string, p types.Properties) string {
+	var f redact.Filter
+	for name := range p {
+		if redact.IsPassword(name) {
+			f = f.WithSecret(p.Text(name))
 		}
 	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // one may contain another
-	for _, secret := range secrets {
-		text = strings.ReplaceAll(text, secret, "***")
-	}
-	return text
+	return f.Apply(text)
 }
 
 // capture keeps the first maxOutput bytes that are written to it.

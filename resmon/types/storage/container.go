@@ -38,6 +38,7 @@ const stopSeconds = 10
 // removed when they stop, from an administrator's.
 type container struct {
 	env        types.Env
+	secrets    []string // the options that pass the secret variables
 	tool       tool
 	properties types.Properties
 	name       string
@@ -48,6 +49,10 @@ func newContainer(env types.Env, r types.Resource) *steps {
 	c := &container{env: env, properties: r.Properties, name: r.Properties.Text("Name"), own: "label=clusd.resource=" + r.ID}
 	// Each running container has a conmon process with the name in its arguments.
 	c.tool = tool{"podman", r.ID, func() bool { return anyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
+	for _, variable := range r.SecretVariables() { // podman takes the value from its own environment
+		name, _, _ := strings.Cut(variable, "=")
+		c.secrets = append(c.secrets, "--env", name)
+	}
 	return &steps{env: env, tool: c.tool, start: c.start, stop: c.stop, active: c.active}
 }
 
@@ -100,7 +105,7 @@ func (c *container) start(ctx context.Context) error {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
 	}
 	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.properties.Texts("Options")...)
-	out, err := run(ctx, c.env, "podman", append(append(args, image), c.properties.Texts("Command")...)...)
+	out, err := run(ctx, c.env, "podman", slices.Concat(args, c.secrets, []string{image}, c.properties.Texts("Command"))...)
 	if err != nil {
 		return err
 	}

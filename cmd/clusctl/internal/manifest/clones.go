@@ -189,7 +189,7 @@ func (p *planner) cloneState(spec *cloneSpec, have *clones.Clone) {
 
 // exportClone declares a clone without its state.
 func exportClone(c *clones.Clone) *cloneSpec {
-	spec := &cloneSpec{object: object{Name: c.Name, noun: cloneNoun}, Type: c.Type, Promotable: c.Promotable, Properties: exportProperties(c.Stored)}
+	spec := &cloneSpec{object: object{Name: c.Name, noun: cloneNoun, concealed: c.Concealed}, Type: c.Type, Promotable: c.Promotable, Properties: exportProperties(c.Stored)}
 	if c.PromotedMax > 1 {
 		spec.PromotedMax = c.PromotedMax
 	}
@@ -233,7 +233,7 @@ func (m *Manifest) declareClones(list []clones.Clone, all bool) {
 			if len(g.Resources) == 0 {
 				g.State = ""
 			}
-			return len(g.Resources)+len(g.Properties)+len(g.DependsOn) == 0 && g.DependsOnSet == nil
+			return len(g.Resources)+len(g.Properties)+len(g.concealed)+len(g.DependsOn) == 0 && g.DependsOnSet == nil
 		})
 		m.Sets = slices.DeleteFunc(m.Sets, func(s *setSpec) bool {
 			if fold(s.Name) != fold(c.Name) {
@@ -265,7 +265,9 @@ func (r *registryReader) readClones(top *objectKey) {
 			Wanted: k.number("PersistentState", 0) != 0, Nodes: k.names("Nodes", r.nodeKeys),
 		}
 		c.Promotable = c.PromotedMax > 0
-		c.Stored = r.open(k.subKey("Template"), bulk.Ref{Class: bulk.ClassResource, Name: key.Name}).properties(resourceScope, typeScope(cmp.Or(c.Type, "?")))
+		template := r.open(k.subKey("Template"), bulk.Ref{Class: bulk.ClassResource, Name: key.Name})
+		c.Concealed = template.secrets()
+		c.Stored = template.properties(resourceScope, typeScope(cmp.Or(c.Type, "?")))
 		for _, line := range k.list("Instances") {
 			ids := append(strings.Fields(line), "", "", "", "") // node, group, resource, role
 			name := func(in container, id string) string { return cmp.Or(in.byID[fold(id)], &objectKey{}).Name }
@@ -296,6 +298,7 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 		}
 		spec := exportClone(saved)
 		spec.Notify, spec.Properties = &saved.Notify, withResets(saved.Stored, cmp.Or(have, &clones.Clone{}).Stored)
+		r.declareSecrets(&spec.object, bulk.CloneOwner(saved.Name), spec.Properties, saved.Concealed, cmp.Or(have, &clones.Clone{}).Concealed)
 		if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
 			r.notef(&spec.object, "left out, because none of its nodes is in the cluster")
 		} else {

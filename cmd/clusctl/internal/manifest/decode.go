@@ -37,7 +37,7 @@ func manifestFields() []field[Manifest] {
 	}
 }
 
-const propertiesSummary = "mapping of NAME or NAME:TYPE to a value or a list"
+const propertiesSummary = "mapping of NAME or NAME:TYPE to a value, a list or {secretFile: PATH}"
 
 func groupFields() []field[groupSpec] {
 	return []field[groupSpec]{
@@ -175,6 +175,9 @@ func (d *decoder) properties(f yamltext.Field) map[string]value {
 	all := make(map[string]value, len(f.Value.Fields))
 	for _, p := range f.Value.Fields {
 		switch items, ok := p.Value.Texts(); {
+		case p.Value.Kind == yamltext.Mapping:
+			key, v := d.secret(p)
+			all[key] = v
 		case !ok:
 			d.errorf(p.Line, "property %q takes a value or a list of values; put a value that starts with { in quotes", p.Key)
 		case p.Value.Kind == yamltext.List:

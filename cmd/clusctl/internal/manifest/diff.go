@@ -42,17 +42,17 @@ func (d Difference) String() string {
 const classCluster bulk.Class = "cluster"
 
 // Diff compares the saved objects with those of a running cluster, matched by name. If names are
-// given, it compares only the objects with those names, and the resources of such groups.
-func (s *Saved) Diff(c *client.Client, names []string) ([]Difference, error) {
+// given, it compares only the objects with those names, and the resources of such groups. The
+// notes name the properties that it cannot compare.
+func (s *Saved) Diff(c *client.Client, names []string) (list []Difference, notes []string, err error) {
 	now, err := readConfiguration(c)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	before, after := s.settings(), now.settings()
 	all := maps.Clone(after)
 	maps.Copy(all, before)
 	selected, found := setOf(names, fold), map[string]bool{}
-	var list []Difference
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b bulk.Ref) int {
 		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Name, b.Name))
 	}) {
@@ -70,15 +70,16 @@ func (s *Saved) Diff(c *client.Client, names []string) ([]Difference, error) {
 			d.Change = "created"
 			list = append(list, d)
 		default:
-			list = append(list, old.changes(current, d)...)
+			secrets, unknown := old.concealedChanges(current, bulk.Ref{Class: key.Class, Name: d.Name})
+			list, notes = append(append(list, old.changes(current, d)...), secrets...), append(notes, unknown...)
 		}
 	}
 	for _, name := range names {
 		if !found[fold(name)] {
-			return nil, exit.Errorf(exit.NotFound, "neither the backup nor the cluster has an object named %q", name)
+			return nil, nil, exit.Errorf(exit.NotFound, "neither the backup nor the cluster has an object named %q", name)
 		}
 	}
-	return list, nil
+	return list, notes, nil
 }
 
 // settings holds the settings of an object as texts. Those with their default value are absent.
@@ -86,6 +87,7 @@ type settings struct {
 	name       string
 	fields     map[string]string
 	properties map[string]bulk.Property // by propertyID
+	concealed  []bulk.Concealed
 }
 
 func (s *settings) inGroup(groups map[string]bool) bool {
@@ -125,8 +127,8 @@ func shownValue(p bulk.Property) string {
 // settings returns the settings of all objects, by class and folded name.
 func (c *configuration) settings() map[bulk.Ref]*settings {
 	all := map[bulk.Ref]*settings{}
-	add := func(class bulk.Class, name string, fields map[string]string, properties map[string]bulk.Property) {
-		all[bulk.Ref{Class: class, Name: fold(name)}] = &settings{name, fields, properties}
+	add := func(class bulk.Class, name string, fields map[string]string, properties map[string]bulk.Property, concealed ...bulk.Concealed) {
+		all[bulk.Ref{Class: class, Name: fold(name)}] = &settings{name, fields, properties, concealed}
 	}
 	sorted := func(names []string) string { return strings.Join(slices.Sorted(slices.Values(names)), ", ") }
 	add(classCluster, "", nil, clusterSettings(c.properties))
@@ -137,7 +139,7 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 		g := &c.groups[i]
 		add(bulk.ClassGroup, g.Name, map[string]string{
 			"type": fmt.Sprint(g.Type), "preferredOwners": strings.Join(g.PreferredOwners, ", "), "dependsOn": sorted(g.Providers), "dependsOnSet": g.ProviderSet,
-		}, configured(g.Stored, groupScope, scope{}))
+		}, configured(g.Stored, groupScope, scope{}), g.Concealed...)
 		needs := providersOf(g)
 		for j := range g.Resources {
 			r := &g.Resources[j]
@@ -151,11 +153,11 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 			add(bulk.ClassResource, r.Name, map[string]string{
 				"group": g.Name, "type": r.Type, "possibleOwners": owners, "state": state,
 				"dependsOn": formatExpression(needs[fold(r.Name)]), "checkpoints": sorted(r.Checkpoints),
-			}, configured(r.Stored, resourceScope, typeScope(r.Type)))
+			}, configured(r.Stored, resourceScope, typeScope(r.Type)), r.Concealed...)
 		}
 	}
 	for _, s := range c.sets {
-		add(bulk.ClassSet, s.Name, map[string]string{"groups": sorted(s.Groups), "dependsOn": sorted(s.Providers)}, configured(s.Stored, setScope, scope{}))
+		add(bulk.ClassSet, s.Name, map[string]string{"groups": sorted(s.Groups), "dependsOn": sorted(s.Providers)}, configured(s.Stored, setScope, scope{}), s.Concealed...)
 	}
 	for i := range c.rules {
 		add(ruleNoun, c.rules[i].Name, ruleSettings(&c.rules[i]), configured(nil, scope{}, scope{}))

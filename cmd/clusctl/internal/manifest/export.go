@@ -89,12 +89,12 @@ func manifestOf(groups []bulk.Group, sets []bulk.Set, nodes int) *Manifest {
 }
 
 func exportSet(s *bulk.Set) *setSpec {
-	return &setSpec{object: object{Name: s.Name}, Properties: exportProperties(s.Stored), Groups: s.Groups, DependsOn: s.Providers}
+	return &setSpec{object: object{Name: s.Name, concealed: s.Concealed}, Properties: exportProperties(s.Stored), Groups: s.Groups, DependsOn: s.Providers}
 }
 
 func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 	g := &groupSpec{
-		object: object{Name: from.Name}, Properties: exportProperties(from.Stored), PreferredOwners: from.PreferredOwners,
+		object: object{Name: from.Name, concealed: from.Concealed}, Properties: exportProperties(from.Stored), PreferredOwners: from.PreferredOwners,
 		DependsOn: from.Providers, State: offline,
 	}
 	if from.Type != ordinaryGroupType {
@@ -109,7 +109,7 @@ func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 	needs := providersOf(from)
 	for i := range from.Resources {
 		have := &from.Resources[i]
-		r := &resourceSpec{object: object{Name: have.Name}, Type: have.Type, Properties: exportProperties(have.Stored), Checkpoints: have.Checkpoints}
+		r := &resourceSpec{object: object{Name: have.Name, concealed: have.Concealed}, Type: have.Type, Properties: exportProperties(have.Stored), Checkpoints: have.Checkpoints}
 		if len(have.PossibleOwners) != nodes { // all nodes are the default
 			r.PossibleOwners = have.PossibleOwners
 		}

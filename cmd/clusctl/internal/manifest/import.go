@@ -62,7 +62,7 @@ func (s *Saved) Import() (m *Manifest, notes []string) {
 	for _, g := range m.Groups {
 		g.State = ""
 	}
-	all := slices.Concat(im.added, slices.DeleteFunc(slices.Clone(s.notes), func(n note) bool { return im.omitted[n.of] }))
+	all := slices.Concat(im.added, m.omissions(), slices.DeleteFunc(slices.Clone(s.notes), func(n note) bool { return im.omitted[n.of] }))
 	slices.SortFunc(all, func(a, b note) int {
 		return cmp.Or(cmp.Compare(a.of.Class, b.of.Class), cmp.Compare(a.of.Name, b.of.Name), cmp.Compare(a.text, b.text))
 	})
@@ -189,7 +189,7 @@ func (im *importer) withoutWindowsDevice(ref bulk.Ref, r *bulk.Resource) []bulk.
 func (im *importer) portable(of bulk.Ref, stored []bulk.Property) []bulk.Property {
 	return slices.DeleteFunc(slices.Clone(stored), func(p bulk.Property) bool {
 		switch {
-		case p.Syntax == proplist.SyntaxBinary && secretName.MatchString(p.Name):
+		case p.Syntax == proplist.SyntaxBinary && isSecret(p.Name):
 			im.notef(of, "property %s is left out: it is probably encrypted with a key of the other cluster", p.Name)
 			return true
 		case p.Private && p.Syntax == proplist.SyntaxBinary:

@@ -12,7 +12,9 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/names"
+	"clusd/internal/bulk"
 	"clusd/internal/usertext"
 	"clusd/internal/yamltext"
 )
@@ -47,6 +49,8 @@ type object struct {
 	noun string
 	file string
 	line int
+
+	concealed []bulk.Concealed // in an export: the properties that are set, but left out
 }
 
 type groupSpec struct {
@@ -82,6 +86,8 @@ type value struct {
 	text  string
 	items []string
 	reset bool // remove the stored value; only a restore sets it
+
+	sealed []byte // a bulk.Sealed in JSON; only a restore sets it
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -228,8 +234,12 @@ func (r *resourceSpec) check(g *groupSpec, p *problems) {
 	}
 }
 
-// Text formats the manifest as YAML.
+// Text formats the manifest as YAML, below a comment for each property that it leaves out.
 func (m *Manifest) Text() (string, error) {
+	var comments strings.Builder
+	for _, n := range m.omissions() {
+		fmt.Fprintf(&comments, "# %s\n", printable.String(n.String()))
+	}
 	text, err := yamltext.Marshal(m)
-	return string(text), err
+	return comments.String() + string(text), err
 }

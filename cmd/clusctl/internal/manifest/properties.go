@@ -3,18 +3,21 @@ package manifest
 import (
 	"bytes"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/bulk"
+	"clusd/internal/text/redact"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )
 
-// secretName matches the properties whose values are not printed.
-var secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token|^(community|hexadecimal_kg|access_key|api_?key)$`)
+// isSecret reports whether the value of a key is not printed.
+func isSecret(key string) bool {
+	name, _, _ := ops.CutType(key)
+	return strings.HasSuffix(key, secretType) || redact.IsPassword(name)
+}
 
 // properties returns the step that sets the declared properties of an object, if any differ. It
 // also queues the object for the server's validation. formats returns the properties that the
@@ -88,6 +91,8 @@ func (p *planner) typed(of *object, key string, v value, known []client.Property
 	}
 	switch {
 	case v.reset:
+	case v.sealed != nil:
+		property.Syntax, property.Data = proplist.SyntaxSealed, v.sealed
 	case v.items != nil:
 		err = property.SetList(v.items)
 	default:
@@ -96,7 +101,7 @@ func (p *planner) typed(of *object, key string, v value, known []client.Property
 	switch {
 	case err == nil:
 		return property
-	case secretName.MatchString(key):
+	case isSecret(key):
 		p.of(of, "%s takes a value of type %s", property.Name, property.Kind())
 	default:
 		p.of(of, "%v", err)
@@ -136,12 +141,14 @@ func display(key string, v value, parsed *client.Property) string {
 	switch {
 	case v.reset:
 		return "(default)"
-	case secretName.MatchString(key):
-		return "(hidden)"
+	case isSecret(key):
+		return redact.Hidden
 	case v.items != nil:
-		return parsed.Text()
+		shown := *parsed
+		_ = shown.SetList(redact.List("", v.items)) // it has accepted the items
+		return shown.Text()
 	}
-	return v.text
+	return redact.Text("", v.text)
 }
 
 // formatsOfGroups returns the properties that every group has.

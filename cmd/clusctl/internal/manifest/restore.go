@@ -146,6 +146,9 @@ func (r *restorer) resource(saved *bulk.Resource, needs [][]string) *resourceSpe
 		r.noteRecreation(&spec.object, saved.ID)
 	}
 	spec.Properties = withResets(r.asTypeDefines(saved), have.Stored)
+	if !r.saved.isInstance(saved.Name) { // the clone restores its secrets
+		r.declareSecrets(&spec.object, saved.ID, spec.Properties, saved.Concealed, have.Concealed)
+	}
 	if len(saved.PossibleOwners) != len(r.saved.nodes) {
 		if spec.PossibleOwners = r.remainingNodes(&spec.object, saved.PossibleOwners); len(spec.PossibleOwners) == 0 {
 			spec.PossibleOwners = nil

@@ -40,7 +40,7 @@ func (n *node) wantDiff(t *testing.T, saved *Saved, want string, names ...string
 	t.Helper()
 	n.do(t, func(c *client.Client) error {
 		t.Helper()
-		list, err := saved.Diff(c, names)
+		list, _, err := saved.Diff(c, names)
 		got := ""
 		for _, d := range list {
 			got += "\n" + d.String()
@@ -188,7 +188,7 @@ func TestRestoreRecreatesObjectsOffline(t *testing.T) {
 				t.Errorf("got %v, want %s", err, want)
 			}
 		}
-		if _, err := saved.Diff(c, []string{"B", "nothing"}); exit.Code(err) != exit.NotFound {
+		if _, _, err := saved.Diff(c, []string{"B", "nothing"}); exit.Code(err) != exit.NotFound {
 			t.Errorf("the diff of an unknown name: %v", err)
 		}
 		return nil
@@ -228,7 +228,7 @@ func TestRestoreClusterProperties(t *testing.T) {
 		t.Errorf("notes: %q", notes)
 	}
 	n.do(t, func(c *client.Client) error {
-		list, err := saved.Diff(c, nil)
+		list, _, err := saved.Diff(c, nil)
 		if len(list) != 1 || list[0].Setting != "Security Descriptor" {
 			t.Errorf("differences: %v", list)
 		}

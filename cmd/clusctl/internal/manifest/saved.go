@@ -23,7 +23,8 @@ type Saved struct {
 	fileTypes map[string]bool   // by folded name: the types that are OCF agents or plugins
 	networks  map[string]string // names by folded ID
 	clones    []clones.Clone
-	notes     []note // the parts of the registry that configuration lacks
+	sealed    map[string][]byte // see AddSecrets
+	notes     []note            // the parts of the registry that configuration lacks
 }
 
 // configuration describes a cluster, whether it is running or saved.
@@ -328,6 +329,7 @@ func (r *registryReader) resource(k *objectKey, groupWanted bool) bulk.Resource 
 	if out.Type != "" {
 		private = typeScope(out.Type)
 	}
+	out.Concealed = k.secrets()
 	out.Stored = k.properties(resourceScope, private)
 	return out
 }

@@ -234,7 +234,7 @@ func (c *converter) parameters(r *resource, s settings) {
 		switch {
 		case fences && strings.HasPrefix(name, "pcmk_"), name == "", strings.Contains(name, ":"):
 		case s.peek(name) == "lrm://":
-			c.lose(s[name][0], "its value is in a file of cibsecret")
+			c.lose(s[name][0], "its value is in a file of cibsecret: set it with clusctl resource secret set, or clone secret set")
 		case s.take(name) != "":
 			r.Properties[name] = s.peek(name)
 		}

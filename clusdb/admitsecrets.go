@@ -1,0 +1,20 @@
+package clusdb
+
+import (
+	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+)
+
+// checkSecrets refuses a node that would start resources without their secrets. While the cluster
+// has other such nodes, it has no secrets that they lack.
+func checkSecrets(tx *registry.Tx, n joiningNode, members *registry.Members, cluster string) error {
+	if n.version >= registry.SecretsVersion || members.Version < registry.SecretsVersion {
+		return nil
+	}
+	names, err := tx.SecretNames(schema.CredentialPrefix)
+	if len(names) > 0 {
+		return refused(peer.ErrBadRequest, "cluster %s has resources with secrets, which %s is too old to use; upgrade it first", cluster, n.Node)
+	}
+	return err
+}

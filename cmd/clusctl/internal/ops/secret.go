@@ -1,0 +1,64 @@
+package ops
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"clusd/internal/bulk"
+	"clusd/internal/usertext"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+// maxSecretFile limits the file that holds a secret, in bytes.
+const maxSecretFile = 32 << 10
+
+// ReadSecret returns the text of a file without its last line breaks. The path "-" selects stdin.
+func ReadSecret(stdin io.Reader, path string) (string, error) {
+	data, err := usertext.Load(stdin, path, maxSecretFile)
+	if err != nil {
+		return "", err
+	}
+	text, err := usertext.Decode(data)
+	if err != nil {
+		return "", usertext.InFile(path, err)
+	}
+	if text = strings.TrimRight(text, "\n"); text == "" {
+		return "", fmt.Errorf("%s: the secret is empty", path)
+	}
+	return text, nil
+}
+
+// Concealed returns the properties of a resource whose values the caller does not get. It returns
+// none if the server cannot tell.
+func Concealed(c *client.Client, resource string) (list []bulk.Concealed, err error) {
+	in, err := json.Marshal(bulk.Ref{Class: bulk.ClassResource, Name: resource})
+	if err != nil {
+		return nil, err
+	}
+	out, err := c.Cluster().Control(bulk.ListConcealed, in)
+	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && len(out) == 0 {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(out, &list)
+	}
+	return list, err
+}
+
+var plainWord = regexp.MustCompile(`^\w[\w.@:-]*$`)
+
+// SecretCommand returns the shell command that sets a secret of a resource or a clone.
+func SecretCommand(noun, name, property string) string {
+	quoted := func(word string) string {
+		if plainWord.MatchString(word) {
+			return word
+		}
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return fmt.Sprintf("clusctl %s secret set %s %s", noun, quoted(name), quoted(property))
+}
