@@ -144,3 +144,13 @@ func TestClaimHandedOver(t *testing.T) {
 	set("what an earlier run had", b, "LABEL=y", 0)
 	set("what it runs with now", b, "LABEL=z", win32.ErrInvalidParameter)
 }
+
+// The cluster cannot take the name of a resource.
+func TestClaimOfClusterName(t *testing.T) {
+	t.Parallel()
+	c := newServer(t).client(administrator())
+	c.ask(t, c.makeResource(t, c.makeGroup(t, "G"), "R", admin.TypeNetworkName), 0x01400086, private("Name=SHOP"))
+	for name, want := range map[string]win32.Status{"shop": win32.ErrInvalidParameter, "other": 0} {
+		wantStatus(t, name, must[wire.SetClusterNameOut](t, c, 2, wire.SetClusterNameIn{NewClusterName: name}).Status, want)
+	}
+}

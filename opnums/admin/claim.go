@@ -226,5 +226,3 @@ func privateValues(properties []bulk.Property) (list []property.Assignment) {
 	}
 	return list
 }
-
-func canonicalDevice(name string) string { return claims.Device(name) }

@@ -221,7 +221,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *store.Clone, taken store.T
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.mayDelete(tx, surplus)); err != nil {
+	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c)); err != nil {
 		return err
 	}
 	if err = writeCloneProperties(tx, c, e.properties); err != nil {

@@ -81,6 +81,9 @@ func (s *Session) SetName(name string) error {
 		if online = state == failover.ResourceOnline || state == failover.ResourceOnlinePending; online && !registry.SameName(old, name) {
 			return win32.ErrResourceOnline
 		}
+		if err = s.claimClusterName(tx, r, engine.NetBIOSName(name), name); err != nil {
+			return err
+		}
 		return nameCluster(tx, r, name)
 	})
 	if err == nil && online {

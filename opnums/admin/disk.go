@@ -14,6 +14,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/claims"
 	"clusd/internal/disks"
 	"clusd/opnums/win32"
 )
@@ -214,7 +215,7 @@ func deviceOf(tx *registry.Tx, r *entry) (string, error) {
 // the device, so only one of two concurrent requests for a disk succeeds.
 func (s *Session) checkDeviceUnused(tx *registry.Tx, device string) error {
 	return s.eachDisk(tx, func(r *entry, has string) error {
-		if canonicalDevice(has) == canonicalDevice(device) {
+		if claims.Device(has) == claims.Device(device) {
 			return fmt.Errorf("%s already belongs to resource %q: %w", device, r.name, errNotClusterable)
 		}
 		return nil

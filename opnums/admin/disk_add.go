@@ -148,6 +148,9 @@ func (s *Session) createDisk(tx *registry.Tx, group Object, id, name string, val
 	for _, v := range values {
 		list = append(list, property.Assignment{Name: v.Name, Type: v.Type, Data: v.Data})
 	}
+	if err = s.claimDisk(tx, g, name, list); err != nil {
+		return o, err
+	}
 	return o, (&property.Object{Tx: tx, Key: o.Key}).Write(property.Private, list)
 }
 

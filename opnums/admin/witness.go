@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/claims"
 	"clusd/internal/timing"
 	"clusd/internal/witness/location"
 	"clusd/internal/witness/setup"
@@ -130,7 +131,7 @@ func (s *Session) checkWitnessDevice(tx *registry.Tx, l location.Location, own *
 		return nil
 	}
 	return s.eachDisk(tx, func(r *entry, device string) error {
-		if canonicalDevice(device) == canonicalDevice(l.Address) && (own == nil || r.key != own.key) {
+		if claims.Device(device) == claims.Device(l.Address) && (own == nil || r.key != own.key) {
 			return refusef(win32.ErrNotQuorumCapable, "%s belongs to resource %q: delete that, or name it instead of the device", l, r.name)
 		}
 		return nil
