@@ -168,6 +168,7 @@ type Status struct {
 	Guardian int // PID, or 0 while there is none
 	// There is neither SelfFence nor a fast watchdog, so a node that hangs as a whole may not stop.
 	Unfenced  bool
+	Watchdog  bool // a fast watchdog resets the machine if it hangs
 	Cgroups   bool // scopes use cgroup v2
 	Locked    bool // the guardian's memory is locked
 	Hosts     []HostStatus

@@ -407,7 +407,8 @@ func (m *Monitor) Status() Status {
 	s := Status{Unfenced: true}
 	if g := m.guardian; g != nil {
 		w := g.welcome // an adopted guardian may predate the options
-		s.Unfenced = w.SelfFence == "" && (!w.Watchdog || w.Seconds == 0 || w.Seconds >= guard.SlowWatchdog)
+		s.Watchdog = w.Watchdog && w.Seconds != 0 && w.Seconds < guard.SlowWatchdog
+		s.Unfenced = w.SelfFence == "" && !s.Watchdog
 		s.Guardian, s.Cgroups, s.Locked = g.welcome.Process, g.welcome.Root.Cgroup != "", g.welcome.Locked
 	}
 	m.suspensions.show(&s)

@@ -127,6 +127,11 @@ func TestValidate(t *testing.T) {
 		t.Errorf("the validation is not audited: %v", failed)
 	}
 
+	c.Group(t, "Data", nodes.Resource{Name: "lun", Type: "Physical Disk", Properties: []string{"Device=/dev/disk/by-id/absent"}})
+	if _, problems = validateOn(t, c.Nodes[0], "limits"); !strings.Contains(strings.Join(problems, "\n"), "former owner: lun.") {
+		t.Errorf("the disk without a reservation is not reported: %v", problems)
+	}
+
 	// A node that hangs is a finding, whether or not its lease has ended yet.
 	hung := c.Nodes[2]
 	if c.WaitLeader(t) == hung {

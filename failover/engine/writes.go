@@ -73,23 +73,59 @@ func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 	}
 	var disks []string
 	for _, o := range p.loader.seen {
-		if o.resource == nil || !p.promotesDisk(o) && !slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, o.resource.Type) }) {
+		if o.resource == nil || !p.promotesDisk(o) && !isDiskType(o.resource.Type) {
 			continue
 		}
 		if l := p.state.Live.Resources[o.id]; l == nil || l.At == nil || *l.At != at {
 			continue
 		}
-		private, err := loadProperties(tx, o.id, o.resource.Type)
+		unreserved, err := isUnreserved(tx, o.id, o.resource.Type, p.state.Config.Cluster.QuorumResource)
 		if err != nil {
 			return nil, err
 		}
-		if o.id == p.state.Config.Cluster.QuorumResource && private.Text("MountPoint") == "" {
-			continue // all nodes write to a disk witness anyway
-		}
-		if private.Number("PersistentReservations") == 0 && !slices.Contains(sharedKinds, private.Text("fstype")) {
+		if unreserved {
 			disks = append(disks, o.id)
 		}
 	}
 	slices.Sort(disks)
 	return disks, nil
+}
+
+func isDiskType(name string) bool {
+	return slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, name) })
+}
+
+// isUnreserved reports whether a disk accepts the writes of a former owner, and is harmed by them.
+// witness is the ID of the quorum resource.
+func isUnreserved(tx *registry.Tx, id, typeName, witness string) (bool, error) {
+	private, err := loadProperties(tx, id, typeName)
+	if err != nil || id == witness && private.Text("MountPoint") == "" { // all nodes write to a disk witness anyway
+		return false, err
+	}
+	return private.Number("PersistentReservations") == 0 && !slices.Contains(sharedKinds, private.Text("fstype")), nil
+}
+
+// UnreservedDisks returns the names of the disks that a node could still write to after its lease
+// has ended.
+func UnreservedDisks(tx *registry.Tx) (names []string, err error) {
+	resources, err := schema.Objects(tx, schema.ClassResource)
+	if err != nil {
+		return nil, err
+	}
+	var witness string
+	if key, missing := tx.OpenKey(registry.Root, schema.KeyQuorum); missing == nil {
+		witness, err = tx.String(key, schema.ValQuorumResource)
+	}
+	errs := []error{err}
+	for _, r := range resources {
+		typeName, failed := tx.String(r.Key, schema.ValType)
+		unreserved := false
+		if isDiskType(typeName) {
+			unreserved, failed = isUnreserved(tx, r.ID, typeName, witness)
+		}
+		if errs = append(errs, failed); unreserved {
+			names = append(names, r.Name)
+		}
+	}
+	return names, errors.Join(errs...)
 }

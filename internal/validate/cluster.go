@@ -113,7 +113,7 @@ func checkFencing(f *Facts, out *findings) string {
 		case !b.Unfenced:
 			out.pass(n.Name, "%s resets itself if it cannot stop its resources in time.", n.Name)
 		case len(n.FenceDevices) == 0:
-			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml and restart clusd, or add a fencing device for it.",
+			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml and reload clusd, or add a fencing device for it.",
 				"%s is unfenced. If it hangs, its disks do not fail over, and its other resources may run twice.", n.Name)
 		}
 		if b.NoCgroups {

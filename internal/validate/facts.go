@@ -23,6 +23,10 @@ type Facts struct {
 	SurvivesAnyNode bool
 	Witness         *Witness // nil if there is none
 	NoRecipient     bool     // backups lack the cluster's key
+
+	UnreservedDisks      []string // names of the disks that accept the writes of a former owner
+	UnfencedDiskTakeover bool
+	NewEpoch             bool // quorum was forced, or a backup restored, at some time
 }
 
 // Lease holds the durations that a disk is measured against.
@@ -36,6 +40,7 @@ type Lease struct {
 type Witness struct {
 	Name    string
 	Problem string // empty if it works
+	Store   bool   // it is a storage witness
 
 	// Of a storage witness.
 	Budget      time.Duration // the latency of one operation that the lease allows for
@@ -100,6 +105,7 @@ type Basics struct {
 	ClientPorts         []Port
 	MTUs                map[string]int // by adapter
 	Unfenced, NoCgroups bool
+	NoWatchdog, Virtual bool
 	BackupEvery         time.Duration  // 0: no scheduled backups
 	BackupAge           *time.Duration // of the newest scheduled backup; nil if there is none
 }
@@ -168,6 +174,8 @@ type Programs struct {
 	Deferred int // resources whose files move with a group, and so cannot be checked
 	Lacks    []Lack
 	More     int // further lacks that are not listed
+
+	StartAtBoot []string // clustered services that the init system starts, whoever may own them
 }
 
 // Lack says why a resource cannot start on a node.

@@ -33,6 +33,7 @@ var checks = []struct {
 	{"kerberos", "Kerberos", checkKerberos},
 	{"programs", "Resource types and programs", checkPrograms},
 	{"backup", "Backups", checkBackup},
+	{"limits", "Limits of the promises", checkLimits},
 }
 
 // Judge runs all checks on the facts.

@@ -21,7 +21,7 @@ func address(network, node int) netip.Addr {
 func healthy() *Facts {
 	f := &Facts{
 		Cluster: "C", Coordinator: "N1", Survives: "survives the loss of any one voter", SurvivesAnyNode: true,
-		Lease: Lease{Length: 2 * time.Second, Election: 300 * time.Millisecond, Handover: 100 * time.Millisecond},
+		Lease: Lease{Length: 5 * time.Second, Election: 300 * time.Millisecond, Handover: 100 * time.Millisecond},
 	}
 	for i := 1; i <= 3; i++ {
 		n := Node{Name: fmt.Sprint("N", i), Up: true}
@@ -103,7 +103,7 @@ func TestFaults(t *testing.T) {
 		}},
 		{"disk", warning, "on N2 takes 60ms", func(_ *Facts, n *Node) { n.Disk.Value.Median = 60 * time.Millisecond }},
 		{"disk", warning, "at worst 1s", func(_ *Facts, n *Node) { n.Disk.Value.Worst = time.Second }},
-		{"disk", failure, "outlast the lease of 2s", func(_ *Facts, n *Node) { n.Disk.Value.Median = 400 * time.Millisecond }},
+		{"disk", failure, "outlast the lease of 5s", func(_ *Facts, n *Node) { n.Disk.Value.Median = 400 * time.Millisecond }},
 		{"disk", failure, "has not returned", func(_ *Facts, n *Node) { n.Disk.Value.Stalled = true }},
 		{"disk", failure, "refuses changes", func(_ *Facts, n *Node) { n.Disk.Value.Full = true }},
 		{"disk", warning, "only 100 MiB free", func(_ *Facts, n *Node) { n.Disk.Value.Free = 100 << 20 }},
@@ -127,6 +127,14 @@ func TestFaults(t *testing.T) {
 			n.Programs.Value.Lacks = []Lack{{"G", "app", false, "gone"}}
 		}},
 		{"programs", warning, "cannot move to N2", func(_ *Facts, n *Node) { n.Programs.Value.Lacks = []Lack{{"G", "app", true, "gone"}} }},
+		{"limits", warning, "has hung: N2", func(_ *Facts, n *Node) { n.Basics.Value.NoWatchdog = true }},
+		{"limits", warning, "has hung: N2", func(_ *Facts, n *Node) {
+			n.Basics.Value.NoWatchdog, n.Basics.Value.Unfenced, n.FenceDevices = true, true, []string{"bmc"}
+		}},
+		{"limits", warning, "more than 5s: N2", func(_ *Facts, n *Node) { n.Basics.Value.Virtual = true }},
+		{"limits", warning, "lease of 1s is short", func(f *Facts, _ *Node) { f.Lease.Length = time.Second }},
+		{"limits", warning, "former owner: a, b, c, d, e and 2 more", func(f *Facts, _ *Node) { f.UnreservedDisks = strings.Split("abcdefg", "") }},
+		{"limits", warning, "until clusd stops them: web", func(_ *Facts, n *Node) { n.Programs.Value.StartAtBoot = []string{"web"} }},
 		{"backup", warning, "N2 is 49h0m0s old", func(_ *Facts, n *Node) { n.Basics.Value.BackupAge = new(49 * time.Hour) }},
 		{"backup", failure, "N2 has made no scheduled backup", func(_ *Facts, n *Node) { n.Basics.Value.BackupAge = nil }},
 		{"backup", warning, "lack the cluster's key", func(f *Facts, _ *Node) { f.NoRecipient = true }},
@@ -153,6 +161,19 @@ func TestFaults(t *testing.T) {
 	for _, c := range checks {
 		if !failing[c.id] {
 			t.Errorf("no case makes the check %s fail", c.id)
+		}
+	}
+}
+
+func TestLimitsAfterForcedQuorum(t *testing.T) {
+	f := healthy()
+	f.NewEpoch, f.Nodes[1], f.Witness = true, Node{Name: "N2"}, &Witness{Name: "W", Store: true, Problem: "gone"}
+	f.UnreservedDisks, f.UnfencedDiskTakeover = []string{"d"}, true
+	var out findings
+	checkLimits(f, &out)
+	for _, want := range []string{"form a second cluster: N2", "W may still give its vote", "Never restore", "UnfencedDiskTakeover is set"} {
+		if !strings.Contains(fmt.Sprint(out.list), want) {
+			t.Errorf("no finding says %q: %v", want, out.list)
 		}
 	}
 }

@@ -13,11 +13,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/internal/validate"
 	"clusd/resmon/types"
 )
@@ -39,6 +41,8 @@ type Config struct {
 	Basics   func() validate.Basics
 	Kerberos func(ctx context.Context, cluster string) validate.Kerberos
 	FindType func(name string) (types.Info, error)
+
+	UnreservedDisks func(*registry.Tx) ([]string, error)
 }
 
 // Agent runs probes on one node, and validations of the whole cluster.
@@ -195,6 +199,7 @@ func (a *Agent) probe(q *question) func(context.Context) (any, error) {
 
 func (a *Agent) basics() (validate.Basics, error) {
 	b := a.Basics()
+	b.Virtual = isVirtual(os.DirFS("/"))
 	adapters, err := net.Interfaces()
 	b.MTUs = map[string]int{}
 	for _, i := range adapters {

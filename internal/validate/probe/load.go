@@ -19,7 +19,8 @@ import (
 const firstVersion = 8
 
 // load reads the facts that are in the database.
-func (r *run) load(ctx context.Context, db *clusdb.DB) error {
+func (r *run) load(ctx context.Context, config Config) error {
+	db := config.DB
 	s, err := db.Status()
 	if err != nil {
 		return err
@@ -27,12 +28,16 @@ func (r *run) load(ctx context.Context, db *clusdb.DB) error {
 	r.facts = &validate.Facts{
 		Cluster:  s.Cluster,
 		Lease:    validate.Lease{Length: s.Constants.Length, Election: s.Constants.Election, Handover: s.Constants.Handover},
-		Survives: s.Quorum.NextFailure(), SurvivesAnyNode: true,
+		Survives: s.Quorum.NextFailure(), SurvivesAnyNode: true, NewEpoch: clusdb.EpochGeneration(s.Epoch) > 1,
 	}
 	var budget time.Duration
 	err = db.View(ctx, func(tx *registry.Tx) (failed error) {
 		budget, failed = schema.WitnessBudget(tx)
-		return errors.Join(failed, loadRegistry(tx, r.facts))
+		var disksErr error
+		r.facts.UnreservedDisks, disksErr = config.UnreservedDisks(tx)
+		takeover, takeoverErr := tx.DWord(registry.Root, "UnfencedDiskTakeover", 0)
+		r.facts.UnfencedDiskTakeover = takeover != 0
+		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts))
 	})
 	if err != nil {
 		return err
@@ -59,7 +64,7 @@ func (r *run) load(ctx context.Context, db *clusdb.DB) error {
 }
 
 func storageWitness(s clusdb.WitnessStatus, budget time.Duration) *validate.Witness {
-	w := &validate.Witness{Name: s.Name, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem, Expires: s.Expires, Flaws: s.Flaws}
+	w := &validate.Witness{Name: s.Name, Store: true, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem, Expires: s.Expires, Flaws: s.Flaws}
 	if !s.Healthy && w.Problem == "" {
 		w.Problem = "not all nodes have reached it yet"
 	}

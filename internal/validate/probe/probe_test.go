@@ -14,6 +14,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
 	"clusd/internal/testnode"
 	"clusd/internal/validate"
 	"clusd/internal/validate/report"
@@ -38,7 +39,8 @@ func runOn(id string, agents map[uint32]*Agent) *run {
 func TestValidateOneNode(t *testing.T) {
 	db, dir := testnode.OpenDB(t), t.TempDir()
 	a := NewAgent(Config{
-		DB: db, Dir: dir,
+		UnreservedDisks: func(*registry.Tx) ([]string, error) { return nil, nil },
+		DB:              db, Dir: dir,
 		Basics: func() validate.Basics {
 			return validate.Basics{Version: "9", Address: netip.MustParseAddr("127.0.0.1")}
 		},

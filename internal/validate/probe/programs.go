@@ -65,6 +65,7 @@ func newMachine(all []resource, findType func(string) (types.Info, error)) *mach
 }
 
 func (m *machine) check(all []resource, node string) (p validate.Programs) {
+	p.StartAtBoot = m.startAtBoot(all)
 	for i := range all {
 		r := &all[i]
 		if len(r.owners) > 0 && !slices.Contains(r.owners, node) {

@@ -34,7 +34,7 @@ func (a *Agent) Validate(ctx context.Context) (*report.Report, error) {
 	limited, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	r := &run{id: rand.Text(), askNode: a.DB.AskNode}
-	if err := r.load(limited, a.DB); err != nil {
+	if err := r.load(limited, a.Config); err != nil {
 		return nil, err
 	}
 	release, err := r.reserve(limited)

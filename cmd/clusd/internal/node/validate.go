@@ -22,7 +22,7 @@ import (
 func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats) {
 	started := time.Now()
 	n.validator = probe.NewAgent(probe.Config{
-		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType,
+		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType, UnreservedDisks: engine.UnreservedDisks,
 		Kerberos: func(ctx context.Context, cluster string) validate.Kerberos {
 			return logon.KerberosFacts(ctx, c, cluster)
 		},
@@ -31,7 +31,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 			b := validate.Basics{
 				Version: buildinfo.Version, Uptime: time.Since(started),
 				Address: c.NodeAddress, PeerPort: c.NodePort, GossipPort: c.Network().GossipPort, ClientPorts: clientPorts(c),
-				Unfenced: guardian.Unfenced, NoCgroups: !guardian.Cgroups, BackupEvery: schedule.Every,
+				Unfenced: guardian.Unfenced, NoWatchdog: !guardian.Watchdog, NoCgroups: !guardian.Cgroups, BackupEvery: schedule.Every,
 			}
 			if !schedule.Last.IsZero() {
 				b.BackupAge = new(time.Since(schedule.Last))

@@ -1,0 +1,41 @@
+package probe
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"testing/fstest"
+
+	"clusd/resmon/types"
+)
+
+func TestStartAtBoot(t *testing.T) {
+	var all []resource
+	for _, name := range []string{"web.service", "db@main", "old", "quiet"} {
+		all = append(all, resource{kind: "Generic Service", properties: types.Properties{"ServiceName": name}})
+	}
+	files := fstest.MapFS{
+		"etc/systemd/system/multi-user.target.wants/web.service":   {},
+		"etc/systemd/system/multi-user.target.wants/ssh.service":   {},
+		"etc/systemd/system/basic.target.requires/db@main.service": {},
+		"etc/rc2.d/S01old": {}, "etc/rc2.d/K01quiet": {},
+	}
+	for _, want := range [][]string{{"old"}, {"web", "db@main"}} {
+		m := &machine{root: t.TempDir()}
+		if err := os.CopyFS(m.root, files); err != nil {
+			t.Fatal(err)
+		}
+		if got := m.startAtBoot(all); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		files["run/systemd/system/x"] = &fstest.MapFile{}
+	}
+}
+
+func TestIsVirtual(t *testing.T) {
+	for flags, want := range map[string]bool{"fpu hypervisor lm": true, "fpu vmx lm": false} {
+		if got := isVirtual(fstest.MapFS{"proc/cpuinfo": {Data: []byte("flags\t: " + flags + "\n")}}); got != want {
+			t.Errorf("%s: %t", flags, got)
+		}
+	}
+}
