@@ -19,6 +19,8 @@ type Facts struct {
 	Names []Name // the names that clients use
 	Lease Lease
 
+	Claims Claims
+
 	Survives        string // the failures that the quorum survives, in words
 	SurvivesAnyNode bool
 	Witness         *Witness // nil if there is none

@@ -32,6 +32,7 @@ var checks = []struct {
 	{"quorum", "Quorum and witness", checkQuorum},
 	{"kerberos", "Kerberos", checkKerberos},
 	{"programs", "Resource types and programs", checkPrograms},
+	{"claims", "Addresses, disks and services", checkClaims},
 	{"backup", "Backups", checkBackup},
 	{"limits", "Limits of the promises", checkLimits},
 }

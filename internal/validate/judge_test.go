@@ -135,6 +135,10 @@ func TestFaults(t *testing.T) {
 		{"limits", warning, "lease of 1s is short", func(f *Facts, _ *Node) { f.Lease.Length = time.Second }},
 		{"limits", warning, "former owner: a, b, c, d, e and 2 more", func(f *Facts, _ *Node) { f.UnreservedDisks = strings.Split("abcdefg", "") }},
 		{"limits", warning, "until clusd stops them: web", func(_ *Facts, n *Node) { n.Programs.Value.StartAtBoot = []string{"web"} }},
+		{"claims", failure, "Both node N1 and resource ip use the address", func(f *Facts, _ *Node) {
+			f.Claims.Duplicates = []Duplicate{{Resource: "resource ip", Holder: "node N1", Thing: "the address"}}
+		}},
+		{"claims", warning, "cannot run on the same node", func(f *Facts, _ *Node) { f.Claims.Duplicates = []Duplicate{{PerNode: true}} }},
 		{"backup", warning, "N2 is 49h0m0s old", func(_ *Facts, n *Node) { n.Basics.Value.BackupAge = new(49 * time.Hour) }},
 		{"backup", failure, "N2 has made no scheduled backup", func(_ *Facts, n *Node) { n.Basics.Value.BackupAge = nil }},
 		{"backup", warning, "lack the cluster's key", func(f *Facts, _ *Node) { f.NoRecipient = true }},

@@ -35,7 +35,7 @@ func changeOf(id, name, kind string, list []property.Assignment) (change claimin
 	for _, a := range list {
 		switch {
 		case !claims.Reads(kind, a.Name):
-		case a.Data == nil:
+		case a.Data == nil, a.Secret: // the registry does not hold a secret
 			change.Reset = append(change.Reset, a.Name)
 		default:
 			change.Set[a.Name] = claimindex.Text(a.Type, a.Data)

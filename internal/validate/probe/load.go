@@ -37,7 +37,7 @@ func (r *run) load(ctx context.Context, config Config) error {
 		r.facts.UnreservedDisks, disksErr = config.UnreservedDisks(tx)
 		takeover, takeoverErr := tx.DWord(registry.Root, "UnfencedDiskTakeover", 0)
 		r.facts.UnfencedDiskTakeover = takeover != 0
-		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts))
+		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts), loadClaims(tx, r.facts))
 	})
 	if err != nil {
 		return err
