@@ -139,6 +139,27 @@ func TestIfMatch(t *testing.T) {
 	u.with("If-Match", u.tag("GET /groups/Shop", "")).want(204, "DELETE /groups/Shop?force=true", "")
 }
 
+// The tag covers settings outside the object's key and its private properties, and no other object.
+func TestTagCoversSubKeys(t *testing.T) {
+	t.Parallel()
+	u := withShop(t)
+	path := schema.KeyResources + `\` + u.id(schema.ClassResource, "app") + `\Other`
+	cluster := u.tag("GET /cluster", "")
+	for i := range uint32(2) {
+		before := u.tag("GET /resources/app", "")
+		u.ok(u.admin.Update(func(tx *registry.Tx) error {
+			key, _, err := tx.CreateKey(registry.Root, path, nil)
+			if err != nil {
+				return err
+			}
+			return tx.SetDWord(key, "value", i)
+		}))
+		u.with("If-Match", before).want(412, "GET /resources/app", "")
+	}
+	u.want(201, "POST /groups", `{"name":"G"}`)
+	u.with("If-Match", cluster).want(200, "GET /cluster", "")
+}
+
 // send sends a request from any goroutine, and returns its status.
 func (u *user) send(request, body string) int {
 	method, path, _ := strings.Cut(request, " ")
@@ -194,7 +215,7 @@ func TestEditIsAllOrNothing(t *testing.T) {
 	u.want(200, "PATCH /resources/app", `{"dependencies":[],"name":"web"}`, `"name":"web"`, `"dependencies":[]`)
 	history, err := u.db.History(t.Context(), registry.HistoryFilter{Who: "admin"}, 1000)
 	u.ok(err)
-	if edits := slices.DeleteFunc(history, func(e registry.Event) bool { return e.Who.Call != "updateResource" }); len(edits) == 0 ||
+	if edits := slices.DeleteFunc(history, func(e registry.Event) bool { return !strings.HasPrefix(e.Who.Call, "updateResource") }); len(edits) == 0 ||
 		slices.ContainsFunc(edits, func(e registry.Event) bool { return e.Index != edits[0].Index }) {
 		t.Errorf("the edit is not one change: %+v", edits)
 	}
