@@ -3,7 +3,6 @@
 package witness
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -46,29 +45,20 @@ func TestDiskBehindCaches(t *testing.T) {
 	c.attach(b, first)
 	c.setWitness(l)
 	group := beats.NewLightGroup(t, c.Cluster, "cached")
+	c.check(group.Move(t.Context(), a)) // so it gets the only vote
 
 	c.attach(b, second) // the guest moves to another host
 	for _, n := range c.Nodes {
-		c.wait(func() error { return n.CheckStatus("1 of 1 votes needed") })
+		c.wait(func() error { return n.CheckStatus("1 of 1 votes needed; survives the loss of NODE2, not of NODE1") })
 	}
 	for _, command := range [][]string{{"status"}, {"quorum"}, {"validate"}} {
 		c.shows("not share the store: turn off the hosts' caches for a virtual disk (cache=none)", command...)
 	}
 
-	voter := c.WaitLeader(t)
-	other := c.Next(voter)
-	c.check(group.Move(t.Context(), other))
-	c.check(c.Network.Partition(voter.Host))
-	c.wait(func() error { return other.CheckStatus("without a lease") })
-	c.wait(func() error {
-		owner, err := group.AwaitOnline(t.Context(), voter)
-		if err == nil && owner != voter {
-			err = fmt.Errorf("the group is on %s", owner.Name)
-		}
-		return err
-	})
-	nodes.Sleep(t.Context(), lease) // time for a wrong election
-	c.check(other.CheckStatus("without a lease"), c.Network.Heal())
+	c.check(c.Network.Partition(a.Host))
+	c.wait(func() error { return b.CheckStatus("without a lease") })
+	nodes.Sleep(t.Context(), 2*lease) // time for a wrong election and takeover
+	c.check(a.CheckStatus(": active, term"), b.CheckStatus("without a lease"), c.Network.Heal())
 
 	c.attach(b, first)
 	c.awaitRedundant()
