@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/claims"
 	"clusd/internal/bulk"
 	"clusd/internal/clones/store"
 	"clusd/internal/cluster/secrets"
@@ -106,6 +107,8 @@ func (x *controlOp) mayBeSecret(p *property.Object, name string) error {
 		why = "a resource of type " + x.kind + " takes no such secret"
 	case builtIn && !isVariable:
 		why = "to pass a secret to the program, name it " + types.VariablePrefix + "NAME"
+	case claims.NamesClaim(x.kind, name):
+		why = "the cluster compares it with other resources, so that no two of them use the same thing"
 	case declared && row.Syntax != proplist.SyntaxSZ:
 		why = "only a string can be one"
 	case !variableName.MatchString(variable):
