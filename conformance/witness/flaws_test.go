@@ -46,7 +46,9 @@ func checkExpiry(c *cluster, blob location.Location) {
 	now := time.Now().UTC().Truncate(time.Second)
 	ended := until(now.Add(-time.Minute))
 	c.refuses(ended, "the shared access signature expired at")
-	c.shows("the shared access signature expired at", "resource", "set", location.TypeCloud, "PrimaryToken="+string(ended.Key))
+	if out, err := c.clusctl("", "resource", "set", location.TypeCloud, "PrimaryToken="+string(ended.Key)); err == nil {
+		c.tb.Errorf("the property took an expired signature:\n%s", out)
+	}
 
 	end := now.Add(time.Hour)
 	warning := "the shared access signature expires at " + end.Format(time.RFC3339)
