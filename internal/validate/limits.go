@@ -95,6 +95,7 @@ func checkNewEpoch(f *Facts, out *findings) {
 // statePrecautions lists the limits that clusd cannot observe.
 func statePrecautions(f *Facts, out *findings) {
 	out.pass("", "Start no resource and promote no instance by hand, except on its owner in maintenance mode.")
+	out.pass("", "Give each thing that a script or a plugin manages only one resource. The check claims cannot compare those.")
 	if w := f.Witness; w != nil && w.Store {
 		out.pass("", "Never restore or replicate the store of the witness %s: a node with old data could form a second cluster.", w.Name)
 	}
