@@ -98,7 +98,7 @@ linters:
           files: ["**/opnums/proplist/**", "**/opnums/win32/**", "**/clusdb/regfile/**", "**/failover/query/**"]
           list-mode: lax
           deny: [{pkg: clusd, desc: clients use this package too}]
-          allow: [clusd/internal/usertext]
+          allow: [clusd/internal/text/usertext]
         without-rpc:
           files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "**/opnums/internal/regbatch/**", "!$test"]
           deny:
@@ -125,7 +125,7 @@ linters:
           files: ["**/cmd/clusd/internal/{buildinfo,config,exit,logging,logon,metrics,status}/**"]
           deny: [{pkg: clusd/cmd/clusd/internal/node, desc: node imports its parts}]
         netmon:
-          files: ["**/internal/netmon/**"]
+          files: ["**/internal/cluster/netmon/**"]
           deny:
             - {pkg: clusd/opnums, desc: netmon does not use RPC}
             - {pkg: clusd/msrpc, desc: netmon does not use RPC}
@@ -133,7 +133,7 @@ linters:
           files: ["**/opnums/client/**", "!$test"]
           list-mode: lax
           deny: [{pkg: clusd, desc: the client must not depend on the server}]
-          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/internal/output, clusd/failover/query]
+          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/internal/api/output, clusd/failover/query]
         opnums:
           files: ["**/opnums/*.go", "!$test"] # tests use a scripted monitor
           deny:

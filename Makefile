@@ -26,7 +26,7 @@ BENCH ?= .
 PKG ?= ./...
 DEBS = $(shell cat .ci/packages.txt)
 RELEASE = $(shell cat conformance/compat/releases.txt)
-WEB := internal/console/web
+WEB := internal/frontend/console/web
 
 # Tools that are not part of the module.
 LINT := .cache/bin/golangci-lint-2.15.0

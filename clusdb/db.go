@@ -18,8 +18,8 @@ import (
 
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/lease"
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 // State is the protocol server state of this node ([MS-CMRP] 3.1.1.1).

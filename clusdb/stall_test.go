@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // disks stalls the disks of replicas at the hooks of a world.

@@ -18,8 +18,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/conformance/soak"
+	"clusd/internal/testkit/witnesstest"
 	"clusd/internal/witness"
-	"clusd/internal/witness/witnesstest"
 )
 
 // storeWorld is a world with two witness stores, at the locations "first" and "second". A location

@@ -14,7 +14,7 @@ import (
 	"clusd/clusdb/pb"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 	"clusd/internal/witness/proxy"
 )
 

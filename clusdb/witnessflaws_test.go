@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // Every node shows the flaws that any node finds. They cost no vote, and end with their cause.

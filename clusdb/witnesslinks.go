@@ -17,8 +17,8 @@ import (
 	"clusd/clusdb/peer"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 	"clusd/internal/witness/mirror"
 	"clusd/internal/witness/proxy"
 )

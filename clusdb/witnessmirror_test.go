@@ -10,7 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/conformance/soak"
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 )
 
 // diskBytes gives each copy of the database a little more than 1 MiB.

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 )
 
 // Each test here fails without one rule of internal/witness/DESIGN.md.

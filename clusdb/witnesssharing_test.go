@@ -8,7 +8,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 )
 
 // sharingWindow is the longest time until a split is noticed, with a probe each second.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusd/clusdb/registry"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"

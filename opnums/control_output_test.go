@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusd/failover/engine"
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"

@@ -6,7 +6,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/resmon/pb"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/resmon/guard"
 )
 

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"clusd/internal/fencing/stonith"
 	"clusd/resmon/guard"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
 	"clusd/resmon/types"
+	"clusd/resmon/types/stonith"
 )
 
 // slot is a Monitor's state for one resource, guarded by Monitor.mu. One goroutine runs the slot's

@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // oldHeader starts regedit's "Win9x/NT4" format, in which strings in hex have one byte a character.

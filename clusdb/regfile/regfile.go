@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 const (

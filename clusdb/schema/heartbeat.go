@@ -7,7 +7,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/registry"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // Values of the root key from which the lease constants are derived. They are common properties of

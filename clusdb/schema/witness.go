@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"clusd/clusdb/registry"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // ValWitnessLatencyBudget is the value of the root key that holds the time allowed for one

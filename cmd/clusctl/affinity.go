@@ -12,7 +12,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/topology"
+	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 )
 

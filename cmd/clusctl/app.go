@@ -16,7 +16,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )
 

@@ -14,8 +14,8 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

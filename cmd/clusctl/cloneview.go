@@ -10,8 +10,8 @@ import (
 
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/clones"
-	"clusd/internal/output"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/output"
 	"clusd/opnums/client"
 )
 

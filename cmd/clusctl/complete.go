@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )
 

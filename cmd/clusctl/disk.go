@@ -12,7 +12,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/disks"
+	"clusd/internal/api/disks"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusd/failover/query"
-	"clusd/internal/diagnosis"
+	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/topology"
-	"clusd/internal/usertext"
+	"clusd/internal/api/topology"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )
 

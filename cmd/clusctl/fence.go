@@ -8,7 +8,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	fencing "clusd/internal/fencing/status"
+	fencing "clusd/internal/api/fence"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

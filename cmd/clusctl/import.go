@@ -14,8 +14,8 @@ import (
 	"clusd/cmd/clusctl/internal/manifest"
 	"clusd/cmd/clusctl/internal/pacemaker"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/usertext"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/usertext"
+	"clusd/internal/text/yamltext"
 )
 
 func (a *app) importCommand() *cobra.Command {

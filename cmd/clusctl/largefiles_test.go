@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 
 	"clusd/clusdb/archive"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // endless yields one byte for ever. It fails after 8 MiB, so that a reader that does not stop cannot

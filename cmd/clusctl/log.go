@@ -15,7 +15,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/clusterlog"
+	"clusd/internal/text/clusterlog"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

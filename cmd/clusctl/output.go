@@ -15,8 +15,8 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/usertext"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/usertext"
+	"clusd/internal/text/yamltext"
 )
 
 var formats = []string{"table", "wide", "json", "yaml", "name"}

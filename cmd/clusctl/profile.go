@@ -9,8 +9,8 @@ import (
 	"runtime"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/usertext"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/usertext"
+	"clusd/internal/text/yamltext"
 )
 
 // profile is the file that supplies the hosts and the account when flags and environment do not.

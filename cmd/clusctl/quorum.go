@@ -9,16 +9,16 @@ import (
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/cmd/clusctl/internal/witness"
-	"clusd/internal/witness/setup"
+	"clusd/internal/api/quorumsetup"
 	"clusd/opnums/client"
 )
 
 // votes is the result of the quorum command.
 type votes struct {
-	Mode    string       `json:"mode"`
-	Witness string       `json:"witness,omitempty"`
-	Store   *setup.State `json:"store,omitempty"` // of a witness on storage
-	Nodes   []vote       `json:"nodes"`
+	Mode    string             `json:"mode"`
+	Witness string             `json:"witness,omitempty"`
+	Store   *quorumsetup.State `json:"store,omitempty"` // of a witness on storage
+	Nodes   []vote             `json:"nodes"`
 }
 
 type vote struct {

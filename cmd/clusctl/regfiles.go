@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/regfile"
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )
 

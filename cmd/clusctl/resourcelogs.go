@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -21,8 +21,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc/auth"
 	"clusd/opnums/client"
 )

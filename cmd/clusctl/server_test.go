@@ -18,7 +18,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/disks"
+	"clusd/internal/api/disks"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"

@@ -14,7 +14,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/diagnosis"
+	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/diagnosis"
+	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )

@@ -8,7 +8,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 	"clusd/opnums/client"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
-	validation "clusd/internal/validate/report"
+	validation "clusd/internal/api/report"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -11,7 +11,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
-	"clusd/internal/diagnosis"
+	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"clusd/failover/query"
-	"clusd/internal/diagnosis"
+	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
 

@@ -11,7 +11,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/cmd/clusctl/internal/witness"
-	"clusd/internal/witness/setup"
+	"clusd/internal/api/quorumsetup"
 	"clusd/opnums/client"
 )
 
@@ -29,7 +29,7 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 		ValidArgsFunction: a.complete(client.Resources),
 	}
 	var store witness.Flags
-	var req setup.Request
+	var req quorumsetup.Request
 	f := cmd.Flags()
 	f.StringVar(&store.Share, "share", "", `\\SERVER\SHARE, or a directory on a share that every node has mounted`)
 	f.StringVar(&store.Disk, "disk", "", "a shared device without a file system, such as /dev/disk/by-id/wwn-...")

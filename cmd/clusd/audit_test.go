@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // clusd audit shows account changes, even those made while the node was down, and does not list

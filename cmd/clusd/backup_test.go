@@ -29,7 +29,7 @@ import (
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 func (m *machine) wantBackupState(want string) {

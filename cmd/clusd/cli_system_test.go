@@ -19,7 +19,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // A disk mounted directly on db/ is refused at setup, while it is still easy to mount it elsewhere.

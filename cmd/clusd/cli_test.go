@@ -21,7 +21,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // program is the path of the clusd binary, which TestMain builds once for the black-box tests.

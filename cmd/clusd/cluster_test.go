@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // statusUntil polls a node until its status matches, and returns the match and its groups.

@@ -23,7 +23,7 @@ import (
 
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/client"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // Every path that the documents mention exists.

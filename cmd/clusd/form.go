@@ -12,7 +12,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // personaFlag adds --persona to flags.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // systemd simulates, below $ROOT, the systemd commands that the recipe in docs/security.md uses.

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // fullPipe returns a pipe that is full, so that writes block until it is read.

@@ -17,7 +17,7 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/crmclient"
+	"clusd/internal/host/crmclient"
 )
 
 func main() {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // A node serves the metrics that alerts and dashboards are made of, with values.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/testkit/need"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // All threads of a node have a higher priority than applications. Resource hosts run at application

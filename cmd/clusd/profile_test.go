@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // clusd profile saves a gzip-compressed profile of a running node, and explains bad arguments.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // readLine reads a line from r. It returns early when ctx is done, as after Ctrl-C.

@@ -19,7 +19,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // machine simulates a machine that runs a node or a witness.

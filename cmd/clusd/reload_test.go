@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // application adds a group with a Generic Application, which comes online when the machine starts.

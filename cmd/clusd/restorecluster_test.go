@@ -14,7 +14,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 func tempArchive(t *testing.T, data []byte) string {

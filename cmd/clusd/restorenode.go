@@ -18,7 +18,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // nodeRestore is one run of clusd restore node.

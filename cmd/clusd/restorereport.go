@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 )
 
 // restoreReport prints what a restore of the cluster does.

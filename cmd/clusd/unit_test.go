@@ -9,7 +9,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // The unit runs commands that exist, and prevents a restart only for permanent errors.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

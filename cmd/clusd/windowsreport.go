@@ -14,7 +14,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/refusal"
+	"clusd/internal/winproto/refusal"
 )
 
 func windowsReportCommand() *cobra.Command {

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // demo is the cluster that the tests share.

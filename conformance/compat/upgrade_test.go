@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
-	"clusd/internal/topology"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

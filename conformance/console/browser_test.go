@@ -17,7 +17,7 @@ import (
 )
 
 // modules holds the npm packages of the console, which include Playwright and esbuild.
-const modules = "../../internal/console/web/node_modules"
+const modules = "../../internal/frontend/console/web/node_modules"
 
 // browser is a connection to browser/driver.ts, which controls one page of Chromium.
 type browser struct {

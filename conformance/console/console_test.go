@@ -11,7 +11,7 @@ import (
 
 	"clusd/clusdb/archive" //nolint:depguard // a format that clients read too
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 )
 
 // hostile is a name that would run a script if the console treated it as markup.

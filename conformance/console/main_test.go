@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )

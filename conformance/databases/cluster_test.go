@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 	"clusd/internal/testkit/need"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 )
 
 // How often and how long each node is asked whether it is a primary.

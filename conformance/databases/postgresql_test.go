@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 )
 
 const psql = "/usr/lib/postgresql/15/bin/psql"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 )
 
 const (

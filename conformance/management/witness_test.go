@@ -8,7 +8,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/testkit/need"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 )
 
 // TestWitnessByCIM sets, updates and removes a cloud witness through WS-Management.

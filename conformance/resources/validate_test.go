@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/validate/report"
+	"clusd/internal/api/report"
 )
 
 // validateOn runs clusctl validate on a node. It returns the exit code, and the warnings and errors

@@ -23,7 +23,7 @@ type step struct {
 }
 
 // go-msrpc makes the calls that the everyday cmdlets are known to make, and checks their effect on
-// two real nodes. The steps build on each other. internal/cmdlets refers to them by their names.
+// two real nodes. The steps build on each other. internal/frontend/cmdlets refers to them by their names.
 func TestWindowsCmdlets(t *testing.T) {
 	cluster := nodes.Start(t, nodes.Options{Nodes: 2})
 	for _, s := range slices.Concat(clusterSteps(cluster), networkSteps(), buildSteps(cluster), runSteps(cluster), removeSteps()) {

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"clusd/conformance/nodes"
 	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/sequence"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 )
 
 // cluster is a sequence.Cluster of real nodes. They are unfenced.

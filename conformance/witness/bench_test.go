@@ -12,7 +12,7 @@ import (
 	"clusd/conformance/internal/beats"
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 )
 
 // benchTiming returns the timing profile of the benchmarks: TIMING, or else "fast".

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }

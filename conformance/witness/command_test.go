@@ -23,9 +23,9 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
 	"clusd/conformance/nodes"
+	"clusd/internal/api/location"
 	"clusd/internal/testkit/need"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/api/location"
+	"clusd/internal/testkit/storetest"
 )
 
 // administerDFS checks that a serious flaw refuses a new witness, and leaves the present one its vote.

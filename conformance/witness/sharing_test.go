@@ -10,7 +10,7 @@ import (
 
 	"clusd/conformance/internal/beats"
 	"clusd/conformance/nodes"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 )
 
 // cachedDiskLink is the name of the disk on each node. Each node has a /run of its own.

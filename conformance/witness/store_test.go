@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/conformance/nodes"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/api/location"
+	"clusd/internal/testkit/storetest"
 )
 
 // store is a store that a test can take away from both nodes, without changing its contents.

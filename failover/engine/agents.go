@@ -12,7 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
 
@@ -136,11 +136,11 @@ func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute
 }
 
 func (v agentView) Ban(ctx context.Context, resource, clone, node string) error {
-	var instance store.Instance
+	var instance clonestore.Instance
 	var caller types.Provider
 	err := v.read(ctx, func(tx *registry.Tx, leased bool) error {
 		id, nodeErr := v.nodeNamed(tx, node)
-		c, cloneErr := store.Find(tx, clone)
+		c, cloneErr := clonestore.Find(tx, clone)
 		if failed := cmp.Or(nodeErr, cloneErr); failed != nil || c == nil {
 			return cmp.Or(failed, fmt.Errorf("%w: %s", types.ErrNoClone, clone))
 		}
@@ -165,7 +165,7 @@ func (v agentView) State(ctx context.Context, _ string) (state *types.ClusterSta
 	err = v.read(ctx, func(tx *registry.Tx, leased bool) error {
 		state = &types.ClusterState{Quorate: leased}
 		names, failed := v.describeNodes(tx, state)
-		list, listErr := store.List(tx)
+		list, listErr := clonestore.List(tx)
 		errs := []error{failed, listErr}
 		for _, c := range list {
 			described, cloneErr := DescribeClone(tx, c, names)
@@ -194,7 +194,7 @@ func (v agentView) describeNodes(tx *registry.Tx, state *types.ClusterState) (ma
 }
 
 // DescribeClone returns the state of a clone's instances. names holds the names of the nodes by ID.
-func DescribeClone(tx *registry.Tx, c *store.Clone, names map[uint32]string) (types.CloneState, error) {
+func DescribeClone(tx *registry.Tx, c *clonestore.Clone, names map[uint32]string) (types.CloneState, error) {
 	state := types.CloneState{Name: c.Name, Type: c.Type, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Online: c.Online}
 	clone, err := ViewClone(tx, c.Name)
 	errs := []error{err}

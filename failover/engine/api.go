@@ -25,7 +25,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/internal/cluster/claimindex"
-	"clusd/internal/fencing"
+	"clusd/internal/cluster/fencing"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )

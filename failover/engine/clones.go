@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
 
@@ -31,7 +31,7 @@ func isRole(typeName string) bool { return registry.SameName(typeName, types.Pro
 
 // loadClones reads the clones of a configuration. It returns nil if there are none.
 func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err error) {
-	list, err := store.List(tx)
+	list, err := clonestore.List(tx)
 	if len(list) > 0 {
 		configs = map[string]*failover.CloneConfig{}
 	}
@@ -67,7 +67,7 @@ func (p *planner) reconcileClones(ctx context.Context) error {
 	p.clonesStale = false
 	var outdated []string
 	err := p.e.db.Local(func(tx *registry.Tx) error {
-		list, listErr := store.List(tx)
+		list, listErr := clonestore.List(tx)
 		nodes, nodesErr := schema.Nodes(tx)
 		for _, c := range list {
 			if is, err := c.Outdated(tx, nodes); err != nil || is {
@@ -92,7 +92,7 @@ func (p *planner) reconcileClones(ctx context.Context) error {
 }
 
 func (p *planner) reconcile(tx *registry.Tx, name string) error {
-	c, err := store.Find(tx, name)
+	c, err := clonestore.Find(tx, name)
 	if c == nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -56,7 +56,7 @@ func TestClone(t *testing.T) {
 			return nil, 0
 		})
 		w.must(one.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
-			c := &store.Clone{Name: "Db", Type: "Generic Application", PromotedMax: 1, Notify: true, Online: true}
+			c := &clonestore.Clone{Name: "Db", Type: "Generic Application", PromotedMax: 1, Notify: true, Online: true}
 			return errors.Join(c.AddSet(tx), c.AddRole(tx), c.Write(tx))
 		}))
 		one.untilClone("node1 node2")

@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 )
 
 // This file maps the values of registry keys to the parts of failover.Config, and loader.go links
@@ -136,7 +136,7 @@ func (o *read) readResource(b valueMap) {
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)
 	r.MayRunOn = b.mayRunOn()
-	r.Clone, r.Role = cloneKey(b.text(store.ValClone)), isRole(r.Type)
+	r.Clone, r.Role = cloneKey(b.text(clonestore.ValClone)), isRole(r.Type)
 	_, o.pending = b[strings.ToLower(schema.ValPendingTimeout)]
 	r.PendingTimeout = b.dword(schema.ValPendingTimeout, r.PendingTimeout)
 	o.resource = &r

@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 )
 
@@ -45,7 +45,7 @@ func (e *Engine) read(fn func(tx *registry.Tx) error) error {
 // is set.
 func loadResource(tx *registry.Tx, id string, around *nodeInfo) (resmon.Resource, error) {
 	r, b, err := loadOwn(tx, id, around)
-	err = errors.Join(err, addClone(tx, &r, b.text(store.ValClone), around))
+	err = errors.Join(err, addClone(tx, &r, b.text(clonestore.ValClone), around))
 	return r, err
 }
 

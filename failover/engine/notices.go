@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -34,11 +34,11 @@ func addClone(tx *registry.Tx, r *resmon.Resource, name string, around *nodeInfo
 	if name == "" && !role {
 		return nil
 	}
-	c, err := store.Find(tx, name)
+	c, err := clonestore.Find(tx, name)
 	if err != nil {
 		return err
 	}
-	c = cmp.Or(c, &store.Clone{Name: name})
+	c = cmp.Or(c, &clonestore.Clone{Name: name})
 	own, number := c.On(around.node)
 	r.Clone = &types.Clone{Name: c.Name, Max: len(c.Instances), Number: max(number, 0), PromotedMax: int(c.PromotedMax), Notify: c.Notify}
 	if role && instance == "" && c.PromotedMax > 0 {
@@ -72,9 +72,9 @@ func unlessPromoted(tx *registry.Tx, clone, instance string) (string, error) {
 // otherNodesInstance reports whether a resource is the instance of a clone on another node. A probe
 // of it would find this node's instance.
 func (x *executor) otherNodesInstance(tx *registry.Tx, key registry.KeyID, id string) bool {
-	name, _ := tx.String(key, store.ValClone) // after an error the resource is probed
-	c, _ := store.Find(tx, name)
-	return c != nil && slices.ContainsFunc(c.Instances, func(i store.Instance) bool { return i.Resource == id && i.Node != x.e.node })
+	name, _ := tx.String(key, clonestore.ValClone) // after an error the resource is probed
+	c, _ := clonestore.Find(tx, name)
+	return c != nil && slices.ContainsFunc(c.Instances, func(i clonestore.Instance) bool { return i.Resource == id && i.Node != x.e.node })
 }
 
 // encodeNotice returns a notice as the resource types receive it. when is "" for the input of an
@@ -87,8 +87,8 @@ func (x *executor) encodeNotice(clone, when string, n *failover.Notice) []byte {
 		for _, node := range nodes {
 			names[node.ID] = strings.ToLower(node.Name)
 		}
-		c, findErr := store.Find(tx, clone)
-		for _, i := range cmp.Or(c, &store.Clone{}).Instances {
+		c, findErr := clonestore.Find(tx, clone)
+		for _, i := range cmp.Or(c, &clonestore.Clone{}).Instances {
 			if !slices.Contains(n.Active, i.Node) {
 				inactive = append(inactive, i.Node)
 			}

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 )
 
 // outputQuestion asks a node for the output of a resource. Unlike a control code, it bypasses the

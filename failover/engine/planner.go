@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 )
 
 // planner runs on the leader. It feeds requests, reports, node states, configuration and time to
@@ -375,7 +375,7 @@ func affectsFailover(path string) bool {
 	}
 	return top == "" || slices.ContainsFunc([]string{
 		schema.KeyNodes, schema.KeyGroups, schema.KeyResources, schema.KeyResourceTypes, schema.KeyGroupSets, schema.KeyAffinityRules,
-		schema.KeyQuorum, store.KeyClones,
+		schema.KeyQuorum, clonestore.KeyClones,
 	}, func(k string) bool { return strings.EqualFold(k, top) })
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
-	"clusd/internal/fencing"
+	"clusd/internal/cluster/fencing"
 )
 
 // This file connects power fencing with the plan.

@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"

@@ -9,7 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 )
 
@@ -36,7 +36,7 @@ func (e *edits) add(path string) {
 		e.types[registry.FoldName(id)] = true
 	case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
 		e.networks = true
-	case strings.EqualFold(top, store.KeyClones):
+	case strings.EqualFold(top, clonestore.KeyClones):
 		e.clones = true
 	}
 }

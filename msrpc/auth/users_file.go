@@ -20,7 +20,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 const (

@@ -11,12 +11,12 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/disks"
-	"clusd/internal/fencing/status"
-	"clusd/internal/topology"
-	"clusd/internal/witness/setup"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/disks"
+	"clusd/internal/api/fence"
+	"clusd/internal/api/quorumsetup"
+	"clusd/internal/api/topology"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
@@ -55,7 +55,7 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	ControlSetLocked & 0xffffff:       describeSwitch("locked mode"),
 	ControlClearQuarantine & 0xffffff: describeAs("clear the quarantine of %s"),
 	ControlCancelDrain & 0xffffff:     describeAs("cancel the drain of %s"),
-	status.ControlFence:               describeAs("fence %s"),
+	fence.ControlFence:                describeAs("fence %s"),
 	0x00004d:                          describeAs("shut the %s down"),
 	0x4001be:                          describeAs("renew the DHCP lease of %s"),
 	0x4001c2:                          describeAs("release the DHCP lease of %s"),
@@ -74,7 +74,7 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	clones.ControlChange:              describeJSON(describeClone),
 	topology.ControlChange:            describeJSON(describeTopology),
 	disks.ControlAdd & 0xffffff:       describeJSON(describeDisk),
-	setup.ControlSet & 0xffffff:       describeJSON(describeWitness),
+	quorumsetup.ControlSet & 0xffffff: describeJSON(describeWitness),
 }
 
 func describeAs(format string) func(string, []byte) string {
@@ -241,7 +241,7 @@ func describeDomain(e topology.DomainEdit) string {
 func describeDisk(r *disks.AddRequest) string { return "add disk " + r.Disk }
 
 // describeWitness leaves out the properties, which hold the credentials.
-func describeWitness(r *setup.Request) string {
+func describeWitness(r *quorumsetup.Request) string {
 	text := "set a witness of type " + r.Type
 	if r.Remove {
 		text = "remove the witness"

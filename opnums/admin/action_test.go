@@ -9,8 +9,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones"
-	"clusd/internal/topology"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/topology"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )

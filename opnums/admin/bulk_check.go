@@ -10,8 +10,8 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/names"
-	"clusd/internal/bulk"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"

@@ -8,7 +8,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusd/clusdb/schema"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/win32"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/clones/store"
+	"clusd/internal/api/clones"
 	"clusd/internal/cluster/claimindex"
+	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -125,7 +125,7 @@ func (s *Session) claimClusterName(tx *registry.Tx, r *entry, short, full string
 }
 
 // claim checks new properties of a clone. Its first instance stands for all.
-func (e *cloneEdit) claim(tx *registry.Tx, c *store.Clone) error {
+func (e *cloneEdit) claim(tx *registry.Tx, c *clonestore.Clone) error {
 	change, ok := changeOf("", c.Name, c.Type, e.properties[property.Private])
 	if !ok {
 		return nil

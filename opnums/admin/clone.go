@@ -10,9 +10,9 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/clones/store"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
@@ -73,8 +73,8 @@ type cloneEdit struct {
 }
 
 // find returns the clone that the change names.
-func (e *cloneEdit) find(tx *registry.Tx) (*store.Clone, error) {
-	c, err := store.Find(tx, e.Change.Name)
+func (e *cloneEdit) find(tx *registry.Tx) (*clonestore.Clone, error) {
+	c, err := clonestore.Find(tx, e.Change.Name)
 	if c == nil {
 		return nil, cmp.Or(err, clones.Refuse(win32.ErrGroupsetNotFound, "there is no clone %q", e.Change.Name))
 	}
@@ -155,7 +155,7 @@ func (e *cloneEdit) apply(tx *registry.Tx) error {
 }
 
 // taken returns a function that reports whether a group or a resource has a name.
-func (e *cloneEdit) taken(tx *registry.Tx) (store.Taken, error) {
+func (e *cloneEdit) taken(tx *registry.Tx) (clonestore.Taken, error) {
 	groups, err := e.catalog(tx, schema.ClassGroup)
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func (e *cloneEdit) taken(tx *registry.Tx) (store.Taken, error) {
 
 func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	name := e.Change.Name
-	all, err := store.List(tx)
+	all, err := clonestore.List(tx)
 	if err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(all, func(c *store.Clone) bool { return registry.SameName(c.Name, name) }):
+	case slices.ContainsFunc(all, func(c *clonestore.Clone) bool { return registry.SameName(c.Name, name) }):
 		return clones.Refuse(win32.ErrObjectAlreadyExists, "clone %q already exists", name)
 	case sets.taken(name, ""):
 		return clones.Refuse(win32.ErrObjectAlreadyExists, "a group set is already named %q", name)
@@ -188,7 +188,7 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	case len(all) >= clones.MaxClones:
 		return clones.Refuse(win32.ErrNoSystemResources, "a cluster has at most %d clones", clones.MaxClones)
 	}
-	c := &store.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0}
+	c := &clonestore.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0}
 	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
 		err = c.AddRole(tx)
 	}
@@ -198,7 +198,7 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	return e.configureWith(tx, c, taken)
 }
 
-func (e *cloneEdit) configure(tx *registry.Tx, c *store.Clone) error {
+func (e *cloneEdit) configure(tx *registry.Tx, c *clonestore.Clone) error {
 	taken, err := e.taken(tx)
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func (e *cloneEdit) configure(tx *registry.Tx, c *store.Clone) error {
 }
 
 // configureWith applies the settings and properties, and creates and deletes instances.
-func (e *cloneEdit) configureWith(tx *registry.Tx, c *store.Clone, taken store.Taken) error {
+func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken clonestore.Taken) error {
 	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return err
@@ -244,7 +244,7 @@ func nodeIDs(nodes []schema.Node, names []string) (ids []uint32, err error) {
 }
 
 // mayDelete refuses to delete instances that may be running, or that other resources depend on.
-func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []store.Instance) error {
+func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []clonestore.Instance) error {
 	for _, i := range instances {
 		for _, id := range []string{i.Resource, i.Role} {
 			r, err := e.lookup(tx, schema.ClassResource, id)
@@ -279,7 +279,7 @@ func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
 
 // deleteClone deletes a clone with its instances, its roles, its set, and the groups that then have
 // no resources. It reads all that it needs before it writes, because writes outdate the catalogs.
-func (e *cloneEdit) deleteClone(tx *registry.Tx, c *store.Clone) error {
+func (e *cloneEdit) deleteClone(tx *registry.Tx, c *clonestore.Clone) error {
 	byClone, err := e.rolesByClone(tx)
 	if err = cmp.Or(err, e.mayDelete(tx, c.Instances), e.setUnused(tx, c)); err != nil {
 		return err
@@ -290,7 +290,7 @@ func (e *cloneEdit) deleteClone(tx *registry.Tx, c *store.Clone) error {
 		if failed != nil {
 			return failed
 		}
-		doomed = append(doomed, store.Instance{Group: g.id, Role: r.id})
+		doomed = append(doomed, clonestore.Instance{Group: g.id, Role: r.id})
 	}
 	for _, i := range doomed {
 		if err = c.Remove(tx, i); err != nil {
@@ -302,7 +302,7 @@ func (e *cloneEdit) deleteClone(tx *registry.Tx, c *store.Clone) error {
 }
 
 // setUnused refuses to delete a clone whose group set is a provider.
-func (e *cloneEdit) setUnused(tx *registry.Tx, c *store.Clone) error {
+func (e *cloneEdit) setUnused(tx *registry.Tx, c *clonestore.Clone) error {
 	order, err := e.startOrder(tx)
 	if err != nil {
 		return err
@@ -317,12 +317,12 @@ func (e *cloneEdit) setUnused(tx *registry.Tx, c *store.Clone) error {
 
 // notOfClone refuses to delete or regroup the instance of a clone, which the cluster would recreate.
 func notOfClone(tx *registry.Tx, r *entry) error {
-	name, err := tx.String(r.key, store.ValClone)
+	name, err := tx.String(r.key, clonestore.ValClone)
 	if name == "" {
 		return err
 	}
-	c, err := store.Find(tx, name)
-	if c != nil && slices.ContainsFunc(c.Instances, func(i store.Instance) bool { return i.Resource == r.id }) {
+	c, err := clonestore.Find(tx, name)
+	if c != nil && slices.ContainsFunc(c.Instances, func(i clonestore.Instance) bool { return i.Resource == r.id }) {
 		return clones.Refuse(win32.ErrCoreResource, "%q is an instance of clone %q: change or delete the clone", r.name, c.Name)
 	}
 	return err

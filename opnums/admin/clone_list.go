@@ -13,9 +13,9 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/clones/store"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/cluster/clonestore"
 )
 
 // Clones describes all clones, in the order of their names.
@@ -38,7 +38,7 @@ func listClones(x *controlOp) ([]byte, error) {
 
 func (s *Session) describeClones(tx *registry.Tx) ([]clones.Clone, error) {
 	list := []clones.Clone{}
-	stored, err := store.List(tx)
+	stored, err := clonestore.List(tx)
 	if len(stored) == 0 {
 		return list, err
 	}
@@ -88,7 +88,7 @@ func (l *cloneLister) nodeName(id uint32) string {
 	return cmp.Or(l.nodes[id].Name, strconv.FormatUint(uint64(id), 10))
 }
 
-func (l *cloneLister) clone(c *store.Clone, roles []*entry) clones.Clone {
+func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 	out := clones.Clone{
 		Name: c.Name, Type: c.Type, Promotable: c.PromotedMax > 0, PromotedMax: c.PromotedMax, Notify: c.Notify, Wanted: c.Online,
 		Nodes: []string{}, Promoted: []string{}, Instances: []clones.Instance{}, Roles: []clones.Member{},
@@ -96,7 +96,7 @@ func (l *cloneLister) clone(c *store.Clone, roles []*entry) clones.Clone {
 	for _, id := range c.Nodes {
 		out.Nodes = append(out.Nodes, l.nodeName(id))
 	}
-	if key, err := l.tx.OpenKey(c.Key, store.KeyTemplate); !errors.Is(err, registry.ErrNotFound) && l.ok(err) {
+	if key, err := l.tx.OpenKey(c.Key, clonestore.KeyTemplate); !errors.Is(err, registry.ErrNotFound) && l.ok(err) {
 		out.Stored, out.Concealed = l.stored(schema.ClassResource, &entry{key: key, id: bulk.CloneOwner(c.Name), kind: c.Type})
 	}
 	for _, r := range roles {
@@ -126,7 +126,7 @@ func (l *cloneLister) clone(c *store.Clone, roles []*entry) clones.Clone {
 	return out
 }
 
-func (l *cloneLister) instance(c *store.Clone, n schema.Node, r *entry) clones.Instance {
+func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clones.Instance {
 	out := clones.Instance{Member: l.cloneMember(r)}
 	state, err := l.nodeState(l.tx, n)
 	l.ok(err)

@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/internal/text/redact"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"

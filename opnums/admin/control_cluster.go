@@ -13,9 +13,9 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/topology"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/topology"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )

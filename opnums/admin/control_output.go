@@ -8,7 +8,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )

@@ -14,10 +14,10 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/names"
 	"clusd/internal/cluster/secrets"
-	"clusd/internal/fencing/stonith"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
+	"clusd/resmon/types/stonith"
 )
 
 // Properties returns the writable or the read-only properties of an object in one scope. The zero

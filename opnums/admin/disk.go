@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/claims"
-	"clusd/internal/disks"
+	"clusd/internal/api/disks"
 	"clusd/opnums/win32"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/disks"
+	"clusd/internal/api/disks"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"

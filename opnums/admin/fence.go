@@ -6,11 +6,11 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/fencing"
-	"clusd/internal/fencing/status"
-	"clusd/internal/fencing/stonith"
+	"clusd/internal/api/fence"
+	"clusd/internal/cluster/fencing"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
+	"clusd/resmon/types/stonith"
 )
 
 // fenceControls returns the codes for power fencing.
@@ -20,12 +20,12 @@ func fenceControls(class schema.Class) []controlRow {
 	}
 	object := uint32(ControlObject(class)) << 24
 	return []controlRow{
-		{code: object | status.ControlFence, action: "fence a node", run: requestFence},
-		{code: object | status.ControlRead, run: readFence},
+		{code: object | fence.ControlFence, action: "fence a node", run: requestFence},
+		{code: object | fence.ControlRead, run: readFence},
 	}
 }
 
-// requestFence implements status.ControlFence.
+// requestFence implements fence.ControlFence.
 func requestFence(x *controlOp) ([]byte, error) {
 	n, err := x.node(x.tx, x.target)
 	votes, errVotes := x.db.Quorum()
@@ -45,10 +45,10 @@ func requestFence(x *controlOp) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(status.Status{Refusal: refusal, Running: refusal == ""})
+	return json.Marshal(fence.Status{Refusal: refusal, Running: refusal == ""})
 }
 
-// readFence implements status.ControlRead.
+// readFence implements fence.ControlRead.
 func readFence(x *controlOp) ([]byte, error) {
 	n, err := x.node(x.tx, x.target)
 	if err != nil {

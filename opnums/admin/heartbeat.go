@@ -7,7 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )

@@ -7,7 +7,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 	"clusd/opnums/win32"
 )
 

@@ -10,16 +10,16 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
-	"clusd/internal/bulk"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
-	"clusd/internal/fencing/stonith"
 	"clusd/internal/text/redact"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/resmon/types"
+	"clusd/resmon/types/stonith"
 )
 
 // This file validates and stores the private properties that are secrets.
@@ -210,7 +210,7 @@ func checkRawWrite(tx *registry.Tx, key registry.KeyID, name string, data []byte
 		return errPlaceholder(name)
 	}
 	ofResource := len(parts) == 3 && registry.SameName(parts[0], schema.KeyResources)
-	ofClone := len(parts) == 4 && registry.SameName(parts[0], store.KeyClones)
+	ofClone := len(parts) == 4 && registry.SameName(parts[0], clonestore.KeyClones)
 	switch {
 	case !ofResource && !ofClone:
 		return nil
@@ -233,7 +233,7 @@ func checkRawWrite(tx *registry.Tx, key registry.KeyID, name string, data []byte
 
 // writeCloneProperties stores properties in the template of a clone and in its instances. The copies
 // of a secret get the same revision.
-func writeCloneProperties(tx *registry.Tx, c *store.Clone, byScope [2][]property.Assignment) error {
+func writeCloneProperties(tx *registry.Tx, c *clonestore.Clone, byScope [2][]property.Assignment) error {
 	template, err := c.Template(tx)
 	if err != nil {
 		return err

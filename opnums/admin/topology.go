@@ -7,12 +7,12 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/topology"
-	"clusd/internal/topology/store"
+	"clusd/internal/api/topology"
+	"clusd/internal/cluster/topologystore"
 	"clusd/opnums/win32"
 )
 
-// catalogGroups implements store.Groups.
+// catalogGroups implements topologystore.Groups.
 type catalogGroups struct{ *catalog }
 
 func (c catalogGroups) Find(nameOrID string) (name, id string) {
@@ -36,7 +36,7 @@ func (s *Session) topology(tx *registry.Tx) (*topology.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := store.Read(tx, catalogGroups{groups})
+	c, err := topologystore.Read(tx, catalogGroups{groups})
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (s *Session) ChangeTopology(change topology.Change) error {
 		if err != nil {
 			return err
 		}
-		return store.Apply(tx, catalogGroups{groups}, &change)
+		return topologystore.Apply(tx, catalogGroups{groups}, &change)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/topology"
+	"clusd/internal/api/topology"
 )
 
 func topologyOf(t *testing.T, s *Session) *topology.Config {

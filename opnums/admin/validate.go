@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"clusd/internal/validate/report"
+	"clusd/internal/api/report"
 	"clusd/opnums/win32"
 )
 

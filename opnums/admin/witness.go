@@ -12,9 +12,9 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/claims"
-	"clusd/internal/timing"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/setup"
+	"clusd/internal/api/location"
+	"clusd/internal/api/quorumsetup"
+	"clusd/internal/api/timing"
 	"clusd/opnums/win32"
 )
 
@@ -49,7 +49,7 @@ func causeOf(err error) string {
 // SetWitness tests a store from all nodes that are up, creates a resource for it in the core group,
 // and makes that the quorum resource. It deletes the former one. If the store is the witness already,
 // only its credentials and the timing change.
-func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error) {
+func (s *Session) SetWitness(req quorumsetup.Request) (result quorumsetup.Result, err error) {
 	s.ask("%s", describeWitness(&req))
 	if err = s.requireAll(); err != nil {
 		return result, err
@@ -72,7 +72,7 @@ func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error)
 	if err = s.View(func(tx *registry.Tx) error { return s.checkWitnessDevice(tx, l, r) }); err != nil {
 		return result, err
 	}
-	var fit setup.Timing
+	var fit quorumsetup.Timing
 	if result.Nodes, fit, err = s.measure(l); err != nil {
 		return result, err
 	}
@@ -140,7 +140,7 @@ func (s *Session) checkWitnessDevice(tx *registry.Tx, l location.Location, own *
 
 // measure tests a store from all nodes that are up, and returns the timing that it needs. A store that
 // seems slow is measured again, so that one busy moment does not lengthen every failover.
-func (s *Session) measure(l location.Location) (probes []setup.Probe, fit setup.Timing, err error) {
+func (s *Session) measure(l location.Location) (probes []quorumsetup.Probe, fit quorumsetup.Timing, err error) {
 	if err = checkExpiry(l); err != nil {
 		return nil, fit, err
 	}
@@ -164,7 +164,7 @@ func (s *Session) measure(l location.Location) (probes []setup.Probe, fit setup.
 			}
 			best[p.Node] = p.Latency
 		}
-		if fit, err = setup.Fit(timing.Values(h), l.LatencyBudget(), probes); err == nil && fit.Budget == l.LatencyBudget() {
+		if fit, err = quorumsetup.Fit(timing.Values(h), l.LatencyBudget(), probes); err == nil && fit.Budget == l.LatencyBudget() {
 			break
 		}
 	}
@@ -174,9 +174,9 @@ func (s *Session) measure(l location.Location) (probes []setup.Probe, fit setup.
 	return probes, fit, err
 }
 
-func probesOf(list []clusdb.WitnessProbe) (probes []setup.Probe) {
+func probesOf(list []clusdb.WitnessProbe) (probes []quorumsetup.Probe) {
 	for _, p := range list {
-		probes = append(probes, setup.Probe{Node: p.Name, Latency: p.Latency, Error: p.Error})
+		probes = append(probes, quorumsetup.Probe{Node: p.Name, Latency: p.Latency, Error: p.Error})
 	}
 	return probes
 }
@@ -305,7 +305,7 @@ func (s *Session) coreGroup(tx *registry.Tx) (*entry, error) {
 }
 
 // removeWitness leaves the votes to the nodes, and deletes the former quorum resource, if any.
-func (s *Session) removeWitness(former *entry, dry bool) (result setup.Result, err error) {
+func (s *Session) removeWitness(former *entry, dry bool) (result quorumsetup.Result, err error) {
 	if former != nil {
 		result.Resource = former.name
 	}
@@ -350,22 +350,22 @@ func (s *Session) await(holds func() bool) bool {
 
 func clusterWitnessControls() []controlRow {
 	return []controlRow{
-		{code: setup.ControlState, run: none, then: witnessState},
-		{code: setup.ControlSet, run: none, then: setWitness, action: "set witness"},
+		{code: quorumsetup.ControlState, run: none, then: witnessState},
+		{code: quorumsetup.ControlSet, run: none, then: setWitness, action: "set witness"},
 	}
 }
 
-// witnessState implements setup.ControlState.
+// witnessState implements quorumsetup.ControlState.
 func witnessState(x *controlOp) ([]byte, error) {
 	w := x.db.WitnessStatus()
-	return json.Marshal(setup.State{
+	return json.Marshal(quorumsetup.State{
 		Store: w.Name, Healthy: w.Healthy, Votes: w.Votes, Problem: w.Problem, Nodes: probesOf(w.Nodes), Expires: w.Expires, Flaws: w.Flaws,
 	})
 }
 
-// setWitness implements setup.ControlSet.
+// setWitness implements quorumsetup.ControlSet.
 func setWitness(x *controlOp) ([]byte, error) {
-	var req setup.Request
+	var req quorumsetup.Request
 	if !x.decodeJSON(&req) {
 		return nil, win32.ErrInvalidParameter
 	}

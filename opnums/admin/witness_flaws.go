@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 	"clusd/opnums/win32"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/oiweiwei/gokrb5.fork/v9/credentials"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/errorcode"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/msrpc/auth"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"

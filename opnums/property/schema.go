@@ -12,7 +12,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"
 )

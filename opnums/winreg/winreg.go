@@ -19,7 +19,7 @@ import (
 
 	"clusd/clusdb/sd"
 	"clusd/internal/cluster/audit"
-	"clusd/internal/refusal"
+	"clusd/internal/winproto/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"

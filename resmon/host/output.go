@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
 )

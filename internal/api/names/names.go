@@ -14,7 +14,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // Maximum lengths of names, in UTF-16 code units.

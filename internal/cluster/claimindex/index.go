@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/claims"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 )
 
 // LiveFunc returns the live state of a resource, or nil.
@@ -91,7 +91,7 @@ func (e *edits) addOp(o *registry.ChangeOp) {
 	}
 	switch {
 	case strings.EqualFold(top, schema.KeyResources):
-		if private || !value || named(schema.ValName, schema.ValType, schema.ValPossibleOwners, schema.ValDependencies, store.ValClone, valueRunsWith) {
+		if private || !value || named(schema.ValName, schema.ValType, schema.ValPossibleOwners, schema.ValDependencies, clonestore.ValClone, valueRunsWith) {
 			e.resources[strings.ToLower(id)] = true
 		}
 	case strings.EqualFold(top, schema.KeyGroups):

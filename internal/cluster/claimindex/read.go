@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/claims"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 )
 
 // This file reads claims from the registry. Clients can write anything there, so a malformed value
@@ -131,7 +131,7 @@ func (r *reader) claimsOf(key registry.KeyID, kind string, own map[string]string
 func (c *content) holder(r *reader, key registry.KeyID, id string) claims.Holder {
 	return claims.Holder{
 		ID: id, Name: r.text(key, schema.ValName), Group: c.groupOf[id],
-		Clone: r.text(key, store.ValClone), Owners: r.list(key, schema.ValPossibleOwners),
+		Clone: r.text(key, clonestore.ValClone), Owners: r.list(key, schema.ValPossibleOwners),
 	}
 }
 

@@ -15,9 +15,9 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/bulk"
-	"clusd/internal/fencing/stonith"
-	"clusd/internal/witness/location"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/location"
+	"clusd/resmon/types/stonith"
 )
 
 // IsWitness reports whether a resource type is a witness with credentials. Only the database uses

@@ -14,8 +14,8 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/internal/api/topology"
 	"clusd/internal/testkit/sequence"
-	"clusd/internal/topology"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )

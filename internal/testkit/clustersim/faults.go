@@ -9,7 +9,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/internal/testkit/sequence"
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 )
 
 // Find implements sequence.Cluster. It takes the lock.

@@ -8,8 +8,8 @@ import (
 
 	"clusd/clusdb/peer/memnet"
 	"clusd/internal/testkit/sequence"
+	"clusd/internal/testkit/witnesstest"
 	"clusd/internal/witness"
-	"clusd/internal/witness/witnesstest"
 )
 
 // link is one direction between two machines. The witness has the number after the last node,

@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
 	"clusd/failover/engine"
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 	"clusd/opnums/admin"
 )
 

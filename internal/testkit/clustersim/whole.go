@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 	"clusd/internal/testkit/sequence"
 	"clusd/opnums/admin"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/testkit/sequence"
-	"clusd/internal/witness/witnesstest"
+	"clusd/internal/testkit/witnesstest"
 )
 
 // world is one run. A single lock guards all of the model, and is never held during a call into

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // Runner says what a sequence is drawn for.

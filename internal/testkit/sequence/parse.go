@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // Parse reads a sequence. The timing is "fast" unless the text names another.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 )
 
 // Limits of a sequence.

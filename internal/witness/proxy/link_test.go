@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"clusd/internal/testkit/witnesstest"
 	"clusd/internal/witness"
-	"clusd/internal/witness/witnesstest"
 )
 
 // withLink runs a test in virtual time, on a link that has probed its store.

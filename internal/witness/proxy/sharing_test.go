@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"clusd/internal/testkit/witnesstest"
 	"clusd/internal/witness"
-	"clusd/internal/witness/witnesstest"
 )
 
 // peer is the owner of slot 1, whose writes and reports a test controls.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // maxBackoff limits the pause after a lost race for the blob.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 const signature = "c2lnbmF0dXJl"

@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/api/location"
+	"clusd/internal/testkit/storetest"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/storetest"
 )
 
 // eachStore calls fn for every kind of store. The server is nil for a directory and a disk.

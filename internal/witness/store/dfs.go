@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // flaws reports a share of DFS.

@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/disks"
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/api/disks"
+	"clusd/internal/api/location"
+	"clusd/internal/host/blockdev"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 // disk is a raw block device.

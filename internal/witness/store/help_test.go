@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 const (

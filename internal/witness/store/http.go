@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // errChanged means that the server has refused a conditional write, which thus has no effect.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // Inspect returns the flaws of a store, as this node sees it. It changes nothing, and uses a child

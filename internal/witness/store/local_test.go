@@ -17,9 +17,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/location"
 	"clusd/internal/testkit/need"
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/storetest"
+	"clusd/internal/testkit/storetest"
 )
 
 func shell(t *testing.T, script string, args ...any) {

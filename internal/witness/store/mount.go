@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // flaws checks the options of the mount that has the directory.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 const (

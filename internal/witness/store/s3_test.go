@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // mockS3 puts a mockBlobs behind the dialect of an S3 server.

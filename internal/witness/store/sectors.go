@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 type mode int

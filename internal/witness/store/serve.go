@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 // errMissing means that the place is reachable and has no witness. A missing directory, device or

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/smithy-go/aws-http-auth/sigv4"
 	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 )
 
 // azureVersion is the version of the Blob service's REST API.

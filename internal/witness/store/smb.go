@@ -15,8 +15,8 @@ import (
 
 	"github.com/cloudsoda/go-smb2"
 
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 // share is a file on an SMB share. The client asks for no oplocks, caches nothing and lets others

@@ -21,8 +21,8 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/api/location"
 	"clusd/internal/witness"
-	"clusd/internal/witness/location"
 )
 
 // Limits that apply if the caller's context has no earlier deadline.

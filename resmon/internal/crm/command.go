@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"clusd/internal/crmclient"
+	"clusd/internal/host/crmclient"
 	"clusd/resmon/types"
 )
 

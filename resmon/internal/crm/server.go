@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/crmclient"
+	"clusd/internal/host/crmclient"
 	"clusd/resmon/types"
 )
 

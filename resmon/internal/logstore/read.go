@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 )
 
 const (

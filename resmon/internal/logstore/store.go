@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/output"
+	"clusd/internal/api/output"
 )
 
 // limits bound the use of the disk.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"clusd/internal/kdc"
+	"clusd/internal/host/kdc"
 	"clusd/resmon/types"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"github.com/oiweiwei/gokrb5.fork/v9/spnego"
 	krb "github.com/oiweiwei/gokrb5.fork/v9/types"
 
-	"clusd/internal/kdc"
+	"clusd/internal/host/kdc"
 )
 
 const (

@@ -5,11 +5,11 @@ package all
 import (
 	"slices"
 
-	"clusd/internal/fencing/stonith"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 	"clusd/resmon/types/ocf"
 	"clusd/resmon/types/plugin"
+	"clusd/resmon/types/stonith"
 	"clusd/resmon/types/storage"
 )
 

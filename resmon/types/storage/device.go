@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"clusd/internal/disks"
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/api/disks"
+	"clusd/internal/host/blockdev"
 	"clusd/resmon/types"
 )
 

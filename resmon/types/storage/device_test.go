@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/disks"
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/api/disks"
+	"clusd/internal/host/blockdev"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"

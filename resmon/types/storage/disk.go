@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/host/blockdev"
 	"clusd/resmon/types"
 )
 

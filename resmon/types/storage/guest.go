@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 	"clusd/resmon/types"
 )
 

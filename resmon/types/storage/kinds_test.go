@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/internal/disks"
+	"clusd/internal/api/disks"
 	"clusd/resmon/types"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/host/blockdev"
 )
 
 // mounted is a line of /proc/self/mountinfo.

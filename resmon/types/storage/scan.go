@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"clusd/internal/disks"
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/api/disks"
+	"clusd/internal/host/blockdev"
 	"clusd/resmon/types"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/samba"
+	"clusd/internal/host/samba"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
 	"clusd/resmon/types"
 )
 

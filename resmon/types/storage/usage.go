@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"clusd/internal/disks"
-	"clusd/internal/disks/blockdev"
+	"clusd/internal/api/disks"
+	"clusd/internal/host/blockdev"
 )
 
 // usage records which block devices this node uses, or is configured to use.

@@ -22,7 +22,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/crmclient"
+	"clusd/internal/host/crmclient"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/host"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 )
 

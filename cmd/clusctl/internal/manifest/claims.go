@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
-	"clusd/internal/bulk"
 	"clusd/opnums/client"
 )
 

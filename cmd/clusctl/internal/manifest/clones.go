@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 )
 
@@ -252,7 +252,7 @@ func (m *Manifest) declareClones(list []clones.Clone, all bool) {
 	}
 }
 
-// readClones reads the clones of a saved registry. The layout is that of package clones/store.
+// readClones reads the clones of a saved registry. The layout is that of package clonestore.
 func (r *registryReader) readClones(top *objectKey) {
 	for _, key := range top.subKey("Clones").SubKeys {
 		k := r.open(key, bulk.Ref{Class: cloneNoun, Name: key.Name})

@@ -3,8 +3,8 @@ package manifest
 import (
 	"strconv"
 
-	"clusd/internal/clones"
-	"clusd/internal/yamltext"
+	"clusd/internal/api/clones"
+	"clusd/internal/text/yamltext"
 )
 
 const cloneNoun = "clone"

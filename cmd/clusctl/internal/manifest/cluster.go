@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )

@@ -16,7 +16,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"

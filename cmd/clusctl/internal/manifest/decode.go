@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 )
 
 // field is a key of the mapping that declares a T.

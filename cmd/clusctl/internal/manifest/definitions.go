@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"clusd/clusdb/regf"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"

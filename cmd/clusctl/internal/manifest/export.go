@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/topology"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"clusd/internal/bulk"
-	"clusd/internal/timing"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/timing"
 	"clusd/opnums/proplist"
 )
 

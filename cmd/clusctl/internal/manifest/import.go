@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/bulk"
-	"clusd/internal/topology"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/topology"
 	"clusd/opnums/proplist"
 )
 

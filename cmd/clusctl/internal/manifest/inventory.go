@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/msrpc"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"

@@ -13,10 +13,10 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/names"
-	"clusd/internal/bulk"
-	"clusd/internal/usertext"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/usertext"
+	"clusd/internal/text/yamltext"
 )
 
 // maxFileBytes limits the size of one file.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 )
 
 func parse(text string) (*Manifest, error) { return Read(strings.NewReader(text), "-") }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/internal/text/redact"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"

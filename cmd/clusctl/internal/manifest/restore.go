@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 )
 

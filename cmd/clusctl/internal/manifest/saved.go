@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"clusd/clusdb/regf"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
 	"clusd/internal/api/names"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/topology"
+	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )

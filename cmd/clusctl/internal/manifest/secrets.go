@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
-	"clusd/internal/yamltext"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/text/yamltext"
 )
 
 // This file reads the secrets of a manifest, restores those of a backup, and names the properties

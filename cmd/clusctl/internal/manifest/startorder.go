@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

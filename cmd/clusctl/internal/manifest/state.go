@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"

@@ -3,7 +3,7 @@ package manifest
 import (
 	"fmt"
 
-	"clusd/internal/bulk"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/ops"
-	"clusd/internal/topology"
-	"clusd/internal/yamltext"
+	"clusd/internal/api/topology"
+	"clusd/internal/text/yamltext"
 	"clusd/opnums/client"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/bulk"
-	"clusd/internal/clones"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/clones"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

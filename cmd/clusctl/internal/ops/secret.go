@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"clusd/internal/bulk"
-	"clusd/internal/usertext"
+	"clusd/internal/api/bulk"
+	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

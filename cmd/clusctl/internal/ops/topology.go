@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/topology"
+	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // maxWork limits the steps of a conversion. References and resource sets multiply a file's content.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/cib.yaml")

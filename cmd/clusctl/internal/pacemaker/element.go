@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // Limits of a CIB.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/clones"
 	"clusd/internal/api/names"
-	"clusd/internal/clones"
 )
 
 // resource is a primitive, or the primary role of a clone.

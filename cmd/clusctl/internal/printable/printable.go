@@ -4,7 +4,7 @@ package printable
 import (
 	"strings"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 // String replaces the characters with which a name could send commands to the terminal, break the

@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"clusd/internal/usertext"
-	"clusd/internal/witness/location"
+	"clusd/internal/api/location"
+	"clusd/internal/text/usertext"
 )
 
 // SecretVariable names the environment variable that can hold the password or key.

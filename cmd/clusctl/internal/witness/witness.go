@@ -8,17 +8,17 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/witness/location"
-	"clusd/internal/witness/setup"
+	"clusd/internal/api/location"
+	"clusd/internal/api/quorumsetup"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
 
 // State returns the state of the cluster's witness on storage. It returns nil if there is none, or
 // if the server does not tell.
-func State(c *client.Client) (*setup.State, error) {
-	var s setup.State
-	err := control(c, setup.ControlState, nil, &s)
+func State(c *client.Client) (*quorumsetup.State, error) {
+	var s quorumsetup.State
+	err := control(c, quorumsetup.ControlState, nil, &s)
 	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && s.Store == "" {
 		return nil, nil
 	}
@@ -26,7 +26,7 @@ func State(c *client.Client) (*setup.State, error) {
 }
 
 // Describe returns one line about a witness.
-func Describe(s *setup.State) string {
+func Describe(s *quorumsetup.State) string {
 	health, vote := "healthy", "has no vote now"
 	switch {
 	case !s.Healthy && s.Problem != "":
@@ -41,7 +41,7 @@ func Describe(s *setup.State) string {
 }
 
 // Remarks returns the lines that follow the one of Describe.
-func Remarks(s *setup.State) (lines []string) {
+func Remarks(s *quorumsetup.State) (lines []string) {
 	if !s.Expires.IsZero() {
 		lines = append(lines, "Credentials: valid until "+s.Expires.UTC().Format(time.RFC3339))
 	}
@@ -60,9 +60,9 @@ func flawLines(flaws []location.Flaw) (lines []string) {
 }
 
 // Set sends a request, and returns the lines that report its outcome. store names the store in them.
-func Set(c *client.Client, req setup.Request, store string) (report []string, err error) {
-	var r setup.Result
-	err = control(c, setup.ControlSet, req, &r)
+func Set(c *client.Client, req quorumsetup.Request, store string) (report []string, err error) {
+	var r quorumsetup.Result
+	err = control(c, quorumsetup.ControlSet, req, &r)
 	switch {
 	case errors.Is(err, win32.ErrInvalidFunction):
 		return nil, fmt.Errorf("this server cannot set up a witness; it is an older clusd, or not clusd: %w", err)

@@ -17,7 +17,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc/auth"
 )
 

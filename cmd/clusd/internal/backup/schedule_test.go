@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 const day = 24 * time.Hour

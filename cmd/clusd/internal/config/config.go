@@ -18,9 +18,9 @@ import (
 
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/netmon"
-	"clusd/internal/usertext"
-	"clusd/internal/yamltext"
+	"clusd/internal/cluster/netmon"
+	"clusd/internal/text/usertext"
+	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
 	"clusd/resmon/types/all"

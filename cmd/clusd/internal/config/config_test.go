@@ -9,7 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 func TestConfigDefaults(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"path/filepath"
 
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 )
 
 const allowedHTTPPort = "1 to 65535, or off"

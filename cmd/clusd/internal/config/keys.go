@@ -14,7 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/internal/api/names"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
 	"clusd/resmon/types/all"

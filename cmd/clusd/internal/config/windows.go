@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 )
 
 // The values of windows.smb.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // An edited configuration is used at the next start, and is never lost.

@@ -17,7 +17,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
 	"clusd/msrpc/auth"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/yamltext"
+	"clusd/internal/text/yamltext"
 )
 
 // profileMarker is the first line of a profile that clusd dev has written, and may replace and

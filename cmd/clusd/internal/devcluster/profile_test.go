@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusd/internal/node"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // clusd dev writes the user's default profile and removes it on exit. It never touches a profile

@@ -13,7 +13,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // Refusals survive a restart at any log level. Their files are private and limited in size.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/internal/output"
-	"clusd/internal/usertext"
+	"clusd/internal/api/output"
+	"clusd/internal/text/usertext"
 )
 
 // newConsole returns a writer of the console format. No logged text can break its line, reorder it or

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/internal/usertext"
+	"clusd/internal/text/usertext"
 )
 
 func TestConsoleEscapesControls(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 func TestConfigLevels(t *testing.T) {

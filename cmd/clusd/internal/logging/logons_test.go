@@ -12,7 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 func TestRepeatedLogons(t *testing.T) {

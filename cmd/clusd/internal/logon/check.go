@@ -17,7 +17,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/kdc"
+	"clusd/internal/host/kdc"
 	"clusd/msrpc/auth"
 )
 

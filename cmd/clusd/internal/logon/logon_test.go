@@ -10,7 +10,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc/auth"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/validate"
+	"clusd/internal/cluster/validate"
 )
 
 // KerberosFacts runs the checks of CheckKeytab for a cluster validation.

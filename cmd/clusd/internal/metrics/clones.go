@@ -3,7 +3,7 @@ package metrics
 import (
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
-	"clusd/internal/clones/store"
+	"clusd/internal/cluster/clonestore"
 )
 
 var (
@@ -15,7 +15,7 @@ var (
 
 // cloneMetrics collects the states of clones. nodes holds the names of the nodes by ID.
 func cloneMetrics(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
-	list, err := store.List(tx)
+	list, err := clonestore.List(tx)
 	if err != nil {
 		return err
 	}

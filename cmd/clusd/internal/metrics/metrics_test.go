@@ -27,7 +27,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc"
 	"clusd/opnums"
 )

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 const (

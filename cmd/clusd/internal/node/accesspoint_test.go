@@ -10,7 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // The servers listen on the static or leased address of the cluster name for as long as the machine

@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/tlscert"
+	"clusd/internal/host/tlscert"
 )
 
 const (

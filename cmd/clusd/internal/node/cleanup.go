@@ -12,7 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/csvp"
+	"clusd/internal/frontend/csvp"
 )
 
 // cleanup decides on the MS-CSVP call that removes a machine's membership. The call succeeds on an

@@ -19,7 +19,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
-	"clusd/internal/netmon"
+	"clusd/internal/cluster/netmon"
 )
 
 // tokenRequest asks for a join token.

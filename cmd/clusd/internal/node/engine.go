@@ -20,7 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
-	"clusd/internal/validate/probe"
+	"clusd/internal/cluster/validate/probe"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/types/all"

@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/resmon/guard"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/eventhook"
+	"clusd/internal/frontend/eventhook"
 )
 
 // startEvents sends the cluster's events to the configured receivers until stop is called.

@@ -23,7 +23,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 	"clusd/resmon"
 )
 

@@ -20,8 +20,8 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/internal/netmon"
-	"clusd/internal/timing"
+	"clusd/internal/api/timing"
+	"clusd/internal/cluster/netmon"
 	"clusd/msrpc/auth"
 )
 

@@ -12,9 +12,9 @@ import (
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/console"
-	"clusd/internal/httpapi"
-	"clusd/internal/httpauth"
+	"clusd/internal/frontend/console"
+	"clusd/internal/frontend/httpapi"
+	"clusd/internal/winproto/httpauth"
 	"clusd/opnums/admin"
 )
 

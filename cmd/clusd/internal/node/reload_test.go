@@ -15,7 +15,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/status"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // The new process is recognised even if its start time is earlier than that of the old one.

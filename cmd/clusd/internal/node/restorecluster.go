@@ -11,7 +11,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/netmon"
+	"clusd/internal/cluster/netmon"
 )
 
 // PrepareClusterRestore prepares an authoritative restore on this machine. It sets the options that

@@ -26,7 +26,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/metrics"
 	"clusd/cmd/clusd/internal/status"
-	"clusd/internal/netmon"
+	"clusd/internal/cluster/netmon"
 	"clusd/msrpc"
 	"clusd/opnums"
 	"clusd/opnums/admin"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"clusd/internal/refusal"
+	"clusd/internal/winproto/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 )

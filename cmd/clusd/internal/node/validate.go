@@ -12,9 +12,9 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logon"
 	"clusd/failover/engine"
-	"clusd/internal/validate"
-	"clusd/internal/validate/probe"
-	"clusd/internal/validate/report"
+	"clusd/internal/api/report"
+	"clusd/internal/cluster/validate"
+	"clusd/internal/cluster/validate/probe"
 	"clusd/opnums/win32"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/internal/netmon"
+	"clusd/internal/cluster/netmon"
 	"clusd/internal/witness"
 	"clusd/internal/witness/store"
 )

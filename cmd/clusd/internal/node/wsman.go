@@ -18,9 +18,9 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/internal/httpauth"
-	"clusd/internal/tlscert"
-	"clusd/internal/wsman"
+	"clusd/internal/host/tlscert"
+	"clusd/internal/winproto/httpauth"
+	"clusd/internal/winproto/wsman"
 )
 
 // wsmanService serves WS-Management on the node's and the cluster's addresses. Its failures are

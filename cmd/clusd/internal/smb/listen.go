@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/samba"
+	"clusd/internal/host/samba"
 )
 
 // port is the only port that Windows' clients use.

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/samba"
-	"clusd/internal/usertext"
+	"clusd/internal/host/samba"
+	"clusd/internal/text/usertext"
 )
 
 // ShareName is the name of the share of logs.

@@ -16,7 +16,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
-	"clusd/internal/netmon"
+	"clusd/internal/cluster/netmon"
 )
 
 // started is the start time of this process, or of the last reload.

@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/detect"
-	"clusd/internal/testnode"
+	"clusd/internal/testkit/testnode"
 )
 
 // Remarks report conditions that the state does not show, with advice.

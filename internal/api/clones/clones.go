@@ -1,0 +1,151 @@
+package clones
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusd/internal/api/bulk"
+	"clusd/opnums/win32"
+)
+
+// Cluster control codes that only clusd has, without the top byte that names the class. Input and
+// output are JSON.
+const (
+	ControlList   = 0x200451 // returns a list of Clone
+	ControlChange = 0x600456 // takes a Change; with DryRun it returns an Error, whose Status may be 0
+)
+
+// Clone is the configuration and the state of a clone. It refers to other objects by name.
+type Clone struct {
+	Name        string           `json:"name"`
+	Type        string           `json:"type"`
+	Promotable  bool             `json:"promotable"`
+	PromotedMax uint32           `json:"promotedMax"`
+	Notify      bool             `json:"notify"`
+	Nodes       []string         `json:"nodes"`               // empty: all
+	Wanted      bool             `json:"wanted"`              // the persistent state is online
+	Stored      []bulk.Property  `json:"stored,omitempty"`    // the properties of every instance
+	Concealed   []bulk.Concealed `json:"concealed,omitempty"` // those whose values the caller does not get
+
+	State     string     `json:"state"`    // as for a group
+	Promoted  []string   `json:"promoted"` // the nodes whose role is online
+	Instances []Instance `json:"instances"`
+	Roles     []Member   `json:"roles"`
+}
+
+// Member is an instance or a role.
+type Member struct {
+	Node     string `json:"node"`
+	Resource string `json:"resource"`
+	Group    string `json:"group"`
+	State    string `json:"state"` // as for a resource
+	Wanted   bool   `json:"wanted"`
+	Reason   string `json:"reason,omitempty"`  // why it has failed, or does not start
+	Retries  bool   `json:"retries,omitempty"` // it has failed, and restarts soon
+}
+
+// Instance is the instance of a clone on one node.
+type Instance struct {
+	Member
+	Available  bool              `json:"available"` // its node is up, not paused, and has the type
+	Promoted   bool              `json:"promoted"`
+	Score      *int32            `json:"score,omitempty"`
+	Attributes map[string]string `json:"attributes,omitempty"` // those of its node that contain the clone's name
+}
+
+// The states of a clone and of its members.
+const (
+	Online         = "Online"
+	Offline        = "Offline"
+	Failed         = "Failed"
+	PartialOnline  = "PartialOnline"
+	Pending        = "Pending"
+	OnlinePending  = "OnlinePending"
+	OfflinePending = "OfflinePending"
+)
+
+// Members returns the instances and the roles.
+func (c *Clone) Members() []Member {
+	var list []Member
+	for i := range c.Instances {
+		list = append(list, c.Instances[i].Member)
+	}
+	return append(list, c.Roles...)
+}
+
+// Summarize derives the state of a clone from its members. It is Online if every available node
+// runs its instance and, in a promotable clone, there is a primary.
+func (c *Clone) Summarize() string {
+	has := func(states ...string) bool {
+		return slices.ContainsFunc(c.Members(), func(m Member) bool { return slices.Contains(states, m.State) })
+	}
+	missing := slices.ContainsFunc(c.Instances, func(i Instance) bool { return i.Available && i.State != Online })
+	switch {
+	case has(OnlinePending, OfflinePending):
+		return Pending
+	case !has(Online) && has(Failed):
+		return Failed
+	case !has(Online):
+		return Offline
+	case missing || has(Failed) || c.Promotable && len(c.Promoted) == 0:
+		return PartialOnline
+	}
+	return Online
+}
+
+// Find returns the clone of a name in a list, or nil.
+func Find(list []Clone, name string) *Clone {
+	if at := slices.IndexFunc(list, func(c Clone) bool { return strings.EqualFold(c.Name, name) }); at >= 0 {
+		return &list[at]
+	}
+	return nil
+}
+
+// Verb says what a Change does.
+type Verb string
+
+// The verbs.
+const (
+	Create      Verb = "create"
+	Update      Verb = "update"
+	BringOnline Verb = "online"
+	TakeOffline Verb = "offline"
+	Delete      Verb = "delete" // the clone must be stopped
+)
+
+// Change creates, changes or deletes one clone.
+type Change struct {
+	Verb   Verb   `json:"verb"`
+	Name   string `json:"name"`
+	DryRun bool   `json:"dryRun,omitempty"`
+	// InstancesOnly leaves the group of the primary role to the caller: it is not created, brought
+	// online or taken offline.
+	InstancesOnly bool `json:"instancesOnly,omitempty"`
+
+	// For Create.
+	Type        string `json:"type,omitempty"`
+	PromotedMax uint32 `json:"promotedMax,omitempty"` // 0: not promotable
+
+	// For Create and Update. A nil field is not changed.
+	Notify     *bool           `json:"notify,omitempty"`
+	Nodes      *[]string       `json:"nodes,omitempty"`
+	Properties []bulk.Property `json:"properties,omitempty"`
+}
+
+// Error is the reason why a change is refused. It wraps its Status.
+type Error struct {
+	Status win32.Status `json:"status"`
+	Text   string       `json:"text,omitempty"`
+}
+
+// Refuse returns an *Error.
+func Refuse(status win32.Status, format string, args ...any) error {
+	return &Error{status, fmt.Sprintf(format, args...)}
+}
+
+// Error returns the text.
+func (e *Error) Error() string { return e.Text }
+
+// Unwrap returns the status.
+func (e *Error) Unwrap() error { return e.Status }
