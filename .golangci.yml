@@ -30,6 +30,50 @@ linters:
   settings:
     depguard:
       rules: # the import order of docs/architecture.md
+        layer-text:
+          files: ["**/internal/text/**", "!**/cmd/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a layer imports only the layers above it in the table}]
+          allow: [clusd/opnums/win32, clusd/opnums/proplist, clusd/failover/query, clusd/clusdb/lease, clusd/internal/text]
+        layer-api:
+          files: ["**/internal/api/**", "!**/cmd/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a layer imports only the layers above it in the table}]
+          allow: [clusd/opnums/win32, clusd/opnums/proplist, clusd/failover/query, clusd/clusdb/lease, clusd/internal/text, clusd/internal/api]
+        layer-host:
+          files: ["**/internal/host/**", "!**/cmd/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a layer imports only the layers above it in the table}]
+          allow: [clusd/opnums/win32, clusd/opnums/proplist, clusd/failover/query, clusd/clusdb/lease, clusd/internal/text, clusd/internal/api, clusd/internal/host]
+        layer-witness:
+          files: ["**/internal/witness/**", "!**/cmd/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a layer imports only the layers above it in the table}]
+          allow: [clusd/opnums/win32, clusd/opnums/proplist, clusd/failover/query, clusd/clusdb/lease, clusd/internal/text, clusd/internal/api, clusd/internal/host, clusd/internal/witness]
+        layer-core:
+          files: ["**/msrpc/**", "**/clusdb/**", "**/resmon/**", "**/failover/detect/**", "!$test"]
+          deny:
+            - {pkg: clusd/internal/winproto, desc: the core is below the Windows protocols}
+            - {pkg: clusd/internal/cluster, desc: the core is below the features}
+        layer-winproto:
+          files: ["**/internal/winproto/**", "!**/cmd/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a layer imports only the layers above it in the table}]
+          allow: [clusd/opnums/win32, clusd/msrpc, clusd/internal/text, clusd/internal/api, clusd/internal/host, clusd/internal/winproto]
+        layer-cluster:
+          files: ["**/internal/cluster/**", "!$test"]
+          list-mode: lax
+          deny:
+            - {pkg: clusd/opnums, desc: features are below the operations}
+            - {pkg: clusd/failover/engine, desc: features are below the engine}
+            - {pkg: clusd/failover/checkpoint, desc: features are below the engine}
+          allow: [clusd/opnums/win32, clusd/opnums/proplist]
+        layer-frontend:
+          files: ["$all", "!**/internal/frontend/**", "!**/cmd/**", "!**/conformance/**", "!**/internal/testkit/**", "!$test"]
+          deny: [{pkg: clusd/internal/frontend, desc: only the programs import front ends}]
+        layer-testkit:
+          files: ["$all", "!**/conformance/**", "!**/internal/testkit/**", "!$test"]
+          deny: [{pkg: clusd/internal/testkit, desc: only tests import it}]
         msrpc:
           files: ["**/msrpc/**"]
           deny:
@@ -98,7 +142,7 @@ linters:
           files: ["**/opnums/proplist/**", "**/opnums/win32/**", "**/clusdb/regfile/**", "**/failover/query/**"]
           list-mode: lax
           deny: [{pkg: clusd, desc: clients use this package too}]
-          allow: [clusd/internal/text/usertext]
+          allow: [clusd/internal/text]
         without-rpc:
           files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "**/opnums/internal/regbatch/**", "!$test"]
           deny:
@@ -124,16 +168,11 @@ linters:
         daemon-parts:
           files: ["**/cmd/clusd/internal/{buildinfo,config,exit,logging,logon,metrics,status}/**"]
           deny: [{pkg: clusd/cmd/clusd/internal/node, desc: node imports its parts}]
-        netmon:
-          files: ["**/internal/cluster/netmon/**"]
-          deny:
-            - {pkg: clusd/opnums, desc: netmon does not use RPC}
-            - {pkg: clusd/msrpc, desc: netmon does not use RPC}
         client:
           files: ["**/opnums/client/**", "!$test"]
           list-mode: lax
           deny: [{pkg: clusd, desc: the client must not depend on the server}]
-          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/internal/api/output, clusd/failover/query]
+          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/failover/query, clusd/internal/api, clusd/internal/text]
         opnums:
           files: ["**/opnums/*.go", "!$test"] # tests use a scripted monitor
           deny:
