@@ -145,6 +145,8 @@ linters:
           allow: [clusd/internal/text]
         without-rpc:
           files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "**/opnums/internal/regbatch/**", "!$test"]
+          list-mode: lax
+          allow: [clusd/resmon/types$, clusd/resmon/types/stonith] # the names of types and properties
           deny:
             - {pkg: clusd/msrpc, desc: the cluster's rules must be callable without RPC}
             - {pkg: clusd/opnums/wire, desc: the cluster's rules must be callable without RPC}
@@ -180,6 +182,8 @@ linters:
             - {pkg: clusd/conformance, desc: handlers reach monitors through the engine}
         conformance:
           files: ["**/conformance/**"]
+          list-mode: lax
+          allow: [clusd/clusdb/sd] # the format of security descriptors
           deny:
             - {pkg: clusd/opnums$, desc: conformance tests use only the network protocol}
             - {pkg: clusd/clusdb, desc: conformance tests use only the network protocol}

@@ -90,7 +90,7 @@ func (s *Session) takeClaims(tx *registry.Tx, changes ...claimindex.Change) erro
 // claim checks new private properties of the target. Planned changes are checked together, by
 // checker.claims or claimAll.
 func (x *controlOp) claim(list []property.Assignment) error {
-	change, ok := changeOf(x.id, x.entry.name, x.kind, list)
+	change, ok := changeOf(x.id, x.name, x.kind, list)
 	if !ok || x.planned != nil {
 		return nil
 	}

@@ -64,7 +64,7 @@ func (f *fixture) wantDuplicates(want ...string) {
 	f.must(f.View(func(v *View) error {
 		_, list := v.Duplicates()
 		for _, d := range list {
-			got = append(got, d.Resource.Name+": "+d.Conflict.String())
+			got = append(got, d.Resource.Name+": "+d.String())
 		}
 		return nil
 	}))

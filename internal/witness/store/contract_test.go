@@ -52,7 +52,11 @@ func TestContract(t *testing.T) {
 		t.Run("writers", func(t *testing.T) { testWriters(t, l) })
 		t.Run("votes", func(t *testing.T) { testVotes(t, l, 3) })
 		t.Run("flaws", func(t *testing.T) { // Azurite claims a replica in another region
-			wantFlaw(t, inspect(t, newNode(t), l), map[location.Kind]string{location.Azure: "Standard_RAGRS"}[l.Kind], false)
+			flaw := ""
+			if l.Kind == location.Azure {
+				flaw = "Standard_RAGRS"
+			}
+			wantFlaw(t, inspect(t, newNode(t), l), flaw, false)
 		})
 		if l.Kind == location.Azure {
 			t.Run("token", func(t *testing.T) { testVotes(t, withToken(t, l), 5) })
