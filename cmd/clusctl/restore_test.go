@@ -15,7 +15,7 @@ import (
 func TestRestoreRefusesForeignBackup(t *testing.T) {
 	_, hive := windowsRegistry(t)
 	data, err := archive.Encode(&archive.Manifest{Cluster: "OTHER", ClusterID: "1"}, make([]byte, 32),
-		[]archive.Member{{Name: archive.MemberSnapshot, Data: []byte{0}}, {Name: archive.MemberHive, Data: hive}})
+		[]archive.Member{{Name: archive.MemberSnapshot, Data: []byte("CLUSDSN1\x00\x00")}, {Name: archive.MemberHive, Data: hive}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -104,8 +104,17 @@ func (a *app) setSecretCommand(of secretOwner) *cobra.Command {
 		}
 		return nil
 	}
-	file := cmd.Flags().String("file", "-", "file with the value; - is standard input")
+	file, dry := cmd.Flags().String("file", "-", "file with the value; - is standard input"), dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *dry {
+			return a.run(cmd.Context(), func(c *client.Client) error {
+				_, err := of.secrets(c, args[0])
+				if err == nil {
+					of.would(cmd, "set", args)
+				}
+				return err
+			})
+		}
 		text, err := secretValue(cmd, *file, args[1])
 		if err != nil {
 			return exit.With(exit.Usage, err)
@@ -118,6 +127,11 @@ func (a *app) setSecretCommand(of secretOwner) *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+// would prints what a command with the arguments NAME and PROPERTY would do.
+func (of *secretOwner) would(cmd *cobra.Command, verb string, args []string) {
+	fmt.Fprintln(cmd.OutOrStdout(), printable.String(fmt.Sprintf("would %s the secret %s of %s %q", verb, args[1], of.noun, args[0])))
 }
 
 // secretValue reads a secret from a file, or asks for it if the file is a terminal's input.
@@ -133,22 +147,26 @@ func secretValue(cmd *cobra.Command, file, property string) (string, error) {
 }
 
 func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
-	return &cobra.Command{
-		Use: "rm NAME PROPERTY", Aliases: []string{"remove"}, Short: "Remove a secret", Args: takes("NAME", "PROPERTY"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			found := false // by an earlier attempt too, whose response may have been lost
-			return a.run(cmd.Context(), func(c *client.Client) error {
-				list, err := of.secrets(c, args[0])
-				if err != nil {
-					return err
-				}
-				if found = found || slices.ContainsFunc(list, func(s bulk.Concealed) bool { return strings.EqualFold(s.Name, args[1]) }); !found {
-					return exit.Errorf(exit.NotFound, "%s %q has no secret %q", of.noun, args[0], args[1])
-				}
-				return noteLater(cmd.OutOrStdout(), of.store(c, args[0], client.Property{Name: args[1], Private: true, Syntax: proplist.SyntaxSecret}))
-			})
-		},
+	cmd := &cobra.Command{Use: "rm NAME PROPERTY", Aliases: []string{"remove"}, Short: "Remove a secret", Args: takes("NAME", "PROPERTY")}
+	dry := dryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		found := false // by an earlier attempt too, whose response may have been lost
+		return a.run(cmd.Context(), func(c *client.Client) error {
+			list, err := of.secrets(c, args[0])
+			if err != nil {
+				return err
+			}
+			if found = found || slices.ContainsFunc(list, func(s bulk.Concealed) bool { return strings.EqualFold(s.Name, args[1]) }); !found {
+				return exit.Errorf(exit.NotFound, "%s %q has no secret %q", of.noun, args[0], args[1])
+			}
+			if *dry {
+				of.would(cmd, "remove", args)
+				return nil
+			}
+			return noteLater(cmd.OutOrStdout(), of.store(c, args[0], client.Property{Name: args[1], Private: true, Syntax: proplist.SyntaxSecret}))
+		})
 	}
+	return cmd
 }
 
 // markConcealed notes which properties of a resource are secrets. The properties of a closed
