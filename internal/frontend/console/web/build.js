@@ -56,7 +56,9 @@ for (const name of new Set([...files.keys(), ...stored])) {
   // The contents are compared uncompressed, because versions of zlib compress differently.
   if (fs.existsSync(file) && content?.equals(gunzipSync(fs.readFileSync(file)))) continue;
   if (check) {
-    console.error(`internal/frontend/console/dist/${name}.gz differs from its source; run make console`);
+    console.error(
+      `internal/frontend/console/dist/${name}.gz differs from its source; run make console`,
+    );
     process.exitCode = 1;
   } else if (content) {
     fs.writeFileSync(file, gzipSync(content, { level: 9 }));
