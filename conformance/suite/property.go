@@ -129,6 +129,9 @@ func (p *property) values() [][]byte {
 	if p.name == "PreferredSite" || p.name == "FaultDomainId" { // the value must name something that exists
 		long = ""
 	}
+	if p.name == "Name" { // a server may limit names; the registry allows this length for those of keys
+		long = long[:255]
+	}
 	switch p.syntax { //nolint:exhaustive // the others are strings
 	case proplist.SyntaxDWord:
 		if p.name == "MaintenanceMode" { // set by a control code; the disk type decides if the property can set it
