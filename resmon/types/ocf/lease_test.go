@@ -74,13 +74,13 @@ func TestLeaseEndsDuringAction(t *testing.T) {
 				t.Errorf("a fenced node would have reset itself:\n%s", c.Log())
 			}
 
-			// The node has rejoined.
+			// The node proves that nothing runs, and rejoins.
 			for _, script := range []string{"start.sh", "stop.sh", "monitor.sh"} {
 				c.dir.write(t, script, "")
 			}
-			c.Lease(3, guard.Now()+int64(time.Hour))
 			c.Run(resmon.Terminate, c.role, resmon.Stopped)
 			c.Run(resmon.Terminate, c.instance, resmon.Stopped)
+			c.Lease(3, guard.Now()+int64(time.Hour))
 			c.promote()
 		})
 	}
