@@ -2,4 +2,7 @@
 
 package clustersim
 
-const defaultSeeds = ciSeeds
+const (
+	defaultSeeds  = ciSeeds
+	voteFaultRuns = 8
+)

@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -69,6 +70,24 @@ func TestLastVote(t *testing.T) {
 					w.fail(Heals, "%v", err)
 				}
 			})
+		})
+	}
+}
+
+// A fault at any step of a move of the vote breaks no promise, and the cluster heals.
+func TestFaultWhileVoteMoves(t *testing.T) {
+	t.Parallel()
+	faults := []string{"power-off 1", "kill 2", "split 1", "stall-disk 2", "reload 1", "stop 2", "mute 2", "stall-disk 1"}
+	const first, last = 1200 * time.Millisecond, 2000 * time.Millisecond // after the switchover
+	runs := voteFaultRuns
+	if testing.Short() {
+		runs = 1
+	}
+	for i := range runs {
+		wait := (first + (last-first)*time.Duration(i)/time.Duration(runs)).Round(time.Millisecond)
+		t.Run(wait.String(), func(t *testing.T) {
+			t.Parallel()
+			mustHold(t, parse(t, fmt.Sprintf("nodes=2: switchover 1; wait 3s; switchover 2; wait %v; %s; wait 3s", wait, faults[i%len(faults)])))
 		})
 	}
 }

@@ -2,4 +2,7 @@
 
 package clustersim
 
-const defaultSeeds = 500
+const (
+	defaultSeeds  = 500
+	voteFaultRuns = 160
+)
