@@ -84,11 +84,34 @@ func (l *Loggers) QueryAudit(ctx context.Context, db *clusdb.DB, q *AuditQuery) 
 			if err != nil {
 				return nil, err
 			}
-			list = append(list, parseAuditLines(lines, q)...)
+			list = mergeEntries(list, parseAuditLines(lines, q))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b AuditEntry) int { return b.Time.Compare(a.Time) })
 	return list[:min(len(list), q.Limit)], nil
+}
+
+// mergeEntries adds the entries of a file to a list. A deletion is both in the history and in a file.
+// The entry of the file replaces the other, because it also names what was deleted with the object.
+func mergeEntries(list, ofFile []AuditEntry) []AuditEntry {
+	type change struct{ remote, call, action string }
+	changeOf := func(e AuditEntry) change {
+		action, _, _ := strings.Cut(e.What, " (")
+		return change{e.Who.Remote, e.Who.Call, action}
+	}
+	twins := map[change]int{}
+	for _, e := range ofFile {
+		if e.Outcome == outcomeChanged && e.Who.Remote != "" {
+			twins[changeOf(e)]++
+		}
+	}
+	return append(slices.DeleteFunc(list, func(e AuditEntry) bool {
+		if e.Outcome != outcomeChanged || twins[changeOf(e)] == 0 {
+			return false
+		}
+		twins[changeOf(e)]--
+		return true
+	}), ofFile...)
 }
 
 // AuditAccountChange records that user has changed a local account with the given command.

@@ -3,6 +3,7 @@ package logging
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,5 +66,16 @@ func TestFileEntries(t *testing.T) {
 		if list := parseAuditLines([]json.RawMessage{json.RawMessage(line)}, &AuditQuery{}); len(list) != 1 || list[0].What != want {
 			t.Errorf("%s: got %+v, want %s", line, list, want)
 		}
+	}
+}
+
+func TestDeletionIsListedOnce(t *testing.T) {
+	entry := func(outcome, what string) AuditEntry {
+		return AuditEntry{Who: registry.Who{Remote: "192.0.2.1:5000", Call: "DeleteGroup"}, Outcome: outcome, What: what}
+	}
+	asked, other, named := entry("asked", "delete group Shop"), entry(outcomeChanged, "delete group Web"), entry(outcomeChanged, "delete group Shop (app)")
+	got := mergeEntries([]AuditEntry{entry(outcomeChanged, "delete group Shop"), asked, other}, []AuditEntry{named})
+	if want := []AuditEntry{asked, other, named}; !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
