@@ -68,7 +68,7 @@ func (f *witnessFlaws) location(dir string, setting *pb.WitnessStore) location.L
 
 // watchFlaws inspects the witness p until ctx ends. It leaves a failing store alone, because failed
 // logons can lock the account. It inspects a store that has recovered at once, because that may have
-// been mounted anew.
+// been mounted again.
 func (k *witnessKeeper) watchFlaws(ctx context.Context, p *pb.Member, l *proxy.Link) {
 	if k.db.o.InspectWitness == nil {
 		return
