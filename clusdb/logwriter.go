@@ -165,6 +165,8 @@ func (n *raftNode) write(w *logWrite) error {
 		w.work()
 		return nil
 	}
+	n.db.disks.logWrite.step()
+	defer n.db.disks.logWrite.step()
 	if w.snapshot != nil {
 		// ReceiveSnapshot has made the file durable. The commit index goes no further than the
 		// snapshot until the entries after it are saved.

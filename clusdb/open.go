@@ -35,6 +35,7 @@ type DB struct {
 	tree  atomic.Pointer[store.Store] // nil while it is being replaced
 	calls calls
 	space space
+	disks diskWatch
 	feed  feed
 
 	listings  registry.Listings
@@ -240,6 +241,7 @@ func (db *DB) start() error {
 	db.run("lease", db.holding.renewLoop)
 	db.run("announce", db.membership.announceLoop)
 	db.run("quorum", db.membership.quorumLoop)
+	db.run("disk watch", db.watchDisk)
 	db.run("witness links", db.witness.linkLoop)
 	db.run("witness repair", db.witness.repairLoop)
 	return nil

@@ -13,6 +13,7 @@ import (
 // followers.
 type space struct {
 	full   atomic.Bool // result of the last call of low
+	scarce atomic.Bool // that call found less than twice the reserve
 	others sync.Map    // raft IDs of replicas that report a full disk
 }
 
@@ -61,6 +62,7 @@ func (s *space) low(db *DB) bool {
 		db.log.Warn().Err(err).Msg("failed to check the free disk space")
 		return false
 	}
+	s.scarce.Store(free/2 < db.o.Reserve)
 	full := free < db.o.Reserve
 	if s.full.Swap(full) != full {
 		if full {

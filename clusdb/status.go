@@ -46,6 +46,9 @@ type CopyStatus struct {
 	Voter     bool
 	Lease     lease.Node
 	Store     StoreHealth
+
+	Disk        DiskCondition
+	Unreachable bool // this node has no connection to it
 }
 
 // Status returns the current status. It waits for the raft goroutine.
@@ -78,7 +81,7 @@ func (db *DB) Status() (Status, error) {
 			s.Copies = append(s.Copies, CopyStatus{
 				Copy: p.Copy, Node: p.Node, Name: s.nameOf(p.Copy), Witness: p.Witness, Leaving: p.Leaving, Addresses: p.Addresses, Version: p.Version,
 				Voter: slices.Contains(decidingVoters(db.node.conf), p.Copy), Lease: pos.State.Nodes[lease.NodeID(p.Node)],
-				Store: db.integrity.storeHealth(p.Copy),
+				Store: db.integrity.storeHealth(p.Copy), Disk: db.diskOf(p.Copy), Unreachable: db.cannotReach(p.Copy),
 			})
 		}
 		return nil

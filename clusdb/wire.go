@@ -25,6 +25,7 @@ func (db *DB) sendFrame(to uint64, urgent bool, f *pb.Frame) bool {
 		return true
 	}
 	f.Full, f.Version = db.space.full.Load(), db.version
+	f.Stalled, f.Low = db.disks.stalled.Load(), db.space.scarce.Load()
 	b, err := proto.Marshal(f)
 	if err != nil {
 		db.log.Error().Err(err).Msg("failed to encode a frame")
@@ -164,6 +165,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		return
 	}
 	db.space.setPeerFull(from, f.Full)
+	db.disks.receive(from, f)
 	if known, _ := db.membership.versions.Load(from); known != f.Version {
 		db.membership.versions.Store(from, f.Version)
 	}

@@ -1824,6 +1824,8 @@ type Frame struct {
 	Question      *Exchange              `protobuf:"bytes,17,opt,name=question,proto3" json:"question,omitempty"` // for the receiver's DB.OnAsked function
 	Answer        *Exchange              `protobuf:"bytes,18,opt,name=answer,proto3" json:"answer,omitempty"`
 	Witness       *WitnessReport         `protobuf:"bytes,19,opt,name=witness,proto3" json:"witness,omitempty"`
+	Stalled       bool                   `protobuf:"varint,20,opt,name=stalled,proto3" json:"stalled,omitempty"` // a write to the sender's disk does not return
+	Low           bool                   `protobuf:"varint,21,opt,name=low,proto3" json:"low,omitempty"`         // the sender's disk is nearly full, or full
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1989,6 +1991,20 @@ func (x *Frame) GetWitness() *WitnessReport {
 		return x.Witness
 	}
 	return nil
+}
+
+func (x *Frame) GetStalled() bool {
+	if x != nil {
+		return x.Stalled
+	}
+	return false
+}
+
+func (x *Frame) GetLow() bool {
+	if x != nil {
+		return x.Low
+	}
+	return false
 }
 
 // Exchange is a question from one node to another, or its answer. Neither enters the log.
@@ -2680,7 +2696,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\xaf\x06\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\xdb\x06\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2702,7 +2718,9 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\x122\n" +
 	"\bquestion\x18\x11 \x01(\v2\x16.clusd.clusdb.ExchangeR\bquestion\x12.\n" +
 	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x125\n" +
-	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\"x\n" +
+	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\x12\x18\n" +
+	"\astalled\x18\x14 \x01(\bR\astalled\x12\x10\n" +
+	"\x03low\x18\x15 \x01(\bR\x03low\"x\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +

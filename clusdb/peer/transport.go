@@ -204,6 +204,17 @@ func (t *Transport) connected() map[ID]bool {
 	return ids
 }
 
+// Reaches reports whether the urgent lane to a peer is connected.
+func (t *Transport) Reaches(to ID) bool {
+	p := (*t.peers.Load())[to]
+	if p == nil {
+		return false
+	}
+	p.urgent.mu.Lock()
+	defer p.urgent.mu.Unlock()
+	return p.urgent.c != nil
+}
+
 // Send queues a frame of up to MaxFrame bytes without blocking. The caller must not change the
 // frame afterwards. It returns false if the frame is dropped, because the peer is unknown,
 // unreachable or too slow.
