@@ -1,0 +1,70 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// outlook says which losses of one node the cluster would survive, and how to improve that.
+func (a *assessment) outlook() (list []Survival, phrase string, survivesAny bool) {
+	list = []Survival{}
+	if a.NoQuorum {
+		return list, "runs no groups on " + a.Node + " until quorum is back", false
+	}
+	var fatal, losses []string
+	for i := range a.Nodes {
+		n := &a.Nodes[i]
+		if n.State == "" || n.State == "Down" {
+			continue
+		}
+		s := Survival{Node: n.Name, OK: n.KeepsQuorum, Known: n.Loss != nil}
+		if s.Known {
+			s.Groups, s.Primaries = n.Loss.Groups, n.Loss.Primaries
+		}
+		if list = append(list, s); !s.OK {
+			fatal = append(fatal, n.Name)
+		} else if lost := s.lost(); lost != "" {
+			losses = append(losses, "without "+n.Name+", "+lost+" would stay down")
+		}
+	}
+	lost := strings.Join(losses, "; ")
+	switch {
+	case len(list) <= 1 || fatal != nil:
+		return list, join("; ", a.quorumOutlook(len(list), fatal), lost), false
+	case lost != "":
+		return list, "keeps quorum if any one node is lost, but " + lost, false
+	case slices.ContainsFunc(list, func(s Survival) bool { return !s.Known }):
+		return list, "keeps quorum if any one node is lost; whether all groups would run again is not known", false
+	}
+	return list, "survives the loss of any one node", true
+}
+
+// lost names what would stay down, or returns "".
+func (s *Survival) lost() string {
+	var groups, primaries string
+	if len(s.Groups) > 0 {
+		groups = quoteSome(s.Groups)
+	}
+	if len(s.Primaries) > 0 {
+		primaries = "the primary of " + quoteSome(s.Primaries)
+	}
+	return join(" and ", groups, primaries)
+}
+
+// quorumOutlook describes a cluster that needs the fatal ones of its running nodes for quorum.
+func (a *assessment) quorumOutlook(running int, fatal []string) string {
+	start := ""
+	if down := a.nodesThat(func(n *Node) bool { return n.State == "Down" }); down != nil {
+		start = "start " + strings.Join(down, ", ")
+	}
+	switch running {
+	case 0:
+		return "no node is up"
+	case 1:
+		return "does not survive the loss of its only active node: " + cmp.Or(start, "add nodes")
+	case len(fatal):
+		return "does not survive the loss of a node: " + cmp.Or(start, "add a node or a witness")
+	}
+	return "does not survive the loss of " + strings.Join(fatal, ", ") + ": " + cmp.Or(start, "see clusctl quorum")
+}

@@ -1,0 +1,222 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Report is the verdict on a Snapshot.
+type Report struct {
+	Well     bool      `json:"well"`     // there are no Problems
+	Problems []Problem `json:"problems"` // one for each cause; those of nodes come first
+	Notes    []Problem `json:"notes"`    // harmless unless something else fails
+
+	// SurvivesAny means that quorum, every group and every primary are known to outlast the loss of
+	// any one node.
+	SurvivesAny bool       `json:"survivesAny"`
+	NextFailure string     `json:"nextFailure"` // Survives as a phrase
+	Survives    []Survival `json:"survives"`    // for each running node
+}
+
+// Survival says what would happen if a running node failed next.
+type Survival struct {
+	Node      string   `json:"node"`
+	OK        bool     `json:"ok"`                  // the cluster keeps quorum
+	Known     bool     `json:"known"`               // the following are known
+	Groups    []string `json:"groups,omitempty"`    // that would stay down
+	Primaries []string `json:"primaries,omitempty"` // the clones that would stay without one
+}
+
+// Problem is one cause of trouble, with its consequences.
+type Problem struct {
+	Kind     Kind     `json:"kind"`
+	Severity Severity `json:"severity"` // the highest of its own kind and those that it explains
+	Object   Object   `json:"object"`
+	Text     string   `json:"text"`             // what is wrong
+	Detail   string   `json:"detail,omitempty"` // the cause and the consequences
+	Explains []Effect `json:"explains,omitempty"`
+	Advice   Advice   `json:"advice,omitzero"`
+	Output   []string `json:"output,omitempty"` // the last output of failed resources
+}
+
+// Effect is a finding that is no problem of its own, because another problem causes it.
+type Effect struct {
+	Kind   Kind   `json:"kind"`
+	Object Object `json:"object"`
+}
+
+// Object identifies an object of the cluster. ID is empty for the cluster, a clone and the witness.
+type Object struct {
+	Class Class  `json:"class"`
+	ID    string `json:"id,omitempty"`
+	Name  string `json:"name"`
+}
+
+// Class is the class of an object, as clusctl spells it.
+type Class string
+
+// The classes.
+const (
+	ClassCluster   Class = "cluster"
+	ClassNode      Class = "node"
+	ClassGroup     Class = "group"
+	ClassResource  Class = "resource"
+	ClassClone     Class = "clone"
+	ClassNetwork   Class = "network"
+	ClassInterface Class = "interface"
+	ClassWitness   Class = "witness"
+)
+
+// Advice is the next step. It is zero if the cluster needs no help.
+type Advice struct {
+	Text string `json:"text,omitempty"` // what to do by hand first
+	// Operation is a request on Object that the cluster accepts in its present state, or empty.
+	Operation Operation `json:"operation,omitempty"`
+	Object    Object    `json:"object,omitzero"`
+}
+
+// Operation is a request that an Advice recommends.
+type Operation string
+
+// The operations.
+const (
+	BringOnline     Operation = "online"           // of a group
+	Resume          Operation = "resume"           // of a node
+	ClearQuarantine Operation = "clear-quarantine" // of a node
+	EndMaintenance  Operation = "end-maintenance"  // of the cluster, a group or a resource
+)
+
+// Severity says how urgent a finding is.
+type Severity string
+
+// The severities.
+const (
+	Note     Severity = "note"     // no problem
+	Warning  Severity = "warning"  // redundancy or supervision is reduced
+	Critical Severity = "critical" // a service is down, or data is at risk
+)
+
+// Kind is the stable name of a kind of finding. docs/health.md lists them.
+type Kind string
+
+// The kinds of findings.
+const (
+	NoQuorum         Kind = "no-quorum"
+	NodeDown         Kind = "node-down"
+	NodePaused       Kind = "node-paused"
+	NodeQuarantined  Kind = "node-quarantined"
+	StalledDisk      Kind = "disk-stalled"
+	FullDisk         Kind = "disk-full"
+	LowDisk          Kind = "disk-low"
+	StoreDamaged     Kind = "store-damaged"
+	FileDamaged      Kind = "database-file-damaged"
+	StoreDisputed    Kind = "store-disputed"
+	StoreRepaired    Kind = "store-repaired"
+	FilesNotCopied   Kind = "files-not-copied"
+	SuspendedNow     Kind = "suspended"
+	SuspendedLately  Kind = "suspended-lately"
+	Unfenced         Kind = "unfenced"
+	NoCgroups        Kind = "no-cgroups"
+	WitnessFailed    Kind = "witness-failed"
+	WitnessAtRisk    Kind = "witness-at-risk"
+	WitnessNoCopy    Kind = "witness-without-database"
+	NetworkFailed    Kind = "network-failed"
+	InterfaceFailed  Kind = "interface-failed"
+	GroupFailed      Kind = "group-failed"
+	GroupOffline     Kind = "group-offline"
+	InstanceOffline  Kind = "instance-offline"
+	RepeatedFailures Kind = "repeated-failures"
+	CannotStop       Kind = "cannot-stop"
+	MayRunElsewhere  Kind = "may-run-elsewhere"
+	NoPrimary        Kind = "no-primary"
+	NoReplica        Kind = "no-replica"
+	Maintenance      Kind = "maintenance"
+	Unsuspendable    Kind = "unsuspendable"
+	NoRecipient      Kind = "no-recovery-recipient"
+	Other            Kind = "other"
+)
+
+// kinds has the usual severity of each kind. A labelled kind begins with a label, as in
+// "unfenced: NODE1", and has the rest in parentheses.
+var kinds = map[Kind]struct {
+	severity Severity
+	labelled bool
+}{
+	NoQuorum: {Critical, false}, NodeDown: {Warning, false}, NodePaused: {Warning, false}, NodeQuarantined: {Warning, true},
+	StalledDisk: {Critical, true}, FullDisk: {Critical, true}, LowDisk: {Warning, true},
+	StoreDamaged: {Critical, true}, FileDamaged: {Critical, true}, StoreDisputed: {Critical, true}, StoreRepaired: {Note, true},
+	FilesNotCopied: {Warning, true}, SuspendedNow: {Critical, true}, SuspendedLately: {Note, true},
+	Unfenced: {Note, true}, NoCgroups: {Note, true},
+	WitnessFailed: {Warning, true}, WitnessAtRisk: {Warning, true}, WitnessNoCopy: {Note, true},
+	NetworkFailed: {Warning, false}, InterfaceFailed: {Warning, false},
+	GroupFailed: {Critical, false}, GroupOffline: {Critical, false}, InstanceOffline: {Warning, false},
+	RepeatedFailures: {Critical, false}, CannotStop: {Critical, false}, MayRunElsewhere: {Critical, false},
+	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},
+	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, Other: {Warning, false},
+}
+
+// Kinds returns all kinds, sorted.
+func Kinds() []Kind { return slices.Sorted(maps.Keys(kinds)) }
+
+// Remark returns a finding that is known only as text.
+func Remark(severity Severity, text string) Problem {
+	return Problem{Kind: Other, Severity: severity, Object: Object{Class: ClassCluster}, Text: text}
+}
+
+// String returns the finding and its advice as one line for a terminal.
+func (p Problem) String() string { return p.line(p.Advice.String()) }
+
+// Finding returns the finding without its advice.
+func (p Problem) Finding() string { return p.line("") }
+
+func (p Problem) line(advice string) string {
+	switch {
+	case p.Detail == "" && advice == "":
+		return p.Text
+	case kinds[p.Kind].labelled:
+		return p.Text + " (" + join(": ", p.Detail, advice) + ")"
+	}
+	return p.Text + ": " + join("; ", p.Detail, advice)
+}
+
+// Lines returns the String of each finding. The result is not nil.
+func Lines(list []Problem) []string {
+	lines := make([]string, len(list))
+	for i := range list {
+		lines[i] = list[i].String()
+	}
+	return lines
+}
+
+// String returns the advice with its operation as a command of clusctl.
+func (a Advice) String() string {
+	if a.Operation == "" {
+		return a.Text
+	}
+	name := ""
+	if a.Object.Class != ClassCluster {
+		name = ShellQuote(a.Object.Name)
+	}
+	words := join(" ", string(a.Operation), name)
+	if a.Operation == EndMaintenance {
+		words = join(" ", "maintenance", name, "off")
+	}
+	return join(", then: ", a.Text, "clusctl "+string(a.Object.Class)+" "+words)
+}
+
+// ShellQuote quotes s as one shell word.
+func ShellQuote(s string) string {
+	plain := func(r rune) bool {
+		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/", r)
+	}
+	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// join joins the parts that are not empty.
+func join(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(s string) bool { return s == "" }), separator)
+}
