@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -29,9 +30,9 @@ func TestClaimOfPlannedResource(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if problems := string(w.ask(t, cluster, 0x07000000|bulk.Check, in)); strings.Contains(problems, "already used by resource") != (want != 0) {
+		if problems := string(w.ask(t, cluster, control.CheckObjects, in)); strings.Contains(problems, "already used by resource") != (want != 0) {
 			t.Errorf("%s: the problems are %s", device, problems)
 		}
-		wantStatus(t, device, w.ctl(t, cluster, 0x07000000|bulk.Create, in, roomy).Status, want)
+		wantStatus(t, device, w.ctl(t, cluster, control.CreateObjects, in, roomy).Status, want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -31,7 +32,7 @@ nothing uses it. The nodes only read the disks. A cluster of one node has no ava
 	all := list.Flags().Bool("all", false, "also list the other disks, and why they are not available")
 	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) {
 		var found []disks.Disk
-		err := diskControl(c, disks.ControlList, nil, &found)
+		err := diskControl(c, control.ListDisks, nil, &found)
 		return diskTable(found, *all), err
 	}), a.diskAddCommand())
 	return cmd
@@ -74,7 +75,7 @@ func (a *app) diskAddCommand() *cobra.Command {
 		}
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			var result disks.AddResult
-			if err := diskControl(c, disks.ControlAdd, req, &result); err != nil {
+			if err := diskControl(c, control.AddDisk, req, &result); err != nil {
 				return err
 			}
 			switch status := win32.Status(result.Status); {
@@ -108,7 +109,7 @@ func wouldAddDisk(c *client.Client, out io.Writer, req disks.AddRequest) error {
 		}
 	}
 	var found []disks.Disk
-	if err := diskControl(c, disks.ControlList, nil, &found); err != nil {
+	if err := diskControl(c, control.ListDisks, nil, &found); err != nil {
 		return err
 	}
 	switch i := slices.IndexFunc(found, func(d disks.Disk) bool { return d.Is(req.Disk) }); {
@@ -123,10 +124,10 @@ func wouldAddDisk(c *client.Client, out io.Writer, req disks.AddRequest) error {
 
 // diskControl sends one of the cluster's control codes for disks.
 func diskControl(c *client.Client, code uint32, in, out any) error {
-	const function, room = 1<<24 - 1, 1 << 20 // a second call with a larger buffer would repeat the work
+	const room = 1 << 20 // a second call with a larger buffer would repeat the work
 	b, err := json.Marshal(in)
 	if err == nil {
-		b, err = c.Cluster().ControlSized(code&function, b, room)
+		b, err = c.Cluster().ControlSized(code, b, room)
 	}
 	if errors.Is(err, win32.ErrInvalidFunction) {
 		return fmt.Errorf("this server lists no disks; it is an older clusd, or not clusd: %w", err)

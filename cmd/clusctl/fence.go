@@ -8,6 +8,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/control"
 	fencing "clusd/internal/api/fence"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -31,7 +32,7 @@ func requestFence() ops.Action {
 		if lost {
 			return exit.Errorf(exit.Failure, "the response was lost: before you retry, check in clusctl history whether the node was fenced")
 		}
-		s, err := fenceControl(o, fencing.ControlFence)
+		s, err := fenceControl(o, control.Fence)
 		if lost = client.Lost(err); s.Refusal != "" {
 			return exit.Errorf(exit.Failure, "node %q was not fenced: %s", o.Name, printable.String(s.Refusal))
 		}
@@ -41,7 +42,7 @@ func requestFence() ops.Action {
 
 // fenceState returns how far the fencing of a node is, or an error if it has failed.
 func fenceState(_ *client.Client, o *client.Object) (string, error) {
-	switch s, err := fenceControl(o, fencing.ControlRead); {
+	switch s, err := fenceControl(o, control.ReadFence); {
 	case err != nil || s.Running:
 		return stateFencing, err
 	case s.Device != "" && s.Failure != "":

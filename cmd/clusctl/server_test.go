@@ -18,7 +18,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/api/disks"
+	"clusd/internal/api/control"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -428,7 +428,7 @@ var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
-	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, disks.ControlAdd)},
+	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk)},
 }
 
 func TestFatal(t *testing.T) {
@@ -457,7 +457,7 @@ func TestDiskDryRun(t *testing.T) {
 	if out, err := clusctl(t, host, "disk", "add", "wwn-2", "--dry-run"); err == nil || !strings.Contains(err.Error(), "not available: it is mounted") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", disks.ControlAdd)) {
+	if strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", control.AddDisk)) {
 		t.Errorf("a disk was added:\n%s", s.calls())
 	}
 }

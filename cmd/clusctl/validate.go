@@ -11,6 +11,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/control"
 	validation "clusd/internal/api/report"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -50,7 +51,7 @@ The exit code is %d if a check fails or, with --strict, has a warning.`, exit.Un
 
 func runValidation(c *client.Client, r *validation.Report) error {
 	const bufferSize = 1 << 20 // with too small a buffer, the validation would run twice
-	data, err := c.Cluster().ControlSized(validation.Control, nil, bufferSize)
+	data, err := c.Cluster().ControlSized(control.Validate, nil, bufferSize)
 	switch {
 	case errors.Is(err, client.Status(win32.ErrBusy)):
 		return errors.New("another validation is running: try again in half a minute")

@@ -17,6 +17,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/control"
 	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -35,8 +36,8 @@ func renameVerb() verb {
 	}
 }
 
-// control returns an action that sends a control code without input.
-func control(function uint32) ops.Action {
+// sendControl returns an action that sends a control code without input.
+func sendControl(function uint32) ops.Action {
 	return func(_ *client.Client, o *client.Object, _ []string) error {
 		_, err := o.Control(function, nil)
 		return err
@@ -244,8 +245,8 @@ func nodeVerbs() []verb {
 		},
 		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
 		fenceVerb(),
-		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: control(0x600406)},
-		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: control(0x600402)},
+		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: sendControl(control.CancelDrain)},
+		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: sendControl(control.ClearQuarantine)},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
@@ -71,7 +72,7 @@ func createClone(tb testing.TB, c *nodes.Cluster, name string) {
 		tb.Fatal(err)
 	}
 	c.Must(tb, func(cl *client.Client) error {
-		_, err := cl.Cluster().Control(clones.ControlChange, in)
+		_, err := cl.Cluster().Control(control.ChangeClone, in)
 		return err
 	})
 }

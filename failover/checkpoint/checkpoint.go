@@ -33,11 +33,12 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/resmon"
 )
 
 // CheckCode is the control code that asks a resource's node whether a path can be a checkpoint.
-const CheckCode = 0x01a00411
+const CheckCode = control.ExplainCheckpoint
 
 // Monitor wraps a resource monitor and replicates the checkpoint files of its resources.
 type Monitor struct {

@@ -13,8 +13,8 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
-	"clusd/internal/api/fence"
 	"clusd/internal/api/quorumsetup"
 	"clusd/internal/api/topology"
 	"clusd/opnums/property"
@@ -31,8 +31,7 @@ func (s *Session) AskControl(r ControlRequest) {
 	if r.Code&ControlModifies == 0 && !row.all && row.action == "" {
 		return
 	}
-	const anyObject = 0x00ffffff
-	describe := controlActions[r.Code&anyObject]
+	describe := controlActions[r.Code&control.Function]
 	target := s.Label(r.Target)
 	switch {
 	case row.code != 0 && describe != nil:
@@ -47,34 +46,34 @@ func (s *Session) AskControl(r ControlRequest) {
 // controlActions holds the functions that describe control codes, by the code without its object
 // byte. They get the label of the target, and an input that may be invalid.
 var controlActions = map[uint32]func(target string, in []byte) string{
-	controlSetCommon:                  describeProperties(property.Common),
-	controlSetPrivate:                 describeProperties(property.Private),
-	0x402d86:                          describeProperties(property.Common), // GROUP_SET_CCF_FROM_MASTER
-	ControlSetMaintenance:             describeSwitch("maintenance"),
-	0x4001e6:                          describeSwitch("maintenance"), // RESOURCE_SET_MAINTENANCE_MODE
-	ControlSetLocked & 0xffffff:       describeSwitch("locked mode"),
-	ControlClearQuarantine & 0xffffff: describeAs("clear the quarantine of %s"),
-	ControlCancelDrain & 0xffffff:     describeAs("cancel the drain of %s"),
-	fence.ControlFence:                describeAs("fence %s"),
-	0x00004d:                          describeAs("shut the %s down"),
-	0x4001be:                          describeAs("renew the DHCP lease of %s"),
-	0x4001c2:                          describeAs("release the DHCP lease of %s"),
-	0x4020e6:                          describeAs("update the token of %s"),
-	0x4000a2:                          describeText("add checkpoint %s to %s"),
-	0x4000be:                          describeText("add checkpoint %s to %s"),
-	0x4000c2:                          describeText("add checkpoint %s to %s"),
-	0x4000a6:                          describeText("remove checkpoint %s from %s"),
-	0x4000ae:                          describeText("add crypto checkpoint %s to %s"),
-	0x4000b2:                          describeText("remove crypto checkpoint %s from %s"),
-	0x4000ba:                          describeText("install %s as the program of the type of %s"),
-	0x40030a:                          describeText("make %s the DNS domain of the %s"),
-	0x4000ce:                          describeUpgrade,
-	0x4000f2:                          describeAccountAccess,
-	bulk.Create:                       describeJSON(describeCreation),
-	clones.ControlChange:              describeJSON(describeClone),
-	topology.ControlChange:            describeJSON(describeTopology),
-	disks.ControlAdd & 0xffffff:       describeJSON(describeDisk),
-	quorumsetup.ControlSet & 0xffffff: describeJSON(describeWitness),
+	controlSetCommon:                     describeProperties(property.Common),
+	controlSetPrivate:                    describeProperties(property.Private),
+	0x402d86:                             describeProperties(property.Common), // GROUP_SET_CCF_FROM_MASTER
+	control.SetMaintenance:               describeSwitch("maintenance"),
+	0x4001e6:                             describeSwitch("maintenance"), // RESOURCE_SET_MAINTENANCE_MODE
+	control.SetLocked & control.Function: describeSwitch("locked mode"),
+	control.ClearQuarantine & control.Function: describeAs("clear the quarantine of %s"),
+	control.CancelDrain & control.Function:     describeAs("cancel the drain of %s"),
+	control.Fence & control.Function:           describeAs("fence %s"),
+	0x00004d:                                   describeAs("shut the %s down"),
+	0x4001be:                                   describeAs("renew the DHCP lease of %s"),
+	0x4001c2:                                   describeAs("release the DHCP lease of %s"),
+	0x4020e6:                                   describeAs("update the token of %s"),
+	0x4000a2:                                   describeText("add checkpoint %s to %s"),
+	0x4000be:                                   describeText("add checkpoint %s to %s"),
+	0x4000c2:                                   describeText("add checkpoint %s to %s"),
+	0x4000a6:                                   describeText("remove checkpoint %s from %s"),
+	0x4000ae:                                   describeText("add crypto checkpoint %s to %s"),
+	0x4000b2:                                   describeText("remove crypto checkpoint %s from %s"),
+	0x4000ba:                                   describeText("install %s as the program of the type of %s"),
+	0x40030a:                                   describeText("make %s the DNS domain of the %s"),
+	0x4000ce:                                   describeUpgrade,
+	0x4000f2:                                   describeAccountAccess,
+	control.CreateObjects & control.Function:   describeJSON(describeCreation),
+	control.ChangeClone & control.Function:     describeJSON(describeClone),
+	control.ChangeTopology & control.Function: describeJSON(describeTopology),
+	control.AddDisk & control.Function:        describeJSON(describeDisk),
+	control.SetWitness & control.Function:     describeJSON(describeWitness),
 }
 
 func describeAs(format string) func(string, []byte) string {

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/api/topology"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -40,7 +41,7 @@ func TestActions(t *testing.T) {
 	node, err := s.Open(schema.ClassNode, "NODE1", LevelAll)
 	succeed(t, err)
 	maintain := func(o Object, mode uint32) error {
-		_, failed := s.Control(ControlRequest{Target: o, Code: uint32(ControlObject(o.Class))<<24 | ControlSetMaintenance, Input: registry.EncodeDWord(mode)})
+		_, failed := s.Control(ControlRequest{Target: o, Code: uint32(ControlObject(o.Class))<<24 | control.SetMaintenance, Input: registry.EncodeDWord(mode)})
 		return failed
 	}
 	threshold := oneProperty("FailoverThreshold", proplist.SyntaxDWord, registry.EncodeDWord(0))

@@ -15,19 +15,8 @@ import (
 	"clusd/clusdb/archive"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/control"
 	"clusd/opnums/win32"
-)
-
-// Control codes of the cluster for backups, which only clusd has. Numbers are little-endian. The
-// first three require LevelBackup, and the others LevelAll.
-const (
-	ControlBeginBackup = 0x072004c1 // makes an archive; returns its ID in 16 bytes and its size in 8
-	ControlReadBackup  = 0x072004c5 // takes the ID and an offset of 8 bytes; returns up to 1 MiB
-	ControlEndBackup   = 0x072004c9 // takes the ID and releases the archive
-
-	ControlListRecipients  = 0x072004cd // returns Recovery in JSON
-	ControlAddRecipient    = 0x076004d2 // takes a string
-	ControlRemoveRecipient = 0x076004d6 // takes a string
 )
 
 // Limits of the archives that clients fetch from one node.
@@ -62,10 +51,7 @@ func (s *Session) whoFor(call string) registry.Who {
 }
 
 // Recovery describes who can decrypt the cluster's key from an archive.
-type Recovery struct {
-	Recipients     []string `json:"recipients"`
-	KeyFingerprint string   `json:"key_fingerprint"`
-}
+type Recovery = control.Recovery
 
 // Recovery returns the recovery recipients. It requires LevelAll, because whoever knows a recipient
 // can make an archive that its identity accepts.
@@ -143,12 +129,12 @@ func backupControls(class schema.Class) []controlRow {
 		}
 	}
 	return []controlRow{
-		{code: ControlBeginBackup, run: none, then: beginBackup, backup: true, action: "back up"},
-		{code: ControlReadBackup, run: none, then: readBackup, backup: true},
-		{code: ControlEndBackup, run: none, then: endBackup, backup: true},
-		{code: ControlListRecipients, run: none, then: listRecipients, all: true, action: "list backup recipients"},
-		{code: ControlAddRecipient, run: none, then: withText((*Session).AddRecipient), action: "add backup recipient"},
-		{code: ControlRemoveRecipient, run: none, then: withText((*Session).RemoveRecipient), action: "remove backup recipient"},
+		{code: control.BeginBackup, run: none, then: beginBackup},
+		{code: control.ReadBackup, run: none, then: readBackup},
+		{code: control.EndBackup, run: none, then: endBackup},
+		{code: control.ListRecipients, run: none, then: listRecipients},
+		{code: control.AddRecipient, run: none, then: withText((*Session).AddRecipient)},
+		{code: control.RemoveRecipient, run: none, then: withText((*Session).RemoveRecipient)},
 	}
 }
 
@@ -218,7 +204,7 @@ func (d *downloads) release(id downloadID) {
 	delete(d.open, id)
 }
 
-// beginBackup implements ControlBeginBackup. It takes no input: a caller that could name a
+// beginBackup implements control.BeginBackup. It takes no input: a caller that could name a
 // recipient would get the cluster's key.
 func beginBackup(x *controlOp) ([]byte, error) {
 	const outputSize = downloadIDSize + 8
@@ -241,7 +227,7 @@ func beginBackup(x *controlOp) ([]byte, error) {
 	return binary.LittleEndian.AppendUint64(id[:], uint64(len(b.Data))), nil
 }
 
-// readBackup implements ControlReadBackup.
+// readBackup implements control.ReadBackup.
 func readBackup(x *controlOp) ([]byte, error) {
 	if len(x.in) != downloadIDSize+8 {
 		return nil, win32.ErrInvalidData
@@ -258,7 +244,7 @@ func readBackup(x *controlOp) ([]byte, error) {
 	return rest[:min(len(rest), maxChunk)], nil
 }
 
-// endBackup implements ControlEndBackup.
+// endBackup implements control.EndBackup.
 func endBackup(x *controlOp) ([]byte, error) {
 	if len(x.in) != downloadIDSize {
 		return nil, win32.ErrInvalidData

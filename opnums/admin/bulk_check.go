@@ -17,7 +17,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-// maxProblems limits the output of bulk.Check.
+// maxProblems limits the output of control.CheckObjects.
 const maxProblems = 100
 
 var bulkClasses = map[bulk.Class]schema.Class{
@@ -31,7 +31,7 @@ type checker struct {
 	problems []bulk.Problem
 }
 
-// checkInBulk implements bulk.Check.
+// checkInBulk implements control.CheckObjects.
 func checkInBulk(x *controlOp) ([]byte, error) {
 	var req bulk.CheckRequest
 	if !x.decodeJSON(&req) || len(req.Objects) > bulk.MaxObjects {

@@ -20,7 +20,7 @@ type newObject struct {
 	properties [2][]property.Assignment // by scope
 }
 
-// createInBulk implements bulk.Create. It validates in a view, because everything that an update
+// createInBulk implements control.CreateObjects. It validates in a view, because everything that an update
 // reads becomes a precondition.
 func createInBulk(x *controlOp) ([]byte, error) {
 	var req bulk.CreateRequest

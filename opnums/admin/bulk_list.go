@@ -14,7 +14,7 @@ import (
 // listingSoftLimitBytes is the size at which a listing takes no further group.
 const listingSoftLimitBytes = 1 << 20
 
-// listInBulk implements bulk.List.
+// listInBulk implements control.ListObjects.
 func listInBulk(x *controlOp) ([]byte, error) {
 	var req bulk.ListRequest
 	if !x.decodeJSON(&req) || len(req.Groups) > bulk.MaxObjects {

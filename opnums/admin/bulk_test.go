@@ -6,6 +6,7 @@ import (
 
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/win32"
 )
 
@@ -21,10 +22,10 @@ func TestBulkAccess(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	create := bulk.CreateRequest{Objects: []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: "G"}}}}
-	for _, code := range []uint32{bulk.List, bulk.Check, bulk.Create} {
+	for _, code := range []uint32{control.ListObjects, control.CheckObjects, control.CreateObjects} {
 		err := sendBulk(t, sessionOf(t, c, ordinaryUsers), code, create)
 		wantError(t, "no access", err, win32.ErrAccessDenied)
-		if err = sendBulk(t, sessionOf(t, c, backupOperators), code, create); code == bulk.Create {
+		if err = sendBulk(t, sessionOf(t, c, backupOperators), code, create); code == control.CreateObjects {
 			wantError(t, "read access", err, win32.ErrAccessDenied)
 		} else {
 			succeed(t, err)
@@ -38,7 +39,7 @@ func FuzzBulk(f *testing.F) {
 		`"checkpoints":[{"resource":"r","path":"/a"}],"startOrder":[{"class":"group set","name":"S","groups":["G"],"global":true}]}`))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		s := sessionOf(t, newCluster(t), administrators)
-		for _, code := range []uint32{bulk.List, bulk.Check, bulk.Create} {
+		for _, code := range []uint32{control.ListObjects, control.CheckObjects, control.CreateObjects} {
 			if out, err := s.Control(ControlRequest{Code: 0x07000000 | code, Input: in}); err == nil && !json.Valid(out) {
 				t.Errorf("%#x: invalid output %q", code, out)
 			}
@@ -52,7 +53,7 @@ func TestBulkCreateIsAtomic(t *testing.T) {
 	s := sessionOf(t, newCluster(t), administrators)
 	newGroup(t, s, "old")
 	for _, second := range []string{"OLD", "NEW"} {
-		err := sendBulk(t, s, bulk.Create, bulk.CreateRequest{Objects: []bulk.Object{
+		err := sendBulk(t, s, control.CreateObjects, bulk.CreateRequest{Objects: []bulk.Object{
 			{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: "new"}}, {Ref: bulk.Ref{Class: bulk.ClassGroup, Name: second}},
 		}})
 		wantError(t, second, err, win32.ErrObjectAlreadyExists)

@@ -8,8 +8,8 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/opnums/win32"
 )
 
@@ -151,7 +151,7 @@ func addCheckpoint(key string) controlRow {
 // checkpointObjection asks the resource's host why a path cannot be a checkpoint. The answer is
 // empty if it can, or if the check is deferred until the resource comes online.
 func checkpointObjection(x *controlOp) ([]byte, error) {
-	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, checkpoint.CheckCode, x.in)
+	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, control.ExplainCheckpoint, x.in)
 	if errors.Is(err, engine.ErrNoOwner) || code != 0 {
 		return registry.EncodeSZ(""), nil
 	}

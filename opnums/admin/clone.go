@@ -52,7 +52,7 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	return s.do(r)
 }
 
-// changeClone implements clones.ControlChange.
+// changeClone implements control.ChangeClone.
 func changeClone(x *controlOp) ([]byte, error) {
 	var change clones.Change
 	if !x.decodeJSON(&change) {

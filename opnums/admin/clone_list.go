@@ -27,7 +27,7 @@ func (s *Session) Clones() (list []clones.Clone, err error) {
 	return list, err
 }
 
-// listClones implements clones.ControlList.
+// listClones implements control.ListClones.
 func listClones(x *controlOp) ([]byte, error) {
 	list, err := x.describeClones(x.tx)
 	if err != nil {

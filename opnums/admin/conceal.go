@@ -216,7 +216,7 @@ func (s *Session) Concealed(o Object) (list []bulk.Concealed, err error) {
 	return list, err
 }
 
-// listConcealed implements bulk.ListConcealed.
+// listConcealed implements control.ListConcealed.
 func listConcealed(x *controlOp) ([]byte, error) {
 	var ref bulk.Ref
 	if !x.decodeJSON(&ref) || bulkClasses[ref.Class] == 0 {

@@ -10,13 +10,14 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
 // ControlModifies is the bit that marks a control code as modifying. Such a code requires LevelAll
 // ([MS-CMRP] 3.1.4).
-const ControlModifies = 0x00400000
+const ControlModifies = control.Modifies
 
 // ControlInfo describes a control code that the cluster implements itself.
 type ControlInfo struct {
@@ -38,8 +39,29 @@ func Controls(class schema.Class) map[uint32]ControlInfo {
 }
 
 func controlRows(class schema.Class) []controlRow {
-	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class),
+	rows := slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class),
 		witnessControls(class), fenceControls(class))
+	for i := range rows {
+		if r := &rows[i]; r.name == "" { // a code that only clusd has
+			own, _ := control.Find(r.code)
+			r.all = own.Access == control.All && r.code&ControlModifies == 0
+			r.backup, r.action = own.Access == control.Backup, own.Action
+			if own.Access == control.AllUnaudited {
+				r.run = requiringAll(r.run)
+			}
+		}
+	}
+	return rows
+}
+
+// requiringAll makes a code require LevelAll. Unlike controlRow.all, it audits only refusals.
+func requiringAll(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
+		if err := x.require(clusdb.StateReadOnly, LevelAll, x.target); err != nil {
+			return nil, err
+		}
+		return run(x)
+	}
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).
@@ -144,7 +166,7 @@ type controlOp struct {
 	*entry                  // the object; nil for the cluster
 	class      schema.Class // 0 for the cluster
 
-	planned *bulk.Object // set by bulk.Check; entry has no key if the object does not exist yet
+	planned *bulk.Object // set by control.CheckObjects; entry has no key if the object does not exist yet
 
 	warning error             // a status to return although the change succeeded
 	request *failover.Request // the request for the engine

@@ -13,9 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
-	"clusd/internal/api/bulk"
-	"clusd/internal/api/clones"
-	"clusd/internal/api/topology"
+	"clusd/internal/api/control"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -23,17 +21,17 @@ import (
 func clusterControls() []controlRow {
 	return []controlRow{
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
-		{code: ControlAsk, run: none, then: askEngine},
+		{code: control.Ask, run: none, then: askEngine},
 		explainType(),
 		validateCluster(),
-		{code: 0x07000000 | bulk.List, run: none, then: inTurn(listInBulk)},
-		{code: 0x07000000 | bulk.ListConcealed, run: listConcealed},
-		{code: 0x07000000 | bulk.Check, run: none, then: inTurn(checkInBulk)},
-		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},
-		{code: 0x07000000 | topology.ControlRead, run: none, then: inTurn(readTopology)},
-		{code: 0x07000000 | topology.ControlChange, run: none, then: changeTopology},
-		{code: 0x07000000 | clones.ControlList, run: none, then: inTurn(listClones)},
-		{code: 0x07000000 | clones.ControlChange, run: none, then: changeClone},
+		{code: control.ListObjects, run: none, then: inTurn(listInBulk)},
+		{code: control.ListConcealed, run: listConcealed},
+		{code: control.CheckObjects, run: none, then: inTurn(checkInBulk)},
+		{code: control.CreateObjects, run: none, then: createInBulk},
+		{code: control.ReadTopology, run: none, then: inTurn(readTopology)},
+		{code: control.ChangeTopology, run: none, then: changeTopology},
+		{code: control.ListClones, run: none, then: inTurn(listClones)},
+		{code: control.ChangeClone, run: none, then: changeClone},
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},

@@ -16,24 +16,6 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Control codes that only clusd has, in the range reserved for users ([MS-CMRP] 3.1.4.3). Codes for
-// resources and types set both user bits, because vendors of types use one or the other; see
-// isVendorCode.
-const (
-	ControlAsk             = 0x07200401 // cluster: takes an query.Question and returns an engine.Answer, in JSON
-	ControlSetLocked       = 0x01e00402 // resource: a DWORD turns locked mode on or off
-	ControlClearQuarantine = 0x04600402 // node: lets the node host groups again
-	ControlCancelDrain     = 0x04600406 // node: keeps its remaining groups and stays paused
-)
-
-// Control codes that only clusd has, for every class except group sets. Add ControlObject in the
-// top byte. The input is a property list as for SET_{COMMON,PRIVATE}_PROPERTIES. The output is the
-// reason why the list would be refused, or an empty string.
-const (
-	ControlExplainCommon  = 0x00a00409
-	ControlExplainPrivate = 0x00a0040d
-)
-
 // userCodeBit marks the control codes that the specification reserves for users.
 const userCodeBit = 0x00200000
 
@@ -313,7 +295,7 @@ func setMaintenance(x *controlOp, r *failover.Request) error {
 	return nil
 }
 
-// setLocked reads the input of ControlSetLocked.
+// setLocked reads the input of control.SetLocked.
 func setLocked(x *controlOp, r *failover.Request) error {
 	if len(x.in) != 4 {
 		return win32.ErrInvalidData
@@ -330,7 +312,7 @@ func (s *Session) question(q []byte) ([]byte, error) {
 	return s.engine.Ask(s.ctx, q)
 }
 
-// askEngine implements ControlAsk.
+// askEngine implements control.Ask.
 func askEngine(x *controlOp) ([]byte, error) {
 	answer, err := x.question(x.in)
 	if errors.Is(err, engine.ErrQuestion) {

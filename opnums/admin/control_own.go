@@ -8,8 +8,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -43,8 +43,8 @@ func ownControls(class schema.Class) []controlRow {
 			{code: 0x04000009, name: "NODE_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x04000029, name: "NODE_GET_NAME", run: name},
 			{code: 0x04000041, name: "NODE_GET_CLUSTER_SERVICE_ACCOUNT_NAME", run: stringOutput(func(*controlOp) (string, error) { return "LocalSystem", nil })},
-			request(failover.RequestClearQuarantine, nil).at(ControlClearQuarantine, ""),
-			request(failover.RequestCancelDrain, nil).at(ControlCancelDrain, ""),
+			request(failover.RequestClearQuarantine, nil).at(control.ClearQuarantine, ""),
+			request(failover.RequestCancelDrain, nil).at(control.CancelDrain, ""),
 		}
 	case schema.ClassNetwork:
 		return []controlRow{
@@ -88,7 +88,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(schema.KeyCryptoSync)},
 		addCheckpoint(schema.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // 32-bit and 64-bit share one registry
 		addCheckpoint(schema.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
-		{code: checkpoint.CheckCode, run: none, then: checkpointObjection, all: true},
+		{code: control.ExplainCheckpoint, run: none, then: checkpointObjection},
 		upgradeDLL(),
 		readOutput(),
 		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: stringOutput(networkName)},
@@ -100,7 +100,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		{code: 0x07002125, name: "RESOURCE_NETNAME_CHECK_AD_STATE", run: directoryState},
 		{code: 0x01000185, name: "RESOURCE_NETNAME_RESET_VCO", run: refuse(win32.ErrInvalidFunction), all: true}, // network names have no computer accounts
 		request(failover.RequestSetMaintenance, setMaintenance).at(0x014001e6, "RESOURCE_SET_MAINTENANCE_MODE"),
-		request(failover.RequestSetLocked, setLocked).at(ControlSetLocked, ""),
+		request(failover.RequestSetLocked, setLocked).at(control.SetLocked, ""),
 		// Only Windows Server 2008 R2 has these codes for migration. Vendors that number their
 		// codes from 1 use the same values.
 		handledByType(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),

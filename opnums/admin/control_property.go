@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/internal/api/names"
 	"clusd/internal/cluster/secrets"
 	"clusd/opnums/property"
@@ -174,8 +175,8 @@ func commonControls(class schema.Class) []controlRow {
 			{code: controlSetPrivate, name: "SET_PRIVATE_PROPERTIES", run: setProperties(property.Private)},
 			{code: 0x00000089, name: "VALIDATE_PRIVATE_PROPERTIES", run: validateProperties(property.Private)},
 			{code: 0x0000008d, name: "GET_PRIVATE_PROPERTY_FMTS", run: propertyLists(property.Private, property.Formats)},
-			{code: ControlExplainCommon, run: explain(property.Common)},
-			{code: ControlExplainPrivate, run: explain(property.Private)},
+			{code: control.ExplainCommon, run: explain(property.Common)},
+			{code: control.ExplainPrivate, run: explain(property.Private)},
 		}...)
 	}
 	var kept []controlRow
@@ -339,7 +340,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 			err = x.checkRepeatRetry(a.Data)
 		case x.class == schema.ClassResourceType && a.Name == schema.ValName:
 			err = checkDisplayName(names.Decode(a.Data))
-		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal && x.planned == nil: // bulk.Check validates the whole start order
+		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal && x.planned == nil: // control.CheckObjects validates the whole start order
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == schema.ClassNetwork && a.Name == schema.ValRole && a.Data != nil:
 			err = x.checkClientRole(uint32(property.Number(a.Data)))
@@ -392,7 +393,7 @@ func (x *controlOp) applyClusterName(list []property.Assignment) error {
 
 // validateWithType asks the resource's type to validate the private properties as they would be
 // after the change. The client gets ERROR_INVALID_PARAMETER. The explanation goes to the log, and
-// to a client that uses ControlExplainPrivate.
+// to a client that uses control.ExplainPrivate.
 func (x *controlOp) validateWithType(p *property.Object, list []property.Assignment) error {
 	key, err := p.Parameters()
 	if err != nil && p.Key != 0 { // a planned resource has no key
@@ -425,7 +426,7 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 	return nil
 }
 
-// explain implements ControlExplainCommon and ControlExplainPrivate.
+// explain implements control.ExplainCommon and control.ExplainPrivate.
 func explain(s property.Scope) func(*controlOp) ([]byte, error) {
 	return stringOutput(func(x *controlOp) (string, error) {
 		_, _, err := x.checked(s)

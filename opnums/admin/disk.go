@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/opnums/win32"
 )
@@ -85,7 +86,7 @@ func (s *Session) scanDisks(ctx context.Context, n NodeStatus, in []byte) disks.
 		r.Problem = "is down, and may be using it"
 		return r
 	}
-	out, status, err := s.engine.Control(ctx, n.ID, "", TypePhysicalDisk, disks.ControlScan, in)
+	out, status, err := s.engine.Control(ctx, n.ID, "", TypePhysicalDisk, control.ScanDisks, in)
 	switch {
 	case err != nil:
 		r.Problem = "has not listed its disks: " + err.Error()

@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -238,7 +239,7 @@ func diskControls(class schema.Class) []controlRow {
 	}
 	switch class { //nolint:exhaustive // the other classes have no such codes
 	case 0:
-		return []controlRow{{code: disks.ControlList, run: none, then: listDisks}, {code: disks.ControlAdd, run: none, then: addDisk}}
+		return []controlRow{{code: control.ListDisks, run: none, then: listDisks}, {code: control.AddDisk, run: none, then: addDisk}}
 	case schema.ClassResourceType:
 		return []controlRow{
 			ofDisks(0x02000195, "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", availableDisks(false)),
@@ -297,7 +298,7 @@ func isClusterable(x *controlOp) ([]byte, error) {
 	return nil, err
 }
 
-// listDisks implements disks.ControlList.
+// listDisks implements control.ListDisks.
 func listDisks(x *controlOp) ([]byte, error) {
 	list, err := x.surveyDisks()
 	if err != nil {
@@ -306,7 +307,7 @@ func listDisks(x *controlOp) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// addDisk implements disks.ControlAdd. A refusal is part of the output, because a status could not
+// addDisk implements control.AddDisk. A refusal is part of the output, because a status could not
 // name the cause.
 func addDisk(x *controlOp) ([]byte, error) {
 	var req disks.AddRequest

@@ -6,6 +6,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/control"
 	"clusd/internal/api/fence"
 	"clusd/internal/cluster/fencing"
 	"clusd/opnums/property"
@@ -18,14 +19,13 @@ func fenceControls(class schema.Class) []controlRow {
 	if class != schema.ClassNode {
 		return nil
 	}
-	object := uint32(ControlObject(class)) << 24
 	return []controlRow{
-		{code: object | fence.ControlFence, action: "fence a node", run: requestFence},
-		{code: object | fence.ControlRead, run: readFence},
+		{code: control.Fence, run: requestFence},
+		{code: control.ReadFence, run: readFence},
 	}
 }
 
-// requestFence implements fence.ControlFence.
+// requestFence implements control.Fence.
 func requestFence(x *controlOp) ([]byte, error) {
 	n, err := x.node(x.tx, x.target)
 	votes, errVotes := x.db.Quorum()
@@ -48,7 +48,7 @@ func requestFence(x *controlOp) ([]byte, error) {
 	return json.Marshal(fence.Status{Refusal: refusal, Running: refusal == ""})
 }
 
-// readFence implements fence.ControlRead.
+// readFence implements control.ReadFence.
 func readFence(x *controlOp) ([]byte, error) {
 	n, err := x.node(x.tx, x.target)
 	if err != nil {

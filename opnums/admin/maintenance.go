@@ -10,36 +10,19 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/control"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
 
-// Control codes for maintenance mode, which only clusd has. Unlike RESOURCE_SET_MAINTENANCE_MODE,
-// they apply to resources of every type.
-const (
-	// ControlSetMaintenance turns the mode of a resource, a group or the cluster on or off. Add
-	// ControlObject in the top byte. The input is a DWORD.
-	ControlSetMaintenance = 0x00e0040a
-	// ControlListMaintenance asks the cluster which objects were put into the mode. The output is a
-	// maintenanceList in JSON.
-	ControlListMaintenance = 0x0720040d
-)
-
-// maintenanceList names the objects that were put into maintenance mode, in sorted order.
-type maintenanceList struct {
-	Cluster   bool     `json:"cluster"`
-	Groups    []string `json:"groups"`
-	Resources []string `json:"resources"`
-}
-
 // maintenanceControls returns the maintenance codes of a class. Class 0 is the cluster.
 func maintenanceControls(class schema.Class) []controlRow {
 	set := func(kind failover.RequestKind) controlRow {
-		return request(kind, readMaintenanceMode).at(uint32(ControlObject(class))<<24|ControlSetMaintenance, "")
+		return request(kind, readMaintenanceMode).at(uint32(ControlObject(class))<<24|control.SetMaintenance, "")
 	}
 	switch class { //nolint:exhaustive // other classes have no maintenance mode
 	case 0:
-		return []controlRow{set(failover.RequestClusterMaintenance), {code: ControlListMaintenance, run: listMaintenance}}
+		return []controlRow{set(failover.RequestClusterMaintenance), {code: control.ListMaintenance, run: listMaintenance}}
 	case schema.ClassGroup:
 		return []controlRow{set(failover.RequestGroupMaintenance)}
 	case schema.ClassResource:
@@ -48,7 +31,7 @@ func maintenanceControls(class schema.Class) []controlRow {
 	return nil
 }
 
-// readMaintenanceMode reads the input of ControlSetMaintenance.
+// readMaintenanceMode reads the input of control.SetMaintenance.
 func readMaintenanceMode(x *controlOp, r *failover.Request) error {
 	if len(x.in) != 4 {
 		return win32.ErrInvalidData
@@ -76,9 +59,9 @@ func (x *controlOp) requireUpgraded(feature string) error {
 	return nil
 }
 
-// listMaintenance implements ControlListMaintenance.
+// listMaintenance implements control.ListMaintenance.
 func listMaintenance(x *controlOp) ([]byte, error) {
-	var list maintenanceList
+	var list control.Maintenance
 	var errs [3]error
 	list.Cluster, errs[0] = inMaintenance(x.tx, registry.Root)
 	list.Groups, errs[1] = x.namesInMaintenance(schema.ClassGroup)

@@ -70,7 +70,7 @@ func (s *Session) ChangeTopology(change topology.Change) error {
 	})
 }
 
-// readTopology implements topology.ControlRead.
+// readTopology implements control.ReadTopology.
 func readTopology(x *controlOp) ([]byte, error) {
 	c, err := x.topology(x.tx)
 	if err != nil {
@@ -79,7 +79,7 @@ func readTopology(x *controlOp) ([]byte, error) {
 	return json.Marshal(c)
 }
 
-// changeTopology implements topology.ControlChange.
+// changeTopology implements control.ChangeTopology.
 func changeTopology(x *controlOp) ([]byte, error) {
 	var change topology.Change
 	if len(x.in) > topology.MaxBytes || !x.decodeJSON(&change) {

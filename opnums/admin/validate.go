@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/report"
 	"clusd/opnums/win32"
 )
@@ -27,9 +28,9 @@ func (s *Session) Validate() (*report.Report, error) {
 	return v.ValidateCluster(s.ctx)
 }
 
-// validateCluster implements report.Control.
+// validateCluster implements control.Validate.
 func validateCluster() controlRow {
-	return controlRow{code: 0x07000000 | report.Control, all: true, action: "validate the cluster", run: none, then: func(x *controlOp) ([]byte, error) {
+	return controlRow{code: control.Validate, run: none, then: func(x *controlOp) ([]byte, error) {
 		r, err := x.Validate()
 		if err != nil {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/control"
 	"clusd/internal/api/location"
 	"clusd/internal/api/quorumsetup"
 	"clusd/internal/api/timing"
@@ -350,12 +351,12 @@ func (s *Session) await(holds func() bool) bool {
 
 func clusterWitnessControls() []controlRow {
 	return []controlRow{
-		{code: quorumsetup.ControlState, run: none, then: witnessState},
-		{code: quorumsetup.ControlSet, run: none, then: setWitness, action: "set witness"},
+		{code: control.ReadWitness, run: none, then: witnessState},
+		{code: control.SetWitness, run: none, then: setWitness},
 	}
 }
 
-// witnessState implements quorumsetup.ControlState.
+// witnessState implements control.ReadWitness.
 func witnessState(x *controlOp) ([]byte, error) {
 	w := x.db.WitnessStatus()
 	return json.Marshal(quorumsetup.State{
@@ -363,7 +364,7 @@ func witnessState(x *controlOp) ([]byte, error) {
 	})
 }
 
-// setWitness implements quorumsetup.ControlSet.
+// setWitness implements control.SetWitness.
 func setWitness(x *controlOp) ([]byte, error) {
 	var req quorumsetup.Request
 	if !x.decodeJSON(&req) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusd/failover/query"
+	"clusd/internal/api/control"
 )
 
 // The types of a question are shared with the server.
@@ -97,16 +98,12 @@ func (f Failure) String() string {
 }
 
 // Remarks are facts about nodes that their states do not show.
-type Remarks struct {
-	Problems []string `json:"problems"`
-	Notes    []string `json:"notes"`             // harmless unless something else fails
-	Program  string   `json:"program,omitempty"` // the version of clusd on the node that answered
-}
+type Remarks = control.Remarks
 
 // Remarks returns the server's remarks. It returns none if the server does not support the
 // question.
 func (c *Client) Remarks() (r Remarks, err error) {
-	err = c.question(&Question{Kind: "remarks"}, &r)
+	err = c.question(&Question{Kind: control.AskRemarks}, &r)
 	if s, ok := statusOf(err); ok && (s == invalidFunction || s == invalidParameter) {
 		err = nil
 	}
@@ -166,17 +163,16 @@ func (c *Client) History(group string, limit int) ([]HistoryEntry, error) {
 	var answer struct {
 		History []HistoryEntry `json:"history"`
 	}
-	err := c.question(&Question{Kind: "history", Group: group, Limit: limit}, &answer)
+	err := c.question(&Question{Kind: control.AskHistory, Group: group, Limit: limit}, &answer)
 	return answer.History, err
 }
 
 func (c *Client) question(q, answer any) error {
-	const ask = 0x200401
 	in, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	b, err := c.Cluster().Control(ask, in)
+	b, err := c.Cluster().Control(control.Ask, in)
 	if err == invalidFunction || err == nil && len(b) == 0 { //nolint:errorlint // as Control returns it
 		return fmt.Errorf("this server does not answer such questions, only clusd does: %w", invalidFunction)
 	}
@@ -200,5 +196,5 @@ type NodeLog struct {
 // that the node has kept.
 func (c *Client) Log(minutes float64) (*NodeLog, error) {
 	l := &NodeLog{}
-	return l, c.question(map[string]any{"kind": "log", "minutes": minutes}, l)
+	return l, c.question(control.LogQuestion{Kind: control.AskLog, Minutes: minutes}, l)
 }

@@ -7,18 +7,9 @@ import (
 	"fmt"
 	"io"
 
+	"clusd/internal/api/control"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
-)
-
-// The cluster's control codes for backups.
-const (
-	beginBackup     = 0x2004c1
-	readBackup      = 0x2004c5
-	endBackup       = 0x2004c9
-	listRecipients  = 0x2004cd
-	addRecipient    = 0x6004d2
-	removeRecipient = 0x6004d6
 )
 
 // Backup has the connected node make an archive of the cluster database, and copies it to w. It
@@ -29,7 +20,7 @@ const (
 // with an empty w each time, because another node makes another archive.
 func (c *Client) Backup(w io.Writer, progress func(done, total int64)) error {
 	const idSize, maxChunk, maxSize = 16, 1 << 20, 1 << 30
-	begun, err := c.backupControl(beginBackup, nil)
+	begun, err := c.backupControl(control.BeginBackup, nil)
 	if err != nil {
 		return explainBackup(err)
 	}
@@ -39,7 +30,7 @@ func (c *Client) Backup(w io.Writer, progress func(done, total int64)) error {
 	id, total := begun[:idSize:idSize], int64(binary.LittleEndian.Uint64(begun[idSize:]))
 	defer func() {
 		if !Lost(err) {
-			_, _ = c.backupControl(endBackup, id) // otherwise the server releases the archive after a minute
+			_, _ = c.backupControl(control.EndBackup, id) // otherwise the server releases the archive after a minute
 		}
 	}()
 	for done := int64(0); ; {
@@ -50,7 +41,7 @@ func (c *Client) Backup(w io.Writer, progress func(done, total int64)) error {
 			return nil
 		}
 		var chunk []byte
-		if chunk, err = c.Cluster().ControlSized(readBackup, binary.LittleEndian.AppendUint64(id, uint64(done)), maxChunk); err != nil {
+		if chunk, err = c.Cluster().ControlSized(control.ReadBackup, binary.LittleEndian.AppendUint64(id, uint64(done)), maxChunk); err != nil {
 			return explainBackup(err)
 		}
 		if done += int64(len(chunk)); len(chunk) == 0 || done > total {
@@ -88,14 +79,11 @@ func (c *Client) backupControl(code uint32, in []byte) ([]byte, error) {
 }
 
 // Recovery describes who can decrypt the cluster's key from a backup.
-type Recovery struct {
-	Recipients     []string `json:"recipients"`      // age public keys
-	KeyFingerprint string   `json:"key_fingerprint"` // as in the manifest of a backup
-}
+type Recovery = control.Recovery
 
 // Recovery returns the cluster's recovery recipients. It requires full access.
 func (c *Client) Recovery() (r Recovery, err error) {
-	out, err := c.backupControl(listRecipients, nil)
+	out, err := c.backupControl(control.ListRecipients, nil)
 	if err != nil {
 		return r, err
 	}
@@ -108,12 +96,12 @@ func (c *Client) Recovery() (r Recovery, err error) {
 // AddRecipient makes later backups hold the cluster's key, encrypted to an age public key. It
 // requires full access. Exists reports that the cluster already has the recipient.
 func (c *Client) AddRecipient(recipient string) error {
-	_, err := c.backupControl(addRecipient, proplist.AppendText(nil, recipient))
+	_, err := c.backupControl(control.AddRecipient, proplist.AppendText(nil, recipient))
 	return err
 }
 
 // RemoveRecipient undoes AddRecipient. Gone reports that the cluster has no such recipient.
 func (c *Client) RemoveRecipient(recipient string) error {
-	_, err := c.backupControl(removeRecipient, proplist.AppendText(nil, recipient))
+	_, err := c.backupControl(control.RemoveRecipient, proplist.AppendText(nil, recipient))
 	return err
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 
+	"clusd/internal/api/control"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -26,7 +27,7 @@ func (o *Object) AddCheckpoint(function uint32, path string) error {
 		return reword(err, Status(win32.ErrAlreadyExists), "the path is or overlaps a checkpoint of this or another resource (ERROR_ALREADY_EXISTS, 183)")
 	}
 	if err != nil {
-		return o.explain(explainPath, proplist.AppendText(nil, path), err)
+		return o.explain(control.ExplainCheckpoint, proplist.AppendText(nil, path), err)
 	}
 	return nil
 }
@@ -34,7 +35,7 @@ func (o *Object) AddCheckpoint(function uint32, path string) error {
 // CheckpointObjection asks the resource's node why a path cannot be a checkpoint. It returns "" if
 // the path can be one, or if the server cannot tell.
 func (o *Object) CheckpointObjection(path string) (string, error) {
-	b, err := o.Control(explainPath, proplist.AppendText(nil, path))
+	b, err := o.Control(control.ExplainCheckpoint, proplist.AppendText(nil, path))
 	if s, ok := statusOf(err); ok && (s == invalidFunction || s == accessDenied) {
 		return "", nil
 	}

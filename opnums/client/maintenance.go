@@ -6,27 +6,18 @@ import (
 	"errors"
 	"fmt"
 
+	"clusd/internal/api/control"
 	"clusd/opnums/win32"
-)
-
-// Control codes that only clusd has, without the byte that names the class.
-const (
-	controlSetMaintenance  = 0xe0040a
-	controlListMaintenance = 0x20040d
 )
 
 // Maintenance names the objects that were put into maintenance mode, in sorted order. It does not
 // list those that only have the mode from their group or the cluster.
-type Maintenance struct {
-	Cluster   bool     `json:"cluster"`
-	Groups    []string `json:"groups"`
-	Resources []string `json:"resources"`
-}
+type Maintenance = control.Maintenance
 
 // InMaintenance returns the objects that are in maintenance mode. It returns none if the server
 // does not support the question.
 func (c *Client) InMaintenance() (m Maintenance, err error) {
-	out, err := c.Cluster().Control(controlListMaintenance, nil)
+	out, err := c.Cluster().Control(control.ListMaintenance, nil)
 	if errors.Is(err, invalidFunction) {
 		return m, nil
 	}
@@ -43,7 +34,7 @@ func (c *Client) InMaintenance() (m Maintenance, err error) {
 // that mode the cluster checks, restarts and moves nothing by itself. If the cluster does not
 // support it, a disk gets the mode of Object.Maintenance instead.
 func (o *Object) SetMaintenance(on bool) error {
-	_, err := o.Control(controlSetMaintenance, encodeMode(on))
+	_, err := o.Control(control.SetMaintenance, encodeMode(on))
 	if !errors.Is(err, invalidFunction) && !errors.Is(err, win32.ErrClusterUpgradeIncompatible) {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/output"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -28,7 +29,6 @@ type (
 func (o *Object) Output(node *Object, q OutputQuery) (page OutputPage, err error) {
 	const (
 		nodeResourceControl = 72
-		readOutput          = 0x01a00481
 		maxPage             = 1 << 20 // bytes
 	)
 	in, err := json.Marshal(q)
@@ -36,7 +36,7 @@ func (o *Object) Output(node *Object, q OutputQuery) (page OutputPage, err error
 		return page, err
 	}
 	out, err := call[wire.ControlResult](o.c, nodeResourceControl, &wire.NodeResourceControlIn{
-		Resource: wire.HRes(o.h), Node: wire.HNode(node.h), ControlCode: readOutput,
+		Resource: wire.HRes(o.h), Node: wire.HNode(node.h), ControlCode: control.ReadOutput,
 		InBuffer: in, InBufferSize: uint32(len(in)), OutBufferSize: maxPage,
 	})
 	if err == invalidFunction { //nolint:errorlint // as call returns it
@@ -54,11 +54,10 @@ func (o *Object) Output(node *Object, q OutputQuery) (page OutputPage, err error
 // ExplainType adds the cause to an error that says that a resource type does not exist, if the
 // connected node has a file for the type but cannot use it. It returns other errors unchanged.
 func (c *Client) ExplainType(name string, err error) error {
-	const explainType = 0x200485
 	if s, ok := statusOf(err); !ok || !s.Is(win32.ErrClusterResourceTypeNotFound) {
 		return err
 	}
-	b, failed := c.Cluster().Control(explainType, proplist.AppendText(nil, name))
+	b, failed := c.Cluster().Control(control.ExplainType, proplist.AppendText(nil, name))
 	if why := strings.TrimSpace(text(b)); failed == nil && why != "" {
 		return fmt.Errorf("%s: %w", why, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"clusd/internal/api/control"
 	"clusd/opnums/proplist"
 )
 
@@ -41,11 +42,6 @@ const (
 	// of resource types
 	resourceCommonFormats = 0x69
 	resourcePrivFormats   = 0x91
-
-	// clusd extensions that explain why the input is invalid
-	explainCommon  = 0xa00409
-	explainPrivate = 0xa0040d
-	explainPath    = 0xa00411
 )
 
 var lists = []struct {
@@ -126,7 +122,7 @@ func (o *Object) SetProperties(props []Property) error {
 	for _, half := range []struct {
 		private           bool
 		function, explain uint32
-	}{{true, checkPrivate, explainPrivate}, {false, setCommon, explainCommon}, {true, setPrivate, explainPrivate}} {
+	}{{true, checkPrivate, control.ExplainPrivate}, {false, setCommon, control.ExplainCommon}, {true, setPrivate, control.ExplainPrivate}} {
 		var list []proplist.Property
 		for _, p := range props {
 			if p.Private == half.private {

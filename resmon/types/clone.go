@@ -3,6 +3,8 @@ package types
 import (
 	"context"
 	"errors"
+
+	"clusd/internal/api/control"
 )
 
 // This file is the contract for clones between the failover engine and the resource types. See
@@ -30,7 +32,7 @@ type Clone struct {
 // ControlNotify is the control code that delivers a Notice, as JSON, to an online instance. The
 // instance returns when it has handled the notice. Its status is only logged. Clients cannot send
 // this code.
-const ControlNotify = 0x01e00432
+const ControlNotify = control.Notify
 
 // Notice describes an operation on some instances of a clone. In a clone with notifications, it is
 // also the Env.Input of Online and Offline for instances and roles, with an empty When. Other

@@ -5,13 +5,6 @@ package bulk
 
 import "clusd/opnums/proplist"
 
-// The control codes, without the top byte that names the class.
-const (
-	List   = 0x200415 // takes a ListRequest and returns a Listing
-	Check  = 0x200419 // takes a CheckRequest and returns a list of Problem
-	Create = 0x60041e // takes a CreateRequest and returns the number of objects
-)
-
 // MaxObjects limits ListRequest.Groups, CheckRequest.Objects and CreateRequest.Objects.
 const MaxObjects = 500
 

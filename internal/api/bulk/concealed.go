@@ -1,9 +1,5 @@
 package bulk
 
-// ListConcealed is a control code like List. It takes a Ref, returns a list of Concealed, and needs
-// read access.
-const ListConcealed = 0x200701
-
 // KeySecrets is the sub-key of a resource, or of a clone's template, that names its secrets. Each
 // has a QWORD value with its revision.
 const KeySecrets = "Secrets"

@@ -9,13 +9,6 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Cluster control codes that only clusd has, without the top byte that names the class. Input and
-// output are JSON.
-const (
-	ControlList   = 0x200451 // returns a list of Clone
-	ControlChange = 0x600456 // takes a Change; with DryRun it returns an Error, whose Status may be 0
-)
-
 // Clone is the configuration and the state of a clone. It refers to other objects by name.
 type Clone struct {
 	Name        string           `json:"name"`

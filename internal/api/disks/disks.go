@@ -10,18 +10,7 @@ import (
 	"strings"
 )
 
-// Control codes that only clusd has. Their input and output are JSON.
-const (
-	// ControlScan makes the type Physical Disk inspect one node's disks. It takes a ScanRequest
-	// and returns a list of Seen. Only nodes send it.
-	ControlScan = 0x02000501
-	// ControlList is a code of the cluster that returns a list of Disk.
-	ControlList = 0x07200505
-	// ControlAdd is a code of the cluster that takes an AddRequest and returns an AddResult.
-	ControlAdd = 0x0760050a
-)
-
-// ScanRequest is the input of ControlScan.
+// ScanRequest is the input of control.ScanDisks.
 type ScanRequest struct {
 	// Named maps the device names that occur in properties, such as UUID=..., to a resource's name.
 	Named map[string]string `json:"named"`
@@ -86,7 +75,7 @@ type AddRequest struct {
 	MountPoint string `json:"mount_point,omitempty"` // default Volume.Path
 }
 
-// AddResult is the output of ControlAdd.
+// AddResult is the output of control.AddDisk.
 type AddResult struct {
 	Resource string `json:"resource,omitempty"`
 	Refusal  string `json:"refusal,omitempty"` // why nothing was added

@@ -8,14 +8,6 @@ import (
 	"clusd/internal/api/location"
 )
 
-// Control codes of the cluster that only clusd has.
-const (
-	// ControlState returns a State.
-	ControlState = 0x07200521
-	// ControlSet takes a Request and returns a Result.
-	ControlSet = 0x07600526
-)
-
 // Request makes a store the witness, or removes the witness.
 type Request struct {
 	Type         string            `json:"type,omitempty"`       // of the resource

@@ -7,10 +7,6 @@ import (
 	"time"
 )
 
-// Control is the function number of the cluster control code that runs a validation. It has no
-// input, and returns a Report in JSON.
-const Control = 0x200581
-
 // Status is the outcome of a finding, a check or a whole report.
 type Status string
 

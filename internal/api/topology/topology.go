@@ -13,12 +13,6 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Control codes of the cluster, without the object byte. Only clusd has them.
-const (
-	ControlRead   = 0x200541 // returns a Config in JSON
-	ControlChange = 0x600546 // takes a Change in JSON
-)
-
 // Limits of a configuration and of a change.
 const (
 	MaxRules      = 512

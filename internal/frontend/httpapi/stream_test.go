@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/admin"
 )
@@ -142,7 +143,7 @@ func BenchmarkThousandGroups(b *testing.B) {
 		}
 		in, err := json.Marshal(r)
 		f.ok(err)
-		_, err = f.admin.Control(admin.ControlRequest{Code: 0x07000000 | bulk.Create, Input: in})
+		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects, Input: in})
 		f.ok(err)
 	}
 	u, n := f.browser("admin"), 0

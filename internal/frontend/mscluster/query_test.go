@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
@@ -281,7 +282,7 @@ func BenchmarkQuery(b *testing.B) {
 		}
 		in, err := json.Marshal(bulk.CreateRequest{Objects: objects})
 		f.ok(err)
-		_, err = f.admin.Control(admin.ControlRequest{Code: 0x07000000 | bulk.Create, Input: in})
+		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects, Input: in})
 		f.ok(err)
 	}
 	b.Run("ClusAPI", func(b *testing.B) {

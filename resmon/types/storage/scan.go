@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
 	"clusd/resmon/types"
@@ -34,10 +35,10 @@ type scanningDiskType struct {
 	probes *singleflight.Group // by device, so that a dead disk blocks only one probe
 }
 
-// TypeControl implements disks.ControlScan. It opens devices only for reading.
+// TypeControl implements control.ScanDisks. It opens devices only for reading.
 func (t scanningDiskType) TypeControl(ctx context.Context, code uint32, in []byte) ([]byte, uint32) {
 	var req disks.ScanRequest
-	if code != disks.ControlScan {
+	if code != control.ScanDisks {
 		return nil, statusBadFunction
 	}
 	if json.Unmarshal(in, &req) != nil {

@@ -7,6 +7,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/client"
 )
 
@@ -42,7 +43,7 @@ func (a *Applier) createInBatches(ctx context.Context, steps []Step, p *progress
 		}
 		uncertain := false // a response was lost, so the server may have created the objects
 		err := a.Connect(ctx, worker, func(c *client.Client) error {
-			failed := callBulk(c, bulk.Create, request, new(int))
+			failed := callBulk(c, control.CreateObjects, request, new(int))
 			uncertain = uncertain || client.Unready(failed)
 			return failed
 		})

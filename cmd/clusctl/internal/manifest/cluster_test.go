@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -244,9 +245,9 @@ func TestBulkRefusesBadInput(t *testing.T) {
 		group, resource := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: "G"}}, bulk.Ref{Class: bulk.ClassResource, Name: "r"}
 		invalid := bulk.Object{Ref: resource, Group: "G", Type: "Generic Service", Properties: []bulk.Property{{Name: "Colour", Syntax: proplist.SyntaxDWord}}}
 		for code, requests := range map[uint32][]any{
-			bulk.List:   {"text", bulk.ListRequest{Groups: make([]string, bulk.MaxObjects+1)}},
-			bulk.Create: {"text", bulk.CreateRequest{Objects: []bulk.Object{{Ref: resource}}}, bulk.CreateRequest{Objects: []bulk.Object{group, invalid}}},
-			bulk.Check:  {"text", bulk.CheckRequest{Objects: make([]bulk.Object, 1)}, bulk.CheckRequest{StartOrder: make([]bulk.Order, 1)}},
+			control.ListObjects:   {"text", bulk.ListRequest{Groups: make([]string, bulk.MaxObjects+1)}},
+			control.CreateObjects: {"text", bulk.CreateRequest{Objects: []bulk.Object{{Ref: resource}}}, bulk.CreateRequest{Objects: []bulk.Object{group, invalid}}},
+			control.CheckObjects:  {"text", bulk.CheckRequest{Objects: make([]bulk.Object, 1)}, bulk.CheckRequest{StartOrder: make([]bulk.Order, 1)}},
 		} {
 			for _, request := range requests {
 				if err := callBulk(c, code, request, new(any)); !errors.Is(err, win32.ErrInvalidParameter) {

@@ -11,6 +11,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/msrpc"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -39,7 +40,7 @@ func callBulk(c *client.Client, code uint32, request, out any) error {
 	return nil
 }
 
-// readGroups describes the named groups, in the same order. A server without bulk.List needs about
+// readGroups describes the named groups, in the same order. A server without control.ListObjects needs about
 // 20 calls for each object.
 func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 	groups := make([]bulk.Group, 0, len(names))
@@ -47,7 +48,7 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 		rest := names[len(groups):]
 		request := bulk.ListRequest{Groups: rest[:min(len(rest), bulk.MaxObjects)]}
 		var page bulk.Listing
-		switch err := callBulk(c, bulk.List, request, &page); {
+		switch err := callBulk(c, control.ListObjects, request, &page); {
 		case client.Gone(err):
 			return nil, cmp.Or(ops.CheckExist(c, client.Groups, request.Groups), err) // the first error names the group
 		case errors.Is(err, errNoBulk):
@@ -74,7 +75,7 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 // readSets describes all group sets, sorted by name.
 func readSets(c *client.Client) ([]bulk.Set, error) {
 	var all bulk.Listing
-	err := callBulk(c, bulk.List, bulk.ListRequest{Sets: true}, &all)
+	err := callBulk(c, control.ListObjects, bulk.ListRequest{Sets: true}, &all)
 	if errors.Is(err, errNoBulk) {
 		err = c.Each(client.GroupSets, func(o *client.Object) error {
 			var r reads

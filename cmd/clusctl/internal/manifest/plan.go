@@ -10,6 +10,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -113,7 +114,7 @@ func (p *planner) askServer() {
 	releases := map[bulk.Ref]bool{}
 	for i := 0; i < len(requests) && p.failure.err == nil; i++ {
 		var found []bulk.Problem
-		err := callBulk(p.c, bulk.Check, requests[i], &found)
+		err := callBulk(p.c, control.CheckObjects, requests[i], &found)
 		if errors.Is(err, errNoBulk) {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -32,7 +33,7 @@ func controlClones(c *client.Client, code uint32, in []byte, out any) error {
 
 // Clones describes all clones.
 func Clones(c *client.Client) (list []clones.Clone, err error) {
-	err = controlClones(c, clones.ControlList, nil, &list)
+	err = controlClones(c, control.ListClones, nil, &list)
 	return list, err
 }
 
@@ -53,7 +54,7 @@ func CheckClone(c *client.Client, change clones.Change) error {
 		return err
 	}
 	refusal := &clones.Error{}
-	switch err = controlClones(c, clones.ControlChange, in, refusal); {
+	switch err = controlClones(c, control.ChangeClone, in, refusal); {
 	case err != nil || refusal.Status == 0:
 		return err
 	case client.Status(refusal.Status).NotFound():
@@ -78,7 +79,7 @@ func CloneChanger(change clones.Change) func(c *client.Client) error {
 		}
 		in, err := json.Marshal(change)
 		if err == nil {
-			_, err = c.Cluster().Control(clones.ControlChange, in)
+			_, err = c.Cluster().Control(control.ChangeClone, in)
 			lost = lost || client.Lost(err)
 		}
 		return err

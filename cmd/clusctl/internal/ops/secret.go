@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -40,7 +41,7 @@ func Concealed(c *client.Client, resource string) (list []bulk.Concealed, err er
 	if err != nil {
 		return nil, err
 	}
-	out, err := c.Cluster().Control(bulk.ListConcealed, in)
+	out, err := c.Cluster().Control(control.ListConcealed, in)
 	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && len(out) == 0 {
 		return nil, nil
 	}

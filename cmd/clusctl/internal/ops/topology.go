@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/control"
 	"clusd/internal/api/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -20,7 +21,7 @@ var ErrNoTopology = errors.New("the server does not offer affinity rules and fau
 // Topology returns the affinity rules and fault domains.
 func Topology(c *client.Client) (*topology.Config, error) {
 	const bufferSize = 64 << 10
-	data, err := c.Cluster().ControlSized(topology.ControlRead, nil, bufferSize)
+	data, err := c.Cluster().ControlSized(control.ReadTopology, nil, bufferSize)
 	switch {
 	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(data) == 0:
 		return nil, ErrNoTopology
@@ -38,7 +39,7 @@ func Topology(c *client.Client) (*topology.Config, error) {
 func ChangeTopology(c *client.Client, change *topology.Change) error {
 	in, err := json.Marshal(change)
 	if err == nil {
-		_, err = c.Cluster().Control(topology.ControlChange, in)
+		_, err = c.Cluster().Control(control.ChangeTopology, in)
 	}
 	return err
 }

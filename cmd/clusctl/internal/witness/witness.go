@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/location"
 	"clusd/internal/api/quorumsetup"
 	"clusd/opnums/client"
@@ -18,7 +19,7 @@ import (
 // if the server does not tell.
 func State(c *client.Client) (*quorumsetup.State, error) {
 	var s quorumsetup.State
-	err := control(c, quorumsetup.ControlState, nil, &s)
+	err := exchange(c, control.ReadWitness, nil, &s)
 	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && s.Store == "" {
 		return nil, nil
 	}
@@ -62,7 +63,7 @@ func flawLines(flaws []location.Flaw) (lines []string) {
 // Set sends a request, and returns the lines that report its outcome. store names the store in them.
 func Set(c *client.Client, req quorumsetup.Request, store string) (report []string, err error) {
 	var r quorumsetup.Result
-	err = control(c, quorumsetup.ControlSet, req, &r)
+	err = exchange(c, control.SetWitness, req, &r)
 	switch {
 	case errors.Is(err, win32.ErrInvalidFunction):
 		return nil, fmt.Errorf("this server cannot set up a witness; it is an older clusd, or not clusd: %w", err)
@@ -107,11 +108,11 @@ func removal(resource string, dry bool) string {
 	return fmt.Sprintf("removed the witness and its resource %q", resource)
 }
 
-func control(c *client.Client, code uint32, in, out any) error {
-	const function, room = 1<<24 - 1, 1 << 20 // a second call with a larger buffer would repeat the work
+func exchange(c *client.Client, code uint32, in, out any) error {
+	const room = 1 << 20 // a second call with a larger buffer would repeat the work
 	b, err := json.Marshal(in)
 	if err == nil {
-		b, err = c.Cluster().ControlSized(code&function, b, room)
+		b, err = c.Cluster().ControlSized(code, b, room)
 	}
 	if err != nil {
 		return err

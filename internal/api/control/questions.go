@@ -1,0 +1,18 @@
+package control
+
+// The kinds of question that Ask takes, as values of query.Question.Kind.
+const (
+	AskWhy           = "why"           // the decisions about a group
+	AskHistory       = "history"       // the latest decisions
+	AskWhatIf        = "whatif"        // a forecast
+	AskUnsuspendable = "unsuspendable" // the running groups that cannot be suspended
+	AskTrace         = "trace"         // the answering node's trace, for clusd replay
+	AskRemarks       = "remarks"       // the answering node's Remarks
+	AskLog           = "log"           // the answering node's log; the question is a LogQuestion
+)
+
+// LogQuestion asks for the recent log of a node.
+type LogQuestion struct {
+	Kind    string  `json:"kind"`
+	Minutes float64 `json:"minutes"` // 0 for every line that the node has kept
+}
