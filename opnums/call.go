@@ -2,8 +2,11 @@ package opnums
 
 import (
 	"context"
-	"errors"
 	"fmt"
+
+	"github.com/oiweiwei/go-msrpc/midl/uuid"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/msrpc"
@@ -14,6 +17,8 @@ import (
 
 // maxHandles is the maximum number of handles in a request.
 const maxHandles = 2
+
+var wantsReasons = *uuid.MustParse(reason.Wanted)
 
 // call is one RPC call. It lives until the response is encoded.
 type call struct {
@@ -151,8 +156,9 @@ func (c *call) answer(f framed, err error) error {
 	if c.isV2() {
 		code = v2Codes(c.op.opnum, code)
 	}
-	if said := win32.Status(0); errors.As(err, &said) && err.Error() != said.Error() { // the error has an explanation that the client will not see
-		c.log.Info().Err(err).Str("method", c.op.name).Str("user", c.rpc.Identity.User).Msg("refused")
+	why := reason.Of(err)
+	if why != nil && code != win32.ErrAccessDenied { // Windows' clients see only the code; the audit log has the denials
+		c.log.Info().Err(err).Str("status", code.Name()).Str("method", c.op.name).Str("user", c.rpc.Identity.User).Msg("refused")
 	}
 	if !known {
 		c.log.Error().Err(err).Str("method", c.op.name).Msg("method failed")
@@ -165,6 +171,9 @@ func (c *call) answer(f framed, err error) error {
 	reply, err := ndr.Append(c.rpc.Reply, c.rpc.ReplyFormat(), f.response())
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.op.name, err)
+	}
+	if why != nil && c.rpc.Object == wantsReasons {
+		reply = why.Append(reply)
 	}
 	c.rpc.Reply = reply
 	return nil

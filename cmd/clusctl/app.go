@@ -45,7 +45,7 @@ func (a *app) config(ctx context.Context) (client.Config, error) {
 	if err != nil {
 		return client.Config{}, err
 	}
-	cfg := client.Config{Nodes: a.hosts, User: a.user, Timeout: a.timeout}
+	cfg := client.Config{Nodes: a.hosts, User: a.user, Timeout: a.timeout, Reasons: true}
 	if env := a.getenv("CLUSCTL_HOST"); len(cfg.Nodes) == 0 && env != "" {
 		cfg.Nodes = strings.Split(env, ",")
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -34,7 +36,10 @@ func (s *Session) authorize(state clusdb.State, need Level, granted []Level) err
 	case need == LevelNone:
 		return nil
 	case len(granted) > 0 && slices.Min(granted) < need:
-		return win32.ErrAccessDenied
+		if err := s.checkDescriptor(need); errors.Is(err, win32.ErrAccessDenied) {
+			return err
+		}
+		return refusef(win32.ErrAccessDenied, "the object was opened with too little access: open it again")
 	}
 	return s.checkDescriptor(need)
 }
@@ -79,7 +84,7 @@ func (s *Session) Grant(want sd.Mask) (Level, error) {
 	}
 	best := LevelOf(d, token)
 	if best == LevelNone || best < LevelAll && want&(sd.ClusterChange|generic) != 0 {
-		return LevelNone, win32.ErrAccessDenied
+		return LevelNone, s.denial(best)
 	}
 	// Only the descriptor can grant the remaining rights.
 	if more := want &^ (sd.ClusterAll | sd.GenericRead | generic | sd.MaximumAllowed); more != 0 {
@@ -143,10 +148,19 @@ func (s *Session) checkLevel(d *sd.Descriptor, need Level) error {
 	if err != nil {
 		return err
 	}
-	if LevelOf(d, token) < need {
-		return win32.ErrAccessDenied
+	if has := LevelOf(d, token); has < need {
+		return s.denial(has)
 	}
 	return nil
+}
+
+// denial returns the refusal for a caller whose level is too low.
+func (s *Session) denial(has Level) error {
+	who, text := s.client.Who(), "account %q may read the cluster, and this needs more: ask an administrator for full access"
+	if has == LevelNone {
+		text = "account %q has no access to the cluster: ask an administrator to grant it"
+	}
+	return reason.Step{Action: reason.Grant, Name: who.SID}.Errorf(win32.ErrAccessDenied, text, who.User)
 }
 
 // descriptor returns the cluster's current security descriptor.
@@ -215,7 +229,7 @@ func (s *Session) checkNewDescriptor(raw []byte) error {
 		return err
 	}
 	if LevelOf(d, token) < LevelAll {
-		return refusef(win32.ErrInvalidParameter, "the change would take full access from your own account: have another administrator make it")
+		return refusef(win32.ErrInvalidParameter, "the change would remove full access from your own account: keep it for the account or one of its groups, or ask another administrator")
 	}
 	return nil
 }

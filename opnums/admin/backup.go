@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +37,7 @@ func (s *Session) Backup() (*clusdb.Backup, error) {
 	}
 	b, err := s.db.Backup(s.ctx, clusdb.BackupOptions{})
 	if errors.Is(err, archive.ErrTooLarge) {
-		err = fmt.Errorf("%w: %w", err, win32.ErrNoSystemResources)
+		err = refusef(win32.ErrNoSystemResources, "%w", err)
 	}
 	return b, err
 }
@@ -73,7 +72,7 @@ func (s *Session) Recovery() (r Recovery, err error) {
 func (s *Session) AddRecipient(recipient string) error {
 	return s.editRecipients("AddBackupRecipient", func(list []string) ([]string, error) {
 		if err := archive.CheckRecipient(recipient); err != nil {
-			return nil, fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+			return nil, refusef(win32.ErrInvalidParameter, "%w", err)
 		}
 		if slices.Contains(list, strings.ToLower(recipient)) {
 			return nil, win32.ErrAlreadyExists

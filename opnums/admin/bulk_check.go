@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -99,8 +98,8 @@ func (c *checker) object(o *bulk.Object) (values [2][]property.Assignment, err e
 		}
 		x := controlOp{Session: c.Session, tx: c.tx, class: bulkClasses[o.Class], entry: e, in: proplist.Append(nil, list), planned: o}
 		_, values[scope], err = x.checked(scope)
-		if status := win32.Status(0); errors.As(err, &status) {
-			c.report(o.Ref, "%s", strings.TrimSuffix(err.Error(), ": "+status.Error()))
+		if errors.As(err, new(win32.Status)) {
+			c.report(o.Ref, "%v", err)
 		} else if err != nil {
 			return values, err
 		}

@@ -118,7 +118,7 @@ func addCheckpoint(key string) controlRow {
 		run: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
 			if err == nil && (name == "" || isFile(name) && len(name) > maxPathLen) {
-				err = win32.ErrInvalidParameter
+				err = refusef(win32.ErrInvalidParameter, "a checkpoint needs a path of 1 to %d bytes", maxPathLen)
 			}
 			if err == nil {
 				err = x.checkFileOverlap(name)
@@ -131,7 +131,7 @@ func addCheckpoint(key string) controlRow {
 				name = path.Clean(name)
 				var why []byte
 				if why, err = checkpointObjection(x); err == nil && registry.DecodeSZ(why) != "" {
-					err = fmt.Errorf("%s: %w", registry.DecodeSZ(why), win32.ErrInvalidParameter)
+					err = refusef(win32.ErrInvalidParameter, "%s", registry.DecodeSZ(why))
 				}
 			}
 			if err != nil {
@@ -169,7 +169,7 @@ func (x *controlOp) checkFileOverlap(name string) error {
 		return err
 	}
 	if c, found := taken.overlap(name); found {
-		return fmt.Errorf("%s is already a checkpoint of resource %s: %w", c.path, c.resource, win32.ErrAlreadyExists)
+		return refusef(win32.ErrAlreadyExists, "%s is already a checkpoint of resource %s", c.path, c.resource)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (x *controlOp) listCheckpoint(in, name string) error {
 	for _, v := range list {
 		taken[v.Name] = true
 		if sameCheckpoint(registry.DecodeSZ(v.Data), name) {
-			return win32.ErrAlreadyExists
+			return refusef(win32.ErrAlreadyExists, "%s is already a checkpoint of resource %s", name, x.name)
 		}
 	}
 	key, _, err := x.tx.CreateKey(x.key, in, nil)
@@ -220,7 +220,7 @@ func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 				return nil, errors.Join(x.tx.DeleteValue(key, v.Name), x.forgetContents(has))
 			}
 		}
-		return nil, win32.ErrFileNotFound
+		return nil, refusef(win32.ErrFileNotFound, "resource %q has no such checkpoint", x.name)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
-	"clusd/internal/api/clones"
 	"clusd/internal/cluster/claimindex"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
@@ -138,7 +137,7 @@ func (e *cloneEdit) claim(tx *registry.Tx, c *clonestore.Clone) error {
 	}
 	err := e.takeClaims(tx, change)
 	if errors.Is(err, win32.ErrInvalidParameter) {
-		return clones.Refuse(win32.ErrInvalidParameter, "%s", causeOf(err))
+		return refusef(win32.ErrInvalidParameter, "%s", causeOf(err))
 	}
 	return err
 }

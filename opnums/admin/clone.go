@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -18,14 +20,14 @@ import (
 )
 
 // ChangeClone creates, changes, starts, stops or deletes a clone. It does not wait for instances to
-// start or stop. If the change is invalid, the error is a *clones.Error.
+// start or stop. If the change is invalid, the error is a *reason.Error.
 func (s *Session) ChangeClone(change clones.Change) error {
 	s.ask("%s", describeClone(&change))
 	if err := s.requireAll(); err != nil {
 		return err
 	}
 	if !s.db.AllKnow(registry.AffinityVersion) {
-		return clones.Refuse(win32.ErrClusterUpgradeIncompatible, "clones need a newer version of clusd on every node")
+		return refusef(win32.ErrClusterUpgradeIncompatible, "clones need a newer version of clusd on every node")
 	}
 	e := &cloneEdit{Session: s, Change: &change}
 	if err := s.View(e.validate); err != nil {
@@ -59,8 +61,8 @@ func changeClone(x *controlOp) ([]byte, error) {
 		return nil, win32.ErrInvalidData
 	}
 	err := x.ChangeClone(change)
-	if refusal, refused := errors.AsType[*clones.Error](err); change.DryRun && (refused || err == nil) {
-		return json.Marshal(cmp.Or(refusal, &clones.Error{}))
+	if refusal, refused := errors.AsType[*reason.Error](err); change.DryRun && (refused && refusal.Status != win32.ErrAccessDenied || err == nil) {
+		return json.Marshal(cmp.Or(refusal, &reason.Error{}))
 	}
 	return nil, err
 }
@@ -76,7 +78,7 @@ type cloneEdit struct {
 func (e *cloneEdit) find(tx *registry.Tx) (*clonestore.Clone, error) {
 	c, err := clonestore.Find(tx, e.Change.Name)
 	if c == nil {
-		return nil, cmp.Or(err, clones.Refuse(win32.ErrGroupsetNotFound, "there is no clone %q", e.Change.Name))
+		return nil, cmp.Or(err, refusef(win32.ErrGroupsetNotFound, "there is no clone %q", e.Change.Name))
 	}
 	return c, err
 }
@@ -95,24 +97,24 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 	}
 	for _, p := range e.Change.Properties {
 		if !p.Private && contains([]string{schema.ValPersistentState, schema.ValType, schema.ValName}, p.Name) {
-			return clones.Refuse(win32.ErrInvalidParameter, "%s is not a property of a clone", p.Name)
+			return refusef(win32.ErrInvalidParameter, "%s is not a property of a clone", p.Name)
 		}
 	}
 	check := &checker{Session: e.Session, tx: tx}
 	planned := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: schema.NewID()}, Type: e.Type, Properties: e.Change.Properties}
 	if e.properties, err = check.object(&planned); len(check.problems) > 0 {
-		return clones.Refuse(win32.ErrInvalidParameter, "%s", check.problems[0].Reason)
+		return refusef(win32.ErrInvalidParameter, "%s", check.problems[0].Reason)
 	}
 	return err
 }
 
 func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	if err := clones.CheckName(e.Change.Name); err != nil {
-		return clones.Refuse(win32.ErrInvalidName, "%v", err)
+		return refusef(win32.ErrInvalidName, "%v", err)
 	}
 	kind, err := e.lookup(tx, schema.ClassResourceType, e.Type)
 	if errors.Is(err, win32.ErrClusterResourceTypeNotFound) {
-		return clones.Refuse(win32.ErrClusterResourceTypeNotFound, "there is no resource type %q", e.Type)
+		return refusef(win32.ErrClusterResourceTypeNotFound, "there is no resource type %q", e.Type)
 	}
 	if err != nil {
 		return err
@@ -122,11 +124,11 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	isAgent := strings.HasPrefix(e.Type, "ocf:")
 	switch {
 	case e.PromotedMax > clones.MaxPromoted:
-		return clones.Refuse(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
+		return refusef(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
 	case e.types.of(e.Type).Name != "" && !strings.HasPrefix(e.Type, "Generic ") || registry.SameName(e.Type, clones.RoleType) || strings.HasPrefix(e.Type, "stonith:"):
-		return clones.Refuse(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
+		return refusef(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
 	case e.PromotedMax > 0 && (!isAgent || unknown == nil && !info.Promotable):
-		return clones.Refuse(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs an OCF agent with the actions promote and demote", e.Type)
+		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs an OCF agent with the actions promote and demote", e.Type)
 	}
 	return nil
 }
@@ -151,7 +153,7 @@ func (e *cloneEdit) apply(tx *registry.Tx) error {
 	case clones.Delete:
 		return e.deleteClone(tx, c)
 	}
-	return clones.Refuse(win32.ErrInvalidParameter, "unknown verb %q", e.Verb)
+	return refusef(win32.ErrInvalidParameter, "unknown verb %q", e.Verb)
 }
 
 // taken returns a function that reports whether a group or a resource has a name.
@@ -180,13 +182,13 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	case err != nil:
 		return err
 	case slices.ContainsFunc(all, func(c *clonestore.Clone) bool { return registry.SameName(c.Name, name) }):
-		return clones.Refuse(win32.ErrObjectAlreadyExists, "clone %q already exists", name)
+		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", name)
 	case sets.taken(name, ""):
-		return clones.Refuse(win32.ErrObjectAlreadyExists, "a group set is already named %q", name)
+		return refusef(win32.ErrObjectAlreadyExists, "a group set is already named %q", name)
 	case withRole && taken(clones.RoleName(name)):
-		return clones.Refuse(win32.ErrObjectAlreadyExists, "a group or resource is already named %q", clones.RoleName(name))
+		return refusef(win32.ErrObjectAlreadyExists, "a group or resource is already named %q", clones.RoleName(name))
 	case len(all) >= clones.MaxClones:
-		return clones.Refuse(win32.ErrNoSystemResources, "a cluster has at most %d clones", clones.MaxClones)
+		return refusef(win32.ErrNoSystemResources, "a cluster has at most %d clones", clones.MaxClones)
 	}
 	c := &clonestore.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0}
 	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
@@ -235,7 +237,7 @@ func nodeIDs(nodes []schema.Node, names []string) (ids []uint32, err error) {
 	for _, name := range names {
 		at := slices.IndexFunc(nodes, func(n schema.Node) bool { return registry.SameName(n.Name, name) || NodeNumber(n) == name })
 		if at < 0 {
-			return nil, clones.Refuse(win32.ErrClusterNodeNotFound, "there is no node %q", name)
+			return nil, refusef(win32.ErrClusterNodeNotFound, "there is no node %q", name)
 		}
 		ids = append(ids, nodes[at].ID)
 	}
@@ -270,9 +272,9 @@ func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
 	}
 	switch {
 	case errors.Is(err, win32.ErrResourceOnline):
-		return nil, clones.Refuse(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
+		return nil, refusef(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
 	case err == nil && len(m.deps.dependents(r.id)) > 0:
-		return nil, clones.Refuse(win32.ErrDependentResourceExists, "a resource of group %q depends on %q: remove the dependency first", m.group.name, r.name)
+		return nil, refusef(win32.ErrDependentResourceExists, "a resource of group %q depends on %q: remove the dependency first", m.group.name, r.name)
 	}
 	return m.group, err
 }
@@ -309,7 +311,7 @@ func (e *cloneEdit) setUnused(tx *registry.Tx, c *clonestore.Clone) error {
 	}
 	for _, needs := range order.needs {
 		if slices.Contains(needs, registry.FoldName(c.Set)) {
-			return clones.Refuse(win32.ErrDirNotEmpty, "a group or group set depends on clone %q: remove the dependency first", c.Name)
+			return refusef(win32.ErrDirNotEmpty, "a group or group set depends on clone %q: remove the dependency first", c.Name)
 		}
 	}
 	return nil
@@ -323,7 +325,7 @@ func notOfClone(tx *registry.Tx, r *entry) error {
 	}
 	c, err := clonestore.Find(tx, name)
 	if c != nil && slices.ContainsFunc(c.Instances, func(i clonestore.Instance) bool { return i.Resource == r.id }) {
-		return clones.Refuse(win32.ErrCoreResource, "%q is an instance of clone %q: change or delete the clone", r.name, c.Name)
+		return refusef(win32.ErrCoreResource, "%q is an instance of clone %q: change or delete the clone", r.name, c.Name)
 	}
 	return err
 }

@@ -3,9 +3,10 @@ package admin
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"unicode/utf16"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -79,7 +80,8 @@ func (s *Session) SetName(name string) error {
 			return err
 		}
 		if online = state == failover.ResourceOnline || state == failover.ResourceOnlinePending; online && !registry.SameName(old, name) {
-			return win32.ErrResourceOnline
+			return reason.Offline.Resource(r.name).Errorf(win32.ErrResourceOnline,
+				"resource %q answers to the present name: take it offline first", r.name)
 		}
 		if err = s.claimClusterName(tx, r, engine.NetBIOSName(name), name); err != nil {
 			return err
@@ -96,7 +98,7 @@ func (s *Session) SetName(name string) error {
 func (s *Session) mayNameCluster(tx *registry.Tx, name string) error {
 	switch invalid := names.CheckHost(name, names.MaxHost); {
 	case len(utf16.Encode([]rune(name))) > names.MaxHost:
-		return fmt.Errorf("%w: %w", win32.ErrStringTooLong, invalid)
+		return refusef(win32.ErrStringTooLong, "%w", invalid)
 	case invalid != nil:
 		return invalidName(invalid)
 	case !s.validNetworkName(name):

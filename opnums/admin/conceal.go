@@ -276,7 +276,7 @@ func (x *controlOp) requireKeyAccess(p *property.Object, s property.Scope) error
 	if open, err := x.keyAllows(x.tx, key, right); open || err != nil {
 		return err
 	}
-	return refusef(win32.ErrAccessDenied, "the access list of its registry key Parameters excludes this account: see clusctl reg access")
+	return refusef(win32.ErrAccessDenied, "the access list of its registry key Parameters excludes this account: change that list first")
 }
 
 // hasPlaceholder reports whether a value has redact.Hidden where a password belongs. A string is

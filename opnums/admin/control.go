@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -214,7 +216,7 @@ func (s *Session) controlTarget(tx *registry.Tx, r *ControlRequest, known bool) 
 			return nil, err
 		}
 		if here, err := s.active(tx, n); err != nil || !here {
-			return nil, cmp.Or(err, error(win32.ErrHostNodeNotAvailable))
+			return nil, cmp.Or(err, reason.Start.Node(n.Name).Errorf(win32.ErrHostNodeNotAvailable, "node %q is down: start it, or ask another node", n.Name))
 		}
 	}
 	switch r.Target.Class { //nolint:exhaustive // the other classes are opened as objects

@@ -199,7 +199,7 @@ func upgradeVersion(x *controlOp) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case some && !all:
-		return nil, win32.ErrClusterUpgradeIncompatible
+		return nil, refusef(win32.ErrClusterUpgradeIncompatible, "only some nodes support the next level: upgrade the others first")
 	case want == upgradeCheck:
 		return nil, nil
 	case !some:
@@ -296,7 +296,7 @@ func setDNSDomain(x *controlOp) ([]byte, error) {
 	}
 	const zone = "DnsZone"
 	if err = x.engine.Validate(r.kind, []registry.Value{{Name: zone, Type: registry.TypeSZ, Data: registry.EncodeSZ(suffix)}}); err != nil {
-		return nil, fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+		return nil, refusef(win32.ErrInvalidParameter, "%w", err)
 	}
 	key, _, err := x.tx.CreateKey(r.key, schema.KeyParameters, nil)
 	if err != nil {

@@ -91,7 +91,7 @@ func handledByType(fits func(knownType) bool) controlRow {
 			out, code, err := x.engine.Control(x.ctx, x.host, resource, x.typeName(), x.code, x.in)
 			switch {
 			case errors.Is(err, engine.ErrNoOwner):
-				return nil, win32.ErrHostNodeNotAvailable
+				return nil, refusef(win32.ErrHostNodeNotAvailable, "the node that must answer for %q is down: wait until it is up, or until the group has moved", x.name)
 			case err != nil:
 				return nil, err
 			case code != 0:

@@ -36,7 +36,7 @@ func readOutput() controlRow {
 		page, err := reader.ReadOutput(x.ctx, x.host, x.id, q)
 		switch {
 		case errors.Is(err, clusdb.ErrNoAnswer):
-			return nil, win32.ErrHostNodeNotAvailable
+			return nil, refusef(win32.ErrHostNodeNotAvailable, "the node that has this output of resource %q is down: start it, or ask another node", x.name)
 		case errors.Is(err, clusdb.ErrOldNodes):
 			return nil, win32.ErrClusterIncompatibleVersions
 		case x.ctx.Err() != nil, errors.Is(err, clusdb.ErrClosed):

@@ -3,9 +3,10 @@ package admin
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -298,6 +299,19 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	return late, err
 }
 
+// listProperties returns the step that lists the properties of the object.
+func (x *controlOp) listProperties() reason.Step {
+	switch x.class { //nolint:exhaustive // the other classes have the same noun everywhere
+	case 0:
+		return reason.Properties.Cluster()
+	case schema.ClassResourceType:
+		return reason.Step{Action: reason.Properties, Class: "type", Name: x.id}
+	case schema.ClassGroupSet, schema.ClassAffinityRule:
+		return reason.Step{}
+	}
+	return reason.Step{Action: reason.Properties, Class: nouns[x.class], Name: x.name}
+}
+
 // checked parses and validates the property list in the input.
 func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assignment, error) {
 	wanted, err := proplist.Parse(x.in)
@@ -421,7 +435,7 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 		return err
 	}
 	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
-		return fmt.Errorf("%w: %w", withoutPasswords(err, merged, list), win32.ErrInvalidParameter)
+		return refusef(win32.ErrInvalidParameter, "%w", withoutPasswords(err, merged, list))
 	}
 	return nil
 }

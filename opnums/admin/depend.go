@@ -1,9 +1,13 @@
 package admin
 
 import (
+	"cmp"
+	"errors"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
 
@@ -66,19 +70,66 @@ func (s *Session) groupOf(tx *registry.Tx, r *entry) (*entry, error) {
 // depend validates and stores the new dependencies of a resource.
 func (s *Session) depend(tx *registry.Tx, m member, e Expression) error {
 	m.deps.set(m.id, e)
-	if err := m.deps.check(); err != nil {
-		return err
+	switch err := m.deps.check(); {
+	case errors.Is(err, win32.ErrCircularDependency):
+		return refusef(win32.ErrCircularDependency,
+			"resource %q would depend on itself through its providers: remove the opposite dependency first", m.name)
+	case err != nil:
+		return refusef(win32.ErrDependencyTreeTooComplex,
+			"resource %q would be in a chain of more than %d dependencies: shorten the chain", m.name, MaxDependencyDepth)
 	}
 	return tx.SetString(m.key, schema.ValDependencies, e.String())
 }
 
+// mayProvide checks that r is another resource of the group of m.
+func mayProvide(m member, r *entry) error {
+	switch {
+	case r.key == m.key:
+		return refusef(win32.ErrInvalidParameter, "resource %q cannot depend on itself: choose another provider", m.name)
+	case !contains(m.group.members, r.id):
+		return refusef(win32.ErrInvalidParameter,
+			"resource %q is not in group %q with resource %q: put both into one group first", r.name, m.group.name, m.name)
+	}
+	return nil
+}
+
+// mayRunWith checks that new dependencies would not stop a resource. Each set needs an online
+// provider while the resource is online.
+func (s *Session) mayRunWith(tx *registry.Tx, m member, e Expression) error {
+	state, err := s.resourceState(tx, m.entry)
+	switch {
+	case err != nil:
+		return err
+	case state == failover.ResourceOnlinePending:
+		return refusef(win32.ErrResourceOnline, "resource %q is starting: wait until it is online", m.name)
+	case state != failover.ResourceOnline:
+		return nil
+	}
+	for _, set := range e {
+		online := false
+		for _, id := range set {
+			live, err := s.engine.ViewResource(tx, id)
+			if err != nil {
+				return err
+			}
+			online = online || live != nil && live.State == failover.ResourceOnline
+		}
+		if !online {
+			provider := s.resourceName(set[0])
+			return reason.Online.Resource(provider).Errorf(win32.ErrResourceOnline,
+				"resource %q is online, and its provider %q is not: bring %[2]q online first", m.name, provider)
+		}
+	}
+	return nil
+}
+
 // mayDepend validates a new dependency, except for the states of the resources.
 func (s *Session) mayDepend(tx *registry.Tx, m, on member) error {
-	switch {
-	case m.key == on.key, m.group.key != on.group.key:
-		return win32.ErrInvalidParameter
-	case m.deps.providers(m.id).has(on.id):
-		return win32.ErrDependencyAlreadyExists
+	if err := mayProvide(m, on.entry); err != nil {
+		return err
+	}
+	if m.deps.providers(m.id).has(on.id) {
+		return refusef(win32.ErrDependencyAlreadyExists, "resource %q depends on resource %q already", m.name, on.name)
 	}
 	return s.notQuorum(tx, m.entry, on.entry)
 }
@@ -91,7 +142,7 @@ func (s *Session) notQuorum(tx *registry.Tx, list ...*entry) error {
 	}
 	for _, r := range list {
 		if q.resource != "" && registry.SameName(r.id, q.resource) {
-			return win32.ErrDependencyNotAllowed
+			return refusef(win32.ErrDependencyNotAllowed, "resource %q is the witness, which takes no part in dependencies: leave it out", r.name)
 		}
 	}
 	return nil
@@ -109,11 +160,11 @@ func (s *Session) AddDependency(resource, provider Object) error {
 		if err = s.mayDepend(tx, m, on); err != nil {
 			return err
 		}
-		state, other, err := s.states(tx, m, on)
-		if err != nil {
+		state, err := s.resourceState(tx, m.entry)
+		if err = cmp.Or(err, s.mayRunWith(tx, m, Expression{{on.id}})); err != nil {
 			return err
 		}
-		if state == failover.ResourceOnlinePending || state == failover.ResourceOnline && other != failover.ResourceOnline || s.opts.Version2 && !stopped(state) {
+		if s.opts.Version2 && !stopped(state) {
 			return win32.ErrResourceOnline
 		}
 		return s.depend(tx, m, append(m.deps.providers(m.id), []string{on.id}))
@@ -148,7 +199,7 @@ func (s *Session) RemoveDependency(resource, provider Object) error {
 		}
 		old := m.deps.providers(m.id)
 		if !old.has(on.id) {
-			return win32.ErrDependencyNotFound
+			return reason.Dependencies.Resource(m.name).Errorf(win32.ErrDependencyNotFound, "resource %q does not depend on resource %q", m.name, on.name)
 		}
 		state, other, err := s.states(tx, m, on)
 		if err != nil {
@@ -159,7 +210,8 @@ func (s *Session) RemoveDependency(resource, provider Object) error {
 		}
 		for _, set := range old {
 			if len(set) > 1 && contains(set, on.id) && !stopped(state) && other == failover.ResourceOnline {
-				return win32.ErrResourceOnline
+				return reason.Offline.Resource(m.name).Errorf(win32.ErrResourceOnline,
+					"resource %q may be using its alternative %q: take %[1]q offline first", m.name, on.name)
 			}
 		}
 		return s.depend(tx, m, old.without(on.id))
@@ -211,41 +263,11 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 		if err != nil {
 			return err
 		}
-		if err = s.notQuorum(tx, providers...); err != nil {
+		if err = cmp.Or(s.notQuorum(tx, providers...), s.mayRunWith(tx, m, e)); err != nil {
 			return err
-		}
-		state, err := s.resourceState(tx, m.entry)
-		if err != nil {
-			return err
-		}
-		served, err := s.providersOnline(tx, e)
-		if err != nil {
-			return err
-		}
-		if state == failover.ResourceOnlinePending || state == failover.ResourceOnline && !served {
-			return win32.ErrResourceOnline
 		}
 		return s.depend(tx, m, e)
 	})
-}
-
-// providersOnline reports whether each set of an expression has an online resource. If not, the
-// dependent resource would be taken offline.
-func (s *Session) providersOnline(tx *registry.Tx, e Expression) (bool, error) {
-	for _, set := range e {
-		online := false
-		for _, id := range set {
-			live, err := s.engine.ViewResource(tx, id)
-			if err != nil {
-				return false, err
-			}
-			online = online || live != nil && live.State == failover.ResourceOnline
-		}
-		if !online {
-			return false, nil
-		}
-	}
-	return true, nil
 }
 
 // resolveExpression replaces the names in an expression with IDs, and also returns the resources.
@@ -260,11 +282,14 @@ func (s *Session) resolveExpression(tx *registry.Tx, m member, e Expression) (Ex
 		var known []string
 		for _, name := range set {
 			r, ok := resources.find(name)
-			if !ok || r.key == m.key || !contains(m.group.members, r.id) {
-				return nil, nil, win32.ErrInvalidParameter
+			if !ok {
+				return nil, nil, refusef(win32.ErrInvalidParameter, "there is no resource %.256q: name a resource of group %q", name, m.group.name)
+			}
+			if err := mayProvide(m, r); err != nil {
+				return nil, nil, err
 			}
 			if ids.has(r.id) || contains(known, r.id) {
-				return nil, nil, win32.ErrDependencyAlreadyExists
+				return nil, nil, refusef(win32.ErrDependencyAlreadyExists, "the dependencies name resource %q twice: name it once", r.name)
 			}
 			known, list = append(known, r.id), append(list, r)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -217,7 +216,7 @@ func deviceOf(tx *registry.Tx, r *entry) (string, error) {
 func (s *Session) checkDeviceUnused(tx *registry.Tx, device string) error {
 	return s.eachDisk(tx, func(r *entry, has string) error {
 		if claims.Device(has) == claims.Device(device) {
-			return fmt.Errorf("%s already belongs to resource %q: %w", device, r.name, errNotClusterable)
+			return refusef(errNotClusterable, "%s already belongs to resource %q", device, r.name)
 		}
 		return nil
 	})

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -38,7 +39,7 @@ func (s *Session) AddDisk(req disks.AddRequest) (resource Object, name string, e
 	}
 	values := diskValues(d, req.MountPoint)
 	if err = s.engine.Validate(TypePhysicalDisk, values); err != nil {
-		return Object{}, "", fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+		return Object{}, "", refusef(win32.ErrInvalidParameter, "%w", err)
 	}
 	var group Object
 	if err = s.View(func(tx *registry.Tx) (failed error) {
@@ -65,9 +66,9 @@ func (s *Session) availableDisk(name string) (disks.Disk, error) {
 	case err != nil:
 		return disks.Disk{}, err
 	case i < 0:
-		return disks.Disk{}, fmt.Errorf("no shared disk has the name or ID %q: %w", name, win32.ErrFileNotFound)
+		return disks.Disk{}, refusef(win32.ErrFileNotFound, "no shared disk has the name or ID %q", name)
 	case list[i].Problem != "":
-		return disks.Disk{}, fmt.Errorf("%s is not available: %s: %w", list[i].Link, list[i].Problem, errNotClusterable)
+		return disks.Disk{}, refusef(errNotClusterable, "%s is not available: %s", list[i].Link, list[i].Problem)
 	}
 	return list[i], nil
 }
@@ -110,7 +111,7 @@ func (s *Session) groupForDisk(tx *registry.Tx, name string) (Object, error) {
 			return Object{LevelAll, schema.ClassGroup, g.key, g.id}, err
 		}
 	}
-	return Object{}, fmt.Errorf("no group has the name %q: %w", name, win32.ErrGroupNotFound)
+	return Object{}, refusef(win32.ErrGroupNotFound, "no group has the name %q", name)
 }
 
 // nameForDisk checks that the wanted name is free. Without one it returns the first free name of
@@ -121,7 +122,7 @@ func (s *Session) nameForDisk(tx *registry.Tx, wanted, id string) (string, error
 		return "", err
 	}
 	if wanted != "" && cat.taken(wanted, id) {
-		return "", fmt.Errorf("resource %q: %w", wanted, win32.ErrObjectAlreadyExists)
+		return "", nameTaken(win32.ErrObjectAlreadyExists, schema.ClassResource, wanted)
 	}
 	for n := 1; wanted == "" || cat.taken(wanted, id); n++ {
 		wanted = "Cluster Disk " + strconv.Itoa(n)
@@ -307,20 +308,19 @@ func listDisks(x *controlOp) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// addDisk implements control.AddDisk. A refusal is part of the output, because a status could not
-// name the cause.
+// addDisk implements control.AddDisk. A refusal is part of the output, for the clients that
+// ask for no reasons.
 func addDisk(x *controlOp) ([]byte, error) {
 	var req disks.AddRequest
 	if !x.decodeJSON(&req) {
 		return nil, win32.ErrInvalidParameter
 	}
 	_, name, err := x.AddDisk(req)
-	var status win32.Status
-	switch {
+	switch why := reason.Of(err); {
 	case err == nil:
 		return json.Marshal(disks.AddResult{Resource: name})
-	case errors.As(err, &status) && err.Error() != status.Error():
-		return json.Marshal(disks.AddResult{Refusal: strings.TrimSuffix(err.Error(), ": "+status.Error()), Status: uint32(status)})
+	case why != nil:
+		return json.Marshal(disks.AddResult{Refusal: why.Text, Status: uint32(why.Status)})
 	}
 	return nil, err
 }

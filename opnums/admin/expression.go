@@ -58,7 +58,7 @@ func splitExpression(s string) ([]token, error) {
 		case s[0] == '[':
 			end := strings.IndexByte(s, ']')
 			if end < 2 {
-				return nil, win32.ErrInvalidParameter
+				return nil, errExpression
 			}
 			list, n = append(list, token{'[', s[1:end]}), end+1
 		case len(s) >= 3 && strings.EqualFold(s[:3], "and"):
@@ -66,12 +66,15 @@ func splitExpression(s string) ([]token, error) {
 		case len(s) >= 2 && strings.EqualFold(s[:2], "or"):
 			list, n = append(list, token{kind: '|'}), 2
 		default:
-			return nil, win32.ErrInvalidParameter
+			return nil, errExpression
 		}
 		s = s[n:]
 	}
 	return list, nil
 }
+
+var errExpression = refusef(win32.ErrInvalidParameter,
+	"the dependencies are not a valid expression: write them as [a] and ([b] or [c]); only resources may use or")
 
 // ParseExpression parses an expression such as "([a] or [b]) and [c]". It accepts parenthesized
 // sets and single objects joined by "and", or a single set without parentheses. An empty string
@@ -85,18 +88,18 @@ func ParseExpression(s string) (Expression, error) {
 	for {
 		set, bare, after, ok := cutSet(rest)
 		if !ok {
-			return nil, win32.ErrInvalidParameter
+			return nil, errExpression
 		}
 		e, rest = append(e, set), after
 		alone := len(e) == 1 && len(rest) == 0
 		if bare && len(set) > 1 && !alone {
-			return nil, win32.ErrInvalidParameter
+			return nil, errExpression
 		}
 		if len(rest) == 0 {
 			return e, nil
 		}
 		if rest[0].kind != '&' {
-			return nil, win32.ErrInvalidParameter
+			return nil, errExpression
 		}
 		rest = rest[1:]
 	}
@@ -148,11 +151,11 @@ func parseConjunction(s string) ([]string, error) {
 		case t.kind == ')' && !operand && depth > 0:
 			depth--
 		default:
-			return nil, win32.ErrInvalidParameter
+			return nil, errExpression
 		}
 	}
 	if depth > 0 || operand {
-		return nil, win32.ErrInvalidParameter
+		return nil, errExpression
 	}
 	return names, nil
 }

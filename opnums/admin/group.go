@@ -3,6 +3,8 @@ package admin
 import (
 	"errors"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -67,7 +69,7 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 		return Object{}, err
 	}
 	if reservedGroupType(groupType) {
-		return Object{}, win32.ErrInvalidParameter
+		return Object{}, refusef(win32.ErrInvalidParameter, "only the cluster creates groups of type %d: choose another type", groupType)
 	}
 	if err := checkName(name); err != nil {
 		return Object{}, err
@@ -79,7 +81,7 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 			return Object{}, err
 		}
 		if groups.taken(name, id) {
-			return Object{}, win32.ErrObjectAlreadyExists
+			return Object{}, nameTaken(win32.ErrObjectAlreadyExists, schema.ClassGroup, name)
 		}
 		return s.initGroup(tx, id, name, groupType)
 	})
@@ -158,14 +160,15 @@ func (s *Session) mayDeleteGroup(tx *registry.Tx, g *entry, members []*entry, fo
 			return err
 		}
 		if core {
-			return win32.ErrCoreResource
+			return refusef(win32.ErrCoreResource, "the cluster needs its core object %q: leave group %q in place", e.name, g.name)
 		}
 		if err = notOfClone(tx, e); err != nil {
 			return err
 		}
 	}
 	if len(members) > 0 && !force {
-		return win32.ErrDirNotEmpty
+		return reason.DeleteAll.Group(g.name).Errorf(win32.ErrDirNotEmpty,
+			"group %q still has resource %q: delete its resources first, or together with it", g.name, members[0].name)
 	}
 	for _, r := range members {
 		if err := s.mustBeStopped(tx, r); err != nil {

@@ -48,7 +48,7 @@ func (s *Session) CreateGroupSet(name string) (Object, error) {
 			return Object{}, err
 		}
 		if sets.taken(name, id) {
-			return Object{}, win32.ErrObjectAlreadyExists
+			return Object{}, nameTaken(win32.ErrObjectAlreadyExists, schema.ClassGroupSet, name)
 		}
 		return createObject(tx, schema.ClassGroupSet, id, name)
 	})
@@ -69,7 +69,7 @@ func (s *Session) DeleteGroupSet(set Object) error {
 		id := registry.FoldName(gs.id)
 		for _, needs := range order.needs {
 			if slices.Contains(needs, id) {
-				return win32.ErrDirNotEmpty
+				return refusef(win32.ErrDirNotEmpty, "a group or another set depends on group set %q: remove that dependency first", gs.name)
 			}
 		}
 		order.global = without(order.global, id)
@@ -108,9 +108,9 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 			switch {
 			case move:
 			case old.key == gs.key:
-				return win32.ErrAlreadyExists
+				return refusef(win32.ErrAlreadyExists, "group %q is in group set %q already", g.name, gs.name)
 			default:
-				return win32.ErrInvalidState
+				return refusef(win32.ErrInvalidState, "group %q is in group set %q: remove it from there first", g.name, old.name)
 			}
 			if err := changeList(tx, old.key, schema.ValGroups, func(l []string) []string { return without(l, g.id) }); err != nil {
 				return err
@@ -151,8 +151,11 @@ func (s *Session) leaveSet(set *Object, group Object) error {
 			return err
 		}
 		gs, ok := sets.holderOf(g.id)
-		if !ok || set != nil && set.Key != gs.key {
-			return win32.ErrInvalidState
+		if !ok {
+			return refusef(win32.ErrInvalidState, "group %q is in no group set", g.name)
+		}
+		if set != nil && set.Key != gs.key {
+			return refusef(win32.ErrInvalidState, "group %q is in another group set, %q", g.name, gs.name)
 		}
 		order, err := s.startOrder(tx)
 		if err != nil {
@@ -223,7 +226,7 @@ func (s *Session) mayNeed(tx *registry.Tx, gs *entry, needs []string) error {
 			return err
 		}
 		if global == 0 {
-			return win32.ErrInvalidParameter
+			return refusef(win32.ErrInvalidParameter, "a global set cannot depend on group set %q, which is not global: set its IsGlobal first", p.name)
 		}
 	}
 	return nil
@@ -247,14 +250,14 @@ func (s *Session) AddGroupSetDependency(set, provider Object) error {
 			return err
 		}
 		if len(gs.members) == 0 || len(on.members) == 0 {
-			return win32.ErrInvalidParameter
+			return refusef(win32.ErrInvalidParameter, "group set %q or %q is empty: add a group to each first", gs.name, on.name)
 		}
 		needs, err := providers(tx, gs)
 		if err != nil {
 			return err
 		}
 		if contains(needs, on.id) {
-			return win32.ErrDependencyAlreadyExists
+			return refusef(win32.ErrDependencyAlreadyExists, "group set %q depends on group set %q already", gs.name, on.name)
 		}
 		return s.setNeeds(tx, gs, schema.ClassGroupSet, append(needs, on.id))
 	}, set, provider)
@@ -273,7 +276,7 @@ func (s *Session) AddGroupDependency(group, provider Object) error {
 			return err
 		}
 		if contains(needs, on.id) {
-			return win32.ErrDependencyAlreadyExists
+			return refusef(win32.ErrDependencyAlreadyExists, "group %q depends on group %q already", g.name, on.name)
 		}
 		return s.setNeeds(tx, g, schema.ClassGroup, append(needs, on.id))
 	}, group, provider)
@@ -293,14 +296,14 @@ func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
 			return err
 		}
 		if live.Move != nil {
-			return win32.ErrClusterGroupMoving
+			return refusef(win32.ErrClusterGroupMoving, "group %q is moving: wait until it has arrived", g.name)
 		}
 		old, err := providerSet(tx, g)
 		if err != nil {
 			return err
 		}
 		if len(old) > 0 {
-			return win32.ErrInvalidParameter
+			return refusef(win32.ErrInvalidParameter, "group %q can depend on only one group set: remove its present dependency first", g.name)
 		}
 		order, err := s.startOrder(tx)
 		if err != nil {
@@ -361,7 +364,7 @@ func (s *Session) RemoveProvider(dependent, provider Object) error {
 			return err
 		}
 		if !contains(needs, on.id) {
-			return win32.ErrDependencyNotFound
+			return refusef(win32.ErrDependencyNotFound, "%q does not depend on %q", o.name, on.name)
 		}
 		return tx.SetStrings(o.key, schema.ValDependsOn, without(needs, on.id))
 	}, dependent, provider)
@@ -380,7 +383,7 @@ func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
 			return err
 		}
 		if !contains(needs, on.id) {
-			return win32.ErrDependencyNotFound
+			return refusef(win32.ErrDependencyNotFound, "group %q does not depend on group set %q", g.name, on.name)
 		}
 		return tx.DeleteValue(g.key, schema.ValDependsOnSet)
 	}, group, set)

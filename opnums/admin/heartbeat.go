@@ -1,9 +1,10 @@
 package admin
 
 import (
-	"errors"
 	"slices"
 	"time"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -42,7 +43,7 @@ func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 		return nil
 	}
 	if err = schema.Heartbeat(after).Check(); err != nil {
-		return errors.Join(win32.ErrInvalidParameter, err) // the client gets the status, the log gets the constraint
+		return reason.Timing.Cluster().Errorf(win32.ErrInvalidParameter, "%w", err)
 	}
 	if reset != "" {
 		if err = keepLease(x.tx, "a reset of "+reset, after, timing.Values(stored), withoutResets); err != nil {
@@ -100,7 +101,7 @@ func keepLease(tx *registry.Tx, change string, after timing.Values, chosen ...ti
 	if slices.ContainsFunc(chosen, func(v timing.Values) bool { return length(v) <= length(after) }) {
 		return nil
 	}
-	return refusef(win32.ErrInvalidParameter,
-		"%s would shorten the lease from %v to %v: set a number, or choose a profile with clusctl cluster timing",
+	return reason.Timing.Cluster().Errorf(win32.ErrInvalidParameter,
+		"%s would shorten the lease from %v to %v: set a number, or choose a profile",
 		change, length(chosen[0]), length(after))
 }

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"fmt"
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -38,11 +38,14 @@ func (s *Session) mustBeStopped(tx *registry.Tx, r *entry) error {
 	case err != nil:
 		return err
 	case !stopped(live.State):
-		return win32.ErrResourceOnline
+		if live.State == failover.ResourceOfflinePending {
+			return refusef(win32.ErrResourceOnline, "resource %q is still stopping: wait until it is offline", r.name)
+		}
+		return reason.Offline.Resource(r.name).Errorf(win32.ErrResourceOnline, "resource %q is online or starting: take it offline first", r.name)
 	case live.Blocked != "":
-		return fmt.Errorf("%q cannot be stopped (%s); fix the cause or restart its node: %w", r.name, live.Blocked, win32.ErrResourceOnline)
+		return refusef(win32.ErrResourceOnline, "%q cannot be stopped (%s); fix the cause or restart its node", r.name, live.Blocked)
 	case live.At != nil:
-		return fmt.Errorf("%q has failed and is still being stopped, wait until it is offline: %w", r.name, win32.ErrResourceOnline)
+		return refusef(win32.ErrResourceOnline, "%q has failed and is still being stopped, wait until it is offline", r.name)
 	}
 	return nil
 }
@@ -61,7 +64,7 @@ func (s *Session) liveGroup(tx *registry.Tx, g *entry) (*failover.GroupLive, err
 func (s *Session) checkNotDeleting(tx *registry.Tx, g *entry) error {
 	live, err := s.liveGroup(tx, g)
 	if err == nil && live.Deleting != "" {
-		err = win32.ErrGroupNotAvailable
+		err = refusef(win32.ErrGroupNotAvailable, "group %q is being deleted: choose another group", g.name)
 	}
 	return err
 }

@@ -16,7 +16,7 @@ func invalidName(cause error) error {
 	if cause == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", win32.ErrInvalidName, cause)
+	return refusef(win32.ErrInvalidName, "the name is not allowed: %w", cause)
 }
 
 // checkName returns ERROR_INVALID_NAME, with the cause, unless an object may have the name.
@@ -116,7 +116,7 @@ func namedBy(tx *registry.Tx, key registry.KeyID, value string) (class schema.Cl
 
 // claim refuses a name that another object of the class has.
 func (w *NameWrites) claim(s *Session, tx *registry.Tx, class schema.Class, key registry.KeyID, name string) error {
-	taken := fmt.Errorf("another object has the name %q: %w", name, win32.ErrAlreadyExists)
+	taken := nameTaken(win32.ErrAlreadyExists, class, name)
 	mine := givenName{class, registry.FoldName(name)}
 	if other, ok := w.given[mine]; ok && other != key {
 		return taken

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 
 	"clusd/clusdb/registry"
@@ -128,11 +127,13 @@ func (x *controlOp) checkClientRole(role uint32) error {
 	}
 	id, err := engine.OnNetwork(x.tx, x.id, addresses)
 	if r, ok := resources.find(id); err == nil && ok {
-		err = fmt.Errorf("the address of resource %q is on this network, and would not come online again: set its property Network to another one first: %w",
-			r.name, win32.ErrClusterNetworkHasDependents)
+		err = refusef(win32.ErrClusterNetworkHasDependents,
+			"the address of resource %q is on this network, and would not come online again: set its property Network to another one first", r.name)
 	}
 	return err
 }
+
+var errNetworkOrder = refusef(win32.ErrInvalidParameter, "the order must list every internal network exactly once")
 
 // SetNetworkOrder sets the order in which nodes use the internal networks, by assigning ascending
 // metrics. IDs must list every internal network exactly once.
@@ -156,7 +157,7 @@ func (s *Session) SetNetworkOrder(ids []string) error {
 		for i, id := range ids {
 			n, ok := networks.id(id)
 			if !ok || !missing[n.key] {
-				return win32.ErrInvalidParameter
+				return errNetworkOrder
 			}
 			delete(missing, n.key)
 			if err := errors.Join(tx.SetDWord(n.key, schema.ValAutoMetric, 0), tx.SetDWord(n.key, schema.ValMetric, uint32(i+1))); err != nil {
@@ -164,7 +165,7 @@ func (s *Session) SetNetworkOrder(ids []string) error {
 			}
 		}
 		if len(missing) > 0 {
-			return win32.ErrInvalidParameter
+			return errNetworkOrder
 		}
 		return nil
 	})

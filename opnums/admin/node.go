@@ -169,7 +169,7 @@ func (s *Session) ResumeNode(node Object) error {
 	err := s.View(func(tx *registry.Tx) error {
 		n, err := s.node(tx, node)
 		if err == nil && !n.Paused {
-			err = win32.ErrClusterNodeNotPaused
+			err = refusef(win32.ErrClusterNodeNotPaused, "node %q is not paused, so there is nothing to resume", n.Name)
 		}
 		return err
 	})
@@ -196,7 +196,14 @@ func (s *Session) EvictNode(node Object) error {
 			return err
 		}
 		id, s.deleted = n.ID, []string{n.Name}
-		return clusdb.EvictNode(tx, id)
+		switch err = clusdb.EvictNode(tx, id); {
+		case errors.Is(err, clusdb.ErrLastNode):
+			return refusef(win32.ErrCantEvictActiveNode, "%w: to remove the cluster for good, "+
+				"run systemctl disable --now clusd on %s and delete its database", clusdb.ErrLastNode, n.Name)
+		case errors.Is(err, clusdb.ErrQuorum):
+			return refusef(win32.ErrClusterNoQuorum, "without node %q, %w: start the voters that are down first", n.Name, clusdb.ErrQuorum)
+		}
+		return err
 	}
 	err := s.Update(func(tx *registry.Tx) error { return cmp.Or(evict(tx), errDryRun) })
 	if !errors.Is(err, errDryRun) {

@@ -172,7 +172,7 @@ func (s *Session) Rename(o Object, name string) error {
 			return err
 		}
 		if cat.taken(name, e.id) {
-			return win32.ErrAlreadyExists
+			return nameTaken(win32.ErrAlreadyExists, class, name)
 		}
 		if class == schema.ClassNetwork {
 			if err := s.renameNetworkReferences(tx, e, name); err != nil {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"strings"
 
 	"clusd/clusdb/registry"
@@ -16,7 +15,7 @@ func (s *Session) checkOCFTimeouts(kind string, values map[string]registry.Value
 	}
 	for _, name := range []string{"OCF_START_TIMEOUT", "OCF_STOP_TIMEOUT", "OCF_MONITOR_TIMEOUT", "OCF_RELOAD_TIMEOUT"} {
 		if _, set := values[registry.FoldName(name)]; set {
-			return fmt.Errorf("property %s: older nodes would ignore it; upgrade all nodes first: %w", name, win32.ErrInvalidParameter)
+			return refusef(win32.ErrInvalidParameter, "property %s: older nodes would ignore it; upgrade all nodes first", name)
 		}
 	}
 	return nil

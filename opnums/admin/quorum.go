@@ -3,6 +3,8 @@ package admin
 import (
 	"errors"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -96,7 +98,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 			return err
 		}
 		if r = m.entry; logSize != quorumWithWitness || s.opts.Version2 {
-			return refusef(win32.ErrNotQuorumCapable, "a disk cannot have the only vote: make it a witness, with clusctl quorum witness")
+			return reason.Witness.Cluster().Errorf(win32.ErrNotQuorumCapable, "a disk cannot have the only vote: make it a witness")
 		}
 		if l, err = locationOf(tx, r); err != nil {
 			return err
@@ -131,7 +133,7 @@ func (s *Session) setNodeMajority(resource Object) error {
 			return err
 		}
 		if !registry.SameName(q.resource, r.id) {
-			return win32.ErrNotQuorumCapable
+			return refusef(win32.ErrNotQuorumCapable, "resource %q is not the witness, so there is nothing to remove", r.name)
 		}
 		return clearQuorum(tx)
 	})
@@ -176,17 +178,19 @@ func (s *Session) checkQuorumResource(tx *registry.Tx, m member, path string, lo
 	case err != nil:
 		return err
 	case kind.Characteristics&charQuorum == 0:
-		return win32.ErrNotQuorumCapable
+		return reason.Witness.Cluster().Errorf(win32.ErrNotQuorumCapable, "resource %q of type %q cannot be the witness: use a share, a disk or a blob", m.name, m.kind)
 	case kind.Class != classStorage && s.opts.Version2:
 		return win32.ErrNotQuorumClass
 	case kind.Class != classStorage && (logSize != quorumWithWitness || path != ""):
-		return win32.ErrInvalidParameter // a witness has no path and cannot be the only vote
+		return refusef(win32.ErrInvalidParameter, "the witness %q has no path and cannot be the only vote: leave both out", m.name)
 	case live.State != failover.ResourceOnline:
-		return win32.ErrResourceNotOnline
+		return reason.Online.Resource(m.name).Errorf(win32.ErrResourceNotOnline, "resource %q is not online: bring it online first", m.name)
 	case live.Maintenance != 0:
-		return win32.ErrInvalidState
+		return refusef(win32.ErrInvalidState, "resource %q is in maintenance mode: turn that off first", m.name)
 	case len(m.deps.dependents(m.id)) > 0:
-		return win32.ErrDependencyNotAllowed
+		other := s.resourceName(m.deps.dependents(m.id)[0])
+		return reason.Dependencies.Resource(other).Errorf(win32.ErrDependencyNotAllowed,
+			"resource %q depends on resource %q, which a witness does not allow: remove that dependency first", other, m.name)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
@@ -42,7 +44,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 			return Object{}, err
 		}
 		if resources.taken(name, id) {
-			return Object{}, win32.ErrObjectAlreadyExists
+			return Object{}, nameTaken(win32.ErrObjectAlreadyExists, schema.ClassResource, name)
 		}
 		kind, err := s.lookup(tx, schema.ClassResourceType, typeName)
 		if err != nil {
@@ -80,7 +82,7 @@ func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fres
 	if fresh && traits&charSingleClusterInstance != 0 {
 		for r := range resources.entries() {
 			if registry.SameName(r.kind, kind) {
-				return win32.ErrClusterSingletonResource
+				return refusef(win32.ErrClusterSingletonResource, "a cluster has only one resource of type %q: use resource %q", kind, r.name)
 			}
 		}
 	}
@@ -89,7 +91,8 @@ func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fres
 	}
 	for _, id := range g.members {
 		if r, ok := resources.id(id); ok && registry.SameName(r.kind, kind) {
-			return win32.ErrClusterGroupSingletonResource
+			return refusef(win32.ErrClusterGroupSingletonResource,
+				"group %q can have only one resource of type %q: use resource %q, or another group", g.name, kind, r.name)
 		}
 	}
 	return nil
@@ -107,15 +110,17 @@ func (s *Session) DeleteResource(resource Object) error {
 		if err = cmp.Or(notOfClone(tx, m.entry), s.mustBeStopped(tx, m.entry)); err != nil {
 			return err
 		}
-		if len(m.deps.dependents(m.id)) > 0 {
-			return win32.ErrDependentResourceExists
+		if dependents := m.deps.dependents(m.id); len(dependents) > 0 {
+			other := s.resourceName(dependents[0])
+			return reason.Dependencies.Resource(other).Errorf(win32.ErrDependentResourceExists,
+				"resource %q depends on resource %q: remove that dependency first", other, m.name)
 		}
 		core, err := isCore(tx, m.entry)
 		if err != nil {
 			return err
 		}
 		if core {
-			return win32.ErrCoreResource
+			return refusef(win32.ErrCoreResource, "the cluster needs its core resource %q: leave it in place", m.name)
 		}
 		if s.types.of(m.kind).Characteristics&charDeleteRequiresAllNodes != 0 {
 			if err = s.allNodesUp(tx); err != nil {
@@ -134,10 +139,16 @@ func (s *Session) allNodesUp(tx *registry.Tx) error {
 	}
 	for _, n := range nodes {
 		if here, err := s.active(tx, n); err != nil || !here {
-			return cmp.Or(err, error(win32.ErrAllNodesNotAvailable))
+			return cmp.Or(err, reason.Start.Node(n.Name).Errorf(win32.ErrAllNodesNotAvailable,
+				"this needs all nodes, and node %q is down: start it first", n.Name))
 		}
 	}
 	return nil
+}
+
+// resourceName returns the name of the resource with an ID, for a message.
+func (s *Session) resourceName(id string) string {
+	return s.nameOf(Object{Class: schema.ClassResource, ID: id})
 }
 
 // dropResource deletes a resource, its credentials and the stored contents of its checkpoints.
@@ -170,7 +181,7 @@ func (s *Session) MoveResource(resource, group Object) error {
 			return err
 		}
 		if to.key == m.group.key {
-			return win32.ErrAlreadyExists
+			return refusef(win32.ErrAlreadyExists, "resource %q is in group %q already", m.name, to.name)
 		}
 		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
@@ -201,7 +212,7 @@ func (s *Session) mayMove(tx *registry.Tx, resources *catalog, moved []string, f
 		return err
 	}
 	if kind == schema.GroupTypeStorage && q.resource != "" && contains(moved, q.resource) {
-		return win32.ErrQuorumNotAllowedInThisGroup
+		return refusef(win32.ErrQuorumNotAllowedInThisGroup, "the witness cannot be in group %q, which holds spare disks: choose another group", to.name)
 	}
 	if err = cmp.Or(s.notLocked(tx, resources, from, to), s.checkNotDeleting(tx, to)); err != nil {
 		return err
@@ -229,7 +240,8 @@ func (s *Session) mayMove(tx *registry.Tx, resources *catalog, moved []string, f
 			return err
 		}
 		if able, err := s.canHost(tx, will, r); err != nil || !able {
-			return cmp.Or(err, error(win32.ErrHostNodeNotResourceOwner))
+			return cmp.Or(err, reason.Move.Group(to.name).Errorf(win32.ErrHostNodeNotResourceOwner,
+				"group %q is on node %q, which cannot host resource %q: move the group to one of its possible owners first", to.name, will.Name, r.name))
 		}
 	}
 	return nil
@@ -244,7 +256,8 @@ func (s *Session) notLocked(tx *registry.Tx, resources *catalog, groups ...*entr
 				continue
 			}
 			if live, err := s.liveResource(tx, r); err != nil || live.Locked {
-				return cmp.Or(err, error(win32.ErrClusterResourceLockedStatus))
+				return cmp.Or(err, refusef(win32.ErrClusterResourceLockedStatus,
+					"resource %q is in locked mode: wait until the client that locked it unlocks it", r.name))
 			}
 		}
 	}

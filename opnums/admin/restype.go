@@ -121,7 +121,7 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 			return err
 		}
 		if _, ok := types.find(t.Name); ok {
-			return win32.ErrAlreadyExists
+			return nameTaken(win32.ErrAlreadyExists, schema.ClassResourceType, t.Name)
 		}
 		o, err := createObject(tx, schema.ClassResourceType, t.Name, t.DisplayName)
 		if err != nil {
@@ -149,7 +149,7 @@ func (s *Session) DeleteResourceType(name string) error {
 		}
 		for r := range resources.entries() {
 			if registry.SameName(r.kind, kind.id) {
-				return win32.ErrDirNotEmpty
+				return refusef(win32.ErrDirNotEmpty, "resource %q has the type %q: delete the resources of this type first", r.name, kind.id)
 			}
 		}
 		return s.dropObject(tx, schema.ClassResourceType, kind)

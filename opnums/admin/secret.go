@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
@@ -49,6 +51,10 @@ func (x *controlOp) checkList(p *property.Object, s property.Scope, wanted []pro
 		}
 	}
 	list, err := p.Check(s, wanted)
+	if why := reason.Of(err); why != nil {
+		why.Next = x.listProperties()
+		return nil, why
+	}
 	if err != nil {
 		return nil, err
 	}

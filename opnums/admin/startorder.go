@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"slices"
 
 	"clusd/clusdb/registry"
@@ -130,7 +129,7 @@ func (o *startOrder) mayLeave(groups []string) error {
 
 // cycleError returns the error for a cycle, with the code that the calling method must use.
 func cycleError(code win32.Status) error {
-	return fmt.Errorf("groups would wait for each other when they start: %w", code)
+	return refusef(code, "groups would wait for each other when they start: remove one of their dependencies first")
 }
 
 // mayBeGlobal validates a change of a set's IsGlobal property. A set cannot become global if it
@@ -148,7 +147,7 @@ func (s *Session) mayBeGlobal(tx *registry.Tx, gs *entry, global bool) error {
 	}
 	o.global = without(o.global, id)
 	if slices.ContainsFunc(o.global, func(other string) bool { return slices.Contains(o.needs[other], id) }) {
-		return win32.ErrInvalidParameter
+		return refusef(win32.ErrInvalidParameter, "a global set depends on group set %q, so it must stay global: remove that dependency first", gs.name)
 	}
 	return o.mayJoin(o.members[id])
 }

@@ -3,12 +3,33 @@ package admin
 import (
 	"errors"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
+
+// refusef returns a refusal with a reason. Use reason.Step.Errorf if a command is the next step.
+func refusef(status win32.Status, format string, args ...any) error {
+	return reason.Errorf(status, format, args...)
+}
+
+// causeOf returns the reason of a refusal, or "" for another error.
+func causeOf(err error) string {
+	if why := reason.Of(err); why != nil {
+		return why.Text
+	}
+	return ""
+}
+
+// nameTaken returns the refusal of a name that another object of the class has.
+func nameTaken(code win32.Status, class schema.Class, name string) error {
+	return refusef(code, "another %s has the name %q: choose another name", nouns[class], name)
+}
 
 // statusTable maps the errors of other packages to Win32 codes. The first match wins.
 var statusTable = []struct {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"clusd/clusdb/registry"
@@ -55,12 +54,12 @@ func (s *Session) topology(tx *registry.Tx) (*topology.Config, error) {
 }
 
 // ChangeTopology changes affinity rules and fault domains in one update. If the change is invalid,
-// the error is a *topology.Error.
+// the error is a *reason.Error.
 func (s *Session) ChangeTopology(change topology.Change) error {
 	s.ask("%s", describeTopology(&change))
 	return s.change(func(tx *registry.Tx) error {
 		if !s.db.AllKnow(registry.AffinityVersion) {
-			return fmt.Errorf("affinity rules and fault domains need a newer version of clusd on every node: %w", win32.ErrClusterUpgradeIncompatible)
+			return refusef(win32.ErrClusterUpgradeIncompatible, "affinity rules and fault domains need a newer version of clusd on every node")
 		}
 		groups, err := s.catalog(tx, schema.ClassGroup)
 		if err != nil {

@@ -25,28 +25,6 @@ const (
 	witnessSettles  = 5 * time.Second // the wait for the vote, and for a former resource to stop
 )
 
-// refusal is an error whose cause can be shown without its status.
-type refusal struct {
-	cause  string
-	status win32.Status
-}
-
-func refusef(status win32.Status, format string, args ...any) error {
-	return &refusal{fmt.Sprintf(format, args...), status}
-}
-
-func (r *refusal) Error() string { return r.cause + ": " + r.status.Error() }
-func (r *refusal) Unwrap() error { return r.status }
-
-// causeOf returns the cause of a refusal, or "" for another error.
-func causeOf(err error) string {
-	var r *refusal
-	if errors.As(err, &r) {
-		return r.cause
-	}
-	return ""
-}
-
 // SetWitness tests a store from all nodes that are up, creates a resource for it in the core group,
 // and makes that the quorum resource. It deletes the former one. If the store is the witness already,
 // only its credentials and the timing change.

@@ -2,9 +2,10 @@ package admin
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -75,7 +76,8 @@ func (x *controlOp) checkWitnessStays(p *property.Object, list []property.Assign
 	return errWitnessMoves
 }
 
-var errWitnessMoves = refusef(win32.ErrInvalidParameter, "this resource is the witness, so only its credentials can change: to use another store, run clusctl quorum witness")
+var errWitnessMoves = reason.Witness.Cluster().Errorf(win32.ErrInvalidParameter,
+	"this resource is the witness, so only its credentials can change: to use another store, choose a new witness")
 
 // setPrivate stores the private properties of a resource. If it is the witness, the nodes use the new
 // credentials at once.
@@ -130,7 +132,7 @@ func checkWitnessTiming(tx *registry.Tx, h schema.Heartbeat) error {
 	}
 	fit, err := timing.Values(h).Fit(time.Duration(ms) * time.Millisecond)
 	if err != nil {
-		return fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+		return refusef(win32.ErrInvalidParameter, "%w", err)
 	}
 	if fit != timing.Values(h) {
 		return refusef(win32.ErrInvalidParameter, "the witness needs %d ms for an operation, so SameSubnetThreshold must be at least %d",

@@ -44,7 +44,7 @@ func (c *Client) SetAccess(sid string, access Access, deny bool) error {
 // protect sends a control code that changes or validates the cluster's access list.
 func (c *Client) protect(function uint32, list []proplist.Property) error {
 	_, err := c.Cluster().Control(function, proplist.Append(nil, list))
-	if errors.Is(err, invalidParameter) {
+	if unexplained(err, invalidParameter) {
 		return fmt.Errorf("the change would remove full access from your own account (%s, %d): "+
 			"keep full access for the account or one of its groups, or ask another administrator", invalidParameter.Name(), invalidParameter)
 	}

@@ -63,7 +63,7 @@ func explainBackup(err error) error {
 		win32.ErrNoSystemResources: "the database is too large for a backup",
 		win32.ErrGenFailure:        "the node could not make the backup, and its log gives the cause",
 	} {
-		if s.Is(code) {
+		if unexplained(err, Status(code)) {
 			return reworded{s, fmt.Sprintf("%s (%s, %d)", text, s.Name(), uint32(s))}
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"time"
 
+	"clusd/internal/api/reason"
+
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
 	"clusd/msrpc"
@@ -29,6 +31,10 @@ type Config struct {
 	Tickets        *Tickets      // Kerberos tickets, used instead of User and Password
 	Timeout        time.Duration // limit for connecting and for each call; default 30 s
 	Stay           bool          // discover the other nodes when dialing; for long-lived clients
+
+	// Reasons asks clusd for the reason of each refusal. The error then has that reason as its
+	// message and wraps the Status, so test it with errors.Is or errors.As.
+	Reasons bool
 }
 
 const (
@@ -231,7 +237,7 @@ func (c *Client) notAccepted(err error) error {
 	return fmt.Errorf("the account or password is not accepted (on the node, clusd user list shows its accounts, and clusd user passwd changes a password): %w", err)
 }
 
-// call makes one call on the current connection. If the method fails, the error is a Status.
+// call makes one call on the current connection. If the method fails, the error wraps a Status.
 func call[Out, In any](c *Client, opnum uint16, in *In) (*Out, error) {
 	return callWithin[Out](c, c.cfg.Timeout, opnum, in)
 }
@@ -251,7 +257,7 @@ func callWithin[Out, In any](c *Client, timeout time.Duration, opnum uint16, in 
 	if err = c.rpc.Conn().SetDeadline(until); err != nil {
 		return nil, &lost{err}
 	}
-	answer, err := c.rpc.Call(0, opnum, c.stub)
+	answer, err := c.rpc.CallObject(0, opnum, c.object(), c.stub)
 	if err != nil {
 		if f := msrpc.Fault(0); errors.As(err, &f) {
 			return nil, err
@@ -261,14 +267,25 @@ func callWithin[Out, In any](c *Client, timeout time.Duration, opnum uint16, in 
 	return outputs[Out](opnum, answer)
 }
 
-// outputs decodes the response of a method. If the method failed, the error is a Status.
+var wantsReasons = uuid.MustParse(reason.Wanted)
+
+// object returns the object UUID of the client's requests, or nil for none.
+func (c *Client) object() *uuid.UUID {
+	if c.cfg.Reasons {
+		return wantsReasons
+	}
+	return nil
+}
+
+// outputs decodes the response of a method. If the method failed, the error wraps a Status.
 func outputs[Out any](opnum uint16, answer []byte) (*Out, error) {
 	out := new(Out)
-	if _, err := ndr.Decode(answer, ndr.Format{Version: 3}, out); err != nil {
+	n, err := ndr.Decode(answer, ndr.Format{Version: 3}, out)
+	if err != nil {
 		return nil, fmt.Errorf("decode the response of method %d: %w", opnum, err)
 	}
 	if s := Status(reflect.ValueOf(out).Elem().FieldByName("Status").Uint()); s != 0 {
-		return out, s
+		return out, withReason(s, answer[n:])
 	}
 	return out, nil
 }

@@ -1,12 +1,11 @@
 package client
 
-import (
-	"clusd/opnums/win32"
-)
+import "clusd/opnums/win32"
 
 // explained is the meaning of a code and the suggested next step.
 type explained struct{ means, next string }
 
+// explanations holds the guesses for a code that comes without a reason, as from Windows.
 var explanations = map[win32.Status]explained{
 	win32.ErrInvalidFunction:                 {"the server does not support this control code", "check the server's kind and version: some codes, such as why, work only with clusd"},
 	win32.ErrFileNotFound:                    {"there is no such key or value", "list keys and values with: clusctl reg ls"},

@@ -65,7 +65,7 @@ func (c *Client) DeleteKey(path string) error {
 		return err
 	}
 	_, err = call[wire.Result](c, 35, &wire.DeleteKeyIn{Key: root.h, SubKey: path})
-	if err == accessDenied { //nolint:errorlint // as call returns it, also for a key that is not empty ([MS-CMRP] 3.1.4.2.36)
+	if unexplained(err, accessDenied) { // also for a key that is not empty ([MS-CMRP] 3.1.4.2.36)
 		if k, e := c.OpenKey(path); e == nil {
 			if below, e := k.SubKeys(); e == nil && len(below) > 0 {
 				return fmt.Errorf("key %q has sub-keys: delete them first", path)

@@ -134,11 +134,7 @@ func (o *Object) with(opnum uint16, other *Object) error {
 
 // AddDependency makes the resource depend on another resource.
 func (o *Object) AddDependency(on *Object) error {
-	err := o.with(19, on)
-	if err == invalidParameter { //nolint:errorlint // as with returns it
-		return reworded{invalidParameter, "both must be in one group (ERROR_INVALID_PARAMETER, 87): see clusctl resource regroup"}
-	}
-	return err
+	return reword(o.with(19, on), invalidParameter, "both must be in one group (ERROR_INVALID_PARAMETER, 87): see clusctl resource regroup")
 }
 
 // RemoveDependency removes the resource's dependency on another resource.

@@ -56,8 +56,6 @@ func encodeMode(on bool) []byte {
 
 var errNoMaintenance error = reworded{invalidFunction, "only disks can be in maintenance (ERROR_INVALID_FUNCTION, 1): for other types use clusctl resource maintenance, which needs clusd"}
 
-var errNotOnline error = reworded{invalidState, "only a disk that is online can be put into maintenance (ERROR_INVALID_STATE, 5023): an offline disk is not monitored"}
-
 // InMaintenance reports whether a disk is in maintenance mode. For other objects, see
 // Client.InMaintenance.
 func (o *Object) InMaintenance() (bool, error) {
@@ -72,11 +70,8 @@ func (o *Object) InMaintenance() (bool, error) {
 // suspends the disk's health checks; see SetMaintenance.
 func (o *Object) Maintenance(on bool) error {
 	_, err := o.Control(0x4001e6, encodeMode(on)) // CLUS_MAINTENANCE_MODE_INFO ([MS-CMRP] 2.2.3.14)
-	switch {
-	case errors.Is(err, invalidFunction):
+	if errors.Is(err, invalidFunction) {
 		return errNoMaintenance
-	case errors.Is(err, invalidState):
-		return errNotOnline
 	}
-	return err
+	return reword(err, invalidState, "only a disk that is online can be put into maintenance (ERROR_INVALID_STATE, 5023): an offline disk is not monitored")
 }

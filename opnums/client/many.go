@@ -31,7 +31,7 @@ func callMany[Out, In any](c *Client, opnum uint16, ins []In) ([]*Out, error) {
 			if c.stub, err = ndr.Append(c.stub[:0], format, &ins[sent]); err != nil {
 				return nil, fmt.Errorf("encode: %w", err)
 			}
-			if err := c.rpc.SendRequest(first+uint32(sent), 0, opnum, nil, c.stub); err != nil {
+			if err := c.rpc.SendRequest(first+uint32(sent), 0, opnum, c.object(), c.stub); err != nil {
 				return nil, &lost{err}
 			}
 			sent++

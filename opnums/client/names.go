@@ -32,7 +32,7 @@ func invalidName(noun, name string, cause error) error {
 
 // explainNameValue adds the cause to the refusal of a direct write to the value Name of an object.
 func explainNameValue(err error, data []byte) error {
-	if status, ok := statusOf(err); !ok || !status.Is(win32.ErrInvalidName) {
+	if !unexplained(err, Status(win32.ErrInvalidName)) {
 		return err
 	}
 	name := names.Decode(data)

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/opnums/win32"
 )
 
@@ -109,9 +111,29 @@ type reworded struct {
 func (w reworded) Error() string { return w.text }
 func (w reworded) Unwrap() error { return w.Status }
 
-// reword replaces the message of err if err is the status s.
+// withReason returns the error for a status. rest is what follows the output of the call. If that is
+// a reason, it replaces the guessed meaning and advice.
+func withReason(s Status, rest []byte) error {
+	why := reason.Parse(rest, win32.Status(s))
+	if why == nil {
+		return s
+	}
+	text := fmt.Sprintf("%s (%s, %d)", why.Text, s.Name(), uint32(s))
+	if command := why.Next.Command(); command != "" {
+		text += ": " + command
+	}
+	return reworded{s, text}
+}
+
+// unexplained reports whether err is the status s, and the server has sent no reason.
+func unexplained(err error, s Status) bool {
+	_, explained := errors.AsType[reworded](err)
+	return errors.Is(err, s) && !explained
+}
+
+// reword replaces the message of err by a guess, if err is the status s without a reason.
 func reword(err error, s Status, text string) error {
-	if errors.Is(err, s) {
+	if unexplained(err, s) {
 		return reworded{s, text}
 	}
 	return err

@@ -1,12 +1,10 @@
 package clones
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"clusd/internal/api/bulk"
-	"clusd/opnums/win32"
 )
 
 // Clone is the configuration and the state of a clone. It refers to other objects by name.
@@ -125,20 +123,3 @@ type Change struct {
 	Nodes      *[]string       `json:"nodes,omitempty"`
 	Properties []bulk.Property `json:"properties,omitempty"`
 }
-
-// Error is the reason why a change is refused. It wraps its Status.
-type Error struct {
-	Status win32.Status `json:"status"`
-	Text   string       `json:"text,omitempty"`
-}
-
-// Refuse returns an *Error.
-func Refuse(status win32.Status, format string, args ...any) error {
-	return &Error{status, fmt.Sprintf(format, args...)}
-}
-
-// Error returns the text.
-func (e *Error) Error() string { return e.Text }
-
-// Unwrap returns the status.
-func (e *Error) Unwrap() error { return e.Status }

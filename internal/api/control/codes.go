@@ -65,7 +65,7 @@ var Table = []Row{
 	{Code: CheckObjects, Access: Read, Request: "bulk.CheckRequest", Reply: "[]bulk.Problem"},
 	{Code: CreateObjects, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
 	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
-	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "clones.Error"},
+	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},
 	{Code: BeginBackup, Access: Backup, Reply: "bytes", Action: "back up"},
 	{Code: ReadBackup, Access: Backup, Request: "bytes", Reply: "bytes"},

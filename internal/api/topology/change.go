@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/opnums/win32"
 )
 
@@ -31,11 +33,11 @@ const (
 func (v Verb) check(noun, name string, exists bool) error {
 	switch {
 	case !slices.Contains([]Verb{Create, Update, Put, Delete}, v):
-		return refuse(win32.ErrInvalidParameter, "unknown verb %.40q", v)
+		return reason.Errorf(win32.ErrInvalidParameter, "unknown verb %.40q", v)
 	case v == Create && exists:
-		return refuse(win32.ErrObjectAlreadyExists, "%s %q exists already", noun, name)
+		return reason.Errorf(win32.ErrObjectAlreadyExists, "%s %q exists already", noun, name)
 	case (v == Update || v == Delete) && !exists:
-		return refuse(win32.ErrFileNotFound, "there is no %s %.100q", noun, name)
+		return reason.Errorf(win32.ErrFileNotFound, "there is no %s %.100q", noun, name)
 	}
 	return nil
 }
@@ -60,7 +62,7 @@ type GroupFinder func(name string) string
 // An error is an [*Error].
 func (c *Config) Apply(change *Change, find GroupFinder) (*Config, error) {
 	if len(change.Rules)+len(change.Domains) > MaxEdits {
-		return nil, refuse(win32.ErrInvalidParameter, "a change has at most %d edits", MaxEdits)
+		return nil, reason.Errorf(win32.ErrInvalidParameter, "a change has at most %d edits", MaxEdits)
 	}
 	next := &Config{Rules: slices.Clone(c.Rules), Domains: slices.Clone(c.Domains)}
 	for i := range change.Rules {
@@ -102,7 +104,7 @@ func (c *Config) editRule(e *RuleEdit, find GroupFinder) error {
 		c.Rules = slices.DeleteFunc(c.Rules, func(old Rule) bool { return same(old.Name, e.Name) })
 		return nil
 	case r == nil && len(c.Rules) >= MaxRules:
-		return refuse(win32.ErrNoSystemResources, "a cluster has at most %d affinity rules", MaxRules)
+		return reason.Errorf(win32.ErrNoSystemResources, "a cluster has at most %d affinity rules", MaxRules)
 	case r == nil:
 		if err := checkName(noun, e.Name); err != nil {
 			return err
@@ -111,7 +113,7 @@ func (c *Config) editRule(e *RuleEdit, find GroupFinder) error {
 		r = &c.Rules[len(c.Rules)-1]
 	}
 	if r.Type = cmp.Or(e.Type, r.Type); !r.Type.valid() {
-		return refuse(win32.ErrInvalidParameter, "affinity rule %q needs one of the types %v", r.Name, RuleTypes())
+		return reason.Errorf(win32.ErrInvalidParameter, "affinity rule %q needs one of the types %v", r.Name, RuleTypes())
 	}
 	r.Enabled, r.Soft = *cmp.Or(e.Enabled, &r.Enabled), *cmp.Or(e.Soft, &r.Soft)
 	return r.editGroups(e, find)
@@ -125,17 +127,17 @@ func (r *Rule) editGroups(e *RuleEdit, find GroupFinder) error {
 	for _, name := range e.Remove {
 		i := slices.Index(groups, find(name))
 		if i < 0 {
-			return refuse(win32.ErrGroupNotFound, "affinity rule %q has no group %.100q", r.Name, name)
+			return reason.Errorf(win32.ErrGroupNotFound, "affinity rule %q has no group %.100q", r.Name, name)
 		}
 		groups = slices.Delete(groups, i, i+1)
 	}
 	for _, name := range add {
 		switch g := find(name); {
 		case g == "":
-			return refuse(win32.ErrGroupNotFound, "there is no group %.100q", name)
+			return reason.Errorf(win32.ErrGroupNotFound, "there is no group %.100q", name)
 		case slices.Contains(groups, g):
 		case len(groups) >= MaxRuleGroups:
-			return refuse(win32.ErrNoSystemResources, "an affinity rule has at most %d groups", MaxRuleGroups)
+			return reason.Errorf(win32.ErrNoSystemResources, "an affinity rule has at most %d groups", MaxRuleGroups)
 		default:
 			groups = append(groups, g)
 		}

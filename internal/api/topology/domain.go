@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/reason"
+
 	"clusd/opnums/win32"
 )
 
@@ -77,9 +79,9 @@ func (c *Config) editDomains(change *Change) error {
 		parent := c.Domain(d.Parent)
 		switch {
 		case parent == nil:
-			return refuse(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)
+			return reason.Errorf(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)
 		case parent.Type >= d.Type:
-			return refuse(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
+			return reason.Errorf(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
 				Fold(d.Type.String()), d.Name, Fold(parent.Type.String()), parent.Name)
 		}
 		d.Parent = parent.Name
@@ -102,7 +104,7 @@ func (c *Config) editDomain(e *DomainEdit) error {
 	d := c.Domain(e.Name)
 	if e.Type == Node {
 		if d = c.find(e.Name, true); d == nil {
-			return refuse(win32.ErrClusterNodeNotFound, "there is no node %.100q; a node becomes a fault domain when it joins", e.Name)
+			return reason.Errorf(win32.ErrClusterNodeNotFound, "there is no node %.100q; a node becomes a fault domain when it joins", e.Name)
 		}
 	}
 	if err := e.Verb.check(domainNoun, e.Name, d != nil); err != nil {
@@ -110,11 +112,11 @@ func (c *Config) editDomain(e *DomainEdit) error {
 	}
 	switch {
 	case d != nil && d.Type == Node && (e.Verb == Delete || e.NewName != "" && !same(e.NewName, d.Name) || cmp.Or(e.Type, Node) != Node):
-		return refuse(win32.ErrInvalidParameter, "%q is a node: only its parent, description and location can change", d.Name)
+		return reason.Errorf(win32.ErrInvalidParameter, "%q is a node: only its parent, description and location can change", d.Name)
 	case e.Verb == Delete:
 		return c.deleteDomain(*d)
 	case (d == nil || d.Type != Node && e.Type != 0) && !e.Type.Contains():
-		return refuse(win32.ErrInvalidParameter, "fault domain %.100q needs one of the types Site, Rack and Chassis", e.Name)
+		return reason.Errorf(win32.ErrInvalidParameter, "fault domain %.100q needs one of the types Site, Rack and Chassis", e.Name)
 	case d == nil:
 		if err := c.checkNew(e.Name); err != nil {
 			return err
@@ -127,7 +129,7 @@ func (c *Config) editDomain(e *DomainEdit) error {
 			continue
 		}
 		if !printable(*text.from, MaxText) {
-			return refuse(win32.ErrInvalidParameter, "the description and location of %q are one line of at most %d characters", d.Name, MaxText)
+			return reason.Errorf(win32.ErrInvalidParameter, "the description and location of %q are one line of at most %d characters", d.Name, MaxText)
 		}
 		*text.to = *text.from
 	}
@@ -146,14 +148,14 @@ func (c *Config) checkNew(name string) error {
 		}
 	}
 	if count >= MaxDomains {
-		return refuse(win32.ErrNoSystemResources, "a cluster has at most %d sites, racks and chassis", MaxDomains)
+		return reason.Errorf(win32.ErrNoSystemResources, "a cluster has at most %d sites, racks and chassis", MaxDomains)
 	}
 	return checkName(domainNoun, name)
 }
 
 func (c *Config) deleteDomain(d Domain) error {
 	if children := c.Children(&d); len(children) > 0 {
-		return refuse(win32.ErrDirNotEmpty, "fault domain %q still contains %q: give that another parent first", d.Name, children[0].Name)
+		return reason.Errorf(win32.ErrDirNotEmpty, "fault domain %q still contains %q: give that another parent first", d.Name, children[0].Name)
 	}
 	c.Domains = slices.DeleteFunc(c.Domains, func(other Domain) bool { return other == d })
 	return nil

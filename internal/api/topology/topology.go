@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"clusd/internal/api/reason"
+
 	"clusd/internal/api/names"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/win32"
@@ -119,21 +121,7 @@ func parseType(name string, names []string) (uint32, error) {
 			return uint32(i + 1), nil
 		}
 	}
-	return 0, refuse(win32.ErrInvalidParameter, "unknown type %.40q; allowed: %s", name, strings.Join(names, ", "))
-}
-
-// Error is the reason why a change is refused. It wraps its Status.
-type Error struct {
-	Status win32.Status
-	Text   string
-}
-
-func (e *Error) Error() string { return e.Text }
-
-func (e *Error) Unwrap() error { return e.Status }
-
-func refuse(status win32.Status, format string, args ...any) error {
-	return &Error{status, fmt.Sprintf(format, args...)}
+	return 0, reason.Errorf(win32.ErrInvalidParameter, "unknown type %.40q; allowed: %s", name, strings.Join(names, ", "))
 }
 
 // Fold returns the key of a name in maps.
@@ -147,7 +135,7 @@ func printable(text string, limit int) bool {
 
 func checkName(noun, name string) error {
 	if err := names.CheckTopology(name); err != nil {
-		return refuse(win32.ErrInvalidName, "invalid %s name %s: %v", noun, names.Quote(name), err)
+		return reason.Errorf(win32.ErrInvalidName, "invalid %s name %s: %v", noun, names.Quote(name), err)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 
+	"clusd/internal/api/reason"
+
 	"clusd/opnums/win32"
 )
 
@@ -64,7 +66,7 @@ func ParseXML(text string) (*Change, error) {
 				err = errors.New(syntax.Msg)
 			}
 			line, _ := d.InputPos()
-			return nil, refuse(win32.ErrInvalidData, "invalid fault domain XML in line %d: %.200s", line, err.Error())
+			return nil, reason.Errorf(win32.ErrInvalidData, "invalid fault domain XML in line %d: %.200s", line, err.Error())
 		}
 	}
 }
@@ -74,7 +76,7 @@ func ParseXML(text string) (*Change, error) {
 func checkSize(text string) error {
 	const maxEqualsSigns = 1 << 16
 	if len(text) > MaxBytes || strings.Count(text, "=") > maxEqualsSigns {
-		return refuse(win32.ErrInvalidData, "fault domain XML has at most %d MiB and %d equals signs", MaxBytes>>20, maxEqualsSigns)
+		return reason.Errorf(win32.ErrInvalidData, "fault domain XML has at most %d MiB and %d equals signs", MaxBytes>>20, maxEqualsSigns)
 	}
 	return nil
 }

@@ -2,6 +2,10 @@ package httpapi
 
 import (
 	"net/http"
+	"net/url"
+	"strings"
+
+	"clusd/internal/api/reason"
 
 	"clusd/opnums/win32"
 )
@@ -25,15 +29,11 @@ var ownExplanations = map[int]string{
 	http.StatusGatewayTimeout:        "the outcome is unknown: read the object before you repeat the request",
 }
 
-// nextSteps replaces clusctl's advice for the codes whose next step is a request to the API.
-var nextSteps = map[win32.Status]string{ //nolint:exhaustive // clusctl's advice fits the others
-	win32.ErrInvalidParameter:            "the message names the cause; the path properties of an object lists types and ranges",
+// nextSteps holds the advice for the codes that come without a reason.
+var nextSteps = map[win32.Status]string{ //nolint:exhaustive // the others come with a reason, or not through the API
+	win32.ErrInvalidParameter:            "the path properties of an object lists types and ranges",
 	win32.ErrInvalidData:                 "the path properties of an object lists the types of its values",
-	win32.ErrNotSupported:                seeReference,
-	win32.ErrClusterInvalidRequest:       seeReference,
-	win32.ErrDirNotEmpty:                 "delete its resources first, or add ?force=true to stop and delete them with the group",
 	win32.ErrInvalidState:                "read its state, and wait if that is pending",
-	win32.ErrClusterRestypeNotSupported:  "choose a node that has the type",
 	win32.ErrGroupNotFound:               "GET " + prefix + "/groups lists them",
 	win32.ErrResourceNotFound:            "GET " + prefix + "/resources lists them",
 	win32.ErrClusterNodeNotFound:         "GET " + prefix + "/nodes lists them",
@@ -41,4 +41,40 @@ var nextSteps = map[win32.Status]string{ //nolint:exhaustive // clusctl's advice
 	win32.ErrClusterNetinterfaceNotFound: "GET " + prefix + "/interfaces lists them",
 	win32.ErrClusterResourceTypeNotFound: "GET " + prefix + "/resource-types lists them",
 	win32.ErrFileNotFound:                "check the name",
+	win32.ErrBusy:                        "try again",
+	win32.ErrDiskFull:                    "free disk space on the nodes",
+	win32.ErrClusterIncompatibleVersions: "upgrade the older nodes",
+	win32.ErrClusterNodeShuttingDown:     "try another node",
+	win32.ErrClusterNodeNotReady:         "try another node, and start the others if most are down",
+}
+
+// requests holds the request for each action that the API offers. OBJECT is the object's path.
+var requests = map[reason.Action]string{ //nolint:exhaustive // the other actions need a command
+	reason.Online:       "POST OBJECT/online",
+	reason.Offline:      "POST OBJECT/offline",
+	reason.Move:         "POST OBJECT/move",
+	reason.Why:          "GET OBJECT/why",
+	reason.Unlock:       `PATCH OBJECT/properties with {"common":{"LockedFromMoving":0}}`,
+	reason.DeleteAll:    "DELETE OBJECT?force=true",
+	reason.Dependencies: "PATCH OBJECT with the field dependencies",
+	reason.Owners:       "PATCH OBJECT with the field possibleOwners",
+	reason.Properties:   "GET OBJECT/properties lists types and ranges",
+	reason.Resume:       "POST OBJECT/resume",
+	reason.Timing:       "GET OBJECT/timing lists the profiles",
+}
+
+// requestFor words a step as a request, or as a command if the API lacks the operation.
+func requestFor(step reason.Step) string {
+	request, offered := requests[step.Action]
+	if !offered {
+		return step.Command()
+	}
+	path := "/" + step.Class + "s/" + url.PathEscape(step.Name)
+	switch step.Class {
+	case "cluster":
+		path = "/cluster"
+	case "type":
+		path = "/resource-types/" + url.PathEscape(step.Name)
+	}
+	return strings.Replace(request, "OBJECT", prefix+path, 1)
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/internal/frontend/httpapi/cookie"
 	"clusd/opnums/admin"
@@ -19,21 +21,22 @@ import (
 
 // apiError is the schema Error.
 type apiError struct {
-	Message     string `json:"message"`
-	Code        uint32 `json:"code"`
-	Name        string `json:"name"`
-	Explanation string `json:"explanation"`
+	Message     string      `json:"message"`
+	Code        uint32      `json:"code"`
+	Name        string      `json:"name"`
+	Explanation string      `json:"explanation"`
+	Next        reason.Step `json:"next,omitzero"`
 
 	status int
 }
 
 func (e *apiError) Error() string { return e.Message }
 
-// explanations holds the texts that clusctl shows for Win32 codes.
-var explanations = sync.OnceValue(func() map[win32.Status]client.Explained {
-	byCode := make(map[win32.Status]client.Explained)
+// meanings holds the meaning of each Win32 code.
+var meanings = sync.OnceValue(func() map[win32.Status]string {
+	byCode := make(map[win32.Status]string)
 	for _, e := range client.Explanations() {
-		byCode[win32.Status(e.Code)] = e
+		byCode[win32.Status(e.Code)] = e.Means
 	}
 	return byCode
 })
@@ -58,15 +61,19 @@ func about(err error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
 }
 
-// refusal returns the error for a Win32 code. In the text, it replaces the code by its meaning.
-func refusal(code win32.Status, text string) *apiError {
-	explanation := ""
-	if x, ok := explanations()[code]; ok {
-		text = strings.Replace(text, code.Error(), x.Means, 1)
-		explanation = x.Means + ": " + cmp.Or(nextSteps[code], x.Next)
+// refusal returns the error for a refusal of the cluster. If that has no reason, the meaning of its
+// code stands in.
+func refusal(err error) *apiError {
+	code, _ := admin.StatusOf(err)
+	text, means := strings.ReplaceAll(err.Error(), "\n", ": "), cmp.Or(meanings()[code], code.Name())
+	e := newError(httpStatus(code), code, "%s", strings.Replace(text, code.Error(), means, 1))
+	e.Explanation = means + ": " + cmp.Or(nextSteps[code], seeReference)
+	if why := reason.Of(err); why != nil {
+		e.Explanation, e.Next = e.Message, why.Next
+		if request := requestFor(why.Next); request != "" {
+			e.Explanation += ": " + request
+		}
 	}
-	e := newError(httpStatus(code), code, "%s", strings.ReplaceAll(text, "\n", ": "))
-	e.Explanation = explanation
 	return e
 }
 
@@ -88,12 +95,12 @@ func (c *call) translate(err error) *apiError {
 		// Not 503, which invites a retry that could apply a change twice.
 		return newError(http.StatusGatewayTimeout, win32.ErrTimeout, "the request was interrupted, and a change may or may not have been made")
 	case code == win32.ErrSharingPaused && c.s.cfg.DB.State() != clusdb.StateReadWrite:
-		return refusal(win32.ErrClusterNodeNotReady, win32.ErrClusterNodeNotReady.Error())
+		return refusal(win32.ErrClusterNodeNotReady)
 	case !known:
 		c.s.log.Error().Err(err).Str("method", c.route.name).Msg("method failed")
 		return newError(http.StatusInternalServerError, code, "the request failed: see the log of %s", c.s.cfg.Cluster.NodeName())
 	}
-	return refusal(code, err.Error())
+	return refusal(err)
 }
 
 func httpStatus(code win32.Status) int {

@@ -792,6 +792,18 @@ components:
         code: {type: integer, description: The Win32 code}
         name: {type: string, description: Such as ERROR_GROUP_NOT_FOUND}
         explanation: {type: string, description: 'What the error means, and what to do'}
+        next:
+          type: object
+          description: The operation to do next, if there is one. Ignore an action that you do not know.
+          required: [action]
+          properties:
+            action:
+              type: string
+              description: >-
+                online, offline, move, why, unlock, delete-all, dependencies, owners, properties,
+                resume, cancel-drain, start, grant, witness or timing
+            class: {type: string, description: 'The class of its object, such as group, resource, node or cluster'}
+            name: {type: string, description: 'The name of its object; for grant, the SID of the account'}
     Outcome:
       type: object
       required: [status]

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
@@ -104,7 +106,7 @@ func newForecast(now *state.Snapshot, from *failover.Forecast) *forecast {
 			why[a.Group] = client.Reason{Rule: a.Reason.Rule, Cause: a.Reason.Cause, Considered: a.Reason.Considered}.String()
 		}
 		if code := win32.Status(a.Code); a.Request == supposedRequest && code != 0 && code != win32.ErrIOPending {
-			f.Refused = refusal(code, cmp.Or(a.Reason.Rule, code.Error()))
+			f.Refused = refusal(reason.Errorf(code, "%s", cmp.Or(a.Reason.Rule, code.Error())))
 		}
 	}
 	for g := range now.Groups.All() {

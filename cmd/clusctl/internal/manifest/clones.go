@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/reason"
+
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
@@ -138,7 +140,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 	if len(shown) == 0 {
 		return
 	}
-	if err := ops.CheckClone(p.c, change); errors.As(err, new(*clones.Error)) {
+	if err := ops.CheckClone(p.c, change); errors.As(err, new(*reason.Error)) {
 		p.of(&spec.object, "%v", err)
 	} else if p.failure.err == nil {
 		p.failure.err = err

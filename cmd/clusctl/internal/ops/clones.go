@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"clusd/internal/api/reason"
+
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
@@ -46,14 +48,14 @@ func Clone(c *client.Client, name string) (*clones.Clone, error) {
 	return nil, exit.Errorf(exit.NotFound, "there is no clone %q", name)
 }
 
-// CheckClone has the server validate a change. The error for a refusal wraps a *clones.Error.
+// CheckClone has the server validate a change. The error for a refusal wraps a *reason.Error.
 func CheckClone(c *client.Client, change clones.Change) error {
 	change.DryRun = true
 	in, err := json.Marshal(change)
 	if err != nil {
 		return err
 	}
-	refusal := &clones.Error{}
+	refusal := &reason.Error{}
 	switch err = controlClones(c, control.ChangeClone, in, refusal); {
 	case err != nil || refusal.Status == 0:
 		return err
@@ -71,7 +73,7 @@ func CloneChanger(change clones.Change) func(c *client.Client) error {
 	lost := false
 	return func(c *client.Client) error {
 		err := CheckClone(c, change)
-		if _, refused := errors.AsType[*clones.Error](err); refused && lost {
+		if _, refused := errors.AsType[*reason.Error](err); refused && lost {
 			return nil
 		}
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"clusd/internal/api/reason"
+
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/control"
 	"clusd/internal/api/topology"
@@ -61,7 +63,7 @@ func CheckTopology(c *client.Client, change *topology.Change) (*topology.Config,
 		}
 	}
 	next, err := now.Apply(change, func(name string) string { return names[topology.Fold(name)] })
-	refusal, refused := errors.AsType[*topology.Error](err)
+	refusal, refused := errors.AsType[*reason.Error](err)
 	switch {
 	case !refused:
 		return next, err
@@ -79,7 +81,7 @@ func TopologyChanger(change *topology.Change) func(c *client.Client) error {
 	lost := false
 	return func(c *client.Client) error {
 		_, err := CheckTopology(c, change)
-		if _, refused := errors.AsType[*topology.Error](err); refused && lost {
+		if _, refused := errors.AsType[*reason.Error](err); refused && lost {
 			return nil
 		}
 		if err == nil {
