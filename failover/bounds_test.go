@@ -2,7 +2,6 @@ package failover
 
 import (
 	"cmp"
-	"encoding/csv"
 	"os"
 	"reflect"
 	"strconv"
@@ -10,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+
+	"clusd/internal/api/proptable"
 )
 
 // properties maps configuration fields to their property names, where these differ.
@@ -28,7 +29,7 @@ var notProperties = map[string]bool{"core": true, "special": true, "maintenance"
 func TestBounds(t *testing.T) {
 	titles := casesByValue(t)
 	for class, c := range map[string]any{"cluster": ClusterConfig{}, "group": GroupConfig{}, "resource": ResourceConfig{}, "groupset": SetConfig{}} {
-		limits := limitsOf(t, class)
+		limits := limitsOf(class)
 		for f := range reflect.TypeOf(c).Fields() {
 			key := f.Tag.Get("json")
 			if kind := f.Type.Kind(); kind != reflect.Uint32 && kind != reflect.Bool || notProperties[key] {
@@ -52,29 +53,10 @@ func TestBounds(t *testing.T) {
 }
 
 // limitsOf returns the minimum and maximum of a class's properties, by lower-case name.
-func limitsOf(t *testing.T, class string) map[string][2]uint64 {
-	t.Helper()
-	f, err := os.Open("../opnums/property/table/properties.csv")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	rows, err := csv.NewReader(f).ReadAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	// A private property, which the table lacks.
-	limits := map[string][2]uint64{strings.ToLower(ValueCleanStopTime): {0, MaxStopTime}}
-	for _, row := range rows {
-		if row[0] != class || row[1] != "" || row[3] != "DWORD" {
-			continue
-		}
-		least, _ := strconv.ParseUint(row[5], 10, 32) // 0 if absent or the name of another property
-		greatest, err := strconv.ParseUint(row[6], 10, 32)
-		if err != nil {
-			greatest = Infinite
-		}
-		limits[strings.ToLower(row[2])] = [2]uint64{least, greatest}
+func limitsOf(class string) map[string][2]uint64 {
+	limits := map[string][2]uint64{}
+	for _, row := range append(proptable.Of(class, ""), proptable.Of(class, proptable.Private)...) {
+		limits[strings.ToLower(row.Name)] = [2]uint64{row.Min, min(row.Max, Infinite)}
 	}
 	return limits
 }

@@ -71,17 +71,7 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 			o.kind.nodes = []uint32{} // no node has it
 		}
 	case schema.ClassGroupSet:
-		s := failover.DefaultSet()
-		s.Name, s.Groups, s.DependsOn = b.name(o.id), b.list(schema.ValGroups), b.list(schema.ValDependsOn)
-		s.Global = b.dword(schema.ValIsGlobal, 0) != 0
-		s.StartupSetting = b.dword("StartupSetting", s.StartupSetting)
-		s.StartupCount = b.dword("StartupCount", s.StartupCount)
-		s.StartupDelay = b.dword("StartupDelay", s.StartupDelay)
-		// The newer names override the older ones.
-		s.StartupSetting = b.dword("ReadySetting", s.StartupSetting)
-		s.StartupCount = b.dword("ReadyCount", s.StartupCount)
-		s.ReadyDelay = b.dword("ReadyDelay", s.ReadyDelay)
-		o.set = &s
+		o.readSet(b)
 	case schema.ClassAffinityRule:
 		o.rule = &failover.RuleConfig{
 			Type: b.dword(schema.ValRuleType, 0), Groups: b.list(schema.ValGroups),
@@ -114,6 +104,25 @@ func (o *read) readGroup(b valueMap) {
 	g.LockedFromMoving = b.dword("LockedFromMoving", 0) != 0
 	g.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
 	o.group, o.members = &g, b.list(schema.ValContains)
+}
+
+// readPrivate reads the private properties of a group, which Windows does not have.
+func readPrivate(g *failover.GroupConfig, b valueMap) {
+	g.StopTime = b.dword(failover.ValueCleanStopTime, failover.DefaultGroup().StopTime)
+}
+
+func (o *read) readSet(b valueMap) {
+	s := failover.DefaultSet()
+	s.Name, s.Groups, s.DependsOn = b.name(o.id), b.list(schema.ValGroups), b.list(schema.ValDependsOn)
+	s.Global = b.dword(schema.ValIsGlobal, 0) != 0
+	s.StartupSetting = b.dword("StartupSetting", s.StartupSetting)
+	s.StartupCount = b.dword("StartupCount", s.StartupCount)
+	s.StartupDelay = b.dword("StartupDelay", s.StartupDelay)
+	// The newer names override the older ones.
+	s.StartupSetting = b.dword("ReadySetting", s.StartupSetting)
+	s.StartupCount = b.dword("ReadyCount", s.StartupCount)
+	s.ReadyDelay = b.dword("ReadyDelay", s.ReadyDelay)
+	o.set = &s
 }
 
 func (o *read) readResource(b valueMap) {
@@ -177,13 +186,8 @@ func domain(node valueMap, want string) string {
 	return ""
 }
 
-func clusterConfig(tx *registry.Tx, instead []registry.Value) (failover.ClusterConfig, error) {
+func readCluster(b valueMap) failover.ClusterConfig {
 	c := failover.DefaultCluster()
-	b, err := values(tx, registry.Root)
-	if err != nil {
-		return c, err
-	}
-	b.put(instead)
 	c.QuarantineThreshold = b.dword("QuarantineThreshold", c.QuarantineThreshold)
 	c.QuarantineDuration = b.dword("QuarantineDuration", c.QuarantineDuration)
 	c.EnforcedAntiAffinity = b.dword("ClusterEnforcedAntiAffinity", 0) != 0
@@ -195,6 +199,16 @@ func clusterConfig(tx *registry.Tx, instead []registry.Value) (failover.ClusterC
 	c.DrainOnShutdown = b.dword("DrainOnShutdown", 1) != 0
 	c.UnfencedDiskTakeover = b.dword("UnfencedDiskTakeover", 0) != 0
 	c.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
+	return c
+}
+
+func clusterConfig(tx *registry.Tx, instead []registry.Value) (failover.ClusterConfig, error) {
+	b, err := values(tx, registry.Root)
+	if err != nil {
+		return failover.DefaultCluster(), err
+	}
+	b.put(instead)
+	c := readCluster(b)
 	quorum, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
 	if errors.Is(err, registry.ErrNotFound) {
 		return c, nil

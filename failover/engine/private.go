@@ -11,12 +11,13 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/proptable"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"
 )
 
-// This file reads the private properties that affect failover: the stop time of a group, and the
+// This file reads the private properties that affect failover: those of a group, and the
 // identity of a resource.
 
 const typeScript = "Generic Script"
@@ -63,7 +64,7 @@ func identityOf(r *resmon.Resource) string {
 
 // private is what the loader has derived from the private properties of a group or resource.
 type private struct {
-	stopTime uint32
+	values   valueMap // of a group
 	typeName string
 	identity string
 	promotes string // the clone of a role
@@ -78,12 +79,12 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		key := idOf(schema.ClassGroup, id)
 		p, cached := l.private[key]
 		if !cached {
-			if p.stopTime, err = loadStopTime(tx, id); err != nil {
+			if p.values, err = groupParameters(tx, id); err != nil {
 				return err
 			}
 			l.private[key] = p
 		}
-		g.StopTime = p.stopTime
+		readPrivate(g, p.values)
 	}
 	for id, r := range c.Resources {
 		key := idOf(schema.ClassResource, id)
@@ -106,16 +107,25 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 	return nil
 }
 
-func loadStopTime(tx *registry.Tx, group string) (uint32, error) {
+// groupParameters returns the stored private properties of a group that are in the table. It skips
+// the others, because clients can store any amount there.
+func groupParameters(tx *registry.Tx, group string) (valueMap, error) {
 	key, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\`+group+`\`+schema.KeyParameters)
 	if errors.Is(err, registry.ErrNotFound) {
-		return 0, nil
+		return nil, nil
 	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	b, err := values(tx, key)
-	return b.dword(failover.ValueCleanStopTime, 0), err
+	b := valueMap{}
+	for _, row := range proptable.Of("group", proptable.Private) {
+		v, failed := tx.Value(key, row.Name)
+		if failed != nil && !errors.Is(failed, registry.ErrNotFound) {
+			return nil, failed
+		}
+		b[strings.ToLower(row.Name)] = registry.Value{Type: v.Type, Data: slices.Clone(v.Data)}
+	}
+	return b, nil
 }
 
 // invalidate drops from the cache what a change of a key outdates, and reports whether the

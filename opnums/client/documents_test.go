@@ -1,14 +1,15 @@
 package client
 
 import (
-	"encoding/csv"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"clusd/internal/api/proptable"
 	"clusd/opnums/win32"
 )
 
@@ -59,76 +60,38 @@ func TestErrorsDocument(t *testing.T) {
 
 // docs/properties.md lists the properties of the server's schema with their descriptions.
 func TestPropertiesDocument(t *testing.T) {
-	f, err := os.Open("../property/table/properties.csv")
-	if err != nil {
-		t.Fatal(err)
+	var titles []string
+	sections := map[string][]proptable.Row{}
+	for _, row := range proptable.Rows() {
+		title := row.Noun()
+		if row.Type == proptable.Private {
+			title = "private properties of " + title + "s"
+		} else if row.Type != "" {
+			title = "private properties of " + row.Type
+		}
+		if sections[title] == nil {
+			titles = append(titles, title)
+		}
+		sections[title] = append(sections[title], row)
 	}
-	defer f.Close()
-	r := csv.NewReader(f)
-	r.Comment = '#'
-	rows, err := r.ReadAll()
-	if err != nil {
-		t.Fatal(err)
+	bound := func(n, none uint64) string {
+		if n == none {
+			return ""
+		}
+		return fmt.Sprint(n)
 	}
-	// The server defines this property in code, because the schema has no private properties of
-	// groups.
-	rows = append(rows, []string{"group", "groups", "CleanStopTime", "DWORD", "", "", "600000", "0"})
-	classes := map[string]*Class{"cluster": Clusters, "node": Nodes, "group": Groups, "resource": Resources, "resourcetype": Types, "network": Networks, "netinterface": Interfaces}
-	titles := map[string]string{"resourcetype": "type", "netinterface": "interface", "groupset": "group set"}
-	kinds := map[string]string{"DWORD": "dword", "SZ": "string", "MULTI_SZ": "list", "EXPAND_SZ": "expand", "ULARGE_INTEGER": "qword", "LARGE_INTEGER": "qlong", "LONG": "long", "BINARY": "binary", "FILETIME": "time", "WORD": "word"}
-	known := map[[2]string]bool{}
 	var b strings.Builder
-	last := ""
-	for _, row := range sections(rows[1:]) {
-		title := titles[row[0]]
-		if title == "" {
-			title = row[0]
-		}
-		if row[1] != "" {
-			title = "private properties of " + row[1]
-		}
-		if title != last {
-			fmt.Fprintf(&b, "\n## %s\n\n| property | type | min | max | default | meaning |\n|---|---|---|---|---|---|\n", title)
-			last = title
-		}
-		kind := kinds[row[3]]
-		if kind == "" {
-			t.Errorf("%s %s: type %s has no word here", row[0], row[2], row[3])
-		}
-		if row[4] == "y" || row[4] == "same" {
-			kind += ", read-only"
-		}
-		meaning := ""
-		if class := classes[row[0]]; class != nil {
-			meaning = Meaning(class, row[2])
-			known[[2]string{class.Noun, strings.ToLower(row[2])}] = true
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", row[2], kind, row[5], row[6], strings.TrimPrefix(row[7], "-"), meaning)
-	}
-	for m := range meanings() {
-		if !known[m] {
-			t.Errorf("%s %s has a meaning and is no property", m[0], m[1])
+	for _, title := range titles {
+		fmt.Fprintf(&b, "\n## %s\n\n| property | type | min | max | default | meaning |\n|---|---|---|---|---|---|\n", title)
+		slices.SortFunc(sections[title], func(x, y proptable.Row) int { return strings.Compare(strings.ToLower(x.Name), strings.ToLower(y.Name)) })
+		for _, row := range sections[title] {
+			kind := (&Property{Syntax: row.Syntax}).Kind()
+			if row.Mode == proptable.ReadOnly || row.Mode == proptable.Same {
+				kind += ", read-only"
+			}
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", row.Name, kind, row.MinProperty+bound(row.Min, 0), bound(row.Max, math.MaxUint64),
+				strings.TrimPrefix(row.Default, proptable.NoDefault), row.Meaning)
 		}
 	}
 	checkDocument(t, "properties.md", "TestPropertiesDocument", strings.TrimPrefix(b.String(), "\n"))
-}
-
-// sections groups rows by class and type, in order of first appearance, and sorts each group by
-// name.
-func sections(rows [][]string) [][]string {
-	var order []string
-	of := map[string][][]string{}
-	for _, r := range rows {
-		key := r[0] + "/" + r[1]
-		if of[key] == nil {
-			order = append(order, key)
-		}
-		of[key] = append(of[key], r)
-	}
-	var all [][]string
-	for _, key := range order {
-		slices.SortFunc(of[key], func(a, b []string) int { return strings.Compare(strings.ToLower(a[2]), strings.ToLower(b[2])) })
-		all = append(all, of[key]...)
-	}
-	return all
 }

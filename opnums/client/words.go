@@ -1,38 +1,19 @@
 package client
 
 import (
-	_ "embed"
 	"encoding/csv"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"clusd/internal/api/proptable"
 	"clusd/opnums/proplist"
 )
 
-// words maps a lower-case property name to the symbolic names of its numeric values.
-var words = map[string][]struct {
-	word  string
-	value uint64
-}{
-	"priority":         {{"none", 0}, {"low", 1000}, {"medium", 2000}, {"high", 3000}},
-	"autofailbacktype": {{"prevent", 0}, {"allow", 1}},
-	"restartaction":    {{"never", 0}, {"restart", 1}, {"failover", 2}},
-	"role":             {{"none", 0}, {"cluster", 1}, {"clients", 2}, {"both", 3}},
-}
-
 // switches are the words for 0 and 1, which every numeric property accepts.
 var switches = map[string]uint64{"off": 0, "no": 0, "false": 0, "on": 1, "yes": 1, "true": 1}
-
-// maxWords maps a lower-case property name to the meaning of its highest value, 0xFFFFFFFF.
-var maxWords = map[string]string{
-	"defaultowner": "default", "failbackwindowstart": "default", "failbackwindowend": "default", "failoverthreshold": "default",
-	"isalivepollinterval": "default", "looksalivepollinterval": "default", "nodedraintarget": "none", "retryperiodonfailure": "never",
-	"pendingtimeout": "unlimited", "restartperiod": "unlimited", "restartthreshold": "unlimited", "maxusers": "unlimited",
-}
 
 // Word returns the symbolic name of the property's value, such as "high", or "" if it has none.
 // SetText accepts the name.
@@ -40,13 +21,9 @@ func (p *Property) Word() string {
 	if p.Syntax != proplist.SyntaxDWord || len(p.Data) != 4 {
 		return ""
 	}
-	name, n := strings.ToLower(p.Name), number(p.Data)
-	if n == math.MaxUint32 {
-		return maxWords[name]
-	}
-	for _, w := range words[name] {
-		if w.value == n && !p.Private {
-			return w.word
+	for _, w := range proptable.Words(p.Name, p.Private) {
+		if w.Value == number(p.Data) {
+			return w.Name
 		}
 	}
 	return ""
@@ -71,23 +48,23 @@ func (p *Property) Value() any {
 // word returns the number that a symbolic name stands for.
 func (p *Property) word(s string) (uint64, bool) {
 	s = strings.ToLower(s)
-	for _, w := range words[strings.ToLower(p.Name)] {
-		if w.word == s {
-			return w.value, true
+	for _, w := range proptable.Words(p.Name, p.Private) {
+		if w.Name == s {
+			return w.Value, true
 		}
-	}
-	if s != "" && maxWords[strings.ToLower(p.Name)] == s {
-		return math.MaxUint32, true
 	}
 	n, ok := switches[s]
 	return n, ok
 }
 
-// Words lists the symbolic names that SetText accepts for the property, with their values.
+// Words lists the symbolic names that SetText accepts for the property, with their values. It
+// omits the name of 0xFFFFFFFF.
 func (p *Property) Words() string {
 	var list []string
-	for _, w := range words[strings.ToLower(p.Name)] {
-		list = append(list, fmt.Sprintf("%s=%d", w.word, w.value))
+	for _, w := range proptable.Words(p.Name, p.Private) {
+		if w.Value != math.MaxUint32 {
+			list = append(list, fmt.Sprintf("%s=%d", w.Name, w.Value))
+		}
 	}
 	return strings.Join(list, " ")
 }
@@ -143,22 +120,7 @@ func splitList(s string) ([]string, error) {
 	return slices.DeleteFunc(parts, func(p string) bool { return p == "" }), nil
 }
 
-// meaningsText describes properties. Each line holds a class, a property name and a description.
-//
-//go:embed meanings.txt
-var meaningsText string
-
-var meanings = sync.OnceValue(func() map[[2]string]string {
-	m := map[[2]string]string{}
-	for line := range strings.Lines(meaningsText) {
-		class, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-		name, text, _ := strings.Cut(rest, " ")
-		m[[2]string{class, strings.ToLower(name)}] = text
-	}
-	return m
-})
-
 // Meaning returns a short description of a property, or "" if there is none.
 func Meaning(class *Class, name string) string {
-	return meanings()[[2]string{class.Noun, strings.ToLower(name)}]
+	return proptable.Find(class.Noun, name).Meaning
 }

@@ -1,5 +1,5 @@
 // Package property defines the properties of cluster objects ([MS-CMRP] 3.1.1.9), and reads,
-// validates and writes their values. The definitions are the rows of properties.csv. Rules that
+// validates and writes their values. The definitions are the rows of package proptable. Rules that
 // involve more than one object are in package admin.
 package property
 

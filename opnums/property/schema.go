@@ -2,18 +2,14 @@ package property
 
 import (
 	"encoding/binary"
-	"encoding/csv"
 	"fmt"
 	"math"
-	"strconv"
-	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/proptable"
 	"clusd/internal/api/timing"
-	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"
 )
 
@@ -42,13 +38,7 @@ func ClassName(class schema.Class) string {
 
 // GroupGuards validates the private group properties that clusd reads. They are listed only when
 // set, because a Windows group has no private properties by default.
-var GroupGuards = &Schema{
-	Rows: []Definition{{
-		Name: failover.ValueCleanStopTime, folded: registry.FoldName(failover.ValueCleanStopTime), value: failover.ValueCleanStopTime,
-		Syntax: proplist.SyntaxDWord, Max: failover.MaxStopTime,
-	}},
-	byName: map[string]int{registry.FoldName(failover.ValueCleanStopTime): 0},
-}
+var GroupGuards = newSchema(proptable.Of("group", proptable.Private))
 
 // Definition defines one property ([MS-CMRP] 3.1.1.9).
 type Definition struct {
@@ -62,6 +52,7 @@ type Definition struct {
 	Min, Max uint64
 	least    string // the property that holds the minimum; if empty, Min applies
 	Default  []byte // encoded as in a property list; nil if there is none
+	version  uint32 // the command version that all nodes must know, or 0
 	unstored []byte // the value while none is stored, if that is not Default
 }
 
@@ -107,32 +98,15 @@ func (s Schemas) Private(class, kind string) *Schema {
 }
 
 // FormatNames maps the format names in properties.csv to syntaxes.
-var FormatNames = table.Formats
+var FormatNames = proptable.Formats
 
-// Load parses the embedded table of properties.
+// Load builds the schemas from the table of properties.
 func Load() (Schemas, error) {
-	rows, err := csv.NewReader(strings.NewReader(table.CSV)).ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("properties: %w", err)
-	}
 	all := make(Schemas)
-	for _, r := range rows[1:] {
-		p, err := parseProperty(r[2:])
-		if err != nil {
-			return nil, fmt.Errorf("properties: %s %s %s: %w", r[0], r[1], r[2], err)
+	for _, r := range proptable.Rows() {
+		if key := r.Class + "/" + registry.FoldName(r.Type); all[key] == nil {
+			all[key] = newSchema(proptable.Of(r.Class, r.Type))
 		}
-		key := r[0] + "/" + registry.FoldName(r[1])
-		s := all[key]
-		if s == nil {
-			s = &Schema{byName: make(map[string]int)}
-			all[key] = s
-		}
-		if _, ok := s.Find(p.Name); ok {
-			return nil, fmt.Errorf("properties: %s %s has two rows for %s", r[0], r[1], p.Name)
-		}
-		s.byName[p.folded] = len(s.Rows)
-		s.byName[registry.FoldName(p.value)] = len(s.Rows)
-		s.Rows = append(s.Rows, p)
 	}
 	// A cluster with the profile fast stores no heartbeat properties.
 	fast := timing.Values(schema.DefaultHeartbeat())
@@ -146,45 +120,27 @@ func Load() (Schemas, error) {
 	return all, nil
 }
 
-// parseProperty parses the columns name, format, read_only, min, max and default.
-func parseProperty(r []string) (p Definition, err error) {
-	p = Definition{
-		Name: r[0], folded: registry.FoldName(r[0]), value: table.ValueName(r[0]), Syntax: FormatNames[r[1]],
-		ReadOnly: r[2] == "y", late: r[2] == "late", same: r[2] == "same", Max: math.MaxUint64,
-	}
-	if p.Syntax == 0 {
-		return p, fmt.Errorf("format %q", r[1])
-	}
-	if p.least = r[3]; p.least == "" || p.least[0] <= '9' {
-		p.least = ""
-		if p.Min, err = parseBound(r[3], 0); err != nil {
-			return p, err
+func newSchema(rows []proptable.Row) *Schema {
+	s := &Schema{byName: make(map[string]int)}
+	for i, r := range rows {
+		p := Definition{
+			Name: r.Name, folded: registry.FoldName(r.Name), value: proptable.ValueName(r.Name), Syntax: r.Syntax,
+			ReadOnly: r.Mode == proptable.ReadOnly, late: r.Mode == proptable.Late, same: r.Mode == proptable.Same,
+			Min: r.Min, Max: r.Max, least: r.MinProperty, version: r.Version,
 		}
-	}
-	if p.Max, err = parseBound(r[4], p.Max); err != nil || r[5] == "-" {
-		return p, err
-	}
-	switch p.Syntax.Size() {
-	case 4, 8:
-		n, err := strconv.ParseUint(r[5], 10, p.Syntax.Size()*8)
-		if err != nil {
-			return p, err
+		switch size := r.Syntax.Size(); {
+		case r.Default == proptable.NoDefault:
+		case size > 0:
+			p.Default = binary.LittleEndian.AppendUint64(nil, r.Number)[:size]
+		case r.Syntax == proplist.SyntaxBinary:
+			p.Default = []byte{}
+		default: // the only default list of strings is empty, which encodes like an empty string
+			p.Default = registry.EncodeSZ(r.Default)
 		}
-		p.Default = binary.LittleEndian.AppendUint64(nil, n)[:p.Syntax.Size()]
-	default:
-		p.Default = []byte{}
-		if p.Syntax != proplist.SyntaxBinary { // the only default list of strings is empty, which encodes like an empty string
-			p.Default = registry.EncodeSZ(r[5])
-		}
+		s.byName[p.folded], s.byName[registry.FoldName(p.value)] = i, i
+		s.Rows = append(s.Rows, p)
 	}
-	return p, nil
-}
-
-func parseBound(s string, def uint64) (uint64, error) {
-	if s == "" {
-		return def, nil
-	}
-	return strconv.ParseUint(s, 10, 64)
+	return s
 }
 
 // RegistryType returns the registry type that stores a syntax, or false if the syntax cannot be

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
 	"clusd/opnums/property"
@@ -32,9 +32,6 @@ var typeNames = map[proplist.Syntax]string{ //nolint:exhaustive // see above
 	proplist.SyntaxSZ: "string", proplist.SyntaxExpandSZ: "string", proplist.SyntaxExpandedSZ: "string",
 	proplist.SyntaxMultiSZ: "strings", proplist.SyntaxFileTime: "time",
 }
-
-// units maps the word in a property's help to its unit.
-var units = map[string]string{"milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h"}
 
 // propertyInfo is the schema Property.
 type propertyInfo struct {
@@ -62,7 +59,8 @@ type choice struct {
 
 // newPropertyInfo describes a property. def is nil if no schema has it.
 func newPropertyInfo(class *client.Class, p client.Property, def *property.Definition) propertyInfo {
-	info := propertyInfo{Name: p.Name, Private: p.Private, Type: "binary", Help: client.Meaning(class, p.Name), syntax: p.Syntax}
+	row := proptable.Find(class.Noun, p.Name)
+	info := propertyInfo{Name: p.Name, Private: p.Private, Type: "binary", Help: row.Meaning, syntax: p.Syntax}
 	if name, ok := typeNames[p.Syntax]; ok {
 		info.Type = name
 	}
@@ -75,20 +73,9 @@ func newPropertyInfo(class *client.Class, p client.Property, def *property.Defin
 	if p.Syntax != proplist.SyntaxDWord {
 		return info
 	}
-	info.Min, info.Max = new(def.Min), new(min(def.Max, math.MaxUint32))
-	for word := range strings.FieldsSeq(info.Help) {
-		if info.Unit = units[word]; info.Unit != "" {
-			break
-		}
-	}
-	for pair := range strings.FieldsSeq(p.Words()) {
-		name, number, _ := strings.Cut(pair, "=")
-		if n, err := strconv.ParseUint(number, 10, 32); err == nil && !p.Private {
-			info.Choices = append(info.Choices, choice{n, name})
-		}
-	}
-	if p.Data = registry.EncodeDWord(math.MaxUint32); p.Word() != "" {
-		info.Choices = append(info.Choices, choice{math.MaxUint32, p.Word()})
+	info.Min, info.Max, info.Unit = new(def.Min), new(min(def.Max, math.MaxUint32)), row.Unit
+	for _, w := range proptable.Words(p.Name, p.Private) {
+		info.Choices = append(info.Choices, choice{w.Value, w.Name})
 	}
 	return info
 }
@@ -127,20 +114,13 @@ func describe(class *client.Class, scope property.Scope, have []proplist.Propert
 		v := p.Values[0]
 		list = append(list, newPropertyInfo(class, client.Property{Name: p.Name, Private: private, Syntax: v.Syntax, Data: v.Data}, def))
 	}
-	for _, p := range writable(defs) {
+	for _, p := range defs.Writable() {
 		if def, _ := defs.Find(p.Name); !seen[def] {
 			list = append(list, newPropertyInfo(class, client.Property{Name: def.Name, Private: private, Syntax: def.Syntax}, def))
 		}
 	}
 	slices.SortFunc(list, func(a, b propertyInfo) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
 	return list
-}
-
-func writable(defs *property.Schema) []proplist.Property {
-	if defs == nil {
-		return nil
-	}
-	return defs.Writable()
 }
 
 func (c *call) properties(o admin.Named, scope property.Scope) ([]propertyInfo, error) {

@@ -1,36 +1,16 @@
-// Package table holds the definitions of all properties. It does not depend on the server, so that
+// Package table exports the definitions of all properties. It does not depend on the server, so that
 // a client can interpret a copy of the registry without a cluster.
 package table
 
-import (
-	_ "embed"
+import "clusd/internal/api/proptable"
 
-	"clusd/opnums/proplist"
-)
-
-// CSV has a header and one row for each property. The columns are the class, the resource type (for
-// a private property), the name, the format, the write mode, the minimum, the maximum and the
-// default. The write mode is "y" for read-only, "late" if an online resource picks the value up at
-// its next start, and "same" if only the current value may be written. The minimum may name another
-// property. The default "-" means none. The table follows the documentation of Windows. The
-// cluster's properties, the common properties of resources and the read-only properties of nodes
-// are in the order that Windows uses, for every persona.
-//
-//go:embed properties.csv
-var CSV string
+// CSV has a header and one row for each property. The first columns are the class, the resource type
+// (for a private property, or "private" for one of a group), the name, the format, the write mode,
+// the minimum, the maximum and the default. Further columns may follow.
+var CSV = proptable.CSV
 
 // Formats maps the format names in CSV to syntaxes.
-var Formats = map[string]proplist.Syntax{
-	"BINARY": proplist.SyntaxBinary, "DWORD": proplist.SyntaxDWord, "SZ": proplist.SyntaxSZ,
-	"EXPAND_SZ": proplist.SyntaxExpandSZ, "MULTI_SZ": proplist.SyntaxMultiSZ,
-	"ULARGE_INTEGER": proplist.SyntaxULarge, "FILETIME": proplist.SyntaxFileTime,
-}
+var Formats = proptable.Formats
 
-// ValueName returns the name of the registry value that stores a property. Clients may also use
-// that name for the property, as the documentation and the cmdlets do.
-func ValueName(property string) string {
-	if property == "DynamicQuorumEnabled" {
-		return "DynamicQuorum"
-	}
-	return property
-}
+// ValueName returns the name of the registry value that stores a property.
+func ValueName(property string) string { return proptable.ValueName(property) }

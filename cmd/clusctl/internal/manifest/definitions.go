@@ -1,15 +1,12 @@
 package manifest
 
 import (
-	"encoding/csv"
-	"fmt"
-	"strings"
 	"sync"
 
 	"clusd/clusdb/regf"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/client"
-	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"
 )
 
@@ -26,48 +23,37 @@ var (
 
 func typeScope(resourceType string) scope { return scope{"resource", fold(resourceType)} }
 
-type definition struct {
-	name        string
-	syntax      proplist.Syntax
-	readOnly    bool
-	defaultText string
-}
-
 // definitions holds the properties of each scope, by the folded name of their registry value.
-var definitions = sync.OnceValue(func() map[scope]map[string]definition {
-	rows, err := csv.NewReader(strings.NewReader(table.CSV)).ReadAll()
-	if err != nil {
-		panic(fmt.Sprintf("the embedded table of properties: %v", err))
-	}
-	all := map[scope]map[string]definition{}
-	for _, r := range rows[1:] {
-		in := scope{r[0], fold(r[1])}
+var definitions = sync.OnceValue(func() map[scope]map[string]proptable.Row {
+	all := map[scope]map[string]proptable.Row{}
+	for _, r := range proptable.Rows() {
+		in := scope{r.Class, fold(r.Type)}
 		if all[in] == nil {
-			all[in] = map[string]definition{}
+			all[in] = map[string]proptable.Row{}
 		}
-		all[in][fold(table.ValueName(r[2]))] = definition{r[2], table.Formats[r[3]], r[4] == "y", r[7]}
+		all[in][fold(proptable.ValueName(r.Name))] = r
 	}
 	return all
 })
 
 // asProperty converts a registry value by the rules of the server. defined holds the properties of
 // its scope. If the value is not a writable property, the second result says why.
-func asProperty(v regf.Value, defined map[string]definition, private bool) (p bulk.Property, objection string) {
+func asProperty(v regf.Value, defined map[string]proptable.Row, private bool) (p bulk.Property, objection string) {
 	p = bulk.Property{Name: v.Name, Private: private, Syntax: (&client.Value{Type: v.Type}).Property().Syntax, Data: v.Data}
 	d, ok := defined[fold(v.Name)]
 	switch size := p.Syntax.Size(); {
 	case !ok && (!private || v.Name == ""):
 		return p, "it is not a property"
-	case d.readOnly:
+	case d.Mode == proptable.ReadOnly:
 		return p, "it is read-only"
 	case !client.Storable(v.Type), size > 0 && len(v.Data) != size:
 		return p, "a property cannot have its type or size"
 	case !ok:
 		return p, ""
-	case d.syntax != p.Syntax && (d.syntax != proplist.SyntaxFileTime || p.Syntax != proplist.SyntaxULarge):
+	case d.Syntax != p.Syntax && (d.Syntax != proplist.SyntaxFileTime || p.Syntax != proplist.SyntaxULarge):
 		return p, "the property has another type"
 	}
-	p.Name, p.Syntax = d.name, d.syntax
+	p.Name, p.Syntax = d.Name, d.Syntax
 	return p, ""
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/client"
-	"clusd/opnums/property/table"
 )
 
 // Difference is a difference between a saved and a running cluster.
@@ -173,8 +173,8 @@ func configured(stored []bulk.Property, common, private scope) map[string]bulk.P
 		if p.Private {
 			in = private
 		}
-		d, defined := definitions()[in][fold(table.ValueName(p.Name))]
-		if isSetting(p.Name, p.Private) && (!defined || d.defaultText != textOf(p)) {
+		d, defined := definitions()[in][fold(proptable.ValueName(p.Name))]
+		if isSetting(p.Name, p.Private) && (!defined || d.Default != textOf(p)) {
 			kept[propertyID(p)] = p
 		}
 	}

@@ -122,7 +122,7 @@ func (s *Saved) AddSecrets(sealed map[string][]byte) {
 			}
 			for _, name := range byOwner[fold(r.ID)] {
 				if d, defined := definitions()[typeScope(r.Type)][name]; defined {
-					name = d.name
+					name = d.Name
 				}
 				if findConcealed(r.Concealed, name) == nil {
 					r.Concealed = append(r.Concealed, bulk.Concealed{Name: name, Private: true, Reason: bulk.Secret})

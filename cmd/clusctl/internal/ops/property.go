@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/client"
-	"clusd/opnums/proplist"
 )
 
 // ValueOf returns the text of the named property, or "" if it is not in list.
@@ -23,7 +23,7 @@ func ValueOf(list []client.Property, name string) string {
 func Formats(o *client.Object) ([]client.Property, error) {
 	formats, err := o.Formats()
 	if o.Class == client.Groups {
-		formats = append(formats, cleanStopTime)
+		formats = append(formats, privateGroupFormats()...)
 	}
 	if o.Class == client.GroupSets {
 		formats = GroupSetFormats()
@@ -35,19 +35,22 @@ func Formats(o *client.Object) ([]client.Property, error) {
 // private properties that only this group has.
 func GroupFormats(group *client.Object) ([]client.Property, error) {
 	formats, err := group.Formats()
-	return append(slices.DeleteFunc(formats, func(p client.Property) bool { return p.Private }), cleanStopTime), err
+	return append(slices.DeleteFunc(formats, func(p client.Property) bool { return p.Private }), privateGroupFormats()...), err
 }
 
-// cleanStopTime is a private property of groups that the server lists only when it is set.
-var cleanStopTime = client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord}
+// privateGroupFormats returns the private properties of groups, which the server lists only when
+// they are set.
+func privateGroupFormats() []client.Property { return tableFormats("group", proptable.Private) }
 
 // GroupSetFormats returns the writable properties of group sets. The protocol has no control code
 // that lists them.
-func GroupSetFormats() []client.Property {
-	formats := []client.Property{{Name: "NodeDomainInfo", Syntax: proplist.SyntaxBinary}}
-	for name := range strings.FieldsSeq(`IsGlobal ReadyCount ReadySetting ReadyDelay StartupCount StartupDelay StartupSetting
-		IsAvailabilitySet UpdateDomains FaultDomains ReserveSpareNode`) {
-		formats = append(formats, client.Property{Name: name, Syntax: proplist.SyntaxDWord})
+func GroupSetFormats() []client.Property { return tableFormats("groupset", "") }
+
+func tableFormats(class, kind string) (formats []client.Property) {
+	for _, r := range proptable.Of(class, kind) {
+		if r.Mode != proptable.ReadOnly {
+			formats = append(formats, client.Property{Name: r.Name, Private: kind != "", Syntax: r.Syntax})
+		}
 	}
 	return formats
 }
