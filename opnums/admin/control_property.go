@@ -350,8 +350,6 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 			list[i].Data = registry.EncodeDWord(schema.PersistentOffline)
 		case x.class == schema.ClassResource && a.Name == "ResourceSpecificStatus": // owned by the handler, but part of the lists that clients send back
 			list[i].Data = nil
-		case x.class == schema.ClassResource && a.Name == failover.ValueRepeatRetry:
-			err = x.checkRepeatRetry(a.Data)
 		case x.class == schema.ClassResourceType && a.Name == schema.ValName:
 			err = checkDisplayName(names.Decode(a.Data))
 		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal && x.planned == nil: // control.CheckObjects validates the whole start order

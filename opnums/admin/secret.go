@@ -38,7 +38,7 @@ var (
 
 func (e *entry) asOwner() secrets.Owner { return secrets.Owner{Key: e.key, ID: e.id, Type: e.kind} }
 
-// checkList is property.Object.Check with the rules of secrets and of hidden values.
+// checkList is property.Object.Check with the rules of secrets, hidden values and older nodes.
 func (x *controlOp) checkList(p *property.Object, s property.Scope, wanted []proplist.Property) ([]property.Assignment, error) {
 	if err := x.requireKeyAccess(p, s); err != nil {
 		return nil, err
@@ -58,7 +58,10 @@ func (x *controlOp) checkList(p *property.Object, s property.Scope, wanted []pro
 	if err != nil {
 		return nil, err
 	}
-	for i := range list {
+	for i, a := range list {
+		if !x.db.AllKnow(a.Version) {
+			return nil, refusef(win32.ErrClusterUpgradeIncompatible, "property %s needs a newer version of clusd on every node: upgrade the other nodes first", a.Name)
+		}
 		list[i].Secret, list[i].Revision = given[i].Secret, given[i].Revision
 	}
 	if list, err = keepHidden(p, s, list); err != nil || s != property.Private || x.class != schema.ClassResource {

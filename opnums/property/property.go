@@ -324,6 +324,7 @@ type Assignment struct {
 
 	Secret   bool   // the caller stores Data elsewhere, so Write deletes the value
 	Revision uint64 // of a secret that is restored; otherwise 0
+	Version  uint32 // the command version that all nodes must know before Data is stored, or 0
 }
 
 // Check validates a property list and returns the values to store. Data in the wrong format is
@@ -404,6 +405,10 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 		return Assignment{}, fmt.Errorf("has a value with an invalid length or terminator: %w", win32.ErrInvalidData)
 	case !ok:
 		return a, nil
+	}
+	// An older node ignores the property, which is right only for the default. No default counts as 0.
+	if !bytes.Equal(v.Data, row.Default) && (row.Default != nil || Number(v.Data) != 0) {
+		a.Version = row.version
 	}
 	return a, p.bounds(row, list, v.Data)
 }
