@@ -16,6 +16,7 @@ import (
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -292,41 +293,42 @@ func promotionObstacle(i *clones.Instance) string {
 	return ""
 }
 
-// cloneGoal reports whether a wait for a clone is over, and if so whether it has failed.
-type cloneGoal func(c *clones.Clone) (over bool, err error)
+// cloneGoal returns the progress of a clone, and the error to report if that counts as a failure.
+type cloneGoal func(c *clones.Clone) (health.Progress, error)
 
-func cloneStarted(c *clones.Clone) (bool, error) {
+func cloneStarted(c *clones.Clone) (health.Progress, error) {
 	givenUp := slices.ContainsFunc(c.Members(), func(m clones.Member) bool { return m.State == clones.Failed && !m.Retries })
-	if givenUp && c.State != clones.Pending {
-		return true, exit.Errorf(exit.Failure, "clone %q is %s%s", c.Name, c.State, cloneTrouble(c))
-	}
-	return c.State == clones.Online, nil
+	return health.Progress{Goal: health.GoalOnline, State: c.State, Busy: !givenUp},
+		exit.Errorf(exit.Failure, "clone %q is %s%s", c.Name, c.State, cloneTrouble(c))
 }
 
-func cloneStopped(c *clones.Clone) (bool, error) { return c.State == clones.Offline, nil }
+// cloneStopped never fails, because a member that is Failed may still be stopped.
+func cloneStopped(c *clones.Clone) (health.Progress, error) {
+	return health.Progress{Goal: health.GoalOffline, State: c.State, Busy: true}, nil
+}
 
 // switchedFrom is the goal of a switchover, after the role's group has settled.
 func switchedFrom(node string, target []string) cloneGoal {
-	return func(c *clones.Clone) (bool, error) {
+	return func(c *clones.Clone) (health.Progress, error) {
 		switch {
 		case len(c.Promoted) == 0:
-			return c.State != clones.Pending, exit.Errorf(exit.Failure, "clone %q has no primary%s", c.Name, cloneTrouble(c))
+			return health.Progress{State: clones.Failed, Busy: c.State == clones.Pending},
+				exit.Errorf(exit.Failure, "clone %q has no primary%s", c.Name, cloneTrouble(c))
 		case len(target) == 0 && c.Promoted[0] == node:
-			return true, exit.Errorf(exit.Failure, "the primary is still on %s: see clusctl history", node)
+			return health.Progress{State: clones.Failed}, exit.Errorf(exit.Failure, "the primary is still on %s: see clusctl history", node)
 		}
-		return c.State != clones.Pending, nil
+		return health.Progress{Goal: health.GoalSettled, State: c.State}, nil
 	}
 }
 
-// awaitClone polls a clone and prints each change, until the goal is reached and has lasted for
-// confirmTime.
+// awaitClone polls a clone and prints each change, until the goal is reached or has failed.
 func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, goal cloneGoal) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began, since := time.Now(), time.Now()
 	last := &clones.Clone{Name: name, State: "unknown"}
-	var outcome error
-	done := false
+	var result health.Result
+	var failure error
 	err := a.repeat(limited, pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
 		now, err := ops.Clone(c, name)
 		if err != nil {
@@ -337,15 +339,19 @@ func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, 
 			fmt.Fprintf(os.Stderr, "%6.1fs  %s\n", time.Since(began).Seconds(), printable.String(cloneSummary(now)))
 		}
 		last = now
-		done, outcome = goal(now)
-		done = done && time.Since(since) >= confirmTime
-		return done, nil
+		var seen health.Progress
+		seen, failure = goal(now)
+		seen.Lasted = time.Since(since)
+		result = health.Outcome(seen)
+		return result != health.Pending, nil
 	})
 	switch {
 	case err != nil && limited.Err() == nil:
 		return err
-	case done:
-		return outcome
+	case result == health.Reached:
+		return nil
+	case result == health.Failed:
+		return failure
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
 
@@ -34,7 +35,7 @@ type verb struct {
 	classes    []*client.Class                                          // classes of args, for completion and --dry-run
 	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run
 	until      func(state string) bool                                  // reports the states that end --wait
-	goal       goal                                                     // which of those states mean success
+	goal       health.Goal                                              // if 0, all of those states except Failed mean success at once
 	then       ops.Action                                               // final check after --wait
 	state      func(c *client.Client, o *client.Object) (string, error) // state that --wait polls; nil for the object's own
 }

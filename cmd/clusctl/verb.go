@@ -18,6 +18,7 @@ import (
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
+	"clusd/internal/api/health"
 	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -68,18 +69,18 @@ func groupVerbs() []verb {
 	remove.forecast = inGroup
 	return []verb{
 		renameVerb(), remove,
-		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), until: hasSettled, goal: onlineState},
+		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), until: health.Steady, goal: health.GoalOnline},
 		waitVerb(),
-		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", until: ops.StateIn("Offline", "Failed")},
+		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", until: ops.StateIn("Offline", "Failed"), goal: health.GoalOffline},
 		{
 			use: "restart NAME", short: "Restart the running resources of a group", ask: "Restart",
-			do: restartGroup(), until: hasSettled, goal: settledState,
+			do: restartGroup(), until: health.Steady, goal: health.GoalSettled,
 		},
 		{
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
 			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "if the move is not possible now, queue it until it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
 			anyway: &other{"ignore-affinity", "move this group alone, even if that violates an affinity rule", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreAffinity))},
-			until:  hasSettled, goal: settledState, then: arrived,
+			until:  health.Steady, goal: health.GoalSettled, then: arrived,
 		},
 		{
 			use: "cancel NAME", short: "Cancel a waiting move, such as one queued with --queue",
@@ -206,15 +207,15 @@ func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Of
 func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
-		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: hasSettled, goal: onlineState},
+		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: health.Steady, goal: health.GoalOnline},
 		{
 			use: "offline NAME", alias: "stop", short: "Take a resource and its dependents offline", do: ops.Repeatable(win32.ErrInvalidState, offline),
-			ask: "Take offline", until: ops.StateIn("Offline", "Failed"),
+			ask: "Take offline", until: ops.StateIn("Offline", "Failed"), goal: health.GoalOffline,
 		},
 		{
 			use: "restart NAME", short: "Restart a resource and its dependents", ask: "Restart",
 			do:    ops.AtMostOnce((*client.Object).Restart),
-			until: hasSettled, goal: settledState, state: restartState,
+			until: health.Steady, goal: health.GoalSettled, state: restartState,
 		},
 		{use: "fail NAME", short: "Make a resource fail, to test recovery", do: ops.AtMostOnce(ops.FailResource), ask: "Fail"},
 		{

@@ -11,6 +11,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
+	"clusd/internal/api/health"
 	"clusd/internal/frontend/diagnosis"
 	"clusd/opnums/client"
 )
@@ -20,18 +21,6 @@ const (
 	pollInterval = 100 * time.Millisecond
 	// askInterval is the time between two why questions.
 	askInterval = 500 * time.Millisecond
-	// confirmTime is how long an object must stay online before it counts as started. A program
-	// that exits at once is online for a moment.
-	confirmTime = 500 * time.Millisecond
-)
-
-// goal says which states of a group or resource mean that a verb has succeeded.
-type goal int
-
-const (
-	anyState     goal = iota // every state that ends the wait, except Failed
-	settledState             // Online for confirmTime, or a state other than Failed with no work left
-	onlineState              // Online for confirmTime
 )
 
 // position is the state of an object, with the node and group of those that have one.
@@ -69,6 +58,7 @@ type waiter struct {
 	verb            *verb
 	began, deadline time.Time
 
+	result  health.Result
 	last    position
 	entered time.Time // when last was first seen, or when the confirmation began again
 	asked   time.Time // of the last why question in this position
@@ -102,15 +92,10 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 		return outcome
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
-	case v.goal != anyState && w.last.state == "Online": // the limit is shorter than the confirmation
-		return nil
+	case v.goal != 0 && health.Outcome(health.Progress{Goal: v.goal, State: w.last.state, Lasted: health.Final, Busy: true}) == health.Reached:
+		return nil // the limit is shorter than the confirmation
 	}
 	return exit.Errorf(exit.Timeout, "timed out: %s %q is still %s", class.Noun, name, w.last)
-}
-
-// hasSettled reports whether a group or resource is in a state that can last.
-func hasSettled(state string) bool {
-	return slices.Contains([]string{"Online", "Offline", "Failed", "PartialOnline"}, state)
 }
 
 // see records a position, and prints it if it is new.
@@ -137,33 +122,35 @@ func (w *waiter) poll(c *client.Client, o *client.Object) (done bool, err error)
 		return false, err
 	}
 	w.see(o.Class, o.Name, now)
+	seen := health.Progress{Goal: w.verb.goal, State: now.state, Lasted: health.Final}
 	switch {
 	case !w.verb.until(now.state):
 		return false, nil
-	case now.state == "Online" && w.verb.goal != anyState:
-		return w.confirmed(o)
-	case now.state == "Failed", now.state != "Online" && w.verb.goal != anyState:
-		return w.final(o)
+	case now.state != "Failed" && w.verb.goal == 0:
+		w.result = health.Reached
+		return true, nil
+	case now.state == "Online":
+		seen.Lasted, err = w.onlineFor(o)
+	case now.state == "Failed", w.verb.goal != health.GoalOffline:
+		done, err = w.final(o)
+		seen.Busy = !done
 	}
-	return true, nil
+	w.result = health.Outcome(seen)
+	return err == nil && w.result != health.Pending, err
 }
 
-// confirmed reports whether an object has stayed online for confirmTime. A restart between two
-// polls shows in the server's time of the last state change.
-func (w *waiter) confirmed(o *client.Object) (bool, error) {
+// onlineFor returns how long an object is known to have stayed online. A restart between two polls
+// shows in the server's time of the last state change.
+func (w *waiter) onlineFor(o *client.Object) (time.Duration, error) {
 	first := w.asked.IsZero()
-	if !first && time.Since(w.entered) < confirmTime {
-		return false, nil
+	if !first && time.Since(w.entered) < health.ConfirmTime { // too early to ask again
+		return 0, nil
 	}
 	since, err := lastChange(o)
-	if err != nil {
-		return false, err
-	}
-	if first || since.Sub(w.since).Abs() > pollInterval { // the server's conversion to wall time may vary a little
+	if err == nil && (first || since.Sub(w.since).Abs() > pollInterval) { // the server's conversion to wall time may vary a little
 		w.since, w.entered, w.asked = since, time.Now(), time.Now()
-		return false, nil
 	}
-	return true, nil
+	return time.Since(w.entered), err
 }
 
 // lastChange returns when the state of a group or resource last changed, or the zero time if the
@@ -203,7 +190,7 @@ func (w *waiter) final(o *client.Object) (bool, error) {
 		w.idle = 0
 		return false, nil
 	}
-	if (answer == nil || answer.Detail == nil) && w.verb.goal == onlineState && w.last.state == "Offline" {
+	if (answer == nil || answer.Detail == nil) && w.verb.goal == health.GoalOnline && w.last.state == "Offline" {
 		return isEmpty(o) // this server does not say whether a start is still to come
 	}
 	w.idle++
@@ -235,7 +222,7 @@ func (w *waiter) outcome(c *client.Client, o *client.Object) error {
 	switch {
 	case state == "Drain failed":
 		return exit.Errorf(exit.Failure, "the drain of %s has failed: clusctl history says why", subject)
-	case state != "Failed" && (state == "Online" || w.verb.goal != onlineState):
+	case w.result == health.Reached:
 		return nil
 	}
 	// The outcome is certain, so an error below only costs the explanation.

@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/opnums/win32"
 )
 
@@ -37,13 +38,13 @@ func (s *Session) GroupState(group Object) (status GroupStatus, err error) {
 // OnlineGroup brings a group online. It returns ERROR_IO_PENDING if the request was accepted but
 // the group is not online within SettleTime.
 func (s *Session) OnlineGroup(group Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOnlineGroup, Flags: a.Flags, Input: a.Input}, group, failover.GroupOnline)
+	return s.settle(failover.Request{Kind: failover.RequestOnlineGroup, Flags: a.Flags, Input: a.Input}, group, health.GoalOnline)
 }
 
 // OfflineGroup takes a group offline. It returns ERROR_IO_PENDING if the request was accepted but
 // the group is not offline within SettleTime.
 func (s *Session) OfflineGroup(group Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOfflineGroup, Flags: a.Flags, Input: a.Input}, group, failover.GroupOffline)
+	return s.settle(failover.Request{Kind: failover.RequestOfflineGroup, Flags: a.Flags, Input: a.Input}, group, health.GoalOffline)
 }
 
 // MoveGroup moves a group to a node that the engine chooses.

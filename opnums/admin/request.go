@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/opnums/win32"
 )
 
@@ -71,8 +72,8 @@ func (s *Session) fillRequest(tx *registry.Tx, r *failover.Request, objects []Ob
 	return nil
 }
 
-// settle sends a request and waits up to SettleTime for o to reach the state want.
-func (s *Session) settle(r failover.Request, o Object, want uint32) error {
+// settle sends a request and waits up to SettleTime for o to reach the goal.
+func (s *Session) settle(r failover.Request, o Object, goal health.Goal) error {
 	changes := s.db.Watch(0)
 	defer changes.Close()
 	err := s.request(r, o)
@@ -82,11 +83,11 @@ func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 	ctx, cancel := context.WithTimeout(s.ctx, SettleTime)
 	defer cancel()
 	for {
-		state, pending, serr := s.progress(o)
-		if serr == nil && state == want {
+		result, serr := s.Outcome(o, goal)
+		if result == health.Reached {
 			return nil
 		}
-		if serr != nil || !pending {
+		if serr != nil || result == health.Failed {
 			return err // the request was accepted; the client must poll for the outcome
 		}
 		if _, werr := changes.Next(ctx); werr != nil && !errors.Is(werr, clusdb.ErrLost) {
@@ -95,21 +96,23 @@ func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 	}
 }
 
-// progress returns the live state of a resource or group, and whether that state is pending.
-func (s *Session) progress(o Object) (state uint32, pending bool, err error) {
-	err = s.View(func(tx *registry.Tx) error {
-		e, verr := s.entry(tx, o)
-		if verr != nil {
-			return verr
+// Outcome judges the present state of a group or resource against the goal of a request.
+func (s *Session) Outcome(o Object, goal health.Goal) (result health.Result, err error) {
+	err = s.readEntry(o, func(tx *registry.Tx, e *entry) error {
+		state, failed := s.stateName(tx, o.Class, e)
+		if failed == nil {
+			result = health.Outcome(health.Progress{Goal: goal, State: state, Lasted: health.Final})
 		}
-		if o.Class == schema.ClassGroup {
-			live, gerr := s.liveGroup(tx, e)
-			state, pending = live.State, live.State == failover.GroupPending
-			return gerr
-		}
-		state, verr = s.resourceState(tx, e)
-		pending = state == failover.ResourceOnlinePending || state == failover.ResourceOfflinePending
-		return verr
+		return failed
 	})
-	return state, pending, err
+	return result, err
+}
+
+func (s *Session) stateName(tx *registry.Tx, class schema.Class, e *entry) (string, error) {
+	if class == schema.ClassGroup {
+		live, err := s.liveGroup(tx, e)
+		return health.GroupStates[live.State], err
+	}
+	state, err := s.resourceState(tx, e)
+	return health.ResourceStates[state], err
 }

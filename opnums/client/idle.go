@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"clusd/internal/api/health"
 )
 
 // idlePollInterval is the time between two attempts of WhenIdle.
@@ -86,11 +88,16 @@ func (o *Object) stop() error {
 			return err
 		}
 		for ; ; time.Sleep(idlePollInterval) {
-			state, err := o.settledState()
-			if err != nil || state == "Offline" {
+			state, _, err := o.State()
+			seen := health.Progress{Goal: health.GoalOffline, State: state, Lasted: health.Final}
+			if err == nil && state == "Failed" {
+				seen.Busy, err = o.busy()
+			}
+			result := health.Outcome(seen)
+			if err != nil || result == health.Reached {
 				return err
 			}
-			if state == "Failed" {
+			if result == health.Failed {
 				break
 			}
 			if time.Now().After(deadline) {
@@ -99,20 +106,6 @@ func (o *Object) stop() error {
 		}
 	}
 	return errors.New("it has failed to stop, so nothing was deleted: clusctl why gives the cause")
-}
-
-// settledState returns the state of a group, with Pending in place of Failed while the cluster is
-// still working on it.
-func (o *Object) settledState() (string, error) {
-	state, _, err := o.State()
-	if err != nil || state != "Failed" {
-		return state, err
-	}
-	busy, err := o.busy()
-	if busy {
-		state = "Pending"
-	}
-	return state, err
 }
 
 // offlineTimeout is how long DeleteWhole waits for resources to stop.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusd/internal/api/health"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -34,11 +35,11 @@ var (
 	Types     = &Class{Noun: "type", enum: 2, object: 2, fault: win32.ErrClusterResourceTypeNotFound, key: "ResourceTypes", control: 75, remove: 27}
 	Resources = &Class{
 		Noun: "resource", enum: 4, object: 1, fault: win32.ErrResourceNotFound, key: "Resources", open: 120, close: 11, state: 12, id: 14, control: 73, rename: 13, remove: 10,
-		states: map[uint32]string{1: "Initializing", 2: "Online", 3: "Offline", 4: "Failed", 0x81: "OnlinePending", 0x82: "OfflinePending"},
+		states: health.ResourceStates,
 	}
 	Groups = &Class{
 		Noun: "group", enum: 8, object: 3, fault: win32.ErrGroupNotFound, key: "Groups", open: 119, close: 44, state: 45, id: 47, control: 77, rename: 46, create: 42, remove: 43,
-		states: map[uint32]string{0: "Online", 1: "Offline", 2: "Failed", 3: "PartialOnline", 4: "Pending"},
+		states: health.GroupStates,
 	}
 	GroupSets = &Class{Noun: "group set", object: 8, fault: win32.ErrGroupsetNotFound, key: "GroupSets", open: 164, close: 165, control: 174, create: 163, remove: 166}
 	Networks  = &Class{

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"clusd/clusdb/schema"
-	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -25,8 +25,8 @@ func groupTables() []*table {
 			return values{flags&schema.FlagCore != 0}, err
 		}),
 	)
-	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineGroup(m.self.Object, a) }, groupReaches(failover.GroupOnline))
-	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineGroup(m.self.Object, a) }, groupReaches(failover.GroupOffline))
+	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineGroup(m.self.Object, a) }, reaches(health.GoalOnline))
+	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineGroup(m.self.Object, a) }, reaches(health.GoalOffline))
 	move := transition(moveGroup, groupMoved)
 	groups.methods = map[string]method{
 		"BringOnline": online, "TakeOffline": offline, "TakeOfflineParams": offline,
@@ -58,14 +58,6 @@ func groupMembers(c *call, group row) ([]row, error) {
 	return enumerated(schema.ClassResource, (*admin.Session).EnumOfGroup, admin.EnumContains)(c, group)
 }
 
-func groupReaches(want uint32) func(*invocation) error {
-	return func(m *invocation) error {
-		status, err := m.GroupState(m.self.Object)
-		return outcome(status.State == want, status.State == failover.GroupPending, err,
-			fmt.Errorf("group %q did not reach the requested state: %w", m.self.Name, win32.ErrResourceFailed))
-	}
-}
-
 // moveGroup moves a group to the node NodeName, or to the best node. It records the current owner
 // for groupMoved.
 func moveGroup(m *invocation, a admin.Action) error {
@@ -92,8 +84,11 @@ func groupMoved(m *invocation) error {
 		node, err = m.Find(schema.ClassNode, wanted)
 		moved = status.Node == node.Name
 	}
-	pending := status.State == failover.GroupPending
-	return outcome(moved && !pending && status.State != failover.GroupFailed, pending, err,
+	result := health.Outcome(health.Progress{Goal: health.GoalSettled, State: health.GroupStates[status.State], Lasted: health.Final})
+	if result == health.Reached && !moved {
+		result = health.Failed
+	}
+	return outcome(result, err,
 		fmt.Errorf("the move of group %q failed, and it is on %s: %w", m.self.Name, status.Node, win32.ErrResourceFailed))
 }
 

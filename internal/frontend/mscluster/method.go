@@ -9,10 +9,12 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/health"
 	"clusd/internal/text/redact"
 	"clusd/internal/winproto/cim"
 	"clusd/internal/winproto/refusal"
 	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -248,12 +250,20 @@ func transition(request func(*invocation, admin.Action) error, progress func(*in
 	})
 }
 
+// reaches returns the function progress of a transition to online or offline.
+func reaches(goal health.Goal) func(*invocation) error {
+	return func(m *invocation) error {
+		result, err := m.Outcome(m.self.Object, goal)
+		return outcome(result, err, fmt.Errorf("%s %q did not reach the requested state: %w", property.ClassName(m.self.Class), m.self.Name, win32.ErrResourceFailed))
+	}
+}
+
 // outcome is the result of the function progress of a transition.
-func outcome(reached, pending bool, err, otherwise error) error {
+func outcome(result health.Result, err, otherwise error) error {
 	switch {
-	case err != nil || reached:
+	case err != nil || result == health.Reached:
 		return err
-	case pending:
+	case result == health.Pending:
 		return win32.ErrIOPending
 	}
 	return otherwise

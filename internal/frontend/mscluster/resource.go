@@ -2,10 +2,9 @@ package mscluster
 
 import (
 	"errors"
-	"fmt"
 
 	"clusd/clusdb/schema"
-	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
@@ -56,8 +55,8 @@ func resourceTable() *table {
 		stringsColumn("RegistryCheckpoints", getRegistryCheckpoints),
 		stringsColumn("CryptoCheckpoints", getCryptoCheckpoints),
 	}
-	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineResource(m.self.Object, a) }, resourceReaches(failover.ResourceOnline))
-	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineResource(m.self.Object, a) }, resourceReaches(failover.ResourceOffline))
+	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineResource(m.self.Object, a) }, reaches(health.GoalOnline))
+	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineResource(m.self.Object, a) }, reaches(health.GoalOffline))
 	t.methods = map[string]method{
 		"BringOnline": online, "TakeOffline": offline, "TakeOfflineParams": offline,
 		"CreateResource":   changes(createResource),
@@ -122,15 +121,6 @@ func providers(c *call, r row) ([]row, error) {
 		return nil, err
 	}
 	return c.named(schema.ClassResource, names...)
-}
-
-func resourceReaches(want uint32) func(*invocation) error {
-	return func(m *invocation) error {
-		status, err := m.ResourceState(m.self.Object)
-		pending := status.State == failover.ResourceOnlinePending || status.State == failover.ResourceOfflinePending
-		return outcome(status.State == want, pending, err,
-			fmt.Errorf("resource %q did not reach the requested state: %w", m.self.Name, win32.ErrResourceFailed))
-	}
 }
 
 func createResource(m *invocation) error {

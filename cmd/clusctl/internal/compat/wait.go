@@ -8,6 +8,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -15,12 +16,7 @@ import (
 // How long cluster.exe waits without /wait, in seconds.
 const resourceWait, groupWait = 10, 20
 
-const (
-	pollInterval = 100 * time.Millisecond
-	// confirmTime is how long Online or a failure must last. A program that exits at once is Online
-	// for a moment, and a failed resource may be about to restart.
-	confirmTime = 500 * time.Millisecond
-)
+const pollInterval = 100 * time.Millisecond
 
 // errUnsettled is the outcome of an operation that is still running.
 var errUnsettled = errors.New("the operation is still running")
@@ -56,8 +52,8 @@ func (x *call) await(request func(o *client.Object) error, judge outcome) error 
 	return x.poll(ctx, judge, pending)
 }
 
-// poll returns the outcome of a request. After a pending request, it accepts a state only if the
-// object still has it after confirmTime. When ctx ends, the last state decides.
+// poll returns the outcome of a request. After a pending request, it reads a state again after
+// health.ConfirmTime if that is not yet an outcome. When ctx ends, the last state decides.
 func (x *call) poll(ctx context.Context, judge outcome, pending bool) error {
 	for candidate := ""; ; {
 		state, busy := "", false
@@ -70,11 +66,17 @@ func (x *call) poll(ctx context.Context, judge outcome, pending bool) error {
 			return err
 		})
 		unsettled := errors.Is(verdict, errUnsettled)
-		pause := confirmTime
+		seen, pause := health.Progress{State: state}, health.ConfirmTime
+		if isFailure(verdict) {
+			seen.State = "Failed"
+		}
+		if !pending || state == candidate {
+			seen.Lasted = health.Final
+		}
 		switch {
 		case unsettled, busy:
 			candidate, pause = "", pollInterval
-		case !pending, state == candidate, verdict == nil && state != "Online", verdict != nil && !isFailure(verdict):
+		case verdict != nil && !isFailure(verdict), x.noun.class == client.Nodes, health.Outcome(seen) != health.Pending:
 			return x.tries.Note(verdict)
 		default:
 			candidate = state
@@ -120,43 +122,42 @@ func (x *call) online() error {
 	return x.await(func(o *client.Object) error { return o.Do(onlineGroup) }, x.groupOnline)
 }
 
-func resourceOnline(_ *client.Object, state string, _ bool) error {
-	switch state {
-	case "Online":
+// judged returns the outcome of a state for a goal. failure is the error for a state other than
+// Failed that misses the goal.
+func judged(goal health.Goal, state string, failure error) error {
+	switch result := health.Outcome(health.Progress{Goal: goal, State: state, Lasted: health.Final}); {
+	case result == health.Pending:
+		return errUnsettled
+	case result == health.Reached:
 		return nil
-	case "Failed":
+	case state == "Failed":
 		return errFailed
-	case "Offline": // for example because a provider has failed
-		return failf(win32.ErrResourceNotOnline, "it stays Offline; clusctl why shows the cause")
 	}
-	return errUnsettled
+	return failure
+}
+
+func resourceOnline(_ *client.Object, state string, _ bool) error {
+	return judged(health.GoalOnline, state, failf(win32.ErrResourceNotOnline, "it stays Offline; clusctl why shows the cause"))
 }
 
 func (x *call) groupOnline(o *client.Object, state string, pending bool) error {
-	switch {
-	case state == "Online":
-		return x.checkOwner(o)
-	case state == "Failed":
-		return errFailed
-	case state == "Offline" && !pending: // it has no resources
+	if state == "Offline" && !pending { // it has no resources
 		return nil
-	case state == "Offline", state == "PartialOnline":
-		return failf(win32.ErrGroupNotOnline, "it stays %s; clusctl why shows the cause", spaced(state))
 	}
-	return errUnsettled
+	if err := judged(health.GoalOnline, state, failf(win32.ErrGroupNotOnline, "it stays %s; clusctl why shows the cause", spaced(state))); err != nil {
+		return err
+	}
+	return x.checkOwner(o)
 }
 
 // offline takes the object offline. An object that had failed before does not run, which counts as
 // success; one that fails while it stops does not.
 func (x *call) offline() error {
 	return x.await((*client.Object).Offline, func(_ *client.Object, state string, pending bool) error {
-		switch {
-		case state == "Failed" && pending:
-			return errFailed
-		case state == "Failed", state == "Offline":
+		if state == "Failed" && !pending {
 			return nil
 		}
-		return errUnsettled
+		return judged(health.GoalOffline, state, errFailed)
 	})
 }
 
@@ -176,11 +177,8 @@ func (x *call) move() error {
 		return x.action(x.c, o, x.option.value.names(x.value))
 	}
 	return x.await(request, func(o *client.Object, state string, _ bool) error {
-		switch state {
-		case "Pending":
-			return errUnsettled
-		case "Failed":
-			return errFailed
+		if err := judged(health.GoalSettled, state, errFailed); err != nil {
+			return err
 		}
 		return x.checkOwner(o)
 	})

@@ -321,17 +321,21 @@ func (s *Saved) holdsInstance(group string) bool {
 // observeClone compares a clone with its declared state.
 func observeClone(want *cloneSpec, c *clones.Clone) observation {
 	if c == nil {
-		return observation{outcome: failed, text: fmt.Sprintf("clone %q was deleted", want.Name)}
+		o := newObservation(want.State, false, true)
+		o.text = fmt.Sprintf("clone %q was deleted", want.Name)
+		return o
 	}
-	o := observation{outcome: reached, text: fmt.Sprintf("clone %q is %s", c.Name, c.State)}
+	missing, failures := false, ""
 	for i := range c.Instances {
-		switch instance := &c.Instances[i]; {
-		case fold(instance.State) == want.State, want.State == online && !instance.Available:
-		case instance.State == clones.Failed && !instance.Retries:
-			o.outcome, o.text = failed, fmt.Sprintf("%s, resource %q is Failed: %s", o.text, instance.Resource, instance.Reason)
-		case o.outcome == reached:
-			o.outcome = undecided
+		instance := &c.Instances[i]
+		if fold(instance.State) == want.State || want.State == online && !instance.Available {
+			continue
+		}
+		if missing = true; instance.State == clones.Failed && !instance.Retries {
+			failures += fmt.Sprintf(", resource %q is Failed: %s", instance.Resource, instance.Reason)
 		}
 	}
+	o := newObservation(want.State, !missing, failures != "")
+	o.text = fmt.Sprintf("clone %q is %s%s", c.Name, c.State, failures)
 	return o
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/health"
 )
 
 func parse(text string) (*Manifest, error) { return Read(strings.NewReader(text), "-") }
@@ -132,10 +133,11 @@ func TestSortProvidersFirst(t *testing.T) {
 func TestObserve(t *testing.T) {
 	const groupOnline, groupOffline, groupFailed, groupPartial, groupPending = 0, 1, 2, 3, 4
 	const isOnline, isOffline, isFailed = 2, 3, 4
+	const undecided, reached, failed = health.Pending, health.Reached, health.Failed
 	for _, c := range []struct {
 		group, b      string // declared states
 		state, stateB uint32
-		want          outcome
+		want          health.Result
 	}{
 		{online, "", groupOnline, isOnline, reached},
 		{online, "", groupPending, isFailed, undecided},
@@ -149,7 +151,7 @@ func TestObserve(t *testing.T) {
 		{offline, "", groupOnline, isOnline, undecided},
 	} {
 		want := &groupSpec{State: c.group, Resources: []*resourceSpec{{object: object{Name: "b"}, State: c.b}}}
-		if got := observe(want, &bulk.Group{State: c.state, Resources: []bulk.Resource{{Name: "B", State: c.stateB}}}); got.outcome != c.want {
+		if got := observe(want, &bulk.Group{State: c.state, Resources: []bulk.Resource{{Name: "B", State: c.stateB}}}); got.final() != c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

@@ -11,28 +11,46 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
 
-// settleTime is how long a group must keep a state before that counts as its outcome. A program
-// that exits at once is online for a moment, and a failed resource may be about to restart.
-const settleTime = 2 * time.Second
-
-// outcome is what a group has come to.
-type outcome int
-
-const (
-	undecided outcome = iota
-	reached
-	failed
-)
-
-// observation is the latest outcome of a group.
+// observation is the latest state of a group or clone.
 type observation struct {
-	outcome outcome
-	since   time.Time
-	text    string // describes a group that has not reached its state
-	id      string
+	health.Progress
+	since time.Time
+	text  string // describes a group that has not reached its state
+	id    string
+}
+
+// newObservation reduces a group or clone to one state. It matches if it has the declared state want
+// in all its parts, and is broken if a part has failed.
+func newObservation(want string, matches, broken bool) observation {
+	o := observation{Progress: health.Progress{Goal: health.GoalOnline, State: "Pending", Unasked: true}}
+	switch {
+	case matches && want == offline:
+		o.Goal, o.State = health.GoalOffline, "Offline"
+	case matches:
+		o.State = "Online"
+	case broken:
+		o.State = "Failed"
+	}
+	return o
+}
+
+// follow records how long the state has lasted, and reports whether it is an outcome.
+func (o *observation) follow(before observation, now time.Time) bool {
+	if o.since = now; o.State == before.State {
+		o.since = before.since
+	}
+	o.Lasted = now.Sub(o.since)
+	return health.Outcome(o.Progress) != health.Pending
+}
+
+// final returns the outcome when the wait is over.
+func (o observation) final() health.Result {
+	o.Lasted = health.Final
+	return health.Outcome(o.Progress)
 }
 
 // Waiter follows the groups of a manifest until each has its declared state or has failed.
@@ -69,11 +87,8 @@ func (w *Waiter) pollClones(c *client.Client, now time.Time) (done bool, err err
 	done = true
 	for i, spec := range w.clones {
 		o := observeClone(spec, clones.Find(list, spec.Name))
-		if o.since = now; o.outcome == w.ofClones[i].outcome {
-			o.since = w.ofClones[i].since
-		}
+		done = o.follow(w.ofClones[i], now) && done
 		w.ofClones[i] = o
-		done = done && o.outcome != undecided && now.Sub(o.since) >= settleTime
 	}
 	return done, nil
 }
@@ -97,11 +112,8 @@ func (w *Waiter) Poll(c *client.Client, now time.Time) (done bool, err error) {
 			return false, fmt.Errorf("the server described group %q instead of %q", groups[i].Name, names[i])
 		}
 		o := observe(w.groups[key], &groups[i])
-		if o.since = now; o.outcome == w.seen[key].outcome {
-			o.since = w.seen[key].since
-		}
+		done = o.follow(w.seen[key], now) && done
 		w.seen[key] = o
-		done = done && o.outcome != undecided && now.Sub(o.since) >= settleTime
 	}
 	return done, nil
 }
@@ -109,7 +121,7 @@ func (w *Waiter) Poll(c *client.Client, now time.Time) (done bool, err error) {
 // observe compares a group with its declaration.
 func observe(want *groupSpec, g *bulk.Group) observation {
 	state := client.Groups.StateName(g.State)
-	o := observation{id: g.ID, text: fmt.Sprintf("group %q is %s", g.Name, state)}
+	text := fmt.Sprintf("group %q is %s", g.Name, state)
 	declared := map[string]string{}
 	for _, r := range want.Resources {
 		declared[fold(r.Name)] = cmp.Or(r.State, want.State)
@@ -122,16 +134,12 @@ func observe(want *groupSpec, g *bulk.Group) observation {
 		case state == "Online" && shall == online && is == "Offline": // an alternative that cannot run on this node
 		default:
 			missing, broken = true, broken || is == "Failed"
-			o.text += fmt.Sprintf(", resource %q is %s", r.Name, is)
+			text += fmt.Sprintf(", resource %q is %s", r.Name, is)
 		}
 	}
-	switch {
-	case state == "Pending":
-	case len(g.Resources) == 0, fold(state) == want.State && !missing, want.State == online && len(declared) > 0 && !missing:
-		o.outcome = reached
-	case broken:
-		o.outcome = failed
-	}
+	matches := len(g.Resources) == 0 || !missing && (fold(state) == want.State || want.State == online && len(declared) > 0)
+	o := newObservation(want.State, matches && health.Steady(state), broken && health.Steady(state))
+	o.id, o.text = g.ID, text
 	return o
 }
 
@@ -142,10 +150,10 @@ func (w *Waiter) Err(c *client.Client) error {
 	count, code := 0, exit.Timeout
 	for _, key := range slices.Sorted(maps.Keys(w.groups)) {
 		o := w.seen[key]
-		if o.outcome == reached {
+		if o.final() == health.Reached {
 			continue
 		}
-		if o.outcome == failed {
+		if o.final() == health.Failed {
 			code = exit.Failure
 		}
 		if count++; count <= maxProblems {
@@ -153,10 +161,10 @@ func (w *Waiter) Err(c *client.Client) error {
 		}
 	}
 	for i, o := range w.ofClones {
-		if o.outcome == failed {
+		if o.final() == health.Failed {
 			code = exit.Failure
 		}
-		if o.outcome != reached {
+		if o.final() != health.Reached {
 			count, list = count+1, append(list, fmt.Errorf("%s; see clusctl clone show %s", cmp.Or(o.text, "the state is unknown"), w.clones[i].Name))
 		}
 	}
