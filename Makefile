@@ -67,7 +67,7 @@ package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb 
 	mkdir -p dist
 	sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
 	for arch in $(ARCH); do \
-		GOOS=linux GOARCH=$$arch go build -ldflags '$(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
+		GOOS=linux GOARCH=$$arch go build -ldflags '-s -w $(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
 		for format in $(FORMATS); do \
 			version='$(DEB_VERSION)'; [ $$format = deb ] || version=$${version//-/.}; \
 			ARCH=$$arch VERSION=$$version $(NFPM) package -p $$format -f packaging/nfpm.yaml -t dist/; \

@@ -42,14 +42,6 @@ const (
 
 func (h HRESULT) Error() string { return fmt.Sprintf("HRESULT 0x%08x", uint32(h)) }
 
-// FromWin32 converts a Win32 status code.
-func FromWin32(code uint32) HRESULT {
-	if code == 0 {
-		return OK
-	}
-	return HRESULT(0x80070000 | code&0xffff)
-}
-
 // ResultOf returns OK for nil, the HRESULT that err wraps, or else Failed.
 func ResultOf(err error) HRESULT {
 	if err == nil {
