@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"clusd/internal/api/reason"
-
 	"clusd/opnums/win32"
 )
 
@@ -61,6 +60,16 @@ func (c *Config) Path(d *Domain) (path []string) {
 	return path
 }
 
+// DomainError is a refusal together with the fault domain that has to be corrected.
+type DomainError struct {
+	Domain string
+	Err    error
+}
+
+func (e *DomainError) Error() string { return e.Err.Error() }
+
+func (e *DomainError) Unwrap() error { return e.Err }
+
 // editDomains checks the parents last, so that the order of the edits does not matter.
 func (c *Config) editDomains(change *Change) error {
 	if change.OnlyDomains {
@@ -68,7 +77,7 @@ func (c *Config) editDomains(change *Change) error {
 	}
 	for i := range change.Domains {
 		if err := c.editDomain(&change.Domains[i]); err != nil {
-			return err
+			return &DomainError{change.Domains[i].Name, err}
 		}
 	}
 	for i := range c.Domains {
@@ -79,10 +88,10 @@ func (c *Config) editDomains(change *Change) error {
 		parent := c.Domain(d.Parent)
 		switch {
 		case parent == nil:
-			return reason.Errorf(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)
+			return &DomainError{d.Name, reason.Errorf(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)}
 		case parent.Type >= d.Type:
-			return reason.Errorf(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
-				Fold(d.Type.String()), d.Name, Fold(parent.Type.String()), parent.Name)
+			return &DomainError{d.Name, reason.Errorf(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
+				Fold(d.Type.String()), d.Name, Fold(parent.Type.String()), parent.Name)}
 		}
 		d.Parent = parent.Name
 	}

@@ -161,7 +161,8 @@ func (p *planner) domains(specs []*domainSpec, now *topology.Config) {
 	}
 	next, err := now.Apply(change, p.findGroup)
 	if err != nil {
-		blamed := slices.IndexFunc(specs, func(s *domainSpec) bool { return strings.Contains(fold(err.Error()), fold(fmt.Sprintf("%q", s.Name))) })
+		refusal, ok := errors.AsType[*topology.DomainError](err)
+		blamed := slices.IndexFunc(specs, func(s *domainSpec) bool { return ok && fold(s.Name) == fold(refusal.Domain) })
 		s := specs[max(blamed, 0)]
 		p.problems.add(s.file, s.line, "%v", err)
 		return
