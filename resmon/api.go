@@ -153,6 +153,9 @@ type Event struct {
 	Text string
 
 	Retry types.Retry // for OnlineFailed: where another attempt may succeed
+	// For OnlineFailed, Failing and Failed: the guardian stopped the resource or refused its start,
+	// so the failure is not the resource's.
+	Blameless bool
 
 	Published         Properties
 	StatusInformation uint64 // bits of the property of that name

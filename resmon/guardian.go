@@ -190,6 +190,11 @@ func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
 		if msg.Decode(&h) == nil {
 			m.held(msg.Op, h)
 		}
+	case guard.OpRefused:
+		var h guard.Held
+		if msg.Decode(&h) == nil {
+			m.refused(h.IDs)
+		}
 	case guard.OpLog:
 		var e guard.Log
 		if msg.Decode(&e) == nil {
@@ -213,7 +218,7 @@ func (m *Monitor) ended(e guard.Ended) {
 		if r.Proved {
 			s.dirty, s.stuck, s.ran = false, false, nil
 		}
-		s.fail(e.Reason)
+		s.halt(e.Reason)
 	}
 	m.events.add(Event{Kind: Halted, Reason: e.Reason})
 	m.wake()
@@ -310,7 +315,7 @@ func (m *Monitor) replaceGuardian(old *guardian) {
 		h.handle.kill()
 	}
 	for _, s := range m.slots {
-		s.fail(reason)
+		s.halt(reason)
 	}
 	m.mu.Unlock()
 	// Do not wait here: the next guardian waits for these processes and proves them gone. Until it

@@ -284,8 +284,9 @@ func (h *host) markLost() {
 			}
 		}
 	}
+	fail := (*slot).fail
 	if ending := cmp.Or(m.ending, h.ending); ending != "" {
-		reason = ending // the guardian killed the host for this reason
+		reason, fail = ending, (*slot).halt // the guardian killed the host for this reason
 	} else if len(blamed) == 0 {
 		blamed, suspects = running, len(running) > 1
 	}
@@ -302,7 +303,7 @@ func (h *host) markLost() {
 	for _, s := range m.slots {
 		if s.host == h {
 			s.host = nil
-			s.fail(reason)
+			fail(s, reason)
 		}
 	}
 	if m.hosts[h.name] == h {

@@ -195,7 +195,7 @@ func (p *proc) online(r Resource) {
 
 // lostLease reports whether the end of the run lease explains a failed command.
 func (p *proc) lostLease(failure Event) bool {
-	return strings.Contains(failure.Reason, guard.LeaseOver) || strings.Contains(failure.Reason, "everything is being stopped") ||
+	return failure.Blameless || strings.Contains(failure.Reason, "everything is being stopped") ||
 		slices.ContainsFunc(p.seen, func(e Event) bool { return e.Kind == Halting })
 }
 

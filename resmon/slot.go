@@ -50,6 +50,7 @@ type slot struct {
 	stuck        bool                      // it could not be proved stopped
 	ran          *Resource                 // the configuration it runs with and must be stopped with; nil if unknown
 	failure      string                    // reason for a failure that has not been handled yet
+	blameless    bool                      // the guardian caused that failure, or the one of the running Online
 	failedAs     *pb.State                 // the last FAILED state
 	progress     func(delay time.Duration) // restarts the running PendingTimeout after a delay
 	cleanStopEnd time.Time                 // latest end of the guardian's clean stop
@@ -179,14 +180,14 @@ func (s *slot) work() {
 	for !m.leaving {
 		switch {
 		case s.failure != "" && s.online:
-			reason := s.failure
+			reason, blameless := s.failure, s.blameless
 			s.online = false
-			m.events.add(Event{Kind: Failing, Number: s.number, Resource: s.id, Reason: reason})
+			m.events.add(Event{Kind: Failing, Number: s.number, Resource: s.id, Reason: reason, Blameless: blameless})
 			m.mu.Unlock()
 			err := s.stop(m.ctx, s.number)
 			m.mu.Lock()
 			s.failure = ""
-			m.events.add(Event{Kind: Failed, Number: s.number, Resource: s.id, Reason: withReason(reason, err), Proved: err == nil})
+			m.events.add(Event{Kind: Failed, Number: s.number, Resource: s.id, Reason: withReason(reason, err), Proved: err == nil, Blameless: blameless})
 		case len(s.queue) > 0:
 			c := s.queue[0]
 			s.queue = s.queue[1:]
@@ -200,6 +201,9 @@ func (s *slot) work() {
 			cancel(nil)
 			m.mu.Lock()
 			s.current, s.cancel = nil, nil
+			if e.Kind == OnlineFailed {
+				e.Blameless = s.blameless || m.olderGuardianRefused(e.Reason)
+			}
 			s.finish(c, e)
 		default:
 			s.working, s.queue = false, nil

@@ -18,6 +18,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 	already := s.online && s.failure == ""
 	if !already {
 		s.information &^= types.SignsOfLife
+		s.blameless = false
 	}
 	s.m.mu.Unlock()
 	if already {
@@ -49,6 +50,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		m.mu.Lock()
 		if s.host != nil {
 			s.online, s.adopted, s.number, s.failure, s.stuck = true, false, c.Number, "", false
+			s.blameless = false
 			if f := s.failedAs; f != nil && f.GetNumber() == c.Number {
 				s.failure = f.GetReason() // handled after this command
 			}

@@ -21,7 +21,6 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
-	"clusd/resmon/guard"
 	"clusd/resmon/types"
 )
 
@@ -320,13 +319,6 @@ func TestHalted(t *testing.T) {
 		}
 		for range 3 { // RestartThreshold is 1
 			again(m.mon.Halt)
-		}
-		for range 3 { // a start refused for lack of a lease is not a failure either
-			again(func() {
-				if !m.mon.Fail("r2", "refused: "+guard.LeaseOver) {
-					t.Fatal("r2 does not run")
-				}
-			})
 		}
 		again(func() {
 			if !m.mon.Fail("r2", "it has burnt down") {

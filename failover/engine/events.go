@@ -2,12 +2,10 @@ package engine
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"clusd/failover"
 	"clusd/resmon"
-	"clusd/resmon/guard"
 	"clusd/resmon/types"
 )
 
@@ -53,7 +51,7 @@ func (x *executor) event(ev resmon.Event) {
 func (x *executor) halts(ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others are of resources
 	case resmon.Halting:
-		x.halting, x.lastHalt = ev.Reason, ev.Reason
+		x.halting = ev.Reason
 		for id, r := range x.runs {
 			if !slices.Contains(ev.Spared, id) {
 				r.halted = ev.Reason
@@ -67,9 +65,9 @@ func (x *executor) halts(ev resmon.Event) {
 
 // markHalted changes a failure to OutcomeHalted if the guardian stopped the resource or refused its
 // start. The result of an Online may arrive after the halt has ended. It is then recognized by the
-// guardian's reason.
-func (x *executor) markHalted(r *run, e *failover.Event) {
-	halted := strings.Contains(e.Text, guard.LeaseOver) || e.Text != "" && e.Text == x.lastHalt
+// monitor's flag.
+func markHalted(r *run, ev resmon.Event, e *failover.Event) {
+	halted := ev.Blameless
 	if r != nil && r.halted != "" {
 		halted, e.Text = true, r.halted
 	}
@@ -94,7 +92,7 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 		if ev.Retry == types.RetryForeign { // an older leader knows only RetryElsewhere
 			e.Retry, e.Foreign = failover.RetryElsewhere, true
 		}
-		x.markHalted(r, &e)
+		markHalted(r, ev, &e)
 	case resmon.Stopped:
 		e.Outcome = failover.OutcomeStopped
 		delete(x.runs, a.Resource)
@@ -192,7 +190,7 @@ func (x *executor) health(ev resmon.Event) {
 				Kind: failover.EventHealth, Node: x.e.node, Incarnation: x.inc, Resource: ev.Resource, Number: r.number,
 				Outcome: failover.OutcomeFailed, Code: failover.CodeResourceFailed, Text: ev.Reason,
 			}
-			x.markHalted(r, &e)
+			markHalted(r, ev, &e)
 			x.reports.add(e)
 		}
 	}

@@ -51,8 +51,7 @@ type executor struct {
 	started claims.Table // the claims with which each resource last started here
 	skipped bool         // skipClaimed has ended a probe, and afterSkips has not run since
 
-	halting  string // why the guardian is stopping resources; "" if it is not
-	lastHalt string // the reason for its last halt
+	halting string // why the guardian is stopping resources; "" if it is not
 	sweep
 	out    bool            // the node has not joined: no action begins until the sweep is done
 	over   uint64          // the incarnation that ended before that

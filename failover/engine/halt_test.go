@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
+	"clusd/resmon/guard"
 )
 
 // A cluster shutdown takes all resources offline and makes all nodes exit. A node that comes up
@@ -95,10 +96,10 @@ func TestMaintenanceKept(t *testing.T) {
 }
 
 // A resource that came online just after a halt counts as failed when it fails later, unless the
-// halt stopped it.
+// monitor says that the halt stopped it. The text does not matter.
 func TestFailsAfterHalt(t *testing.T) {
 	const halt = "the run lease ends"
-	for reason, want := range map[string]failover.Outcome{"it has burnt down": failover.OutcomeFailed, halt: failover.OutcomeHalted} {
+	for reason, want := range map[string]failover.Outcome{halt: failover.OutcomeFailed, "in any words": failover.OutcomeHalted} {
 		t.Run(reason, func(t *testing.T) {
 			s := newExecutor(&Engine{})
 			s.inc = 1
@@ -107,11 +108,25 @@ func TestFailsAfterHalt(t *testing.T) {
 			s.given[1] = failover.Action{Kind: failover.ActionOnline, Resource: "a", Number: 1}
 			s.event(resmon.Event{Kind: resmon.Halted})
 			s.event(resmon.Event{Kind: resmon.Onlined, Number: 1, Resource: "a"})
-			s.event(resmon.Event{Kind: resmon.Failing, Number: 1, Resource: "a", Reason: reason})
+			s.event(resmon.Event{Kind: resmon.Failing, Number: 1, Resource: "a", Reason: reason, Blameless: want == failover.OutcomeHalted})
 			list := s.reports.take().List
 			if len(list) != 2 || list[1].Event.Outcome != want || list[1].Event.Text != reason {
 				t.Errorf("%+v", list)
 			}
 		})
+	}
+}
+
+// A start that the guardian refused is no failure, and a program cannot claim that in its output.
+func TestRefusedStart(t *testing.T) {
+	for blameless, want := range map[bool]failover.Outcome{false: failover.OutcomeFailed, true: failover.OutcomeHalted} {
+		s := newExecutor(&Engine{})
+		s.inc = 1
+		s.runs["a"] = &run{number: 1, local: 1}
+		s.given[1] = failover.Action{Kind: failover.ActionOnline, Resource: "a", Number: 1}
+		s.event(resmon.Event{Kind: resmon.OnlineFailed, Number: 1, Resource: "a", Reason: guard.LeaseOver, Blameless: blameless})
+		if list := s.reports.take().List; len(list) != 1 || list[0].Event.Outcome != want {
+			t.Errorf("blameless %t: %+v", blameless, list)
+		}
 	}
 }

@@ -397,7 +397,7 @@ func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 	}
 	g.clusd, g.begun, g.detached, g.HostArgs, g.SuspendLimit = l, true, false, s.HostArgs, s.SuspendLimit
 	g.mu.Unlock()
-	w := &Welcome{Version: Version, Process: os.Getpid(), Locked: g.locked}
+	w := &Welcome{Version: Version, Process: os.Getpid(), Locked: g.locked, Refusals: true}
 	var err error
 	if first {
 		if err = lockDir(g.Dir); err == nil {

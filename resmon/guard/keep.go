@@ -10,8 +10,8 @@ import (
 	"clusd/resmon/link"
 )
 
-// LeaseOver appears in errors, and so in event reasons, when a start is refused because the run
-// lease does not allow it. That is not a failure of the resource.
+// LeaseOver is the text by which a guardian without Welcome.Refusals says that the run lease does
+// not allow a start. Releases have sent it, so it must not be reworded.
 const LeaseOver = "the run lease is over, or about to be"
 
 // errLeaseOver refuses a start without a valid lease.
@@ -69,7 +69,12 @@ func (g *guardian) start(e Entry) error {
 // enter replaces a resource's entry with the result of change, first in the journal and then in
 // memory. old is nil if there is no entry. The disk may be slow, and lease handling does not wait
 // for it, so enter checks again after the write.
-func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) error {
+func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) (err error) {
+	defer func() {
+		if errors.Is(err, errLeaseOver) { // a host's request reaches clusd only as the text of an error
+			g.notify(OpRefused, Held{Reason: LeaseOver, IDs: []string{id}})
+		}
+	}()
 	g.writes.Lock()
 	defer g.writes.Unlock()
 	g.mu.Lock()

@@ -29,6 +29,7 @@ const (
 	OpSuspended = "suspended"           // G notification: Held. Resources are frozen
 	OpResumed   = "resumed"             // G notification: Held. They are running again
 	OpCleanStop = "cleanstop"           // G notification: Held. A clean stop has begun; Ended follows
+	OpRefused   = "refused"             // G notification: Held. The lease forbids a start; the reply follows
 	OpLog       = "log"                 // G notification: Log
 	OpThing     = "thing"               // H request: Thing. Adds it to the journal
 	MaxDir      = 64                    // maximum bytes in Settings.Dir, as socket paths are limited
@@ -80,6 +81,7 @@ type Welcome struct {
 	SelfFence string      // the effective fence action; also "" from an older guardian
 	Hosts     []HostReply // running hosts
 	Left      []Result    // results for the entries in an earlier guardian's journal
+	Refusals  bool        // it sends OpRefused; false from an older guardian
 }
 
 // Lease is the end of the run lease in nanoseconds of CLOCK_BOOTTIME.
@@ -145,8 +147,8 @@ type ForcedStop struct {
 	SparedHosts []string `json:",omitempty"` // hosts that are not killed
 }
 
-// Held names resources that are suspended, resumed or being stopped cleanly. A suspension or a
-// clean stop ends after Within nanoseconds at the latest.
+// Held names resources that are suspended, resumed, refused or being stopped cleanly. A suspension
+// or a clean stop ends after Within nanoseconds at the latest.
 type Held struct {
 	Reason string
 	IDs    []string

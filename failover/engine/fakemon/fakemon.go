@@ -283,7 +283,7 @@ func (m *Monitor) stopAll() {
 	for _, id := range slices.Sorted(maps.Keys(m.runs)) {
 		number := m.runs[id]
 		m.set(id, false, 0)
-		m.emit(resmon.Event{Kind: resmon.Failed, Number: number, Resource: id, Proved: true, Reason: reason})
+		m.emit(resmon.Event{Kind: resmon.Failed, Number: number, Resource: id, Proved: true, Reason: reason, Blameless: true})
 	}
 }
 

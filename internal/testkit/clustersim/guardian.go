@@ -227,6 +227,8 @@ func (g *guardian) beginCleanStops(stops []guardrules.CleanStop) {
 	}
 }
 
+var errLeaseOver = errors.New(guard.LeaseOver)
+
 // enter adds a resource to the journal, or updates its entry.
 func (g *guardian) enter(e *entry) error {
 	old := g.journal[e.ID]
@@ -234,14 +236,14 @@ func (g *guardian) enter(e *entry) error {
 	case g.killing || g.over:
 		return errors.New("everything is being stopped")
 	case g.lease.Ending(g.now()):
-		return errors.New(guard.LeaseOver)
+		return errLeaseOver
 	case old != nil && old.number == e.number && old.StopTime == e.StopTime:
 		old.Group = e.Group
 		return nil
 	}
 	for _, other := range g.journal {
 		if other.Group == e.Group && (other.State == guardrules.Suspended || other.State == guardrules.Stopping) {
-			return errors.New(guard.LeaseOver)
+			return errLeaseOver
 		}
 	}
 	g.journal[e.ID] = e

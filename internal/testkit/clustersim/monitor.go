@@ -152,7 +152,7 @@ func (mon *monitor) replaceGuardian(reason string) {
 	mon.guardian = nil
 	mon.halting(reason, nil)
 	for _, s := range mon.slots {
-		s.fail(reason)
+		s.halt(reason)
 	}
 	mon.emit(resmon.Event{Kind: resmon.Guardian, Reason: reason})
 	mon.newGuardian()
@@ -251,7 +251,7 @@ func (mon *monitor) halted(reason string, ids []string) {
 		return
 	}
 	for _, id := range ids {
-		mon.slot(id).fail(reason)
+		mon.slot(id).halt(reason)
 	}
 	mon.emit(resmon.Event{Kind: resmon.Halted, Reason: reason})
 }

@@ -25,6 +25,8 @@ type slot struct {
 	adopted bool
 	number  uint64 // of the last successful Online
 	failure string // not yet reported
+
+	blameless bool // the guardian caused that failure, or the one of the running Online
 }
 
 // commandTime limits how long a resource needs to start or to stop.
@@ -80,6 +82,12 @@ func (s *slot) fail(reason string) {
 	}
 }
 
+// halt records that the guardian has stopped the resource.
+func (s *slot) halt(reason string) {
+	s.blameless = s.blameless || s.failure == ""
+	s.fail(reason)
+}
+
 func (s *slot) start() {
 	if !s.working {
 		s.working = true
@@ -97,7 +105,7 @@ func (s *slot) work() {
 	for s.mon.awaitActive(func() bool { return true }) && !s.mon.leaving && s.mon.slots[s.id] == s {
 		switch {
 		case s.online && s.failure != "":
-			e := resmon.Event{Kind: resmon.Failing, Number: s.number, Resource: s.id, Reason: s.failure}
+			e := resmon.Event{Kind: resmon.Failing, Number: s.number, Resource: s.id, Reason: s.failure, Blameless: s.blameless}
 			s.mon.emit(e)
 			s.terminate()
 			e.Kind, e.Proved = resmon.Failed, true
@@ -120,7 +128,8 @@ func (s *slot) carryOut(c resmon.Command) resmon.Event {
 	case resmon.Online:
 		if err := s.bringOnline(ctx, c); err != nil {
 			s.terminate()
-			return resmon.Event{Kind: resmon.OnlineFailed, Reason: err.Error(), Retry: types.RetryAfter(err), Proved: true}
+			blameless := s.blameless || errors.Is(err, errLeaseOver)
+			return resmon.Event{Kind: resmon.OnlineFailed, Reason: err.Error(), Retry: types.RetryAfter(err), Proved: true, Blameless: blameless}
 		}
 		return resmon.Event{Kind: resmon.Onlined}
 	case resmon.Offline:
@@ -181,6 +190,7 @@ func (s *slot) bringOnline(ctx context.Context, c resmon.Command) error {
 		return nil
 	}
 	s.terminate()
+	s.blameless = false
 	if err := s.journal(c.Resource, c.Number); err != nil {
 		return err
 	}
@@ -194,11 +204,12 @@ func (s *slot) bringOnline(ctx context.Context, c resmon.Command) error {
 	case ctx.Err() != nil:
 		return errInterrupted
 	case s.m.programs[s.id] != p && e.reason != "":
+		s.blameless = true
 		return errors.New(e.reason)
 	case s.m.programs[s.id] != p:
 		return errors.New("its program has ended")
 	}
-	s.online, s.adopted, s.number = true, false, c.Number
+	s.online, s.adopted, s.number, s.blameless = true, false, c.Number, false
 	if instance != nil {
 		s.m.w.spawn(func() { s.pollRole(p) })
 	}
