@@ -28,7 +28,7 @@ const (
 	lists                 // like scan, and also allowed on a node that is not serving yet
 	wait                  // Read, on a worker because it waits for an event
 	release               // closes a handle; a null handle is an error, not a fault
-	control               // depends on the control code, so call.control admits the call
+	byCode                // depends on the control code, so call.control admits the call
 	change                // All, and the database must accept changes
 	enroll                // like change, but Read handles suffice: a group set handle always has All
 )
@@ -51,7 +51,7 @@ func (a access) rule() accessRule {
 		return accessRule{admin.LevelRead, clusdb.StateReadOnly, false}
 	case scan, lists, wait:
 		return accessRule{admin.LevelRead, clusdb.StateReadOnly, true}
-	case control:
+	case byCode:
 		return accessRule{admin.LevelRead, clusdb.StateReadOnly, true}
 	case change:
 		return accessRule{admin.LevelAll, clusdb.StateReadWrite, true}

@@ -95,7 +95,7 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 		return err
 	}
 	err := c.resolve(f)
-	if err == nil && o.access != control {
+	if err == nil && o.access != byCode {
 		err = c.admit()
 	}
 	if err == nil && o.shape.returned != nil && o.access != release { // reserve the handle first, so that creating an object cannot fail afterwards

@@ -193,7 +193,7 @@ func TestAccessOfMethods(t *testing.T) {
 		}
 		check(o.access != free && o.access != release, stranger) // holding a handle implies an earlier right
 		switch o.access {
-		case free, read, scan, lists, wait, open, release, control, enroll:
+		case free, read, scan, lists, wait, open, release, byCode, enroll:
 			check(false, readers...)
 		case change, openAll:
 			check(true, readers...)

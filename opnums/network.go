@@ -15,8 +15,8 @@ func netifaceOps() []op {
 		do(94, "GetNetInterfaceState", read, getNetInterfaceState),
 		do(95, "GetNetInterface", read, getNetInterface),
 		do(96, "GetNetInterfaceId", read, getNetInterfaceID),
-		do(97, "NodeNetInterfaceControl", control, nodeNetInterfaceControl),
-		do(98, "NetInterfaceControl", control, netInterfaceControl),
+		do(97, "NodeNetInterfaceControl", byCode, nodeNetInterfaceControl),
+		do(98, "NetInterfaceControl", byCode, netInterfaceControl),
 		do(122, "OpenNetInterfaceEx", open, openNetInterfaceEx),
 		do(181, "CreateNetInterfaceEnum", scan, createNetInterfaceEnum),
 	}
@@ -68,8 +68,8 @@ func networkOps() []op {
 		do(85, "CreateNetworkEnum", scan, createNetworkEnum),
 		do(86, "GetNetworkId", read, getNetworkID),
 		do(87, "SetNetworkPriorityOrder", free, notImplemented[wire.SetNetworkPriorityOrderIn, wire.SetNetworkPriorityOrderOut]),
-		do(88, "NodeNetworkControl", control, nodeNetworkControl),
-		do(89, "NetworkControl", control, networkControl),
+		do(88, "NodeNetworkControl", byCode, nodeNetworkControl),
+		do(89, "NetworkControl", byCode, networkControl),
 		do(121, "OpenNetworkEx", open, openNetworkEx),
 	}
 }

@@ -11,8 +11,8 @@ func restypeOps() []op {
 		do(15, "GetResourceType", read, getResourceType),
 		do(26, "CreateResourceType", change, createResourceType),
 		do(27, "DeleteResourceType", change, deleteResourceType),
-		do(74, "NodeResourceTypeControl", control, nodeResourceTypeControl),
-		do(75, "ResourceTypeControl", control, resourceTypeControl),
+		do(74, "NodeResourceTypeControl", byCode, nodeResourceTypeControl),
+		do(75, "ResourceTypeControl", byCode, resourceTypeControl),
 		do(103, "CreateResTypeEnum", scan, createResTypeEnum),
 	}
 }

@@ -101,7 +101,7 @@ func TestAccessIsTheSpecifications(t *testing.T) {
 	}
 	words := map[access]string{
 		free: "none", release: "read", read: "read", scan: "read", lists: "read", wait: "read", enroll: "read", change: "all", openAll: "all",
-		open: "open", control: "control",
+		open: "open", byCode: "control",
 	}
 	eachMethod(t, func(t *testing.T, o *op) {
 		t.Helper()
