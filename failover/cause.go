@@ -96,6 +96,8 @@ func (s *State) describeRequest(r *Request) string {
 	}
 	text, object, mode := or(requestTexts[r.Kind], string(r.Kind)), s.resourceName(r.Object), "on"
 	switch {
+	case r.Kind == RequestLeaveNode && r.Who == "": // the node itself asks, for example after SIGTERM
+		return "clusd on node " + s.nodeName(r.Node) + " began to shut down"
 	case r.Kind == RequestPauseNode && r.Drain:
 		text = "drain node {node}"
 	case r.Kind == RequestHoldGroup && r.Forget:

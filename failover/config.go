@@ -9,6 +9,7 @@ import (
 // onConfig applies a new configuration. It creates and deletes the records of added and removed
 // objects.
 func (s *State) onConfig(c *Config) {
+	s.noteMembers(c)
 	s.Config = c.clone()
 	s.Config.dropInvalidDependencies()
 	s.index = newIndex(&s.Config)

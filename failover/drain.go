@@ -8,6 +8,7 @@ func (s *State) planNodes() {
 		if l != nil && l.Quarantine != 0 && !s.quarantined(n) {
 			l = s.editNode(n)
 			l.Quarantine = 0 // notifies clients that wait for the quarantine to end
+			s.noteNode(n, NodeQuarantineEnded, "QuarantineDuration has passed")
 		}
 		if l == nil || l.Vacate == nil {
 			continue
@@ -38,11 +39,11 @@ func (s *State) planNodes() {
 // since.
 func (v *Vacate) emptied() bool { return v.Kind == MoveEvict && v.Request == "" }
 
-// vacateRules holds the reason for each kind of move off a node.
-var vacateRules = map[MoveKind]string{ //nolint:exhaustive // the other kinds vacate no node
-	MoveDrain: "the owner is being drained",
-	MoveEvict: "the owner is being evicted",
-	MoveLeave: "clusd is stopping on the owner",
+// vacateTexts holds, for each kind of move off a node, its rule and the reason against the node.
+var vacateTexts = map[MoveKind]struct{ rule, node string }{ //nolint:exhaustive // the other kinds vacate no node
+	MoveDrain: {"the owner is being drained", "being drained"},
+	MoveEvict: {"the owner is being evicted", "being evicted"},
+	MoveLeave: {"clusd is stopping on the owner", "stopping"},
 }
 
 // vacate starts the moves off a node. It returns how many groups are moving and how many stay.
@@ -73,7 +74,7 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 				staying++
 				continue
 			}
-			s.startMove(g, &Move{Kind: v.Kind, To: to, Reason: s.reason(vacateRules[v.Kind], considered)})
+			s.startMove(g, &Move{Kind: v.Kind, To: to, Reason: s.reason(vacateTexts[v.Kind].rule, considered)})
 		}
 		if v.Kind == MoveLeave && s.stuck(g) != "" {
 			staying++ // until the node is down
@@ -104,7 +105,7 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 		}
 	}
 	if t := v.Target; t != NodeNone && s.active(t) && s.available(t) && (s.hostable(g, t) || !v.Remain) {
-		return t, "the drain target"
+		return t, s.chosen(t, "it is the drain target")
 	}
 	if v.Target != NodeNone && v.Remain && s.active(v.Target) {
 		return NodeNone, "the drain target cannot run it"
@@ -130,15 +131,15 @@ func (s *State) cleared(n uint32, kind MoveKind) bool {
 
 func (s *State) drained(n uint32, staying int) {
 	l := s.editNode(n)
-	why := s.reason("all groups have left the node", "")
+	event, why := NodeDrained, s.reason("all groups have left the node", "")
 	l.Drain, l.Vacate = DrainCompleted, nil
 	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
-		l.Drain = DrainFailed
+		event, l.Drain = NodeDrainFailed, DrainFailed
 		why.Rule, why.Considered = "groups that remain on the node: "+itoa(uint32(staying)), s.pinnedOn(n)
 		s.relocateWaiting(n)
 	}
-	s.out = append(s.out, Action{Kind: ActionNote, Node: n, Text: "drain ended", Reason: why})
+	s.recordNode(n, event, why)
 }
 
 // endDrain abandons a drain. Groups that have not moved yet stay.
@@ -149,6 +150,7 @@ func (s *State) endDrain(n uint32) {
 	}
 	l = s.editNode(n)
 	l.Vacate, l.Drain = nil, DrainFailed
+	s.noteNode(n, NodeDrainCancelled, "groups that have not moved yet stay")
 	s.endMoves(n, MoveDrain, "the drain was cancelled")
 }
 

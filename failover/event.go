@@ -24,7 +24,7 @@ type Event struct {
 	Number   uint64  `json:"number,omitempty"`   // results: the action; health: the Online action
 	Outcome  Outcome `json:"outcome,omitempty"`
 	Code     uint32  `json:"code,omitempty"`  // Win32 code of a failure
-	Text     string  `json:"text,omitempty"`  // cause of a failure, quoted in reasons
+	Text     string  `json:"text,omitempty"`  // cause of a failure or of a node's loss, quoted in reasons
 	Retry    Retry   `json:"retry,omitempty"` // set for a failed Online
 	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all current signals
 
@@ -40,6 +40,7 @@ type Event struct {
 
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
 
+	Who     string   `json:"who,omitempty"`     // EventConfig: the account that added or evicted a node
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration
 	Request *Request `json:"request,omitempty"` // EventRequest
 
@@ -185,6 +186,10 @@ type Action struct {
 	Text    string  `json:"text,omitempty"`    // ActionNote
 	Reason  Reason  `json:"reason"`
 	Move    *Record `json:"move,omitempty"` // ActionMoved
+
+	// An ActionNote about a node may have these. Name then holds the node's name.
+	Event NodeEvent `json:"event,omitempty"`
+	Who   string    `json:"who,omitempty"` // the account that caused the event
 }
 
 // Record is a completed change of owner, as the history stores it.

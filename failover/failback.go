@@ -51,19 +51,36 @@ func (s *State) tryFailback(g string) {
 		return
 	}
 	s.dropFailback(g, func(n uint32) bool { return !s.Config.Groups[g].AutoFailback || !s.better(g, n) })
-	if to := s.failbackTarget(g); to != NodeNone && !s.busy(g) {
-		s.startMove(g, &Move{Kind: MoveFailback, To: to, Reason: s.reason(
-			"AutoFailbackType allows failback, so the group returns to its most preferred owner that is up", "")})
+	to, c := s.failbackTarget(g), s.Config.Groups[g]
+	if to == NodeNone || s.busy(g) {
+		return
 	}
+	var skipped []string
+	for _, n := range c.PreferredOwners[:rank(c, to)] {
+		skipped = append(skipped, s.nodeName(n)+": "+or(s.againstFailback(g, n), "no failback to it is due"))
+	}
+	s.startMove(g, &Move{Kind: MoveFailback, To: to, Reason: s.reason(
+		"AutoFailbackType allows failback, so the group returns to a preferred owner", s.chosen(to, "the group prefers it to its owner", skipped...))})
+}
+
+// againstFailback returns why a group may not fail back to a node, or "".
+func (s *State) againstFailback(g string, n uint32) string {
+	switch why := s.excluded(choice{group: g, run: true, crowded: true}, n); {
+	case why != "":
+		return why
+	case s.quarantined(n):
+		return "quarantined"
+	case s.crowds(g, n):
+		return "anti-affinity or an affinity rule keeps the group away"
+	}
+	return ""
 }
 
 // failbackTarget returns the node that a group fails back to once no member is pending. It returns
 // NodeNone if there is no target or the group may not move yet.
 func (s *State) failbackTarget(g string) uint32 {
 	l, c := s.Live.Groups[g], s.Config.Groups[g]
-	ready := slices.IndexFunc(l.Failback, func(n uint32) bool {
-		return s.excluded(choice{group: g, run: true, crowded: true}, n) == "" && !s.quarantined(n) && !s.crowds(g, n)
-	})
+	ready := slices.IndexFunc(l.Failback, func(n uint32) bool { return s.againstFailback(g, n) == "" })
 	if ready < 0 || s.locked(g) || c.LockedFromMoving || s.maintained(g) || !s.windowOpen(c) || s.Live.Nodes[l.Failback[ready]].Suspect {
 		return NodeNone
 	}

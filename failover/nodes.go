@@ -20,7 +20,7 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 		return
 	}
 	if old != nil && old.Up {
-		s.onNodeDown(Event{Node: n, Incarnation: old.Incarnation})
+		s.onNodeDown(Event{Node: n, Incarnation: old.Incarnation, Text: CauseRestarted})
 	}
 	if s.Live.Nodes == nil {
 		s.onConfig(&s.Config)
@@ -38,13 +38,14 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	s.all = true
 	l := s.editNode(n)
 	l.Up, l.Incarnation, l.Suspect, l.Vacate = true, incarnation, false, nil
-	l.Since, l.Unchecked = s.Now, s.Config.Cluster.Strays
+	l.Since, l.Unchecked, l.DownSince, l.DownCause = s.Now, s.Config.Cluster.Strays, 0, ""
 	if !l.Unchecked { // such a node joins only when nothing runs on it
 		s.forgetEarlier(Place{n, incarnation})
 	}
 	if s.Config.Nodes[n] == nil {
 		return
 	}
+	s.noteNode(n, NodeCameUp, "it holds a lease")
 	for _, g := range s.index.groups {
 		if s.Live.Groups[g].Owner == n && s.stopped(g) {
 			s.transfer(g, n, &Move{Kind: MoveNodeLoss, Reason: s.reason("the group has not moved meanwhile, so it stays on this node", "")})
@@ -87,6 +88,7 @@ func (s *State) onNodeDown(e Event) {
 		l.Drain = DrainNone
 	}
 	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
+	s.noteDown(e)
 	if !e.Clean {
 		s.countLoss(n)
 	}
@@ -182,10 +184,7 @@ func (s *State) countLoss(n uint32) {
 		return
 	}
 	l.Quarantine = s.quarantineEnd(l.Losses)
-	s.out = append(s.out, Action{
-		Kind: ActionNote, Node: n, Text: "quarantine",
-		Reason: s.reason("the node has reached QuarantineThreshold losses within an hour, so it is the last choice for QuarantineDuration", ""),
-	})
+	s.noteNode(n, NodeQuarantined, "the node has reached QuarantineThreshold losses within an hour, so it is the last choice for QuarantineDuration")
 }
 
 // quarantineEnd returns the end of the quarantine that a node's losses have earned, or 0 for none.

@@ -89,9 +89,9 @@ func (s *State) finishMove(g string) {
 	m := s.Live.Groups[g].Move
 	to := m.To
 	if to == NodeNone || !s.active(to) || !m.Named && s.excluded(s.choiceOf(g, m), to) != "" {
-		var considered string
-		to, considered = s.choose(s.choiceOf(g, m))
-		m.Reason.Considered = or(considered, m.Reason.Considered)
+		if to, m.Reason.Considered = s.choose(s.choiceOf(g, m)); m.To != NodeNone && to != m.To {
+			m.Reason.Rule += ", but " + s.nodeName(m.To) + " could no longer take it"
+		}
 	}
 	if to == NodeNone || to == m.From && s.up(m.From) && m.Kind != MoveReturn {
 		s.stay(g, s.reason("no node can take the group", m.Reason.Considered))
@@ -195,8 +195,9 @@ func (s *State) findOwner(g string) {
 	}
 	to, considered := s.choose(choice{group: g, after: l.Owner, fallback: c.DefaultOwner})
 	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {
-		// Not a cold start: the group is new.
-		to, rule = c.DefaultOwner, "the group is new, so it goes to the node through which it was created"
+		// The group is new, or a cold start has deferred it. No criterion applies.
+		to, considered = c.DefaultOwner, ""
+		rule = "the group has no owner yet, so it goes to its DefaultOwner, which at first is the node through which it was created"
 	}
 	if to == NodeNone {
 		return
@@ -309,34 +310,34 @@ func (s *State) tryQueued(g string) {
 		s.dropQueued(g, "the group is locked, cannot run on the failback target, or must be kept apart from a group there")
 		return
 	}
-	to := s.queuedTarget(g)
+	to, considered := s.queuedTarget(g)
 	if to == NodeNone {
 		return
 	}
 	s.editGroup(g).Queued = nil
 	if to != l.Owner {
-		m.To = to
+		m.To, m.Reason.Considered = to, considered
 		s.startMove(g, m)
 	}
 }
 
 // queuedTarget returns the target of a group's queued move. It returns NodeNone if no move is
 // queued or policy holds it back.
-func (s *State) queuedTarget(g string) uint32 {
+func (s *State) queuedTarget(g string) (to uint32, considered string) {
 	l := s.Live.Groups[g]
 	m := l.Queued
 	if m == nil || s.pinned(g) || s.locked(g) && m.Flags&MoveIgnoreLock == 0 || s.Config.Groups[g].LockedFromMoving ||
 		m.Kind == MoveFailback && (s.crowds(g, m.To) || s.maintained(g)) {
-		return NodeNone
+		return NodeNone, ""
 	}
 	c, to := s.choiceOf(g, &Move{Kind: MoveClient, From: l.Owner, Flags: m.Flags}), m.To
 	if !m.Named {
-		to, _ = s.choose(c)
+		to, considered = s.choose(c)
 	}
 	if to != l.Owner && (to == NodeNone || s.excluded(c, to) != "" || m.Kind == MoveClient && s.forbidden(g, to, m.Flags) != "") {
-		return NodeNone
+		return NodeNone, ""
 	}
-	return to
+	return to, considered
 }
 
 // leaves reports whether a group moves as soon as no member is pending. Its stopped members must
@@ -346,7 +347,7 @@ func (s *State) leaves(g string) bool {
 	if !s.busy(g) {
 		return false
 	}
-	to := s.queuedTarget(g)
+	to, _ := s.queuedTarget(g)
 	return to != NodeNone && to != s.Live.Groups[g].Owner || s.failbackTarget(g) != NodeNone
 }
 

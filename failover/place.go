@@ -17,13 +17,14 @@ type choice struct {
 	fallback       uint32 // DefaultOwner, after the preferred owners
 	after          uint32 // the node that a failover leaves: the preferred owners after it come first
 
-	only func(node uint32) bool // if set, the node must also pass this test
+	against func(node uint32) string // if set, it returns a further reason to exclude a node, or ""
 }
 
 // criterion compares nodes by one cost. A lower cost is better, and an earlier criterion outweighs
 // all later ones.
 type criterion struct {
-	name string // what a cost above zero means
+	lost string // why a node with a higher cost is rejected
+	won  string // why the node with the lower cost is chosen
 	cost func(node uint32) int
 }
 
@@ -44,29 +45,40 @@ func (s *State) criteria(c choice) []criterion {
 		}
 		return 0
 	}
+	fallback := "the DefaultOwner"
+	if c.fallback == s.Live.Groups[c.group].Owner {
+		fallback = "the current owner"
+	}
+	const antiAffine, noAntiAffine = "hosts an anti-affine group", "it hosts no anti-affine group"
 	return slices.Concat([]criterion{
-		{"paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
-		{"cannot be promoted", func(n uint32) int { return is(s.groupUnfit(c.group, n) != "") }},
-		{"not a possible owner", func(n uint32) int { return s.impossible(c.group, n) }},
-		{"not renewing its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
-		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
+		{"paused", "it is not paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
+		{"cannot be promoted", "its instance can be promoted", func(n uint32) int { return is(s.groupUnfit(c.group, n) != "") }},
+		{"not a possible owner", "it is a possible owner of the most resources", func(n uint32) int { return s.impossible(c.group, n) }},
+		{"not renewing its lease", "it renews its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
+		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
 	}, s.roleCriteria(c), []criterion{
-		{"quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
-		{"the group just failed there", func(n uint32) int { return slices.Index(tried, n) + 1 }},
+		{"quarantined", "it is not quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
+		{justFailed, notJustFailed, func(n uint32) int { return slices.Index(tried, n) + 1 }},
 	}, s.ruleCriteria(c, false), []criterion{
-		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.sharesClass(c.group, n, s.belongs) != "") }},
+		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.sharesClass(c.group, n, s.belongs) != "") }},
 	}, s.ruleCriteria(c, true), []criterion{
-		{"the group failed there within FailoverPeriod", func(n uint32) int { return slices.Index(earlier, n) + 1 }},
-		{"not a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
-		{"not the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
-		{"less preferred", func(n uint32) int { return rank(g, n) }},
-		{"outside the preferred site", func(n uint32) int { return s.siteRank(g, n) }},
-		{"in another site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
-		{"not the last owner", func(n uint32) int { return is(n != c.fallback) }},
-		{"has more groups", func(n uint32) int { return load[n] }},
-		{"higher node ID", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
+		{"the group failed there within FailoverPeriod", notJustFailed, func(n uint32) int { return slices.Index(earlier, n) + 1 }},
+		{"not a preferred owner", "it is a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
+		{"not the next preferred owner", "it is the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
+		{"less preferred", "it comes earlier among the preferred owners", func(n uint32) int { return rank(g, n) }},
+		{"outside the preferred site", "its site is preferred", func(n uint32) int { return s.siteRank(g, n) }},
+		{"in another site", "it is in the same site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
+		{"not " + fallback, "it is " + fallback, func(n uint32) int { return is(n != c.fallback) }},
+		{"has more groups", "it has fewer groups", func(n uint32) int { return load[n] }},
+		{"higher node ID", "its node ID breaks the tie", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
 	})
 }
+
+// The texts of the criteria that avoid the nodes on which a group has failed.
+const (
+	justFailed    = "the group just failed there"
+	notJustFailed = "the group failed more recently on another node"
+)
 
 // rank returns a node's position among the preferred owners. Unlisted nodes come last ([MS-CMRP]
 // 3.1.4.2.54).
@@ -107,7 +119,8 @@ func (s *State) farFrom(a, b uint32) bool {
 	return from != nil && from.Site != "" && !strings.EqualFold(from.Site, s.Config.Nodes[b].Site)
 }
 
-// choose returns the best node for a group, and the reasons against the other nodes.
+// choose returns the best node for a group. considered names the criterion that decided between it
+// and the second best, and then the reason against each other node.
 func (s *State) choose(c choice) (node uint32, considered string) {
 	type candidate struct {
 		node  uint32
@@ -135,21 +148,30 @@ func (s *State) choose(c choice) (node uint32, considered string) {
 		return NodeNone, joinConsidered(words)
 	}
 	best := slices.MinFunc(list, func(a, b candidate) int { return slices.Compare(a.costs, b.costs) })
+	deciding, won := -1, "no other node qualifies"
 	for _, x := range list {
 		for i := range criteria {
-			if x.node != best.node && cmp.Compare(x.costs[i], best.costs[i]) > 0 {
-				words = append(words, s.nodeName(x.node)+": "+criteria[i].name)
+			if x.costs[i] > best.costs[i] {
+				words = append(words, s.nodeName(x.node)+": "+criteria[i].lost)
+				if i > deciding {
+					deciding, won = i, criteria[i].won
+				}
 				break
 			}
 		}
 	}
-	return best.node, joinConsidered(words)
+	return best.node, s.chosen(best.node, won, words...)
+}
+
+// chosen formats the reason for a node, followed by the reasons against others.
+func (s *State) chosen(n uint32, because string, others ...string) string {
+	return joinConsidered(append([]string{s.nodeName(n) + " was chosen because " + because}, others...))
 }
 
 // joinConsidered joins the reasons against other nodes. It shortens a long list, because each
 // decision is stored in the group's record.
 func joinConsidered(words []string) string {
-	const most = 8
+	const most = 9
 	if more := len(words) - most; more > 1 {
 		words = append(words[:most:most], itoa(uint32(more))+" other nodes") //nolint:gosec // there are at most 64
 	}
@@ -164,7 +186,7 @@ func (s *State) excluded(c choice, n uint32) string {
 	case !s.up(n):
 		return "down"
 	case !s.available(n):
-		return "being drained, evicted or stopped"
+		return vacateTexts[s.Live.Nodes[n].Vacate.Kind].node
 	case (c.run || c.active) && s.Config.Nodes[n].Paused:
 		return "paused"
 	case s.awayFromHome(c.group, n):
@@ -175,8 +197,8 @@ func (s *State) excluded(c choice, n uint32) string {
 		return "not a possible owner"
 	case c.run && s.stuck(c.group) != "":
 		return s.stuck(c.group) + " cannot be stopped on the current owner"
-	case c.only != nil && !c.only(n):
-		return "no better for the affinity rules, or not healthy"
+	case c.against != nil && c.against(n) != "":
+		return c.against(n)
 	case c.run && !c.crowded && !c.ignoreAffinity:
 		if other := s.barring(c.group, n); other != "" {
 			return enforcedAgainst(other)

@@ -11,6 +11,25 @@ func (s *State) reason(rule, considered string) Reason {
 	return Reason{Rule: rule, Cause: s.cause, Considered: considered}
 }
 
+// text returns the reason as one line, or "" for the zero Reason.
+func (r Reason) text() string {
+	if r.Rule == "" {
+		return ""
+	}
+	return r.Cause + "; " + r.Rule + suffix(0, r.Considered)
+}
+
+// WaitsFor returns why a group that is placed has not started, or "".
+func (l *GroupLive) WaitsFor() string {
+	switch {
+	case l.Start != nil:
+		return l.Start.Reason
+	case l.NoStart && l.State == GroupOffline: // a client may have brought its resources online
+		return "its priority is 0, or its cold start settings keep it offline: it starts when a client brings it online"
+	}
+	return ""
+}
+
 // note adds a decision about a group to the history.
 func (s *State) note(g, text string, why Reason) {
 	s.out = append(s.out, Action{Kind: ActionNote, Group: g, Text: text, Reason: why})

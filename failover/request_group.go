@@ -21,9 +21,12 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	const known = OnlineGroupIgnoreLock | OnlineGroupSynchronous | OnlineGroupBestNode | OnlineGroupIgnoreAffinity
 	ignoreAffinity := r.Flags&OnlineGroupIgnoreAffinity != 0
-	to := NodeNone
+	to, why := NodeNone, s.reason("the request asks for the best node", "")
+	if !s.up(l.Owner) {
+		why.Rule = "the group has no owner that is up, so it starts on the best node"
+	}
 	if r.Flags&OnlineGroupBestNode != 0 && s.stopped(g) || !s.up(l.Owner) { // a running group is not moved
-		to, _ = s.choose(choice{group: g, run: true, ignoreAffinity: ignoreAffinity, fallback: l.Owner})
+		to, why.Considered = s.choose(choice{group: g, run: true, ignoreAffinity: ignoreAffinity, fallback: l.Owner})
 	}
 	moves, at := to != NodeNone && to != l.Owner, l.Owner
 	if moves {
@@ -61,10 +64,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		}
 	}
 	if moves {
-		s.startMove(g, &Move{
-			Kind: MoveClient, To: to, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input,
-			Reason: s.reason("the request asks for the best node", ""),
-		})
+		s.startMove(g, &Move{Kind: MoveClient, To: to, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Reason: why})
 	}
 	switch {
 	case !s.up(l.Owner) && to == NodeNone:

@@ -35,6 +35,9 @@ func (s *State) leaveNode(n uint32, r *Request) answer { return s.leave(n, MoveL
 
 func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 	if l := s.Live.Nodes[n]; l != nil {
+		if s.quarantined(n) {
+			s.noteNode(n, NodeQuarantineEnded, "its losses are forgotten")
+		}
 		l = s.editNode(n)
 		l.Quarantine, l.Losses = 0, nil
 	}
@@ -67,6 +70,7 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 		return a
 	}
 	s.setPaused(n, true)
+	s.noteNode(n, NodeDrainStarted, "its groups move to other nodes")
 	l = s.editNode(n)
 	l.Drain, l.DrainTarget = DrainInProgress, r.Target
 	l.Vacate = &Vacate{Kind: MoveDrain, Target: r.Target, Remain: remain, Since: s.Now}
@@ -101,7 +105,11 @@ func (s *State) setPaused(n uint32, paused bool) {
 	if c.Paused == paused {
 		return
 	}
-	c.Paused = paused
+	if c.Paused = paused; paused {
+		s.noteNode(n, NodeWasPaused, "no group starts on a paused node")
+	} else {
+		s.noteNode(n, NodeWasResumed, "the node accepts groups again")
+	}
 	s.out = append(s.out, Action{
 		Kind: ActionPersist, Node: n, Name: ValuePaused, Value: bit(paused),
 		Reason: s.reason("a pause must survive a restart of the cluster", ""),
@@ -157,6 +165,11 @@ func (s *State) leave(n uint32, kind MoveKind, r *Request) answer {
 		return a
 	}
 	s.endDrain(n)
+	if kind == MoveEvict {
+		s.noteNode(n, NodeEvicting, "its groups move to other nodes first")
+	} else {
+		s.noteNode(n, NodeStopping, "its resources stop first")
+	}
 	s.editNode(n).Vacate = &Vacate{Kind: kind, Request: r.ID, Since: s.Now}
 	return answer{code: later}
 }

@@ -34,9 +34,9 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	const known = OnlineResourceIgnoreLock | OnlineResourceKeepPersistent | OnlineResourceForQuorum | OnlineResourceBestNode |
 		OnlineResourceIgnoreAffinity
 	ignoreAffinity := r.Flags&OnlineResourceIgnoreAffinity != 0
-	best := NodeNone
+	best, considered := NodeNone, ""
 	if r.Flags&OnlineResourceBestNode != 0 && s.stopped(c.Group) {
-		best, _ = s.choose(choice{group: c.Group, run: true, ignoreAffinity: ignoreAffinity, fallback: group.Owner})
+		best, considered = s.choose(choice{group: c.Group, run: true, ignoreAffinity: ignoreAffinity, fallback: group.Owner})
 	}
 	moves, at := best != NodeNone && best != group.Owner, group.Owner
 	if moves {
@@ -90,7 +90,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	if moves {
 		s.startMove(c.Group, &Move{
 			Kind: MoveClient, To: best, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Keep: true,
-			Reason: s.reason("the request asks for the best node", ""),
+			Reason: s.reason("the request asks for the best node", considered),
 		})
 		return answer{CodeIOPending, "accepted"}
 	}

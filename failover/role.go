@@ -148,8 +148,8 @@ func (s *State) roleCriteria(c choice) []criterion {
 	}
 	scores := s.cloneLive(s.Config.Resources[r].Clone).Scores
 	return []criterion{
-		{"the group just failed there", func(n uint32) int { return slices.Index(s.Live.Groups[c.group].Tried, n) + 1 }},
-		{"has a lower promotion score", func(n uint32) int { return -int(scores[n]) }},
+		{justFailed, notJustFailed, func(n uint32) int { return slices.Index(s.Live.Groups[c.group].Tried, n) + 1 }},
+		{"has a lower promotion score", "it has a higher promotion score", func(n uint32) int { return -int(scores[n]) }},
 	}
 }
 

@@ -12,9 +12,10 @@ const maxCompanions = 256
 
 // companion is a group that follows another to a node.
 type companion struct {
-	group string
-	to    uint32
-	rule  string
+	group      string
+	to         uint32
+	rule       string
+	considered string
 }
 
 // companions returns the groups that must follow g to a node, directly or through other groups.
@@ -35,9 +36,9 @@ func (s *State) companions(g string, to uint32) (list []companion, blocked strin
 					continue
 				}
 				seen[other] = true
-				switch n := s.followTarget(other, r, leader.to); {
+				switch n, considered := s.followTarget(other, r, leader.to); {
 				case n != NodeNone && len(list) <= maxCompanions:
-					list = append(list, companion{other, n, r.name})
+					list = append(list, companion{other, n, r.name, considered})
 				case s.inUse(other):
 					blocked = cmp.Or(blocked, r.name+", because group "+s.groupName(other)+" cannot follow")
 				}
@@ -48,14 +49,21 @@ func (s *State) companions(g string, to uint32) (list []companion, blocked strin
 }
 
 // followTarget returns the best node near to for a group that follows another, or NodeNone.
-func (s *State) followTarget(g string, r rule, to uint32) uint32 {
+func (s *State) followTarget(g string, r rule, to uint32) (n uint32, considered string) {
 	if !s.movable(g) {
-		return NodeNone
+		return NodeNone, ""
 	}
-	n, _ := s.choose(choice{group: g, run: true, only: func(n uint32) bool {
-		return s.near(r, n, to) && !slices.Contains(s.Live.Groups[g].Tried, n) && s.separatingRule(g, n, false) == ""
+	return s.choose(choice{group: g, run: true, against: func(n uint32) string {
+		switch {
+		case !s.near(r, n, to):
+			return "away from the other groups of the affinity rule " + r.name
+		case slices.Contains(s.Live.Groups[g].Tried, n):
+			return justFailed
+		case s.separatingRule(g, n, false) != "":
+			return "violates the affinity rule " + s.separatingRule(g, n, false)
+		}
+		return ""
 	}})
-	return n
 }
 
 // movable reports whether a rule may move a group. It may not if the group is held in place, or if
@@ -78,8 +86,9 @@ func (s *State) takeAlong(g string, m *Move) {
 	list, _ := s.companions(g, s.Live.Groups[g].Owner)
 	for _, c := range list {
 		s.startMove(c.group, &Move{Kind: MoveAffinity, To: c.to, Named: true, Reason: Reason{
-			Cause: "group " + s.groupName(g) + " moved to " + s.nodeName(s.Live.Groups[g].Owner),
-			Rule:  "the affinity rule " + c.rule + " keeps its groups together, so the group follows",
+			Cause:      "group " + s.groupName(g) + " moved to " + s.nodeName(s.Live.Groups[g].Owner),
+			Rule:       "the affinity rule " + c.rule + " keeps its groups together, so the group follows",
+			Considered: c.considered,
 		}})
 	}
 }
@@ -174,6 +183,17 @@ func (s *State) violations(g string, n uint32) []int {
 	return counts
 }
 
+// unhealthy returns why no running group should move to a node that is up, or "".
+func (s *State) unhealthy(n uint32) string {
+	switch {
+	case s.Live.Nodes[n].Suspect:
+		return "not renewing its lease"
+	case s.quarantined(n):
+		return "quarantined"
+	}
+	return ""
+}
+
 // repair moves a group to a healthy node on which it has fewer violations, if there is one.
 func (s *State) repair(g string) {
 	l, stopped := s.Live.Groups[g], s.stopped(g)
@@ -188,16 +208,31 @@ func (s *State) repair(g string) {
 	if slices.Max(now) == 0 {
 		return
 	}
-	to, considered := s.choose(choice{group: g, not: l.Owner, run: true, only: func(n uint32) bool {
-		healthy := !s.Live.Nodes[n].Suspect && !s.quarantined(n) && !slices.Contains(l.Tried, n) && !slices.Contains(l.Earlier, n)
-		return healthy && slices.Compare(s.violations(g, n)[:kinds], now) < 0 && (crowded || s.sharesClass(g, n, s.belongs) == "")
+	to, considered := s.choose(choice{group: g, not: l.Owner, run: true, against: func(n uint32) string {
+		switch {
+		case s.unhealthy(n) != "":
+			return s.unhealthy(n)
+		case slices.Contains(l.Tried, n) || slices.Contains(l.Earlier, n):
+			return "the group has failed there"
+		case slices.Compare(s.violations(g, n)[:kinds], now) >= 0:
+			return "no better for the affinity rules"
+		case !crowded && s.sharesClass(g, n, s.belongs) != "":
+			return "hosts an anti-affine group"
+		}
+		return ""
 	}})
-	broken := s.brokenRules(g)
 	if to == NodeNone {
 		return
 	}
+	// Name a rule that the move repairs, if the group violates several.
+	name := s.brokenRules(g)[0]
+	for _, r := range slices.Backward(s.index.rules[g]) {
+		if (!r.Soft || kinds == 3) && len(s.conflicts(r, g, to)) < len(s.conflicts(r, g, l.Owner)) {
+			name = r.name
+		}
+	}
 	m := &Move{Kind: MoveAffinity, From: l.Owner, To: to, Named: true, Reason: s.reason(
-		"the group violates the affinity rule "+broken[0]+" on its owner, so it moves", considered)}
+		"the group violates the affinity rule "+name+" on its owner, so it moves", considered)}
 	if !stopped {
 		s.startMove(g, m)
 		return

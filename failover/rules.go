@@ -100,15 +100,16 @@ func (s *State) ruleCriteria(c choice, soft bool) []criterion {
 			continue
 		}
 		count := func(n uint32) int { return len(s.conflicts(r, c.group, n)) }
+		suits := "it suits the affinity rule " + r.name + " better"
 		if !r.together() {
-			first = append(first, criterion{"violates the affinity rule " + r.name, count})
+			first = append(first, criterion{"violates the affinity rule " + r.name, suits, count})
 			continue
 		}
 		// Distance alone comes last, because the other groups can follow.
 		first = append(first, criterion{
-			"cannot run the other groups of the affinity rule " + r.name, func(n uint32) int { return s.unableNear(r, c.group, n) },
+			"cannot run the other groups of the affinity rule " + r.name, suits, func(n uint32) int { return s.unableNear(r, c.group, n) },
 		})
-		last = append(last, criterion{"away from the other groups of the affinity rule " + r.name, count})
+		last = append(last, criterion{"away from the other groups of the affinity rule " + r.name, suits, count})
 	}
 	return append(first, last...)
 }

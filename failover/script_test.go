@@ -154,7 +154,10 @@ func (x *script) step(b *strings.Builder, e Event) {
 		b.WriteString("  something is left to do\n")
 	}
 	for _, a := range actions {
-		b.WriteString("  " + x.format(a) + "\n")
+		// TestNodeEvents covers the other events of nodes, which would be in every script.
+		if slices.Contains([]NodeEvent{"", NodeQuarantined, NodeDrained, NodeDrainFailed}, a.Event) {
+			b.WriteString("  " + x.format(a) + "\n")
+		}
 	}
 }
 

@@ -28,7 +28,10 @@ func (s *State) begin(e Event) {
 		s.all = s.all || ok && at <= e.At // a tick was due, and Next will not request it again
 	}
 	s.Now, s.Local = max(s.Now, e.At), e.Local
-	s.cause = s.describe(e)
+	s.cause, s.who = s.describe(e), e.Who
+	if e.Request != nil {
+		s.who = e.Request.Who
+	}
 }
 
 func (s *State) applyEvent(e Event) {

@@ -30,6 +30,7 @@ type State struct {
 	index *index   // derived from Config; nil until it is built
 	out   []Action // actions of the current step
 	cause string   // description of the current event
+	who   string   // the account behind the current event, or ""
 	edits int      // record edits in the current step
 	all   bool     // the step concerns every group
 	rest  bool     // work was deferred to the next step
@@ -145,6 +146,10 @@ type NodeLive struct {
 
 	Resumed      time.Duration `json:"resumed,omitempty"`      // when it last resumed suspended resources
 	SuspendedFor time.Duration `json:"suspendedFor,omitempty"` // how long that suspension took
+
+	// When and why it went down. Both are unset while it is up, and if an older version planned.
+	DownSince time.Duration `json:"downSince,omitempty"`
+	DownCause string        `json:"downCause,omitempty"`
 }
 
 // Vacate is a request to move all groups off a node.

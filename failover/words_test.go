@@ -99,7 +99,7 @@ func groupStateName(state uint32) string {
 func (f *Forecast) words(s *State) string {
 	var b strings.Builder
 	for _, a := range f.Actions {
-		if a.Kind == ActionMoved || a.Kind == ActionNote {
+		if a.Kind == ActionMoved || a.Kind == ActionNote && a.Event == "" {
 			fmt.Fprintf(&b, "%s; %s", a.Reason.Cause, a.Reason.Rule)
 			if a.Reason.Considered != "" {
 				fmt.Fprintf(&b, " [%s]", a.Reason.Considered)
@@ -123,6 +123,9 @@ func (f *Forecast) words(s *State) string {
 			state = to
 		}
 		fmt.Fprintf(&b, "group %s: %s on %s -> %s on %s\n", s.groupName(g), groupStateName(l.State), s.nodeName(l.Owner), groupStateName(state), s.nodeName(owner))
+		if state != GroupOnline {
+			fmt.Fprintf(&b, "  outage=%v: %s\n", f.Effects[g].Outage, f.Effects[g].NotOnline)
+		}
 	}
 	if len(changed) == 0 {
 		b.WriteString("no group would change\n")

@@ -22,7 +22,7 @@ func TestWaits(t *testing.T) {
 		{failover.GroupLive{Start: &failover.Start{Reason: "the provider"}, State: failover.GroupOffline}, true},
 		{failover.GroupLive{State: failover.GroupOffline}, false},
 	} {
-		if why := waits(&c.g); (why != "") != c.waits {
+		if why := c.g.WaitsFor(); (why != "") != c.waits {
 			t.Errorf("%+v waits: %q", c.g, why)
 		}
 	}

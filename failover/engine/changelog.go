@@ -16,7 +16,6 @@ import (
 type changeLog struct {
 	groups    map[string]uint32 // state by group id
 	resources map[string]loggedResource
-	nodes     map[uint32]loggedNode
 	pending   []logLine
 }
 
@@ -26,12 +25,6 @@ type loggedResource struct {
 	sequence         uint64
 	maintenance      uint32
 	failure, blocked string
-}
-
-// loggedNode is what the log last showed of a node.
-type loggedNode struct {
-	up    bool
-	drain uint32
 }
 
 // logLine is a line that waits for its commit. fields holds pairs of key and value.
@@ -62,26 +55,20 @@ func (c *changeLog) begin(s *failover.State) {
 	if c.groups != nil {
 		return
 	}
-	c.groups, c.resources, c.nodes = map[string]uint32{}, map[string]loggedResource{}, map[uint32]loggedNode{}
+	c.groups, c.resources = map[string]uint32{}, map[string]loggedResource{}
 	for id, l := range s.Live.Groups {
 		c.groups[id] = l.State
 	}
 	for id, l := range s.Live.Resources {
 		c.resources[id] = loggedOf(l)
 	}
-	for id, l := range s.Live.Nodes {
-		c.nodes[id] = loggedNode{l.Up, l.Drain}
-	}
 }
 
-// observe queues the lines for one step. Causes come before their effects: nodes, failures,
+// observe queues the lines for one step. Causes come before their effects: failures,
 // decisions, and then the new states.
 func (c *changeLog) observe(s *failover.State, e failover.Event, actions []failover.Action) {
 	c.begin(s)
 	resources := slices.Sorted(maps.Keys(s.Changed.Resources))
-	for _, id := range slices.Sorted(maps.Keys(s.Changed.Nodes)) {
-		c.node(s, e, id)
-	}
 	for _, id := range resources {
 		c.failure(s, e, id)
 	}
@@ -112,35 +99,6 @@ func (c *changeLog) flush(log zerolog.Logger) {
 
 func (c *changeLog) add(level zerolog.Level, message string, fields ...string) {
 	c.pending = append(c.pending, logLine{level, message, fields})
-}
-
-// node logs the arrival and the loss of a node, and the progress of a drain. The field "node" is
-// taken by the node that writes the log, so the subject is called "member".
-func (c *changeLog) node(s *failover.State, e failover.Event, id uint32) {
-	was, l, name := c.nodes[id], s.Live.Nodes[id], nodeName(&s.Config, id)
-	if l == nil {
-		delete(c.nodes, id)
-		return
-	}
-	c.nodes[id] = loggedNode{l.Up, l.Drain}
-	switch {
-	case l.Up == was.up:
-	case l.Up:
-		c.add(zerolog.InfoLevel, "node came up", "member", name)
-	case e.Clean:
-		c.add(zerolog.InfoLevel, "node left", "member", name)
-	default:
-		c.add(zerolog.WarnLevel, "node lost", "member", name)
-	}
-	if l.Drain == was.drain {
-		return
-	}
-	if l.Drain != failover.DrainNone && was.drain != failover.DrainInProgress { // it may end in the same step
-		c.add(zerolog.InfoLevel, "drain started", "member", name)
-	}
-	if l.Drain == failover.DrainFailed {
-		c.add(zerolog.WarnLevel, "drain failed", "member", name)
-	}
 }
 
 // failure logs a new failure of a resource, and a new reason why it cannot be stopped.
@@ -210,12 +168,28 @@ func (c *changeLog) group(s *failover.State, id string) {
 		"group", groupName(&s.Config, id), "owner", optionalNode(&s.Config, l.Owner), "state", groupStateNames[l.State], "was", groupStateNames[was])
 }
 
-// action logs the actions that the history records, and the pause of a node.
+// nodeLines holds the events of nodes that have a message of their own.
+var nodeLines = map[failover.NodeEvent]logLine{ //nolint:exhaustive // the others are logged as decisions
+	failover.NodeCameUp:       {level: zerolog.InfoLevel, message: "node came up"},
+	failover.NodeStopped:      {level: zerolog.InfoLevel, message: "node left"},
+	failover.NodeLost:         {level: zerolog.WarnLevel, message: "node lost"},
+	failover.NodeWasPaused:    {level: zerolog.InfoLevel, message: "node paused"},
+	failover.NodeWasResumed:   {level: zerolog.InfoLevel, message: "node resumed"},
+	failover.NodeDrainStarted: {level: zerolog.InfoLevel, message: "drain started"},
+	failover.NodeDrainFailed:  {level: zerolog.WarnLevel, message: "drain failed"},
+
+	failover.NodeDrainCancelled: {level: zerolog.WarnLevel, message: "drain failed"},
+}
+
+// action logs the actions that the history records. The field "node" is taken by the node that
+// writes the log, so a node as the subject is called "member".
 func (c *changeLog) action(config *failover.Config, a *failover.Action) {
 	add := func(level zerolog.Level, message string, fields ...string) {
 		c.add(level, message, append(fields, "cause", a.Reason.Cause, "rule", a.Reason.Rule, "considered", a.Reason.Considered)...)
 	}
-	switch {
+	switch line, own := nodeLines[a.Event]; {
+	case own:
+		add(line.level, line.message, "member", a.Name)
 	case a.Kind == failover.ActionMoved && a.Move.From == failover.NodeNone:
 		add(zerolog.InfoLevel, "group placed", "group", groupName(config, a.Group), "to", nodeName(config, a.Move.To))
 	case a.Kind == failover.ActionMoved:
@@ -226,13 +200,9 @@ func (c *changeLog) action(config *failover.Config, a *failover.Action) {
 		add(level, "group moved", "group", groupName(config, a.Group),
 			"from", nodeName(config, a.Move.From), "to", nodeName(config, a.Move.To), "kind", string(a.Move.Kind))
 	case a.Kind == failover.ActionNote:
-		add(zerolog.InfoLevel, "decision", "group", groupName(config, a.Group), "member", optionalNode(config, a.Node), "what", a.Text)
+		add(zerolog.InfoLevel, "decision", "group", groupName(config, a.Group), "member", cmp.Or(a.Name, optionalNode(config, a.Node)), "what", a.Text)
 	case a.Kind == failover.ActionFence:
 		add(zerolog.ErrorLevel, "node asked to fence itself", "member", nodeName(config, a.Place.Node), "resource", resourceName(config, a.Resource))
-	case a.Kind == failover.ActionPersist && a.Name == failover.ValuePaused && a.Value != 0:
-		add(zerolog.InfoLevel, "node paused", "member", nodeName(config, a.Node))
-	case a.Kind == failover.ActionPersist && a.Name == failover.ValuePaused:
-		add(zerolog.InfoLevel, "node resumed", "member", nodeName(config, a.Node))
 	}
 }
 

@@ -82,7 +82,7 @@ func TestChangesAreLogged(t *testing.T) {
 		w.add()
 		const web = `"resource":"web","group":"Shop","owner":"NODE1",`
 		log.await(t, web+`"state":"OnlinePending","was":"Offline"`, web+`"state":"Online","was":"OnlinePending"`,
-			`"group":"Shop","owner":"NODE1","state":"Online","was":"Pending","message":"group changed state"`, `"member":"NODE2","message":"node came up"`)
+			`"group":"Shop","owner":"NODE1","state":"Online","was":"Pending","message":"group changed state"`, `"member":"NODE2".*"message":"node came up"`)
 
 		first.mon.Fail("r", "exit status 3")
 		log.await(t, `"level":"warn".*`+web+`"cause":"exit status 3","message":"resource failed"`, web+`"state":"Online"`)
@@ -94,7 +94,7 @@ func TestChangesAreLogged(t *testing.T) {
 		}
 
 		first.do(failover.Request{Kind: failover.RequestPauseNode, Node: 2, Drain: true})
-		log.await(t, `"member":"NODE2","message":"drain started"`, `"member":"NODE2".*"node paused"`, `"from":"NODE2","to":"NODE1","kind":"drain"`)
+		log.await(t, `"member":"NODE2".*"node paused"`, `"member":"NODE2".*"message":"drain started"`, `"from":"NODE2","to":"NODE1","kind":"drain"`)
 		first.until(failover.GroupOnline, 1)
 
 		a := first.answer(`{"kind":"why","group":"g"}`)
@@ -168,7 +168,7 @@ func TestNodeLossIsLogged(t *testing.T) {
 	}
 	step(log, failover.Event{Kind: failover.EventNodeDown, Node: 1, Incarnation: 1})
 	log.flush(zerolog.New(out))
-	out.await(t, `"level":"warn","member":"NODE1","message":"node lost"`, `"group":"Group 0","from":"NODE1","to":"NODE2","kind":"node-loss","cause":"[^"]*NODE1`,
+	out.await(t, `"level":"warn","member":"NODE1".*"message":"node lost"`, `"group":"Group 0","from":"NODE1","to":"NODE2","kind":"node-loss","cause":"[^"]*NODE1`,
 		`"resource":"Resource 0","group":"Group 0","owner":"NODE2","state":"Online"`)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/failover/query"
 )
 
 // Entry is one decision in the history.
@@ -36,6 +37,9 @@ func newEntry(c *failover.Config, wall time.Time, now time.Duration, a failover.
 			e.NodeNames[id] = n.Name
 		}
 	}
+	if a.Event != "" { // the node may have been evicted
+		e.NodeNames[a.Node] = a.Name
+	}
 	return e
 }
 
@@ -59,6 +63,24 @@ func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
 		}
 	}
 	return list, nil
+}
+
+// Down returns since when and why a node is down. It returns nil if the planner knows the node to
+// be up, or if a planner of an older version recorded its loss.
+func Down(tx *registry.Tx, node uint32) (*query.Down, error) {
+	l, err := peek[failover.NodeLive](tx, nodeRecord(node))
+	switch {
+	case err != nil:
+		return nil, err
+	case l == nil:
+		return &query.Down{Cause: "it has not come up since it was added or the cluster started"}, nil
+	case l.Up || l.DownCause == "":
+		return nil, nil
+	}
+	p, err := peek[plan](tx, planRecord)
+	clock := &wallClock{tx: tx, entries: cmp.Or(p, &plan{}).History}
+	d := &query.Down{Since: clock.at(l.DownSince), Cause: l.DownCause}
+	return d, cmp.Or(err, clock.err)
 }
 
 // wallClock converts cluster times to wall times. Cluster time stands still without a leader, so a

@@ -39,6 +39,8 @@ type planner struct {
 	index       uint64                     // index of the last change handled
 	echo        uint64                     // plan version that the watch has to show before the next step; 0: none
 
+	membersBy string // the account that added or evicted a node since the configuration was last stepped
+
 	hasClones   bool
 	clonesStale bool                        // nodes may lack instances, or have been evicted
 	scoresStale bool                        // the promotion scores must be read again
@@ -339,6 +341,9 @@ func (p *planner) change(c *registry.Change) error {
 			}
 		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
 			p.scoresStale = p.scoresStale || isAttributesKey(o.Path)
+			if (o.Kind == registry.KeyCreated || o.Kind == registry.KeyDeleted) && strings.HasPrefix(o.Path, schema.KeyNodes+`\`) && affectsFailover(o.Path) {
+				p.membersBy = c.Who.User
+			}
 			// The state already has the planner's own changes. The loader reads them with the next one.
 			if affects := p.loader.note(c.Index, o); !own {
 				p.configStale = p.configStale || affects
@@ -403,6 +408,7 @@ func (p *planner) due() ([]input, error) {
 		if p.configStale = false; e.Config != nil {
 			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules
 			p.noteClones(e, rules)
+			e.Who, p.membersBy = p.membersBy, ""
 			list = append(list, input{event: e})
 		}
 	}
@@ -463,26 +469,37 @@ func (p *planner) leases(deciding bool) []input {
 	return list
 }
 
+// lossCauses holds the causes of a node's loss.
+var lossCauses = map[lease.Reason]string{ //nolint:exhaustive // the others are no losses
+	lease.LeaseOver:    "its lease expired: the node is off, hangs, or cannot reach a majority",
+	lease.AllStopped:   "clusd ended or lost its lease, and the guardian stopped the node's resources",
+	lease.ForcedQuorum: "quorum was forced without it",
+}
+
 // nodeEvents returns events for the differences between the plan's and the committed node states.
 func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	var list []input
-	event := func(kind failover.EventKind, node uint32, inc uint64, clean bool) {
-		list = append(list, input{event: failover.Event{Kind: kind, Node: node, Incarnation: inc, Clean: clean}})
+	down := func(node uint32, inc uint64, clean bool, cause string) {
+		list = append(list, input{event: failover.Event{Kind: failover.EventNodeDown, Node: node, Incarnation: inc, Clean: clean, Text: cause}})
 	}
 	present := map[uint32]bool{}
 	for _, s := range states {
 		present[s.Node] = true
 		l := p.state.Live.Nodes[s.Node]
-		if l != nil && l.Up && (!s.Up || l.Incarnation != s.Incarnation) {
-			event(failover.EventNodeDown, s.Node, l.Incarnation, s.Incarnation == l.Incarnation && s.Reason == lease.LeftCleanly)
+		switch {
+		case l == nil || !l.Up:
+		case l.Incarnation != s.Incarnation:
+			down(s.Node, l.Incarnation, false, failover.CauseRestarted)
+		case !s.Up:
+			down(s.Node, l.Incarnation, s.Reason == lease.LeftCleanly, lossCauses[s.Reason])
 		}
 		if s.Up && (l == nil || !l.Up || l.Incarnation != s.Incarnation) {
-			event(failover.EventNodeUp, s.Node, s.Incarnation, false)
+			list = append(list, input{event: failover.Event{Kind: failover.EventNodeUp, Node: s.Node, Incarnation: s.Incarnation}})
 		}
 	}
 	for id, l := range p.state.Live.Nodes {
 		if l.Up && !present[id] {
-			event(failover.EventNodeDown, id, l.Incarnation, true)
+			down(id, l.Incarnation, true, "")
 		}
 	}
 	return list

@@ -162,7 +162,7 @@ func Replay(r io.Reader, w io.Writer) error {
 		for _, a := range got {
 			fmt.Fprintf(w, "    %s\n", describe(a))
 		}
-		if want := plain(t.Actions); !reflect.DeepEqual(got, want) {
+		if want := plain(t.Actions); !reflect.DeepEqual(decisions(got), decisions(want)) {
 			differ++
 			for _, a := range want {
 				fmt.Fprintf(w, "    was: %s\n", describe(a))
@@ -173,6 +173,18 @@ func Replay(r io.Reader, w io.Writer) error {
 		return fmt.Errorf("%w: %d steps", ErrReplay, differ)
 	}
 	return nil
+}
+
+// decisions returns actions without what differs between versions that decide alike: the wording of
+// reasons, and the notes about nodes.
+func decisions(actions []failover.Action) (list []failover.Action) {
+	for _, a := range actions {
+		if a.Kind != failover.ActionNote || a.Node == failover.NodeNone {
+			a.Reason = failover.Reason{}
+			list = append(list, a)
+		}
+	}
+	return list
 }
 
 // plain normalizes actions for comparison by encoding and decoding them.

@@ -95,7 +95,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 	if a.Detail, err = r.detail(tx); err != nil {
 		return err
 	}
-	a.Owner, a.State, a.Why, a.Waits = r.group.Owner, r.group.State, r.group.Why, waits(r.group)
+	a.Owner, a.State, a.Why, a.Waits = r.group.Owner, r.group.State, r.group.Why, r.group.WaitsFor()
 	a.Resources, a.Failed = map[string]failover.Decision{}, map[string]Failure{}
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		l := r.members[id]
@@ -185,17 +185,6 @@ func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
 		busy = busy || l.Op != nil || l.Bounce || node != "" && !needsRepair
 	}
 	return busy, nil
-}
-
-// waits returns why a group has not started, or "".
-func waits(g *failover.GroupLive) string {
-	switch {
-	case g.Start != nil:
-		return g.Start.Reason
-	case g.NoStart && g.State == failover.GroupOffline: // a client may have brought its resources online
-		return "its priority is 0, or its cold start settings keep it offline: it starts when a client brings it online"
-	}
-	return ""
 }
 
 // doubt explains which lost node keeps a disk offline, or returns "".

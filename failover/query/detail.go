@@ -47,3 +47,9 @@ type LastFailure struct {
 	Time  time.Time `json:"time,omitzero"`
 	Node  uint32    `json:"node,omitempty"`
 }
+
+// Down says since when and why a node is down.
+type Down struct {
+	Since time.Time `json:"since,omitzero"` // zero if it is unknown
+	Cause string    `json:"cause"`
+}
