@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/api/control"
 	"clusd/opnums/client"
 )
 
@@ -292,7 +293,7 @@ func (c *Cluster) Why(resource string) (text string) {
 				if err != nil {
 					return err
 				}
-				a, err := cl.Ask(&client.Question{Kind: "why", Group: group})
+				a, err := cl.Ask(&client.Question{Kind: control.AskWhy, Group: group})
 				if err == nil {
 					text = fmt.Sprint(a.Resources[id], "; its group: ", a.Why)
 				}

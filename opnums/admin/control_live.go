@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -208,7 +209,7 @@ func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 		return t, nil
 	}
 	if len(past) == 0 || past[0].At < at {
-		answer, err := s.question([]byte(`{"kind":"history","limit":1024}`))
+		answer, err := s.question([]byte(`{"kind":"` + control.AskHistory + `","limit":1024}`))
 		var a engine.Answer
 		if err == nil {
 			err = json.Unmarshal(answer, &a)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 )
 
@@ -19,7 +20,7 @@ func (o *Object) Why() (*Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := o.c.Ask(&Question{Kind: "why", Group: group})
+	answer, err := o.c.Ask(&Question{Kind: control.AskWhy, Group: group})
 	if _, refused := statusOf(err); refused && !Unready(err) {
 		return nil, nil
 	}

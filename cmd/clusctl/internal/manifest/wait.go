@@ -11,6 +11,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
@@ -176,7 +177,7 @@ func (w *Waiter) Err(c *client.Client) error {
 
 // causes returns the failures of a group's resources, or "" if the server does not tell them.
 func causes(c *client.Client, group string) (text string) {
-	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
+	answer, err := c.Ask(&client.Question{Kind: control.AskWhy, Group: group})
 	if err != nil {
 		return ""
 	}
