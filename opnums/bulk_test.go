@@ -11,6 +11,7 @@ import (
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
+	"clusd/opnums/wire"
 )
 
 // A resource that does not exist yet may not claim the disk of a running one either.
@@ -34,5 +35,44 @@ func TestClaimOfPlannedResource(t *testing.T) {
 			t.Errorf("%s: the problems are %s", device, problems)
 		}
 		wantStatus(t, device, w.ctl(t, cluster, control.CreateObjects, in, roomy).Status, want)
+	}
+}
+
+// A client repeats a call that returns ERROR_MORE_DATA, so a stored change must not return it.
+func TestStoredChangeNeedsNoBuffer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	cluster := openAllObjects(t, w.client).cluster
+	in := []byte(`{"objects":[{"class":"group","name":"New"}]}`)
+	if got := w.ctl(t, cluster, control.CreateGroups, in, 0); got.Status != 0 || got.BytesReturned != 0 || got.Required != 1 {
+		t.Errorf("got %+v", got)
+	}
+	wantStatus(t, "again", w.ctl(t, cluster, control.CreateGroups, in, 0).Status, win32.ErrObjectAlreadyExists)
+}
+
+func TestSetPossibleOwnersIsAllOrNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	r := w.makeResource(t, w.group(), "R", "Generic Service")
+	w.online(r)
+	w.live.addNode(t, "SPARE1")
+	w.live.addNode(t, "SPARE2")
+	cluster := openAllObjects(t, w.client).cluster
+	for _, c := range []struct {
+		nodes  string
+		status win32.Status
+		want   string
+	}{
+		{`"spare1","` + testNode + `"`, 0, testNode + " SPARE1"},
+		{`"SPARE2"`, win32.ErrInvalidState, testNode + " SPARE1"},
+		{`"` + testNode + `","SPARE2","None"`, win32.ErrClusterNodeNotFound, testNode + " SPARE1"},
+		{``, win32.ErrInvalidParameter, testNode + " SPARE1"},
+		{`"` + testNode + `","SPARE2"`, 0, testNode + " SPARE2"},
+	} {
+		wantStatus(t, c.nodes, w.ctl(t, cluster, control.SetPossibleOwners, []byte(`{"name":"R","owners":[`+c.nodes+`]}`), roomy).Status, c.status)
+		owners := must[wire.CreateResEnumOut](t, w.client, 22, wire.CreateResEnumIn{Resource: r, Type: admin.EnumPossibleOwners})
+		if got := strings.Join(names(owners.Enum), " "); got != c.want {
+			t.Errorf("after %s the owners are %s", c.nodes, got)
+		}
 	}
 }

@@ -32,6 +32,8 @@ func (c *call) control(class schema.Class, typeName string, in controlRequest, o
 	switch {
 	case err != nil:
 		return err
+	case size > room && in.code&admin.ControlModifies != 0 && !info.ChecksBuffer:
+		out.Required = uint32(size) // the change is stored, and ERROR_MORE_DATA would make the client repeat it
 	case size > room && (room > 0 || !info.EmptyBuffer), info.ExactBuffer && size != room:
 		out.Required = uint32(size)
 		return c.keep(win32.ErrMoreData)

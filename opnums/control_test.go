@@ -167,7 +167,7 @@ func mute() []uint32 {
 		0x000000, 0x000061, 0x000089, 0x40005e, 0x400086, 0xe0040a,
 		0x00004d, 0x0000d5, 0x000291, 0x4000d2, 0x4000f2, 0x40030a, 0x600546, // of the cluster
 		0x2004c1, 0x2004c5, 0x2004c9, 0x6004d2, 0x6004d6, // of backups, whose output depends on earlier calls
-		0x200701,                               // needs the name of an object
+		0x200701, 0x600736, // need the name of an object
 		0x600456,                               // changes a clone
 		0x200581,                               // validation, which needs the probes of a real node
 		0x600402, 0x600406, 0x6005c2, 0x402d86, // of nodes and groups
@@ -178,7 +178,7 @@ func mute() []uint32 {
 }
 
 // Every code with output returns it if the buffer is large enough. Otherwise it returns only
-// ERROR_MORE_DATA and the required size.
+// the required size, with ERROR_MORE_DATA unless it has made a change.
 func TestControlBuffers(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -237,6 +237,9 @@ func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in 
 		want := wire.ControlResult{Required: need, Status: uint32(win32.ErrMoreData)}
 		if room == 0 && row.EmptyBuffer {
 			want = wire.ControlResult{}
+		}
+		if code&admin.ControlModifies != 0 && !row.ChecksBuffer {
+			want.Status = 0
 		}
 		if got := c.ctl(t, h, code, in, room); !sameResult(got, &want) {
 			t.Errorf("%s %#08x with room for %d: %+v", name, code, room, got)

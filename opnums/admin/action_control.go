@@ -69,11 +69,13 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	0x40030a:                                   describeText("make %s the DNS domain of the %s"),
 	0x4000ce:                                   describeUpgrade,
 	0x4000f2:                                   describeAccountAccess,
-	control.CreateObjects & control.Function:   describeJSON(describeCreation),
-	control.ChangeClone & control.Function:     describeJSON(describeClone),
-	control.ChangeTopology & control.Function: describeJSON(describeTopology),
-	control.AddDisk & control.Function:        describeJSON(describeDisk),
-	control.SetWitness & control.Function:     describeJSON(describeWitness),
+	control.CreateGroups & control.Function:    describeJSON(describeCreation),
+	control.SetPossibleOwners & control.Function: describeJSON(describeOwners),
+	control.CreateObjects & control.Function:     describeJSON(describeCreation),
+	control.ChangeClone & control.Function:       describeJSON(describeClone),
+	control.ChangeTopology & control.Function:    describeJSON(describeTopology),
+	control.AddDisk & control.Function:           describeJSON(describeDisk),
+	control.SetWitness & control.Function:        describeJSON(describeWitness),
 }
 
 func describeAs(format string) func(string, []byte) string {
@@ -171,6 +173,10 @@ func describeAccountAccess(_ string, in []byte) string {
 		return "grant full access to " + account.String()
 	}
 	return "grant read access to " + account.String()
+}
+
+func describeOwners(o *bulk.Object) string {
+	return "set possible owners of resource " + o.Name + " to " + listOf(o.Owners, strings.Clone)
 }
 
 func describeCreation(r *bulk.CreateRequest) string {

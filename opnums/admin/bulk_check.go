@@ -38,7 +38,7 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 	}
 	c := &checker{Session: x.Session, tx: x.tx, problems: []bulk.Problem{}}
 	for i := range req.Objects {
-		if _, err := c.object(&req.Objects[i]); err != nil {
+		if err := c.object(&req.Objects[i]); err != nil {
 			return nil, err
 		}
 	}
@@ -70,12 +70,11 @@ func (c *checker) find(ref bulk.Ref) (*entry, error) {
 	return e, err
 }
 
-// object validates the creation of an object, if it does not exist, and its properties. It
-// returns the values to store, by scope.
-func (c *checker) object(o *bulk.Object) (values [2][]property.Assignment, err error) {
+// object validates the creation of an object, if it does not exist, and its properties.
+func (c *checker) object(o *bulk.Object) error {
 	e, err := c.find(o.Ref)
 	if err != nil {
-		return values, err
+		return err
 	}
 	if e == nil {
 		e = &entry{name: o.Name, kind: o.Type}
@@ -87,24 +86,30 @@ func (c *checker) object(o *bulk.Object) (values [2][]property.Assignment, err e
 		}
 	}
 	for _, scope := range []property.Scope{property.Common, property.Private} {
-		var list []proplist.Property
-		for _, p := range o.Properties {
-			if p.Private == (scope == property.Private) {
-				list = append(list, proplist.One(p.Name, p.Syntax, p.Data))
-			}
-		}
-		if len(list) == 0 {
-			continue
-		}
-		x := controlOp{Session: c.Session, tx: c.tx, class: bulkClasses[o.Class], entry: e, in: proplist.Append(nil, list), planned: o}
-		_, values[scope], err = x.checked(scope)
-		if errors.As(err, new(win32.Status)) {
+		if _, err = c.plannedValues(c.tx, o, e, scope); errors.As(err, new(win32.Status)) {
 			c.report(o.Ref, "%v", err)
 		} else if err != nil {
-			return values, err
+			return err
 		}
 	}
-	return values, nil
+	return nil
+}
+
+// plannedValues validates the properties of o in one scope, and returns the values to store. e has no
+// key if the object does not exist yet.
+func (s *Session) plannedValues(tx *registry.Tx, o *bulk.Object, e *entry, scope property.Scope) ([]property.Assignment, error) {
+	var list []proplist.Property
+	for _, p := range o.Properties {
+		if p.Private == (scope == property.Private) {
+			list = append(list, proplist.One(p.Name, p.Syntax, p.Data))
+		}
+	}
+	if len(list) == 0 {
+		return nil, nil
+	}
+	x := controlOp{Session: s, tx: tx, class: bulkClasses[o.Class], entry: e, in: proplist.Append(nil, list), planned: o}
+	_, values, err := x.checked(scope)
+	return values, err
 }
 
 // checkpoints reports each added path that would overlap another checkpoint.

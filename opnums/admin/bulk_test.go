@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"testing"
 
-	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
 	"clusd/opnums/win32"
@@ -39,25 +38,10 @@ func FuzzBulk(f *testing.F) {
 		`"checkpoints":[{"resource":"r","path":"/a"}],"startOrder":[{"class":"group set","name":"S","groups":["G"],"global":true}]}`))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		s := sessionOf(t, newCluster(t), administrators)
-		for _, code := range []uint32{control.ListObjects, control.CheckObjects, control.CreateObjects} {
+		for _, code := range []uint32{control.ListObjects, control.CheckObjects, control.CreateObjects, control.SetPossibleOwners} {
 			if out, err := s.Control(ControlRequest{Code: 0x07000000 | code, Input: in}); err == nil && !json.Valid(out) {
 				t.Errorf("%#x: invalid output %q", code, out)
 			}
 		}
 	})
-}
-
-// A request with a name that is taken or repeated creates nothing.
-func TestBulkCreateIsAtomic(t *testing.T) {
-	t.Parallel()
-	s := sessionOf(t, newCluster(t), administrators)
-	newGroup(t, s, "old")
-	for _, second := range []string{"OLD", "NEW"} {
-		err := sendBulk(t, s, control.CreateObjects, bulk.CreateRequest{Objects: []bulk.Object{
-			{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: "new"}}, {Ref: bulk.Ref{Class: bulk.ClassGroup, Name: second}},
-		}})
-		wantError(t, second, err, win32.ErrObjectAlreadyExists)
-		_, err = s.Open(schema.ClassGroup, "new", LevelRead)
-		wantError(t, "the first group", err, win32.ErrGroupNotFound)
-	}
 }

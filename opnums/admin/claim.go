@@ -64,6 +64,9 @@ func (s *Session) takeClaims(tx *registry.Tx, changes ...claimindex.Change) erro
 	for i := range verdicts {
 		w := &verdicts[i]
 		if w.Conflict != nil {
+			if changes[i].ID == "" && changes[i].Clone == "" { // the caller may be creating several
+				return refusef(win32.ErrInvalidParameter, "resource %q: %s", changes[i].Name, w.Conflict.Refusal())
+			}
 			return refusef(win32.ErrInvalidParameter, "%s", w.Conflict.Refusal())
 		}
 		if !s.updating {
@@ -97,14 +100,11 @@ func (x *controlOp) claim(list []property.Assignment) error {
 }
 
 // claimAll checks the properties of new groups and resources.
-func (s *Session) claimAll(tx *registry.Tx, objects []newObject) error {
+func (s *Session) claimAll(tx *registry.Tx, objects []*newObject) error {
 	var changes []claimindex.Change
-	group := ""
 	for _, o := range objects {
-		if o.Class == bulk.ClassGroup {
-			group = o.id
-		} else if change, ok := changeOf("", o.Name, o.Type, o.properties[property.Private]); ok {
-			change.Group = group
+		if change, ok := changeOf("", o.Name, o.kind, o.properties[property.Private]); ok && o.group != nil {
+			change.Group, change.Owners = o.group.id, o.owners
 			changes = append(changes, change)
 		}
 	}

@@ -100,10 +100,12 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 			return refusef(win32.ErrInvalidParameter, "%s is not a property of a clone", p.Name)
 		}
 	}
-	check := &checker{Session: e.Session, tx: tx}
-	planned := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: schema.NewID()}, Type: e.Type, Properties: e.Change.Properties}
-	if e.properties, err = check.object(&planned); len(check.problems) > 0 {
-		return refusef(win32.ErrInvalidParameter, "%s", check.problems[0].Reason)
+	planned := &bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource}, Type: e.Type, Properties: e.Change.Properties}
+	for scope := 0; scope < len(e.properties) && err == nil; scope++ {
+		e.properties[scope], err = e.plannedValues(tx, planned, &entry{name: e.Change.Name, kind: e.Type}, property.Scope(scope))
+	}
+	if errors.As(err, new(win32.Status)) {
+		return refusef(win32.ErrInvalidParameter, "%v", err)
 	}
 	return err
 }

@@ -23,19 +23,20 @@ const ControlModifies = control.Modifies
 
 // ControlInfo describes a control code that the cluster implements itself.
 type ControlInfo struct {
-	Name        string // its name in the specification; empty for a code that only clusd has
-	NeedsAll    bool   // it requires LevelAll even if it lacks the ControlModifies bit
-	NeedsBackup bool   // it requires LevelBackup
-	Action      string // if set, what the audit log calls it; such a code is always audited
-	EmptyBuffer bool   // it succeeds if the client's output buffer has size 0
-	ExactBuffer bool   // the client's output buffer must have exactly the size of the output
+	Name         string // its name in the specification; empty for a code that only clusd has
+	NeedsAll     bool   // it requires LevelAll even if it lacks the ControlModifies bit
+	NeedsBackup  bool   // it requires LevelBackup
+	Action       string // if set, what the audit log calls it; such a code is always audited
+	EmptyBuffer  bool   // it succeeds if the client's output buffer has size 0
+	ExactBuffer  bool   // the client's output buffer must have exactly the size of the output
+	ChecksBuffer bool   // it changes nothing if its output would not fit
 }
 
 // Controls returns the control codes of a class of objects. Class 0 is the cluster.
 func Controls(class schema.Class) map[uint32]ControlInfo {
 	codes := make(map[uint32]ControlInfo)
 	for _, r := range controlRows(class) {
-		codes[r.code] = ControlInfo{r.name, r.all, r.backup, r.action, r.emptyBuffer, r.exactBuffer}
+		codes[r.code] = ControlInfo{r.name, r.all, r.backup, r.action, r.emptyBuffer, r.exactBuffer, r.checksBuffer}
 	}
 	return codes
 }
@@ -178,15 +179,16 @@ type controlOp struct {
 // controlRow implements one control code for one class. run returns the output. It runs in an
 // update if the code modifies and there is no then; otherwise it runs in a view.
 type controlRow struct {
-	code        uint32
-	name        string // as in the specification, without CLUSCTL_ and, for common codes, the class; empty for clusd's own
-	run         func(*controlOp) ([]byte, error)
-	then        func(*controlOp) ([]byte, error) // optional; runs after the transaction and replaces the output
-	all         bool                             // see ControlInfo.NeedsAll
-	backup      bool                             // see ControlInfo.NeedsBackup
-	action      string                           // see ControlInfo.Action
-	emptyBuffer bool                             // see ControlInfo.EmptyBuffer
-	exactBuffer bool                             // see ControlInfo.ExactBuffer
+	code         uint32
+	name         string // as in the specification, without CLUSCTL_ and, for common codes, the class; empty for clusd's own
+	run          func(*controlOp) ([]byte, error)
+	then         func(*controlOp) ([]byte, error) // optional; runs after the transaction and replaces the output
+	all          bool                             // see ControlInfo.NeedsAll
+	backup       bool                             // see ControlInfo.NeedsBackup
+	action       string                           // see ControlInfo.Action
+	emptyBuffer  bool                             // see ControlInfo.EmptyBuffer
+	exactBuffer  bool                             // see ControlInfo.ExactBuffer
+	checksBuffer bool                             // see ControlInfo.ChecksBuffer
 }
 
 // controlTable holds the control codes of each class. Class 0 is the cluster.

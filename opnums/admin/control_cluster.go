@@ -27,7 +27,9 @@ func clusterControls() []controlRow {
 		{code: control.ListObjects, run: none, then: inTurn(listInBulk)},
 		{code: control.ListConcealed, run: listConcealed},
 		{code: control.CheckObjects, run: none, then: inTurn(checkInBulk)},
+		{code: control.CreateGroups, run: none, then: createInBulk},
 		{code: control.CreateObjects, run: none, then: createInBulk},
+		{code: control.SetPossibleOwners, run: none, then: setOwners},
 		{code: control.ReadTopology, run: none, then: inTurn(readTopology)},
 		{code: control.ChangeTopology, run: none, then: changeTopology},
 		{code: control.ListClones, run: none, then: inTurn(listClones)},
@@ -38,7 +40,7 @@ func clusterControls() []controlRow {
 		{code: 0x07000291, name: "CLUSTER_GET_SHARED_VOLUME_ID", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x07002101, name: "CLUSTER_GET_OS_AND_OS_VERSION_INFO", run: systemVersion},
 		{code: 0x070000d5, name: "CLUSTER_IS_READY_FOR_UPGRADE", run: readyForUpgrade},
-		{code: 0x074000ce, name: "CLUSTER_UPGRADE_CLUSTER_VERSION", run: upgradeVersion},
+		{code: 0x074000ce, name: "CLUSTER_UPGRADE_CLUSTER_VERSION", run: upgradeVersion, checksBuffer: true},
 		{code: 0x074000d2, name: "CLUSTER_CLEAR_UPGRADE_IN_PROGRESS", run: none}, // an upgrade is complete when its call returns
 		{code: 0x074000f2, name: "CLUSTER_SET_ACCOUNT_ACCESS", run: setAccountAccess},
 		{code: 0x0740030a, name: "CLUSTER_SET_DNS_DOMAIN", run: setDNSDomain},

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"encoding/binary"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,32 +15,48 @@ import (
 	"clusd/opnums/win32"
 )
 
-// maintenanceControls returns the maintenance codes of a class. Class 0 is the cluster.
-func maintenanceControls(class schema.Class) []controlRow {
-	set := func(kind failover.RequestKind) controlRow {
-		return request(kind, readMaintenanceMode).at(uint32(ControlObject(class))<<24|control.SetMaintenance, "")
-	}
-	switch class { //nolint:exhaustive // other classes have no maintenance mode
-	case 0:
-		return []controlRow{set(failover.RequestClusterMaintenance), {code: control.ListMaintenance, run: listMaintenance}}
-	case schema.ClassGroup:
-		return []controlRow{set(failover.RequestGroupMaintenance)}
-	case schema.ClassResource:
-		return []controlRow{set(failover.RequestSetMaintenance)}
-	}
-	return nil
+// maintenanceRequests holds the classes that have a maintenance mode. Class 0 is the cluster.
+var maintenanceRequests = map[schema.Class]failover.RequestKind{ //nolint:exhaustive // see above
+	0: failover.RequestClusterMaintenance, schema.ClassGroup: failover.RequestGroupMaintenance, schema.ClassResource: failover.RequestSetMaintenance,
 }
 
-// readMaintenanceMode reads the input of control.SetMaintenance.
-func readMaintenanceMode(x *controlOp, r *failover.Request) error {
+// SetMaintenance turns the maintenance mode of a resource or a group on or off, with one request to
+// the engine. The zero Object is the cluster.
+func (s *Session) SetMaintenance(o Object, on bool) error {
+	s.ask("%s maintenance %s", s.Label(o), onOff(on))
+	r, objects := failover.Request{Kind: maintenanceRequests[o.Class]}, []Object{o}
+	if o.Class == 0 {
+		objects = nil
+	}
+	if err := cmp.Or(s.requireAll(objects...), requireClass(o, 0, schema.ClassGroup, schema.ClassResource)); err != nil {
+		return err
+	}
+	if on {
+		if err := s.requireUpgraded("maintenance mode"); err != nil {
+			return err
+		}
+		r.Value = failover.MaintenanceOwn
+	}
+	return s.request(r, objects...)
+}
+
+// maintenanceControls returns the maintenance codes of a class.
+func maintenanceControls(class schema.Class) (rows []controlRow) {
+	if maintenanceRequests[class] != "" {
+		rows = append(rows, controlRow{code: uint32(ControlObject(class))<<24 | control.SetMaintenance, run: none, then: switchMaintenance})
+	}
+	if class == 0 {
+		rows = append(rows, controlRow{code: control.ListMaintenance, run: listMaintenance})
+	}
+	return rows
+}
+
+// switchMaintenance implements control.SetMaintenance.
+func switchMaintenance(x *controlOp) ([]byte, error) {
 	if len(x.in) != 4 {
-		return win32.ErrInvalidData
+		return nil, win32.ErrInvalidData
 	}
-	if binary.LittleEndian.Uint32(x.in) == 0 {
-		return nil
-	}
-	r.Value = failover.MaintenanceOwn
-	return x.requireUpgraded("maintenance mode")
+	return nil, x.SetMaintenance(x.target, property.Number(x.in) != 0)
 }
 
 // checkRepeatRetry refuses to turn failover.ValueRepeatRetry on while an older node may lead.
@@ -52,8 +68,8 @@ func (x *controlOp) checkRepeatRetry(data []byte) error {
 }
 
 // requireUpgraded returns an error if a node predates registry.MaintenanceVersion.
-func (x *controlOp) requireUpgraded(feature string) error {
-	if !x.db.AllKnow(registry.MaintenanceVersion) {
+func (s *Session) requireUpgraded(feature string) error {
+	if !s.db.AllKnow(registry.MaintenanceVersion) {
 		return fmt.Errorf("%s needs a newer version of clusd on every node: %w", feature, win32.ErrClusterUpgradeIncompatible)
 	}
 	return nil

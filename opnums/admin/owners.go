@@ -1,12 +1,13 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
 
@@ -85,19 +86,21 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 		if contains(list, NodeNumber(n)) {
 			return nil, win32.ErrObjectAlreadyExists
 		}
-		kind, err := s.lookup(tx, schema.ClassResourceType, r.kind)
-		if err != nil {
-			return nil, err
-		}
-		able, err := s.hosts(tx, kind)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(able, func(h schema.Node) bool { return h.ID == n.ID }) {
-			return nil, win32.ErrClusterRestypeNotSupported
-		}
-		return append(list, NodeNumber(n)), nil
+		return append(list, NodeNumber(n)), s.mayAddOwner(tx, r, n)
 	})
+}
+
+// mayAddOwner refuses a node that lacks the handler of a resource's type.
+func (s *Session) mayAddOwner(tx *registry.Tx, r *entry, n schema.Node) error {
+	kind, err := s.lookup(tx, schema.ClassResourceType, r.kind)
+	if err != nil {
+		return err
+	}
+	able, err := s.hosts(tx, kind)
+	if err != nil || slices.ContainsFunc(able, func(h schema.Node) bool { return h.ID == n.ID }) {
+		return err
+	}
+	return refusef(win32.ErrClusterRestypeNotSupported, "node %q cannot run resource %q: install its type %q there first", n.Name, r.name, r.kind)
 }
 
 // RemovePossibleOwner forbids a node to host a resource. The resource must not be running there.
@@ -113,23 +116,97 @@ func (s *Session) RemovePossibleOwner(resource, node Object) error {
 		if !contains(list, NodeNumber(n)) {
 			return nil, win32.ErrClusterNodeNotFound
 		}
-		g, err := s.groupOf(tx, r)
-		if err != nil {
-			return nil, err
-		}
-		host, err := s.owner(tx, g)
-		if err != nil {
-			return nil, err
-		}
-		state, err := s.resourceState(tx, r)
-		if err != nil {
-			return nil, err
-		}
-		if busy, err := s.busyV2(tx, g); err != nil || host.ID == n.ID && (!stopped(state) || busy) {
-			return nil, cmp.Or(err, error(win32.ErrInvalidState))
-		}
-		return without(list, NodeNumber(n)), nil
+		return without(list, NodeNumber(n)), s.mayRemoveOwner(tx, r, n)
 	})
+}
+
+// mayRemoveOwner refuses the node on which a resource runs.
+func (s *Session) mayRemoveOwner(tx *registry.Tx, r *entry, n schema.Node) error {
+	g, err := s.groupOf(tx, r)
+	if err != nil {
+		return err
+	}
+	host, err := s.owner(tx, g)
+	if err != nil {
+		return err
+	}
+	state, err := s.resourceState(tx, r)
+	if err != nil {
+		return err
+	}
+	if busy, failed := s.busyV2(tx, g); failed != nil || host.ID != n.ID || stopped(state) && !busy {
+		return failed
+	}
+	return reason.Move.Group(g.name).Errorf(win32.ErrInvalidState, "resource %q runs on node %q: move group %q to another node first", r.name, n.Name, g.name)
+}
+
+// SetPossibleOwners replaces the possible owners of a resource in one transaction. nodes holds at
+// least one name or ID. The resource must not be running on a node that it omits.
+func (s *Session) SetPossibleOwners(resource Object, nodes []string) error {
+	s.ask("set possible owners of %s to %s", s.Label(resource), s.nodeNames(nodes))
+	return s.change(func(tx *registry.Tx) error {
+		r, err := s.entryOf(tx, resource, schema.ClassResource)
+		if err != nil {
+			return err
+		}
+		if len(nodes) == 0 { // an empty list would allow all nodes
+			return refusef(win32.ErrInvalidParameter, "resource %q needs at least one possible owner", r.name)
+		}
+		wanted, err := s.nodeNumbers(tx, nodes)
+		if err != nil {
+			return err
+		}
+		all, err := s.allNodes(tx)
+		if err != nil {
+			return err
+		}
+		have, _, err := ownerSet(tx, r)
+		changed := false
+		for _, n := range all {
+			had, wants := len(have) == 0 || contains(have, NodeNumber(n)), contains(wanted, NodeNumber(n))
+			switch changed = changed || had != wants; {
+			case err != nil || had == wants:
+			case wants:
+				err = s.mayAddOwner(tx, r, n)
+			default:
+				err = s.mayRemoveOwner(tx, r, n)
+			}
+		}
+		if err != nil || !changed { // without a list, nodes that join later stay possible owners
+			return err
+		}
+		return tx.SetStrings(r.key, schema.ValPossibleOwners, wanted)
+	}, resource)
+}
+
+// setOwners implements control.SetPossibleOwners.
+func setOwners(x *controlOp) ([]byte, error) {
+	var req bulk.Object
+	if !x.decodeJSON(&req) {
+		return nil, win32.ErrInvalidParameter
+	}
+	r, err := x.Open(schema.ClassResource, req.Name, LevelAll)
+	if err != nil {
+		return nil, err
+	}
+	return []byte("1"), x.SetPossibleOwners(r, req.Owners)
+}
+
+// nodeNumbers returns the numbers of the nodes with the given names or IDs, without repetitions.
+func (s *Session) nodeNumbers(tx *registry.Tx, names []string) (numbers []string, err error) {
+	for _, name := range names {
+		n, failed := s.lookup(tx, schema.ClassNode, name)
+		if errors.Is(failed, win32.ErrClusterNodeNotFound) {
+			return nil, refusef(win32.ErrClusterNodeNotFound, "there is no node %.256q", name)
+		}
+		if failed != nil {
+			return nil, failed
+		}
+		if !contains(numbers, n.id) {
+			numbers = append(numbers, n.id)
+		}
+	}
+	return numbers, nil
 }
 
 // everyNode lists the numbers of all nodes.

@@ -98,7 +98,7 @@ type CheckRequest struct {
 	ClaimsApart bool     `json:"claimsApart,omitempty"`
 }
 
-// CreateRequest lists new groups, each followed by its new resources. The server creates all of them
+// CreateRequest lists new objects, each group before its resources. The server creates all of them
 // or none.
 type CreateRequest struct {
 	Objects []Object `json:"objects,omitempty"`
@@ -110,8 +110,11 @@ type Object struct {
 	GroupType  uint32     `json:"groupType,omitempty"` // of a new group
 	Type       string     `json:"type,omitempty"`      // of a new resource
 	Group      string     `json:"group,omitempty"`     // of a new resource, and in Claims
-	Owners     []string   `json:"owners,omitempty"`    // in Claims: the possible owners, if they are planned
+	Owners     []string   `json:"owners,omitempty"`    // preferred ones of a group, possible ones of a resource
+	Groups     []string   `json:"groups,omitempty"`    // of a new set
 	Properties []Property `json:"properties,omitempty"`
+	// Dependencies lists the providers of a new resource or set. It needs one of each inner list.
+	Dependencies [][]string `json:"dependencies,omitempty"`
 }
 
 // Checkpoint is a checkpoint to add to a resource, or to remove from it.

@@ -9,7 +9,7 @@ const (
 	ListMaintenance = 0x0720040d
 	ListObjects     = 0x07200415
 	CheckObjects    = 0x07200419
-	CreateObjects   = 0x0760041e // returns the number of objects
+	CreateGroups    = 0x0760041e // like CreateObjects, but older servers ignore owners and dependencies
 	ListClones      = 0x07200451
 	ChangeClone     = 0x07600456 // replies only to a dry run; the Status may be 0
 	ExplainType     = 0x07200485 // says why the node cannot use the file of a resource type
@@ -27,6 +27,9 @@ const (
 	ChangeTopology  = 0x07600546
 	Validate        = 0x07200581
 	ListConcealed   = 0x07200701
+
+	CreateObjects     = 0x07600732 // returns the number of objects
+	SetPossibleOwners = 0x07600736 // takes the Name and Owners of a resource; returns 1
 )
 
 // Codes of a node.
@@ -63,7 +66,9 @@ var Table = []Row{
 	{Code: ListMaintenance, Access: Read, Reply: "control.Maintenance"},
 	{Code: ListObjects, Access: Read, Request: "bulk.ListRequest", Reply: "bulk.Listing"},
 	{Code: CheckObjects, Access: Read, Request: "bulk.CheckRequest", Reply: "[]bulk.Problem"},
+	{Code: CreateGroups, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
 	{Code: CreateObjects, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
+	{Code: SetPossibleOwners, Access: All, Request: "bulk.Object", Reply: "JSON"},
 	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
 	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},

@@ -19,7 +19,7 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 		0x0720040d: {ListMaintenance, Read},
 		0x07200415: {ListObjects, Read},
 		0x07200419: {CheckObjects, Read},
-		0x0760041e: {CreateObjects, All},
+		0x0760041e: {CreateGroups, All},
 		0x07200451: {ListClones, Read},
 		0x07600456: {ChangeClone, All},
 		0x07200485: {ExplainType, All},

@@ -101,15 +101,8 @@ func setMaintenance(c *call, o admin.Named) (any, error) {
 	if in.Enabled == nil {
 		return nil, invalid("the body needs the field enabled")
 	}
-	var mode uint32
-	if *in.Enabled {
-		mode = 1
-	}
 	c.mention("enabled=" + strconv.FormatBool(*in.Enabled))
-	_, err := c.Control(admin.ControlRequest{
-		Target: o.Object, Code: uint32(admin.ControlObject(o.Class))<<24 | admin.ControlSetMaintenance, Input: registry.EncodeDWord(mode),
-	})
-	return outcomeOf(err)
+	return outcomeOf(c.SetMaintenance(o.Object, *in.Enabled))
 }
 
 func createBackup(c *call) (any, error) {

@@ -62,7 +62,7 @@ func TestOperations(t *testing.T) {
 		}
 	}
 	history, err := f.db.History(t.Context(), registry.HistoryFilter{Who: "admin"}, 1000)
-	if f.ok(err); !slices.ContainsFunc(history, func(e registry.Event) bool { return e.Who.Call == "createGroup: create group Shop" }) {
+	if f.ok(err); !slices.ContainsFunc(history, func(e registry.Event) bool { return e.Who.Call == "createGroup: create group Shop, resource app, resource db" }) {
 		t.Error("the history lacks the caller of createGroup")
 	}
 	for _, line := range []string{`"method":"createGroup","names":["Shop","N1","app","db"]`, `"outcome":"changed"`, `"logged off"`} {

@@ -1,23 +1,20 @@
 package httpapi
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
 
-const (
-	maxNewResources = 100 // in one request
-	undoTimeout     = 30 * time.Second
-)
+const maxNewResources = 100 // in one request
 
 // newResource is the schema NewResource.
 type newResource struct {
@@ -35,16 +32,6 @@ type newGroup struct {
 	Online          bool
 }
 
-// undo deletes an object whose setup has failed with cause, even if the client has disconnected.
-func (c *call) undo(cause error, remove func(*admin.Session) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), undoTimeout)
-	defer cancel()
-	if err := remove(c.s.cfg.Cluster.Session(ctx, c.caller)); err != nil {
-		return about(cause, "the incomplete object could not be deleted (%v) after this error", err)
-	}
-	return cause
-}
-
 func createGroup(c *call) (any, error) {
 	var in newGroup
 	if err := c.decode(&in); err != nil {
@@ -53,47 +40,33 @@ func createGroup(c *call) (any, error) {
 	if c.mention(in.Name); len(in.Resources) > maxNewResources {
 		return nil, invalid("a new group can have at most %d resources: add the others one by one", maxNewResources)
 	}
-	o, err := c.CreateGroup(in.Name, schema.GroupTypeUnknown)
-	if err != nil {
-		return nil, about(err, "group %.256q", in.Name)
+	if _, err := c.findNodes(in.PreferredOwners); err != nil {
+		return nil, err
 	}
-	group := admin.Named{Object: o, Name: in.Name}
-	if err = c.setUpGroup(group, &in); err != nil {
-		return nil, c.undo(err, func(s *admin.Session) error { return s.DeleteGroup(o, true) })
+	properties, err := c.plannedProperties(admin.Named{Object: admin.Object{Class: schema.ClassGroup}}, in.Common, nil)
+	if err != nil {
+		return nil, err
+	}
+	objects := []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: in.Name}, Owners: in.PreferredOwners, Properties: properties}}
+	for _, r := range in.Resources {
+		if r.Group = cmp.Or(r.Group, in.Name); r.Group != in.Name {
+			return nil, invalid("resource %.256q names another group", r.Name)
+		}
+		if objects, err = c.appendResource(objects, &r); err != nil {
+			return nil, err
+		}
+	}
+	created, err := c.CreateObjects(objects)
+	if err != nil {
+		return nil, err
 	}
 	if in.Online {
 		// The group exists now, whatever happens. Its state and its why tell the outcome.
-		if err = c.OnlineGroup(o, admin.Action{}); err != nil && !errors.Is(err, win32.ErrIOPending) {
+		if err = c.OnlineGroup(created[0].Object, admin.Action{}); err != nil && !errors.Is(err, win32.ErrIOPending) {
 			c.mention(fmt.Sprint("not online: ", err))
 		}
 	}
-	return showGroup(c, group)
-}
-
-func (c *call) setUpGroup(group admin.Named, in *newGroup) error {
-	if err := c.setValues(group, property.Common, in.Common); err != nil {
-		return err
-	}
-	if err := c.setPreferredOwners(group, in.PreferredOwners); err != nil {
-		return err
-	}
-	resources := make([]admin.Named, len(in.Resources))
-	for i := range in.Resources {
-		r := &in.Resources[i]
-		if r.Group != "" && r.Group != in.Name {
-			return invalid("resource %.256q names another group", r.Name)
-		}
-		var err error
-		if resources[i], err = c.addResource(group, r); err != nil {
-			return err
-		}
-	}
-	for i, r := range resources { // now that all providers exist
-		if err := c.setUpResource(r, &in.Resources[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return showGroup(c, created[0])
 }
 
 func createResource(c *call) (any, error) {
@@ -104,39 +77,48 @@ func createResource(c *call) (any, error) {
 	if in.Group == "" {
 		return nil, invalid("the body needs the field group")
 	}
-	group, err := c.find(schema.ClassGroup, in.Group)
+	c.mention(in.Group)
+	objects, err := c.appendResource(nil, &in)
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.addResource(group, &in)
+	created, err := c.CreateObjects(objects)
 	if err != nil {
 		return nil, err
 	}
-	if err = c.setUpResource(r, &in); err != nil {
-		return nil, c.undo(err, func(s *admin.Session) error { return s.DeleteResource(r.Object) })
-	}
-	return showResource(c, r)
+	return showResource(c, created[0])
 }
 
-func (c *call) addResource(group admin.Named, in *newResource) (admin.Named, error) {
+// appendResource adds a resource to the objects to create.
+func (c *call) appendResource(objects []bulk.Object, in *newResource) ([]bulk.Object, error) {
 	c.mention(in.Name)
 	kind, err := c.Find(schema.ClassResourceType, in.Type)
 	if err != nil {
-		return admin.Named{}, about(err, "resource %.256q: type %.256q", in.Name, in.Type)
+		return nil, about(err, "resource %.256q: type %.256q", in.Name, in.Type)
 	}
-	o, err := c.CreateResource(group.Object, in.Name, kind.ID, 0)
-	return admin.Named{Object: o, Name: in.Name, Type: kind.ID}, about(err, "resource %.256q", in.Name)
+	properties, err := c.plannedProperties(admin.Named{Object: admin.Object{Class: schema.ClassResource}, Type: kind.ID}, in.Common, in.Private)
+	return append(objects, bulk.Object{
+		Ref: bulk.Ref{Class: bulk.ClassResource, Name: in.Name}, Type: kind.ID, Group: in.Group, Properties: properties, Dependencies: in.Dependencies,
+	}), about(err, "resource %.256q", in.Name)
 }
 
-func (c *call) setUpResource(r admin.Named, in *newResource) error {
-	err := c.setValues(r, property.Private, in.Private)
-	if err == nil && len(in.Dependencies) > 0 {
-		err = c.setDependencies(r, in.Dependencies)
+// plannedProperties converts the values for an object that does not exist yet. o has only a class and
+// a type.
+func (c *call) plannedProperties(o admin.Named, common, private values) (planned []bulk.Property, err error) {
+	for i, in := range []values{property.Common: common, property.Private: private} {
+		if len(in) == 0 {
+			continue
+		}
+		scope := property.Scope(i)
+		list, failed := in.typed(scope, describe(classes[o.Class], scope, nil, c.definitions(o, scope)))
+		if failed != nil {
+			return nil, failed
+		}
+		for _, p := range list {
+			planned = append(planned, bulk.Property{Name: p.Name, Private: scope == property.Private, Syntax: p.Values[0].Syntax, Data: p.Values[0].Data})
+		}
 	}
-	if err == nil {
-		err = c.setValues(r, property.Common, in.Common)
-	}
-	return about(err, "resource %q", r.Name)
+	return planned, nil
 }
 
 func (c *call) setDependencies(r admin.Named, sets [][]string) error {
@@ -156,65 +138,29 @@ func (c *call) setDependencies(r admin.Named, sets [][]string) error {
 	return about(c.SetDependencies(r.Object, expression.String()), "dependencies")
 }
 
-// findNodes returns the nodes with the given names or IDs.
-func (c *call) findNodes(names []string) ([]admin.Named, error) {
-	var nodes []admin.Named
+// findNodes returns the IDs of the nodes with the given names or IDs.
+func (c *call) findNodes(names []string) ([]string, error) {
+	var ids []string
 	for _, name := range names {
 		node, err := c.find(schema.ClassNode, name)
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(nodes, node) {
+		if slices.Contains(ids, node.ID) {
 			return nil, invalid("node %s is listed twice", node.Name)
 		}
-		nodes = append(nodes, node)
+		ids = append(ids, node.ID)
 	}
-	return nodes, nil
+	return ids, nil
 }
 
-// setPreferredOwners does nothing if names is nil.
-func (c *call) setPreferredOwners(group admin.Named, names []string) error {
-	nodes, err := c.findNodes(names)
+// setOwners passes the named nodes to set. It does nothing if names is nil.
+func (c *call) setOwners(set func(admin.Object, []string) error, o admin.Named, names []string) error {
+	ids, err := c.findNodes(names)
 	if err != nil || names == nil {
 		return err
 	}
-	var ids []string
-	for _, n := range nodes {
-		ids = append(ids, n.ID)
-	}
-	return c.SetPreferredOwners(group.Object, ids)
-}
-
-// setPossibleOwners adds before it removes, because a resource without owners may run anywhere.
-func (c *call) setPossibleOwners(r admin.Named, names []string) error {
-	if len(names) == 0 {
-		return invalid("possibleOwners needs at least one node")
-	}
-	wanted, err := c.findNodes(names)
-	if err != nil {
-		return err
-	}
-	_, current, err := c.Links(r.Object)
-	if err != nil {
-		return err
-	}
-	for _, n := range wanted {
-		if i := slices.Index(current, n.Name); i >= 0 {
-			current = slices.Delete(current, i, i+1)
-		} else if err = c.AddPossibleOwner(r.Object, n.Object); err != nil {
-			return about(err, "add the possible owner %s", n.Name)
-		}
-	}
-	for _, name := range current {
-		n, failed := c.Find(schema.ClassNode, name)
-		if failed == nil {
-			failed = c.RemovePossibleOwner(r.Object, n.Object)
-		}
-		if failed != nil {
-			return about(failed, "remove the possible owner %s", name)
-		}
-	}
-	return nil
+	return set(o.Object, ids)
 }
 
 // rename does nothing if name is nil.
@@ -251,7 +197,7 @@ func updateGroup(c *call, group admin.Named) (any, error) {
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
-	edited, err := c.edit(group, in.Name, func() error { return c.setPreferredOwners(group, in.PreferredOwners) })
+	edited, err := c.edit(group, in.Name, func() error { return c.setOwners(c.SetPreferredOwners, group, in.PreferredOwners) })
 	if err != nil {
 		return nil, err
 	}
@@ -273,10 +219,7 @@ func updateResource(c *call, r admin.Named) (any, error) {
 				return err
 			}
 		}
-		if in.PossibleOwners == nil {
-			return nil
-		}
-		return c.setPossibleOwners(r, in.PossibleOwners)
+		return c.setOwners(c.SetPossibleOwners, r, in.PossibleOwners)
 	})
 	if err != nil {
 		return nil, err

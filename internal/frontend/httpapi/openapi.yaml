@@ -175,7 +175,7 @@ paths:
       operationId: createGroup
       summary: 'Create a group, or a role with all its resources'
       description: |
-        If a step fails, the group is deleted again. A failure to come online is no such step.
+        Everything is created in one transaction. The group stays if it then fails to come online.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/NewGroup'}}}

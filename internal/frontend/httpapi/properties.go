@@ -188,20 +188,21 @@ func setProperties(c *call, o admin.Named) (any, error) {
 	for _, name := range slices.Sorted(maps.Keys(list)) { // not the values, which may be secret
 		c.mention(name)
 	}
-	return outcomeOf(c.setValues(o, scope, list))
-}
-
-// setValues sets all values or none.
-func (c *call) setValues(o admin.Named, scope property.Scope, in values) error {
-	if len(in) == 0 {
-		return nil
-	}
-	if len(in) > maxValues {
-		return invalid("at most %d properties can be set at once", maxValues)
-	}
 	known, err := c.properties(o, scope)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	typed, err := list.typed(scope, known)
+	if err != nil {
+		return nil, err
+	}
+	return outcomeOf(c.SetProperties(o.Object, scope, typed))
+}
+
+// typed converts the values to the types of the known properties.
+func (in values) typed(scope property.Scope, known []propertyInfo) ([]proplist.Property, error) {
+	if len(in) > maxValues {
+		return nil, invalid("at most %d properties can be set at once", maxValues)
 	}
 	var list []proplist.Property
 	for _, name := range slices.Sorted(maps.Keys(in)) {
@@ -210,11 +211,11 @@ func (c *call) setValues(o admin.Named, scope property.Scope, in values) error {
 			failed = setValue(p, in[name])
 		}
 		if failed != nil {
-			return failed
+			return nil, failed
 		}
-		list = append(list, proplist.Property{Name: p.Name, Values: []proplist.Value{{Syntax: p.Syntax, Data: p.Data}}})
+		list = append(list, proplist.One(p.Name, p.Syntax, p.Data))
 	}
-	return c.SetProperties(o.Object, scope, list)
+	return list, nil
 }
 
 // findProperty returns a writable property without a value. NAME:TYPE is a new private property.

@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -120,7 +121,7 @@ func (m *invocation) findAll(class schema.Class, parameter string) (list []admin
 	return list, nil
 }
 
-// createSet creates a set with groups and providers. It deletes the set again if it cannot add one.
+// createSet creates a set with groups and providers.
 func createSet(m *invocation) error {
 	groups, err := m.findAll(schema.ClassGroup, "Group")
 	if err != nil {
@@ -130,25 +131,19 @@ func createSet(m *invocation) error {
 	if err != nil {
 		return err
 	}
-	name := arg[string](m, "Name")
-	set, err := m.CreateGroupSet(name)
+	set := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassSet, Name: arg[string](m, "Name")}}
+	for _, g := range groups {
+		set.Groups = append(set.Groups, g.ID)
+	}
+	for _, provider := range needs {
+		set.Dependencies = append(set.Dependencies, []string{provider.ID})
+	}
+	sets, err := m.CreateObjects([]bulk.Object{set})
 	if err != nil {
 		return err
 	}
-	for i := 0; i < len(groups) && err == nil; i++ {
-		err = m.AddToGroupSet(set, groups[i], nil)
-	}
-	for i := 0; i < len(needs) && err == nil; i++ {
-		err = m.AddGroupSetDependency(set, needs[i])
-	}
-	if err != nil {
-		if m.DeleteGroupSet(set) != nil {
-			return fmt.Errorf("group set %q was created, but is incomplete: %w", name, err)
-		}
-		return fmt.Errorf("add the groups and providers of group set %q: %w", name, err)
-	}
 	m.readBack(func() error {
-		created, failed := m.instance(m.self.table.adopt(objectRows(admin.Named{Object: set, Name: name}))[0])
+		created, failed := m.instance(m.self.table.adopt(objectRows(sets[0]))[0])
 		if failed != nil {
 			return failed
 		}

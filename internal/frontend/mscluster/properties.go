@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"clusd/internal/winproto/cim"
@@ -101,25 +102,23 @@ func (c *call) store(r row, inst *cim.Instance) error {
 		}
 		return failed
 	})
-	if err == nil && common != nil && private != nil { // two updates: do not fail between them
-		const validateCommon = 0x61
-		_, err = c.control(r.Object, validateCommon, proplist.Append(nil, common))
+	if err != nil || common == nil && private == nil {
+		return err
 	}
-	if err == nil {
-		err = c.setProperties(r.Object, property.Private, private)
+	for _, p := range slices.Concat(private, common) {
+		c.mention(p.Name)
 	}
-	if err == nil {
-		err = c.setProperties(r.Object, property.Common, common)
-	}
-	return err
+	return c.Atomically(func() error {
+		if failed := c.setProperties(r.Object, property.Common, common); failed != nil {
+			return failed
+		}
+		return c.setProperties(r.Object, property.Private, private) // last, because it may rename the cluster
+	})
 }
 
 func (c *call) setProperties(o admin.Object, scope property.Scope, list []proplist.Property) error {
 	if list == nil {
 		return nil
-	}
-	for _, p := range list {
-		c.mention(p.Name)
 	}
 	err := c.SetProperties(o, scope, list)
 	if errors.Is(err, win32.ErrResourcePropertiesStored) {
