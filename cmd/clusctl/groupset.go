@@ -10,6 +10,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -83,7 +84,7 @@ func (a *app) createGroupSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group set and set its properties", Args: takesName}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.create(cmd, client.GroupSets, args, *dry, nil, func(c *client.Client) error { return c.CreateGroupSet(args[0]) })
+		return a.create(cmd, client.GroupSets, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateGroupSet(args[0]) })
 	}
 	return cmd
 }

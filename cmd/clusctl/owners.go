@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -85,26 +84,5 @@ func setOwners(c *client.Client, class *client.Class, name string, nodes []strin
 		}
 		return c.With(class, name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) })
 	}
-	have, err := ops.Owners(c, class, name)
-	if err != nil {
-		return err
-	}
-	change := func(list, other []string, do func(o, n *client.Object) error) error {
-		for _, node := range list {
-			if slices.ContainsFunc(other, func(s string) bool { return strings.EqualFold(s, node) }) {
-				continue
-			}
-			err := c.With(class, name, func(o *client.Object) error {
-				return c.With(client.Nodes, node, func(n *client.Object) error { return do(o, n) })
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if err := change(nodes, have, (*client.Object).AddOwner); err != nil {
-		return err
-	}
-	return change(have, nodes, (*client.Object).RemoveOwner)
+	return ops.SetPossibleOwners(c, name, nodes)
 }

@@ -12,6 +12,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 )
 
@@ -116,14 +117,15 @@ func (a *app) createGroupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group and set its properties", Args: takesName}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.create(cmd, client.Groups, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
+		return a.create(cmd, client.Groups, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
 	}
 	return cmd
 }
 
-// create creates an object and sets its properties. If the properties are rejected, it deletes the
-// object again. In a dry run it calls check, if not nil, to verify the prerequisites.
-func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, check, do func(c *client.Client) error) error {
+// create creates an object with its properties, in one transaction if the server can. Otherwise it
+// calls do, and deletes the object again if the properties are rejected. planned has the group and
+// type of a resource. In a dry run it calls check, if not nil, to verify the prerequisites.
+func (a *app) create(cmd *cobra.Command, class *client.Class, planned bulk.Object, args []string, dry bool, check, do func(c *client.Client) error) error {
 	if err := class.CheckName(args[0]); err != nil {
 		return err
 	}
@@ -138,15 +140,21 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 				return err
 			}))
 		}
-		if err := do(c); err != nil && (tries == 1 || !free || !client.Exists(err)) { // otherwise an earlier attempt created it and its response was lost
+		err := createAtOnce(c, class, planned, args)
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, ops.ErrNoBulk) {
+			err = do(c)
+		}
+		if err != nil && (tries == 1 || !free || !client.Exists(err)) { // otherwise an earlier attempt created it and its response was lost
 			return err
 		}
 		if len(args) == 1 {
 			return nil
 		}
 		return c.With(class, args[0], func(o *client.Object) error {
-			err := ops.SetProperties(o, args[1:])
-			if err == nil {
+			if err = ops.SetProperties(o, args[1:]); err == nil {
 				return nil
 			}
 			if left := o.Delete(); left != nil {
@@ -155,6 +163,19 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 			return fmt.Errorf("not created: %w", err)
 		})
 	})
+}
+
+// createAtOnce creates an object from NAME PROPERTY=VALUE... in one transaction. It returns
+// ops.ErrNoBulk if there are no properties, or if the server cannot.
+func createAtOnce(c *client.Client, class *client.Class, o bulk.Object, args []string) (err error) {
+	if len(args) == 1 {
+		return ops.ErrNoBulk
+	}
+	o.Ref = bulk.Ref{Class: bulk.Class(class.Noun), Name: args[0]}
+	if o.Properties, err = ops.PlannedProperties(c, &o, args[1:]); err != nil {
+		return fmt.Errorf("%s %q: not created: %w", class.Noun, o.Name, err)
+	}
+	return ops.CreateObjects(c, o)
 }
 
 func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, check func(c *client.Client) error) error {
@@ -191,7 +212,8 @@ func (a *app) createResourceCommand() *cobra.Command {
 				return err
 			})
 		}
-		return a.create(cmd, client.Resources, args, *dry, check, func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
+		return a.create(cmd, client.Resources, bulk.Object{Group: group, Type: kind}, args, *dry, check,
+			func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
 	}
 	cmd.Flags().StringVar(&group, "group", "", "group to create the resource in")
 	cmd.Flags().StringVar(&kind, "type", "", "resource type, see clusctl type list")
@@ -216,7 +238,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 		if display == "" {
 			display = args[0]
 		}
-		return a.create(cmd, client.Types, args, *dry, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
+		return a.create(cmd, client.Types, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
 	}
 	f := cmd.Flags()
 	f.StringVar(&library, "handler", "", "program or library that handles the resources (the type's DllName)")

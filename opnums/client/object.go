@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/win32"
@@ -305,6 +306,10 @@ func (o *Object) Delete() error {
 // Control sends a control code of the object's class. It retries with a larger buffer if the output
 // does not fit.
 func (o *Object) Control(function uint32, in []byte) ([]byte, error) {
+	const ownChange = control.Modifies | 0x00200000 // with the bit of the codes for users
+	if function&ownChange == ownChange {            // clusd makes the change even if its output does not fit
+		return o.ControlSized(function, in, 1<<20)
+	}
 	return o.ControlSized(function, in, 4096)
 }
 

@@ -95,20 +95,35 @@ func (a *Applier) runWorker(ctx context.Context, worker int, queue <-chan []Step
 	var failed error // hidden from Connect, which would continue with the next group at another node
 	err := a.Connect(ctx, worker, func(c *client.Client) error {
 		for steps := range queue {
-			for i := range steps {
-				err := a.doStep(ctx, c, &steps[i])
-				if errors.Is(err, client.Later) {
-					p.note(err)
-				} else if err != nil {
-					failed = err
-					return nil
-				}
-				p.advance()
+			if failed = a.runGroup(ctx, c, steps, p); failed != nil {
+				break
 			}
 		}
 		return nil
 	})
 	return cmp.Or(exit.Classify(ctx, failed), err)
+}
+
+// runGroup runs the steps of one group. The first creation takes the later ones with it.
+func (a *Applier) runGroup(ctx context.Context, c *client.Client, steps []Step, p *progress) error {
+	first := slices.IndexFunc(steps, func(s Step) bool { return s.creates != nil })
+	for i := range steps {
+		if i == first {
+			if err := a.createTogether(ctx, c, steps[i:], p); err != nil {
+				return err
+			}
+		}
+		if steps[i].do == nil {
+			continue
+		}
+		if err := a.doStep(ctx, c, &steps[i]); errors.Is(err, client.Later) {
+			p.note(err)
+		} else if err != nil {
+			return err
+		}
+		p.advance()
+	}
+	return nil
 }
 
 // doStep runs one step. If the connection is lost, it retries at another node.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
-	"clusd/internal/api/control"
 	"clusd/opnums/client"
 )
 
@@ -15,11 +15,47 @@ import (
 // worker's node gets some of the groups.
 const maxBatchGroups = 50
 
-// createInBatches creates the new groups of a large plan with their new resources and properties,
-// many in one transaction. It returns the remaining steps. The steps of a batch that fails remain
-// too: they either succeed one by one, or report the cause.
+// batch is one request that creates objects, with the steps that it replaces.
+type batch struct {
+	objects   []bulk.Object
+	steps     []*Step
+	uncertain bool // a response was lost, so the server may have created the objects
+	done      bool
+}
+
+// add takes over the steps that create objects or give them their first settings.
+func (b *batch) add(steps []Step) {
+	for i := range steps {
+		s := &steps[i]
+		if s.creates != nil {
+			b.objects = append(b.objects, *s.creates)
+		}
+		if s.creates != nil || s.initializes {
+			b.steps = append(b.steps, s)
+		}
+	}
+}
+
+func (b *batch) send(c *client.Client) error {
+	err := ops.CreateObjects(c, b.objects...)
+	b.uncertain, b.done = b.uncertain || client.Unready(err), err == nil
+	return err
+}
+
+// finish records the outcome in the steps. A step that is done has no function.
+func (b *batch) finish(p *progress) {
+	for _, s := range b.steps {
+		if s.uncertain = s.uncertain || b.uncertain; b.done {
+			s.do = nil
+			p.advance()
+		}
+	}
+}
+
+// createInBatches creates the new groups of a large plan, many in one transaction. It returns the
+// remaining steps. The steps of a batch that fails remain too: they either succeed group by group,
+// or report the cause.
 func (a *Applier) createInBatches(ctx context.Context, steps []Step, p *progress) []Step {
-	steps = slices.Clone(steps)
 	var groups [][]Step
 	for part := range chunksByGroup(steps) {
 		if first := part[0].creates; first != nil && first.Class == bulk.ClassGroup {
@@ -28,34 +64,30 @@ func (a *Applier) createInBatches(ctx context.Context, steps []Step, p *progress
 	}
 	size := min(maxBatchGroups, len(groups)/workers)
 	for worker := 0; size > 1 && len(groups) > 0 && ctx.Err() == nil; worker++ {
-		var request bulk.CreateRequest
-		var covered []*Step
-		for n := 0; n < size && len(groups) > 0 && len(request.Objects) < bulk.MaxObjects/2; n, groups = n+1, groups[1:] {
-			for i := range groups[0] {
-				s := &groups[0][i]
-				if s.creates != nil {
-					request.Objects = append(request.Objects, *s.creates)
-				}
-				if s.creates != nil || s.initializes {
-					covered = append(covered, s)
-				}
-			}
+		var b batch
+		for n := 0; n < size && len(groups) > 0 && len(b.objects) < bulk.MaxObjects/2; n, groups = n+1, groups[1:] {
+			b.add(groups[0])
 		}
-		uncertain := false // a response was lost, so the server may have created the objects
-		err := a.Connect(ctx, worker, func(c *client.Client) error {
-			failed := callBulk(c, control.CreateObjects, request, new(int))
-			uncertain = uncertain || client.Unready(failed)
-			return failed
-		})
-		for _, s := range covered {
-			if s.uncertain = uncertain; err == nil {
-				s.do = nil
-				p.advance()
-			}
-		}
-		if errors.Is(err, errNoBulk) || exit.Code(err) == exit.NoServer {
+		err := a.Connect(ctx, worker, b.send)
+		if b.finish(p); errors.Is(err, ops.ErrNoBulk) || exit.Code(err) == exit.NoServer {
 			break
 		}
 	}
 	return slices.DeleteFunc(steps, func(s Step) bool { return s.do == nil })
+}
+
+// createTogether creates the new objects of one group in one transaction. The steps remain if the
+// server cannot do that. They also remain if a lost response leaves the outcome unknown.
+func (a *Applier) createTogether(ctx context.Context, c *client.Client, steps []Step, p *progress) error {
+	var b batch
+	if b.add(steps); len(b.steps) < 2 {
+		return nil
+	}
+	all := *b.steps[0]
+	all.do = b.send
+	err := a.doStep(ctx, c, &all)
+	if b.finish(p); errors.Is(err, ops.ErrNoBulk) {
+		return nil
+	}
+	return err
 }

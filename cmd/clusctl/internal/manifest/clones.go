@@ -134,7 +134,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		if old := find(stored, want); old == nil && want.Data == nil || old != nil && want.Data != nil && sameValue(old, want) {
 			continue
 		}
-		change.Properties = append(change.Properties, toBulk([]client.Property{*want})...)
+		change.Properties = append(change.Properties, ops.ToBulk([]client.Property{*want})...)
 		shown = append(shown, key+"="+display(key, spec.Properties[key], want))
 	}
 	if len(shown) == 0 {

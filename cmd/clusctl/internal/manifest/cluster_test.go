@@ -16,6 +16,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
 	"clusd/msrpc"
@@ -210,13 +211,14 @@ func TestCallsDoNotGrow(t *testing.T) {
 	})
 }
 
-// Batches create the same objects as single steps, with far fewer calls. A batch that the server
-// refuses is replaced by its steps.
+// Batches create the same objects as single steps, with far fewer calls. Nothing is left of a group
+// that the server refuses.
 func TestBatches(t *testing.T) {
 	const groups = 80
 	text := "groups:\n"
 	for i := range groups {
-		text += fmt.Sprintf("- {name: G%d, type: %d, properties: {Priority: low}, resources: [{name: a%[1]d, type: generic service}, "+
+		text += fmt.Sprintf("- {name: G%d, type: %d, properties: {Priority: low}, preferredOwners: [NODE1], "+
+			"resources: [{name: a%[1]d, type: generic service, dependsOn: [b%[1]d]}, "+
 			"{name: b%[1]d, type: Generic Service, properties: {RestartDelay: 1, ServiceName: b%[1]d}}]}\n", i, i%2*111)
 	}
 	batched, single := startNode(t), startNode(t)
@@ -231,12 +233,16 @@ func TestBatches(t *testing.T) {
 	}
 
 	n := startNode(t)
+	n.config.Reasons = true
 	steps, err := n.plan(t, text)
 	succeed(t, err)
 	n.apply(t, "groups: [{name: Other, resources: [{name: a7, type: Generic Service}]}]")
 	err = (&Applier{Connect: n.connect, RetryTimeout: time.Second, Progress: io.Discard}).Apply(t.Context(), steps)
-	if !client.Exists(err) || !strings.Contains(err.Error(), `create resource "a7"`) {
+	if !client.Exists(err) || !strings.Contains(err.Error(), `resource "a7"`) {
 		t.Errorf("got %v", err)
+	}
+	if got := n.export(t); strings.Contains(got, "name: G7\n") || strings.Contains(got, "name: b7\n") || !strings.Contains(got, "name: a7\n") {
+		t.Errorf("a part of the refused group exists:\n%s", got)
 	}
 }
 
@@ -250,7 +256,7 @@ func TestBulkRefusesBadInput(t *testing.T) {
 			control.CheckObjects:  {"text", bulk.CheckRequest{Objects: make([]bulk.Object, 1)}, bulk.CheckRequest{StartOrder: make([]bulk.Order, 1)}},
 		} {
 			for _, request := range requests {
-				if err := callBulk(c, code, request, new(any)); !errors.Is(err, win32.ErrInvalidParameter) {
+				if err := ops.CallBulk(c, code, request, new(any)); !errors.Is(err, win32.ErrInvalidParameter) {
 					t.Errorf("%#x with %.40v: got %v", code, request, err)
 				}
 			}

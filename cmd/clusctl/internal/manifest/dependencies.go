@@ -104,6 +104,13 @@ func (p *planner) changeDependencies(g *groupSpec, r *resourceSpec) {
 	sets := p.needs[fold(r.Name)]
 	s := dependStep(r.Name, sets)
 	s.early = win32.ErrResourceOnline // the providers of a running resource must be online
+	arrives := func(provider string) bool {
+		from := p.now.groupOf[fold(provider)]
+		return from != "" && fold(from) != fold(g.Name)
+	}
+	if created := p.created[r.ref()]; created != nil && !slices.ContainsFunc(slices.Concat(sets...), arrives) {
+		s.initializes, created.Dependencies = true, sets
+	}
 	switch {
 	case len(sets) == 0 || !p.now.runs(r.Name):
 		p.add(phaseConfigure, s)

@@ -2,9 +2,7 @@ package manifest
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,29 +15,6 @@ import (
 	"clusd/opnums/win32"
 )
 
-// errNoBulk means that the server is Windows or a clusd without the control codes of package bulk.
-var errNoBulk = errors.New("the server has no bulk control codes")
-
-// callBulk sends a control code of package bulk and decodes its output into out.
-func callBulk(c *client.Client, code uint32, request, out any) error {
-	const bufferSize = 2 << 20 // twice the size at which the server ends a listing
-	in, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	data, err := c.Cluster().ControlSized(code, in, bufferSize)
-	switch {
-	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(data) == 0:
-		return errNoBulk
-	case err != nil:
-		return err
-	}
-	if err = json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("decode the server's answer: %w", err)
-	}
-	return nil
-}
-
 // readGroups describes the named groups, in the same order. A server without control.ListObjects needs about
 // 20 calls for each object.
 func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
@@ -48,10 +23,10 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 		rest := names[len(groups):]
 		request := bulk.ListRequest{Groups: rest[:min(len(rest), bulk.MaxObjects)]}
 		var page bulk.Listing
-		switch err := callBulk(c, control.ListObjects, request, &page); {
+		switch err := ops.CallBulk(c, control.ListObjects, request, &page); {
 		case client.Gone(err):
 			return nil, cmp.Or(ops.CheckExist(c, client.Groups, request.Groups), err) // the first error names the group
-		case errors.Is(err, errNoBulk):
+		case errors.Is(err, ops.ErrNoBulk):
 			for _, name := range rest {
 				err = c.With(client.Groups, name, func(o *client.Object) error {
 					g, failed := readGroup(c, o)
@@ -75,8 +50,8 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 // readSets describes all group sets, sorted by name.
 func readSets(c *client.Client) ([]bulk.Set, error) {
 	var all bulk.Listing
-	err := callBulk(c, control.ListObjects, bulk.ListRequest{Sets: true}, &all)
-	if errors.Is(err, errNoBulk) {
+	err := ops.CallBulk(c, control.ListObjects, bulk.ListRequest{Sets: true}, &all)
+	if errors.Is(err, ops.ErrNoBulk) {
 		err = c.Each(client.GroupSets, func(o *client.Object) error {
 			var r reads
 			s := bulk.Set{Name: o.Name, Stored: read(&r, stored(o)), Groups: read(&r, o.Groups), Providers: read(&r, o.Providers)}
@@ -111,15 +86,8 @@ func read[T any](r *reads, call func() (T, error)) (result T) {
 func stored(o *client.Object) func() ([]bulk.Property, error) {
 	return func() ([]bulk.Property, error) {
 		list, err := o.Stored()
-		return toBulk(list), err
+		return ops.ToBulk(list), err
 	}
-}
-
-func toBulk(list []client.Property) (converted []bulk.Property) {
-	for _, p := range list {
-		converted = append(converted, bulk.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax, Data: p.Data})
-	}
-	return converted
 }
 
 func fromBulk(list []bulk.Property) (converted []client.Property) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -72,6 +73,7 @@ type planner struct {
 	resources map[string]declared
 	objects   map[bulk.Ref]*object
 
+	created      map[bulk.Ref]*bulk.Object // the new objects of the group that is being planned
 	types        map[string]*resourceType
 	groupFormats []client.Property
 	needs        map[string][][]string       // dependencies of resources when the plan is done
@@ -114,8 +116,8 @@ func (p *planner) askServer() {
 	releases := map[bulk.Ref]bool{}
 	for i := 0; i < len(requests) && p.failure.err == nil; i++ {
 		var found []bulk.Problem
-		err := callBulk(p.c, control.CheckObjects, requests[i], &found)
-		if errors.Is(err, errNoBulk) {
+		err := ops.CallBulk(p.c, control.CheckObjects, requests[i], &found)
+		if errors.Is(err, ops.ErrNoBulk) {
 			return
 		}
 		p.failure.err = err
@@ -136,14 +138,14 @@ func (p *planner) askServer() {
 
 // group plans a group with its resources.
 func (p *planner) group(g *groupSpec) {
-	p.at = g.Name
+	p.at, p.created = g.Name, map[bulk.Ref]*bulk.Object{}
 	have := p.now.groups[fold(g.Name)]
 	change := bulk.Object{Ref: g.ref()}
 	var preferred []string
 	if have == nil {
 		change.GroupType = g.Type
 		s := newStep("create", client.Groups, g.Name, func(c *client.Client) error { return c.CreateGroup(g.Name, g.Type) }, "create %s %q")
-		s.creates = &change
+		s.creates, p.created[change.Ref] = &change, &change
 		p.add(phaseConfigure, s)
 		p.placeNewGroup(g)
 	} else if preferred = have.PreferredOwners; g.Type != 0 && g.Type != have.Type {
@@ -151,8 +153,10 @@ func (p *planner) group(g *groupSpec) {
 	}
 	p.add(phaseConfigure, p.properties(&change, client.Groups, g.Properties, p.formatsOfGroups)...)
 	if nodes := p.nodes(&g.object, g.PreferredOwners); g.PreferredOwners != nil && !slices.Equal(nodes, preferred) {
-		p.add(phaseConfigure, objectStep("update", client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) },
-			"set the preferred owners of %s %q: %s", listOrNone(nodes)))
+		s := objectStep("update", client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) },
+			"set the preferred owners of %s %q: %s", listOrNone(nodes))
+		s.initializes, change.Owners = have == nil, nodes
+		p.add(phaseConfigure, s)
 	}
 	for _, r := range g.Resources {
 		p.resource(g, r)
@@ -195,7 +199,7 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec) {
 		p.now.typeCounts[fold(r.Type)]++
 		s := newStep("create", client.Resources, r.Name, func(c *client.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) },
 			"create %s %q of type %q in group %q", r.Type, g.Name)
-		s.creates = &change
+		s.creates, p.created[change.Ref] = &change, &change
 		p.add(phaseConfigure, s)
 	case fold(from) != fold(g.Name):
 		p.add(phaseConfigure, p.moveStep(r.Name, from, g.Name))
@@ -214,33 +218,40 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec) {
 	}
 }
 
-// owners adds and removes possible owners.
+// owners replaces the possible owners. The node on which the resource runs stays one until it stops.
 func (p *planner) owners(g *groupSpec, r *resourceSpec, have *bulk.Resource) {
 	want := p.nodes(&r.object, r.PossibleOwners)
 	for _, node := range want {
-		if slices.Contains(have.PossibleOwners, node) {
-			continue
-		}
-		if !slices.Contains(read(&p.failure, func() ([]string, error) { return p.c.TypeOwners(r.Type) }), node) {
+		if !slices.Contains(have.PossibleOwners, node) &&
+			!slices.Contains(read(&p.failure, func() ([]string, error) { return p.c.TypeOwners(r.Type) }), node) {
 			p.of(&r.object, "node %s cannot run resources of type %q", node, r.Type)
 		}
-		p.add(phaseConfigure, linkStep(client.Resources, r.Name, client.Nodes, node, (*client.Object).AddOwner, "add %[3]s to the possible owners of %[1]s %[2]q"))
 	}
-	for _, node := range have.PossibleOwners {
-		if slices.Contains(want, node) {
-			continue
-		}
-		s := linkStep(client.Resources, r.Name, client.Nodes, node, (*client.Object).RemoveOwner, "remove %[3]s from the possible owners of %[1]s %[2]q")
-		s.done, s.early = win32.ErrClusterNodeNotFound, win32.ErrInvalidState
-		switch {
-		case !p.now.runs(r.Name) || p.now.groups[fold(p.now.groupOf[fold(r.Name)])].Owner != node:
-			p.add(phaseConfigure, s)
+	if p.now.runs(r.Name) {
+		switch host := p.now.groups[fold(p.now.groupOf[fold(r.Name)])].Owner; {
+		case slices.Contains(want, host) || !slices.Contains(have.PossibleOwners, host):
 		case g.State == offline || r.State == offline:
-			p.last = append(p.last, s)
+			p.last = append(p.last, ownersStep(r.Name, want))
+			want = append(slices.Clone(want), host)
 		default:
-			p.of(&r.object, "it runs on %s, which possibleOwners omits: move its group first with clusctl group move", node)
+			p.of(&r.object, "it runs on %s, which possibleOwners omits: move its group first with clusctl group move", host)
 		}
 	}
+	if maps.Equal(setOf(want, fold), setOf(have.PossibleOwners, fold)) {
+		return
+	}
+	s := ownersStep(r.Name, want)
+	if created := p.created[r.ref()]; created != nil {
+		s.initializes, created.Owners = true, want
+	}
+	p.add(phaseConfigure, s)
+}
+
+func ownersStep(name string, nodes []string) Step {
+	s := newStep("update", client.Resources, name, func(c *client.Client) error { return ops.SetPossibleOwners(c, name, nodes) },
+		"set the possible owners of %s %q: %s", listOrNone(nodes))
+	s.early = win32.ErrInvalidState
+	return s
 }
 
 // checkpoints removes and adds checkpoints. All removals come first, because a path may pass to

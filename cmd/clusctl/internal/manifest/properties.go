@@ -55,7 +55,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 		}
 		list, shown = append(list, *property), append(shown, key+"="+display(key, want[key], property))
 	}
-	if change.Properties = toBulk(list); !exists || len(list) > 0 {
+	if change.Properties = ops.ToBulk(list); !exists || len(list) > 0 {
 		p.check.Objects = append(p.check.Objects, *change)
 	}
 	if len(list) == 0 {
@@ -63,7 +63,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 	}
 	s := objectStep("update", class, change.Name, func(o *client.Object) error { return o.SetProperties(list) },
 		"set properties of %s %q: %s", strings.Join(shown, " "))
-	s.initializes = !exists
+	s.initializes = p.created[change.Ref] != nil
 	return []Step{s}
 }
 

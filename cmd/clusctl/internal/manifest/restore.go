@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
 	"clusd/opnums/client"
@@ -230,7 +231,7 @@ func (r *restorer) asTypeDefines(saved *bulk.Resource) (list []bulk.Property) {
 func (r *restorer) isReadOnly(of *bulk.Resource, p bulk.Property) bool {
 	change := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: of.Name}, Type: of.Type, Properties: []bulk.Property{p}}
 	var found []bulk.Problem
-	if err := callBulk(r.c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found); !errors.Is(err, errNoBulk) {
+	if err := ops.CallBulk(r.c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found); !errors.Is(err, ops.ErrNoBulk) {
 		r.failure.err = cmp.Or(r.failure.err, err)
 	}
 	return slices.ContainsFunc(found, func(problem bulk.Problem) bool { return strings.HasSuffix(problem.Reason, "is read-only") })

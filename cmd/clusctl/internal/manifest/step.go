@@ -22,8 +22,8 @@ type Step struct {
 	done  win32.Status // on a retry, means that the first attempt succeeded (as does "already exists")
 	early win32.Status // means that an earlier start or stop is still pending, so the step is retried
 
-	creates     *bulk.Object // the group or resource that it creates, with its first properties
-	initializes bool         // it sets those properties
+	creates     *bulk.Object // the group or resource that it creates, with its first settings
+	initializes bool         // it makes one of those settings
 	uncertain   bool         // a batch may already have made this change
 }
 

@@ -76,13 +76,9 @@ type Setting struct{ Name, Value string }
 // ParseProperties parses NAME=VALUE arguments according to the types of the object's properties. It
 // also returns the object's current properties.
 func ParseProperties(o *client.Object, args []string) (list, have []client.Property, err error) {
-	var settings []Setting
-	for _, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok || name == "" {
-			return nil, nil, exit.Usagef("%q is not PROPERTY=VALUE", arg)
-		}
-		settings = append(settings, Setting{name, value})
+	settings, err := parseSettings(args)
+	if err != nil {
+		return nil, nil, err
 	}
 	return TypedProperties(o, settings)
 }
@@ -93,17 +89,34 @@ func TypedProperties(o *client.Object, settings []Setting) (list, have []client.
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, s := range settings {
-		p, err := FindProperty(s.Name, append(have, known...))
-		if err != nil {
-			return nil, nil, err
+	list, err = typed(settings, append(have, known...))
+	return list, have, err
+}
+
+func parseSettings(args []string) (settings []Setting, err error) {
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		if !ok || name == "" {
+			return nil, exit.Usagef("%q is not PROPERTY=VALUE", arg)
 		}
-		if err := p.SetText(s.Value); err != nil {
-			return nil, nil, exit.With(exit.Usage, err)
+		settings = append(settings, Setting{name, value})
+	}
+	return settings, nil
+}
+
+// typed parses the values of settings according to the types of the known properties.
+func typed(settings []Setting, known []client.Property) (list []client.Property, err error) {
+	for _, s := range settings {
+		p, failed := FindProperty(s.Name, known)
+		if failed != nil {
+			return nil, failed
+		}
+		if err = p.SetText(s.Value); err != nil {
+			return nil, exit.With(exit.Usage, err)
 		}
 		list = append(list, *p)
 	}
-	return list, have, nil
+	return list, nil
 }
 
 // SetProperties sets properties from NAME=VALUE arguments.
