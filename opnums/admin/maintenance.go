@@ -59,14 +59,6 @@ func switchMaintenance(x *controlOp) ([]byte, error) {
 	return nil, x.SetMaintenance(x.target, property.Number(x.in) != 0)
 }
 
-// checkRepeatRetry refuses to turn failover.ValueRepeatRetry on while an older node may lead.
-func (x *controlOp) checkRepeatRetry(data []byte) error {
-	if property.Number(data) == 0 {
-		return nil
-	}
-	return x.requireUpgraded("property " + failover.ValueRepeatRetry)
-}
-
 // requireUpgraded returns an error if a node predates registry.MaintenanceVersion.
 func (s *Session) requireUpgraded(feature string) error {
 	if !s.db.AllKnow(registry.MaintenanceVersion) {
