@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oiweiwei/go-msrpc/midl/uuid"
+
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
@@ -103,16 +105,17 @@ type client struct {
 	assoc  *msrpc.Assoc
 	id     *auth.Identity
 	format ndr.Format
+	object uuid.UUID // of its requests
 }
 
 func (s *server) client(id *auth.Identity) *client {
-	return &client{s, new(msrpc.Assoc), id, formats()["NDR"]}
+	return &client{server: s, assoc: new(msrpc.Assoc), id: id, format: formats()["NDR"]}
 }
 
 // raw dispatches a stub, as the server does.
 func (c *client) raw(ctx context.Context, opnum uint16, stub []byte) ([]byte, error) {
 	rpc := &msrpc.Call{
-		Opnum: opnum, Format: c.format, Stub: stub, Interface: c.iface, Identity: c.id,
+		Opnum: opnum, Format: c.format, Stub: stub, Interface: c.iface, Identity: c.id, Object: c.object,
 		Level: auth.LevelPrivacy, Assoc: c.assoc, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 4000},
 	}
 	rpc.SetContext(ctx)

@@ -36,7 +36,7 @@ func (s *server) version2(tb testing.TB, id *auth.Identity) (c *client, backups 
 		tb.Fatal(err)
 	}
 	other := &server{db: s.db, iface: ifaces[1]}
-	return &client{other, new(msrpc.Assoc), id, ndr.Format{Version: 2}}, backups
+	return &client{server: other, assoc: new(msrpc.Assoc), id: id, format: ndr.Format{Version: 2}}, backups
 }
 
 func TestVersion2Offered(t *testing.T) {

@@ -29,7 +29,7 @@ func (a *app) clusterCommand() *cobra.Command {
 }
 
 func (a *app) renameClusterCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "rename NAME", Short: "Rename the cluster", Args: takes("NAME")}
+	cmd := &cobra.Command{Use: "rename NAME", Short: "Rename the cluster; take the resource Cluster Name offline first", Args: takes("NAME")}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.run(cmd.Context(), func(c *client.Client) error {

@@ -28,7 +28,7 @@ func causeOf(err error) string {
 
 // nameTaken returns the refusal of a name that another object of the class has.
 func nameTaken(code win32.Status, class schema.Class, name string) error {
-	return refusef(code, "another %s has the name %q: choose another name", nouns[class], name)
+	return refusef(code, "%s %q exists already: choose another name", nouns[class], name)
 }
 
 // statusTable maps the errors of other packages to Win32 codes. The first match wins.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"clusd/internal/api/reason"
+
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -99,7 +101,7 @@ func (c *Client) CreateGroup(name string, kind uint32) (err error) {
 		out, err = call[createOut](c, 129, &wire.CreateGroupExIn{GroupName: name, GroupInfo: &wire.CreateGroupInfo{Version: 1, GroupType: kind}})
 	}
 	if err != nil {
-		return fmt.Errorf("group %q: %w", name, err)
+		return reason.About(fmt.Sprintf("group %q", name), err)
 	}
 	c.release(Groups, out.Handle)
 	return nil

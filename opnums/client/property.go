@@ -144,10 +144,10 @@ func (o *Object) SetProperties(props []Property) error {
 	return later
 }
 
-// explain asks the server why it rejected the input, and adds the reason to the error. Only clusd
-// answers.
+// explain asks a server that has sent no reason why it rejected the input, and adds the answer to
+// the error. Only clusd answers.
 func (o *Object) explain(function uint32, in []byte, refused error) error {
-	if s, ok := statusOf(refused); !ok || s != invalidParameter && s != invalidData && s != networkHasDependents {
+	if s, ok := statusOf(refused); !ok || !unexplained(refused, s) || s != invalidParameter && s != invalidData && s != networkHasDependents {
 		return refused
 	}
 	b, err := o.Control(function, in)

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/opnums/proplist"
@@ -368,19 +370,19 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 	row, ok := schema.Find(x.Name)
 	switch {
 	case !ok && s == Private && p.reserved(x.Name):
-		return Assignment{}, fmt.Errorf("is a common property, not a private one: %w", win32.ErrInvalidParameter)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "is a common property, not a private one")
 	case !ok && s == Common:
-		return Assignment{}, fmt.Errorf("is not a common property: %w", win32.ErrInvalidParameter)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "is not a common property")
 	case ok && row.ReadOnly:
-		return Assignment{}, fmt.Errorf("is read-only: %w", win32.ErrInvalidParameter)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "is read-only")
 	}
 	v := x.Values[0]
 	if len(x.Values) > 1 && (len(x.Values) > 2 || v.Syntax != proplist.SyntaxExpandSZ || x.Values[1].Syntax != proplist.SyntaxExpandedSZ) {
-		return Assignment{}, fmt.Errorf("has %d values: %w", len(x.Values), win32.ErrInvalidData)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidData, "has %d values", len(x.Values))
 	}
 	kind, storable := RegistryType(v.Syntax)
 	if !storable || ok && v.Syntax != row.Syntax && (row.Syntax != proplist.SyntaxExpandSZ || v.Syntax != proplist.SyntaxSZ) {
-		return Assignment{}, fmt.Errorf("has a value in the wrong format: %w", win32.ErrInvalidData)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidData, "has a value in the wrong format")
 	}
 	v.Data = unpadded(kind, v.Data)
 	a := Assignment{Name: x.Name, Type: kind, Data: v.Data}
@@ -392,7 +394,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 	case ok && row.same: // clients may send back the list that they read
 		now, err := p.value(row, p.valuesOf(p.Key))
 		if err == nil && !row.alike(v.Data, now) {
-			err = fmt.Errorf("cannot be changed: %w", win32.ErrInvalidParameter)
+			err = reason.Errorf(win32.ErrInvalidParameter, "cannot be changed")
 		}
 		if a.Data = now; s == Private {
 			a.Data = nil // it is computed, not stored
@@ -402,7 +404,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 		a.Data = nil
 		return a, nil
 	case !v.Syntax.WellFormed(v.Data):
-		return Assignment{}, fmt.Errorf("has a value with an invalid length or terminator: %w", win32.ErrInvalidData)
+		return Assignment{}, reason.Errorf(win32.ErrInvalidData, "has a value with an invalid length or terminator")
 	case !ok:
 		return a, nil
 	}
@@ -438,7 +440,7 @@ func (p *Object) bounds(row *Definition, list []proplist.Property, data []byte) 
 		least = other
 	}
 	if n < least || n > row.Max {
-		return fmt.Errorf("%d is not from %d to %d: %w", n, least, row.Max, win32.ErrInvalidParameter)
+		return reason.Errorf(win32.ErrInvalidParameter, "%d is not from %d to %d", n, least, row.Max)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"clusd/opnums/win32"
 )
@@ -49,6 +50,14 @@ func Of(err error) *Error {
 		return nil
 	}
 	return &Error{Status: e.Status, Text: err.Error(), Next: e.Next}
+}
+
+// About puts a subject such as `group "Web"` before err, unless its message starts with that.
+func About(subject string, err error) error {
+	if err == nil || strings.HasPrefix(err.Error(), subject+" ") {
+		return err
+	}
+	return fmt.Errorf("%s: %w", subject, err)
 }
 
 // Wanted is the object UUID of a ClusAPI request whose client wants reasons. clusd then appends the

@@ -167,8 +167,9 @@ func TestMethodsThatChangeTheDatabase(t *testing.T) {
 	name := f.invoke(app, "ExecuteResourceControl", "ControlCode", 0x01000029).Get("OutputBuffer")
 	f.equal(registry.DecodeSZ(name.([]byte)), "App")
 
-	if _, err = f.try(shop, "DeleteGroup"); cim.AsError(err).Win32 != uint32(win32.ErrDirNotEmpty) {
-		t.Errorf("deleted a group with a resource: %v", err)
+	if _, err = f.try(shop, "DeleteGroup"); cim.AsError(err).Win32 != uint32(win32.ErrDirNotEmpty) ||
+		!strings.Contains(cim.AsError(err).Message, `group "Shop" still has resource "Base": delete its resources first`) {
+		t.Errorf("the deletion of a group with a resource: %v", err)
 	}
 	f.invoke(app, "DeleteResource")
 	f.invoke(shop, "DestroyGroup", "Reason", "done", "NewerFlag", 0)
