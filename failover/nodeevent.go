@@ -70,11 +70,13 @@ func (s *State) noteMembers(next *Config) {
 			if nodes[n] == nil || others[n] != nil {
 				continue
 			}
-			why := Reason{Cause: "node " + nodes[n].Name + " was " + verb, Rule: rule}
-			if s.who != "" {
-				why.Cause += " by " + s.who
+			a := Action{Kind: ActionNote, Node: n, Name: nodes[n].Name, Event: event, Text: string(event)}
+			a.Reason = Reason{Cause: "node " + a.Name + " was " + verb, Rule: rule}
+			if s.who != "" && s.who != a.Name { // a node joins under its own name, with a token
+				a.Who = s.who
+				a.Reason.Cause += " by " + s.who
 			}
-			s.out = append(s.out, Action{Kind: ActionNote, Node: n, Name: nodes[n].Name, Event: event, Who: s.who, Text: string(event), Reason: why})
+			s.out = append(s.out, a)
 		}
 	}
 	note(NodeEvicted, "evicted", "it is no longer a member", s.Config.Nodes, next.Nodes)

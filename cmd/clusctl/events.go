@@ -26,9 +26,9 @@ func (a *app) eventsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "events [--follow]",
 		Short: "Print recent cluster events, or follow them as they happen",
-		Long: `Print the recent events that the cluster has recorded, oldest first: moves, failures and other
-decisions. With --follow, print all events as they happen, until Ctrl-C. If the connected node is
-lost, clusctl switches to another one and warns that events may be missing.`,
+		Long: `Print the recent events that the cluster has recorded, oldest first: moves, failures, the events
+of nodes and other decisions. With --follow, print all events as they happen, until Ctrl-C. If the
+connected node is lost, clusctl switches to another one and warns that events may be missing.`,
 		Args: noArgs,
 	}
 	f := cmd.Flags()

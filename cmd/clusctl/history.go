@@ -30,12 +30,12 @@ type history []pastDecision
 func (a *app) historyCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
-		Use:   "history [GROUP]",
-		Short: "List the cluster's decisions and their reasons, newest first",
-		Long: `List the cluster's decisions and their reasons, newest first. GROUP may be a deleted group, or a
-resource, which stands for its group. Times are in this machine's time zone, and include the offset
-in JSON and YAML. clusctl log uses UTC.`,
-		Args:              upTo("GROUP"),
+		Use:   "history [GROUP|NODE]",
+		Short: "List the cluster's decisions and the events of its nodes, newest first",
+		Long: `List the cluster's decisions and the events of its nodes, with their reasons, newest first. GROUP
+may be a deleted group, or a resource, which stands for its group. NODE may be an evicted node. Times
+are in this machine's time zone, and include the offset in JSON and YAML. clusctl log uses UTC.`,
+		Args:              upTo("GROUP|NODE"),
 		ValidArgsFunction: a.completeSubject,
 	}
 	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of entries")
@@ -51,8 +51,8 @@ in JSON and YAML. clusctl log uses UTC.`,
 			return nil, err
 		}
 		h, readErr := readHistory(c, "", historySize)
-		h = slices.DeleteFunc(h, func(d pastDecision) bool { return !strings.EqualFold(d.group, args[0]) })
-		if readErr != nil || len(h) == 0 {
+		h = slices.DeleteFunc(h, func(d pastDecision) bool { return !strings.EqualFold(cmp.Or(d.group, d.node), args[0]) })
+		if _, noNode := nodeNumber(c, args[0]); readErr != nil || len(h) == 0 && noNode != nil {
 			return nil, cmp.Or(readErr, err)
 		}
 		if limit > 0 {
@@ -68,6 +68,11 @@ func readHistory(c *client.Client, group string, limit int) (history, error) {
 	if err != nil {
 		return nil, err
 	}
+	return describeHistory(c, entries)
+}
+
+// describeHistory gives the entries their names.
+func describeHistory(c *client.Client, entries []client.HistoryEntry) (history, error) {
 	n, err := namesOf(c)
 	if err != nil {
 		return nil, err
@@ -104,15 +109,23 @@ func (h history) print(s *screen, format string) error {
 		return nil
 	}
 	t := &table{
-		columns: []column{{"TIME", "time", false}, {"WHAT", "what", false}, {"WHY", "why", false}, {"GROUP", "group", true}},
-		empty:   "The cluster has made no decisions yet.",
+		columns: []column{
+			{"TIME", "time", false},
+			{"WHAT", "what", false},
+			{"WHY", "why", false},
+			{"GROUP", "group", true},
+			{"NODE", "node", true},
+			{"EVENT", "event", true},
+			{"ACCOUNT", "account", true},
+		},
+		empty: "The cluster has made no decisions yet.",
 	}
 	for i := range h {
 		at := diagnosis.MachineTime(h[i].at)
 		if format != "json" && format != "yaml" {
 			at = h[i].at.Local().Format("2006-01-02 15:04:05.000")
 		}
-		t.add(at, h[i].what, h[i].action.Reason.String(), h[i].group)
+		t.add(at, h[i].what, h[i].action.Reason.String(), h[i].group, h[i].node, h[i].action.Event, h[i].action.Who)
 	}
 	return t.print(s, format)
 }

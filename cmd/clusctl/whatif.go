@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,16 +47,22 @@ func whatifDown(c *client.Client, node string) (view, error) {
 	if ok, err := c.Survives(client.CheckVoterDown, id); ok || err != nil {
 		return moves, err
 	}
-	return withoutQuorum{moves}, nil
+	moves.notes = append(moves.notes, "But the cluster would lose quorum, so all groups would stop until it is back: see clusctl quorum.")
+	return moves, nil
 }
 
-// withoutQuorum is a forecast for an event that would cost the cluster its quorum.
-type withoutQuorum struct{ view }
+// forecastView is the table of a forecast, with the sentences that follow it in text output.
+type forecastView struct {
+	*table
+	notes []string
+}
 
-func (w withoutQuorum) print(s *screen, format string) error {
-	err := w.view.print(s, format)
+func (f *forecastView) print(s *screen, format string) error {
+	err := f.table.print(s, format)
 	if format == "table" || format == "wide" {
-		fmt.Fprintln(s, "But the cluster would lose quorum, so all groups would stop until it is back: see clusctl quorum.")
+		for _, note := range f.notes {
+			s.sentence("%s", note)
+		}
 	}
 	return err
 }
@@ -80,16 +87,25 @@ func drainEvent(n uint32) *client.Event {
 }
 
 // whatif forecasts the effects of a node event.
-func whatif(c *client.Client, node string, event func(uint32) *client.Event) (view, error) {
-	id, err := idOf(c, client.Nodes, node)
+func whatif(c *client.Client, node string, event func(uint32) *client.Event) (*forecastView, error) {
+	number, err := nodeNumber(c, node)
 	if err != nil {
 		return nil, err
 	}
+	return forecast(c, nil, event(number))
+}
+
+// nodeNumber returns the ID of a node as the planner knows it.
+func nodeNumber(c *client.Client, node string) (uint32, error) {
+	id, err := idOf(c, client.Nodes, node)
+	if err != nil {
+		return 0, err
+	}
 	number, err := strconv.ParseUint(id, 10, 32)
 	if err != nil {
-		return nil, fmt.Errorf("id of node %s: %w", node, err)
+		return 0, fmt.Errorf("id of node %s: %w", node, err)
 	}
-	return forecast(c, &client.Question{Event: event(uint32(number))})
+	return uint32(number), nil
 }
 
 // placementClasses lists the classes whose properties affect the placement of groups.
@@ -122,41 +138,36 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 		return a.completeProperties(placementClasses[max(0, slices.Index(nouns, args[0]))])(cmd, args[1:], typed)
 	}
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
-		q := &client.Question{}
+		var set []client.Setting
 		err := ops.OnObject(c, placementClasses[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
 			list, _, err := ops.ParseProperties(o, args)
 			if err == nil {
-				q.Set, err = o.Suppose(list)
+				set, err = o.Suppose(list)
 			}
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
-		return forecast(c, q)
+		return forecast(c, set, nil)
 	})
 }
 
 // forecast asks which groups would move or change state.
-func forecast(c *client.Client, q *client.Question) (view, error) {
-	q.Kind = "whatif"
+func forecast(c *client.Client, set []client.Setting, event *client.Event) (*forecastView, error) {
 	n, err := namesOf(c)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := c.Ask(q)
+	f, err := c.WhatIf(set, event)
 	if err != nil {
 		return nil, err
 	}
-	t := &table{
+	t := &forecastView{table: &table{
 		columns: []column{{"GROUP", "group", false}, {"FROM", "from", false}, {"TO", "to", false}, {"STATE", "state", false}, {"WHY", "why", true}},
 		empty:   "No group would move or change its state.",
-	}
-	f := answer.Forecast
-	if f == nil {
-		return t, nil
-	}
-	why := map[string]string{}
+	}}
+	why := map[string]string{} // for a server of an earlier version
 	for i := range f.Actions {
 		if x := &f.Actions[i]; x.Move != nil {
 			why[x.Group] = x.Reason.String()
@@ -174,7 +185,11 @@ func forecast(c *client.Client, q *client.Question) (view, error) {
 		if s, changes := f.States[g]; changes {
 			state = s
 		}
-		t.add(nameOr(n.groups, g), from, to, client.Groups.StateName(state), why[g])
+		name, stateName, effect := nameOr(n.groups, g), client.Groups.StateName(state), f.Effects[g]
+		t.add(name, from, to, stateName, cmp.Or(effect.Why, why[g]))
+		if effect.Outage || effect.NotOnline != "" && stateName == "Failed" {
+			t.notes = append(t.notes, fmt.Sprintf("Group %q would be %s: %s.", name, stateName, effect.NotOnline))
+		}
 	}
 	return t, nil
 }

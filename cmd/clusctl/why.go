@@ -27,18 +27,22 @@ type whyResult struct {
 func (a *app) whyCommand() *cobra.Command {
 	var onlyResource bool
 	cmd := &cobra.Command{
-		Use:   "why GROUP|RESOURCE",
-		Short: "Explain the state and placement of a group or resource",
+		Use:   "why GROUP|RESOURCE|NODE",
+		Short: "Explain the state and placement of a group or resource, or why a node is down",
 		Long: `Explain the state and placement of a group or resource: failures with their cause and last output,
 thresholds that are used up, and the latest decisions. -o wide shows all decisions that are kept.
-Times are in this machine's time zone.`,
-		Args:              takes("GROUP|RESOURCE"),
+For a node: since when and why it is down, and its latest events. Times are in this machine's
+time zone.`,
+		Args:              takes("GROUP|RESOURCE|NODE"),
 		ValidArgsFunction: a.completeSubject,
 	}
 	cmd.Flags().BoolVar(&onlyResource, "resource", false, "explain the resource, even if a group has the same name")
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		of, err := findSubject(c, args[0], onlyResource)
 		if exit.Code(err) == exit.NotFound && !onlyResource {
+			if number, noNode := nodeNumber(c, args[0]); noNode == nil {
+				return whyNode(c, args[0], number)
+			}
 			return whyClone(c, args[0], err)
 		}
 		if err != nil {

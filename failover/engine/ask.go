@@ -45,6 +45,7 @@ type Answer struct {
 	History   []Entry                      `json:"history,omitempty"`   // newest first
 	Forecast  *failover.Forecast           `json:"forecast,omitempty"`
 	Detail    *query.Detail                `json:"detail,omitempty"` // why: times, names and failures
+	Down      *query.Down                  `json:"down,omitempty"`   // history of a node that is down
 	// This node's trace, for clusd replay; "" if it has not led.
 	Trace string `json:"trace,omitempty"`
 
@@ -76,7 +77,10 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 		case "unsuspendable":
 			err = running.addAll(tx)
 		case "history":
-			a.History, err = history(tx, q.Group, q.Limit)
+			a.History, err = history(tx, q.Question)
+			if err == nil && q.Node != failover.NodeNone {
+				a.Down, err = Down(tx, q.Node)
+			}
 		case "whatif":
 			supposed, err = e.loadScenario(tx, q)
 		case "trace":

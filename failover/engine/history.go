@@ -44,7 +44,8 @@ func newEntry(c *failover.Config, wall time.Time, now time.Duration, a failover.
 }
 
 // history returns the latest entries of the decision ring, newest first.
-func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
+func history(tx *registry.Tx, q query.Question) ([]Entry, error) {
+	limit := q.Limit
 	if limit <= 0 {
 		limit = 100
 	}
@@ -58,7 +59,7 @@ func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if h != nil && (group == "" || h.Action.Group == group) {
+		if h != nil && (q.Group == "" || h.Action.Group == q.Group) && (q.Node == failover.NodeNone || h.Action.Node == q.Node) {
 			list = append(list, *h)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
+	"clusd/failover/query"
 	"clusd/resmon"
 )
 
@@ -39,7 +40,7 @@ func (m *machine) untilResource(what string, cond func(l *failover.ResourceLive)
 func (m *machine) untilHistory(text string) {
 	m.w.t.Helper()
 	m.eventually("the history has "+text, func(tx *registry.Tx) bool {
-		list, _ := history(tx, "", 0)
+		list, _ := history(tx, query.Question{})
 		return slices.ContainsFunc(list, func(e Entry) bool { return strings.Contains(e.Action.Text+" "+e.Action.Reason.Cause, text) })
 	})
 }

@@ -8,6 +8,7 @@ type Question struct {
 	// Kind is why, history, whatif, unsuspendable, remarks or trace.
 	Kind  string    `json:"kind"`
 	Group string    `json:"group,omitempty"` // why, history: group ID
+	Node  uint32    `json:"node,omitempty"`  // history: only the events of this node
 	Limit int       `json:"limit,omitempty"` // history: maximum number of entries; default 100
 	Event *Event    `json:"event,omitempty"` // whatif: optional if Set is not empty
 	Set   []Setting `json:"set,omitempty"`   // whatif: property changes, applied before Event

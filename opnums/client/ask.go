@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"clusd/failover/query"
@@ -129,6 +130,9 @@ type Action struct {
 		To   uint32 `json:"to"`
 		Kind string `json:"kind"`
 	} `json:"move"`
+
+	Event string `json:"event,omitempty"` // what happened to Node, such as lost or paused
+	Who   string `json:"who,omitempty"`   // the account that caused the event
 }
 
 // Reason names the rule that was applied, the event that triggered it, and the alternatives
@@ -165,6 +169,42 @@ func (c *Client) History(group string, limit int) ([]HistoryEntry, error) {
 	}
 	err := c.question(&Question{Kind: control.AskHistory, Group: group, Limit: limit}, &answer)
 	return answer.History, err
+}
+
+// NodeHistory returns the latest events of a node. If the node is down, it also returns since when
+// and why, unless the server does not know.
+func (c *Client) NodeHistory(node uint32, limit int) ([]HistoryEntry, *query.Down, error) {
+	var answer struct {
+		History []HistoryEntry `json:"history"`
+		Down    *query.Down    `json:"down"`
+	}
+	err := c.question(&Question{Kind: control.AskHistory, Node: node, Limit: limit}, &answer)
+	// A server of an earlier version ignores the node.
+	return slices.DeleteFunc(answer.History, func(e HistoryEntry) bool { return e.Action.Node != node }), answer.Down, err
+}
+
+// Forecast names the groups that an event or a changed property would move or change, by ID.
+type Forecast struct {
+	Actions []Action             `json:"actions"`
+	Moves   map[string][2]uint32 `json:"moves"` // from, to
+	States  map[string]uint32    `json:"states"`
+	Effects map[string]Effect    `json:"effects"` // nil if the server is of an earlier version
+}
+
+// Effect explains the outcome for one group of a forecast.
+type Effect struct {
+	Why       string `json:"why"`       // why it would move, followed by NotOnline
+	NotOnline string `json:"notOnline"` // why it would not be online
+	Outage    bool   `json:"outage"`    // it would be online otherwise, and is not the instance on a lost node
+}
+
+// WhatIf predicts the effects of settings and of an event. Either may be nil.
+func (c *Client) WhatIf(set []Setting, event *Event) (*Forecast, error) {
+	var answer struct {
+		Forecast Forecast `json:"forecast"`
+	}
+	err := c.question(&Question{Kind: control.AskWhatIf, Set: set, Event: event}, &answer)
+	return &answer.Forecast, err
 }
 
 func (c *Client) question(q, answer any) error {

@@ -701,6 +701,7 @@ paths:
       summary: 'List the decisions of the cluster with their reasons, newest first'
       parameters:
         - {name: group, in: query, schema: {type: string}, description: Only this group}
+        - {name: node, in: query, schema: {type: string}, description: Only the events of this node}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1024}, description: Default 100}
         - {name: moves, in: query, schema: {type: boolean}, description: 'Only placements, moves and failovers'}
       responses:
@@ -1008,6 +1009,8 @@ components:
         state: {type: string, description: 'Up, Down, Paused or Joining'}
         drain: {type: string, description: 'NotInitiated, InProgress, Completed or Failed'}
         quarantined: {type: boolean}
+        downSince: {type: string, format: date-time, description: 'When it went down, if that is known'}
+        downReason: {type: string, description: 'Why it is down, if that is known'}
     Network:
       type: object
       required: [id, name, description, state, role, subnets, metric]
@@ -1191,6 +1194,12 @@ components:
         groupId: {type: string}
         resource: {type: string}
         node: {type: string}
+        event:
+          type: string
+          description: >-
+            What happened to the node: joined, up, lost, stopping, stopped, paused, resumed, drain-started, drained, drain-failed,
+            drain-cancelled, quarantined, quarantine-ended, evicting or evicted
+        account: {type: string, description: The account that caused the event of a node}
         move: {$ref: '#/components/schemas/Move'}
         cause: {type: string}
         rule: {type: string}
@@ -1236,14 +1245,15 @@ components:
         refused: {$ref: '#/components/schemas/Error'}
     Effect:
       type: object
-      required: [id, group, from, to, state]
+      required: [id, group, from, to, state, outage]
       properties:
         id: {type: string}
         group: {type: string}
         from: {type: string}
         to: {type: string}
         state: {type: string}
-        why: {type: string}
+        why: {type: string, description: 'Why it would move, and why it would not be online'}
+        outage: {type: boolean, description: 'The event keeps it from being online. False for an instance on the lost node, and for a group that has failed.'}
     BackupStatus:
       type: object
       properties:

@@ -101,6 +101,8 @@ type historyEntry struct {
 	GroupID    string    `json:"groupId,omitempty"`
 	Resource   string    `json:"resource,omitempty"`
 	Node       string    `json:"node,omitempty"`
+	Event      string    `json:"event,omitempty"`
+	Account    string    `json:"account,omitempty"`
 	Move       *move     `json:"move,omitempty"`
 	Cause      string    `json:"cause"`
 	Rule       string    `json:"rule"`
@@ -112,6 +114,16 @@ type move struct {
 	From string `json:"from,omitempty"`
 	To   string `json:"to"`
 	Kind string `json:"kind"`
+}
+
+// nodeNumber returns the ID of a node as the planner knows it.
+func (c *call) nodeNumber(name string) (uint32, error) {
+	node, err := c.find(schema.ClassNode, name)
+	if err != nil {
+		return 0, err
+	}
+	number, err := strconv.ParseUint(node.ID, 10, 32)
+	return uint32(number), err
 }
 
 func getHistory(c *call) (any, error) {
@@ -134,6 +146,11 @@ func getHistory(c *call) (any, error) {
 		}
 		q.Group = group.ID
 	}
+	if name := c.r.URL.Query().Get("node"); name != "" {
+		if q.Node, err = c.nodeNumber(name); err != nil {
+			return nil, err
+		}
+	}
 	var answer struct{ History []client.HistoryEntry }
 	if err = c.ask(q, &answer); err != nil {
 		return nil, err
@@ -155,7 +172,7 @@ func newHistoryEntry(now *state.Snapshot, e *client.HistoryEntry) historyEntry {
 	a, node := &e.Action, nodeNamer(now, e.NodeNames)
 	h := historyEntry{
 		Time: e.Time, Kind: a.Kind, Group: cmp.Or(e.GroupName, a.Group), GroupID: a.Group, Resource: cmp.Or(e.ResourceName, a.Resource),
-		Rule: a.Reason.Rule,
+		Rule: a.Reason.Rule, Event: a.Event, Account: a.Who,
 	}
 	if g := now.Groups.Get(a.Group); g != nil {
 		h.Group = g.Name

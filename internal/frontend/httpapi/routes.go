@@ -103,7 +103,7 @@ func (s *Server) clusterRoutes() []route {
 		changesObject(0, "PUT /cluster/maintenance", "setClusterMaintenance", setMaintenance).withBody(),
 		reads("GET /cluster/timing", "getTiming", getTiming),
 		reads("GET /quorum", "getQuorum", getQuorum),
-		reads("GET /history", "getHistory", getHistory).withQuery("group", "limit", "moves").within(s.questions),
+		reads("GET /history", "getHistory", getHistory).withQuery("group", "node", "limit", "moves").within(s.questions),
 		reads("POST /whatif", "whatIf", whatIf).withBody(),
 		reads("GET /backup", "getBackupStatus", getBackupStatus).within(s.questions),
 		{pattern: "POST /backup", name: "createBackup", need: admin.LevelBackup, handle: createBackup, slots: s.backups},

@@ -35,6 +35,8 @@ type effect struct {
 	To    string `json:"to"`
 	State string `json:"state"`
 	Why   string `json:"why,omitempty"`
+
+	Outage bool `json:"outage"`
 }
 
 func whatIf(c *call) (any, error) {
@@ -99,18 +101,15 @@ func (c *call) suppose(in supposition) (*failover.Event, error) {
 }
 
 func newForecast(now *state.Snapshot, from *failover.Forecast) *forecast {
-	f, why, node := &forecast{Groups: []effect{}}, map[string]string{}, nodeNamer(now, nil)
+	f, node := &forecast{Groups: []effect{}}, nodeNamer(now, nil)
 	for i := range from.Actions {
 		a := &from.Actions[i]
-		if a.Move != nil {
-			why[a.Group] = client.Reason{Rule: a.Reason.Rule, Cause: a.Reason.Cause, Considered: a.Reason.Considered}.String()
-		}
 		if code := win32.Status(a.Code); a.Request == supposedRequest && code != 0 && code != win32.ErrIOPending {
 			f.Refused = refusal(reason.Errorf(code, "%s", cmp.Or(a.Reason.Rule, code.Error())))
 		}
 	}
 	for g := range now.Groups.All() {
-		e := effect{ID: g.ID, Group: g.Name, From: g.Owner, To: g.Owner, State: g.State, Why: why[g.ID]}
+		e := effect{ID: g.ID, Group: g.Name, From: g.Owner, To: g.Owner, State: g.State, Why: from.Effects[g.ID].Why, Outage: from.Effects[g.ID].Outage}
 		owners, moves := from.Moves[g.ID]
 		if moves {
 			e.From, e.To = node(owners[0]), node(owners[1])

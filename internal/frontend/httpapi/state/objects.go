@@ -61,6 +61,8 @@ type Node struct {
 	State       string `json:"state"`
 	Drain       string `json:"drain"`
 	Quarantined bool   `json:"quarantined"`
+	DownSince   string `json:"downSince,omitempty"`
+	DownReason  string `json:"downReason,omitempty"`
 }
 
 // Network is a network.

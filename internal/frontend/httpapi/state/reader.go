@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/failover/engine"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
@@ -32,10 +34,10 @@ type Reader struct {
 }
 
 // Read runs fn with a Reader. The session must have been admitted for reading.
-func Read(s *admin.Session, engine admin.Engine, fn func(*Reader)) error {
+func Read(s *admin.Session, e admin.Engine, fn func(*Reader)) error {
 	return s.Snapshot(func(fixed *admin.Session) error {
 		return fixed.View(func(tx *registry.Tx) error {
-			r := &Reader{session: fixed, tx: tx, engine: engine}
+			r := &Reader{session: fixed, tx: tx, engine: e}
 			if r.nodes, r.err = fixed.Nodes(); r.err == nil {
 				fn(r)
 			}
@@ -197,11 +199,21 @@ func (r *Reader) Node(o admin.Named) Node {
 	now, err := r.session.NodeState(o.Object)
 	r.check(err)
 	p := r.properties(o)
-	return Node{
+	n := Node{
 		ID: o.ID, Name: o.Name, Description: r.text(o.Key, schema.ValDescription), State: client.Nodes.StateName(now),
 		Drain:       word(property.Number(p["NodeDrainStatus"]), "NotInitiated InProgress Completed Failed"),
 		Quarantined: property.Number(p["StatusInformation"])&admin.NodeQuarantined != 0,
 	}
+	if id, notNumber := strconv.ParseUint(o.ID, 10, 32); notNumber == nil && now == failover.NodeDown {
+		down, failed := engine.Down(r.tx, uint32(id))
+		if r.check(failed); down != nil {
+			n.DownReason = down.Cause
+			if !down.Since.IsZero() {
+				n.DownSince = down.Since.UTC().Format(time.RFC3339)
+			}
+		}
+	}
+	return n
 }
 
 // Network reads a network.
