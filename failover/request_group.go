@@ -103,8 +103,9 @@ func (s *State) pending(g string) bool {
 func (s *State) requestOnline(r string, wish Wish, input []byte) {
 	s.resetFailures(r)
 	l := s.Live.Resources[r]
-	if l.Wish != wish {
-		s.editResource(r).Wish = wish
+	if l.Wish != wish || l.FailedStarts != 0 {
+		l = s.editResource(r)
+		l.Wish, l.FailedStarts = wish, 0
 	}
 	if input != nil && l.State != ResourceOnline {
 		s.editResource(r).Input = input

@@ -41,6 +41,9 @@ func (s *State) failFor(r string, retry Retry, code uint32, text string) {
 		s.note(l.Group, s.resourceName(r)+": not promoted", s.reason("the scores have changed, so the primary is chosen again and no failure is counted", ""))
 		return
 	}
+	if starting {
+		s.editResource(r).FailedStarts++
+	}
 	s.decideRecovery(r, retry)
 }
 

@@ -55,7 +55,7 @@ func or(a, b string) string {
 
 func (s *State) cameOnline(r string) {
 	l := s.editResource(r)
-	l.Op, l.Code, l.Retried, l.Input = nil, CodeOK, false, nil
+	l.Op, l.Code, l.Retried, l.Input, l.FailedStarts = nil, CodeOK, false, nil, 0
 	if l.Probe != nil {
 		l.Probed, l.Probe = l.Probe.Identity, nil
 	}

@@ -287,6 +287,10 @@ type ResourceLive struct {
 	FailedAt time.Duration `json:"failedAt,omitempty"` // time of the last failure
 	FailedOn uint32        `json:"failedOn,omitempty"` // node of the last failure
 
+	// The starts that have failed since it was last online or a client asked for it. No decision
+	// depends on the count, so a leader of an earlier version may drop it.
+	FailedStarts int `json:"failedStarts,omitempty"`
+
 	// While the resource is Failed and is not restarted or failed over at once, Recovery says why.
 	// Limit names the property whose limit is used up, if that is the reason.
 	Recovery string `json:"recovery,omitempty"`

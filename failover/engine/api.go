@@ -75,6 +75,7 @@ type Engine struct {
 	numbers       atomic.Uint64 // the last request number
 	directReports directReports
 	trace         *trace
+	mirrors       *mirrorPool // for Health
 	executor      *executor
 	fencing       *fencing.Service
 	stopped       chan struct{}   // closed by halted
@@ -98,7 +99,7 @@ func New(c Config) (*Engine, error) {
 	}
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
-	e.trace = &trace{dir: c.Trace}
+	e.trace, e.mirrors = &trace{dir: c.Trace}, newMirrorPool()
 	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
 	if user, ok := c.Monitor.(types.ClusterUser); ok {

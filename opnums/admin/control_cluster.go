@@ -22,6 +22,7 @@ func clusterControls() []controlRow {
 	return []controlRow{
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: control.Ask, run: none, then: askEngine},
+		{code: control.Health, run: none, then: reportHealth},
 		explainType(),
 		validateCluster(),
 		{code: control.ListObjects, run: none, then: inTurn(listInBulk)},

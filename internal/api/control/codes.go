@@ -26,6 +26,7 @@ const (
 	ReadTopology    = 0x07200541
 	ChangeTopology  = 0x07600546
 	Validate        = 0x07200581
+	Health          = 0x07200711
 	ListConcealed   = 0x07200701
 
 	CreateObjects     = 0x07600732 // returns the number of objects
@@ -84,6 +85,7 @@ var Table = []Row{
 	{Code: SetWitness, Access: All, Request: "quorumsetup.Request", Reply: "quorumsetup.Result", Action: "set witness"},
 	{Code: ReadTopology, Access: Read, Reply: "topology.Config"},
 	{Code: ChangeTopology, Access: All, Request: "topology.Change"},
+	{Code: Health, Access: Read, Reply: "health.Report"},
 	{Code: Validate, Access: All, Reply: "report.Report", Action: "validate the cluster"},
 	{Code: ListConcealed, Access: Read, Request: "bulk.Ref", Reply: "[]bulk.Concealed"},
 	{Code: ClearQuarantine, Access: All},

@@ -8,8 +8,11 @@ import (
 	"strings"
 )
 
-// maxNamed limits how many objects one sentence names.
-const maxNamed = 5
+// Limits on the length of one finding.
+const (
+	maxNamed   = 5 // objects in a list
+	maxSpelled = 2 // consequences that are given with their reasons
+)
 
 // assessment is a Report in the making.
 type assessment struct {
@@ -18,15 +21,17 @@ type assessment struct {
 	absent  map[string]*Problem // by name: why a node is Down or Paused
 	witness *Problem            // nil unless it has failed
 
-	groups  map[string]*Group   // by ID
-	causes  map[string]*Problem // by the ID of a judged group; nil if it is well
-	clones  map[string]*Clone   // by name
-	waiting map[*Problem][]string
+	groups map[string]*Group   // by ID
+	causes map[string]*Problem // by the ID of a judged group; nil if it is well
+	clones map[string]*Clone   // by name
+
+	waiting map[*Problem][]string // the names of the groups that its Detail has yet to list
+	spelled map[*Problem]int      // counts up to maxSpelled
 }
 
 // Assess judges a cluster. Its cost is linear in the size of the snapshot, which it does not modify.
 func Assess(s Snapshot) Report {
-	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, waiting: map[*Problem][]string{}}
+	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, waiting: map[*Problem][]string{}, spelled: map[*Problem]int{}}
 	a.judgeQuorum()
 	a.judgeNodes()
 	a.judgeWitness()
@@ -39,7 +44,7 @@ func Assess(s Snapshot) Report {
 	for _, p := range s.Remarks {
 		a.found = append(a.found, &p)
 	}
-	r := Report{Problems: []Problem{}, Notes: []Problem{}}
+	r := Report{Program: s.Program, Problems: []Problem{}, Notes: []Problem{}}
 	for _, p := range a.found {
 		if names := a.waiting[p]; len(names) == 1 {
 			p.Detail = join("; ", p.Detail, "group "+quoteSome(names)+" waits for it")

@@ -73,6 +73,11 @@ func (a *assessment) causeOf(id string) *Problem {
 }
 
 func (a *assessment) judgeGroup(g *Group) *Problem {
+	if p := a.stuckInstance(g); p != nil {
+		p.Detail += "; no other instance is promoted while this one may be the primary"
+		a.markPrimary(p, g)
+		return p
+	}
 	if r := g.first(func(r *Resource) bool { return r.Blocked != "" }); r != nil {
 		return a.cannotStop(g, r)
 	}
@@ -86,7 +91,7 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 	}
 	var p *Problem
 	switch r := g.first((*Resource).loops); {
-	case g.State == "Failed" && (g.Instance == "" || a.absent[g.Owner] == nil) || g.first((*Resource).failed) != nil && a.absent[g.Owner] == nil:
+	case g.State == "Failed" || g.first((*Resource).failed) != nil:
 		p = a.failed(g)
 	case r != nil:
 		count := fmt.Sprintf("it was restarted %d times within %.0f min", r.Restarts, RestartWindow.Minutes())
@@ -113,10 +118,27 @@ func (a *assessment) markPrimary(p *Problem, g *Group) {
 	}
 }
 
+// stuckInstance returns the problem of an instance that cannot be stopped, and so keeps the primary
+// role of a group from stopping, or nil.
+func (a *assessment) stuckInstance(g *Group) *Problem {
+	c := a.clones[g.Role]
+	if c == nil || !g.Lacking || g.State == "Offline" {
+		return nil
+	}
+	for _, r := range c.Replicas {
+		if p := a.causeOf(r.Group); r.Node == g.Owner && p != nil && p.Kind == CannotStop {
+			return p
+		}
+	}
+	return nil
+}
+
 func (a *assessment) cannotStop(g *Group, r *Resource) *Problem {
 	consequence := fmt.Sprintf("group %q cannot move", g.Name)
 	if g.Role != "" {
 		consequence = "no other instance is promoted while this one may be the primary"
+	} else if g.Instance != "" {
+		consequence = "it cannot be restarted"
 	}
 	cause, lines := output.Split(r.Blocked)
 	p := a.add(CannotStop, r.object(), fmt.Sprintf("resource %q cannot be stopped on %s", r.Name, g.Owner), cause+"; "+consequence,
@@ -135,7 +157,11 @@ func (a *assessment) judgeStrays(g *Group) (p *Problem) {
 				continue
 			}
 			p.explain(MayRunElsewhere, g.Resources[i].object())
-			p.Detail = join("; ", p.Detail, x.Text)
+			if a.spelled[p]++; a.spelled[p] <= maxSpelled {
+				p.Detail = join("; ", p.Detail, x.Text)
+			} else {
+				a.waiting[p] = append(a.waiting[p], g.Name)
+			}
 		}
 	}
 	if p != nil {
@@ -185,9 +211,11 @@ func (a *assessment) offline(g *Group) *Problem {
 	switch {
 	case p != nil:
 		p.explain(kind, g.object())
-		a.waiting[p] = append(a.waiting[p], g.Name)
-		if p.Kind != NodePaused && p.Object.Class == ClassNode && g.Instance == "" && g.Waits != "" && len(a.waiting[p]) <= maxNamed {
-			p.Detail = join("; ", p.Detail, g.Waits) // it may name another way out
+		if g.Providers == nil && g.Instance == "" && g.Waits != "" && a.spelled[p] < maxSpelled {
+			p.Detail = join("; ", p.Detail, g.object().is(g.State)+": "+g.Waits) // it may name another way out
+			a.spelled[p]++
+		} else {
+			a.waiting[p] = append(a.waiting[p], g.Name)
 		}
 	case g.Role != "" && !g.Startable:
 		p = a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
@@ -221,19 +249,14 @@ func (a *assessment) awaited(g *Group) *Problem {
 	return nil
 }
 
-// replicaProblem returns a problem that keeps a replica of a clone from serving, or nil. A resource
-// that cannot be stopped comes first, because it holds up all others.
-func (a *assessment) replicaProblem(c *Clone) (found *Problem) {
+// replicaProblem returns a problem that keeps a replica of a clone from taking over, or nil.
+func (a *assessment) replicaProblem(c *Clone) *Problem {
 	for _, r := range c.Replicas {
-		p := a.causeOf(r.Group)
-		if p != nil && p.Kind == CannotStop {
+		if p := cmp.Or(a.causeOf(r.Group), a.absent[r.Node]); p != nil && r.Unfit != "" {
 			return p
 		}
-		if r.Unfit != "" {
-			found = cmp.Or(found, p, a.absent[r.Node])
-		}
 	}
-	return found
+	return nil
 }
 
 // judgeReplicas reports a clone whose primary could not be replaced. A clone without replicas is a
@@ -252,5 +275,5 @@ func (a *assessment) judgeReplicas(c *Clone) {
 		p.Detail = join("; ", p.Detail, text+" ("+strings.Join(reasons, ", ")+")")
 		return
 	}
-	a.add(NoReplica, o, text, strings.Join(reasons, ", "), "check the replication on those nodes")
+	a.add(NoReplica, o, text, strings.Join(reasons, ", "), "make sure that those instances are online, and check their replication")
 }

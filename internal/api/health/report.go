@@ -4,10 +4,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/reason"
 )
 
 // Report is the verdict on a Snapshot.
 type Report struct {
+	Program string `json:"program,omitempty"` // as in the Snapshot
+
 	Well     bool      `json:"well"`     // there are no Problems
 	Problems []Problem `json:"problems"` // one for each cause; those of nodes come first
 	Notes    []Problem `json:"notes"`    // harmless unless something else fails
@@ -144,7 +148,7 @@ var kinds = map[Kind]struct {
 	labelled bool
 }{
 	NoQuorum: {Critical, false}, NodeDown: {Warning, false}, NodePaused: {Warning, false}, NodeQuarantined: {Warning, true},
-	StalledDisk: {Critical, true}, FullDisk: {Critical, true}, LowDisk: {Warning, true},
+	StalledDisk: {Critical, true}, FullDisk: {Critical, true}, LowDisk: {Note, true},
 	StoreDamaged: {Critical, true}, FileDamaged: {Critical, true}, StoreDisputed: {Critical, true}, StoreRepaired: {Note, true},
 	FilesNotCopied: {Warning, true}, SuspendedNow: {Critical, true}, SuspendedLately: {Note, true},
 	Unfenced: {Note, true}, NoCgroups: {Note, true},
@@ -196,24 +200,13 @@ func (a Advice) String() string {
 	}
 	name := ""
 	if a.Object.Class != ClassCluster {
-		name = ShellQuote(a.Object.Name)
+		name = reason.ShellQuote(a.Object.Name)
 	}
 	words := join(" ", string(a.Operation), name)
 	if a.Operation == EndMaintenance {
 		words = join(" ", "maintenance", name, "off")
 	}
 	return join(", then: ", a.Text, "clusctl "+string(a.Object.Class)+" "+words)
-}
-
-// ShellQuote quotes s as one shell word.
-func ShellQuote(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // join joins the parts that are not empty.

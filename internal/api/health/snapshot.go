@@ -13,6 +13,7 @@ import (
 type Snapshot struct {
 	Cluster string
 	Node    string // the node whose view this is
+	Program string // its version of clusd
 	// NoQuorum means that Node is in no majority. The states of the other nodes are then the last
 	// known ones, and Assess ignores them.
 	NoQuorum    bool

@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/failover"
+	"clusd/internal/api/health"
+)
+
+// Health returns the facts that health.Assess judges, except those about networks. Without quorum
+// they are those of LocalHealth. It does not check access.
+func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
+	if !e.db.HasLeader() {
+		return LocalHealth(e.db, e)
+	}
+	m, err := e.mirrors.take(ctx)
+	if err != nil {
+		return health.Snapshot{}, err
+	}
+	defer func() { e.mirrors.put(m) }()
+	var s health.Snapshot
+	running := runningResources{}
+	err = e.db.View(ctx, func(tx *registry.Tx) (failed error) {
+		if failed = m.update(tx); failed != nil {
+			return failed
+		}
+		if failed = m.addUnchecked(tx, running); failed != nil {
+			return failed
+		}
+		return e.addGroups(tx, m, &s)
+	})
+	if err != nil {
+		m = nil // it may be half updated
+		return health.Snapshot{}, err
+	}
+	maps.Copy(m.unsuspendable, e.unsuspendable(running))
+	for i := range s.Groups {
+		s.Groups[i].Unsuspendable = m.unsuspendable[s.Groups[i].ID]
+	}
+	whole, err := nodeHealth(e.db, e)
+	whole.Maintenance, whole.Groups, whole.Clones = s.Maintenance, s.Groups, s.Clones
+	return whole, err
+}
+
+// addGroups adds the groups and the promotable clones.
+func (e *Engine) addGroups(tx *registry.Tx, m *mirror, s *health.Snapshot) error {
+	c := m.inspector.Config()
+	s.Maintenance, s.Groups = c.Cluster.Maintenance, make([]health.Group, 0, len(c.Groups))
+	for _, id := range m.inspector.Groups() {
+		g, err := e.groupHealth(tx, m, id)
+		if err != nil {
+			return err
+		}
+		s.Groups = append(s.Groups, g)
+		if g.Role == "" || slices.ContainsFunc(s.Clones, func(known health.Clone) bool { return known.Name == g.Role }) {
+			continue
+		}
+		clone := health.Clone{Name: g.Role}
+		for _, standby := range m.inspector.Standbys(id) {
+			clone.Replicas = append(clone.Replicas, health.Replica{Node: nodeName(c, standby.Node), Group: standby.Group, Unfit: standby.Unfit})
+		}
+		s.Clones = append(s.Clones, clone)
+	}
+	return nil
+}
+
+func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Group, error) {
+	c, l, standing := m.inspector.Config(), m.live.Groups[id], m.inspector.Standing(id)
+	g := health.Group{
+		ID: id, Name: c.Groups[id].Name, State: groupStateNames[l.State], Owner: nodeName(c, l.Owner), Maintenance: c.Groups[id].Maintenance,
+		Lacking: standing.Lacking, Providers: standing.Providers, Startable: standing.Startable,
+	}
+	for _, n := range standing.Nodes {
+		g.Nodes = append(g.Nodes, nodeName(c, n))
+	}
+	if g.Lacking {
+		g.Waits = cmp.Or(standing.Obstacle, l.WaitsFor())
+	}
+	for _, member := range m.inspector.Members(id) {
+		config, live := c.Resources[member], m.live.Resources[member]
+		if clone := c.Clones[config.Clone]; clone != nil && !config.Role {
+			g.Instance = clone.Name
+		} else if clone != nil && m.inspector.Expected(member) {
+			g.Role = clone.Name
+		}
+		if g.Lacking {
+			node, err := awaited(tx, c, member, live)
+			writer, errWriter := explainWriter(tx, c, member, live.Writer)
+			if err = errors.Join(err, errWriter); err != nil {
+				return g, err
+			}
+			g.Waits = cmp.Or(noOwnerReason(config), writer, node, live.Waits, g.Waits)
+		}
+		quiet := live.State == failover.ResourceOnline || !m.inspector.Expected(member) && live.State == failover.ResourceOffline
+		if quiet && live.Restarts == nil && live.Strays == nil && config.Maintenance == 0 {
+			continue
+		}
+		r, err := m.resourceHealth(tx, member)
+		if err != nil {
+			return g, err
+		}
+		g.Resources = append(g.Resources, r)
+	}
+	return g, nil
+}
+
+// noOwnerReason is noHostReason without asking the type, which may run a program.
+func noOwnerReason(r *failover.ResourceConfig) string {
+	if r.PossibleOwners == nil || len(r.PossibleOwners) > 0 {
+		return ""
+	}
+	return "no node can run " + r.Name + ": no possible owner has its type"
+}
+
+func (m *mirror) resourceHealth(tx *registry.Tx, id string) (health.Resource, error) {
+	c, l := m.inspector.Config(), m.live.Resources[id]
+	r := health.Resource{
+		ID: id, Name: c.Resources[id].Name, State: resourceStateNames[l.State], Maintenance: c.Resources[id].Maintenance != 0,
+		Witness: id == c.Cluster.QuorumResource, Failure: l.Failure, FailedAgo: m.now - l.FailedAt, Recovery: l.Recovery, Blocked: l.Blocked,
+	}
+	if l.State == failover.ResourceFailed {
+		r.Retry = max(0, l.RestartAt-m.now)
+	}
+	if m.inspector.Expected(id) {
+		r.FailedStarts = l.FailedStarts
+		r.Restarts = len(slices.DeleteFunc(slices.Clone(l.Restarts), func(at time.Duration) bool { return m.now-at > health.RestartWindow }))
+	}
+	lines, err := strayLines(tx, c, id, l)
+	for _, node := range slices.Sorted(maps.Keys(lines)) {
+		r.Strays = append(r.Strays, health.Stray{Node: nodeName(c, node), Text: lines[node]})
+	}
+	return r, err
+}

@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover/detect"
+	"clusd/failover/engine"
+	"clusd/internal/api/health"
+)
+
+// healthEngine is an Engine that knows the health of groups.
+type healthEngine interface {
+	Health(ctx context.Context) (health.Snapshot, error)
+}
+
+// Health returns the facts that health.Assess judges. They are the same for every caller who may read
+// the cluster. A node without quorum answers too, and checks access against its own replica.
+func (s *Session) Health() (snapshot health.Snapshot, err error) {
+	if !s.db.HasLeader() {
+		if err = s.Recheck(LevelRead); err != nil {
+			return snapshot, err
+		}
+		if snapshot, err = engine.LocalHealth(s.db, nil); err != nil || snapshot.NoQuorum {
+			return snapshot, err
+		}
+	}
+	if err = s.requireRead(); err != nil {
+		return health.Snapshot{}, err
+	}
+	e, ok := s.engine.(healthEngine)
+	if !ok {
+		return engine.LocalHealth(s.db, nil)
+	}
+	if err = s.client.TakeTurn(); err != nil {
+		return health.Snapshot{}, err
+	}
+	if snapshot, err = e.Health(s.ctx); err != nil || snapshot.NoQuorum {
+		return snapshot, err
+	}
+	err = s.View(func(tx *registry.Tx) error { return s.addNetworks(tx, &snapshot) })
+	return snapshot, err
+}
+
+func (s *Session) addNetworks(tx *registry.Tx, snapshot *health.Snapshot) error {
+	networks, err := s.catalog(tx, schema.ClassNetwork)
+	if err != nil {
+		return err
+	}
+	for n := range networks.entries() {
+		list, err := s.interfaces(tx, "", n.id)
+		if err != nil {
+			return err
+		}
+		states := make([]detect.InterfaceState, len(list))
+		for i, e := range list {
+			if states[i], err = s.interfaceState(tx, e); err != nil {
+				return err
+			}
+			snapshot.Interfaces = append(snapshot.Interfaces, health.Interface{ID: e.id, Name: e.name, State: states[i].String(), Network: n.name})
+		}
+		snapshot.Networks = append(snapshot.Networks, health.Network{ID: n.id, Name: n.name, State: detect.StateOfNetwork(states).String()})
+	}
+	return nil
+}
+
+// reportHealth implements control.Health.
+func reportHealth(x *controlOp) ([]byte, error) {
+	snapshot, err := x.Health()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(health.Assess(snapshot))
+}
