@@ -172,6 +172,9 @@ func (c *call) answer(f framed, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.op.name, err)
 	}
+	if err != nil && why == nil && c.rpc.Object == wantsReasons {
+		why = reason.Of(c.session.ExplainNoQuorum(err))
+	}
 	if why != nil && c.rpc.Object == wantsReasons {
 		reply = why.Append(reply)
 	}

@@ -2,36 +2,35 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
 
 // report is the result of the status command.
 type report struct {
-	Cluster     string               `json:"cluster"`
-	Node        string               `json:"node"`              // the node that answered
-	Version     string               `json:"version"`           // the Windows version that the cluster reports
-	Program     string               `json:"program,omitempty"` // the version of clusd on Node
-	Well        bool                 `json:"well"`
-	Problems    []string             `json:"problems"`
-	Notes       []string             `json:"notes,omitempty"` // harmless unless something else fails
-	Timing      *clusterTiming       `json:"timing,omitempty"`
-	Survives    []diagnosis.Survival `json:"survives"`
-	Tables      map[string][]object  `json:"objects"`
-	Maintenance client.Maintenance   `json:"maintenance,omitzero"`
-	Failures    []failedResource     `json:"failures,omitempty"` // of the first maxProblems groups
+	Cluster     string              `json:"cluster"`
+	Node        string              `json:"node"`              // the node that answered
+	Version     string              `json:"version"`           // the Windows version that the cluster reports
+	Program     string              `json:"program,omitempty"` // the version of clusd on Node
+	Well        bool                `json:"well"`
+	Problems    []string            `json:"problems"`
+	Notes       []string            `json:"notes,omitempty"` // harmless unless something else fails
+	Findings    []health.Problem    `json:"findings"`        // Problems and then Notes, as data
+	Timing      *clusterTiming      `json:"timing,omitempty"`
+	NextFailure string              `json:"nextFailure"`
+	SurvivesAny bool                `json:"survivesAny"`
+	Survives    []health.Survival   `json:"survives"`
+	Tables      map[string][]object `json:"objects"`
+	Maintenance client.Maintenance  `json:"maintenance,omitzero"`
+	Failures    []failedResource    `json:"failures,omitempty"` // of the first maxProblems failed groups
 }
 
 // Limits that keep the report on one screen. -o wide ignores them.
@@ -45,18 +44,12 @@ type failedResource struct {
 	Group    string   `json:"group"`
 	Resource string   `json:"resource"`
 	Failure  *failure `json:"failure"`
-
-	problem int // index in report.Problems
 }
 
 type object struct {
 	Name  string `json:"name"`
 	State string `json:"state"`
 	Owner string `json:"owner,omitempty"`
-}
-
-func (o object) unhealthy(class *client.Class) bool {
-	return diagnosis.Advice(class, o.Name, o.State) != ""
 }
 
 func (a *app) statusCommand() *cobra.Command {
@@ -70,238 +63,75 @@ func (a *app) statusCommand() *cobra.Command {
 	return a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return readStatus(c) })
 }
 
-// examined lists the checked classes. Nodes come first, because a node's failure often causes the
-// others.
+// examined lists the classes whose states are shown.
 var examined = []*client.Class{client.Nodes, client.Groups, client.Networks, client.Interfaces}
 
 // readStatus collects the report from the cluster.
 func readStatus(c *client.Client) (*report, error) {
-	r := &report{Tables: map[string][]object{}, Problems: []string{}}
-	var err error
-	if r.Cluster, r.Node, err = c.ClusterName(); err != nil {
+	s, err := readStates(c)
+	if err != nil {
 		return nil, err
 	}
 	v, err := c.Version()
 	if err != nil {
 		return nil, err
 	}
-	r.Version = fmt.Sprintf("%d.%d.%d", v.MajorVersion, v.MinorVersion, v.BuildNumber)
+	r := &report{Version: fmt.Sprintf("%d.%d.%d", v.MajorVersion, v.MinorVersion, v.BuildNumber)}
 	r.Timing, _ = readTiming(c) // omitted if the server has no valid heartbeat properties
 	if r.Maintenance, err = c.InMaintenance(); err != nil {
 		return nil, err
 	}
-	r.Problems = append(r.Problems, maintenanceProblems(r.Maintenance)...)
-	for _, class := range examined {
-		if class == client.Groups {
-			err = r.groups(c)
-		} else {
-			err = r.states(c, class)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	remarks, err := c.Remarks()
-	r.Problems, r.Notes, r.Program = append(r.Problems, remarks.Problems...), remarks.Notes, remarks.Program
-	if err == nil {
-		err = r.noteUnsuspendable(c)
-	}
-	r.Well = len(r.Problems) == 0
-	return r, err
-}
-
-// maintenanceProblems returns a line for the cluster, the groups and the resources that are in
-// maintenance mode. The mode counts as a problem, because it is easy to forget.
-func maintenanceProblems(m client.Maintenance) (list []string) {
-	if m.Cluster {
-		list = append(list, "the cluster is in maintenance mode, so nothing is checked, restarted or moved: end it with clusctl cluster maintenance off")
-	}
-	add := func(noun string, names []string) {
-		switch len(names) {
-		case 0:
-		case 1:
-			list = append(list, fmt.Sprintf("%s %q is in maintenance mode, so it is not checked or restarted: end it with clusctl %[1]s maintenance %[3]s off",
-				noun, names[0], diagnosis.ShellQuote(names[0])))
-		default:
-			list = append(list, fmt.Sprintf("%ss %s are in maintenance mode, so they are not checked or restarted: end it with clusctl %[1]s maintenance NAME off",
-				noun, firstNames(names)))
-		}
-	}
-	add(client.Groups.Noun, m.Groups)
-	add(client.Resources.Noun, m.Resources)
-	return list
-}
-
-// firstNames quotes the first names of a list, and counts the others.
-func firstNames(names []string) string {
-	const maxNamed = 10
-	var quoted []string
-	for _, name := range names[:min(len(names), maxNamed)] {
-		quoted = append(quoted, strconv.Quote(name))
-	}
-	if len(names) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-maxNamed)
-	}
-	return strings.Join(quoted, ", ")
-}
-
-// noteUnsuspendable adds one note for all groups that a short outage would kill.
-func (r *report) noteUnsuspendable(c *client.Client) error {
-	answer, err := c.Ask(&client.Question{Kind: "unsuspendable"})
-	if s := client.Status(0); errors.As(err, &s) { // another server, or an earlier version
-		return nil
-	}
-	if err != nil || len(answer.Unsuspendable) == 0 {
-		return err
-	}
-	groups, err := c.GroupList()
-	byName := map[string]string{}
-	for i := range groups {
-		if resource := answer.Unsuspendable[groups[i].ID]; resource != "" {
-			byName[groups[i].Name] = resource
-		}
-	}
-	if len(byName) > 0 {
-		r.Notes = append(r.Notes, diagnosis.UnsuspendableNote(byName))
-	}
-	return err
-}
-
-func (r *report) states(c *client.Client, class *client.Class) error {
-	t, err := listStates(c, class, nil)
-	if err != nil {
-		return err
-	}
-	for _, row := range t.rows {
-		r.note(class, object{Name: row[0], State: row[1]}, "")
-		if class == client.Nodes && row[1] != "Down" {
-			ok, e := c.Survives(client.CheckVoterDown, row[2])
-			if e != nil {
-				return fmt.Errorf("quorum without %s: %w", row[0], e)
-			}
-			r.Survives = append(r.Survives, diagnosis.Survival{Node: row[0], OK: ok})
-		}
-	}
-	return nil
-}
-
-func (r *report) groups(c *client.Client) error {
-	groups, err := c.GroupList()
-	if err != nil {
-		return err
-	}
-	lacking := sync.OnceValues(func() (map[string]bool, error) { return incomplete(c) })
-	for i := range groups {
-		g := &groups[i]
-		o := object{g.Name, client.Groups.StateName(g.State), g.Owner}
-		bad := o.unhealthy(client.Groups)
-		switch o.State {
-		case "Offline": // normal for an empty group and for one that was taken offline
-			err = c.With(client.Groups, g.ID, func(o *client.Object) (err error) {
-				bad, err = o.Missed()
-				return err
-			})
-		case "PartialOnline": // normal if some resources were taken offline
-			var incompleteGroups map[string]bool
-			incompleteGroups, err = lacking()
-			bad = incompleteGroups[g.Name]
-		}
-		why := ""
-		if bad && err == nil && len(r.Problems) < maxProblems {
-			why, err = r.reasons(c, g.ID, g.Name)
-		}
-		if client.Gone(err) {
-			continue // deleted since it was listed
-		}
-		if err != nil {
-			return err
-		}
-		if bad {
-			r.note(client.Groups, o, why)
-		} else {
-			r.Tables[client.Groups.Noun] = append(r.Tables[client.Groups.Noun], o)
-		}
-	}
-	return nil
-}
-
-// incomplete returns the groups that have a failed resource, or a resource that should be online
-// and is not.
-func incomplete(c *client.Client) (map[string]bool, error) {
-	wanted, err := ops.WantedOnline(c)
+	verdict, err := askHealth(c)
 	if err != nil {
 		return nil, err
 	}
-	list, err := c.Resources()
-	groups := map[string]bool{}
-	for i := range list {
-		r := &list[i]
-		if state := client.Resources.StateName(r.State); state == "Failed" || wanted[r.Name] && state != "Online" {
-			groups[r.Group] = true
+	if r.Failures, err = explainGroups(c, s, verdict == nil); err != nil {
+		return nil, err
+	}
+	if verdict == nil {
+		if err = addPlainFacts(c, s, r.Maintenance); err != nil {
+			return nil, err
+		}
+		verdict = new(health.Assess(*s))
+	}
+	r.fill(s, verdict)
+	return r, nil
+}
+
+// fill sets the states and the verdict.
+func (r *report) fill(s *health.Snapshot, v *health.Report) {
+	r.Cluster, r.Node, r.Program, r.Well = s.Cluster, s.Node, v.Program, v.Well
+	r.Problems, r.Notes, r.Findings = health.Lines(v.Problems), health.Lines(v.Notes), append(slices.Clip(v.Problems), v.Notes...)
+	r.NextFailure, r.SurvivesAny, r.Survives, r.Tables = v.NextFailure, v.SurvivesAny, v.Survives, map[string][]object{}
+	add := func(class *client.Class, o object) { r.Tables[class.Noun] = append(r.Tables[class.Noun], o) }
+	for i := range s.Nodes {
+		add(client.Nodes, object{Name: s.Nodes[i].Name, State: s.Nodes[i].State})
+	}
+	for i := range s.Groups {
+		if g := &s.Groups[i]; g.State != "" {
+			add(client.Groups, object{g.Name, g.State, g.Owner})
 		}
 	}
-	return groups, err
+	for _, n := range s.Networks {
+		add(client.Networks, object{Name: n.Name, State: n.State})
+	}
+	for _, i := range s.Interfaces {
+		add(client.Interfaces, object{Name: i.Name, State: i.State})
+	}
 }
 
-// reasons explains why a group is not online, if the server can tell. It records the failures for
-// the problem that is added next.
-func (r *report) reasons(c *client.Client, id, group string) (string, error) {
-	answer, err := c.Ask(&client.Question{Kind: "why", Group: id})
-	if s := client.Status(0); errors.As(err, &s) {
-		return "see clusctl resource list", nil
-	}
-	if err != nil || len(answer.Failed) == 0 {
-		return answer.Waits, err
-	}
-	x, err := explain(c, group, answer)
-	if err != nil {
-		return "", err
-	}
-	why := (*diagnosis.Explanation)(x)
-	for _, m := range why.Failed() {
-		r.Failures = append(r.Failures, failedResource{group, m.Name, m.Failure, len(r.Problems)})
-	}
-	return why.Trouble(), nil
-}
-
-// note adds an object to the report. If its state is unhealthy, note also adds a problem with the
-// reason why.
-func (r *report) note(class *client.Class, o object, why string) {
-	r.Tables[class.Noun] = append(r.Tables[class.Noun], o)
-	do := diagnosis.Advice(class, o.Name, o.State)
-	if do == "" {
-		return
-	}
-	if why != "" {
-		why += "; "
-	}
-	r.Problems = append(r.Problems, fmt.Sprintf("%s %q is %s: %s%s", class.Noun, o.Name, o.State, why, do))
-}
-
-// rank orders the rows of a truncated table: unhealthy objects first, offline objects last.
-func rank(class *client.Class, o object) int {
-	if o.State == "Offline" {
-		return 2
-	}
-	if o.unhealthy(class) {
-		return 0
-	}
-	return 1
-}
-
-// nextFailure describes which single node failures the cluster would survive, and how to improve
-// that.
-func (r *report) nextFailure() string {
-	var hosts, down []string
-	for _, n := range r.Tables[client.Nodes.Noun] {
-		switch n.State {
-		case "Up":
-			hosts = append(hosts, n.Name)
-		case "Down":
-			down = append(down, n.Name)
+// troubled returns the names of the objects of a class that a problem is about, or explains.
+func (r *report) troubled(class *client.Class) map[string]bool {
+	names := map[string]bool{}
+	for i := range r.Problems {
+		p := &r.Findings[i]
+		for _, e := range append([]health.Effect{{Object: p.Object}}, p.Explains...) {
+			if string(e.Object.Class) == class.Noun {
+				names[e.Object.Name] = true
+			}
 		}
 	}
-	return diagnosis.NextFailure(r.Survives, hosts, down)
+	return names
 }
 
 func (r *report) print(s *screen, format string) error {
@@ -346,13 +176,9 @@ func (r *report) text(s *screen, wide bool) {
 			break
 		}
 		s.paragraph("  ! ", "    ", p)
-		for _, f := range r.Failures {
-			if f.problem == i {
-				s.quote("    ", f.Failure.Output)
-			}
-		}
+		s.quote("    ", r.Findings[i].Output)
 	}
-	s.paragraph("  ", "    ", r.nextFailure())
+	s.paragraph("  ", "    ", r.NextFailure)
 	if r.Timing != nil {
 		s.paragraph("  ", "    ", r.Timing.String())
 	}
@@ -365,11 +191,22 @@ func (r *report) text(s *screen, wide bool) {
 	r.writeTables(s, wide)
 }
 
+// rank orders the rows of a truncated table: troubled objects first, offline objects last.
+func rank(o object, troubled map[string]bool) int {
+	switch {
+	case troubled[o.Name]:
+		return 0
+	case o.State == "Offline":
+		return 2
+	}
+	return 1
+}
+
 // writeTables writes the states of the objects.
 func (r *report) writeTables(s *screen, wide bool) {
 	for _, class := range examined {
-		list := r.Tables[class.Noun]
-		if len(list) == 0 || class == client.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return o.unhealthy(class) }) {
+		list, troubled := r.Tables[class.Noun], r.troubled(class)
+		if len(list) == 0 || class == client.Interfaces && !wide && len(troubled) == 0 {
 			continue
 		}
 		t := &table{columns: []column{{strings.ToUpper(class.Noun), "", false}, {"STATE", "state", false}}}
@@ -381,7 +218,7 @@ func (r *report) writeTables(s *screen, wide bool) {
 			more = max(0, len(list)-maxRows)
 		}
 		if more > 0 {
-			list = slices.SortedStableFunc(slices.Values(list), func(a, b object) int { return cmp.Compare(rank(class, a), rank(class, b)) })
+			list = slices.SortedStableFunc(slices.Values(list), func(a, b object) int { return cmp.Compare(rank(a, troubled), rank(b, troubled)) })
 		}
 		for _, o := range list[:len(list)-more] {
 			t.add([]string{o.Name, o.State, o.Owner}[:len(t.columns)]...)

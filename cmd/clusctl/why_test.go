@@ -8,7 +8,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"clusd/failover/query"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
 
@@ -107,8 +107,10 @@ func TestHistoryNames(t *testing.T) {
 
 // status quotes the output of a failure below its problem.
 func TestStatusQuotes(t *testing.T) {
-	r := &report{Tables: map[string][]object{}, Problems: []string{"first", "second", "third"}}
-	r.Failures = []failedResource{{Failure: (*diagnosis.Explanation)(exhausted()).Failed()[0].Failure, problem: 1}}
+	r := &report{}
+	r.fill(&health.Snapshot{}, &health.Report{Problems: []health.Problem{
+		{Text: "first"}, {Text: "second", Output: []string{"reading config", "cannot open /etc/app.conf"}}, {Text: "third"},
+	}})
 	var out strings.Builder
 	r.text(&screen{Writer: &out}, false)
 	if want := "  ! second\n    | reading config\n    | cannot open /etc/app.conf\n  ! third\n"; !strings.Contains(out.String(), want) {

@@ -3,12 +3,16 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
+	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
 	"clusd/internal/api/health"
+	"clusd/internal/api/reason"
+	"clusd/opnums/win32"
 )
 
 // healthEngine is an Engine that knows the health of groups.
@@ -64,6 +68,20 @@ func (s *Session) addNetworks(tx *registry.Tx, snapshot *health.Snapshot) error 
 		snapshot.Networks = append(snapshot.Networks, health.Network{ID: n.id, Name: n.name, State: detect.StateOfNetwork(states).String()})
 	}
 	return nil
+}
+
+// ExplainNoQuorum gives err a reason if it is the refusal of a node without quorum, and the caller may
+// read the cluster. It returns any other error as it is.
+func (s *Session) ExplainNoQuorum(err error) error {
+	if !errors.Is(err, clusdb.ErrNotReady) && !errors.Is(err, win32.ErrSharingPaused) || s.db.HasLeader() || s.Recheck(LevelRead) != nil {
+		return err
+	}
+	snapshot, failed := engine.LocalHealth(s.db, nil)
+	if failed != nil || !snapshot.NoQuorum {
+		return err
+	}
+	code, _ := StatusOf(err)
+	return reason.Errorf(code, "%s", health.Assess(snapshot).Problems[0])
 }
 
 // reportHealth implements control.Health.

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -30,6 +29,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
+	"clusd/internal/api/health"
 	"clusd/internal/api/output"
 	"clusd/internal/host/tlscert"
 	"clusd/internal/winproto/httpauth"
@@ -64,11 +64,10 @@ var document = sync.OnceValues(func() (*openapi3.T, error) {
 // nodeEngine adds to the engine what the process of a node adds.
 type nodeEngine struct{ *engine.Engine }
 
-func (e nodeEngine) Ask(ctx context.Context, question []byte) ([]byte, error) {
-	if bytes.Contains(question, []byte(`"remarks"`)) {
-		return []byte(`{"notes":["a note"]}`), nil
-	}
-	return e.Engine.Ask(ctx, question)
+func (e nodeEngine) Health(ctx context.Context) (health.Snapshot, error) {
+	s, err := e.Engine.Health(ctx)
+	s.Remarks = append(s.Remarks, health.Remark(health.Note, "a note"))
+	return s, err
 }
 
 func (nodeEngine) ReadOutput(_ context.Context, _ uint32, _ string, q output.Query) (output.Page, error) {

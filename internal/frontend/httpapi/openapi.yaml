@@ -830,7 +830,7 @@ components:
         expires: {type: string, format: date-time, description: Of a cookie session}
     Overview:
       type: object
-      required: [cluster, node, well, problems, notes, nextFailure, survives]
+      required: [cluster, node, well, problems, notes, survivesAny, nextFailure, survives]
       properties:
         cluster: {type: string}
         node: {type: string, description: The node that answered}
@@ -838,25 +838,57 @@ components:
         well: {type: boolean, description: There are no problems}
         problems: {type: array, items: {$ref: '#/components/schemas/Problem'}}
         notes: {type: array, items: {type: string}, description: Harmless unless something else fails}
+        survivesAny: {type: boolean, description: 'Quorum, every group and every primary are known to outlast the loss of any one node'}
         nextFailure: {type: string, description: 'Which loss the cluster survives next, as a phrase such as "survives the loss of any one node"'}
         survives: {type: array, items: {$ref: '#/components/schemas/Survival'}, description: For each running node}
     Problem:
       type: object
-      required: [text]
+      required: [kind, severity, text]
       properties:
+        kind: {type: string, description: 'A stable name, such as node-down; docs/health.md lists them'}
+        severity: {type: string, enum: [warning, critical]}
         text: {type: string, description: What is wrong}
-        advice: {type: string, description: What to do}
-        class: {type: string, enum: [cluster, node, group, resource, network, interface]}
+        advice: {type: string, description: 'What to do, with the action as a command of clusctl'}
+        byHand: {type: string, description: The part of the advice that comes before the action}
+        class: {type: string, enum: [cluster, node, group, resource, network, interface, clone, witness]}
         id: {type: string}
         name: {type: string}
-        action: {type: string, enum: [online, resume, end-maintenance], description: The request on that object that follows the advice}
+        action: {type: string, enum: [online, resume, end-maintenance, clear-quarantine], description: The request on that object that follows the advice}
+        explains: {type: array, items: {$ref: '#/components/schemas/Consequence'}, description: At most 100}
         output: {type: array, items: {type: string}, description: The last output of a failed resource}
+    Consequence:
+      description: A finding that is no problem of its own, because another problem causes it
+      type: object
+      required: [kind, object]
+      properties:
+        kind: {type: string}
+        object:
+          type: object
+          required: [class, name]
+          properties:
+            class: {type: string}
+            id: {type: string}
+            name: {type: string}
     Survival:
       type: object
-      required: [node, ok]
+      required: [node, ok, known]
       properties:
         node: {type: string}
         ok: {type: boolean, description: The cluster keeps quorum if this node fails next}
+        known: {type: boolean, description: The following lists are complete}
+        unknown: {type: string, description: Why they are not}
+        groups: {type: array, items: {type: string}, description: The groups that would stay down}
+        primaries: {type: array, items: {type: string}, description: The clones that would stay without a primary}
+        reasons: {type: array, items: {$ref: '#/components/schemas/Casualty'}}
+    Casualty:
+      type: object
+      required: [group, cause, why]
+      properties:
+        group: {type: string}
+        primary: {type: string, description: The clone whose primary role the group holds}
+        cause: {type: string, description: 'A stable name, such as owners or replica'}
+        why: {type: string, description: 'Completes "it would stay down, because"'}
+        chosen: {type: boolean, description: It follows from an administrator's setting or action}
     State:
       type: object
       required: [cluster, groups, resources, resourceTypes, nodes, networks, interfaces]

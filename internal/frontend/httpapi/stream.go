@@ -156,11 +156,12 @@ func (s *stream) update() (next time.Time, err error) {
 }
 
 func (s *stream) updateOverview() error {
+	began := time.Now()
 	encoded, err := s.s.overview.get(s.call, s.sent)
 	if err == nil && !bytes.Equal(encoded, s.overview) {
 		s.send("overview", encoded)
 	}
-	s.overview, s.overviewAt = encoded, time.Now()
+	s.overview, s.overviewAt = encoded, time.Now().Add(min(3*time.Since(began), time.Second)) // a large cluster is judged less often
 	return err
 }
 

@@ -4,11 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
+	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/logging"
-	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
+	"clusd/internal/api/health"
 )
 
 // queryEngine extends the engine's Ask with queries that only this process can answer.
@@ -18,7 +21,6 @@ type queryEngine struct {
 	recent *logging.Recent
 	pid    int
 	now    func() time.Time
-	status func() (status.Node, error)
 }
 
 // logQuestion requests the recent log, and logAnswer is the reply. clusctl uses the same format.
@@ -34,10 +36,27 @@ type (
 	}
 )
 
-// remarksAnswer is the reply to the question for remarks.
-type remarksAnswer struct {
-	status.Remarks
-	Program string `json:"program"` // the version of clusd
+// Health adds the version of this program to the engine's facts.
+func (a *queryEngine) Health(ctx context.Context) (health.Snapshot, error) {
+	s, err := a.Engine.Health(ctx)
+	s.Program = buildinfo.Version
+	return s, err
+}
+
+// remarks answers clients of earlier releases. It omits what those derive from the states.
+func (a *queryEngine) remarks(ctx context.Context) ([]byte, error) {
+	s, err := a.Health(ctx)
+	if err != nil {
+		return nil, err
+	}
+	derived := []health.Kind{
+		health.NodeDown, health.NodePaused, health.GroupFailed, health.GroupOffline, health.InstanceOffline, health.Maintenance, health.Unsuspendable,
+	}
+	lines := func(list []health.Problem) []string {
+		return health.Lines(slices.DeleteFunc(list, func(p health.Problem) bool { return slices.Contains(derived, p.Kind) }))
+	}
+	r := health.Assess(s)
+	return json.Marshal(control.Remarks{Problems: lines(r.Problems), Notes: lines(r.Notes), Program: s.Program})
 }
 
 // Ask answers queries for the log and for status remarks, and passes all others to the engine.
@@ -47,13 +66,9 @@ func (a *queryEngine) Ask(ctx context.Context, question []byte) ([]byte, error) 
 		return nil, fmt.Errorf("%w: %w", engine.ErrQuestion, err)
 	}
 	switch q.Kind {
-	case "log":
-	case "remarks":
-		s, err := a.status()
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(remarksAnswer{s.Remarks(a.now()), s.Program})
+	case control.AskLog:
+	case control.AskRemarks:
+		return a.remarks(ctx)
 	default:
 		return a.Engine.Ask(ctx, question)
 	}

@@ -25,7 +25,6 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/metrics"
-	"clusd/cmd/clusd/internal/status"
 	"clusd/internal/cluster/netmon"
 	"clusd/msrpc"
 	"clusd/opnums"
@@ -173,9 +172,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 
 // newInterfaces creates the RPC interfaces of the cluster, and returns the objects that they serve.
 func newInterfaces(c *config.Config, db *clusdb.DB, node *nodeEngine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
-	ask := &queryEngine{node.engine, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
-		return status.Collect(db, node.engine)
-	}}
+	ask := &queryEngine{node.engine, self.Name, logs.Recent, os.Getpid(), time.Now}
 	cfg := opnums.Config{
 		DB: db, Engine: validatingEngine{ask, node.validator}, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
 		Version2: c.Version2, BackupDir: c.BackupDir(), Unsupported: lacks.clusAPI,
