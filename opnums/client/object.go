@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"clusd/internal/api/reason"
+
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/msrpc/ndr"
@@ -174,10 +176,7 @@ func (c *Client) With(class *Class, name string, fn func(o *Object) error) error
 		// closes.
 		_, _ = call[closeOut](c, class.close, &handleIn{o.h})
 	}
-	if err != nil {
-		return fmt.Errorf("%s %q: %w", class.Noun, name, err)
-	}
-	return nil
+	return reason.About(fmt.Sprintf("%s %q", class.Noun, name), err)
 }
 
 // Each calls fn for every object of a class. It skips objects that are deleted in the meantime.
