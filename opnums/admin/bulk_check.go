@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/names"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -52,8 +53,12 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 }
 
 func (c *checker) report(of bulk.Ref, format string, args ...any) {
+	c.add(bulk.Problem{Ref: of, Reason: fmt.Sprintf(format, args...)})
+}
+
+func (c *checker) add(p bulk.Problem) {
 	if len(c.problems) < maxProblems {
-		c.problems = append(c.problems, bulk.Problem{Ref: of, Reason: fmt.Sprintf(format, args...)})
+		c.problems = append(c.problems, p)
 	}
 }
 
@@ -87,7 +92,7 @@ func (c *checker) object(o *bulk.Object) error {
 	}
 	for _, scope := range []property.Scope{property.Common, property.Private} {
 		if _, err = c.plannedValues(c.tx, o, e, scope); errors.As(err, new(win32.Status)) {
-			c.report(o.Ref, "%v", err)
+			c.add(bulk.Problem{Ref: o.Ref, Reason: err.Error(), ReadOnly: errors.Is(err, proptable.ErrReadOnly)})
 		} else if err != nil {
 			return err
 		}

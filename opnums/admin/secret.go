@@ -52,8 +52,7 @@ func (x *controlOp) checkList(p *property.Object, s property.Scope, wanted []pro
 	}
 	list, err := p.Check(s, wanted)
 	if why := reason.Of(err); why != nil {
-		why.Next = x.listProperties()
-		return nil, why
+		return nil, x.listProperties().Errorf(why.Status, "%w", err)
 	}
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/api/proptable"
 	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
@@ -374,7 +375,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 	case !ok && s == Common:
 		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "is not a common property")
 	case ok && row.ReadOnly:
-		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "is read-only")
+		return Assignment{}, reason.Errorf(win32.ErrInvalidParameter, "%w", proptable.ErrReadOnly)
 	}
 	v := x.Values[0]
 	if len(x.Values) > 1 && (len(x.Values) > 2 || v.Syntax != proplist.SyntaxExpandSZ || x.Values[1].Syntax != proplist.SyntaxExpandedSZ) {

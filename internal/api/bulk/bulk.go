@@ -136,7 +136,8 @@ type Order struct {
 // Problem is the reason why the cluster would refuse a change of an object.
 type Problem struct {
 	Ref
-	Reason string `json:"reason"`
+	Reason   string `json:"reason"`
+	ReadOnly bool   `json:"readOnly,omitempty"` // the change sets a read-only property
 	// Release is set instead of Reason, and only for CheckRequest.Claims. The listed properties of
 	// the resource must be reset before any are set, because another resource is to get what it has.
 	Release bool `json:"release,omitempty"`

@@ -20,6 +20,9 @@ import (
 	"clusd/opnums/proplist"
 )
 
+// ErrReadOnly is the cause of a refusal to set a read-only property.
+var ErrReadOnly = errors.New("is read-only")
+
 // CSV has a header and one line for each Row.
 //
 //go:embed properties.csv

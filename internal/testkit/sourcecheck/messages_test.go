@@ -19,6 +19,7 @@ var mayReadMessages = map[string]string{
 	"internal/host/kdc/kdc.go":                 "the Kerberos library gives the code only as text",
 	"opnums/client/kerberos.go":                "the Kerberos library gives the code only as text",
 	"internal/text/yamltext/parse.go":          "the YAML library has no error values",
+	"internal/api/reason/reason.go":            "it only avoids naming the subject twice",
 	"resmon/blame.go":                          "the guardian of a release sends no flag",
 	"cmd/clusctl/internal/manifest/restore.go": "the server of a release sends no flag",
 }

@@ -234,7 +234,9 @@ func (r *restorer) isReadOnly(of *bulk.Resource, p bulk.Property) bool {
 	if err := ops.CallBulk(r.c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found); !errors.Is(err, ops.ErrNoBulk) {
 		r.failure.err = cmp.Or(r.failure.err, err)
 	}
-	return slices.ContainsFunc(found, func(problem bulk.Problem) bool { return strings.HasSuffix(problem.Reason, "is read-only") })
+	return slices.ContainsFunc(found, func(problem bulk.Problem) bool {
+		return problem.ReadOnly || strings.HasSuffix(problem.Reason, "is read-only") // a release sends no flag
+	})
 }
 
 // declareSets puts the restored groups back into their group sets, and recreates the deleted sets

@@ -13,6 +13,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )
@@ -236,7 +237,7 @@ func TestRestoreClusterProperties(t *testing.T) {
 	})
 }
 
-// The restore of a plugin's resource relies on the wording of the server's objection.
+// The restore of a plugin's resource relies on the flag in the server's objection.
 func TestServerReportsReadOnly(t *testing.T) {
 	startNode(t).do(t, func(c *client.Client) error {
 		r := &restorer{c: c}
@@ -244,6 +245,12 @@ func TestServerReportsReadOnly(t *testing.T) {
 			p := bulk.Property{Name: name, Private: true, Syntax: proplist.SyntaxDWord, Data: []byte{1, 0, 0, 0}}
 			if got := r.isReadOnly(&bulk.Resource{Name: "new", Type: "Network Name"}, p); got != want {
 				t.Errorf("%s is read-only: %v", name, got)
+			}
+			var found []bulk.Problem
+			change := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: "new"}, Type: "Network Name", Properties: []bulk.Property{p}}
+			err := ops.CallBulk(c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found)
+			if err != nil || (len(found) > 0 && found[0].ReadOnly) != want {
+				t.Errorf("%s: %+v, %v", name, found, err)
 			}
 		}
 		return r.failure.err
