@@ -29,10 +29,13 @@ type nodeEvent struct {
 
 // whyNode says since when and why a node is down, and lists its events.
 func whyNode(c *client.Client, name string, number uint32) (view, error) {
-	x := nodeExplanation{Events: []nodeEvent{}}
-	err := c.With(client.Nodes, name, func(o *client.Object) error {
-		now, _, failed := o.State()
-		x.Node, x.State = o.Name, now
+	nodes, err := nodeNames(c)
+	if err != nil {
+		return nil, err
+	}
+	x := nodeExplanation{Node: (&names{nodes: nodes}).node(number), Events: []nodeEvent{}}
+	err = c.With(client.Nodes, name, func(o *client.Object) (failed error) {
+		x.State, _, failed = o.State()
 		return failed
 	})
 	if err != nil {
