@@ -3,7 +3,6 @@ package failover
 import (
 	"maps"
 	"slices"
-	"time"
 )
 
 // A clone runs an instance of one resource on each node. Each instance is an ordinary resource in a
@@ -45,46 +44,6 @@ type CloneRun struct {
 	DemoteFailed bool   `json:"demoteFailed,omitempty"` // Terminate failed, so the instance is stopped
 }
 
-// Transition is the one operation that a clone with notifications carries out at a time.
-type Transition struct {
-	Notice
-	Number   uint64        `json:"number"`
-	Pending  []Recipient   `json:"pending,omitempty"` // instances that have not handled the notice
-	Deadline time.Duration `json:"deadline"`          // when they are no longer waited for
-
-	// After a notice that announces an operation, Members may begin it once, and Begun have.
-	Members []string `json:"members,omitempty"`
-	Begun   []string `json:"begun,omitempty"`
-	Open    bool     `json:"open,omitempty"` // the notice is handled, so the members may begin
-}
-
-// Recipient is one run of an instance.
-type Recipient struct {
-	Resource string `json:"resource"`
-	Place    Place  `json:"place"`
-	Run      uint64 `json:"run"`
-}
-
-// Notice tells instances of an operation. Active and Promoted describe the clone before it.
-type Notice struct {
-	Done      bool      `json:"done,omitempty"` // the operation has taken place
-	Operation Operation `json:"operation"`
-	Nodes     []uint32  `json:"nodes"`
-	Active    []uint32  `json:"active,omitempty"`
-	Promoted  []uint32  `json:"promoted,omitempty"`
-}
-
-// Operation is a change of an instance or a role.
-type Operation string
-
-// The operations, under the names that agents know.
-const (
-	OperationStart   Operation = "start"
-	OperationStop    Operation = "stop"
-	OperationPromote Operation = "promote"
-	OperationDemote  Operation = "demote"
-)
-
 // CloneInstancesOnly in the Flags of a request for a clone leaves the groups of its roles alone.
 const CloneInstancesOnly = 1
 
@@ -113,9 +72,7 @@ func (s *State) cloneLive(name string) *CloneLive {
 
 func (l *CloneLive) deepen() {
 	l.Scores, l.Roles = maps.Clone(l.Scores), slices.Clone(l.Roles)
-	if l.Transition = clonePointer(l.Transition); l.Transition != nil {
-		l.Transition.Pending, l.Transition.Begun = slices.Clone(l.Transition.Pending), slices.Clone(l.Transition.Begun)
-	}
+	l.Transition = l.Transition.clone()
 }
 
 // instanceOn returns the instance of a clone on a node, or "".
