@@ -272,8 +272,8 @@ func (c *Config) dropRoleDependencies() {
 // group, it accepts groups that are pending, and confirms nothing about lost nodes.
 func (s *State) setCloneState(r *Request) answer {
 	if a, refused := refusal(
-		check{s.Config.Clones[r.Object] == nil, answer{CodeGroupNotAvailable, "there is no such clone"}},
-		check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is shutting down"}},
+		check{s.Config.Clones[r.Object] == nil, plain(CodeGroupNotAvailable, "there is no such clone")},
+		check{s.Live.Cluster.Shutdown != nil, shuttingDown},
 	); refused {
 		return a
 	}
@@ -283,8 +283,10 @@ func (s *State) setCloneState(r *Request) answer {
 			groups[c.Group] = true
 		}
 	}
-	if slices.ContainsFunc(sortedKeys(groups), s.locked) {
-		return answer{CodeResourceLocked, "a group of the clone is in locked mode"}
+	for _, g := range sortedKeys(groups) {
+		if s.locked(g) {
+			return s.refuseLocked(s.members(g)...)
+		}
 	}
 	for _, g := range sortedKeys(groups) {
 		if r.Kind == RequestOfflineClone {
@@ -303,5 +305,5 @@ func (s *State) setCloneState(r *Request) answer {
 			l.Start = &Start{Since: s.Now, Providers: true}
 		}
 	}
-	return answer{CodeOK, "accepted"}
+	return plain(CodeOK, "accepted")
 }

@@ -1,6 +1,10 @@
 package failover
 
-import "time"
+import (
+	"time"
+
+	"clusd/internal/api/reason"
+)
 
 // Event is an input of Step. Kind, At and Local are always set; the other fields depend on Kind.
 type Event struct {
@@ -186,6 +190,8 @@ type Action struct {
 	Text    string  `json:"text,omitempty"`    // ActionNote
 	Reason  Reason  `json:"reason"`
 	Move    *Record `json:"move,omitempty"` // ActionMoved
+
+	Next reason.Step `json:"next,omitzero"` // ActionReply: what the client can do about a refusal
 
 	// An ActionNote about a node may have these. Name then holds the node's name.
 	Event NodeEvent `json:"event,omitempty"`

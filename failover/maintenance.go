@@ -3,6 +3,8 @@ package failover
 import (
 	"slices"
 	"strings"
+
+	"clusd/internal/api/reason"
 )
 
 // In maintenance mode the cluster leaves a resource to the administrator. It does not check, start
@@ -30,7 +32,8 @@ func (s *State) setMaintenance(id string, r *Request) answer {
 	l, c, mode := s.Live.Resources[id], s.Config.Resources[id], r.Value&^maintenanceInherited
 	if diskMode := mode != 0 && mode&MaintenanceOwn == 0; diskMode {
 		if l.State == ResourceOffline || l.State == ResourceFailed {
-			return answer{CodeInvalidState, "the disk is not online"}
+			return advise(reason.Online.Resource(s.resourceName(id)), CodeInvalidState,
+				"only a disk that is online can be put into maintenance: bring %q online first", s.resourceName(id))
 		}
 		if l.Maintenance&MaintenanceOwn != 0 {
 			mode = MaintenanceOwn // it includes the mode of a disk
@@ -41,7 +44,7 @@ func (s *State) setMaintenance(id string, r *Request) answer {
 		s.recordMaintenance(Action{Resource: id, Value: mode}, c.Group, s.resourceName(id)+": ")
 	}
 	s.applyMaintenance(id, mode)
-	return answer{CodeOK, "maintenance mode is set"}
+	return plain(CodeOK, "maintenance mode is set")
 }
 
 func (s *State) setGroupMaintenance(g string, r *Request) answer {
@@ -49,7 +52,7 @@ func (s *State) setGroupMaintenance(g string, r *Request) answer {
 		c.Maintenance = on
 		s.recordMaintenance(Action{Group: g, Value: bit(on) * MaintenanceOwn}, g, "")
 	}
-	return answer{CodeOK, "maintenance mode is set"}
+	return plain(CodeOK, "maintenance mode is set")
 }
 
 func (s *State) setClusterMaintenance(r *Request) answer {
@@ -57,7 +60,7 @@ func (s *State) setClusterMaintenance(r *Request) answer {
 		s.Config.Cluster.Maintenance, s.all = on, true
 		s.recordMaintenance(Action{Value: bit(on) * MaintenanceOwn}, "", "cluster ")
 	}
-	return answer{CodeOK, "maintenance mode is set"}
+	return plain(CodeOK, "maintenance mode is set")
 }
 
 // recordMaintenance stores a changed mode in the registry, and adds it to the history of a group.

@@ -128,8 +128,7 @@ func (s *State) postpone(g string) {
 	switch {
 	case s.stuck(g) == "":
 	case l.Deleting != "" && l.Deleting != deletionHeld:
-		a := s.stuckAnswer(g)
-		s.reply(l.Deleting, a.code, s.reason(a.rule, ""))
+		s.answer(l.Deleting, s.stuckAnswer(g))
 		s.endDeletion(g)
 	case l.Move != nil && s.active(l.Owner) && s.available(l.Owner):
 		switch m := l.Move; {

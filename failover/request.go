@@ -1,5 +1,7 @@
 package failover
 
+import "clusd/internal/api/reason"
+
 // later is the code of a request that is answered by a later step.
 const later uint32 = 0xFFFFFFFE
 
@@ -8,26 +10,32 @@ func (s *State) onRequest(r *Request) {
 	if r == nil {
 		return
 	}
-	code, rule := s.dispatch(r)
-	if code != later {
-		s.reply(r.ID, code, s.reason(rule, ""))
+	if a := s.dispatch(r); a.code != later {
+		s.answer(r.ID, a)
 	}
 }
 
-// answer is the outcome of a request: a Win32 code and the rule behind it.
+// answer replies to a request.
+func (s *State) answer(request string, a answer) {
+	if request != "" {
+		s.out = append(s.out, Action{Kind: ActionReply, Request: request, Code: a.code, Reason: s.reason(a.rule, ""), Next: a.next})
+	}
+}
+
+// answer is the outcome of a request: a Win32 code, the rule behind it and the next step.
 type answer struct {
 	code uint32
 	rule string
+	next reason.Step
 }
 
-func (s *State) dispatch(r *Request) (code uint32, rule string) {
+func (s *State) dispatch(r *Request) answer {
 	for _, row := range s.requests() {
 		if row.kind == r.Kind {
-			a := row.do(r)
-			return a.code, a.rule
+			return row.do(r)
 		}
 	}
-	return CodeInvalidParameter, "unknown request"
+	return plain(CodeInvalidParameter, "unknown request")
 }
 
 // requestRow maps a kind of request to its handler.
@@ -82,7 +90,7 @@ func refusal(checks ...check) (answer, bool) {
 
 func (s *State) shutdown(r *Request) answer {
 	if s.Live.Cluster.Shutdown != nil {
-		return answer{CodeShutdownCluster, "the cluster is already shutting down"}
+		return plain(CodeShutdownCluster, "the cluster is already shutting down")
 	}
 	s.editCluster().Shutdown = &Shutdown{Request: r.ID, Since: s.Now}
 	s.all = true

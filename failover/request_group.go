@@ -1,13 +1,17 @@
 package failover
 
-import "slices"
+import (
+	"slices"
+
+	"clusd/internal/api/reason"
+)
 
 // ofGroup wraps a handler with the checks common to all group requests.
 func (s *State) ofGroup(f func(g string, r *Request) answer) func(*Request) answer {
 	return func(r *Request) answer {
 		if a, refused := refusal(
-			check{s.Config.Groups[r.Object] == nil, answer{CodeGroupNotAvailable, "there is no such group"}},
-			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is shutting down"}},
+			check{s.Config.Groups[r.Object] == nil, plain(CodeGroupNotAvailable, "there is no such group")},
+			check{s.Live.Cluster.Shutdown != nil, shuttingDown},
 		); refused {
 			return a
 		}
@@ -33,11 +37,11 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		at = to
 	}
 	if a, refused := refusal(
-		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "clients cannot bring a group of shared volumes online"}},
-		check{s.pending(g), answer{CodeInvalidState, "the group is pending or being deleted"}},
-		check{s.locked(g) && r.Flags&OnlineGroupIgnoreLock == 0, answer{CodeResourceLocked, "the group is in locked mode"}},
-		check{!ignoreAffinity && s.disturbs(g, at) != "", answer{CodeCantHostResource, "an anti-affine group is online on the node: " + s.disturbs(g, at)}},
+		check{r.Flags&^known != 0, unknownFlags},
+		check{s.Config.Groups[g].Special, plain(CodeSpecialGroup, "group %q holds shared volumes, which clients cannot bring online", s.groupName(g))},
+		check{s.pending(g), s.refusePending(g)},
+		check{s.locked(g) && r.Flags&OnlineGroupIgnoreLock == 0, s.refuseLocked(s.members(g)...)},
+		check{!ignoreAffinity && s.disturbs(g, at) != "", s.refuseBeside(g, at, s.disturbs(g, at))},
 	); refused {
 		return a
 	}
@@ -68,18 +72,18 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	}
 	switch {
 	case !s.up(l.Owner) && to == NodeNone:
-		return answer{CodeHostNotAvailable, "no node can run the group"}
+		return s.refuseNowhere(CodeHostNotAvailable, g)
 	case l.Move == nil && s.up(l.Owner) && s.Config.Nodes[l.Owner].Paused && !s.satisfied(g):
-		return answer{CodeSharingPaused, "the owner is paused"}
+		return s.refusePaused(l.Owner)
 	case misplaced && l.Move == nil && !s.runsAnywhere(g):
-		return answer{CodeNotResourceOwner, "no node that is up is a possible owner of any of its resources"}
+		return s.refuseNowhere(CodeNotResourceOwner, g)
 	case s.satisfied(g) || len(s.members(g)) == 0:
-		return answer{CodeOK, "it is online"}
+		return plain(CodeOK, "it is online")
 	case r.Flags&OnlineGroupSynchronous != 0:
 		l.Waiters = append(l.Waiters, Waiter{Request: r.ID, Online: true})
 		return answer{code: later}
 	}
-	return answer{CodeIOPending, "accepted"}
+	return plain(CodeIOPending, "accepted")
 }
 
 // runsAnywhere reports whether the owner can run a member of a group, or another node can run all
@@ -115,18 +119,18 @@ func (s *State) requestOnline(r string, wish Wish, input []byte) {
 // offlineGroup is ApiOfflineGroup(Ex), [MS-CMRP] 3.1.4.2.51 and 3.1.4.2.130.
 func (s *State) offlineGroup(g string, r *Request) answer {
 	if a, refused := refusal(
-		check{r.Flags&^OfflineGroupIgnoreLock != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "clients cannot take a group of shared volumes offline"}},
-		check{s.pending(g), answer{CodeInvalidState, "the group is pending or being deleted"}},
-		check{s.locked(g) && r.Flags&OfflineGroupIgnoreLock == 0, answer{CodeResourceLocked, "the group is in locked mode"}},
+		check{r.Flags&^OfflineGroupIgnoreLock != 0, unknownFlags},
+		check{s.Config.Groups[g].Special, plain(CodeSpecialGroup, "group %q holds shared volumes, which clients cannot take offline", s.groupName(g))},
+		check{s.pending(g), s.refusePending(g)},
+		check{s.locked(g) && r.Flags&OfflineGroupIgnoreLock == 0, s.refuseLocked(s.members(g)...)},
 	); refused {
 		return a
 	}
 	s.stopGroup(g, r.Input)
 	if s.stopped(g) {
-		return answer{CodeOK, "it is offline"}
+		return plain(CodeOK, "it is offline")
 	}
-	return answer{CodeIOPending, "accepted"}
+	return plain(CodeIOPending, "accepted")
 }
 
 // stopGroup sets the persistent state of a group and its members to Offline.
@@ -155,8 +159,6 @@ func (s *State) giveUp(r string, wish Wish) {
 	}
 }
 
-var notPossibleOwner = answer{CodeNotResourceOwner, "the node is not a possible owner"}
-
 // moveGroup is ApiMoveGroup(ToNode)(Ex), [MS-CMRP] 3.1.4.2.52, 3.1.4.2.53, 3.1.4.2.131 and
 // 3.1.4.2.132.
 func (s *State) moveGroup(g string, r *Request) answer {
@@ -164,11 +166,11 @@ func (s *State) moveGroup(g string, r *Request) answer {
 	l, named := s.Live.Groups[g], r.Kind == RequestMoveGroupTo
 	queue := r.Flags&MoveQueue != 0
 	if a, refused := refusal(
-		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{r.Flags&MoveIgnoreLock != 0 && queue, answer{CodeInvalidParameter, "IGNORE_RESOURCE_STATUS and QUEUE_ENABLED exclude each other"}},
-		check{named && s.Config.Nodes[r.Node] == nil, answer{CodeNodeNotFound, "there is no such node"}},
-		check{named && r.Node == l.Owner && l.Move == nil, answer{CodeOK, "the group is already on that node"}},
-		check{l.Deleting != "", answer{CodeInvalidState, "the group is being deleted"}},
+		check{r.Flags&^known != 0, unknownFlags},
+		check{r.Flags&MoveIgnoreLock != 0 && queue, plain(CodeInvalidParameter, "IGNORE_RESOURCE_STATUS and QUEUE_ENABLED exclude each other")},
+		check{named && s.Config.Nodes[r.Node] == nil, plain(CodeNodeNotFound, "there is no such node")},
+		check{named && r.Node == l.Owner && l.Move == nil, plain(CodeOK, "the group is already on that node")},
+		check{l.Deleting != "", s.refusePending(g)},
 	); refused {
 		if a.code == CodeOK && l.Queued != nil {
 			s.editGroup(g).Queued = nil // the client wants it to stay here
@@ -178,11 +180,13 @@ func (s *State) moveGroup(g string, r *Request) answer {
 	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Reason: s.reason("the group moves as requested", "")}
 	blocked, refused := s.moveBlocked(g, r, m)
 	switch {
-	case refused && queue && (named && !s.hostable(g, r.Node) || s.isBound(g)): // waiting would not help
-		return notPossibleOwner
+	case s.isBound(g):
+		return blocked
+	case refused && queue && named && !s.hostable(g, r.Node): // waiting would not help
+		return s.refuseHost(CodeNotResourceOwner, g, r.Node, s.members(g)...)
 	case refused && queue:
 		s.queue(g, m)
-		return answer{CodeIOPending, "queued: " + blocked.rule}
+		return plain(CodeIOPending, "queued: %s", blocked.rule)
 	case refused:
 		return blocked
 	}
@@ -193,10 +197,10 @@ func (s *State) moveGroup(g string, r *Request) answer {
 	s.startMove(g, m)
 	if s.stopped(g) {
 		if s.finishMove(g); !s.wantsOnline(g) {
-			return answer{CodeOK, "the group has moved and stays offline"}
+			return plain(CodeOK, "the group has moved and stays offline")
 		}
 	}
-	return answer{CodeIOPending, "accepted"}
+	return plain(CodeIOPending, "accepted")
 }
 
 func (s *State) clearReturn(g string) {
@@ -208,23 +212,21 @@ func (s *State) clearReturn(g string) {
 // moveBlocked returns the answer that refuses a move now, if any. A queued move waits until there
 // is none. It also sets m.To.
 func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
-	c := s.Config.Groups[g]
+	c, name := s.Config.Groups[g], s.groupName(g)
 	checks := []check{
-		{s.isBound(g), answer{CodeNotResourceOwner, "the group holds an instance of a clone, so it never moves"}},
-		{s.pending(g), answer{CodeInvalidState, "the group is pending"}},
+		{s.isBound(g), s.refuseBound(g)},
+		{s.pending(g), s.refusePending(g)},
 		{s.stuck(g) != "", s.stuckAnswer(g)},
-		{
-			s.locked(g) && r.Flags&MoveIgnoreLock == 0 || c.LockedFromMoving,
-			answer{CodeResourceLocked, "the group is locked"},
-		},
+		{s.locked(g) && r.Flags&MoveIgnoreLock == 0, s.refuseLocked(s.members(g)...)},
+		{c.LockedFromMoving, advise(reason.Unlock.Group(name), CodeResourceLocked, "group %q is locked: set its LockedFromMoving to 0", name)},
 	}
 	if m.Named {
 		m.To = r.Node
 		node := s.Config.Nodes[r.Node]
 		checks = append(checks,
-			check{s.up(r.Node) && node.Paused, answer{CodeSharingPaused, "the target is paused"}},
-			check{!s.up(r.Node) || !s.available(r.Node), answer{CodeHostNotAvailable, "the target is not Up"}},
-			check{!s.hostable(g, r.Node), notPossibleOwner},
+			check{s.up(r.Node) && node.Paused, s.refusePaused(r.Node)},
+			check{!s.up(r.Node) || !s.available(r.Node), s.refuseAway(CodeHostNotAvailable, r.Node)},
+			check{!s.hostable(g, r.Node), s.refuseHost(CodeNotResourceOwner, g, r.Node, s.members(g)...)},
 		)
 	} else {
 		m.From = s.Live.Groups[g].Owner
@@ -233,30 +235,26 @@ func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 		anyhow.crowded = true
 		m.To, m.Reason.Considered = s.choose(anyhow)
 		checks = append(checks,
-			check{m.To == NodeNone, answer{CodeHostNotAvailable, "no other node can run the group"}},
-			check{s.excluded(c, m.To) != "", answer{CodeCantHostResource, s.excluded(c, m.To)}},
+			check{m.To == NodeNone, advise(reason.Why.Group(name), CodeHostNotAvailable,
+				"no other node can run group %q (%s): make one available first", name, m.Reason.Considered)},
+			check{s.excluded(c, m.To) != "", s.refuseMove(g, m.To, s.excluded(c, m.To))},
 		)
 	}
 	why := s.forbidden(g, m.To, r.Flags)
-	return refusal(append(checks, check{why != "", answer{CodeCantHostResource, why}})...)
-}
-
-// stuckAnswer is the refusal for a request that needs the whole group stopped.
-func (s *State) stuckAnswer(g string) answer {
-	return answer{CodeInvalidState, s.stuck(g) + " cannot be stopped, so the group stays until it stops or its node is down"}
+	return refusal(append(checks, check{why != "", s.refuseMove(g, m.To, why)})...)
 }
 
 // cancelGroup is ApiCancelClusterGroupOperation, [MS-CMRP] 3.1.4.2.133.
 func (s *State) cancelGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	if a, refused := refusal(
-		check{r.Flags != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{l.Queued == nil, answer{CodeInvalidState, "no move is queued"}},
+		check{r.Flags != 0, unknownFlags},
+		check{l.Queued == nil, plain(CodeInvalidState, "group %q has no queued move, so there is nothing to cancel", s.groupName(g))},
 	); refused {
 		return a
 	}
 	s.editGroup(g).Queued = nil
-	return answer{CodeOK, "the queued move is cancelled"}
+	return plain(CodeOK, "the queued move is cancelled")
 }
 
 // holdGroup stops a group for a forced deletion (ApiDeleteGroupEx, [MS-CMRP] 3.1.4.2.44), or
@@ -265,15 +263,15 @@ func (s *State) holdGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	switch {
 	case r.Forget && l.Deleting == "":
-		return answer{CodeOK, "no deletion is in progress"}
+		return plain(CodeOK, "no deletion is in progress")
 	case r.Forget:
 		if l.Deleting != deletionHeld {
 			s.reply(l.Deleting, CodeCancelled, s.reason("the deletion was cancelled", ""))
 		}
 		s.endDeletion(g)
-		return answer{CodeOK, "the deletion was cancelled"}
+		return plain(CodeOK, "the deletion was cancelled")
 	case l.Deleting != "":
-		return answer{CodeInvalidState, "the group is already being deleted"}
+		return s.refusePending(g)
 	case s.stuck(g) != "":
 		return s.stuckAnswer(g)
 	}

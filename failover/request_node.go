@@ -4,7 +4,7 @@ package failover
 func (s *State) ofNode(f func(n uint32, r *Request) answer) func(*Request) answer {
 	return func(r *Request) answer {
 		if s.Config.Nodes[r.Node] == nil {
-			return answer{CodeNodeNotFound, "there is no such node"}
+			return plain(CodeNodeNotFound, "there is no such node")
 		}
 		s.all = true
 		return f(r.Node, r)
@@ -16,17 +16,17 @@ func (s *State) cancelDrain(n uint32, _ *Request) answer {
 	l := s.Live.Nodes[n]
 	switch {
 	case l == nil || l.Vacate == nil || l.Vacate.Kind == MoveLeave:
-		return answer{CodeInvalidState, "no drain is in progress"}
+		return plain(CodeInvalidState, "node %q is not being drained, so there is nothing to cancel", s.nodeName(n))
 	case l.Vacate.Kind == MoveDrain:
 		s.endDrain(n)
-		return answer{CodeOK, "the drain is cancelled"}
+		return plain(CodeOK, "the drain is cancelled")
 	}
 	if waits := l.Vacate.Request; waits != "" {
 		s.reply(waits, CodeInvalidState, s.reason("the eviction was cancelled", ""))
 	}
 	s.editNode(n).Vacate = nil
 	s.endMoves(n, MoveEvict, "the eviction was cancelled")
-	return answer{CodeOK, "the eviction is cancelled"}
+	return plain(CodeOK, "the eviction is cancelled")
 }
 
 func (s *State) evictNode(n uint32, r *Request) answer { return s.leave(n, MoveEvict, r) }
@@ -41,7 +41,7 @@ func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 		l = s.editNode(n)
 		l.Quarantine, l.Losses = 0, nil
 	}
-	return answer{CodeOK, "the quarantine is cleared"}
+	return plain(CodeOK, "the quarantine is cleared")
 }
 
 // pauseNode is ApiPauseNode(Ex) and ApiPauseNodeWithDrainTarget, [MS-CMRP] 3.1.4.2.70, 3.1.4.2.125
@@ -49,23 +49,23 @@ func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 func (s *State) pauseNode(n uint32, r *Request) answer {
 	paused := s.Config.Nodes[n].Paused
 	if a, refused := refusal(
-		check{paused && s.up(n) && !r.Drain, answer{CodeOK, "the node is already paused"}},
-		check{!s.up(n), answer{CodeNodeDown, "the node is down"}},
+		check{paused && s.up(n) && !r.Drain, plain(CodeOK, "the node is already paused")},
+		check{!s.up(n), s.refuseAway(CodeNodeDown, n)},
 	); refused {
 		return a
 	}
 	if !r.Drain {
 		s.setPaused(n, true)
 		s.relocateWaiting(n)
-		return answer{CodeOK, "the node is paused"}
+		return plain(CodeOK, "the node is paused")
 	}
 	l := s.Live.Nodes[n]
 	remain := r.Flags&PauseRemainOnMoveError != 0
 	if a, refused := refusal(
-		check{r.Target == n, answer{CodeInvalidTarget, "the drain target is the node itself"}},
-		check{r.Target != NodeNone && !s.active(r.Target), answer{CodeHostNotAvailable, "the target is not Up"}},
-		check{l.Vacate != nil, answer{CodeEvacuating, "the node is already being drained, evicted or stopped"}},
-		check{!s.otherActive(n), answer{CodeNodeDown, "no other node is Up"}},
+		check{r.Target == n, plain(CodeInvalidTarget, "node %q cannot be the target of its own drain: choose another node", s.nodeName(n))},
+		check{r.Target != NodeNone && !s.active(r.Target), s.refuseAway(CodeHostNotAvailable, r.Target)},
+		check{l.Vacate != nil, s.refuseAway(CodeEvacuating, n)},
+		check{!s.otherActive(n), s.refuseAlone(CodeNodeDown, n)},
 	); refused {
 		return a
 	}
@@ -74,7 +74,7 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 	l = s.editNode(n)
 	l.Drain, l.DrainTarget = DrainInProgress, r.Target
 	l.Vacate = &Vacate{Kind: MoveDrain, Target: r.Target, Remain: remain, Since: s.Now}
-	return answer{CodeIOPending, "the node is paused and being drained"}
+	return plain(CodeIOPending, "the node is paused and being drained")
 }
 
 // relocateWaiting makes groups that were about to start on a newly paused node look for another
@@ -130,9 +130,9 @@ func (s *State) otherActive(n uint32) bool {
 func (s *State) resumeNode(n uint32, r *Request) answer {
 	extended := r.Flags&ResumeEx != 0
 	if a, refused := refusal(
-		check{r.Value > FailbackPolicy, answer{CodeInvalidParameter, "unknown failback type"}},
-		check{extended && !s.up(n), answer{CodeNodeDown, "the node is down"}},
-		check{extended && !s.Config.Nodes[n].Paused, answer{CodeNodeNotPaused, "the node is not paused"}},
+		check{r.Value > FailbackPolicy, plain(CodeInvalidParameter, "unknown failback type")},
+		check{extended && !s.up(n), s.refuseAway(CodeNodeDown, n)},
+		check{extended && !s.Config.Nodes[n].Paused, plain(CodeNodeNotPaused, "node %q is not paused, so there is nothing to resume", s.nodeName(n))},
 	); refused {
 		return a
 	}
@@ -150,7 +150,7 @@ func (s *State) resumeNode(n uint32, r *Request) answer {
 	if s.up(n) {
 		s.resumeFailback(n, r.Value)
 	}
-	return answer{CodeOK, "the node is resumed"}
+	return plain(CodeOK, "the node is resumed")
 }
 
 // leave moves all groups off a node that is evicted or shuts down ([MS-CMRP] 3.1.4.2.72). The
@@ -158,9 +158,9 @@ func (s *State) resumeNode(n uint32, r *Request) answer {
 func (s *State) leave(n uint32, kind MoveKind, r *Request) answer {
 	l := s.Live.Nodes[n]
 	if a, refused := refusal(
-		check{!s.up(n), answer{CodeOK, "the node is down, so nothing runs on it"}},
-		check{l != nil && l.Vacate != nil && l.Vacate.Kind != MoveDrain, answer{CodeInvalidState, "the node is already leaving"}},
-		check{kind == MoveEvict && !s.otherActive(n), answer{CodeCantEvictActive, "no other node is Up"}},
+		check{!s.up(n), plain(CodeOK, "the node is down, so nothing runs on it")},
+		check{l != nil && l.Vacate != nil && l.Vacate.Kind != MoveDrain, s.refuseAway(CodeInvalidState, n)},
+		check{kind == MoveEvict && !s.otherActive(n), s.refuseAlone(CodeCantEvictActive, n)},
 	); refused {
 		return a
 	}

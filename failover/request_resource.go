@@ -10,8 +10,8 @@ func (s *State) ofResource(f func(id string, r *Request) answer) func(*Request) 
 	return func(r *Request) answer {
 		c := s.Config.Resources[r.Object]
 		if a, refused := refusal(
-			check{c == nil || s.Live.Groups[c.Group] == nil, answer{CodeResourceNotAvailable, "there is no such resource"}},
-			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is shutting down"}},
+			check{c == nil || s.Live.Groups[c.Group] == nil, plain(CodeResourceNotAvailable, "there is no such resource")},
+			check{s.Live.Cluster.Shutdown != nil, shuttingDown},
 		); refused {
 			return a
 		}
@@ -22,7 +22,7 @@ func (s *State) ofResource(f func(id string, r *Request) answer) func(*Request) 
 
 func (s *State) setLocked(id string, r *Request) answer {
 	s.editResource(id).Locked = r.Value != 0
-	return answer{CodeOK, "locked mode is set"}
+	return plain(CodeOK, "locked mode is set")
 }
 
 // onlineResource is ApiOnlineResource(Ex), [MS-CMRP] 3.1.4.2.18 and 3.1.4.2.134. It sets the
@@ -43,15 +43,15 @@ func (s *State) onlineResource(id string, r *Request) answer {
 		at = best
 	}
 	if a, refused := refusal(
-		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "the resource or its group is pending"}},
+		check{r.Flags&^known != 0, unknownFlags},
+		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, s.refusePending(c.Group)},
 		check{
 			s.lockedBelow(id) && r.Flags&OnlineResourceIgnoreLock == 0,
-			answer{CodeResourceLocked, "the resource or one of its providers is in locked mode"},
+			s.refuseLocked(append(s.allProviders(id), id)...),
 		},
 		check{
 			!ignoreAffinity && s.disturbs(c.Group, at) != "",
-			answer{CodeCantHostResource, "an anti-affine group is online on the node: " + s.disturbs(c.Group, at)},
+			s.refuseBeside(c.Group, at, s.disturbs(c.Group, at)),
 		},
 	); refused {
 		return a
@@ -92,7 +92,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 			Kind: MoveClient, To: best, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Keep: true,
 			Reason: s.reason("the request asks for the best node", considered),
 		})
-		return answer{CodeIOPending, "accepted"}
+		return plain(CodeIOPending, "accepted")
 	}
 	if wish != WishNone && !accepted {
 		s.editResource(id).Wish = WishNone // the wish applied to this attempt only
@@ -100,21 +100,20 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	return a
 }
 
-var onPaused = answer{CodeSharingPaused, "the owner is paused"}
-
 // onlineHere returns the answer to an Online request for a resource on its group's owner.
 func (s *State) onlineHere(id string, owner uint32) answer {
+	g := s.Config.Resources[id].Group
 	a, refused := refusal(
-		check{s.Live.Resources[id].State == ResourceOnline, answer{CodeOK, "it is online"}},
-		check{!s.up(owner), answer{CodeHostNotAvailable, "no node can run the group"}},
-		check{s.pausedFor(id, owner), onPaused},
-		check{!s.possible(id, owner), answer{CodeCantHostResource, "the node is not a possible owner"}},
-		check{!s.fits(id, owner), answer{CodeProviderFailed, "a provider cannot run on the node"}},
+		check{s.Live.Resources[id].State == ResourceOnline, plain(CodeOK, "it is online")},
+		check{!s.up(owner), s.refuseNowhere(CodeHostNotAvailable, g)},
+		check{s.pausedFor(id, owner), s.refusePaused(owner)},
+		check{!s.possible(id, owner), s.refuseHost(CodeCantHostResource, g, owner, id)},
+		check{!s.fits(id, owner), s.refuseHost(CodeProviderFailed, g, owner, s.allProviders(id)...)},
 	)
 	if refused {
 		return a
 	}
-	return answer{CodeIOPending, "accepted"}
+	return plain(CodeIOPending, "accepted")
 }
 
 // unsettled reports whether a resource is pending or being restarted.
@@ -154,12 +153,12 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	locked := l.Locked || slices.ContainsFunc(above, func(d string) bool { return s.Live.Resources[d].Locked })
 	group := s.Live.Groups[c.Group]
 	if a, refused := refusal(
-		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
+		check{r.Flags&^known != 0, unknownFlags},
 		check{
 			s.unsettled(id) || l.State == ResourceInitializing || group.Deleting != "" || group.Move != nil,
-			answer{CodeInvalidState, "the resource or its group is pending"},
+			s.refusePending(c.Group),
 		},
-		check{locked && r.Flags&OfflineResourceIgnoreLock == 0, answer{CodeResourceLocked, "the resource or a dependent is in locked mode"}},
+		check{locked && r.Flags&OfflineResourceIgnoreLock == 0, s.refuseLocked(append([]string{id}, above...)...)},
 	); refused {
 		return a
 	}
@@ -190,15 +189,15 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	switch l.State {
 	case ResourceFailed:
 		s.offlineWhenStopped(id)
-		return answer{CodeResourceFailed, "the resource has failed, and its recovery is cancelled"}
+		return plain(CodeResourceFailed, "resource %q has failed, and its recovery is cancelled", s.resourceName(id))
 	case ResourceOffline:
-		return answer{CodeOK, "it is offline"}
+		return plain(CodeOK, "it is offline")
 	}
 	s.pass(id, r.Input)
 	if r.Flags&OfflineResourceTerminate != 0 {
 		s.editResource(id).Force = true
 	}
-	return answer{CodeIOPending, "accepted"}
+	return plain(CodeIOPending, "accepted")
 }
 
 // pass attaches the client's buffer to a resource that goes offline.
@@ -239,9 +238,9 @@ func (s *State) failResource(id string, r *Request) answer {
 	switch s.Live.Resources[id].State {
 	case ResourceOnline, ResourceOnlinePending, ResourceOfflinePending:
 		s.fail(id, CodeResourceFailed, cmp.Or(r.Cause, "a client made it fail"))
-		return answer{CodeOK, "the resource is marked as failed"}
+		return plain(CodeOK, "the resource is marked as failed")
 	}
-	return answer{CodeInvalidState, "the resource is neither online nor pending"}
+	return plain(CodeInvalidState, "resource %q does not run, so it cannot fail", s.resourceName(id))
 }
 
 // restartResource is ApiRestartResource, [MS-CMRP] 3.1.4.2.142. It takes the resource offline and
@@ -250,10 +249,10 @@ func (s *State) restartResource(id string, _ *Request) answer {
 	l, c := s.Live.Resources[id], s.Config.Resources[id]
 	group := s.Live.Groups[c.Group]
 	if a, refused := refusal(
-		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "the resource or its group is pending"}},
-		check{s.lockedBelow(id), answer{CodeResourceLocked, "the resource or one of its providers is in locked mode"}},
-		check{s.pausedFor(id, group.Owner) && s.wants(c.Group)[id], onPaused}, // it could not start again
-		check{!s.possible(id, group.Owner) && s.wants(c.Group)[id], answer{CodeCantHostResource, "the node is not a possible owner any more: move the group"}},
+		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, s.refusePending(c.Group)},
+		check{s.lockedBelow(id), s.refuseLocked(append(s.allProviders(id), id)...)},
+		check{s.pausedFor(id, group.Owner) && s.wants(c.Group)[id], s.refusePaused(group.Owner)}, // it could not start again
+		check{!s.possible(id, group.Owner) && s.wants(c.Group)[id], s.refuseHost(CodeCantHostResource, c.Group, group.Owner, id)},
 	); refused {
 		return a
 	}
@@ -268,10 +267,10 @@ func (s *State) restartResource(id string, _ *Request) answer {
 	}
 	if l.At != nil {
 		s.editResource(id).Bounce = true
-		return answer{CodeIOPending, "accepted"}
+		return plain(CodeIOPending, "accepted")
 	}
 	if s.wants(c.Group)[id] {
-		return answer{CodeIOPending, "the resource returns to its persistent state"}
+		return plain(CodeIOPending, "the resource returns to its persistent state")
 	}
-	return answer{CodeOK, "its persistent state is Offline"}
+	return plain(CodeOK, "its persistent state is Offline")
 }

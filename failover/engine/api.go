@@ -19,6 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/reason"
+
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
@@ -155,11 +157,20 @@ func (*Engine) ViewStatus(tx *registry.Tx, id string) (*Status, error) {
 // reads on every node. If ctx ends first, the error is clusdb.ErrOutcomeUnknown, and the request
 // may still take effect.
 func (e *Engine) Do(ctx context.Context, who registry.Who, r failover.Request) (code uint32, err error) {
-	code, err = e.request(ctx, who, r)
+	code, _, _, err = e.DoExplained(ctx, who, r)
+	return code, err
+}
+
+// DoExplained is Do, and also returns the cause of a refusal and the next step. The cause is empty
+// if the leader runs a release that gives none.
+func (e *Engine) DoExplained(
+	ctx context.Context, who registry.Who, r failover.Request,
+) (code uint32, cause string, next reason.Step, err error) {
+	p, err := e.request(ctx, who, r)
 	if err != nil {
-		return 0, fmt.Errorf("request %s: %w", r.Kind, err)
+		return 0, "", next, fmt.Errorf("request %s: %w", r.Kind, err)
 	}
-	return code, nil
+	return p.Code, p.Text, p.Next, nil
 }
 
 // Control sends a control code to a resource on a node, or to a type if resource is "". Node 0

@@ -348,7 +348,7 @@ func (b *batch) action(a failover.Action) error {
 		b.persists = append(b.persists, a)
 	case failover.ActionReply:
 		if b.listens(incarnationOf(a.Request, "")) {
-			return b.json(repliesAt+a.Request, reply{Code: a.Code})
+			return b.json(repliesAt+a.Request, replyOf(&a))
 		}
 	case failover.ActionMoved, failover.ActionNote:
 		return b.history(a)

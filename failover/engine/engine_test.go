@@ -9,11 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"clusd/internal/api/reason"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -38,6 +41,26 @@ func (w *world) story() {
 	}
 	b.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
 	b.until(failover.GroupOffline, 0)
+}
+
+// The planner's reason reaches the node that asked, whether that is the leader or a follower.
+func TestRefusalReachesEachNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.group("g", "r1")
+		w.list[0].do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
+		w.list[0].until(failover.GroupOnline, 0)
+		w.list[0].do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 1})
+		w.list[0].until(failover.GroupOnline, 1)
+		w.list[0].do(failover.Request{Kind: failover.RequestPauseNode, Node: 2})
+		for _, m := range w.list {
+			code, cause, next, err := m.e.DoExplained(t.Context(), w.who, failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
+			if err != nil || code != failover.CodeSharingPaused || next.Action != reason.Resume || !strings.Contains(cause, `"`+next.Name+`" is paused`) {
+				t.Errorf("got %d, %q, %+v, %v", code, cause, next, err)
+			}
+		}
+	})
 }
 
 // A leader change or lost changes at any point of the story neither repeat nor drop an action.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb/registry"
 	"clusd/failover"
 )
@@ -81,6 +83,18 @@ type seen struct {
 // reply is the answer to a request.
 type reply struct {
 	Code uint32 `json:"code"`
+
+	// The reason of a refusal. A leader of an older release sends none.
+	Text string      `json:"text,omitempty"`
+	Next reason.Step `json:"next,omitzero"`
+}
+
+// replyOf returns the record for an ActionReply.
+func replyOf(a *failover.Action) reply {
+	if a.Code == failover.CodeOK || a.Code == failover.CodeIOPending {
+		return reply{Code: a.Code}
+	}
+	return reply{a.Code, a.Reason.Rule, a.Next}
 }
 
 // report is an event of a node: a result or a change of health.

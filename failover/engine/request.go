@@ -16,17 +16,17 @@ import (
 )
 
 // request commits a request and waits for its reply.
-func (e *Engine) request(ctx context.Context, who registry.Who, r failover.Request) (uint32, error) {
+func (e *Engine) request(ctx context.Context, who registry.Who, r failover.Request) (p reply, err error) {
 	r.Who = who.User
 	data, err := e.exchange(ctx, who, repliesAt, 0, func(tx *registry.Tx, id string) error {
 		r.ID = id
 		return errors.Join(asked(tx, &r), put(tx, requestsAt+id, r))
 	})
 	if err != nil {
-		return 0, err
+		return p, err
 	}
-	var p reply
-	return p.Code, decode(repliesAt, data, &p)
+	err = decode(repliesAt, data, &p)
+	return p, err
 }
 
 // asked records the request in the history of the objects that it concerns.

@@ -84,7 +84,7 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 	s.ask("add %s to the possible owners of %s", s.Label(node), s.Label(resource))
 	return s.changeOwners(resource, node, func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error) {
 		if contains(list, NodeNumber(n)) {
-			return nil, win32.ErrObjectAlreadyExists
+			return nil, refusef(win32.ErrObjectAlreadyExists, "node %q is a possible owner of resource %q already", n.Name, r.name)
 		}
 		return append(list, NodeNumber(n)), s.mayAddOwner(tx, r, n)
 	})
@@ -114,7 +114,7 @@ func (s *Session) RemovePossibleOwner(resource, node Object) error {
 			}
 		}
 		if !contains(list, NodeNumber(n)) {
-			return nil, win32.ErrClusterNodeNotFound
+			return nil, reason.Owners.Resource(r.name).Errorf(win32.ErrClusterNodeNotFound, "node %q is not a possible owner of resource %q", n.Name, r.name)
 		}
 		return without(list, NodeNumber(n)), s.mayRemoveOwner(tx, r, n)
 	})
@@ -271,7 +271,7 @@ func (s *Session) SetPreferredOwners(group Object, ids []string) error {
 			case contains(rest, id):
 				rest, list = without(rest, id), append(list, id)
 			case !contains(list, id):
-				return win32.ErrAssertionFailure
+				return refusef(win32.ErrAssertionFailure, "no node has the number %.20q: name only nodes of the cluster", id)
 			}
 		}
 		return tx.SetStrings(g.key, schema.ValPreferredOwners, list)

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"clusd/failover/engine"
+	"clusd/internal/api/reason"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -35,12 +38,27 @@ func (s *Session) request(r failover.Request, objects ...Object) error {
 	return s.do(r)
 }
 
-func (s *Session) do(r failover.Request) error {
-	code, err := s.engine.Do(s.ctx, s.whoRequests(&r), r)
-	if err == nil && code != 0 {
-		err = win32.Status(code)
+// explainer is an Engine that gives the reasons of its refusals.
+type explainer interface {
+	DoExplained(context.Context, registry.Who, failover.Request) (code uint32, cause string, next reason.Step, err error)
+}
+
+var _ explainer = (*engine.Engine)(nil)
+
+func (s *Session) do(r failover.Request) (err error) {
+	code, cause, next := uint32(0), "", reason.Step{}
+	if e, ok := s.engine.(explainer); ok {
+		code, cause, next, err = e.DoExplained(s.ctx, s.whoRequests(&r), r)
+	} else {
+		code, err = s.engine.Do(s.ctx, s.whoRequests(&r), r)
 	}
-	return err
+	switch {
+	case err != nil || code == 0:
+		return err
+	case cause == "":
+		return win32.Status(code)
+	}
+	return next.Errorf(win32.Status(code), "%s", cause)
 }
 
 // fillRequest stores the IDs of the objects in a request. A node in second place is the

@@ -62,7 +62,9 @@ func TestOperations(t *testing.T) {
 		}
 	}
 	history, err := f.db.History(t.Context(), registry.HistoryFilter{Who: "admin"}, 1000)
-	if f.ok(err); !slices.ContainsFunc(history, func(e registry.Event) bool { return e.Who.Call == "createGroup: create group Shop, resource app, resource db" }) {
+	if f.ok(err); !slices.ContainsFunc(history, func(e registry.Event) bool {
+		return e.Who.Call == "createGroup: create group Shop, resource app, resource db"
+	}) {
 		t.Error("the history lacks the caller of createGroup")
 	}
 	for _, line := range []string{`"method":"createGroup","names":["Shop","N1","app","db"]`, `"outcome":"changed"`, `"logged off"`} {
@@ -163,7 +165,7 @@ func nodes(u *user) {
 	u.want(200, "POST /nodes/1/pause", "")
 	u.want(200, "GET /overview", "", `"action":"resume"`)
 	u.want(200, "POST /nodes/N1/resume", `{"failback":"policy"}`)
-	u.want(409, "POST /nodes/N1/resume", "", "the node is not paused")
+	u.want(409, "POST /nodes/N1/resume", "", "is not paused, so there is nothing to resume")
 	u.want(409, "POST /nodes/N1/drain", "")
 	u.served["drainNode"] = true // it needs two nodes; see conformance/management
 }

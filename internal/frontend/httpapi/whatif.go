@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
@@ -105,7 +103,7 @@ func newForecast(now *state.Snapshot, from *failover.Forecast) *forecast {
 	for i := range from.Actions {
 		a := &from.Actions[i]
 		if code := win32.Status(a.Code); a.Request == supposedRequest && code != 0 && code != win32.ErrIOPending {
-			f.Refused = refusal(reason.Errorf(code, "%s", cmp.Or(a.Reason.Rule, code.Error())))
+			f.Refused = refusal(a.Next.Errorf(code, "%s", cmp.Or(a.Reason.Rule, code.Error())))
 		}
 	}
 	for g := range now.Groups.All() {
