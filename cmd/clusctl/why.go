@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/control"
 	"clusd/internal/api/output"
 	"clusd/opnums/client"
 )
@@ -48,7 +49,7 @@ time zone.`,
 		if err != nil {
 			return nil, err
 		}
-		answer, err := c.Ask(&client.Question{Kind: "why", Group: of.groupID})
+		answer, err := c.Ask(&client.Question{Kind: control.AskWhy, Group: of.groupID})
 		if err != nil {
 			return nil, err
 		}

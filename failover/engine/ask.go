@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/query"
+	"clusd/internal/api/control"
 )
 
 // question is a query.Question as the engine decodes it. Event accepts every field of a planner
@@ -72,18 +73,18 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 	err := e.db.View(ctx, func(tx *registry.Tx) (err error) {
 		running = runningResources{}
 		switch q.Kind {
-		case "why":
+		case control.AskWhy:
 			err = e.why(tx, q.Group, &a, running)
-		case "unsuspendable":
+		case control.AskUnsuspendable:
 			err = running.addAll(tx)
-		case "history":
+		case control.AskHistory:
 			a.History, err = history(tx, q.Question)
 			if err == nil && q.Node != failover.NodeNone {
 				a.Down, err = Down(tx, q.Node)
 			}
-		case "whatif":
+		case control.AskWhatIf:
 			supposed, err = e.loadScenario(tx, q)
-		case "trace":
+		case control.AskTrace:
 			a.Trace = e.trace.read()
 		default:
 			return fmt.Errorf("%w: %q", ErrQuestion, q.Kind)
