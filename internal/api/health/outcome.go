@@ -51,6 +51,7 @@ type Progress struct {
 	Lasted  time.Duration // how long the observer has seen State, or Final
 	Busy    bool          // the cluster still works on the object, or will retry it in time
 	Unasked bool          // the observer does not know Busy
+	Confirm time.Duration // how long Online must last, if the observer promises more than ConfirmTime
 }
 
 // Steady reports whether a state can last.
@@ -74,7 +75,7 @@ func Outcome(p Progress) Result {
 	case p.Goal == GoalOffline && p.State != "Failed": // its dependents may have to stop first
 		return Pending
 	case p.State == "Online":
-		return after(ConfirmTime, Reached)
+		return after(max(ConfirmTime, p.Confirm), Reached)
 	case p.Busy: // a group is Failed while it fails over, and Offline while it waits for a provider
 		return Pending
 	case p.Goal != GoalOnline && p.State == "Offline":

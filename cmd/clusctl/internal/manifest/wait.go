@@ -16,6 +16,9 @@ import (
 	"clusd/opnums/client"
 )
 
+// confirmTime is how long `apply --wait` promises to watch a group that is online.
+const confirmTime = 2 * time.Second
+
 // observation is the latest state of a group or clone.
 type observation struct {
 	health.Progress
@@ -27,7 +30,7 @@ type observation struct {
 // newObservation reduces a group or clone to one state. It matches if it has the declared state want
 // in all its parts, and is broken if a part has failed.
 func newObservation(want string, matches, broken bool) observation {
-	o := observation{Progress: health.Progress{Goal: health.GoalOnline, State: "Pending", Unasked: true}}
+	o := observation{Progress: health.Progress{Goal: health.GoalOnline, State: "Pending", Unasked: true, Confirm: confirmTime}}
 	switch {
 	case matches && want == offline:
 		o.Goal, o.State = health.GoalOffline, "Offline"
