@@ -363,6 +363,9 @@ func (w *cloneWorld) settle() {
 	if l := w.s.cloneLive("db"); len(w.primaries()) != w.max || l.Transition != nil {
 		w.fail("in the end, the primaries are %v and the clone is %+v", w.primaries(), l)
 	}
+	if err := checkLosses(w.s); err != nil {
+		w.fail("%v", err)
+	}
 }
 
 func (w *cloneWorld) run() error {

@@ -40,7 +40,7 @@ func (s *State) onGroupsConfig(groups []string, c *Config) {
 	part := c.clone()
 	part.dropInvalidDependencies()
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
-	s.reconfigured = map[string]bool{}
+	s.reconfigured, s.index.classes = map[string]bool{}, nil
 	var former []string // the members so far
 	for _, g := range groups {
 		s.reconfigured[g] = true

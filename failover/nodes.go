@@ -62,20 +62,9 @@ func (s *State) onNodeDown(e Event) {
 	if l == nil || l.Incarnation > incarnation {
 		incarnation = min(incarnation, incarnationOf(l))
 	}
+	e.Incarnation = incarnation
 	for _, r := range slices.Sorted(maps.Keys(s.Live.Resources)) {
-		if at := s.Live.Resources[r].At; at != nil && at.Node == n && at.Incarnation <= incarnation {
-			if slices.Contains(e.Writes, r) {
-				s.blockDisk(n, r)
-			}
-			if e.Expired {
-				s.awaitCleanStop(r)
-			}
-			s.lost(r)
-		}
-		if e.Expired {
-			s.suspectHandStart(r, Place{n, incarnation})
-		}
-		s.dropStrays(r, func(x Stray) bool { return x.Node == n && x.Incarnation <= incarnation && x.Unconfirmed })
+		s.loseResource(r, e)
 	}
 	if l == nil || !l.Up || l.Incarnation != incarnation {
 		return
@@ -95,6 +84,24 @@ func (s *State) onNodeDown(e Event) {
 	if s.Config.Nodes[n] == nil {
 		delete(s.Live.Nodes, n)
 	}
+}
+
+// loseResource applies an EventNodeDown to one resource.
+func (s *State) loseResource(r string, e Event) {
+	n, incarnation := e.Node, e.Incarnation
+	if at := s.Live.Resources[r].At; at != nil && at.Node == n && at.Incarnation <= incarnation {
+		if slices.Contains(e.Writes, r) {
+			s.blockDisk(n, r)
+		}
+		if e.Expired {
+			s.awaitCleanStop(r)
+		}
+		s.lost(r)
+	}
+	if e.Expired {
+		s.suspectHandStart(r, Place{n, incarnation})
+	}
+	s.dropStrays(r, func(x Stray) bool { return x.Node == n && x.Incarnation <= incarnation && x.Unconfirmed })
 }
 
 func incarnationOf(l *NodeLive) uint64 {

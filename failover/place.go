@@ -265,16 +265,31 @@ func (s *State) antiAffine(g string, n uint32, there func(other string, n uint32
 // sharesClass returns the name of a group that shares an AntiAffinityClassNames entry with g and
 // for which there(other, n) is true, or "".
 func (s *State) sharesClass(g string, n uint32, there func(other string, n uint32) bool) string {
-	classes := s.Config.Groups[g].AntiAffinity
-	if len(classes) == 0 {
-		return ""
-	}
-	for _, other := range s.index.groups {
-		if other != g && slices.ContainsFunc(s.Config.Groups[other].AntiAffinity, func(c string) bool { return slices.Contains(classes, c) }) && there(other, n) {
-			return s.groupName(other)
+	first := ""
+	for _, class := range s.Config.Groups[g].AntiAffinity {
+		groups := s.inClass(class)
+		at := slices.IndexFunc(groups, func(other string) bool { return other != g && there(other, n) })
+		if at >= 0 && (first == "" || s.Config.compareGroups(groups[at], first) < 0) {
+			first = groups[at]
 		}
 	}
-	return ""
+	if first == "" {
+		return ""
+	}
+	return s.groupName(first)
+}
+
+// inClass returns the groups that have an AntiAffinityClassNames entry, in order of priority.
+func (s *State) inClass(class string) []string {
+	if s.index.classes == nil {
+		s.index.classes = map[string][]string{}
+		for _, g := range s.index.groups {
+			for _, c := range s.Config.Groups[g].AntiAffinity {
+				s.index.classes[c] = append(s.index.classes[c], g)
+			}
+		}
+	}
+	return s.index.classes[class]
 }
 
 // belongs reports whether a node owns a group, or will after its move.

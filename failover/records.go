@@ -55,6 +55,9 @@ type index struct {
 	nodes      []uint32
 	rules      map[string][]rule   // by group
 	cloned     map[string][]string // by clone: its instances and roles, sorted
+	classes    map[string][]string // use inClass
+	sets       map[string][]string // by group: the sets that list it, sorted
+	globalSets []string            // sorted
 }
 
 func newIndex(c *Config) *index {
@@ -62,6 +65,15 @@ func newIndex(c *Config) *index {
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
 	x.rules, x.cloned = indexRules(c), map[string][]string{}
 	x.addResources(c)
+	x.sets = map[string][]string{}
+	for _, id := range sortedKeys(c.Sets) {
+		for _, g := range c.Sets[id].Groups {
+			x.sets[g] = append(x.sets[g], id)
+		}
+		if c.Sets[id].Global {
+			x.globalSets = append(x.globalSets, id)
+		}
+	}
 	return x
 }
 

@@ -102,7 +102,7 @@ func (w *world) run(hours int) error {
 		restore()
 		until += 4 * time.Hour
 		if w.advance(until); w.err == nil {
-			w.err = cmp.Or(w.check.rested(w.s), w.truthful())
+			w.err = cmp.Or(w.check.rested(w.s), w.truthful(), checkLosses(w.s))
 		}
 	}
 	if w.err == nil {

@@ -168,18 +168,14 @@ func (s *State) providerSets(g string) []string {
 		list = append(list, id)
 	}
 	global := false
-	for _, id := range sortedKeys(s.Config.Sets) {
-		if set := s.Config.Sets[id]; slices.Contains(set.Groups, g) {
-			list = append(list, set.DependsOn...)
-			global = global || set.Global
-		}
+	for _, id := range s.index.sets[g] {
+		list = append(list, s.Config.Sets[id].DependsOn...)
+		global = global || s.Config.Sets[id].Global
 	}
-	for _, id := range sortedKeys(s.Config.Sets) {
-		if s.Config.Sets[id].Global && !global {
-			list = append(list, id)
-		}
+	if global {
+		return list
 	}
-	return list
+	return append(list, s.index.globalSets...)
 }
 
 // counts reports whether a group waits for a provider group. A group that was running before its

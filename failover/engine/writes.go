@@ -63,6 +63,30 @@ func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list [
 // that may be online there without a persistent reservation. It returns none if the node has
 // reported that it is fenced.
 func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
+	return p.writesAmong(tx, at, p.disks())
+}
+
+// disks returns the resources that may be online and are disks.
+func (p *planner) disks() (list []*read) {
+	known := map[string]bool{} // isDiskType, by type
+	for _, o := range p.loader.seen {
+		if o.resource == nil {
+			continue
+		}
+		isDisk, ok := known[o.resource.Type]
+		if !ok {
+			isDisk = isDiskType(o.resource.Type)
+			known[o.resource.Type] = isDisk
+		}
+		if l := p.state.Live.Resources[o.id]; l != nil && l.At != nil && (isDisk || p.promotesDisk(o)) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// writesAmong is like writes, for a part of the result of disks.
+func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*read) ([]string, error) {
 	data, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
@@ -72,11 +96,8 @@ func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 		return nil, nil
 	}
 	var disks []string
-	for _, o := range p.loader.seen {
-		if o.resource == nil || !p.promotesDisk(o) && !isDiskType(o.resource.Type) {
-			continue
-		}
-		if l := p.state.Live.Resources[o.id]; l == nil || l.At == nil || *l.At != at {
+	for _, o := range candidates {
+		if *p.state.Live.Resources[o.id].At != at {
 			continue
 		}
 		unreserved, err := isUnreserved(tx, o.id, o.resource.Type, p.state.Config.Cluster.QuorumResource)

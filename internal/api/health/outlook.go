@@ -3,8 +3,12 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 )
+
+// maxLosses limits the nodes for which the outlook names what would stay down.
+const maxLosses = 3
 
 // outlook says which losses of one node the cluster would survive, and how to improve that.
 func (a *assessment) outlook() (list []Survival, phrase string, survivesAny bool) {
@@ -18,15 +22,15 @@ func (a *assessment) outlook() (list []Survival, phrase string, survivesAny bool
 		if n.State == "" || n.State == "Down" {
 			continue
 		}
-		s := Survival{Node: n.Name, OK: n.KeepsQuorum, Known: n.Loss != nil}
-		if s.Known {
-			s.Groups, s.Primaries = n.Loss.Groups, n.Loss.Primaries
-		}
+		s := a.survival(n)
 		if list = append(list, s); !s.OK {
 			fatal = append(fatal, n.Name)
 		} else if lost := s.lost(); lost != "" {
-			losses = append(losses, "without "+n.Name+", "+lost+" would stay down")
+			losses = append(losses, "without "+n.Name+", "+lost)
 		}
+	}
+	if more := len(losses) - maxLosses; more > 1 {
+		losses = append(losses[:maxLosses], "groups also depend on "+strconv.Itoa(more)+" other nodes")
 	}
 	lost := strings.Join(losses, "; ")
 	switch {
@@ -40,8 +44,33 @@ func (a *assessment) outlook() (list []Survival, phrase string, survivesAny bool
 	return list, "survives the loss of any one node", true
 }
 
-// lost names what would stay down, or returns "".
+// survival returns what would happen without a running node.
+func (a *assessment) survival(n *Node) Survival {
+	s := Survival{Node: n.Name, OK: n.KeepsQuorum}
+	at := slices.IndexFunc(a.Losses, func(l Loss) bool { return l.Node == n.Name })
+	if at < 0 {
+		return s
+	}
+	s.Known, s.Unknown, s.Reasons = a.Losses[at].Unknown == "", a.Losses[at].Unknown, a.Losses[at].Groups
+	for _, c := range s.Reasons {
+		if c.Primary != "" {
+			s.Primaries = append(s.Primaries, c.Primary)
+		} else {
+			s.Groups = append(s.Groups, c.Group)
+		}
+	}
+	return s
+}
+
+// lost says what would stay down, and why if there is only one reason. It returns "" for nothing.
 func (s *Survival) lost() string {
+	if len(s.Reasons) == 0 {
+		return ""
+	}
+	why := ", because " + s.Reasons[0].Why
+	if slices.ContainsFunc(s.Reasons, func(c Casualty) bool { return c.Why != s.Reasons[0].Why }) {
+		why = " (see clusctl whatif down " + ShellQuote(s.Node) + ")"
+	}
 	var groups, primaries string
 	if len(s.Groups) > 0 {
 		groups = quoteSome(s.Groups)
@@ -49,7 +78,7 @@ func (s *Survival) lost() string {
 	if len(s.Primaries) > 0 {
 		primaries = "the primary of " + quoteSome(s.Primaries)
 	}
-	return join(" and ", groups, primaries)
+	return join(" and ", groups, primaries) + " would stay down" + why
 }
 
 // quorumOutlook describes a cluster that needs the fatal ones of its running nodes for quorum.

@@ -30,6 +30,9 @@ type Survival struct {
 	Known     bool     `json:"known"`               // the following are known
 	Groups    []string `json:"groups,omitempty"`    // that would stay down
 	Primaries []string `json:"primaries,omitempty"` // the clones that would stay without one
+
+	Reasons []Casualty `json:"reasons,omitempty"` // for each of Groups and Primaries
+	Unknown string     `json:"unknown,omitempty"` // why they are not known
 }
 
 // Problem is one cause of trouble, with its consequences.

@@ -28,6 +28,7 @@ type Snapshot struct {
 	Interfaces []Interface
 	Groups     []Group
 	Clones     []Clone // the promotable ones
+	Losses     []Loss  // a node that has none is not known to be dispensable
 
 	// Remarks are findings that arrive as text: those on a node's listeners, and those of a server
 	// of an earlier release. Make them with Remark.
@@ -39,8 +40,7 @@ type Node struct {
 	ID, Name string
 	State    string // Up, Paused, Joining or Down; empty for a witness
 
-	KeepsQuorum bool  // a majority remains without it
-	Loss        *Loss // nil if it is not known
+	KeepsQuorum bool // a majority remains without it
 
 	Unreachable  bool   // Snapshot.Node has no contact with it
 	Isolated     bool   // it has no lease, but gossip lists it
@@ -60,13 +60,6 @@ const (
 	DiskFull    = "full"
 	DiskStalled = "stalled"
 )
-
-// Loss names what runs now, and would stay down after the loss of a node. The node's own instances
-// of clones do not count.
-type Loss struct {
-	Groups    []string
-	Primaries []string // names of clones
-}
 
 // Witness describes the witness on storage. It is zero if there is none.
 type Witness struct {
