@@ -113,17 +113,20 @@ func actOnGroup(s *admin.Session, a sequence.Action) error {
 	if err != nil {
 		return err
 	}
-	mode := uint32(0)
 	switch a.Verb { //nolint:exhaustive // the others take no group, or a node too
 	case sequence.Offline:
 		return begun(s.OfflineGroup(group, admin.Action{}))
 	case sequence.Online:
 		return begun(s.OnlineGroup(group, admin.Action{}))
 	case sequence.Maintain:
-		mode = 1
+		return setMaintenance(s, group, 1)
 	}
+	return setMaintenance(s, group, 0)
+}
+
+func setMaintenance(s *admin.Session, group admin.Object, mode uint32) error {
 	code := uint32(admin.ControlObject(schema.ClassGroup))<<24 | admin.ControlSetMaintenance
-	_, err = s.Control(admin.ControlRequest{Target: group, Code: code, Input: binary.LittleEndian.AppendUint32(nil, mode)})
+	_, err := s.Control(admin.ControlRequest{Target: group, Code: code, Input: binary.LittleEndian.AppendUint32(nil, mode)})
 	return err
 }
 

@@ -27,6 +27,11 @@ const (
 	NoCrash       Check = "clusd does not exit by itself"
 	Heals         Check = "the cluster becomes whole by itself"
 	EqualReplicas Check = "all replicas end equal"
+
+	TrulyWell   Check = "everything runs when all is said to be well"
+	Survives    Check = "all groups survive the loss of a node that is said to be dispensable"
+	SoundAdvice Check = "an advised command is accepted"
+	JudgedWell  Check = "a whole cluster is said to be well"
 )
 
 // Violation is a check that has failed.
@@ -52,6 +57,8 @@ type Counts struct {
 	Failovers int // starts of a resource on another node than before
 	Writes    int // acknowledged
 	Reads     int
+	Losses    int // of nodes that a health report called dispensable
+	Commands  int // that a health report advised
 }
 
 // Mutant is a defect that is built into a run, to prove that a check can fail.
@@ -69,6 +76,12 @@ const (
 	SilentFailure Mutant = "the monitor does not report stopped resources"
 	LostKey       Mutant = "a crash loses the key of the database"
 	StuckWitness  Mutant = "the witness machine stops writing"
+
+	AlwaysWell    Mutant = "the judge says that all is well"
+	NeverWell     Mutant = "the judge never says that all is well"
+	BlindToOwners Mutant = "the judge assumes that every group finds a new owner"
+	BlindToVotes  Mutant = "the judge assumes that quorum is kept"
+	HopefulAdvice Mutant = "the judge advises to start every group that is offline"
 )
 
 // Run forms the cluster of a sequence, carries the sequence out, and waits for the cluster to heal.
@@ -108,6 +121,7 @@ func (w *world) play(mutant Mutant) {
 	} else {
 		w.checkWrites()
 		w.checkReplicas()
+		w.checkJudgedWell()
 	}
 	elections := int(w.term() - min(term, w.term()))
 	w.locked(func() {

@@ -87,7 +87,7 @@ func TestSeeds(t *testing.T) {
 			defer mu.Unlock()
 			sum = Counts{
 				sum.Simulated + c.Simulated, max(sum.Healing, c.Healing), sum.Elections + c.Elections, sum.Failovers + c.Failovers,
-				sum.Writes + c.Writes, sum.Reads + c.Reads,
+				sum.Writes + c.Writes, sum.Reads + c.Reads, 0, 0,
 			}
 		})
 	}
@@ -125,6 +125,11 @@ var mutants = []struct {
 	{SilentFailure, Heals, "nodes=2: fail g1"},
 	{LostKey, NoCrash, "nodes=2: kill 2"},
 	{StuckWitness, EqualReplicas, "nodes=2 witness=machine: wait 2s"},
+	{AlwaysWell, TrulyWell, "nodes=2 witness=store: drain all; wait 2s; kill-guardian all; judge"},
+	{NeverWell, JudgedWell, "nodes=2: wait 1s"},
+	{BlindToOwners, Survives, "nodes=2 witness=store: drain 2; judge"},
+	{BlindToVotes, Survives, "nodes=2: judge"},
+	{HopefulAdvice, SoundAdvice, "nodes=3: power-off 3; judge"},
 }
 
 // notices reports whether a check fails when a sequence runs with a mutant.

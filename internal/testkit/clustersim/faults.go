@@ -68,6 +68,9 @@ func (w *world) Do(a sequence.Action) (err error) {
 	if a.Verb.ByAdministrator() {
 		return w.administer(a)
 	}
+	if a.Verb == sequence.Judge {
+		return w.judge()
+	}
 	term := w.term()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -4,5 +4,6 @@ package clustersim
 
 const (
 	defaultSeeds  = ciSeeds
+	judgeSeeds    = 6
 	voteFaultRuns = 8
 )

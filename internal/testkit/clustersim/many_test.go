@@ -4,5 +4,6 @@ package clustersim
 
 const (
 	defaultSeeds  = 500
+	judgeSeeds    = 200
 	voteFaultRuns = 160
 )

@@ -6,6 +6,9 @@ type Verb string
 // Wait lets time pass. It is the only verb that a Cluster never sees.
 const Wait Verb = "wait"
 
+// Judge tries what the health reports claim: it takes nodes away for a while, and follows the advice.
+const Judge Verb = "judge"
+
 // Faults of the network. They add up until Heal.
 const (
 	Cut         Verb = "cut"          // the nodes reach only each other, and no witness
@@ -117,6 +120,7 @@ func (d definition) has(t trait) bool { return d.traits&t != 0 }
 // work before a process can start, and the nodes must run before an administrator can act.
 var vocabulary = []definition{
 	{verb: Wait, traits: harmless},
+	{verb: Judge, traits: neverDrawn | simulatedOnly},
 
 	{StallDisk, someNodes, harmless, RepairDisk, 6},
 	{SlowDisk, someNodes, harmless, RepairDisk, 3},
