@@ -33,8 +33,11 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		if failed = m.addUnchecked(tx, running); failed != nil {
 			return failed
 		}
-		return e.addGroups(tx, m, &s)
+		return errors.Join(e.addGroups(tx, m, &s), e.preparePrediction(tx, m))
 	})
+	if err == nil {
+		s.Losses, err = m.predictLosses(ctx)
+	}
 	if err != nil {
 		m = nil // it may be half updated
 		return health.Snapshot{}, err
@@ -44,7 +47,7 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		s.Groups[i].Unsuspendable = m.unsuspendable[s.Groups[i].ID]
 	}
 	whole, err := nodeHealth(e.db, e)
-	whole.Maintenance, whole.Groups, whole.Clones = s.Maintenance, s.Groups, s.Clones
+	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
 	return whole, err
 }
 

@@ -28,6 +28,8 @@ func (e *Engine) preparePrediction(tx *registry.Tx, m *mirror) error {
 	if m.prediction.losses != nil && m.prediction.index == tx.Index() {
 		return nil
 	}
+	c := &m.inspector.Config().Cluster
+	c.Strays, c.RuleMoves = e.db.AllKnow(registry.RideThroughVersion), e.db.AllKnow(registry.AffinityVersion)
 	p := &planner{e: e, loader: m.loader, state: &failover.State{Config: *m.inspector.Config(), Live: m.live}}
 	writes, err := p.unfencedWrites(tx)
 	m.prediction = prediction{index: tx.Index(), around: failover.Surroundings{Writes: writes, LacksType: p.lacksType}}

@@ -23,6 +23,8 @@ type mirror struct {
 
 	// unsuspendable has an entry for each group that was checked since it last changed.
 	unsuspendable map[string]string
+
+	prediction prediction
 }
 
 // mirrorPool lends one mirror to one caller at a time.
