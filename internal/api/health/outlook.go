@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusd/internal/api/reason"
 )
 
 // maxLosses limits the nodes for which the outlook names what would stay down.
@@ -69,7 +71,7 @@ func (s *Survival) lost() string {
 	}
 	why := ", because " + s.Reasons[0].Why
 	if slices.ContainsFunc(s.Reasons, func(c Casualty) bool { return c.Why != s.Reasons[0].Why }) {
-		why = " (see clusctl whatif down " + ShellQuote(s.Node) + ")"
+		why = " (see clusctl whatif down " + reason.ShellQuote(s.Node) + ")"
 	}
 	var groups, primaries string
 	if len(s.Groups) > 0 {
