@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -76,6 +77,7 @@ func (e *Engine) addNodes(tx *registry.Tx, s *health.Snapshot, status *clusdb.St
 		recipients, keyErr := clusdb.BackupRecipients(tx) // health does not depend on the key file
 		s.Suspended, s.NoRecipient = e.Suspended(tx), keyErr == nil && len(recipients) == 0
 	}
+	votes := usableVotes(status)
 	for _, n := range u.Nodes {
 		live, err := peek[failover.NodeLive](tx, nodeRecord(n.ID))
 		if err != nil {
@@ -84,7 +86,7 @@ func (e *Engine) addNodes(tx *registry.Tx, s *health.Snapshot, status *clusdb.St
 		live = cmp.Or(live, &failover.NodeLive{})
 		id, gossip := strconv.FormatUint(uint64(n.ID), 10), detect.NodeStatus(n.ID, u.Active[n.ID], u.Reports)
 		node := health.Node{
-			ID: id, Name: n.Name, State: "Up", KeepsQuorum: status.Quorum.SurvivesDown(n.ID),
+			ID: id, Name: n.Name, State: "Up", KeepsQuorum: votes.SurvivesDown(n.ID),
 			Isolated: gossip&detect.NodeIsolated != 0, Incompatible: gossip&detect.NodeIncompatible != 0, Quarantined: live.Quarantine > now,
 			Unfenced: u.Reports[n.ID].Unfenced, NoCgroups: u.Reports[n.ID].NoCgroups, Refused: refused[id],
 		}
@@ -99,6 +101,20 @@ func (e *Engine) addNodes(tx *registry.Tx, s *health.Snapshot, status *clusdb.St
 		s.Nodes = append(s.Nodes, node)
 	}
 	return nil
+}
+
+// usableVotes returns the quorum without the replicas that could not help to elect a new leader. A
+// vote must be written to disk, although a lease is renewed without that.
+func usableVotes(status *clusdb.Status) quorum.Quorum {
+	q := status.Quorum
+	q.Votes = slices.Clone(q.Votes)
+	for i := range q.Votes {
+		v := &q.Votes[i]
+		v.Live = v.Live && (v.Store || !slices.ContainsFunc(status.Copies, func(c clusdb.CopyStatus) bool {
+			return c.Copy == v.Copy && (c.Disk == clusdb.DiskStalled || c.Unreachable)
+		}))
+	}
+	return q
 }
 
 var storeKinds = map[clusdb.StoreCondition]health.Kind{

@@ -35,9 +35,12 @@ func (a *assessment) outlook() (list []Survival, phrase string, survivesAny bool
 		losses = append(losses[:maxLosses], "groups also depend on "+strconv.Itoa(more)+" other nodes")
 	}
 	lost := strings.Join(losses, "; ")
+	doubted := slices.IndexFunc(list, func(s Survival) bool { return s.Unknown != "" })
 	switch {
 	case len(list) <= 1 || fatal != nil:
 		return list, join("; ", a.quorumOutlook(len(list), fatal), lost), false
+	case doubted >= 0:
+		return list, join("; ", "may not survive the loss of "+list[doubted].Node+", because "+list[doubted].Unknown, lost), false
 	case lost != "":
 		return list, "keeps quorum if any one node is lost, but " + lost, false
 	case slices.ContainsFunc(list, func(s Survival) bool { return !s.Known }):
@@ -53,7 +56,8 @@ func (a *assessment) survival(n *Node) Survival {
 	if at < 0 {
 		return s
 	}
-	s.Known, s.Unknown, s.Reasons = a.Losses[at].Unknown == "", a.Losses[at].Unknown, a.Losses[at].Groups
+	s.Unknown, s.Reasons = cmp.Or(a.doubt(n), a.Losses[at].Unknown), a.Losses[at].Groups
+	s.Known = s.Unknown == ""
 	for _, c := range s.Reasons {
 		if c.Primary != "" {
 			s.Primaries = append(s.Primaries, c.Primary)
@@ -62,6 +66,25 @@ func (a *assessment) survival(n *Node) Survival {
 		}
 	}
 	return s
+}
+
+// doubt names a fault that the planner does not consider when it replaces a node, or returns "".
+func (a *assessment) doubt(lost *Node) string {
+	for i := range a.Nodes {
+		switch n := &a.Nodes[i]; {
+		case n == lost || n.State == "" || n.State == "Down":
+		case n.Disk == DiskStalled || n.Disk == DiskFull:
+			return "the disk of " + n.Name + " is " + n.Disk
+		case n.Store == StoreDamaged:
+			return "the store of " + n.Name + " is damaged"
+		case n.Unreachable:
+			return a.Node + " cannot reach " + n.Name
+		}
+	}
+	if at := slices.IndexFunc(a.Networks, func(n Network) bool { return n.State == "Partitioned" }); at >= 0 {
+		return "network " + strconv.Quote(a.Networks[at].Name) + " is partitioned"
+	}
+	return ""
 }
 
 // lost says what would stay down, and why if there is only one reason. It returns "" for nothing.

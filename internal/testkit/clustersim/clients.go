@@ -41,7 +41,9 @@ func (w *world) startClients() (stop func()) {
 		clients.Go(func() {
 			w.locked(func() {
 				for ; !stopped; w.sleep(w.upTo(clientPause)) {
-					w.call()
+					if !w.judging {
+						w.call()
+					}
 				}
 			})
 		})

@@ -60,19 +60,20 @@ func misjudge(s health.Snapshot, mutant Mutant) health.Report {
 // then follows the advice. A node that gives no report claims nothing.
 func (w *world) judge() error {
 	lossy := false
-	w.locked(func() { lossy = w.network.lossy })
+	w.locked(func() { lossy, w.judging = w.network.lossy, true })
+	defer w.locked(func() { w.judging = false })
 	if lossy { // a report holds only until the next packet is lost
 		return nil
 	}
+	time.Sleep(w.noticeTime())
 	for _, m := range w.nodes() {
-		time.Sleep(w.noticeTime())
 		if claim := w.dispensable(m); claim != "" {
 			if err := w.tryLoss(m, claim); err != nil {
 				return err
 			}
+			time.Sleep(w.noticeTime())
 		}
 	}
-	time.Sleep(w.noticeTime())
 	w.followAdvice()
 	return nil
 }
@@ -80,7 +81,7 @@ func (w *world) judge() error {
 // dispensable returns the words of a node which says that all groups survive the loss of m, or "".
 // It also checks each node which says that all is well.
 func (w *world) dispensable(m *machine) (claim string) {
-	for _, p := range w.serving() {
+	for _, p := range w.informed() {
 		r, err := w.report(p)
 		if err != nil {
 			continue
@@ -95,6 +96,22 @@ func (w *world) dispensable(m *machine) (claim string) {
 		}
 	}
 	return claim
+}
+
+// informed returns the nodes that serve. If some of them cannot reach each other, it returns only
+// those. The others would learn of that from heartbeats, which the simulation lacks.
+func (w *world) informed() []*process {
+	serving := w.serving()
+	var ends []*process
+	w.locked(func() {
+		ends = slices.DeleteFunc(slices.Clone(serving), func(p *process) bool {
+			return !slices.ContainsFunc(serving, func(q *process) bool { return q != p && w.network.cut[link{p.m.number, q.m.number}] })
+		})
+	})
+	if len(ends) > 0 {
+		return ends
+	}
+	return serving
 }
 
 // services returns the names of the resources that serve clients now, and of those that do not

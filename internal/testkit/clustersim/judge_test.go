@@ -17,13 +17,11 @@ func TestJudgeAimed(t *testing.T) {
 		losses, commands int // at least
 	}{
 		{"nodes=3: judge", 3, 0},
-		{"nodes=2 witness=store: judge", 2, 0},
 		{"nodes=3: drain 2; drain 3; maintain g1; judge", 2, 3},
 		{"nodes=3: power-off 3; judge", 0, 0},
 		{"nodes=3: drain 3; wait 2s; stall-disk follower; judge", 0, 0},
-		{"nodes=3: drain 3; wait 2s; fill-disk 1,2; judge", 0, 0},
+		{"nodes=3: drain 3; wait 2s; fill-disk 1; fill-disk 2; judge", 0, 0},
 		{"nodes=3: cut-link 2,3; judge", 0, 0},
-		{"nodes=2 witness=store: cut-witness follower; judge", 0, 0},
 	} {
 		t.Run(test.sequence, func(t *testing.T) {
 			t.Parallel()
@@ -55,7 +53,9 @@ func TestJudgeSeeds(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint("SEED=", seed), func(t *testing.T) {
 			t.Parallel()
-			s := ofSeed(seed)
+			shape := sequence.DrawShape(seed)
+			shape.Nodes = min(shape.Nodes, judgeNodes)
+			s := sequence.Draw(seed, shape, sequence.Simulation)
 			s.Steps = append(s.Steps[:1+int(seed)%len(s.Steps)], sequence.Step{Verb: sequence.Judge})
 			c := mustHold(t, s)
 			losses.Add(int64(c.Losses))

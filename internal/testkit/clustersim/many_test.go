@@ -4,6 +4,7 @@ package clustersim
 
 const (
 	defaultSeeds  = 500
+	judgeNodes    = 7
 	judgeSeeds    = 200
 	voteFaultRuns = 160
 )

@@ -34,6 +34,7 @@ type world struct {
 	mutant    Mutant
 	begun     time.Time // of the first step
 	playing   bool      // between the first step and the last check
+	judging   bool      // the clients pause, which makes the long waits cheap
 	excused   bool      // a harmless fault has hit an election
 	network   network
 	counter   counter
