@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
@@ -18,8 +19,17 @@ import (
 
 // This file holds the health report to its word. All functions take the lock when they need it.
 
-// noticeTime is how long the nodes may need to notice a fault and to finish their reaction.
-func (w *world) noticeTime() time.Duration { return 8*time.Second + 4*w.Lease() }
+// awaitNotice gives the nodes time to notice a fault and to react. It begins with a write on the
+// leader, because a disk that is not written to shows no stall.
+func (w *world) awaitNotice() {
+	time.Sleep(2 * w.Lease())
+	if p := w.leader(); p != nil {
+		ctx, cancel := context.WithTimeout(p.life, w.Lease())
+		_ = p.db.Commit(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetString(registry.Root, "Judged", time.Now().String()) }) // it may stall
+		cancel()
+	}
+	time.Sleep(8*time.Second + 2*w.Lease())
+}
 
 // report returns the health report of a node.
 func (w *world) report(p *process) (health.Report, error) {
@@ -65,13 +75,13 @@ func (w *world) judge() error {
 	if lossy { // a report holds only until the next packet is lost
 		return nil
 	}
-	time.Sleep(w.noticeTime())
+	w.awaitNotice()
 	for _, m := range w.nodes() {
 		if claim := w.dispensable(m); claim != "" {
 			if err := w.tryLoss(m, claim); err != nil {
 				return err
 			}
-			time.Sleep(w.noticeTime())
+			w.awaitNotice()
 		}
 	}
 	w.followAdvice()
