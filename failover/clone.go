@@ -15,6 +15,8 @@ type CloneConfig struct {
 	PromotedMax int               `json:"promotedMax"` // 0: not promotable
 	Notify      bool              `json:"notify"`
 	Instances   map[uint32]string `json:"instances"` // resource ids by node
+
+	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
 }
 
 // CloneLive is the volatile state of a clone. It outlasts the clone's configuration while a role may

@@ -56,6 +56,14 @@ type GroupConfig struct {
 	StopTime            uint32   `json:"stopTime"` // CleanStopTime, milliseconds
 
 	Maintenance bool `json:"maintenance"` // the group is in maintenance mode
+
+	NeedsClones []string `json:"needsClones,omitempty"` // names in lower case: their instances must be online on its node
+	Follows     []string `json:"follows,omitempty"`     // ids of groups or roles that must be online on its node
+
+	NeedsAttributes   []string `json:"needsAttributes,omitempty"`   // conditions that its node must meet
+	PrefersAttributes []string `json:"prefersAttributes,omitempty"` // conditions that its node should meet, most important first
+
+	WaitForPowerOff bool `json:"waitForPowerOff,omitempty"` // after a node loss it waits until that node is off or back
 }
 
 // DefaultGroup returns a group configuration with every property at its default.

@@ -11,13 +11,20 @@ const cloneNoun = "clone"
 
 type cloneSpec struct {
 	object
-	Type        string           `json:"type"`
-	Promotable  bool             `json:"promotable,omitempty"`
-	PromotedMax uint32           `json:"promotedMax,omitempty,string"` // 0 is the default of 1
-	Notify      *bool            `json:"notify,omitempty"`
-	Nodes       []string         `json:"nodes,omitempty"`
-	Properties  map[string]value `json:"properties,omitempty"`
-	State       string           `json:"state,omitempty"`
+	Type        string   `json:"type"`
+	Promotable  bool     `json:"promotable,omitempty"`
+	PromotedMax uint32   `json:"promotedMax,omitempty,string"` // 0 is the default of 1
+	Notify      *bool    `json:"notify,omitempty"`
+	Nodes       []string `json:"nodes,omitempty"`
+
+	NeedsClones []string `json:"needsClones,omitempty"`
+
+	NeedsAttributes []string `json:"needsAttributes,omitempty"`
+
+	PromoteByScore *bool `json:"promoteByScore,omitempty"`
+
+	Properties map[string]value `json:"properties,omitempty"`
+	State      string           `json:"state,omitempty"`
 }
 
 func cloneFields() []field[cloneSpec] {
@@ -37,6 +44,11 @@ func cloneFields() []field[cloneSpec] {
 			c.Notify = new(d.choice(f, "true", "false") == "true")
 		}},
 		{"nodes", "list of the nodes that run an instance; [] is all", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Nodes = d.texts(f) }},
+		{"needsClones", "list of clones whose instance must be online on the same node", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.NeedsClones = d.texts(f) }},
+		{"needsAttributes", "list of conditions that the node of an instance must meet", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.NeedsAttributes = d.texts(f) }},
+		{"promoteByScore", "true also promotes an instance that was away, on its score alone", func(d *decoder, f yamltext.Field, c *cloneSpec) {
+			c.PromoteByScore = new(d.choice(f, "true", "false") == "true")
+		}},
 		{"properties", propertiesSummary, func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Properties = d.properties(f) }},
 		{"state", "online or offline", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.State = d.state(f) }},
 	}

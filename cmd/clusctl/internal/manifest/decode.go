@@ -32,6 +32,7 @@ func manifestFields() []field[Manifest] {
 			}
 		}},
 		{"clones", "list of clones", decodeClones},
+		{"nodes", "list of nodes with their attributes", decodeNodes},
 		{"affinityRules", "list of affinity rules", decodeRules},
 		{"faultDomains", "list of fault domains", decodeDomains},
 	}
@@ -53,6 +54,15 @@ func groupFields() []field[groupSpec] {
 		{"preferredOwners", "list of nodes, best first", func(d *decoder, f yamltext.Field, g *groupSpec) { g.PreferredOwners = d.texts(f) }},
 		{"dependsOn", "list of groups that start first", func(d *decoder, f yamltext.Field, g *groupSpec) { g.DependsOn = d.texts(f) }},
 		{"dependsOnSet", "group set that starts first", func(d *decoder, f yamltext.Field, g *groupSpec) { g.DependsOnSet = new(d.text(f)) }},
+		{"needsClones", "list of clones whose instance must be online on its node", func(d *decoder, f yamltext.Field, g *groupSpec) { g.NeedsClones = d.texts(f) }},
+		{"follows", "list of groups or roles that must be online on its node", func(d *decoder, f yamltext.Field, g *groupSpec) { g.Follows = d.texts(f) }},
+		{"needsAttributes", "list of conditions that its node must meet", func(d *decoder, f yamltext.Field, g *groupSpec) { g.NeedsAttributes = d.texts(f) }},
+		{"prefersAttributes", "list of conditions that its node should meet, most important first", func(d *decoder, f yamltext.Field, g *groupSpec) {
+			g.PrefersAttributes = d.texts(f)
+		}},
+		{"waitForPowerOff", "true: after the loss of its node, it waits until that node is off or back", func(d *decoder, f yamltext.Field, g *groupSpec) {
+			g.WaitForPowerOff = new(d.choice(f, "true", "false") == "true")
+		}},
 		{"resources", "list of resources", func(d *decoder, f yamltext.Field, g *groupSpec) {
 			for _, n := range d.list(f) {
 				r := &resourceSpec{object: object{noun: "resource", file: d.file, line: n.Line}}
@@ -90,14 +100,14 @@ func setFields() []field[setSpec] {
 func Reference() string {
 	return reference("the file", manifestFields()) + reference("a group", groupFields()) +
 		reference("a resource", resourceFields()) + reference("a group set", setFields()) + reference("a clone", cloneFields()) +
-		reference("an affinity rule", ruleFields()) + reference("a fault domain", domainFields())
+		reference("a node", nodeFields()) + reference("an affinity rule", ruleFields()) + reference("a fault domain", domainFields())
 }
 
 func reference[T any](what string, fields []field[T]) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nKeys of %s:\n\n", what)
 	for _, f := range fields {
-		fmt.Fprintf(&b, "    %-16s %s\n", f.key, f.summary)
+		fmt.Fprintf(&b, "    %-17s %s\n", f.key, f.summary)
 	}
 	return b.String()
 }

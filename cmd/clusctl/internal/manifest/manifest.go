@@ -37,6 +37,7 @@ type Manifest struct {
 	Groups []*groupSpec `json:"groups"`
 	Sets   []*setSpec   `json:"groupSets,omitempty"`
 	Clones []*cloneSpec `json:"clones,omitempty"`
+	Nodes  []*nodeSpec  `json:"nodes,omitempty"`
 
 	Rules   []*ruleSpec   `json:"affinityRules,omitempty"`
 	Domains []*domainSpec `json:"faultDomains,omitempty"`
@@ -60,8 +61,17 @@ type groupSpec struct {
 	PreferredOwners []string         `json:"preferredOwners,omitempty"`
 	DependsOn       []string         `json:"dependsOn,omitempty"`
 	DependsOnSet    *string          `json:"dependsOnSet,omitempty"`
-	Resources       []*resourceSpec  `json:"resources,omitempty"`
-	State           string           `json:"state,omitempty"`
+
+	NeedsClones []string `json:"needsClones,omitempty"`
+	Follows     []string `json:"follows,omitempty"`
+
+	NeedsAttributes   []string `json:"needsAttributes,omitempty"`
+	PrefersAttributes []string `json:"prefersAttributes,omitempty"`
+
+	WaitForPowerOff *bool `json:"waitForPowerOff,omitempty"`
+
+	Resources []*resourceSpec `json:"resources,omitempty"`
+	State     string          `json:"state,omitempty"`
 }
 
 type resourceSpec struct {
@@ -195,6 +205,9 @@ func (m *Manifest) check(p *problems) {
 	}
 	for _, d := range m.Domains {
 		declare(&d.object)
+	}
+	for _, n := range m.Nodes {
+		declare(&n.object)
 	}
 	for _, c := range m.Clones {
 		declare(&c.object)

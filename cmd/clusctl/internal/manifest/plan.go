@@ -41,6 +41,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	for _, s := range m.Sets {
 		p.objects[s.ref()] = &s.object
 	}
+	p.refuseUnsupported(m)
 	p.clones(m, existing)
 	p.parseDependencies(m)
 	p.planMoves(m)

@@ -41,6 +41,7 @@ func TestKeysAgree(t *testing.T) {
 	checkKeys(t, "a resource", resourceFields(), schema.Definitions["resource"])
 	checkKeys(t, "a group set", setFields(), schema.Definitions["groupSet"])
 	checkKeys(t, "a clone", cloneFields(), schema.Definitions["clone"])
+	checkKeys(t, "a node", nodeFields(), schema.Definitions["node"])
 	checkKeys(t, "an affinity rule", ruleFields(), schema.Definitions["affinityRule"])
 	checkKeys(t, "a fault domain", domainFields(), schema.Definitions["faultDomain"])
 }
