@@ -30,7 +30,9 @@ func TestIsolated(t *testing.T) {
 	state := regexp.MustCompile(`(?m)^\d+ +` + victim.Name + ` +\d+ +isolated `)
 	expectNote := func(word string, want bool) {
 		t.Helper()
-		list := regexp.MustCompile(`(?m)^` + word + `: (NODE\d )*` + victim.Name + ` (NODE\d )*\(`) // a stall may add other nodes
+		list := regexp.MustCompile(map[string]string{
+			"isolated": `(?m)^node "` + victim.Name + `" is Down: .* port 3344`, "quarantined": `(?m)^quarantined: ` + victim.Name + ` \(`,
+		}[word])
 		err := nodes.Poll(t.Context(), nodes.Patience, func() error {
 			out, err := ask.Clusd("", "status")
 			if err == nil && (list.MatchString(out) != want || state.MatchString(out) != (want && word == "isolated")) {

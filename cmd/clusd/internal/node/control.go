@@ -19,6 +19,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
+	"clusd/internal/api/health"
 	"clusd/internal/cluster/netmon"
 )
 
@@ -51,7 +52,7 @@ func shortPath(path string) (dir *os.File, short string, err error) {
 }
 
 // startControl opens the control socket. The status includes the remarks of the node's listeners.
-func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers, listeners ...func() status.Remarks) (*controlServer, error) {
+func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers, listeners ...func() []health.Problem) (*controlServer, error) {
 	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
 	}
@@ -80,7 +81,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		s, err := status.Collect(db, eng)
 		s.Sockets = ownSockets()
 		for _, remarks := range listeners {
-			s.Listeners.Add(remarks())
+			s.Health.Remarks = append(s.Health.Remarks, remarks()...)
 		}
 		reply(w, s, err)
 	})

@@ -11,7 +11,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/smb"
-	"clusd/cmd/clusd/internal/status"
+	"clusd/internal/api/health"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/winreg"
@@ -100,7 +100,7 @@ func (m *smbService) listen(ctx context.Context, addr netip.Addr) {
 
 // remarks returns the reasons why SMB is not served. They are problems only if the administrator has
 // asked for SMB explicitly.
-func (m *smbService) remarks() (r status.Remarks) {
+func (m *smbService) remarks() (list []health.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var reasons []string
@@ -110,14 +110,14 @@ func (m *smbService) remarks() (r status.Remarks) {
 	case m.server != nil:
 		reasons = m.server.Problems()
 	}
-	list := &r.Notes
+	severity := health.Note
 	if m.explicit {
-		list = &r.Problems
+		severity = health.Warning
 	}
 	for _, why := range reasons {
-		*list = append(*list, "no SMB: "+m.node.Name+" ("+why+")")
+		list = append(list, health.Remark(severity, "no SMB: "+m.node.Name+" ("+why+")"))
 	}
-	return r
+	return list
 }
 
 func (m *smbService) close() {

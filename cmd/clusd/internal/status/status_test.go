@@ -5,59 +5,38 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/detect"
+	"clusd/internal/api/health"
 	"clusd/internal/testkit/testnode"
 )
 
-// Remarks report conditions that the state does not show, with advice.
-func TestRemarks(t *testing.T) {
-	r := nodeRemarks([]nodeNote{
-		{Name: "NODE1", Unfenced: true},
-		{Name: "NODE2", Isolated: true, Quarantined: true},
-		{Name: "NODE3", Incompatible: true, Unfenced: true},
-		{Name: "NODE4", Refused: []string{`resource "Shop": too large`}, NoCgroups: true},
-	})
-	lines := slices.Concat(r.Problems, r.Notes)
-	want := []string{"isolated: NODE2 (", "incompatible: NODE3 (", "quarantined: NODE2 (", `files only on NODE4: resource "Shop": too large (`, "unfenced: NODE1 NODE3 (", "without cgroups: NODE4 ("}
-	if len(lines) != len(want) || len(r.Notes) != 2 {
-		t.Fatalf("remarks are %q", r)
-	}
-	for i := range want {
-		if !strings.HasPrefix(lines[i], want[i]) {
-			t.Errorf("%q does not begin with %q", lines[i], want[i])
-		}
-	}
-	if r = nodeRemarks([]nodeNote{{Name: "NODE1", Unfenced: true}}); r.Problems != nil || r.Notes != nil {
-		t.Errorf("something is said of a node that has no other: %q", r)
-	}
-}
-
 // A node that is up or still sends gossip is not shown as down.
 func TestStates(t *testing.T) {
-	s := Node{Status: clusdb.Status{Cluster: "C1"}}
+	s := Node{Status: clusdb.Status{Cluster: "C1", Leader: 1}, Health: &health.Snapshot{}}
 	tests := []struct {
-		note nodeNote
+		note health.Node
 		up   bool
 		want string
 	}{
-		{nodeNote{}, true, "up"},
-		{nodeNote{Quarantined: true}, true, "quarantined"},
-		{nodeNote{Isolated: true}, false, "isolated"},
-		{nodeNote{Incompatible: true}, false, "incompatible"},
-		{nodeNote{Quarantined: true}, false, "down (lease over)"},
+		{health.Node{}, true, "up"},
+		{health.Node{Quarantined: true}, true, "quarantined"},
+		{health.Node{Isolated: true}, false, "isolated"},
+		{health.Node{Incompatible: true}, false, "incompatible"},
+		{health.Node{Quarantined: true}, false, "down (lease over)"},
 	}
 	for i, tt := range tests {
 		tt.note.Name = fmt.Sprint("NODE", i)
-		s.Nodes = append(s.Nodes, tt.note)
+		if tt.note.State = "Down"; tt.up {
+			tt.note.State = "Up"
+		}
+		s.Health.Nodes = append(s.Health.Nodes, tt.note)
 		s.Copies = append(s.Copies, clusdb.CopyStatus{Copy: 9, Name: tt.note.Name, Lease: lease.Node{Role: lease.Member, Up: tt.up, Reason: lease.LeaseOver}})
 	}
 	var out strings.Builder
@@ -69,7 +48,7 @@ func TestStates(t *testing.T) {
 			t.Errorf("NODE%d is not said to be %s", i, tt.want)
 		}
 	}
-	for _, remark := range []string{"isolated: NODE2 (", "incompatible: NODE3 (", "quarantined: NODE1 NODE4 ("} {
+	for _, remark := range []string{`node "NODE2" is Down: `, `node "NODE3" is Down: it runs an incompatible`, "quarantined: NODE1 ("} {
 		if !strings.Contains(out.String(), "\n"+remark) {
 			t.Errorf("nothing says %s...)", remark)
 		}
@@ -95,49 +74,32 @@ func TestCollectReadsReports(t *testing.T) {
 	if err = errors.Join(err, Print(&out, "N1", s)); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"\nincompatible: N2 (", "\nunfenced: N1 ("} {
+	for _, want := range []string{`"N2" is Down: it runs an incompatible`, "\nunfenced: N1 ("} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)
 		}
 	}
 }
 
-// A past suspension is a note. A current one is a problem, reported by the node itself.
-func TestStatusShowsSuspensions(t *testing.T) {
-	s := Node{Nodes: []nodeNote{{Name: "NODE1"}, {Name: "NODE2", SuspendedFor: 7900 * time.Millisecond}}}
-	if r := nodeRemarks(s.Nodes); len(r.Problems) != 0 || len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "suspended within the last hour: NODE2 for 7.9s") {
-		t.Errorf("remarks: %+v", r)
+// Without a leader, no state is shown as current. Bad disks and unreachable nodes are named.
+func TestStatusWithoutLeader(t *testing.T) {
+	up := lease.Node{Role: lease.Member, Up: true, Since: 1}
+	s := Node{
+		Status: clusdb.Status{Cluster: "C1", Copy: 1, Copies: []clusdb.CopyStatus{
+			{Copy: 1, Name: "N1", Lease: up, Disk: clusdb.DiskFull}, {Copy: 2, Name: "N2", Lease: up, Unreachable: true},
+		}},
+		Health: &health.Snapshot{Node: "N1", NoQuorum: true, Nodes: []health.Node{{Name: "N1", Disk: health.DiskFull}, {Name: "N2", Unreachable: true}}},
 	}
-	s.Suspended = []string{"db", "web"}
-	if v := NewView("NODE1", s); len(v.Problems) != 1 || !strings.HasPrefix(v.Problems[0], "suspended now: db, web") {
-		t.Errorf("problems: %q", v.Problems)
+	var out strings.Builder
+	if err := Print(&out, "N1", s); err != nil {
+		t.Fatal(err)
 	}
-}
-
-// A store that is not intact is a problem. A repair is a note, for a day.
-func TestStoreRemarks(t *testing.T) {
-	now := time.Now()
-	for _, c := range []struct {
-		condition     clusdb.StoreCondition
-		age           time.Duration
-		problem, note string
-	}{
-		{clusdb.StoreRebuilding, 0, "store damaged: NODE2 (bad block;", ""},
-		{clusdb.StoreFileDamaged, 0, "database file damaged: NODE2 (bad block;", ""},
-		{clusdb.StoreDisputed, 2 * repairShownFor, "store disputed: NODE2 (bad block;", ""},
-		{clusdb.StoreIntact, time.Hour, "", "store repaired: NODE2 (at "},
-		{clusdb.StoreIntact, 2 * repairShownFor, "", ""},
-	} {
-		var s Node
-		s.Copies = []clusdb.CopyStatus{
-			{Name: "NODE1"},
-			{Name: "NODE2", Store: clusdb.StoreHealth{Condition: c.condition, Cause: "bad block", Time: now.Add(-c.age)}},
+	for _, want := range []string{`N1 +1 +last known up +unknown `, `N2 +2 +unreachable, last known up +unknown `, `cannot reach N2`, `\ndisk full: N1 `} {
+		if !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("no %q in\n%s", want, &out)
 		}
-		is := func(lines []string, want string) bool {
-			return want == "" && lines == nil || want != "" && len(lines) == 1 && strings.HasPrefix(lines[0], want)
-		}
-		if r := s.Remarks(now); !is(r.Problems, c.problem) || !is(r.Notes, c.note) {
-			t.Errorf("%q, %s old: %+v", c.condition, c.age, r)
-		}
+	}
+	if s.Health = nil; len(NewView("N1", s).Notes) != 1 {
+		t.Error("the status of an older process does not say that it lacks the problems")
 	}
 }

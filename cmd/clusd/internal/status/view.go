@@ -7,12 +7,11 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/quorum"
-	"clusd/clusdb/registry"
+	"clusd/internal/api/health"
 )
 
 // View is the status as printed with --output json.
@@ -27,7 +26,9 @@ type View struct {
 	Stable  uint64        `json:"stable"`
 	Quorum  string        `json:"quorum"`
 	Copies  []replicaView `json:"copies"`
-	Remarks
+
+	Problems []string `json:"problems"`
+	Notes    []string `json:"notes"` // conditions that matter only if something else fails
 }
 
 // replicaView describes one replica of the database: a node or the witness.
@@ -41,6 +42,22 @@ type replicaView struct {
 	Role      string   `json:"role"`
 	Witness   bool     `json:"witness"`
 	Addresses []string `json:"addresses"`
+
+	Disk        clusdb.DiskCondition `json:"disk,omitempty"`
+	Unreachable bool                 `json:"unreachable,omitempty"`
+	// LastKnown means that State, Serving and Vote date from the last time that there was a leader.
+	LastKnown bool `json:"lastKnown,omitempty"`
+}
+
+// stateText returns the state with what this node knows better at the moment.
+func (n *replicaView) stateText() string {
+	switch {
+	case n.LastKnown && n.Unreachable:
+		return "unreachable, last known " + n.State
+	case n.LastKnown:
+		return "last known " + n.State
+	}
+	return n.State
 }
 
 // NewView returns the view of a status. name is the name of the local node.
@@ -48,13 +65,13 @@ func NewView(name string, node Node) View {
 	s := node.Status
 	v := View{
 		Node: name, Cluster: s.Cluster, State: StateText(s), Active: IsActive(s), Program: node.Program,
-		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s), Remarks: node.Remarks(time.Now()),
-	}
-	if len(node.Suspended) > 0 {
-		v.Problems = append(v.Problems, "suspended now: "+strings.Join(node.Suspended, ", ")+" (they resume when this node has a run lease again)")
+		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s),
 	}
 	for _, n := range s.Copies {
-		row := replicaView{n.Node, n.Name, n.Copy, replicaState(node, n), n.Lease.Since != 0, n.Voter, "member", n.Witness, n.Addresses}
+		row := replicaView{
+			Node: n.Node, Name: n.Name, Copy: n.Copy, State: replicaState(node, n), Serving: n.Lease.Since != 0, Vote: n.Voter,
+			Role: "member", Witness: n.Witness, Addresses: n.Addresses, Disk: n.Disk, Unreachable: n.Unreachable, LastKnown: s.Leader == 0,
+		}
 		switch {
 		case n.Copy == s.Leader:
 			row.Role = "leader"
@@ -74,7 +91,26 @@ func NewView(name string, node Node) View {
 		}
 		v.Copies = append(v.Copies, row)
 	}
+	v.addVerdict(&node)
 	return v
+}
+
+// addVerdict adds the findings about nodes that the table does not show.
+func (v *View) addVerdict(node *Node) {
+	if node.Health == nil {
+		v.Notes = []string{"problems are not shown, because the running clusd is older than this one: reload it"}
+		return
+	}
+	r := health.Assess(*node.Health)
+	for _, p := range slices.Concat(r.Problems, r.Notes) {
+		switch n := node.node(p.Object.Name); {
+		case p.Kind == health.NodePaused, p.Kind == health.NodeDown && !n.Isolated && !n.Incompatible:
+		case p.Severity == health.Note:
+			v.Notes = append(v.Notes, p.String())
+		default:
+			v.Problems = append(v.Problems, p.String())
+		}
+	}
 }
 
 // Print prints a status as text. name is the name of the local node.
@@ -95,7 +131,11 @@ func Print(out io.Writer, name string, node Node) error {
 		if n.Vote {
 			vote = "yes"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%t\t%s\t%s\t%s\n", id, n.Name, n.Copy, n.State, n.Serving, vote, n.Role, strings.Join(n.Addresses, " "))
+		serving := strconv.FormatBool(n.Serving)
+		if n.LastKnown {
+			serving = "unknown"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", id, n.Name, n.Copy, n.stateText(), serving, vote, n.Role, strings.Join(n.Addresses, " "))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -110,9 +150,9 @@ func Print(out io.Writer, name string, node Node) error {
 // sends gossip is not shown as down.
 func replicaState(s Node, n clusdb.CopyStatus) string {
 	reachable := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v quorum.Vote) bool { return v.Copy == n.Copy && v.Up })
-	var note nodeNote
-	if i := slices.IndexFunc(s.Nodes, func(o nodeNote) bool { return registry.SameName(o.Name, n.Name) }); i >= 0 && !n.Leaving {
-		note = s.Nodes[i]
+	var note health.Node
+	if !n.Leaving {
+		note = s.node(n.Name)
 	}
 	switch {
 	case n.Lease.Up && note.Quarantined:
@@ -129,7 +169,7 @@ func replicaState(s Node, n clusdb.CopyStatus) string {
 		return "incompatible"
 	case n.Lease.Role == lease.Learner, reachable && !n.Leaving:
 		return "joining"
-	case note.Isolated:
+	case note.Isolated && n.Lease.Reason != lease.AllStopped: // gossip lists a stopped node for a while
 		return "isolated"
 	}
 	return "down (" + n.Lease.Reason.String() + ")"
