@@ -143,5 +143,5 @@ func TestValidate(t *testing.T) {
 	defer c.WaitActive(t)
 	defer hung.Resume()
 	_, problems = validateOn(t, c.Nodes[0], "nodes")
-	wantProblems(t, problems, hung.Name+" is (down|up), .* was not checked")
+	wantProblems(t, problems, hung.Name+`(" is Down| is (down|up), .* was not checked)`)
 }

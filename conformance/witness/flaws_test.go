@@ -55,7 +55,8 @@ func checkExpiry(c *cluster, blob location.Location) {
 	c.check(lacks(c.setWitness(until(end)), "Problem: "+warning, "Warning: NODE1, NODE2: the storage account is Standard_RAGRS"))
 	c.shows("Credentials: valid until "+end.Format(time.RFC3339), "quorum")
 	c.shows("witness at risk: "+blob.Address+" ("+warning, "status")
-	c.shows("is at risk: "+warning, "validate")
+	c.shows("Witness at risk: ", "validate")
+	c.shows("("+warning, "validate")
 	if value, err := c.Nodes[0].Metric(metric); int64(value) != end.Unix() {
 		c.tb.Errorf("%s is %v, want %d: %v", metric, value, end.Unix(), err)
 	}

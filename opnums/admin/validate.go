@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 
 	"clusd/internal/api/control"
+	"clusd/internal/api/health"
 	"clusd/internal/api/report"
 	"clusd/opnums/win32"
 )
 
 // clusterValidator is an Engine that can validate the cluster.
 type clusterValidator interface {
-	ValidateCluster(ctx context.Context) (*report.Report, error)
+	ValidateCluster(ctx context.Context, now *health.Snapshot) (*report.Report, error)
 }
 
 // Validate checks all nodes and returns the report. It changes nothing, but requires LevelAll,
@@ -25,7 +26,11 @@ func (s *Session) Validate() (*report.Report, error) {
 	if !ok {
 		return nil, win32.ErrNotSupported
 	}
-	return v.ValidateCluster(s.ctx)
+	now, err := s.Health()
+	if err != nil {
+		return nil, err
+	}
+	return v.ValidateCluster(s.ctx, &now)
 }
 
 // validateCluster implements control.Validate.

@@ -13,14 +13,13 @@ import (
 func checkNodes(f *Facts, out *findings) string {
 	for i := range f.Nodes {
 		switch n := &f.Nodes[i]; {
-		case !n.Up:
+		case !n.Up && f.hasProblem(n.Name):
+		case !n.Up: // since the snapshot
 			out.fail(n.Name, "Start clusd on it, or evict it if it will not return.", "%s is down, and was not checked.", n.Name)
 		case n.Old:
 			out.warn(n.Name, "Upgrade it, and validate again.", "%s runs a version without validation, and was not checked.", n.Name)
 		case n.Basics.Value == nil:
 			out.warn(n.Name, "Check the node's load and log, and validate again.", "%s is up, but was not checked: %s.", n.Name, n.Basics.Err)
-		case n.Paused:
-			out.warn(n.Name, "When its maintenance is over, run clusctl node resume.", "%s is paused, so groups do not fail over to it.", n.Name)
 		default:
 			out.pass(n.Name, "%s is up and answers.", n.Name)
 		}
@@ -129,13 +128,19 @@ func checkFencing(f *Facts, out *findings) string {
 
 func checkQuorum(f *Facts, out *findings) string {
 	if f.Witness != nil {
-		checkWitness(f.Witness, out)
+		checkWitness(f, out)
+	}
+	var needed []string
+	for _, s := range f.verdict.Survives {
+		if !s.OK {
+			needed = append(needed, s.Node)
+		}
 	}
 	advice := "Start the nodes that are down, and give a vote to each node whose NodeWeight is 0."
 	switch {
-	case f.SurvivesAnyNode:
-		out.pass("", "The cluster %s.", f.Survives)
-		return f.Survives
+	case needed == nil:
+		out.pass("", "The cluster keeps quorum if any one node is lost.")
+		return "kept if any one node is lost"
 	case len(f.Nodes) == 1:
 		advice = "Add two nodes, or one node and a witness."
 	case f.Witness == nil && len(f.Nodes) == 2:
@@ -143,17 +148,16 @@ func checkQuorum(f *Facts, out *findings) string {
 	case f.Witness != nil:
 		advice = "Make sure that all nodes and the witness are up and have a vote; clusctl quorum shows them."
 	}
-	out.warn("", advice, "The loss of one node can stop the cluster. It %s.", f.Survives)
-	return f.Survives
+	out.warn("", advice, "The loss of one node can stop the cluster. Its quorum needs %s.", some(needed))
+	return ""
 }
 
-func checkWitness(w *Witness, out *findings) {
-	for _, f := range w.Flaws {
-		report := out.warn
-		if f.Serious {
-			report = out.fail
-		}
-		report("", "To fix it, "+f.Remedy+".", "The witness %s is at risk: %s.", w.Name, f.Finding())
+// checkWitness adds the measurements of a witness, and the faults that the verdict lacks: a witness
+// machine that does not answer, and a store that not all nodes have tried yet.
+func checkWitness(f *Facts, out *findings) {
+	w := f.Witness
+	if f.Health.Witness.Problem != "" {
+		return
 	}
 	if w.Problem != "" {
 		out.fail("", "Make the witness reachable from every node, or replace it; clusctl quorum shows its state.",
@@ -172,9 +176,6 @@ func checkWitness(w *Witness, out *findings) {
 		} else {
 			out.pass(l.Node, "%s reads the witness in %v.", l.Node, round(l.Time))
 		}
-	}
-	if w.CopyProblem != "" {
-		out.warn("", "Check the size and health of the disk.", "The witness %s failed to keep a copy of the database: %s.", w.Name, w.CopyProblem)
 	}
 }
 
@@ -205,10 +206,6 @@ func checkBackup(f *Facts, out *findings) string {
 	}
 	if !scheduled {
 		out.warn("", "Set backup.every in clusd.yaml, unless another tool backs up the cluster.", "No node makes scheduled backups.")
-	}
-	if f.NoRecipient {
-		out.warn("", "Run clusctl backup recipient add, or keep a copy of db.key in a safe place.",
-			"Backups lack the cluster's key, which a restore on new machines needs.")
 	}
 	if newest == nil {
 		return "the first backup is due"

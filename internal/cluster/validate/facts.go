@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"clusd/internal/api/location"
+	"clusd/internal/api/health"
 )
 
 // Facts is everything that the checks know about a cluster.
@@ -21,10 +21,9 @@ type Facts struct {
 
 	Claims Claims
 
-	Survives        string // the failures that the quorum survives, in words
-	SurvivesAnyNode bool
-	Witness         *Witness // nil if there is none
-	NoRecipient     bool     // backups lack the cluster's key
+	Health  health.Snapshot
+	verdict health.Report // on Health; set by Judge
+	Witness *Witness      // nil if there is none
 
 	UnreservedDisks      []string // names of the disks that accept the writes of a former owner
 	UnfencedDiskTakeover bool
@@ -45,11 +44,9 @@ type Witness struct {
 	Store   bool   // it is a storage witness
 
 	// Of a storage witness.
-	Budget      time.Duration // the latency of one operation that the lease allows for
-	Latencies   []Latency
-	CopyProblem string    // why the coordinator failed to keep the database on a disk witness
-	Expires     time.Time // the end of the credentials; zero if they state none
-	Flaws       []location.Flaw
+	Budget    time.Duration // the latency of one operation that the lease allows for
+	Latencies []Latency
+	Expires   time.Time // the end of the credentials; zero if they state none
 }
 
 // Latency is the duration of a node's last operation on a storage witness.
@@ -68,7 +65,7 @@ type Name struct {
 type Node struct {
 	ID           uint32
 	Name         string
-	Up, Paused   bool
+	Up           bool
 	Old          bool // its version cannot take part in a validation
 	Interfaces   []Interface
 	FenceDevices []string // names of the devices that can switch it off
@@ -157,7 +154,7 @@ type Disk struct {
 	Dir           string
 	Median, Worst time.Duration // of a small write and its sync
 	Stalled       bool          // a sync has not returned; Worst says for how long
-	Free          uint64        // bytes
+	Free          uint64        // bytes; only coordinators of an earlier release judge it
 	Full          bool          // the database refuses changes
 }
 

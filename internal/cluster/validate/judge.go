@@ -32,6 +32,7 @@ var checks = []struct {
 	{"quorum", "Quorum and witness", checkQuorum},
 	{"kerberos", "Kerberos", checkKerberos},
 	{"programs", "Resource types and programs", checkPrograms},
+	{"groups", "Groups and clones", checkGroups},
 	{"claims", "Addresses, disks and services", checkClaims},
 	{"backup", "Backups", checkBackup},
 	{"limits", "Limits of the promises", checkLimits},
@@ -40,8 +41,10 @@ var checks = []struct {
 // Judge runs all checks on the facts.
 func Judge(f *Facts) *report.Report {
 	r := &report.Report{Cluster: f.Cluster, Node: f.Coordinator, Time: f.Time, Status: report.Pass}
+	f.verdict = assess(f)
 	for _, c := range checks {
 		var out findings
+		showVerdict(f, c.id, &out)
 		summary := c.run(f, &out)
 		result := out.check(summary)
 		result.ID, result.Title = c.id, c.title

@@ -4,14 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/dustin/go-humanize"
 )
 
 // This file has the checks that judge each node by itself.
-
-// lowSpace is the free space, in bytes, below which the database's disk gets a warning.
-const lowSpace = 1 << 30
 
 // checkDisk compares the sync latency with the lease. A renewal needs no disk write, but the
 // election of a new leader needs two in a row, and must end before the leases do.
@@ -22,8 +17,7 @@ func checkDisk(f *Facts, out *findings) string {
 		slowest = max(slowest, d.Median)
 		measured := fmt.Sprintf("A sync in %s on %s takes %v, and at worst %v.", d.Dir, n.Name, round(d.Median), round(d.Worst))
 		switch {
-		case d.Stalled:
-			out.fail(n.Name, "Check the disk and the kernel's log.", "A sync in %s on %s has not returned after %v.", d.Dir, n.Name, round(d.Worst))
+		case d.Stalled: // it is in the verdict
 		case d.Median > f.Lease.Election:
 			out.fail(n.Name, advice, "%s An election times out after %v, so the loss of the leader can outlast the lease of %v.",
 				measured, round(f.Lease.Election), f.Lease.Length)
@@ -31,12 +25,6 @@ func checkDisk(f *Facts, out *findings) string {
 			out.warn(n.Name, advice, "%s The lease of %v allows %v for the two syncs of an election.", measured, f.Lease.Length, f.Lease.Handover)
 		case d.Worst > 0:
 			out.pass(n.Name, "%s", measured)
-		}
-		switch {
-		case d.Full:
-			out.fail(n.Name, "Free some space.", "The database refuses changes on %s, because a disk is full.", n.Name)
-		case d.Free < lowSpace && !d.Stalled:
-			out.warn(n.Name, "Free some space: the database refuses changes when the disk is full.", "%s on %s has only %s free.", d.Dir, n.Name, humanize.IBytes(d.Free))
 		}
 	}
 	return fmt.Sprintf("a sync takes up to %v; the lease is %v", round(slowest), f.Lease.Length)

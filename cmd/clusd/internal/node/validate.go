@@ -12,6 +12,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logon"
 	"clusd/failover/engine"
+	"clusd/internal/api/health"
 	"clusd/internal/api/report"
 	"clusd/internal/cluster/validate"
 	"clusd/internal/cluster/validate/probe"
@@ -58,8 +59,8 @@ type validatingEngine struct {
 }
 
 // ValidateCluster validates the cluster, with this node as the coordinator.
-func (e validatingEngine) ValidateCluster(ctx context.Context) (*report.Report, error) {
-	r, err := e.agent.Validate(ctx)
+func (e validatingEngine) ValidateCluster(ctx context.Context, now *health.Snapshot) (*report.Report, error) {
+	r, err := e.agent.Validate(ctx, now)
 	if errors.Is(err, probe.ErrBusy) {
 		err = fmt.Errorf("%w: %w", err, win32.ErrBusy)
 	}

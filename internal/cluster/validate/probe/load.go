@@ -28,7 +28,7 @@ func (r *run) load(ctx context.Context, config Config) error {
 	r.facts = &validate.Facts{
 		Cluster:  s.Cluster,
 		Lease:    validate.Lease{Length: s.Constants.Length, Election: s.Constants.Election, Handover: s.Constants.Handover},
-		Survives: s.Quorum.NextFailure(), SurvivesAnyNode: true, NewEpoch: clusdb.EpochGeneration(s.Epoch) > 1,
+		NewEpoch: clusdb.EpochGeneration(s.Epoch) > 1,
 	}
 	var budget time.Duration
 	err = db.View(ctx, func(tx *registry.Tx) (failed error) {
@@ -51,9 +51,6 @@ func (r *run) load(ctx context.Context, config Config) error {
 				return c.Node == n.ID && !c.Leaving && c.Version < firstVersion
 			})
 		}
-		if n.Up && !s.Quorum.SurvivesDown(n.ID) {
-			r.facts.SurvivesAnyNode = false
-		}
 	}
 	if store := db.WitnessStatus(); store.Configured {
 		r.facts.Witness = storageWitness(store, budget)
@@ -64,7 +61,7 @@ func (r *run) load(ctx context.Context, config Config) error {
 }
 
 func storageWitness(s clusdb.WitnessStatus, budget time.Duration) *validate.Witness {
-	w := &validate.Witness{Name: s.Name, Store: true, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem, Expires: s.Expires, Flaws: s.Flaws}
+	w := &validate.Witness{Name: s.Name, Store: true, Problem: s.Problem, Budget: budget, Expires: s.Expires}
 	if !s.Healthy && w.Problem == "" {
 		w.Problem = "not all nodes have reached it yet"
 	}
@@ -99,8 +96,6 @@ func loadRegistry(tx *registry.Tx, f *validate.Facts) (err error) {
 	if f.Nodes, err = loadNodes(tx); err != nil {
 		return err
 	}
-	recipients, keyErr := clusdb.BackupRecipients(tx)
-	f.NoRecipient = keyErr == nil && len(recipients) == 0
 	addresses, err := clusterAddresses(tx)
 	if addresses != nil {
 		f.Names = []validate.Name{{Name: f.Cluster, Addresses: addresses}}
@@ -121,7 +116,7 @@ func loadNodes(tx *registry.Tx) (nodes []validate.Node, err error) {
 		names[registry.FoldName(n.ID)] = n.Name
 	}
 	for _, n := range s.Nodes {
-		node := validate.Node{ID: n.ID, Name: n.Name, Up: s.Active[n.ID], Paused: n.Paused}
+		node := validate.Node{ID: n.ID, Name: n.Name, Up: s.Active[n.ID]}
 		for _, d := range fencing.Covering(devices, n.Name) {
 			node.FenceDevices = append(node.FenceDevices, d.Name)
 		}

@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
+	"clusd/internal/api/health"
 	"clusd/internal/api/report"
 	"clusd/internal/cluster/validate"
 	"clusd/internal/testkit/testnode"
@@ -54,11 +55,11 @@ func TestValidateOneNode(t *testing.T) {
 	var r *report.Report
 	for range 2 { // the first run releases the node
 		var err error
-		if r, err = a.Validate(t.Context()); err != nil {
+		if r, err = a.Validate(t.Context(), &health.Snapshot{Nodes: []health.Node{{Name: "N1", State: "Up"}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want := map[string]string{"versions": "clusd 9", "disk": "A sync in " + dir, "quorum": "survives no failure", "programs": `"Cluster Name": unknown resource type`}
+	want := map[string]string{"versions": "clusd 9", "disk": "A sync in " + dir, "quorum": "quorum needs N1", "programs": `"Cluster Name": unknown resource type`}
 	for _, c := range r.Checks {
 		var text string
 		for _, f := range c.Findings {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"clusd/clusdb"
+	"clusd/internal/api/health"
 	"clusd/internal/api/report"
 	"clusd/internal/cluster/validate"
 )
@@ -27,9 +28,9 @@ type run struct {
 	witness []validate.Target
 }
 
-// Validate collects the facts of all nodes and judges them. A node that cannot be asked becomes a
-// finding. The error is ErrBusy while another validation runs in the cluster.
-func (a *Agent) Validate(ctx context.Context) (*report.Report, error) {
+// Validate collects the facts of all nodes and judges them together with the health snapshot. A
+// node that cannot be asked becomes a finding. The error is ErrBusy while another validation runs.
+func (a *Agent) Validate(ctx context.Context, now *health.Snapshot) (*report.Report, error) {
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
@@ -46,7 +47,7 @@ func (a *Agent) Validate(ctx context.Context) (*report.Report, error) {
 	if err = ctx.Err(); err != nil {
 		return nil, err
 	}
-	r.facts.Time = start
+	r.facts.Time, r.facts.Health = start, *now
 	result := validate.Judge(r.facts)
 	result.Seconds = time.Since(start).Round(time.Millisecond).Seconds()
 	return result, nil
