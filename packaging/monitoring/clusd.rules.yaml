@@ -25,11 +25,11 @@ groups:
           summary: 'Node {{ $labels.node }} is down.'
           description: Start clusd on it, or evict it if it will not return.
       - alert: OneMoreLossStopsTheCluster
-        expr: max by (job) (clusd_quorum_votes and on (job, instance) clusd_quorum == 1) < 3
+        expr: min by (job) (clusd_node_loss_keeps_quorum and on (job, instance) clusd_quorum == 1) == 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Cluster {{ $labels.job }} has fewer than three votes.'
+          summary: 'Cluster {{ $labels.job }} would lose quorum with one more node.'
           description: Start the nodes that are down, or add a witness or a third node.
       - alert: WitnessFailed
         expr: min by (job) (clusd_witness_healthy and on (job, instance) clusd_quorum == 1) == 0
@@ -51,6 +51,46 @@ groups:
         annotations:
           summary: 'Group {{ $labels.group }} has failed.'
           description: clusctl why shows the cause.
+      - alert: CloneHasNoPrimary
+        expr: max by (job, name) (clusd_problem{kind="no-primary"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Clone {{ $labels.name }} lacks its primary.'
+          description: clusctl status names the cause.
+      - alert: CloneHasNoReplica
+        expr: max by (job, name) (clusd_problem{kind="no-replica"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Clone {{ $labels.name }} has no replica that could take over.'
+          description: clusctl status names the cause.
+      - alert: DatabaseDiskStalled
+        expr: max by (job, name) (clusd_problem{kind="disk-stalled"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Writes to the database disk of {{ $labels.name }} do not finish.'
+          description: Check that disk and the kernel log.
+      - alert: FencingFailed
+        expr: sum by (job) (increase(clusd_fencing_total{result="failed"}[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'A fencing device of cluster {{ $labels.job }} has failed to switch a node off.'
+          description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause.
+      - alert: NodeLossStopsGroups
+        expr: max by (job, node) (clusd_node_loss_groups{chosen="false"} and on (job, instance) clusd_quorum == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Some groups would stay down without node {{ $labels.node }}.'
+          description: clusctl status names them and the cause.
+      - alert: ClusterHasProblem
+        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica"} and on (job, instance) clusd_quorum == 1) > 0
+        for: 5m
+        annotations:
+          summary: 'Cluster {{ $labels.job }} has a problem of the kind {{ $labels.kind }}.'
+          description: clusctl status describes it, and says what to do.
       - alert: GroupPendingTooLong
         expr: max by (job, group) (clusd_group_state{state="Pending"} and on (job, instance) clusd_quorum == 1) == 1
         for: 10m

@@ -18,9 +18,11 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
 	"clusd/failover/query"
+	"clusd/internal/api/health"
 	"clusd/resmon"
 )
 
@@ -99,7 +101,7 @@ var (
 	metricInterface     = metric{"clusd_interface_state", "1 for the current state of a network interface, as determined by heartbeats.", []string{"interface", "state"}}
 	metricNetwork       = metric{"clusd_network_state", "1 for the current state of a network, derived from the states of its interfaces.", []string{"network", "state"}}
 	metricOwned         = metric{"clusd_node_groups", "Number of groups that a node owns.", []string{"node"}}
-	metricMoves         = metric{"clusd_group_moves_total", "Owner changes of a group since this process became active, by reason, such as failover, node-loss, move or drain. The series of a deleted group are removed.", []string{"group", "reason"}}
+	metricMoves         = metric{"clusd_group_moves_total", "Owner changes of a group since this process became active, by reason, such as failover, node-loss, move or drain. The first two start at 0. The series of a deleted group are removed.", []string{"group", "reason"}}
 	metricSuspended     = metric{"clusd_resources_suspended", "Number of resources that are suspended on this node because its run lease has expired.", nil}
 	metricSuspensions   = metric{"clusd_suspensions_total", "Number of times that this node has suspended its resources since it started.", nil}
 	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total time for which this node has suspended its resources since it started.", nil}
@@ -117,6 +119,7 @@ func metricFamilies() []metric {
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricWitnessExpiry, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
+		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
 	}
@@ -168,11 +171,14 @@ func (g gauges) setState(m metric, states []string, state string, labels ...stri
 	}
 }
 
+// engineTimeout limits each question that a scrape puts to the engine.
+const engineTimeout = 4 * time.Second
+
 func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g := gauges{ch}
 	failed := m.status(g)
-	health, repairs := m.db.StoreHealth()
-	g.setBool(metricDamaged, health.Condition != clusdb.StoreIntact)
+	store, repairs := m.db.StoreHealth()
+	g.setBool(metricDamaged, store.Condition != clusdb.StoreIntact)
 	g.count(metricRepairs, float64(repairs))
 	monitor := m.monitor()
 	g.set(metricSuspended, float64(len(monitor.Suspended)))
@@ -186,8 +192,14 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.set(metricBackupTime, float64(max(0, backups.Last.Unix())))
 	g.set(metricBackupSize, float64(backups.Size))
 	g.count(metricBackupFailed, float64(backups.Failures))
-	err := m.db.Local(func(tx *registry.Tx) error { return m.objects(tx, g) })
-	g.setBool(metricErrors, errors.Join(failed, err, m.collectMoves(ch)) != nil)
+	ctx, cancel := context.WithTimeout(context.Background(), engineTimeout)
+	defer cancel()
+	now, unjudged := m.eng.Health(ctx)
+	err := m.db.Local(func(tx *registry.Tx) error { return m.objects(tx, g, &now) })
+	if unjudged == nil && err == nil {
+		verdictMetrics(g, new(health.Assess(now)))
+	}
+	g.setBool(metricErrors, errors.Join(failed, unjudged, err, m.collectMoves(ch)) != nil)
 }
 
 // status collects the metrics of raft, quorum and leases.
@@ -240,7 +252,7 @@ func witness(g gauges, w clusdb.WitnessStatus) {
 }
 
 // objects collects the states of nodes, groups, resources, interfaces and networks.
-func (m *clusterMetrics) objects(tx *registry.Tx, g gauges) error {
+func (m *clusterMetrics) objects(tx *registry.Tx, g gauges, now *health.Snapshot) error {
 	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return err
@@ -267,16 +279,20 @@ func (m *clusterMetrics) objects(tx *registry.Tx, g gauges) error {
 	if err = errors.Join(m.groups(tx, g, names), cloneMetrics(tx, g, names)); err != nil {
 		return err
 	}
-	return networks(tx, g, up)
+	return networks(tx, g, up, now)
 }
 
-// networks collects the states of interfaces and of their networks.
-func networks(tx *registry.Tx, g gauges, up map[uint32]bool) error {
+// networks collects the states of interfaces and of their networks, and adds them to now.
+func networks(tx *registry.Tx, g gauges, up map[uint32]bool, now *health.Snapshot) error {
 	interfaces, err := schema.NetworkInterfaces(tx)
 	if err != nil {
 		return err
 	}
-	states := map[string][]detect.InterfaceState{}
+	list, err := schema.Objects(tx, schema.ClassNetwork)
+	states, names := map[string][]detect.InterfaceState{}, map[string]string{}
+	for _, n := range list {
+		names[n.ID] = n.Name
+	}
 	for _, i := range interfaces {
 		state := detect.InterfaceUnavailable
 		if up[i.Node] {
@@ -288,10 +304,12 @@ func networks(tx *registry.Tx, g gauges, up map[uint32]bool) error {
 		}
 		g.setState(metricInterface, interfaceStates, state.String(), i.Name)
 		states[i.Network] = append(states[i.Network], state)
+		now.Interfaces = append(now.Interfaces, health.Interface{ID: i.ID, Name: i.Name, State: state.String(), Network: names[i.Network]})
 	}
-	list, err := schema.Objects(tx, schema.ClassNetwork)
 	for _, n := range list {
-		g.setState(metricNetwork, networkStates, detect.StateOfNetwork(states[n.ID]).String(), n.Name)
+		state := detect.StateOfNetwork(states[n.ID]).String()
+		g.setState(metricNetwork, networkStates, state, n.Name)
+		now.Networks = append(now.Networks, health.Network{ID: n.ID, Name: n.Name, State: state})
 	}
 	return err
 }
@@ -365,8 +383,14 @@ func (m *clusterMetrics) collectMoves(ch chan<- prometheus.Metric) error {
 // groups.
 func (m *clusterMetrics) sendMoves(ch chan<- prometheus.Metric, names map[string]string) {
 	maps.DeleteFunc(m.moves, func(key [2]string, _ float64) bool { return names[key[0]] == "" })
+	// Prometheus does not count the first sample of a series as an increase.
+	for id := range names {
+		m.moves[[2]string{id, string(failover.MoveFailover)}] += 0
+		m.moves[[2]string{id, string(failover.MoveNodeLoss)}] += 0
+	}
+	desc := metricMoves.desc()
 	for key, n := range m.moves {
-		ch <- prometheus.MustNewConstMetric(metricMoves.desc(), prometheus.CounterValue, n, names[key[0]], key[1])
+		ch <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, n, names[key[0]], key[1])
 	}
 }
 
@@ -388,8 +412,8 @@ func (m *clusterMetrics) count(list []engine.Entry) {
 
 // recentDecisions returns the engine's latest decisions, newest first.
 func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
-	const maxEntries, timeout = 1000, 5 * time.Second
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	const maxEntries = 1000
+	ctx, cancel := context.WithTimeout(context.Background(), engineTimeout)
 	defer cancel()
 	question, err := json.Marshal(query.Question{Kind: "history", Limit: maxEntries})
 	if err != nil {

@@ -88,7 +88,7 @@ func TestHealth(t *testing.T) {
 	check := func(ready bool, status int, answer string) {
 		t.Helper()
 		w := httptest.NewRecorder()
-		health(w, db, ready)
+		writeHealth(w, db, ready)
 		if w.Code != status || !strings.HasPrefix(w.Body.String(), answer) {
 			t.Errorf("ready %t: %d %s", ready, w.Code, w.Body)
 		}
@@ -232,7 +232,7 @@ func TestMovesMetric(t *testing.T) {
 	for _, c := range []struct {
 		names  map[string]string
 		series int
-	}{{map[string]string{"g1": "Shop"}, 2}, {nil, 0}, {map[string]string{"g1": "Shop"}, 0}} { // the group is deleted
+	}{{map[string]string{"g1": "Shop"}, 3}, {nil, 0}, {map[string]string{"g2": "Mail"}, 2}} { // two start at 0
 		ch := make(chan prometheus.Metric, 10)
 		if m.sendMoves(ch, c.names); len(ch) != c.series {
 			t.Errorf("groups %v: %d series, want %d", c.names, len(ch), c.series)

@@ -48,8 +48,8 @@ func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() r
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorHandling: promhttp.ContinueOnError, ErrorLog: errorLog{log}, MaxRequestsInFlight: maxScrapes,
 	}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { health(w, db, false) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { health(w, db, true) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeHealth(w, db, false) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { writeHealth(w, db, true) })
 	m.server = boundedServer(mux)
 	if c.MetricsListen.Port() == 0 {
 		return m
@@ -101,9 +101,9 @@ type errorLog struct{ log zerolog.Logger }
 
 func (e errorLog) Println(v ...any) { e.log.Warn().Msg(fmt.Sprint(v...)) }
 
-// health writes the node's health as JSON. A node is healthy if its database works, and ready if it
+// writeHealth writes the node's health as JSON. A node is healthy if its database works, and ready if it
 // serves clients.
-func health(w http.ResponseWriter, db *clusdb.DB, ready bool) {
+func writeHealth(w http.ResponseWriter, db *clusdb.DB, ready bool) {
 	s, err := db.Status()
 	answer := struct {
 		Healthy bool   `json:"healthy"`

@@ -75,20 +75,20 @@ tests:
     interval: 1m
     input_series:
       - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
-      - {series: 'clusd_quorum_votes{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_node_loss_keeps_quorum{job="c",instance="a",node="N1"}', values: 0x15}
     alert_rule_test:
       - alertname: OneMoreLossStopsTheCluster
         eval_time: 15m
         exp_alerts:
           - exp_labels: {job: c, severity: warning}
             exp_annotations:
-              summary: Cluster c has fewer than three votes.
+              summary: Cluster c would lose quorum with one more node.
               description: Start the nodes that are down, or add a witness or a third node.
   - name: OneMoreLossStopsTheCluster is silent
     interval: 1m
     input_series:
       - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
-      - {series: 'clusd_quorum_votes{job="c",instance="a"}', values: 3x15}
+      - {series: 'clusd_node_loss_keeps_quorum{job="c",instance="a",node="N1"}', values: 1x15}
     alert_rule_test:
       - alertname: OneMoreLossStopsTheCluster
         eval_time: 15m
@@ -359,5 +359,137 @@ tests:
       - {series: 'clusd_metrics_errors{job="c",instance="a"}', values: 0x15}
     alert_rule_test:
       - alertname: MetricsIncomplete
+        eval_time: 15m
+        exp_alerts: []
+  - name: CloneHasNoPrimary fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="no-primary"}', values: 1x15}
+    alert_rule_test:
+      - alertname: CloneHasNoPrimary
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: pg, severity: critical}
+            exp_annotations:
+              summary: Clone pg lacks its primary.
+              description: clusctl status names the cause.
+  - name: CloneHasNoPrimary is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="no-primary"}', values: 1x15}
+    alert_rule_test:
+      - alertname: CloneHasNoPrimary
+        eval_time: 15m
+        exp_alerts: []
+  - name: CloneHasNoReplica fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="no-replica"}', values: 1x15}
+    alert_rule_test:
+      - alertname: CloneHasNoReplica
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: pg, severity: warning}
+            exp_annotations:
+              summary: Clone pg has no replica that could take over.
+              description: clusctl status names the cause.
+  - name: CloneHasNoReplica is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="no-replica"}', values: 1x15}
+    alert_rule_test:
+      - alertname: CloneHasNoReplica
+        eval_time: 15m
+        exp_alerts: []
+  - name: DatabaseDiskStalled fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="node",name="N2",kind="disk-stalled"}', values: 1x15}
+    alert_rule_test:
+      - alertname: DatabaseDiskStalled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: N2, severity: critical}
+            exp_annotations:
+              summary: Writes to the database disk of N2 do not finish.
+              description: Check that disk and the kernel log.
+  - name: DatabaseDiskStalled is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="node",name="N2",kind="disk-low"}', values: 1x15}
+    alert_rule_test:
+      - alertname: DatabaseDiskStalled
+        eval_time: 15m
+        exp_alerts: []
+  - name: FencingFailed fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_fencing_total{job="c",instance="a",result="failed"}', values: 0x9 1x5}
+    alert_rule_test:
+      - alertname: FencingFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: critical}
+            exp_annotations:
+              summary: A fencing device of cluster c has failed to switch a node off.
+              description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause.
+  - name: FencingFailed is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_fencing_total{job="c",instance="a",result="confirmed"}', values: 0x9 1x5}
+    alert_rule_test:
+      - alertname: FencingFailed
+        eval_time: 15m
+        exp_alerts: []
+  - name: NodeLossStopsGroups fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_node_loss_groups{job="c",instance="a",node="N2",chosen="false"}', values: 2x15}
+    alert_rule_test:
+      - alertname: NodeLossStopsGroups
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, node: N2, severity: warning}
+            exp_annotations:
+              summary: Some groups would stay down without node N2.
+              description: clusctl status names them and the cause.
+  - name: NodeLossStopsGroups is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_node_loss_groups{job="c",instance="a",node="N2",chosen="true"}', values: 2x15}
+    alert_rule_test:
+      - alertname: NodeLossStopsGroups
+        eval_time: 15m
+        exp_alerts: []
+  - name: ClusterHasProblem fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problems{job="c",instance="a",kind="repeated-failures",severity="critical"}', values: 1x15}
+    alert_rule_test:
+      - alertname: ClusterHasProblem
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, kind: repeated-failures, severity: critical}
+            exp_annotations:
+              summary: Cluster c has a problem of the kind repeated-failures.
+              description: clusctl status describes it, and says what to do.
+  - name: ClusterHasProblem is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problems{job="c",instance="a",kind="node-down",severity="warning"}', values: 1x15}
+    alert_rule_test:
+      - alertname: ClusterHasProblem
         eval_time: 15m
         exp_alerts: []
