@@ -59,7 +59,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
 	if err == nil {
 		body, err = c.run()
 	}
-	failure := c.translate(err)
+	failure := c.nameLostQuorum(c.translate(err))
 	c.audit(failure)
 	switch {
 	case c.answered:

@@ -26,6 +26,8 @@ type apiError struct {
 	Name        string      `json:"name"`
 	Explanation string      `json:"explanation"`
 	Next        reason.Step `json:"next,omitzero"`
+	NoQuorum    bool        `json:"noQuorum,omitempty"`
+	Unreachable []string    `json:"unreachable,omitempty"`
 
 	status int
 }

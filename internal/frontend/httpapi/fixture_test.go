@@ -100,6 +100,7 @@ type fixture struct {
 	server   *Server
 	mux      *http.ServeMux // finds the operation of a request
 	db       *clusdb.DB
+	dir      string // of db
 	monitor  *fakemon.Monitor
 	users    *auth.Users
 	admin    *admin.Session
@@ -144,12 +145,12 @@ func newFixture(tb testing.TB) *fixture {
 }
 
 func (f *fixture) startNode() nodeEngine {
-	dir := f.TempDir()
-	f.ok(clusdb.Form(dir, clusdb.FormOptions{
+	f.dir = f.TempDir()
+	f.ok(clusdb.Form(f.dir, clusdb.FormOptions{
 		Cluster: "C1", Node: "N1", Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}}},
 	}))
 	var err error
-	f.db, err = clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Reserve: 1})
+	f.db, err = clusdb.Open(clusdb.Options{Dir: f.dir, Logger: zerolog.Nop(), Reserve: 1})
 	f.ok(err)
 	f.Cleanup(func() { f.ok(f.db.Close()) })
 	f.ok(f.db.WaitReady(f.Context()))

@@ -793,6 +793,8 @@ components:
         code: {type: integer, description: The Win32 code}
         name: {type: string, description: Such as ERROR_GROUP_NOT_FOUND}
         explanation: {type: string, description: 'What the error means, and what to do'}
+        noQuorum: {type: boolean, description: 'With 503, and only for a client with read access: the node is in no majority'}
+        unreachable: {type: array, items: {type: string}, description: 'With noQuorum, the nodes to which it has no connection'}
         next:
           type: object
           description: The operation to do next, if there is one. Ignore an action that you do not know.

@@ -90,7 +90,7 @@ func streamEvents(c *call) (any, error) {
 		err = clusdb.ErrClosed
 	}
 	if !s.broken && c.r.Context().Err() == nil {
-		s.send("error", c.translate(err).json())
+		s.send("error", c.nameLostQuorum(c.translate(err)).json())
 	}
 	return nil, nil
 }

@@ -138,23 +138,39 @@ func (s *Store) makeRoom(tx *registry.Tx, account string) error {
 // Find returns the session of a cookie. The error wraps ErrEnded, unless the database has failed.
 func (s *Store) Find(ctx context.Context, token string) (Session, error) {
 	var r record
-	err := s.DB.View(ctx, func(tx *registry.Tx) error {
-		data, err := tx.Volatile(recordName(token))
-		if errors.Is(err, registry.ErrNotFound) || err == nil && json.Unmarshal(data, &r) != nil {
-			return ErrEnded
-		}
-		return err
-	})
+	err := s.DB.View(ctx, func(tx *registry.Tx) error { return r.read(tx, token) })
 	switch {
 	case err != nil:
 		return Session{}, err
 	case s.Now().After(r.Expires):
 		return Session{}, fmt.Errorf("%w: it has expired", ErrEnded)
-	case r.Account != nil && !hmac.Equal(r.Account, s.fingerprint(token, r.identity())):
+	case s.accountChanged(token, &r):
 		// Delete the record, or enabling a disabled account would revive its sessions.
 		return Session{}, errors.Join(fmt.Errorf("%w: the account has changed", ErrEnded), s.End(ctx, token))
 	}
 	return Session{r.identity(), r.Expires}, nil
+}
+
+// LastKnown returns the user of a cookie according to this node's replica, or nil. It needs no
+// quorum, so the session may have been ended elsewhere.
+func (s *Store) LastKnown(token string) *auth.Identity {
+	var r record
+	if s.DB.Local(func(tx *registry.Tx) error { return r.read(tx, token) }) != nil || s.Now().After(r.Expires) || s.accountChanged(token, &r) {
+		return nil
+	}
+	return r.identity()
+}
+
+func (r *record) read(tx *registry.Tx, token string) error {
+	data, err := tx.Volatile(recordName(token))
+	if errors.Is(err, registry.ErrNotFound) || err == nil && json.Unmarshal(data, r) != nil {
+		return ErrEnded
+	}
+	return err
+}
+
+func (s *Store) accountChanged(token string, r *record) bool {
+	return r.Account != nil && !hmac.Equal(r.Account, s.fingerprint(token, r.identity()))
 }
 
 // End ends the session of a cookie on all nodes.
