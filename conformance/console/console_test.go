@@ -4,6 +4,7 @@
 package console
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,7 @@ func TestConsole(t *testing.T) {
 		{"lose the node", s.loseNode},
 		{"drain and resume", s.drain},
 		{"clone", s.clone},
+		{"lose quorum", s.loseQuorum},
 		{"timing", s.timing},
 		{"delete and log out", s.finish},
 	} {
@@ -65,6 +67,7 @@ func (s *session) createRole(t *testing.T) {
 		t.Errorf("%s does not have the role's address: %v", owner, err)
 	}
 	s.b.do(t, "seeOutput", "Shop service", "listening")
+	s.b.do(t, "cannotDelete", "Shop service")
 }
 
 func (s *session) editProperties(t *testing.T) {
@@ -153,7 +156,9 @@ func (s *session) loseNode(t *testing.T) {
 	s.b.do(t, "seeReconnected", s.c.WaitElsewhere(t, coreGroup, lost).Name)
 	s.b.do(t, "seeOwner", "Shop", owner.Name)
 	s.b.do(t, "readReason", "Shop", "Node lost", lost.Name, owner.Name)
-	s.b.do(t, "see", "", "attention", lost.Name+" is down")
+	s.b.do(t, "see", "", "attention", lost.Name+`" is Down`)
+	s.b.do(t, "see", "nodes/"+lost.Name, "has been down since")
+	s.b.do(t, "see", "nodes/"+lost.Name+"/timeline", "Lost")
 	if err := lost.Restart(); err != nil {
 		t.Fatal(err)
 	}
@@ -184,6 +189,24 @@ func (s *session) timing(t *testing.T) {
 	s.b.do(t, "chooseTiming")
 	s.b.do(t, "setProperty", "cluster", "SameSubnetThreshold", "40")
 	s.b.do(t, "see", "cluster", "The profile is custom. The lease is 10 s")
+}
+
+// loseQuorum leaves only the node that serves the console. The page uses that node's own address,
+// because the cluster's address goes away with the lease.
+func (s *session) loseQuorum(t *testing.T) {
+	last, others := s.c.Nodes[0], s.c.Nodes[1:]
+	s.b.do(t, "open", fmt.Sprintf("https://%s:%d/", last.Address(), port))
+	s.b.do(t, "logIn", admin, nodes.Password)
+	s.b.do(t, "expectOutage")
+	if err := nodes.Each(others, (*nodes.Node).Crash); err != nil {
+		t.Fatal(err)
+	}
+	s.b.do(t, "seeNoQuorum", others[0].Name+", "+others[1].Name)
+	if err := nodes.Each(others, (*nodes.Node).Restart); err != nil {
+		t.Fatal(err)
+	}
+	s.c.WaitActive(t)
+	s.b.do(t, "seeReconnected", last.Name)
 }
 
 func (s *session) finish(t *testing.T) {

@@ -6,11 +6,11 @@ import { chromium, type Page } from "playwright-core";
 import * as access from "./access";
 import * as operate from "./operate";
 import * as timing from "./timing";
-import { takeErrors, watchErrors, expectOutage } from "./errors";
+import { takeErrors, watchErrors, expectOutage, open } from "./errors";
 
 type Step = (page: Page, ...args: string[]) => Promise<number | void>;
 
-const steps: Record<string, Step> = { ...access, ...operate, ...timing, expectOutage };
+const steps: Record<string, Step> = { ...access, ...operate, ...timing, expectOutage, open };
 
 /** The timeout for anything that must happen. It is long because a busy machine is slow. */
 const patienceMs = 60_000;

@@ -4,6 +4,14 @@ import type { Page } from "playwright-core";
 
 const errors: string[] = [];
 let outage = false;
+let origin: string | undefined;
+
+/** Goes to the console at another address, which becomes the only one that the page may use. */
+export async function open(page: Page, url: string) {
+  await page.goto("about:blank");
+  origin = undefined;
+  await page.goto(url);
+}
 
 /** Tolerates failed requests until endOutage. */
 export async function expectOutage() {
@@ -38,7 +46,6 @@ export async function watchErrors(page: Page) {
     const [text, { url }] = [message.text(), message.location()];
     if (message.type() === "error" && !expected(text, url)) errors.push(`${text} (${url})`);
   });
-  let origin: string | undefined;
   page.on("request", (request) => {
     const to = new URL(request.url()).origin;
     if (to !== (origin ??= to)) errors.push(`request to another site: ${request.url()}`);

@@ -69,6 +69,8 @@ export async function chooseTiming(page: Page) {
 }
 
 export async function followAdvice(page: Page, action: string) {
+  await shows(page.locator(".problems"), `choose “${action}”`);
+  assert.doesNotMatch(await page.locator(".problems").innerText(), /clusctl/);
   await button(page.locator(".problems"), action).first().click();
   await shows(page.getByRole("main"), "All is well");
 }
@@ -189,4 +191,21 @@ export async function instanceStays(page: Page, instance: string) {
   const offered = await page.getByRole("menuitem", { name: /^(Move|Delete)/ }).allTextContents();
   if (offered.length > 0) throw new Error(`${instance} offers ${offered.join(", ")}`);
   await page.keyboard.press("Escape");
+}
+
+/** Checks that a running resource shows why it cannot be deleted. */
+export async function cannotDelete(page: Page, resource: string) {
+  await visit(page, `resources/${resource}`);
+  await button(page, "More actions").first().click();
+  await shows(page.getByRole("menuitem", { name: "Delete", disabled: true }), "offline first");
+  await page.keyboard.press("Escape");
+}
+
+/** Checks that the page names the loss of quorum, and does so again after a reload. */
+export async function seeNoQuorum(page: Page, unreachable: string) {
+  const texts = ["No quorum on", `cannot reach ${unreachable}`, "What to do"];
+  await shows(page.getByRole("alert"), ...texts);
+  assert.equal(await page.getByRole("alert").getByRole("link").count(), 0);
+  await page.reload();
+  await shows(page.getByRole("alert"), ...texts);
 }

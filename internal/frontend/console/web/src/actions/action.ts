@@ -11,6 +11,8 @@ export interface Action {
   danger?: boolean;
   /** It changes nothing, so read access is enough. */
   reads?: boolean;
+  /** Why it cannot be used now. A menu shows it disabled, with this reason. */
+  disabled?: string;
 }
 
 /** Returns the actions that apply now and that the user has the right to use. */

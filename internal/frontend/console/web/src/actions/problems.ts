@@ -1,5 +1,5 @@
 import type { Problem } from "../api/types";
-import { groups, nodes, resources } from "../state/cluster";
+import { groups, nodes, overview, resources } from "../state/cluster";
 import { href } from "../state/route";
 import type { Action } from "./action";
 import { onlineGroup } from "./groups";
@@ -24,7 +24,21 @@ export function remedy({ action, class: kind, id = "", name = "" }: Problem): Ac
 
 /** Returns the link to the object that has a problem. */
 export const problemLink = ({ class: kind, id }: Problem) =>
-  kind && kind !== "cluster" && id ? href(`${kind}s`, id) : undefined;
+  kind === "clone"
+    ? href("clones")
+    : kind === "witness"
+      ? href("quorum")
+      : kind && kind !== "cluster" && id
+        ? href(`${kind}s`, id)
+        : undefined;
 
-/** Reports whether an administrator caused the problem on purpose. */
-export const isDeliberate = (p: Problem) => p.action === "resume" || p.action === "end-maintenance";
+/** Returns the colour of a problem. */
+export const problemTone = (p: Problem) => (p.severity === "critical" ? "bad" : "warn");
+
+/** Returns the problems of an object, and those that explain a fault of it. */
+export const problemsOf = (kind: string, name: string) =>
+  (overview.value?.problems ?? []).filter((p) =>
+    [p, ...(p.explains ?? []).map((e) => e.object)].some(
+      (o) => o.class === kind && o.name === name,
+    ),
+  );

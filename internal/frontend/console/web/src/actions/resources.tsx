@@ -99,7 +99,12 @@ export function resourceActions(r: Resource) {
     { label: "Dependencies", icon: Workflow, run: editDependencies },
     !r.clone && { label: "Possible owners", icon: Server, run: editOwners },
     { label: "Rename", icon: Pencil, run: rename },
-    stopped &&
-      !r.clone && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(r) },
+    !r.clone && {
+      label: "Delete",
+      icon: Trash2,
+      danger: true,
+      disabled: stopped ? undefined : "Take the resource offline first.",
+      run: () => confirmDelete(r),
+    },
   ]);
 }

@@ -1,4 +1,5 @@
 import createClient from "openapi-fetch";
+import { capitalize } from "../ui/text";
 import type { paths } from "./schema";
 import type { ErrorBody } from "./types";
 
@@ -25,6 +26,7 @@ export class RequestError extends Error {
   constructor(
     message: string,
     readonly status: number,
+    readonly body?: ErrorBody,
   ) {
     super(message);
   }
@@ -46,14 +48,24 @@ interface Answer<T> {
   response: Response;
 }
 
+/** Returns the message of an error. It adds the explanation where only that says what to do. */
+export const describe = ({ message, explanation, noQuorum }: ErrorBody, status: number) =>
+  (status === 403 || noQuorum) && !message.includes(explanation)
+    ? explanation.includes(message)
+      ? explanation
+      : `${message}. ${capitalize(explanation)}`
+    : message;
+
 /** Returns the body of a successful answer, or throws a RequestError. */
 export async function call<T>(request: Promise<Answer<T>>): Promise<T> {
   const { data, error, response } = await request.catch(() => {
     throw new RequestError("The connection was lost before the cluster answered.", 0);
   });
   if (!response.ok) {
-    const message = error?.message ?? `The server answered with status ${response.status}.`;
-    throw new RequestError(message, response.status);
+    const message = error
+      ? describe(error, response.status)
+      : `The server answered with status ${response.status}.`;
+    throw new RequestError(message, response.status, error);
   }
   return data as T;
 }

@@ -27,6 +27,7 @@ export type Resource = Schemas["Resource"];
 export type ResourceType = Schemas["ResourceType"];
 export type Session = Schemas["Session"];
 export type State = Schemas["State"];
+export type Survival = Overview["survives"][number];
 export type Timing = Schemas["Timing"];
 export type TimingChoice = Schemas["TimingChoice"];
 export type Validation = Schemas["Validation"];

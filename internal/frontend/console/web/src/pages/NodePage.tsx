@@ -1,22 +1,30 @@
 import { Layers } from "lucide-preact";
 import { nodeActions } from "../actions/nodes";
+import { problemsOf } from "../actions/problems";
 import type { Node } from "../api/types";
 import { GroupTable } from "../parts/GroupTable";
 import { InterfaceTable } from "../parts/InterfaceTable";
+import { Losses } from "../parts/Losses";
 import { NodeTags } from "../parts/NodeTags";
+import { ProblemList } from "../parts/ProblemList";
 import { Properties } from "../parts/Properties";
-import { groupsOn, interfaces } from "../state/cluster";
+import { TimelineCard } from "../parts/TimelineCard";
+import { groupsOn, interfaces, overview } from "../state/cluster";
 import { href } from "../state/route";
 import { ActionBar } from "../ui/ActionBar";
 import { Card } from "../ui/Card";
 import { Empty } from "../ui/Empty";
+import { Notice } from "../ui/Notice";
 import { Page } from "../ui/Page";
 import { Status } from "../ui/Status";
 import { Tabs } from "../ui/Tabs";
+import { moment } from "../ui/time";
 
 export function NodePage({ node }: { node: Node }) {
   const owned = groupsOn(node.name);
   const adapters = interfaces.all.filter((i) => i.node === node.name);
+  const problems = problemsOf("node", node.name).filter((p) => p.kind !== "node-paused");
+  const survival = overview.value?.survives.find((s) => s.node === node.name);
   return (
     <Page
       title={node.name}
@@ -34,6 +42,22 @@ export function NodePage({ node }: { node: Node }) {
         tabs={{
           Status: (
             <>
+              {node.downSince && (
+                <Notice tone="bad">
+                  {node.name} has been down since {moment(node.downSince)}
+                  {node.downReason && `: ${node.downReason}`}.
+                </Notice>
+              )}
+              {problems.length > 0 && (
+                <Card title="Problems" flush>
+                  <ProblemList problems={problems} />
+                </Card>
+              )}
+              {survival && (
+                <Card title="If this node is lost">
+                  <Losses of={survival} />
+                </Card>
+              )}
               <Card title="Groups" flush>
                 {owned.length > 0 ? (
                   <GroupTable groups={owned} />
@@ -50,6 +74,7 @@ export function NodePage({ node }: { node: Node }) {
               )}
             </>
           ),
+          Timeline: <TimelineCard node={node.name} />,
           Properties: <Properties subject={{ class: "nodes", id: node.id }} />,
         }}
       />

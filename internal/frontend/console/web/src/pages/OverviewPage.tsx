@@ -1,7 +1,8 @@
 import { createRole } from "../actions/groups";
-import { isDeliberate } from "../actions/problems";
+import { problemTone } from "../actions/problems";
 import { api, call } from "../api/client";
 import type { Overview } from "../api/types";
+import { Losses } from "../parts/Losses";
 import { NodeCard } from "../parts/NodeCard";
 import { ProblemList } from "../parts/ProblemList";
 import { describeStates } from "../parts/StateBar";
@@ -16,6 +17,7 @@ import { useLoad } from "../state/useLoad";
 import { ActionButton } from "../ui/ActionButton";
 import { Age } from "../ui/Age";
 import { Card } from "../ui/Card";
+import { Facts } from "../ui/Facts";
 import { Page } from "../ui/Page";
 import { capitalize, count } from "../ui/text";
 
@@ -29,11 +31,11 @@ function verdict(o?: Overview) {
       />
     );
   if (!o) return <Verdict tone="busy" title="Checking the cluster" detail="This takes a moment." />;
-  const deliberate = o.problems.every(isDeliberate);
+  const urgent = o.problems.some((p) => problemTone(p) === "bad");
   const n = o.problems.length;
   return (
     <Verdict
-      tone={o.well ? "good" : deliberate ? "warn" : "bad"}
+      tone={o.well ? "good" : urgent ? "bad" : "warn"}
       title={
         o.well ? "All is well" : `${count(n, "problem")} ${n === 1 ? "needs" : "need"} attention`
       }
@@ -46,6 +48,7 @@ function verdict(o?: Overview) {
 
 /** Returns a figure such as "2 of 3", and a line that names the objects that are not up. */
 function upShare(list: { name: string; state: string }[]) {
+  if (!live.value) return { value: "Unknown", children: null };
   const others = list.filter((o) => o.state !== "Up");
   const detail = others.map((o) => `${o.name} is ${o.state.toLowerCase()}`).join(", ");
   const children = (
@@ -59,6 +62,7 @@ export function OverviewPage() {
   const counted = countedGroups.value;
   const online = counted.filter((g) => g.state === "Online").length;
   const notes = overview.value?.notes ?? [];
+  const risks = (overview.value?.survives ?? []).filter((s) => s.ok && s.reasons?.length);
   return (
     <Page
       title="Overview"
@@ -89,6 +93,13 @@ export function OverviewPage() {
           <NodeCard key={n.id} node={n} />
         ))}
       </div>
+      {live.value && risks.length > 0 && (
+        <Card title="What would not survive">
+          <Facts
+            items={Object.fromEntries(risks.map((s) => [`Without ${s.node}`, <Losses of={s} />]))}
+          />
+        </Card>
+      )}
       <div class={notes.length > 0 ? "columns" : undefined}>
         <Card title="Recent moves" flush aside={<a href={href("timeline")}>Full timeline</a>}>
           <Timeline movesOnly brief={5} />

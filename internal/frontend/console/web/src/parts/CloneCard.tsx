@@ -1,4 +1,5 @@
 import { cloneActions, switchoverActions } from "../actions/clones";
+import { problemsOf } from "../actions/problems";
 import type { Clone } from "../api/types";
 import { href } from "../state/route";
 import { ActionBar } from "../ui/ActionBar";
@@ -9,12 +10,13 @@ import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
 import { NodeLink } from "./NodeLink";
+import { ProblemList } from "./ProblemList";
 
 function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
   const score: Column<Clone["instances"][number]> = {
     title: "Promotion score",
     class: "wide",
-    cell: (i) => i.score ?? "None",
+    cell: (i) => (i.score === undefined ? "None" : i.score < 0 ? "Cannot be promoted" : i.score),
   };
   return [
     {
@@ -55,6 +57,7 @@ export function CloneCard({ clone }: { clone: Clone }) {
     Type: clone.type,
     "Primary role": roles.length > 0 && roles,
   };
+  const problems = problemsOf("clone", clone.name);
   const actions = (
     <div class="row">
       <ActionBar actions={cloneActions(clone)} />
@@ -62,6 +65,7 @@ export function CloneCard({ clone }: { clone: Clone }) {
   );
   return (
     <Card title={clone.name} flush aside={actions}>
+      {problems.length > 0 && <ProblemList problems={problems} />}
       <div class="card-body">
         <Facts items={facts} />
       </div>

@@ -28,13 +28,16 @@ function describe({ groups, keepsQuorum, refused }: Forecast) {
     return <Notice tone="bad">The cluster would lose quorum, and all groups would stop.</Notice>;
   }
   if (groups.length === 0) return <p class="muted">No group would move or change its state.</p>;
-  const down = groups.filter((e) => e.state !== "Online").length;
+  const down = groups.filter((e) => e.outage).length;
+  const online = groups.filter((e) => e.state === "Online").length;
   return (
     <>
       <Notice tone={down > 0 ? "warn" : "good"}>
         {down > 0
           ? `${count(down, "group")} would not be online afterwards.`
-          : `${count(groups.length, "group")} would be online again afterwards.`}
+          : online > 0
+            ? `${count(online, "group")} would be online again afterwards.`
+            : "No service would be lost."}
       </Notice>
       <div class="framed">
         <Table

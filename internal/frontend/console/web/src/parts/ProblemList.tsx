@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { isDeliberate, problemLink, remedy } from "../actions/problems";
+import { problemLink, problemTone, remedy } from "../actions/problems";
 import type { Problem } from "../api/types";
 import { mayChange } from "../state/session";
 import { ActionButton } from "../ui/ActionButton";
@@ -13,17 +13,20 @@ function item(p: Problem) {
   const [link, action] = [problemLink(p), mayChange.value && remedy(p)];
   // The headline ends at the first colon that is not in a quoted name.
   const [, headline = p.text, detail] = /^((?:[^":]|"[^"]*")*): (.*)$/s.exec(p.text) ?? [];
+  const advice = action
+    ? `${p.byHand ? `${p.byHand}, then choose` : "choose"} “${action.label}”`
+    : p.advice;
   return (
     <li key={p.text}>
-      <ToneIcon tone={isDeliberate(p) ? "warn" : "bad"} />
+      <ToneIcon tone={problemTone(p)} />
       <div class="grow">
         <strong class="sentence">{headline}</strong>
         {detail && <p class="sentence">{detail}</p>}
         <Excerpt lines={p.output} />
-        {p.advice && <Advice text={p.advice} />}
+        {advice && <Advice text={advice} />}
       </div>
       <div class="row">
-        {link && <a href={link}>Details</a>}
+        {link && link !== location.hash && <a href={link}>Details</a>}
         {action && <ActionButton action={action} />}
       </div>
     </li>

@@ -13,6 +13,8 @@ import { TimelineEntry } from "./TimelineEntry";
 interface Props {
   /** The ID of the only group to show. */
   group?: string;
+  /** The name of the only node to show. */
+  node?: string;
   movesOnly?: boolean;
   filter?: string;
   /** Shows only this many entries, without details. */
@@ -24,17 +26,17 @@ const pageSize = 50;
 const maxEntries = 1024;
 
 /** The decisions of the cluster, newest first. */
-export function Timeline({ group, movesOnly: moves, filter = "", brief }: Props) {
+export function Timeline({ group, node, movesOnly: moves, filter = "", brief }: Props) {
   const [shown, setShown] = useState(brief ?? pageSize);
   const limit = brief ?? (filter || shown > pageSize ? maxEntries : pageSize + 1);
-  const query = { group, moves, limit };
+  const query = { group, node, moves, limit };
   const loaded = useLoad(JSON.stringify(query), () =>
     call(api.GET("/history", { params: { query } })),
   );
 
   function list(all: HistoryEntry[]) {
     const found = all.filter((e) =>
-      matches(filter, e.group, e.resource, e.node, e.what, e.cause, e.rule),
+      matches(filter, e.group, e.resource, e.node, e.what, e.cause, e.rule, e.event, e.account),
     );
     if (found.length === 0) {
       return (

@@ -5,10 +5,10 @@ import { Select } from "../ui/Select";
 import { Timeline } from "./Timeline";
 
 /** A timeline with its filters, which are part of the page's address. */
-export function TimelineCard({ group }: { group?: string }) {
+export function TimelineCard({ group, node }: { group?: string; node?: string }) {
   const { query } = route.value;
   const filter = query.get("q") ?? "";
-  const show = query.get("show") ?? (group ? "all" : "moves");
+  const show = query.get("show") ?? (group || node ? "all" : "moves");
   return (
     <>
       <div class="row">
@@ -18,13 +18,13 @@ export function TimelineCard({ group }: { group?: string }) {
           value={show}
           options={[
             ["moves", "Moves and failovers"],
-            ["all", "All decisions"],
+            ["all", "All decisions and events"],
           ]}
           onChange={(value) => setQuery("show", value)}
         />
       </div>
       <Card flush>
-        <Timeline group={group} movesOnly={show === "moves"} filter={filter} />
+        <Timeline group={group} node={node} movesOnly={show === "moves"} filter={filter} />
       </Card>
     </>
   );

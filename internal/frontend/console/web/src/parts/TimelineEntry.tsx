@@ -21,11 +21,23 @@ const moves: Record<string, [string, Tone]> = {
   placement: ["Placed", "idle"],
 };
 
-/** One decision of the cluster with its reason. A brief entry shows only the cause. */
+/** The tones of the events of nodes. The others are neutral. */
+const events: Record<string, Tone> = {
+  up: "good",
+  lost: "bad",
+  quarantined: "bad",
+  "drain-failed": "bad",
+  paused: "warn",
+  stopped: "warn",
+};
+
+/** One decision of the cluster, or one event of a node, with its reason. A brief entry shows only the cause. */
 export function TimelineEntry({ entry: e, brief }: { entry: HistoryEntry; brief?: boolean }) {
   const [label, tone]: [string, Tone] = e.move
     ? (moves[e.move.kind] ?? [words(e.move.kind), "busy"])
-    : ["", e.output?.length ? "bad" : "idle"];
+    : e.event
+      ? [words(e.event.replace("-", " ")), events[e.event] ?? "idle"]
+      : ["", e.output?.length ? "bad" : "idle"];
   const what = e.what.startsWith(`${e.group}: `) ? e.what.slice(`${e.group}: `.length) : e.what;
   const exists = e.groupId && groups.get(e.groupId);
   return (
@@ -48,7 +60,9 @@ export function TimelineEntry({ entry: e, brief }: { entry: HistoryEntry; brief?
         {brief ? (
           <p class="muted">{e.cause}</p>
         ) : (
-          <Facts items={{ Cause: e.cause, Rule: e.rule, Considered: e.considered }} />
+          <Facts
+            items={{ Cause: e.cause, Account: e.account, Rule: e.rule, Considered: e.considered }}
+          />
         )}
         {!brief && <Excerpt lines={e.output} />}
       </div>

@@ -1,4 +1,5 @@
 import { cluster, interfaces, networks, nodes } from "../state/cluster";
+import { lostQuorum } from "../state/quorum";
 
 /** Returns the address of this page on a node, if clients can reach the node. */
 function pageOn(node: string) {
@@ -16,6 +17,7 @@ function pageOn(node: string) {
 export function OtherNodes() {
   const links = nodes.all
     .filter((n) => n.state !== "Down" && n.name !== cluster.value?.node)
+    .filter((n) => !lostQuorum.value?.unreachable?.includes(n.name))
     .map(({ name }) => ({ name, link: pageOn(name) }))
     .filter(({ link }) => link);
   if (links.length === 0) return null;

@@ -1,6 +1,6 @@
 import { LogOut, Menu, Moon, Search, Sun } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
-import { isDeliberate } from "../actions/problems";
+import { problemTone } from "../actions/problems";
 import { cluster, overview } from "../state/cluster";
 import { href, route } from "../state/route";
 import { logOut, session } from "../state/session";
@@ -55,7 +55,9 @@ export function Sidebar() {
             <Icon />
             <span class="grow">{title}</span>
             {page === "" && problems.length > 0 && (
-              <Tag tone={problems.every(isDeliberate) ? "warn" : "bad"}>{problems.length}</Tag>
+              <Tag tone={problems.every((p) => problemTone(p) === "warn") ? "warn" : "bad"}>
+                {problems.length}
+              </Tag>
             )}
           </a>
         ))}

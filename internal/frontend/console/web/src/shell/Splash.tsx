@@ -1,5 +1,7 @@
+import { lostQuorum } from "../state/quorum";
 import { Notice } from "../ui/Notice";
 import { ToneIcon } from "../ui/ToneIcon";
+import { QuorumNotice } from "./QuorumNotice";
 
 /** Shown until the first answer of the cluster arrives. */
 export function Splash({ problem }: { problem?: string }) {
@@ -8,7 +10,11 @@ export function Splash({ problem }: { problem?: string }) {
       <p class="loading">
         <ToneIcon tone="busy" /> Connecting to the cluster
       </p>
-      {problem && <Notice tone="warn">{problem}</Notice>}
+      {lostQuorum.value ? (
+        <QuorumNotice lost={lostQuorum.value} />
+      ) : (
+        problem && <Notice tone="warn">{problem}</Notice>
+      )}
     </main>
   );
 }

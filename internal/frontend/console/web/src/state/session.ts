@@ -2,6 +2,7 @@ import { computed, signal } from "@preact/signals";
 import { api, call, messageOf, RequestError } from "../api/client";
 import type { Session } from "../api/types";
 import { sleep } from "../ui/time";
+import { noteQuorum } from "./quorum";
 
 /** Null if the user must log in, and undefined until that is known. */
 export const session = signal<Session | null>();
@@ -16,9 +17,11 @@ export async function resumeSession() {
   for (; ; await sleep(1000)) {
     try {
       session.value = await call(api.GET("/session"));
+      noteQuorum();
       sessionNotice.value = "";
       return;
     } catch (error) {
+      noteQuorum(error instanceof RequestError ? error.body : undefined);
       if (error instanceof RequestError && [401, 403].includes(error.status)) return endSession("");
       sessionNotice.value = messageOf(error);
     }

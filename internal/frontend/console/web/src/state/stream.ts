@@ -2,10 +2,11 @@
 
 import { computed, signal } from "@preact/signals";
 import { createParser, type EventSourceMessage } from "eventsource-parser";
-import { abortRequests, api, baseUrl, call, headers } from "../api/client";
+import { abortRequests, api, baseUrl, call, describe, headers } from "../api/client";
 import type { ErrorBody } from "../api/types";
 import { sleep } from "../ui/time";
 import { apply, overview, revision } from "./cluster";
+import { noteQuorum } from "./quorum";
 import { endSession, session } from "./session";
 
 /** The server sends an event at least every 2 s. */
@@ -24,6 +25,7 @@ export async function follow(stop: AbortSignal) {
     const reason = await read(stop).catch(() => {
       // Other requests on the lost connection would hang. After an orderly end they get answers.
       if (!stop.aborted && outage.peek()?.reason !== silent) abortRequests();
+      noteQuorum();
       return silent;
     });
     if (stop.aborted) return;
@@ -57,10 +59,11 @@ async function read(stop: AbortSignal) {
 }
 
 async function refusal(response: Response) {
-  const { message }: ErrorBody = await response.json();
+  const error: ErrorBody = await response.json();
+  noteQuorum(error);
   if (response.status === 401) endSession("Your session has ended. Log in again.");
-  if (response.status === 403) endSession(message);
-  return message;
+  if (response.status === 403) endSession(describe(error, 403));
+  return error.message;
 }
 
 /** Applies an event. For an error event it returns the message. */
@@ -70,6 +73,7 @@ function handle({ event, data }: EventSourceMessage): string | undefined {
       apply(JSON.parse(data), true);
       if (outage.value) void refreshAccess();
       outage.value = undefined;
+      noteQuorum();
       break;
     case "change":
       apply(JSON.parse(data), false);
@@ -78,8 +82,11 @@ function handle({ event, data }: EventSourceMessage): string | undefined {
       overview.value = JSON.parse(data);
       revision.value++;
       break;
-    case "error":
-      return (JSON.parse(data) as ErrorBody).message;
+    case "error": {
+      const error: ErrorBody = JSON.parse(data);
+      noteQuorum(error);
+      return error.message;
+    }
   }
 }
 

@@ -44,6 +44,7 @@ export function Menu({ label, actions }: { label: string; actions: Action[] }) {
   }
 
   function choose(action: Action) {
+    if (action.disabled) return;
     close();
     action.run();
   }
@@ -71,11 +72,15 @@ export function Menu({ label, actions }: { label: string; actions: Action[] }) {
               key={a.label}
               type="button"
               role="menuitem"
-              class={a.danger ? "bad" : undefined}
+              class={a.danger && !a.disabled ? "bad" : undefined}
+              aria-disabled={Boolean(a.disabled)}
               onClick={() => choose(a)}
             >
               <a.icon />
-              {a.label}
+              <span>
+                {a.label}
+                {a.disabled && <small>{a.disabled}</small>}
+              </span>
             </button>
           ))}
         </div>
