@@ -18,7 +18,7 @@ import (
 )
 
 // A node with a full disk refuses writes but serves reads. It accepts writes again when there is
-// space.
+// space. Every node names the full disk, and the last node names the loss of quorum.
 func TestDiskFullRefusesChanges(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
 	n := c.WaitLeader(t)
@@ -49,6 +49,9 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(win32.ErrDiskFull)
+	if err := c.each(func(asked *nodes.Node) error { return asked.AwaitProblem(t.Context(), "disk full: "+n.Name) }); err != nil {
+		t.Fatal(err)
+	}
 	possible := append(unanswered, acked)
 	for range 10 {
 		n.Must(t, func(s *rawrpc.Session) error {
@@ -68,6 +71,16 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(nil)
+
+	c.WaitVoters(t, n)
+	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(o *nodes.Node) bool { return o == n })
+	if err := nodes.Each(others, (*nodes.Node).Crash); err != nil {
+		t.Fatal(err)
+	}
+	lost := "no quorum on " + n.Name + ": it cannot reach " + others[0].Name + ", " + others[1].Name
+	if err := errors.Join(n.AwaitProblem(t.Context(), lost), n.AwaitStatus(t.Context(), lost, "unreachable, last known up")); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // With no free byte a node may exit, also during its start. It must lose no acknowledged write.

@@ -59,7 +59,9 @@ func TestDiskStall(t *testing.T) {
 				return berr
 			}
 			if !all {
-				return moreWrites() // another node leads
+				// Another node leads. Each of the others names the disk, and so does the node itself.
+				named := nodes.Each(c.Nodes, func(n *nodes.Node) error { return n.AwaitProblem(ctx, "disk stalled: "+leader.Name) })
+				return errors.Join(named, moreWrites())
 			}
 			if n := written.Load() - early; n > 0 {
 				return fmt.Errorf("%d writes completed without a disk", n)

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"clusd/conformance/internal/rawrpc"
@@ -29,16 +28,6 @@ const (
 
 // rule is the name of the affinity rule.
 const rule = "rule"
-
-// clusctlProgram returns the clusctl beside the clusd under test, and builds it if there is none.
-var clusctlProgram = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	path = filepath.Join(nodes.Dir(), "clusctl")
-	return path, nodes.Command("", "go", "build", "-o", path, "clusd/cmd/clusctl")
-})
 
 func endpoint(m *member) string { return fmt.Sprint(m.Address(), ":", nodes.EndpointMapperPort) }
 

@@ -50,7 +50,7 @@ func form(t *testing.T, shape sequence.Shape) *cluster {
 	need.Programs(t, "ip", "nft", "mkfs.ext4")
 	c := &cluster{Shape: shape, estate: newEstate(t), bound: recoveryBound(shape)}
 	var err error
-	if c.clusctl, err = clusctlProgram(); err != nil {
+	if c.clusctl, err = nodes.Clusctl(); err != nil {
 		t.Fatal(err)
 	}
 	o := nodes.FaultOptions{

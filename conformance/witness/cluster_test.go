@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -52,19 +51,9 @@ func (c *cluster) wait(cond func() error) {
 	})
 }
 
-// clusctlProgram returns the clusctl beside the clusd under test, and builds it if there is none.
-var clusctlProgram = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	path = filepath.Join(nodes.Dir(), "clusctl")
-	return path, nodes.Command("", "go", "build", "-o", path, "clusd/cmd/clusctl")
-})
-
 // clusctl runs clusctl at the nodes that run, and returns all that it prints.
 func (c *cluster) clusctl(input string, args ...string) (string, error) {
-	program, err := clusctlProgram()
+	program, err := nodes.Clusctl()
 	if err != nil {
 		return "", err
 	}

@@ -1,0 +1,42 @@
+package nodes
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+)
+
+// Clusctl returns the clusctl beside the clusd under test, and builds it if there is none.
+var Clusctl = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(filepath.Dir(Clusd()), "clusctl")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	path = filepath.Join(Dir(), "clusctl")
+	return path, Command("", "go", "build", "-o", path, "clusd/cmd/clusctl")
+})
+
+// AwaitProblem waits until `clusctl status` at the node fails, and prints all the given texts.
+func (n *Node) AwaitProblem(ctx context.Context, want ...string) error {
+	program, err := Clusctl()
+	if err != nil {
+		return err
+	}
+	return Poll(ctx, Patience, func() error {
+		cmd := exec.CommandContext(ctx, "ip", "netns", "exec", n.Host.Namespace, program, "status")
+		cmd.Env = []string{
+			"CLUSCTL_HOST=" + n.Address(), "CLUSCTL_USER=" + User, "CLUSCTL_PASSWORD=" + Password, "CLUSCTL_PROFILE=" + filepath.Join(Dir(), "no-profile"),
+		}
+		out, failed := cmd.CombinedOutput()
+		for _, text := range want {
+			if failed == nil || !strings.Contains(string(out), text) {
+				return fmt.Errorf("clusctl status at %s reports no problem with %q:\n%s", n.Name, text, out)
+			}
+		}
+		return nil
+	})
+}
