@@ -68,7 +68,7 @@ func TestLosses(t *testing.T) {
 		text(resource, schema.ValType, "ocf:heartbeat:Filesystem")
 		expect("g disk")
 		text(device, schema.ValName, "power")
-		text(device, schema.ValType, "stonith:fence_dummy")
+		text(device, schema.ValType, "stonith:fence_ipmilan")
 		list(device+`\`+schema.KeyParameters, stonith.Plugs, "NODE2")
 		set(device, func(tx *registry.Tx, key registry.KeyID) error { return tx.SetDWord(key, schema.ValPersistentState, 1) })
 		expect("")

@@ -1,4 +1,5 @@
-// Package fence defines what a client learns about the fencing of a node.
+// Package fence defines what a client learns about the fencing of a node, and which fence agents can
+// prove a power-off.
 package fence
 
 // Status describes the latest fencing of a node.
