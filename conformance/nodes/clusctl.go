@@ -21,6 +21,7 @@ var Clusctl = sync.OnceValues(func() (string, error) {
 })
 
 // AwaitProblem waits until `clusctl status` at the node fails, and prints all the given texts.
+// The node must be one of StartForFaults.
 func (n *Node) AwaitProblem(ctx context.Context, want ...string) error {
 	program, err := Clusctl()
 	if err != nil {
@@ -29,7 +30,8 @@ func (n *Node) AwaitProblem(ctx context.Context, want ...string) error {
 	return Poll(ctx, Patience, func() error {
 		cmd := exec.CommandContext(ctx, "ip", "netns", "exec", n.Host.Namespace, program, "status")
 		cmd.Env = []string{
-			"CLUSCTL_HOST=" + n.Address(), "CLUSCTL_USER=" + User, "CLUSCTL_PASSWORD=" + Password, "CLUSCTL_PROFILE=" + filepath.Join(Dir(), "no-profile"),
+			fmt.Sprint("CLUSCTL_HOST=", n.Address(), ":", EndpointMapperPort), "CLUSCTL_USER=" + User, "CLUSCTL_PASSWORD=" + Password,
+			"CLUSCTL_PROFILE=" + filepath.Join(Dir(), "no-profile"),
 		}
 		out, failed := cmd.CombinedOutput()
 		for _, text := range want {
