@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"clusd/failover/query"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/api/reason"
+	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
 )
 
 // explanation is the cluster's answer to a why question, with names in place of IDs and numbers.
 // why, show, status and --wait all print from it.
-type explanation diagnosis.Explanation
+type explanation wording.Explanation
 
 type (
-	member  = diagnosis.Member
-	failure = diagnosis.Failure
+	member  = wording.Member
+	failure = wording.Failure
 )
 
 // humanTime formats a time in this machine's time zone. It returns "" for the zero time.
@@ -56,12 +57,12 @@ func detailOf(answer *client.Answer, resources map[string]string) *query.Detail 
 }
 
 func newExplanation(group string, answer *client.Answer, detail *query.Detail, n *names) *explanation {
-	return (*explanation)(diagnosis.Explain(group, answer, detail, n.node))
+	return (*explanation)(wording.Explain(group, answer, detail, n.node))
 }
 
 // only returns the explanation without the members other than the one with that ID.
 func (x *explanation) only(id string) *explanation {
-	return (*explanation)((*diagnosis.Explanation)(x).Only(id))
+	return (*explanation)((*wording.Explanation)(x).Only(id))
 }
 
 // writeTrouble writes what keeps the group from running: failures, maintenance mode, and what it
@@ -96,15 +97,15 @@ func (x *explanation) writeFailure(s *screen, m *member) {
 	s.sentence("Resource %q %s: %s.", m.Name, verb, m.Failure)
 	s.quote("  ", m.Failure.Output)
 	if len(m.Failure.Output) > 0 {
-		s.paragraph("  ", "    ", "More output: clusctl resource logs "+diagnosis.ShellQuote(m.Name))
+		s.paragraph("  ", "    ", "More output: clusctl resource logs "+reason.ShellQuote(m.Name))
 	}
 	if m.Failure.Recovery != "" {
 		s.paragraph("  ", "    ", "No immediate restart or failover: "+m.Failure.Recovery+".")
 	}
 	switch m.Failure.Limit {
 	case "FailoverThreshold":
-		s.paragraph("  ", "    ", "To allow more failovers: clusctl group set "+diagnosis.ShellQuote(x.Group)+" FailoverThreshold=N")
+		s.paragraph("  ", "    ", "To allow more failovers: clusctl group set "+reason.ShellQuote(x.Group)+" FailoverThreshold=N")
 	case "RestartThreshold":
-		s.paragraph("  ", "    ", "To allow more restarts: clusctl resource set "+diagnosis.ShellQuote(m.Name)+" RestartThreshold=N")
+		s.paragraph("  ", "    ", "To allow more restarts: clusctl resource set "+reason.ShellQuote(m.Name)+" RestartThreshold=N")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
 )
 
@@ -94,7 +94,7 @@ func (n *names) past(e *client.HistoryEntry) pastDecision {
 	if x.Node != 0 {
 		d.node = node(x.Node)
 	}
-	d.what = diagnosis.Describe(x, d.group, cmp.Or(n.resources[x.Resource], e.ResourceName, x.Resource), node)
+	d.what = wording.Describe(x, d.group, cmp.Or(n.resources[x.Resource], e.ResourceName, x.Resource), node)
 	return d
 }
 
@@ -121,7 +121,7 @@ func (h history) print(s *screen, format string) error {
 		empty: "The cluster has made no decisions yet.",
 	}
 	for i := range h {
-		at := diagnosis.MachineTime(h[i].at)
+		at := wording.MachineTime(h[i].at)
 		if format != "json" && format != "yaml" {
 			at = h[i].at.Local().Format("2006-01-02 15:04:05.000")
 		}

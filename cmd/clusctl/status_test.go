@@ -5,9 +5,36 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/health"
 	"clusd/opnums/client"
+	"clusd/opnums/wire"
 )
+
+// A server without clusd's control codes is judged by the same rules, and promises only quorum.
+func TestStatusOfAnotherServer(t *testing.T) {
+	const down, offline, failed, invalidFunction = 1, 1, 2, 1
+	s := &server{answers: []any{
+		func(in wire.CreateEnumIn) wire.CreateEnumOut {
+			if in.Type != 1 {
+				return wire.CreateEnumOut{Enum: &wire.EnumList{}}
+			}
+			return wire.CreateEnumOut{Enum: &wire.EnumList{Count: 1, Entries: []wire.EnumEntry{{Type: 1, Name: "NODE1"}}}}
+		},
+		wire.GetNodeStateOut{State: down},
+		wire.ClusterControlOut{Status: invalidFunction},
+		wire.CreateGroupResourceEnumOut{Enum: &wire.EnumList{Count: 1, Entries: []wire.EnumEntry{{Type: 1, Name: "app"}}}},
+		wire.CreateGroupEnumOut{List: &wire.GroupEnumList{Count: 2, Entries: []wire.GroupEnumEntry{
+			{Name: "Shop", ID: "1", State: offline, Owner: "NODE1"}, {Name: "Till", ID: "2", State: failed, Owner: "NODE1"},
+		}}},
+	}}
+	out, err := clusctl(t, s.start(t), "status")
+	for _, want := range []string{": 2 problems", `node "NODE1" is Down: group "Shop" waits for it`, `group "Till" is Failed`} {
+		if exit.Code(err) != exit.Unhealthy || !strings.Contains(out, want) || strings.Contains(out, "group online") {
+			t.Errorf("no %q, or advice that cannot help: %v\n%s", want, err, out)
+		}
+	}
+}
 
 // The status of 1,000 groups fits on one screen and includes the unhealthy groups.
 func TestStatusFits(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/api/reason"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -171,7 +171,7 @@ func arrived(c *client.Client, o *client.Object, args []string) error {
 	}
 	onTarget, err := sameNode(c, state.NodeName, args[0])
 	if err == nil && !onTarget {
-		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], diagnosis.ShellQuote(o.Name))
+		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], reason.ShellQuote(o.Name))
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
 	"clusd/internal/api/health"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/api/reason"
 	"clusd/opnums/client"
 )
 
@@ -237,5 +237,5 @@ func (w *waiter) outcome(c *client.Client, o *client.Object) error {
 	if state == "Failed" {
 		verdict = "has failed"
 	}
-	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, &cause, diagnosis.ShellQuote(o.Name))
+	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, &cause, reason.ShellQuote(o.Name))
 }

@@ -20,7 +20,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/internal/api/output"
-	"clusd/internal/frontend/diagnosis"
+	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
 )
 
@@ -213,7 +213,7 @@ func ofDecision(n names, data []byte) *Event {
 	}
 	node := func(id uint32) string { return cmp.Or(entry.NodeNames[id], n.node(id)) }
 	e := &Event{Kind: "decision", Severity: "info", Group: entry.GroupName, Resource: entry.ResourceName, Node: node(a.Node)}
-	e.Text = diagnosis.Describe(a, e.Group, e.Resource, node)
+	e.Text = wording.Describe(a, e.Group, e.Resource, node)
 	cause, _ := output.Split(a.Reason.Cause)
 	e.Reason = client.Reason{Cause: cause, Rule: a.Reason.Rule}.String()
 	if a.Move != nil {

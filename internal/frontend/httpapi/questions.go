@@ -12,8 +12,8 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover/query"
 	"clusd/internal/api/output"
-	"clusd/internal/frontend/diagnosis"
 	"clusd/internal/frontend/httpapi/state"
+	"clusd/internal/frontend/wording"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
 )
@@ -52,17 +52,17 @@ func nodeNamer(now *state.Snapshot, former map[uint32]string) func(uint32) strin
 	}
 }
 
-func (c *call) explain(now *state.Snapshot, groupID, group string) (*diagnosis.Explanation, error) {
+func (c *call) explain(now *state.Snapshot, groupID, group string) (*wording.Explanation, error) {
 	var answer client.Answer
 	if err := c.ask(query.Question{Kind: "why", Group: groupID}, &answer); err != nil {
 		return nil, err
 	}
-	return diagnosis.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil)), nil
+	return wording.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil)), nil
 }
 
 // explanation is the schema Explanation.
 type explanation struct {
-	*diagnosis.Explanation
+	*wording.Explanation
 	Waits string `json:"waits,omitempty"`
 }
 
@@ -189,7 +189,7 @@ func newHistoryEntry(now *state.Snapshot, e *client.HistoryEntry) historyEntry {
 			h.Move.From = node(a.Move.From)
 		}
 	}
-	h.What = diagnosis.Describe(a, h.Group, h.Resource, node)
+	h.What = wording.Describe(a, h.Group, h.Resource, node)
 	h.Cause, h.Output = output.Split(a.Reason.Cause)
 	h.Considered, _ = output.Split(a.Reason.Considered)
 	return h

@@ -49,12 +49,11 @@ func (a *queryEngine) remarks(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	derived := []health.Kind{
-		health.NodeDown, health.NodePaused, health.GroupFailed, health.GroupOffline, health.InstanceOffline, health.Maintenance, health.Unsuspendable,
+	kinds := []health.Kind{health.NodePaused, health.GroupFailed, health.GroupOffline, health.InstanceOffline, health.Maintenance, health.Unsuspendable}
+	derived := func(p health.Problem) bool {
+		return slices.Contains(kinds, p.Kind) || p.Kind == health.NodeDown && p.Detail == ""
 	}
-	lines := func(list []health.Problem) []string {
-		return health.Lines(slices.DeleteFunc(list, func(p health.Problem) bool { return slices.Contains(derived, p.Kind) }))
-	}
+	lines := func(list []health.Problem) []string { return health.Lines(slices.DeleteFunc(list, derived)) }
 	r := health.Assess(s)
 	return json.Marshal(control.Remarks{Problems: lines(r.Problems), Notes: lines(r.Notes), Program: s.Program})
 }

@@ -1,7 +1,6 @@
-// Package diagnosis turns the cluster's states and answers into words: why a group is where it is,
-// what a past decision was, which failure the cluster survives, and what to do about a problem.
-// clusctl and the HTTP API share it, so that they say the same.
-package diagnosis
+// Package wording turns the cluster's answers into words: why a group is where it is, and what a past
+// decision was. clusctl, the HTTP API and event hooks share it, so that they say the same.
+package wording
 
 import (
 	"cmp"
@@ -132,24 +131,6 @@ func (x *Explanation) Only(id string) *Explanation {
 		return d.Resource != "" && (len(y.Members) == 0 || d.Resource != y.Members[0].Name)
 	})
 	return &y
-}
-
-// Failed returns the members that are Failed now.
-func (x *Explanation) Failed() []Member {
-	return slices.DeleteFunc(slices.Clone(x.Members), func(m Member) bool { return m.State != "Failed" || m.Failure == nil })
-}
-
-// Trouble says in one line why the group is not online: which members have failed, or else what it
-// waits for. It may return "".
-func (x *Explanation) Trouble() string {
-	var list []string
-	for _, m := range x.Failed() {
-		list = append(list, fmt.Sprintf("resource %q failed (%s%s)", m.Name, m.Failure.Cause, m.Failure.nextAttempt()))
-		if m.Failure.Recovery != "" {
-			list = append(list, m.Failure.Recovery)
-		}
-	}
-	return cmp.Or(strings.Join(list, "; "), x.Waits)
 }
 
 // String returns the cause, followed by the place, the time and the next attempt.
