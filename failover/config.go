@@ -112,11 +112,13 @@ func (s *State) adoptGroup(g string) {
 	}
 }
 
-// releaseDisks unblocks the disks among resources if UnfencedDiskTakeover is set.
+// releaseDisks unblocks the disks among resources to which UnfencedDiskTakeover applies.
 func (s *State) releaseDisks(resources []string) {
 	var trusted []string
-	if s.Config.Cluster.UnfencedDiskTakeover {
-		trusted = resources
+	for _, r := range resources {
+		if l := s.Live.Resources[r]; l.Writer != NodeNone && s.takesOverUnfenced(l.Group) {
+			trusted = append(trusted, r)
+		}
 	}
 	s.unblockDisks(NodeNone, trusted) // even if empty: a group may have lost the disk that it waited for
 }

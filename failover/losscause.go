@@ -100,6 +100,8 @@ func (t *trial) whyNoStart(r string, to uint32) health.Casualty {
 		return health.Casualty{Cause: cause, Why: why, Chosen: chosen}
 	}
 	switch {
+	case disk >= 0 && t.waitsForPowerOff(g):
+		return verdict(health.LossDisk, false, "it has WaitForPowerOff, and nothing fences the node")
 	case disk >= 0:
 		return verdict(health.LossDisk, false, "nothing fences the node, so it might still write to the disk "+t.resourceName(members[disk]))
 	case t.Config.Groups[g].Priority == 0:

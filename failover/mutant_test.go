@@ -129,6 +129,7 @@ var mutants = map[string]func(*State) func(){
 		}
 		return func() {}
 	},
+	"UnfencedDiskTakeover overrides WaitForPowerOff": withoutWait,
 	"strays and clean stops are not waited for": func(s *State) func() {
 		for _, l := range s.Live.Resources {
 			l.Strays = nil

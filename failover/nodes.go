@@ -125,10 +125,10 @@ func (s *State) lost(r string) {
 }
 
 // blockDisk keeps a disk and its group offline because a lost node may still write to it. Two
-// writers would corrupt the disk.
+// writers would corrupt the disk. Every member of a group with WaitForPowerOff counts as a disk.
 func (s *State) blockDisk(n uint32, disk string) {
 	g := s.Live.Resources[disk].Group
-	if s.Live.Groups[g] == nil || s.Config.Cluster.UnfencedDiskTakeover {
+	if s.Live.Groups[g] == nil || s.takesOverUnfenced(g) {
 		return
 	}
 	s.setWriter(disk, n)

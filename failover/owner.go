@@ -190,7 +190,7 @@ func (s *State) findOwner(g string) {
 	case l.Owner == NodeNone:
 		m.Kind, rule = MoveColdStart, "the group has no owner, so it goes to the best available node"
 	case l.Waits:
-		rule = "the owner is down, so the group moves, but it stays offline while that node may still write to its disks (see UnfencedDiskTakeover)"
+		rule = "the owner is down, so the group moves, but it stays offline while that node " + s.lostNodeRisk(g)
 	}
 	to, considered := s.choose(choice{group: g, after: l.Owner, fallback: c.DefaultOwner})
 	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {

@@ -63,7 +63,7 @@ type GroupConfig struct {
 	NeedsAttributes   []string `json:"needsAttributes,omitempty"`   // conditions that its node must meet
 	PrefersAttributes []string `json:"prefersAttributes,omitempty"` // conditions that its node should meet, most important first
 
-	WaitForPowerOff bool `json:"waitForPowerOff,omitempty"` // after a node loss it waits until that node is off or back
+	WaitForPowerOff bool `json:"waitForPowerOff"` // after a node loss it waits until that node is off or back
 }
 
 // DefaultGroup returns a group configuration with every property at its default.

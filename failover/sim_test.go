@@ -392,7 +392,7 @@ func (w *world) barred(n *simNode, after time.Duration) {
 func (w *world) writes(n *simNode, inc uint64) []string {
 	var list []string
 	for _, r := range sortedKeys(w.s.Live.Resources) {
-		if at := w.s.Live.Resources[r].At; at != nil && *at == (Place{n.id, inc}) && n.id%2 == 1 && isDisk(r) {
+		if at := w.s.Live.Resources[r].At; at != nil && *at == (Place{n.id, inc}) && n.id%2 == 1 && (isDisk(r) || hasWait(w.s.Config, w.s.Live.Resources[r].Group)) {
 			list = append(list, r)
 		}
 	}

@@ -359,7 +359,7 @@ func (c *checker) goesOnline(a Action, s *State) error {
 			return fmt.Errorf("n%d has reported a copy", x.node)
 		}
 	}
-	if by := c.written[a.Resource]; by != 0 && !s.Config.Cluster.UnfencedDiskTakeover {
+	if by := c.written[a.Resource]; by != 0 && (!s.Config.Cluster.UnfencedDiskTakeover || hasWait(s.Config, r.Group)) {
 		return fmt.Errorf("n%d may still write to it", by)
 	}
 	for _, set := range r.Providers {

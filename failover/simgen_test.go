@@ -35,6 +35,7 @@ func (w *world) randomConfig() *Config {
 			w.changeGroup(c, &g)
 		}
 		w.randomResources(c, id, 1+r.IntN(4))
+		g.WaitForPowerOff = (i+len(c.Resources))%3 == 0
 	}
 	if len(c.Groups) > 1 && r.IntN(2) == 0 {
 		set := DefaultSet()

@@ -161,7 +161,7 @@ func (s *State) whyNotOnline(g string, start *State) string {
 	case !s.up(l.Owner) && s.pinned(g):
 		return "maintenance mode keeps it on " + s.nodeName(l.Owner) + ", which is down"
 	case l.Waits:
-		return "a lost node that is not fenced may still write to its disks (see UnfencedDiskTakeover)"
+		return "a lost node that is not fenced " + s.lostNodeRisk(g)
 	case l.WaitsFor() != "":
 		return l.WaitsFor()
 	}
