@@ -1,5 +1,7 @@
 package failover
 
+import "clusd/internal/api/reason"
+
 // planNodes ends quarantines, moves groups off nodes that are being vacated, and reports when a
 // node is empty.
 func (s *State) planNodes() {
@@ -197,7 +199,8 @@ func (s *State) planShutdown() {
 		s.all = true
 		why := s.reason("a resource cannot be terminated, so the cluster keeps running", s.resourceName(stuck))
 		s.note(s.Live.Resources[stuck].Group, "shutdown abandoned", why)
-		s.reply(d.Request, CodeTimeout, why)
+		s.answer(d.Request, advise(reason.Why.Group(s.groupName(s.Live.Resources[stuck].Group)), CodeTimeout,
+			"resource %q cannot be terminated, so the cluster keeps running: fix the cause, and shut down again", s.resourceName(stuck)))
 		for _, g := range s.index.groups {
 			s.resumeGroup(g)
 			if s.stopped(g) && s.Live.Groups[g].Start == nil { // in the usual order
