@@ -132,7 +132,7 @@ func (s *State) answerWaiters() {
 			if code, settled := s.settled(g); settled {
 				l = s.editGroup(g)
 				l.Waiters = slices.DeleteFunc(l.Waiters, func(x Waiter) bool { return x == w })
-				s.reply(w.Request, code, s.reason("the group has settled", ""))
+				s.answer(w.Request, s.settledAnswer(g, code))
 			}
 		}
 		if l.Deleting != "" && l.Deleting != deletionHeld && s.stopped(g) {

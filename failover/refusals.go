@@ -112,6 +112,14 @@ func (s *State) refuseMove(g string, to uint32, why string) answer {
 	return plain(CodeCantHostResource, "group %q cannot move to node %q (%s): use another node, or change its affinity", s.groupName(g), s.nodeName(to), why)
 }
 
+// settledAnswer is the answer to a client that has waited for a group to come online.
+func (s *State) settledAnswer(g string, code uint32) answer {
+	if code == CodeOK {
+		return plain(code, "the group has settled")
+	}
+	return advise(reason.Why.Group(s.groupName(g)), code, "group %q has not come online: find the cause, and fix it", s.groupName(g))
+}
+
 // stuckAnswer is the refusal for a request that needs the whole group stopped.
 func (s *State) stuckAnswer(g string) answer {
 	name := s.groupName(g)

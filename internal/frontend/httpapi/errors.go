@@ -57,10 +57,7 @@ func invalid(format string, args ...any) error {
 
 // about prefixes an error with its subject. It returns nil for nil.
 func about(err error, format string, args ...any) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
+	return reason.About(fmt.Sprintf(format, args...), err)
 }
 
 // refusal returns the error for a refusal of the cluster. If that has no reason, the meaning of its
