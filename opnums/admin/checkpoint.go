@@ -169,7 +169,7 @@ func (x *controlOp) checkFileOverlap(name string) error {
 		return err
 	}
 	if c, found := taken.overlap(name); found {
-		return refusef(win32.ErrAlreadyExists, "%s is already a checkpoint of resource %s", c.path, c.resource)
+		return refusef(win32.ErrAlreadyExists, "the path overlaps a checkpoint of resource %q, %s: choose another path", c.resource, c.path)
 	}
 	return nil
 }
