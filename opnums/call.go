@@ -166,14 +166,14 @@ func (c *call) answer(f framed, err error) error {
 	if c.unsupported != nil && (code == win32.ErrInvalidFunction || code == win32.ErrNotSupported || code == win32.ErrCallNotImplemented) {
 		c.unsupported(c.rpc.Remote, c.op.name, c.code)
 	}
+	if err != nil && why == nil && c.rpc.Object == wantsReasons {
+		why = reason.Of(c.session.ExplainNoQuorum(err))
+	}
 	c.audit(f, code)
 	sh.finish(f, code)
 	reply, err := ndr.Append(c.rpc.Reply, c.rpc.ReplyFormat(), f.response())
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.op.name, err)
-	}
-	if err != nil && why == nil && c.rpc.Object == wantsReasons {
-		why = reason.Of(c.session.ExplainNoQuorum(err))
 	}
 	if why != nil && c.rpc.Object == wantsReasons {
 		reply = why.Append(reply)

@@ -78,7 +78,7 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	lost := "no quorum on " + n.Name + ": it cannot reach " + others[0].Name + ", " + others[1].Name
-	if err := errors.Join(n.AwaitProblem(t.Context(), lost), n.AwaitStatus(t.Context(), lost, "unreachable, last known up")); err != nil {
+	if err := errors.Join(n.AwaitStatus(t.Context(), lost, "without a lease", "unreachable, last known up"), n.AwaitProblem(t.Context(), lost)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -70,18 +70,24 @@ func (s *Session) addNetworks(tx *registry.Tx, snapshot *health.Snapshot) error 
 	return nil
 }
 
-// ExplainNoQuorum gives err a reason if it is the refusal of a node without quorum, and the caller may
-// read the cluster. It returns any other error as it is.
+// ExplainNoQuorum gives err a reason if it is the refusal of a node that has no quorum, or that has
+// fallen behind because its disk is stalled. The caller must be allowed to read the cluster. It
+// returns any other error as it is.
 func (s *Session) ExplainNoQuorum(err error) error {
-	if !errors.Is(err, clusdb.ErrNotReady) && !errors.Is(err, win32.ErrSharingPaused) || s.db.HasLeader() || s.Recheck(LevelRead) != nil {
+	if !errors.Is(err, clusdb.ErrNotReady) && !errors.Is(err, win32.ErrSharingPaused) || s.Recheck(LevelRead) != nil {
 		return err
 	}
 	snapshot, failed := engine.LocalHealth(s.db, nil)
-	if failed != nil || !snapshot.NoQuorum {
+	if failed != nil {
 		return err
 	}
-	code, _ := StatusOf(err)
-	return reason.Errorf(code, "%s", health.Assess(snapshot).Problems[0])
+	for _, p := range health.Assess(snapshot).Problems {
+		if p.Kind == health.NoQuorum || p.Kind == health.StalledDisk && p.Object.Name == snapshot.Node {
+			code, _ := StatusOf(err)
+			return reason.Errorf(code, "%s", p)
+		}
+	}
+	return err
 }
 
 // reportHealth implements control.Health.
