@@ -12,11 +12,12 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/resmon/types"
 	"clusd/resmon/types/stonith"
 )
 
 const (
-	// settleTime is how long a device may take to act on an "off" that its agent did not confirm.
+	// settleTime is how long a device may take to act on an "off" that its agent reported as failed.
 	settleTime = 5 * time.Second
 	// checkInterval is how often an attempt checks this node's lease, or the state of its target.
 	checkInterval = 50 * time.Millisecond
@@ -38,11 +39,13 @@ type attempt struct {
 	s       *Service
 	target  uint32
 	name    string // of the target
+	self    string // the name of this node
 	devices []Device
+	kinds   map[string]types.Info // the types of the devices that could be described beforehand
 	log     zerolog.Logger
 
 	failures []string
-	settled  time.Time // when no unconfirmed "off" can take effect any more
+	offs     unconfirmed
 }
 
 // fence makes one attempt, unless another node is quicker.
@@ -50,6 +53,7 @@ func (s *Service) fence(ctx context.Context, target uint32) {
 	incarnation, _ := s.db.RunLease()
 	a := &attempt{s: s, target: target}
 	a.ID, a.By = rand.Uint64(), failover.Place{Node: s.db.NodeID(), Incarnation: incarnation} //nolint:gosec // no secret
+	a.describe()
 	proposed := time.Now()
 	if err := a.commit(ctx, a.begin); err != nil {
 		return
@@ -58,7 +62,7 @@ func (s *Service) fence(ctx context.Context, target uint32) {
 	acting, stop := a.whileAllowed(ctx, proposed.Add(a.Limit))
 	a.act(acting)
 	stop()
-	sleep(ctx, time.Until(a.settled))
+	sleep(ctx, time.Until(a.offs.settled()))
 	open := true
 	err := a.edit(ctx, func(_ *registry.Tx, r *Record, _ registry.NodeState) error {
 		open = r.end(a.ID)
@@ -88,6 +92,35 @@ func (a *attempt) edit(ctx context.Context, change func(tx *registry.Tx, r *Reco
 	})
 }
 
+// describe reads the meta-data that the limit depends on, because a transaction must run no agent.
+func (a *attempt) describe() {
+	var devices []Device
+	_ = a.s.db.Local(func(tx *registry.Tx) (err error) { // begin reads them again, and reports a failure
+		if a.self, _, err = devicesOf(tx, a.By.Node); err == nil {
+			_, devices, err = devicesOf(tx, a.target)
+		}
+		return err
+	})
+	a.kinds = map[string]types.Info{}
+	for _, d := range devices {
+		if info, err := describe(a.s.findType, d.Type); err == nil { // act reports a failure
+			a.kinds[d.Type] = info
+		}
+	}
+}
+
+// agentTime returns the time that the devices can need: for each, two runs of status, off, status
+// and on, and then the longest wait for an "off" that was not confirmed.
+func (a *attempt) agentTime() time.Duration {
+	const runs = 5
+	var agents, wait time.Duration
+	for _, d := range a.devices {
+		device := stonith.Device{Type: a.kinds[d.Type], Properties: d.Properties}
+		agents, wait = agents+runs*device.Timeout(), max(wait, device.Linger())
+	}
+	return agents + wait
+}
+
 // begin reads the devices and opens the attempt.
 func (a *attempt) begin(tx *registry.Tx) error {
 	begun := false
@@ -98,10 +131,7 @@ func (a *attempt) begin(tx *registry.Tx) error {
 		if a.name, a.devices, err = devicesOf(tx, a.target); err != nil {
 			return err
 		}
-		a.Limit = slack + a.downTimeout()
-		for _, d := range a.devices {
-			a.Limit += 3 * stonith.Timeout(d.Properties) // off, status and on
-		}
+		a.Limit = slack + a.downTimeout() + a.agentTime()
 		needed, _, err := a.s.needed(tx, target)
 		begun = r.begin(a.Attempt, target, nodes, needed)
 		return err
@@ -136,43 +166,40 @@ func (a *attempt) whileAllowed(ctx context.Context, deadline time.Time) (_ conte
 	}
 }
 
-// act tries the devices until one has switched its plug off.
+// act tries the devices until one has switched its plug off. If none has, it watches those that
+// may still do so.
 func (a *attempt) act(ctx context.Context) {
 	if len(a.devices) == 0 {
 		a.fail(ctx, "", errors.New(noDevice(a.name)))
 	}
 	for _, d := range a.devices {
 		a.log.Warn().Str("device", d.Name).Msg("switching the node off")
-		device, err := a.open(d)
-		if err == nil {
-			if err = device.Off(ctx, a.name); err != nil {
-				a.settled = time.Now().Add(settleTime)
-			}
+		u := use{name: d.Name}
+		var err error
+		if u.device, err = Open(a.s.db, a.s.findType, d); err == nil {
+			u.Outcome, err = u.device.Off(ctx, a.name, a.self)
 		}
 		if err == nil {
-			a.finish(ctx, d.Name, device)
+			a.finish(ctx, &u)
 			return
 		}
+		a.offs.add(&u)
 		if a.fail(ctx, d.Name, err); ctx.Err() != nil {
 			return
 		}
 	}
-}
-
-// open completes a device with its secrets and the meta-data of its agent.
-func (a *attempt) open(d Device) (stonith.Device, error) {
-	info, err := a.s.findType(d.Type)
-	if err == nil && info.Describe != nil {
-		info, err = info.Describe()
+	isOff := func(ctx context.Context, u *use) bool {
+		off, _ := u.device.IsOff(ctx, a.name) // the failure of this device is recorded already
+		return off
 	}
-	if err == nil {
-		err = a.s.db.Local(d.addSecrets)
+	if u := a.offs.watch(ctx, isOff); u != nil {
+		a.finish(ctx, u)
 	}
-	return stonith.Device{Type: info, Properties: d.Properties}, err
 }
 
 // finish reports a power-off, and switches the power on again.
-func (a *attempt) finish(ctx context.Context, name string, device stonith.Device) {
+func (a *attempt) finish(ctx context.Context, u *use) {
+	name, device := u.name, u.device
 	err := a.confirm(ctx, name)
 	if err != nil {
 		a.fail(ctx, name, err)
@@ -184,7 +211,11 @@ func (a *attempt) finish(ctx context.Context, name string, device stonith.Device
 	if err == nil && device.Properties.Number(stonith.StayOff) != 0 {
 		return
 	}
-	sleep(ctx, time.Until(a.settled))
+	if u.Suspended {
+		a.log.Warn().Str("device", name).Msg("left the node off: it was off already, and may only be suspended")
+		return
+	}
+	sleep(ctx, time.Until(a.offs.settled()))
 	if err = device.On(ctx, a.name); err != nil {
 		a.fail(ctx, name, err)
 		return

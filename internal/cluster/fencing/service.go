@@ -26,7 +26,7 @@ const pollInterval = 250 * time.Millisecond
 // Loss is what the failover plan says about an incarnation that is Down.
 type Loss struct {
 	Seen     bool // the plan has had it Up, and now has it Down
-	Disks    bool // disks wait for the node
+	Disks    bool // disks, or groups with WaitForPowerOff, wait for the node
 	Stopping bool // the node may still be stopping a group cleanly
 }
 

@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/fence"
 	"clusd/internal/cluster/secrets"
 	"clusd/resmon/types"
 	"clusd/resmon/types/stonith"
@@ -99,6 +101,12 @@ func Covering(devices []Device, node string) []Device {
 	return slices.DeleteFunc(slices.Clone(devices), func(d Device) bool { return !stonith.Covers(d.Properties, node) })
 }
 
+// Usable is like Covering, without the devices whose agents cannot prove a power-off. An earlier
+// release may have stored such devices.
+func Usable(devices []Device, node string) []Device {
+	return slices.DeleteFunc(Covering(devices, node), func(d Device) bool { return fence.Refusal(d.Type, d.Properties.Text) != "" })
+}
+
 func readProperties(tx *registry.Tx, resource registry.KeyID) (types.Properties, error) {
 	p := types.Properties{}
 	key, err := tx.OpenKey(resource, schema.KeyParameters)
@@ -130,6 +138,23 @@ func readProperties(tx *registry.Tx, resource registry.KeyID) (types.Properties,
 func (d *Device) addSecrets(tx *registry.Tx) error {
 	_, err := secrets.Owner{Key: d.key, ID: d.ID, Type: d.Type}.AddTo(tx, d.Properties)
 	return err
+}
+
+// Open completes a device with its secrets and the meta-data of its agent.
+func Open(db *clusdb.DB, findType func(name string) (types.Info, error), d Device) (stonith.Device, error) {
+	info, err := describe(findType, d.Type)
+	if err == nil {
+		err = db.Local(d.addSecrets)
+	}
+	return stonith.Device{Type: info, Properties: d.Properties}, err
+}
+
+func describe(findType func(name string) (types.Info, error), name string) (types.Info, error) {
+	info, err := findType(name)
+	if err == nil && info.Describe != nil {
+		return info.Describe()
+	}
+	return info, err
 }
 
 // devicesOf returns the name of a node and its devices.

@@ -1,7 +1,6 @@
 package stonith
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/fence"
 	"clusd/resmon/types"
 )
 
@@ -24,25 +24,54 @@ type Device struct {
 	Properties types.Properties // including the secrets
 }
 
-// Timeout returns the time limit of one run of the agent of a device with the given properties.
-func Timeout(p types.Properties) time.Duration {
-	return time.Duration(min(cmp.Or(p.Number(FenceTimeout), defaultTimeout), maxTimeout)) * time.Millisecond
+// Outcome is what Off has learned besides its result.
+type Outcome struct {
+	Sent bool // the agent got "off"
+	// Pending means that the device may still be working on an "off" that it has not confirmed.
+	Pending bool
+	// Suspended means that the machine was reported off beforehand by an agent that says the same of
+	// a suspended machine. On could let it continue.
+	Suspended bool
 }
 
-// Off switches a node off. It returns nil only if the device then reports that the node is off.
-func (d Device) Off(ctx context.Context, node string) error {
+// Off switches a node off. It returns nil only if the device then reports that the node is off. self
+// is the node that runs the agent.
+//
+// It asks for the status first. A device that does not answer then gets no "off" to wait for.
+func (d Device) Off(ctx context.Context, node, self string) (o Outcome, _ error) {
+	wasOff, err := d.IsOff(ctx, node)
+	if err != nil {
+		return o, err
+	}
+	if wasOff && Covers(d.Properties, self) { // some agents take any answer that they do not know for off
+		if off, _ := d.IsOff(ctx, self); off { // a failure refutes nothing
+			return o, fmt.Errorf("the device also reports that %s is off, which is running: check the device and its %s", self, Plugs)
+		}
+	}
+	o.Sent, o.Suspended = true, wasOff && fence.Resumes(d.Type.Name)
+	began := time.Now()
 	if r := d.do(ctx, "off", node); r.err != nil {
-		return fmt.Errorf("off: %w", r.problem(d.Properties))
+		o.Pending = r.killed || d.mayHaveGivenUp(time.Since(began))
+		return o, fmt.Errorf("off: %w", r.problem(d.Properties))
 	}
+	off, err := d.IsOff(ctx, node)
+	if err == nil && !off {
+		err = errors.New("the device accepted off, but reports that the power is still on")
+	}
+	o.Pending = err != nil
+	return o, err
+}
+
+// IsOff asks the device whether the power of a node is off.
+func (d Device) IsOff(ctx context.Context, node string) (bool, error) {
 	r := d.do(ctx, "status", node)
-	exit := (*types.Exit)(nil)
-	switch {
-	case r.err == nil:
-		return errors.New("the device accepted off, but reports that the power is still on")
-	case errors.As(r.err, &exit) && exit.Status == statusOff:
-		return nil
+	if r.err == nil {
+		return false, nil
 	}
-	return fmt.Errorf("status: %w", r.problem(d.Properties))
+	if exit := (*types.Exit)(nil); errors.As(r.err, &exit) && exit.Status == statusOff {
+		return true, nil
+	}
+	return false, fmt.Errorf("status: %w", r.problem(d.Properties))
 }
 
 // On switches a node on.
@@ -68,7 +97,7 @@ func (d Device) do(ctx context.Context, action, node string) result {
 }
 
 func (d Device) limit(ctx context.Context) (context.Context, context.CancelFunc) {
-	limit := Timeout(d.Properties)
+	limit := d.Timeout()
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("the agent did not end within %v (%s)", limit, FenceTimeout))
 }
 
@@ -86,9 +115,12 @@ func (d Device) input(action string, e entry) ([]byte, error) {
 		lines = fmt.Appendf(lines, "%s=%s\n", name, value)
 	}
 	for _, p := range d.Type.Properties {
-		if value := d.Properties.Text(p.Name); value != "" && p.Name != "plug" && p.Name != "port" {
+		if value := d.Properties.Text(p.Name); value != "" && p.Name != "plug" && p.Name != "port" && fence.Withheld(p.Name) == "" {
 			add(p.Name, value)
 		}
+	}
+	if declares(d.Type, disableTimeout) && d.Properties.Text(disableTimeout) == "" {
+		add(disableTimeout, "1")
 	}
 	if name, plug := plugParameter(d.Type), e.value(d.Properties); name != "" && plug != "" {
 		add(name, plug)

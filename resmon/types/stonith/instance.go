@@ -58,7 +58,7 @@ func (i *instance) runInScope(ctx context.Context, file string, input []byte) re
 	output := &capture{}
 	ended := make(chan error, 1)
 	process, err := i.env.Scope().Start(types.Command{
-		Path: file, Env: environment(), Dir: "/", Input: input, NoWait: true,
+		Path: file, Env: environment(file), Dir: "/", Input: input, NoWait: true,
 		Output: func(line string) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -77,7 +77,7 @@ func (i *instance) runInScope(ctx context.Context, file string, input []byte) re
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	return result{err, string(output.data)}
+	return result{err: err, output: string(output.data)}
 }
 
 // Offline ends a running check.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"clusd/internal/api/fence"
 	"clusd/resmon/types"
 	"clusd/resmon/types/ocf"
 )
@@ -16,15 +18,8 @@ import (
 const (
 	Plugs        = "Plugs"        // the nodes that it can switch off, each as NODE or NODE=plug
 	FenceTimeout = "FenceTimeout" // limits each run of the agent, in milliseconds
-	FenceAlways  = "FenceAlways"  // 1: fence a lost node even if no disk waits for it
+	FenceAlways  = "FenceAlways"  // 1: fence a lost node even if nothing waits for it
 	StayOff      = "StayOff"      // 1: do not switch the node on again
-)
-
-// The default and the range of FenceTimeout.
-const (
-	defaultTimeout = 60_000
-	minTimeout     = 1_000
-	maxTimeout     = 600_000
 )
 
 // metadataTimeout limits an agent's metadata action.
@@ -65,8 +60,9 @@ func parseMetadata(file string, text []byte) (types.Info, error) {
 	info := outline(file)
 	info.Properties = []types.Property{
 		types.List(Plugs), types.YesNo(FenceAlways), types.YesNo(StayOff),
-		{Name: FenceTimeout, Format: types.DWORD, Default: uint32(defaultTimeout), Min: minTimeout, Max: maxTimeout},
+		{Name: FenceTimeout, Format: types.DWORD, Min: minTimeout, Max: maxTimeout},
 	}
+	timeout := len(info.Properties) - 1
 	choices := map[string][]string{}
 	for _, p := range agent.Parameters {
 		if slices.Contains(reserved, strings.ToLower(p.Name)) || declares(info, p.Name) {
@@ -77,6 +73,7 @@ func parseMetadata(file string, text []byte) (types.Info, error) {
 			choices[p.Name] = p.Options
 		}
 	}
+	info.Properties[timeout].Default = uint32(Device{Type: info}.Timeout().Milliseconds()) //nolint:gosec // at most maxTimeout
 	slices.SortFunc(info.Properties, func(a, b types.Property) int { return strings.Compare(a.Name, b.Name) })
 	for _, name := range powerActions {
 		if !slices.ContainsFunc(agent.Actions, func(a ocf.Action) bool { return a.Name == name }) {
@@ -88,9 +85,39 @@ func parseMetadata(file string, text []byte) (types.Info, error) {
 		if info.Unavailable != "" {
 			return errors.New(info.Unavailable)
 		}
-		return errors.Join(checkChoices(choices, p), checkPlugs(info, p))
+		return errors.Join(checkAgent(info.Name, p), checkChoices(choices, p), checkPlugs(info, p))
 	}
 	return info, nil
+}
+
+// checkAgent rejects a device that reports "off" for a machine that may still write.
+func checkAgent(name string, p types.Properties) error {
+	if why := fence.Refusal(name, p.Text); why != "" {
+		return fmt.Errorf("%s cannot prove a power-off, because %s: use a device that switches the power, or a watchdog", name, why)
+	}
+	return nil
+}
+
+// Ignored returns a sentence for each property that is turned on, but is not passed to the agent.
+func Ignored(p types.Properties) (list []string) {
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		if why := fence.Withheld(name); why != "" && fence.IsTrue(p.Text(name)) {
+			list = append(list, fmt.Sprintf("property %s is not passed to the agent, because %s", name, why))
+		}
+	}
+	return list
+}
+
+// CheckNew refuses settings that do not take effect. A stored device that has them still works.
+func (code) CheckNew(p types.Properties) error {
+	if ignored := Ignored(p); ignored != nil {
+		return fmt.Errorf("%s: remove it", ignored[0])
+	}
+	d := Device{Properties: p}
+	if delay := d.seconds("delay"); d.Timeout() <= delay {
+		return fmt.Errorf("property delay: the agent would be killed during its delay of %v: shorten it, or raise %s", delay, FenceTimeout)
+	}
+	return nil
 }
 
 func declares(info types.Info, name string) bool {

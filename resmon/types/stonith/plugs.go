@@ -38,6 +38,14 @@ func Covers(p types.Properties, node string) bool {
 	return ok
 }
 
+// Nodes returns the nodes that the device with the given properties lists.
+func Nodes(p types.Properties) (names []string) {
+	for _, e := range entries(p) {
+		names = append(names, e.node)
+	}
+	return names
+}
+
 // value returns the plug to pass to the agent: the entry's, else the device's, else the node's name.
 func (e entry) value(p types.Properties) string {
 	return cmp.Or(e.plug, p.Text("plug"), p.Text("port"), e.node)
@@ -57,7 +65,7 @@ func plugParameter(info types.Info) string {
 // another.
 func checkPlugs(info types.Info, p types.Properties) error {
 	list := entries(p)
-	oneMachine := plugParameter(info) == "" || declares(info, "port_as_ip") && p.Text("port_as_ip") == ""
+	oneMachine := plugParameter(info) == "" || declares(info, "port_as_ip") && p.Text("port_as_ip") == "" || p.Text("uuid") != ""
 	if oneMachine && len(list) > 1 {
 		return fmt.Errorf("property %s: a %s controls one machine: create a device for each node", Plugs, info.Name)
 	}

@@ -5,13 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"clusd/internal/api/fence"
 	"clusd/internal/text/redact"
 	"clusd/resmon/types"
 )
@@ -22,15 +26,28 @@ const (
 	maxReason = 300
 )
 
-// environment returns the whole environment of an agent.
-func environment() []string {
-	return []string{"PATH=/sbin:/bin:/usr/sbin:/usr/bin", "LC_ALL=C.UTF-8", "PYTHONWARNINGS=ignore"}
+// environment returns the whole environment of an agent. Only agents for clouds get this process's
+// proxy. A proxy that was set for a cloud witness may have no route to a management controller.
+func environment(file string) []string {
+	env := []string{"PATH=/sbin:/bin:/usr/sbin:/usr/bin", "LC_ALL=C.UTF-8", "PYTHONWARNINGS=ignore"}
+	if fence.InCloud(filepath.Base(file)) {
+		env = append(env, proxyVariables()...)
+	}
+	return env
+}
+
+func proxyVariables() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return !slices.Contains([]string{"http_proxy", "https_proxy", "all_proxy", "no_proxy"}, strings.ToLower(name))
+	})
 }
 
 // result is the outcome of one run of an agent.
 type result struct {
 	err    error  // a *types.Exit if the agent has failed
 	output string // its messages, which may contain secrets
+	killed bool   // it was started, and did not end by itself
 }
 
 // problem returns the error of a failed run with the agent's last message, and without secrets.
@@ -50,12 +67,19 @@ func (r result) problem(p types.Properties) error {
 	return err
 }
 
-// withoutSecrets replaces the secrets of a device in text.
+// withoutSecrets replaces the secrets of a device, and the password of a proxy, in text.
 func withoutSecrets(text string, p types.Properties) string {
 	var f redact.Filter
 	for name := range p {
 		if redact.IsPassword(name) {
 			f = f.WithSecret(p.Text(name))
+		}
+	}
+	for _, v := range proxyVariables() {
+		_, value, _ := strings.Cut(v, "=")
+		if u, err := url.Parse(value); err == nil && u.User != nil {
+			password, _ := u.User.Password()
+			f = f.WithSecret(password)
 		}
 	}
 	return f.Apply(text)
@@ -76,7 +100,7 @@ func run(ctx context.Context, file string, input []byte, stdout io.Writer) resul
 	defer runtime.UnlockOSThread()
 	stderr := &capture{}
 	cmd := exec.CommandContext(ctx, file)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", environment(), time.Second
+	cmd.Dir, cmd.Env, cmd.WaitDelay = "/", environment(file), time.Second
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(string(input)), stdout, stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
@@ -86,11 +110,11 @@ func run(ctx context.Context, file string, input []byte, stdout io.Writer) resul
 	switch {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 	case ctx.Err() != nil:
-		r.err = context.Cause(ctx)
+		r.err, r.killed = context.Cause(ctx), cmd.Process != nil
 	case errors.As(err, &exit) && exit.Exited():
 		r.err = &types.Exit{Status: exit.ExitCode()}
 	default:
-		r.err = types.ExplainStart(file, err)
+		r.err, r.killed = types.ExplainStart(file, err), cmd.Process != nil
 	}
 	return r
 }
