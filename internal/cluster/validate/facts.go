@@ -25,6 +25,8 @@ type Facts struct {
 	verdict health.Report // on Health; set by Judge
 	Witness *Witness      // nil if there is none
 
+	Devices []Device // the fencing devices that were brought online
+
 	UnreservedDisks      []string // names of the disks that accept the writes of a former owner
 	UnfencedDiskTakeover bool
 	NewEpoch             bool // quorum was forced, or a backup restored, at some time

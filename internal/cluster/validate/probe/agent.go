@@ -67,6 +67,8 @@ type question struct {
 	Cluster string            `json:"cluster,omitempty"` // stepKerberos
 	Names   []string          `json:"names,omitempty"`   // stepNames
 	Targets []validate.Target `json:"targets,omitempty"` // stepPaths
+	Device  string            `json:"device,omitempty"`  // stepPower
+	Node    string            `json:"node,omitempty"`    // stepPower
 }
 
 const questionKind = "validate"
@@ -82,6 +84,7 @@ const (
 	stepDisk     = "disk"
 	stepKerberos = "kerberos"
 	stepPrograms = "programs"
+	stepPower    = "power"
 )
 
 type answer[T any] struct {
@@ -157,7 +160,8 @@ func (a *Agent) job(q *question) (*job, error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if j := a.jobs[q.Step]; j != nil {
+	key := q.Step + q.Device + "\x00" + q.Node
+	if j := a.jobs[key]; j != nil {
 		if j.run == q.Run {
 			return j, nil
 		}
@@ -168,7 +172,7 @@ func (a *Agent) job(q *question) (*job, error) {
 		}
 	}
 	j := &job{run: q.Run, done: make(chan struct{})}
-	a.jobs[q.Step] = j
+	a.jobs[key] = j
 	go func() { // not awaited: a probe that hangs must not delay a stop or a reload
 		defer close(j.done)
 		ctx, cancel := context.WithTimeout(context.Background(), jobTimeout)
@@ -193,6 +197,8 @@ func (a *Agent) probe(q *question) func(context.Context) (any, error) {
 		return func(ctx context.Context) (any, error) { return a.Kerberos(ctx, q.Cluster), nil }
 	case stepPrograms:
 		return func(ctx context.Context) (any, error) { return a.programs(ctx) }
+	case stepPower:
+		return func(ctx context.Context) (any, error) { return a.power(ctx, q.Device, q.Node) }
 	}
 	return nil
 }

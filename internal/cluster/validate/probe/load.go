@@ -37,7 +37,7 @@ func (r *run) load(ctx context.Context, config Config) error {
 		r.facts.UnreservedDisks, disksErr = config.UnreservedDisks(tx)
 		takeover, takeoverErr := tx.DWord(registry.Root, "UnfencedDiskTakeover", 0)
 		r.facts.UnfencedDiskTakeover = takeover != 0
-		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts), loadClaims(tx, r.facts))
+		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts), loadClaims(tx, r.facts), loadDevices(tx, r.facts))
 	})
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func loadNodes(tx *registry.Tx) (nodes []validate.Node, err error) {
 	}
 	for _, n := range s.Nodes {
 		node := validate.Node{ID: n.ID, Name: n.Name, Up: s.Active[n.ID]}
-		for _, d := range fencing.Covering(devices, n.Name) {
+		for _, d := range fencing.Usable(devices, n.Name) {
 			node.FenceDevices = append(node.FenceDevices, d.Name)
 		}
 		for _, i := range interfaces {

@@ -103,6 +103,7 @@ func (r *run) collect(ctx context.Context) {
 			n.Kerberos = ask[validate.Kerberos](ctx, r, n, question{Step: stepKerberos, Cluster: r.facts.Cluster})
 		})
 	}
+	wg.Go(func() { r.askDevices(ctx, nodes) })
 	var paths errgroup.Group
 	paths.SetLimit(probingNodes)
 	for _, n := range nodes {
