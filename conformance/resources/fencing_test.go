@@ -105,7 +105,7 @@ func clusctlLine(n *nodes.Node, args ...string) (string, error) {
 }
 
 // fencedCluster is a cluster of unfenced nodes with a controller each. The victim owns the group
-// Data, which has a disk, and the group of the devices.
+// Data, which has a disk, the group Waits, which has WaitForPowerOff, and the group of the devices.
 type fencedCluster struct {
 	*nodes.Cluster
 	survivor, victim *nodes.Node
@@ -132,7 +132,11 @@ func startFenced(t *testing.T) *fencedCluster {
 	}
 	c.Group(t, "Fencing", devices...)
 	c.Group(t, "Data", nodes.Resource{Name: "Disk", Type: "Physical Disk", Properties: []string{"Device=" + image, "MountPoint=" + point}})
-	for _, group := range []string{"Fencing", "Data"} {
+	c.Group(t, "Waits", nodes.Resource{Name: "Sleep", Type: "Generic Application", Properties: []string{"CommandLine=/bin/sleep 3600", "CurrentDirectory=/"}})
+	if out, err := clusctlLine(c.survivor, "group", "set", "Waits", "WaitForPowerOff=1"); err != nil {
+		t.Fatal(err, out)
+	}
+	for _, group := range []string{"Fencing", "Data", "Waits"} {
 		c.Move(t, group, c.victim)
 		nodes.Wait(t, func() error {
 			_, owner, err := c.Owner(group)
@@ -155,6 +159,7 @@ func (c *fencedCluster) setDevice(t *testing.T, device nodes.Resource, propertie
 func TestPowerFencing(t *testing.T) {
 	need.Programs(t, "fence_ipmilan", "ipmitool", "ipmi_sim")
 	c := startFenced(t)
+	c.validateDevices(t)
 	c.fenceLostNode(t)
 	c.fenceOnRequest(t)
 	c.fenceBySecondDevice(t)
@@ -164,6 +169,21 @@ func TestPowerFencing(t *testing.T) {
 		}
 	}
 	c.checkPasswordsHidden(t)
+}
+
+// validateDevices has validate ask the controllers, of which one controls a machine that is off.
+func (c *fencedCluster) validateDevices(t *testing.T) {
+	t.Helper()
+	state := filepath.Join(c.bmc.dir, "switched")
+	err := os.WriteFile(state, []byte("off\n"), 0o600)
+	out, failed := clusctlLine(c.survivor, "validate", "-o", "json")
+	if failed == nil {
+		t.Error("validate has found no error")
+	}
+	err = errors.Join(err, wantText(out, "reports that NODE3 is off, but the node is up"), wantText(out, "reports that NODE1 is on"))
+	if err = errors.Join(err, os.WriteFile(state, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // fenceLostNode partitions the victim, which can still reach all controllers. Its disk waits while
@@ -177,12 +197,17 @@ func (c *fencedCluster) fenceLostNode(t *testing.T) {
 	}
 	nodes.Wait(t, func() error {
 		out, _ := clusctlLine(c.survivor, "why", "Data")
-		return wantText(out, "power fencing has failed: BMC NODE3: off: the agent ended with exit status 1: Failed")
+		return wantText(out, "power fencing has failed: BMC NODE3: status: the agent ended with exit status 1: Failed")
 	})
 	if state, _, err := c.Owner("Data"); err != nil || state != "Offline" || !c.victim.Running() {
 		t.Fatalf("with a wrong password the group is %s (%v), and the node runs: %v", state, err, c.victim.Running())
 	}
+	why, _ := clusctlLine(c.survivor, "why", "Waits")
+	if err := wantText(why, "may still run Sleep, whose group has WaitForPowerOff"); err != nil {
+		t.Fatal(err)
+	}
 	c.setDevice(t, c.bmc.device, "password="+bmcPassword)
+	c.WaitElsewhere(t, "Waits", c.victim)
 	c.WaitElsewhere(t, "Data", c.victim)
 	if left, err := c.victim.Host.Processes(); err != nil || len(left) > 0 {
 		t.Fatalf("the disk has failed over while %v run on the lost node (%v)", left, err)

@@ -109,6 +109,7 @@ func (o *read) readGroup(b valueMap) {
 // readPrivate reads the private properties of a group, which Windows does not have.
 func readPrivate(g *failover.GroupConfig, b valueMap) {
 	g.StopTime = b.dword(failover.ValueCleanStopTime, failover.DefaultGroup().StopTime)
+	g.WaitForPowerOff = b.dword(failover.ValueWaitForPowerOff, 0) != 0
 }
 
 func (o *read) readSet(b valueMap) {

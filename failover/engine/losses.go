@@ -82,7 +82,7 @@ func (p *planner) unfencedWrites(tx *registry.Tx) (map[uint32][]string, error) {
 	}
 	devices, err := fencing.Devices(tx)
 	for n := range writes {
-		if len(fencing.Covering(devices, nodeName(&p.state.Config, n))) > 0 {
+		if len(fencing.Usable(devices, nodeName(&p.state.Config, n))) > 0 {
 			delete(writes, n)
 		}
 	}

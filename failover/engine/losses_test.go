@@ -72,5 +72,15 @@ func TestLosses(t *testing.T) {
 		list(device+`\`+schema.KeyParameters, stonith.Plugs, "NODE2")
 		set(device, func(tx *registry.Tx, key registry.KeyID) error { return tx.SetDWord(key, schema.ValPersistentState, 1) })
 		expect("")
+		text(device, schema.ValType, "stonith:fence_sbd") // as an earlier release may have stored it
+		expect("g disk")
+		text(resource, schema.ValType, "ocf:heartbeat:IPaddr2")
+		expect("")
+		set(schema.KeyGroups+`\g\`+schema.KeyParameters, func(tx *registry.Tx, key registry.KeyID) error {
+			return tx.SetDWord(key, failover.ValueWaitForPowerOff, 1)
+		})
+		expect("g disk")
+		text(device, schema.ValType, "stonith:fence_ipmilan")
+		expect("")
 	})
 }

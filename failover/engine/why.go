@@ -190,13 +190,17 @@ func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
 // doubt explains which lost node keeps a disk offline, or returns "".
 func doubt(c *failover.Config, disk string, writer uint32) string {
 	r, n := c.Resources[disk], c.Nodes[writer]
-	switch {
-	case writer == failover.NodeNone || r == nil:
+	if writer == failover.NodeNone || r == nil {
 		return ""
-	case n == nil: // if it rejoins, it gets a new id
-		return "a node that was evicted was not fenced, and may still write to " + r.Name + ": make sure that it is off, then bring the group online"
 	}
-	return n.Name + " was lost without being fenced, and may still write to " + r.Name + ": start it, or make sure that it is off, then bring the group online"
+	risk := "may still write to " + r.Name
+	if g := c.Groups[r.Group]; g != nil && g.WaitForPowerOff {
+		risk = "may still run " + r.Name + ", whose group has WaitForPowerOff"
+	}
+	if n == nil { // if it rejoins, it gets a new id
+		return "a node that was evicted was not fenced, and " + risk + ": make sure that it is off, then bring the group online"
+	}
+	return n.Name + " was lost without being fenced, and " + risk + ": start it, or make sure that it is off, then bring the group online"
 }
 
 // noHostReason returns why no node can run a resource, or "" if one can.

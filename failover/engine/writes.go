@@ -60,13 +60,19 @@ func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list [
 }
 
 // writes returns the disks that an incarnation may still write to after its lease has expired: all
-// that may be online there without a persistent reservation. It returns none if the node has
-// reported that it is fenced.
+// that may be online there without a persistent reservation, and all members of groups with
+// WaitForPowerOff. It returns none if the node has reported that it is fenced.
 func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 	return p.writesAmong(tx, at, p.disks())
 }
 
-// disks returns the resources that may be online and are disks.
+// waitsForPowerOff reports whether a resource with a record is in a group with WaitForPowerOff.
+func (p *planner) waitsForPowerOff(id string) bool {
+	g := p.state.Config.Groups[p.state.Live.Resources[id].Group]
+	return g != nil && g.WaitForPowerOff
+}
+
+// disks returns the resources that may be online and are disks, or wait like disks.
 func (p *planner) disks() (list []*read) {
 	known := map[string]bool{} // isDiskType, by type
 	for _, o := range p.loader.seen {
@@ -78,7 +84,7 @@ func (p *planner) disks() (list []*read) {
 			isDisk = isDiskType(o.resource.Type)
 			known[o.resource.Type] = isDisk
 		}
-		if l := p.state.Live.Resources[o.id]; l != nil && l.At != nil && (isDisk || p.promotesDisk(o)) {
+		if l := p.state.Live.Resources[o.id]; l != nil && l.At != nil && (isDisk || p.promotesDisk(o) || p.waitsForPowerOff(o.id)) {
 			list = append(list, o)
 		}
 	}
@@ -104,7 +110,7 @@ func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*
 		if err != nil {
 			return nil, err
 		}
-		if unreserved {
+		if unreserved || p.waitsForPowerOff(o.id) {
 			disks = append(disks, o.id)
 		}
 	}

@@ -97,6 +97,7 @@ func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 		object: object{Name: from.Name, concealed: from.Concealed}, Properties: exportProperties(from.Stored), PreferredOwners: from.PreferredOwners,
 		DependsOn: from.Providers, State: offline,
 	}
+	g.declareWait()
 	if from.Type != ordinaryGroupType {
 		g.Type = from.Type
 	}

@@ -77,6 +77,7 @@ type planner struct {
 	created      map[bulk.Ref]*bulk.Object // the new objects of the group that is being planned
 	types        map[string]*resourceType
 	groupFormats []client.Property
+	waitChecked  bool                        // checkServerWaits has run
 	needs        map[string][][]string       // dependencies of resources when the plan is done
 	arrivals     map[string][]*bulk.Resource // by group: the resources that move into it
 	leaves       map[*bulk.Resource]bool     // the resources that move
@@ -152,7 +153,7 @@ func (p *planner) group(g *groupSpec) {
 	} else if preferred = have.PreferredOwners; g.Type != 0 && g.Type != have.Type {
 		p.of(&g.object, "its type is %d, not %d: delete it first, or omit the type", have.Type, g.Type)
 	}
-	p.add(phaseConfigure, p.properties(&change, client.Groups, g.Properties, p.formatsOfGroups)...)
+	p.add(phaseConfigure, p.properties(&change, client.Groups, p.groupProperties(g), p.formatsOfGroups)...)
 	if nodes := p.nodes(&g.object, g.PreferredOwners); g.PreferredOwners != nil && !slices.Equal(nodes, preferred) {
 		s := objectStep("update", client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) },
 			"set the preferred owners of %s %q: %s", listOrNone(nodes))

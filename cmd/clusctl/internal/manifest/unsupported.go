@@ -13,8 +13,6 @@ func (p *planner) refuseUnsupported(m *Manifest) {
 
 		refuse(&g.object, "needsAttributes", g.NeedsAttributes != nil)
 		refuse(&g.object, "prefersAttributes", g.PrefersAttributes != nil)
-
-		refuse(&g.object, "waitForPowerOff", g.WaitForPowerOff != nil)
 	}
 	for _, c := range m.Clones {
 		refuse(&c.object, "needsClones", c.NeedsClones != nil)
