@@ -18,13 +18,19 @@ import (
 
 const agents = "/usr/lib/ocf/resource.d/heartbeat/"
 
-// furnish gives a node its own database directories, which survive a crash, and its own /run, which
-// does not. The last argument of the node's command is its configuration file.
+// installed are the agents that the nodes have. Listing all of Debian's takes long.
+var installed = []string{"pgsql", "pgsqlms", "redis", "galera", "Stateful"}
+
+// furnish gives a node its name, its own database directories, which survive a crash, and its own
+// /run, which does not. The last argument of the node's command is its configuration file.
 const furnish = `for config; do :; done
 own=$(dirname $config)/own
-for dir in /etc/postgresql /var/lib/postgresql /var/log/postgresql /etc/redis /var/lib/redis /var/log/redis; do
-	test -d $own$dir || { mkdir -p $own$dir && chown --reference=$dir $own$dir; }
-	test $dir != /etc/redis || cp -an $dir/redis.conf $own$dir
+for dir in /etc/postgresql /var/lib/postgresql /var/log/postgresql /etc/redis /var/lib/redis /var/log/redis \
+	/etc/mysql /var/lib/mysql; do
+	test -d $own$dir || {
+		mkdir -p $own$dir && chown --reference=$dir $own$dir && chmod --reference=$dir $own$dir
+		case $dir in /etc/redis | /etc/mysql) cp -a $dir/. $own$dir;; esac
+	}
 	mount --bind $own$dir $dir
 done
 printf '127.0.0.1 localhost\n10.79.0.1 node1\n10.79.0.2 node2\n10.79.0.3 node3\n' >$own/hosts
@@ -33,7 +39,10 @@ mount --bind $own/hosts /etc/hosts
 mount --bind $own/nsswitch.conf /etc/nsswitch.conf
 mount -t tmpfs shm /dev/shm
 mount -t tmpfs -o mode=755 run /run
-set -- unshare --ipc "$@"`
+install -d -o postgres /run/postgresql
+install -d -o mysql /run/mysqld
+name=$(basename $(dirname $config) | tr A-Z a-z)
+set -- unshare --ipc --uts sh -c 'hostname $0 && exec "$@"' $name "$@"`
 
 // cluster is three nodes that have the agents of the databases.
 type cluster struct {
@@ -43,12 +52,13 @@ type cluster struct {
 
 func start(tb testing.TB, o nodes.Options) *cluster {
 	tb.Helper()
-	need.Programs(tb, agents+"pgsql", psql, "pg_createcluster", "redis-server")
+	need.Programs(tb, psql, "pg_createcluster", "redis-server", "mariadbd")
 	dir, err := os.MkdirTemp(nodes.Dir(), "ocf") //nolint:usetesting // it must outlive the nodes
 	if err == nil {
 		err = os.Mkdir(dir+"/heartbeat", 0o755)
 	}
-	for _, name := range []string{"pgsql", "redis", "Stateful"} { // listing all agents takes long
+	for _, name := range installed {
+		need.Programs(tb, agents+name)
 		if err == nil {
 			err = os.Symlink(agents+name, dir+"/heartbeat/"+name)
 		}
@@ -84,7 +94,7 @@ func (c *cluster) keepLogs(tb testing.TB) {
 
 // shell runs commands on a node, as its administrator would.
 func (c *cluster) shell(n *nodes.Node, script string) (string, error) {
-	return nodes.Output("", "nsenter", "--target", fmt.Sprint(n.Process()), "--mount", "--net", "--ipc", "env",
+	return nodes.Output("", "nsenter", "--target", fmt.Sprint(n.Process()), "--mount", "--net", "--ipc", "--uts", "env",
 		"PATH="+filepath.Dir(c.clusctl)+":/usr/sbin:/usr/bin:/sbin:/bin",
 		"CLUSCTL_HOST="+n.Address(), "CLUSCTL_USER="+nodes.User, "CLUSCTL_PASSWORD="+nodes.Password, "bash", "-ec", script)
 }
@@ -97,7 +107,7 @@ func (c *cluster) run(n *nodes.Node, script string) error {
 // apply applies a manifest once the nodes have published their resource types.
 func (c *cluster) apply(manifest string) error {
 	err := poll(func() error {
-		return c.run(c.Nodes[0], `test $(clusctl type list -o name | grep -cE '^(ocf:|OCF Promotion)') = 4`)
+		return c.run(c.Nodes[0], fmt.Sprint(`test $(clusctl type list -o name | grep -cE '^(ocf:|OCF Promotion)') = `, len(installed)+1))
 	})
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 	}{
 		{others, fmt.Sprintf("cp -a %s/own/etc/postgresql /etc; install -d -o postgres /var/lib/postgresql/15{,/main}", first.Dir)},
 		{p.Nodes, p.guide.block("sh # on every node")},
-		{p.Nodes[:1], p.guide.block("sh # on NODE1") + `runuser -u postgres -- psql -c 'CREATE TABLE numbers (n int)'`},
+		{p.Nodes[:1], p.guide.block("sh # on NODE1") + `runuser -u postgres -- psql -c 'SET synchronous_commit = local' -c 'CREATE TABLE numbers (n int)'`},
 		{others, p.guide.block("sh # on NODE2 and NODE3")},
 		{p.Nodes[:1], p.guide.block("sh # on NODE1, after the copies")},
 	} {
@@ -140,7 +140,5 @@ func (p postgres) bringBack(old, primary *nodes.Node, clean bool) error {
 		p.guide.tb.Logf("rebuilding %s too, which does not replicate", third)
 		rebuild = append(rebuild, third)
 	}
-	return nodes.Each(rebuild, func(n *nodes.Node) error {
-		return p.run(n, strings.ReplaceAll(p.guide.block("sh # on the node to rebuild, here NODE1"), "NODE1", n.Name))
-	})
+	return nodes.Each(rebuild, p.rebuild)
 }
