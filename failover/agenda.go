@@ -12,7 +12,7 @@ import (
 type agenda struct {
 	groups map[string]bool   // groups that wait for other groups, for a node or for time
 	timers map[string]bool   // resources that need a tick
-	clones map[string]bool   // clones that wait for the answers to a notice
+	clones map[string]bool   // clones with a timer
 	where  map[string]uint32 // whereabouts, by group
 	load   map[uint32]int    // number of groups, by whereabouts
 }
@@ -52,8 +52,9 @@ func (s *State) updateAgenda() {
 
 // fileClone updates the agenda for a clone, which may have been deleted.
 func (s *State) fileClone(name string) {
-	t := s.cloneLive(name).Transition
-	s.agenda.clones = include(s.agenda.clones, name, t != nil && len(t.Pending) > 0)
+	timed := false
+	nextOfClone(s.cloneLive(name), func(time.Duration) { timed = true })
+	s.agenda.clones = include(s.agenda.clones, name, timed)
 }
 
 // fileGroup updates the agenda for a group, which may have been deleted.

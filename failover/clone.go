@@ -16,6 +16,11 @@ type CloneConfig struct {
 	Notify      bool              `json:"notify"`
 	Instances   map[uint32]string `json:"instances"` // resource ids by node
 
+	// These come from the agent. With ReplicasStopFirst, the primary is demoted after the replicas
+	// have stopped. With RepairsPrimary, the start of a crashed primary runs it as one for a moment.
+	ReplicasStopFirst bool `json:"replicasStopFirst,omitempty"`
+	RepairsPrimary    bool `json:"repairsPrimary,omitempty"`
+
 	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
 }
 
@@ -34,6 +39,8 @@ type CloneLive struct {
 	Active     []uint32    `json:"active,omitempty"`
 	Promoted   []uint32    `json:"promoted,omitempty"`
 	Transition *Transition `json:"transition,omitempty"`
+	Progress   *Progress   `json:"progress,omitempty"`
+	Repairing  string      `json:"repairing,omitempty"` // the instance that got Notice.Repair, until its start has ended
 }
 
 // CloneRun ties a running instance or role to its clone. It does not change with the configuration.
@@ -74,7 +81,7 @@ func (s *State) cloneLive(name string) *CloneLive {
 
 func (l *CloneLive) deepen() {
 	l.Scores, l.Roles = maps.Clone(l.Scores), slices.Clone(l.Roles)
-	l.Transition = l.Transition.clone()
+	l.Transition, l.Progress = l.Transition.clone(), clonePointer(l.Progress)
 }
 
 // instanceOn returns the instance of a clone on a node, or "".

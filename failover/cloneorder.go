@@ -1,23 +1,112 @@
 package failover
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // This file orders the starts and stops of a clone's instances and roles.
 
-// gathering reports whether the first promotion of a clone waits for instances that are starting.
-// One of them may have the best data. Later promotions choose among the replicas of the last primary.
+// gatherTime limits how long the first promotion of a clone waits for an instance that is starting,
+// and how long a role waits for the start of the last primary to begin.
+const gatherTime = 20 * time.Second
+
+// gathering reports whether the roles of a clone wait for instances to start. They wait for the last
+// primary while it recovers. The first promotion also gives the others gatherTime, because one of
+// them may have the best data.
 func (s *State) gathering(clone string) bool {
-	return !s.cloneLive(clone).Led && slices.ContainsFunc(s.instances(clone), func(r string) bool {
-		return s.Live.Resources[r].State == ResourceOnlinePending
+	l := s.cloneLive(clone)
+	switch {
+	case l.Repairing != "":
+		return true
+	case l.Transition != nil && l.Transition.Operation == OperationPromote:
+		return false
+	case slices.ContainsFunc(s.vacantRoles(clone), func(r string) bool { return s.awaitedFor(r) != NodeNone }):
+		return true
+	case l.Led:
+		return false
+	}
+	starting := false
+	for _, r := range s.instances(clone) {
+		if instance := s.Live.Resources[r]; instance.State == ResourceOnlinePending {
+			if end := gatherEnd(instance); end != 0 && end <= s.Now {
+				return false
+			}
+			starting = true
+		}
+	}
+	return starting
+}
+
+// gatherEnd returns when the first promotion ceases to wait for a starting instance. It returns 0
+// for other resources.
+func gatherEnd(l *ResourceLive) time.Duration {
+	if l.Clone == nil || l.Clone.Instance != "" || l.Op == nil || l.Op.Kind != ActionOnline {
+		return 0
+	}
+	return l.Op.Since + gatherTime
+}
+
+// nextOperation returns the operation to announce next, or "" if members must wait. The order is
+// Pacemaker's, except that starts come after a promotion that is ready.
+func (s *State) nextOperation(name string) Operation {
+	asks, c := s.asks[name], s.Config.Clones[name]
+	stops := asks[OperationStop]
+	switch {
+	case len(stops) > 0 && c.ReplicasStopFirst:
+		return OperationStop
+	case len(asks[OperationDemote]) > 0:
+		return OperationDemote
+	case len(stops) > 0 && (slices.ContainsFunc(stops, s.awaitsCleanup) || !slices.ContainsFunc(s.cloneLive(name).Roles, s.aboutToDemote)):
+		return OperationStop
+	case len(asks[OperationPromote]) > 0:
+		return OperationPromote
+	case len(stops) > 0 || !s.gathering(name) && slices.ContainsFunc(s.vacantRoles(name), s.aboutToPromote):
+		return ""
+	}
+	return OperationStart
+}
+
+// aboutToDemote reports whether a role waits for other members of its group to stop.
+func (s *State) aboutToDemote(r string) bool {
+	return s.Live.Resources[r].State == ResourceOfflinePending && s.groupWorks(r)
+}
+
+// aboutToPromote reports whether a role waits for other members of its group to start.
+func (s *State) aboutToPromote(r string) bool {
+	return s.Live.Resources[r].State == ResourceOnlinePending && s.groupWorks(r)
+}
+
+// groupWorks reports whether an action is in progress in the group of a resource.
+func (s *State) groupWorks(r string) bool {
+	return slices.ContainsFunc(s.members(s.Live.Resources[r].Group), func(m string) bool {
+		l := s.Live.Resources[m]
+		return l.Op != nil && l.Blocked == ""
 	})
 }
 
+// cancelStarts ends the starts that a promotion overtakes. Those instances would miss its notices,
+// so they start again afterwards. That counts as no failure.
+func (s *State) cancelStarts(name string) {
+	for _, r := range s.instances(name) {
+		if op := s.Live.Resources[r].Op; op != nil && op.Kind == ActionOnline && !s.unmanaged(r) {
+			l := s.dropOp(r)
+			l.Bounce, l.Force = true, true
+			s.note(l.Group, s.resourceName(r)+": start cancelled", s.reason("a promotion does not wait for a start, so the instance starts again after it", ""))
+		}
+	}
+}
+
 // failWithInstances fails the roles of a group whose instance has failed. That counts against no
-// threshold of the role, because the instance has its own.
+// threshold of the role, because the instance has its own. In a clone with notifications, a role that
+// is online is demoted in order instead (demoteRule), so that the agent can repair the instance.
 func (s *State) failWithInstances(g string) {
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
 		if l.Clone == nil || l.State == ResourceFailed || l.Op != nil && l.Op.Kind != ActionOnline {
+			continue
+		}
+		if c := s.Config.Clones[l.Clone.Clone]; c != nil && c.Notify && s.online(r) {
 			continue
 		}
 		if instance := s.Live.Resources[l.Clone.Instance]; instance != nil && instance.State == ResourceFailed {
@@ -65,13 +154,13 @@ func (s *State) stopWaits(r string) bool {
 	if role := s.roleOn(run.Clone, r); role != "" && !s.Live.Resources[role].Clone.DemoteFailed {
 		return true
 	}
-	if !s.online(r) || l.Force { // a Terminate is not announced
-		return false
-	}
+	op, told := OperationStop, s.cloneLive(run.Clone).Active
 	if run.Instance != "" {
-		return !s.announced(r, run.Clone, OperationDemote)
+		op, told = OperationDemote, s.cloneLive(run.Clone).Promoted
 	}
-	return !s.announced(r, run.Clone, OperationStop)
+	t := s.cloneLive(run.Clone).Transition
+	failed := s.awaitsCleanup(r) && slices.Contains(told, l.At.Node) && (t == nil || !slices.Contains(t.Begun, r))
+	return (s.online(r) || failed) && !l.Force && !s.announced(r, run.Clone, op)
 }
 
 // startWaits reports whether its clone delays the start of a resource that is otherwise ready.

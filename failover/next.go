@@ -21,7 +21,7 @@ func (s *State) Next() (at time.Duration, ok bool) {
 		s.nextOfGroup(g, s.Live.Groups[g], add)
 	}
 	for name := range s.agenda.clones {
-		add(s.Live.Clones[name].Transition.Deadline)
+		nextOfClone(s.Live.Clones[name], add)
 	}
 	for _, l := range s.Live.Nodes {
 		add(l.Quarantine)
@@ -43,6 +43,7 @@ func (s *State) Next() (at time.Duration, ok bool) {
 func nextOfResource(l *ResourceLive, add func(time.Duration)) {
 	if l.Op != nil {
 		add(l.Op.Deadline)
+		add(gatherEnd(l))
 	}
 	if l.State == ResourceFailed {
 		add(l.RestartAt)

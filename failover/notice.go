@@ -9,12 +9,13 @@ import (
 // A clone with notifications carries out one operation at a time:
 //
 //  1. Members that are ready for an operation ask for it (announced).
-//  2. The clone announces it to the online instances, and waits until they have handled the notice.
+//  2. The clone announces it to the instances, and waits until they have handled the notice.
 //  3. The members carry it out.
 //  4. The clone compares what runs with what the instances were told, and reports each difference in
-//     a notice. This also covers failures and lost nodes, which nobody could announce.
+//     a notice. This also covers lost nodes, whose operations are announced after the fact.
 //
-// Notices only delay actions. No safety rule depends on them.
+// Each notice describes the whole change (change.go). Only a start may be overtaken by other
+// operations. Notices never delay the guardian.
 
 // defaultNoticeTimeout limits the wait for instances whose PendingTimeout is infinite.
 const defaultNoticeTimeout = 3 * time.Minute
@@ -27,8 +28,11 @@ func (s *State) announced(r, clone string, op Operation) bool {
 	}
 	t := s.cloneLive(clone).Transition
 	if t != nil && t.Open && t.Operation == op && slices.Contains(t.Members, r) && !slices.Contains(t.Begun, r) && slices.Contains(t.Nodes, s.nodeOf(r)) {
-		t = s.editClone(clone).Transition
-		t.Begun = append(t.Begun, r)
+		l := s.editClone(clone)
+		l.Transition.Begun = append(l.Transition.Begun, r)
+		if t.Repair == s.nodeOf(r) {
+			l.Repairing = r
+		}
 		return true
 	}
 	if s.asks[clone] == nil {
@@ -74,23 +78,26 @@ func (s *State) onNotified(e Event) {
 
 // planNotices advances the transition of a clone, or begins the next one.
 func (s *State) planNotices(name string) {
+	s.endRepair(name)
 	l := s.cloneLive(name)
 	switch {
 	case !s.Config.Clones[name].Notify:
-		if l.Transition != nil || l.Active != nil || l.Promoted != nil {
+		if l.Transition != nil || l.Progress != nil || l.Active != nil || l.Promoted != nil {
 			l = s.editClone(name)
-			l.Transition, l.Active, l.Promoted = nil, nil, nil
+			l.Transition, l.Progress, l.Active, l.Promoted = nil, nil, nil, nil
 		}
 	case l.Transition != nil:
 		s.advance(name, l.Transition)
-	case !s.reportDifference(name):
-		s.announceNext(name)
+	case !s.reportDifference(name) && !s.announceNext(name):
+		s.endChange(name)
 	}
 }
 
 // advance opens or ends a transition once nothing is left to wait for.
 func (s *State) advance(name string, t *Transition) {
-	gone := func(to Recipient) bool { return !s.online(to.Resource) || s.Live.Resources[to.Resource].Run != to.Run }
+	gone := func(to Recipient) bool {
+		return !s.hears(to.Resource, &t.Notice) || s.Live.Resources[to.Resource].Run != to.Run
+	}
 	if slices.ContainsFunc(t.Pending, gone) {
 		s.editClone(name).Transition.Pending = slices.DeleteFunc(t.Pending, gone)
 	}
@@ -106,16 +113,50 @@ func (s *State) advance(name string, t *Transition) {
 				s.reason("PendingTimeout has expired, so the clone goes on", ""))
 		}
 		s.editClone(name).Transition.Pending = nil
-	case !t.Done && !t.Open:
+	case !t.Done && !t.Open && !s.outdated(name, &t.Notice):
 		s.editClone(name).Transition.Open = true
-	case !slices.ContainsFunc(t.Begun, working):
-		s.editClone(name).Transition = nil
+	case !slices.ContainsFunc(t.Begun, working) || t.Operation == OperationStart && s.overtakesStart(name):
+		l := s.editClone(name)
+		if l.Transition = nil; l.Progress != nil {
+			l.Progress.Until = s.Now + gatherTime
+		}
 	}
 }
 
-// reportDifference tells the instances of the first kind of change that they do not know of, and
-// reports whether there was one.
-func (s *State) reportDifference(name string) bool {
+// hears reports whether an instance gets a notice. A failed one gets only those of its own demotion
+// and stop, so that it delays nothing else if it hangs.
+func (s *State) hears(r string, n *Notice) bool {
+	return s.online(r) || s.awaitsCleanup(r) && n.Operation.before(OperationStart) && slices.Contains(n.Nodes, s.nodeOf(r))
+}
+
+// awaitsCleanup reports whether a resource has failed, and its stop has not been ordered.
+func (s *State) awaitsCleanup(r string) bool {
+	l := s.Live.Resources[r]
+	return l != nil && l.State == ResourceFailed && l.At != nil && l.Op == nil
+}
+
+// outdated reports whether a promotion must be announced again, because an instance that its notice
+// lists as running has gone. The candidate would wait for its vote.
+func (s *State) outdated(name string, n *Notice) bool {
+	if n.Operation != OperationPromote || n.Change == nil {
+		return false
+	}
+	running := union(without(n.Change.Active, n.Change.Stop), n.Change.Start)
+	return slices.ContainsFunc(running, func(node uint32) bool { return !s.servesOn(name, node) })
+}
+
+// overtakesStart reports whether the clone has work that does not wait for the starts in progress:
+// a change of primary, the stop of a failed instance, or the loss of a replica.
+func (s *State) overtakesStart(name string) bool {
+	asks := s.asks[name]
+	op, _ := s.difference(name)
+	return len(asks[OperationDemote])+len(asks[OperationPromote]) > 0 || slices.ContainsFunc(asks[OperationStop], s.awaitsCleanup) ||
+		s.Config.Clones[name].PromotedMax > 0 && (op == OperationDemote || op == OperationStop)
+}
+
+// difference returns the first kind of operation that has taken place without the instances
+// knowing, and its nodes. It returns nil if there is none.
+func (s *State) difference(name string) (Operation, []uint32) {
 	l := s.cloneLive(name)
 	var started, promoted, running, holding []uint32 // the first two are online; the others may run
 	for _, r := range slices.Concat(s.instances(name), l.Roles) {
@@ -130,51 +171,75 @@ func (s *State) reportDifference(name string) bool {
 			*online = append(*online, live.At.Node)
 		}
 	}
-	n := Notice{Done: true, Active: l.Active, Promoted: l.Promoted}
 	switch demoted, stopped := without(l.Promoted, holding), without(l.Active, running); {
 	case demoted != nil:
-		n.Operation, n.Nodes, s.editClone(name).Promoted = OperationDemote, demoted, without(l.Promoted, demoted)
+		return OperationDemote, demoted
 	case stopped != nil:
-		n.Operation, n.Nodes, s.editClone(name).Active = OperationStop, stopped, without(l.Active, stopped)
+		return OperationStop, stopped
 	case without(started, l.Active) != nil:
-		n.Operation, n.Nodes, s.editClone(name).Active = OperationStart, without(started, l.Active), union(l.Active, started)
-	case without(promoted, l.Promoted) != nil:
-		n.Operation, n.Nodes, s.editClone(name).Promoted = OperationPromote, without(promoted, l.Promoted), union(l.Promoted, promoted)
-	default:
+		return OperationStart, without(started, l.Active)
+	}
+	return OperationPromote, without(promoted, l.Promoted)
+}
+
+// reportDifference sends the next notice about operations that have taken place, and reports
+// whether there was one. As in Pacemaker, a lost node's demotion and stop get both their notices.
+func (s *State) reportDifference(name string) bool {
+	op, nodes := s.difference(name)
+	if nodes == nil {
 		return false
+	}
+	l := s.editClone(name)
+	p := l.Progress
+	warned := p != nil && !p.Last.Done && p.Last.Operation == op && without(nodes, p.Last.Nodes) == nil
+	n := Notice{Done: warned || !op.before(OperationStart), Operation: op, Nodes: nodes, Active: l.Active, Promoted: l.Promoted}
+	switch {
+	case !n.Done:
+	case op == OperationDemote:
+		l.Promoted = without(l.Promoted, nodes)
+	case op == OperationStop:
+		l.Active = without(l.Active, nodes)
+	case op == OperationStart:
+		l.Active = union(l.Active, nodes)
+	default:
+		l.Promoted = union(l.Promoted, nodes)
 	}
 	s.notify(name, n, nil)
 	return true
 }
 
-// announceNext announces the most urgent operation that members have asked for. Replicas stop before
-// their primary is demoted, so that it knows that it has the last data.
-func (s *State) announceNext(name string) {
-	for _, op := range []Operation{OperationStop, OperationDemote, OperationPromote, OperationStart} {
-		members := s.asks[name][op]
-		if len(members) == 0 {
-			continue
-		}
-		l := s.cloneLive(name)
-		if op == OperationPromote {
-			members = members[:min(len(members), max(s.Config.Clones[name].PromotedMax-len(l.Roles), 1))]
-		}
-		n := Notice{Operation: op, Active: l.Active, Promoted: l.Promoted}
-		for _, r := range members {
-			n.Nodes = union(n.Nodes, []uint32{s.nodeOf(r)})
-		}
-		s.notify(name, n, members)
-		return
+// announceNext announces the most urgent operation that members have asked for, and reports whether
+// there was one.
+func (s *State) announceNext(name string) bool {
+	op := s.nextOperation(name)
+	members := s.asks[name][op]
+	if len(members) == 0 {
+		return false
 	}
+	l := s.cloneLive(name)
+	if op == OperationPromote {
+		members = members[:min(len(members), max(s.Config.Clones[name].PromotedMax-len(l.Roles), 1))]
+		s.cancelStarts(name)
+	}
+	n := Notice{Operation: op, Active: l.Active, Promoted: l.Promoted}
+	for _, r := range members {
+		n.Nodes = union(n.Nodes, []uint32{s.nodeOf(r)})
+	}
+	if op == OperationStart {
+		n.Repair = s.repairer(name, n.Nodes)
+	}
+	s.notify(name, n, members)
+	return true
 }
 
-// notify begins a transition that sends a notice to the online instances.
+// notify begins a transition that sends a notice to the instances.
 func (s *State) notify(name string, n Notice, members []string) {
+	s.describeChange(name, &n)
 	c := s.editCluster()
 	c.Number++
 	t := &Transition{Notice: n, Number: c.Number, Members: members}
 	for _, r := range s.instances(name) {
-		if l := s.Live.Resources[r]; s.online(r) && l.Clone != nil && l.Clone.Clone == name && !s.unmanaged(r) {
+		if l := s.Live.Resources[r]; s.hears(r, &n) && l.Clone != nil && l.Clone.Clone == name && !s.unmanaged(r) {
 			t.Pending = append(t.Pending, Recipient{r, *l.At, l.Run})
 			t.Deadline = max(t.Deadline, s.Now+cmp.Or(s.pendingTimeout(r), defaultNoticeTimeout))
 		}

@@ -36,6 +36,9 @@ func (s *State) failFor(r string, retry Retry, code uint32, text string) {
 	starting := l.Op != nil && l.Op.Kind == ActionOnline
 	s.dropOp(r)
 	s.setFailed(r, code, text)
+	if starting && s.undoSwitchover(r) {
+		return
+	}
 	if starting && s.outvoted(r) {
 		s.offlineWhenStopped(r)
 		s.note(l.Group, s.resourceName(r)+": not promoted", s.reason("the scores have changed, so the primary is chosen again and no failure is counted", ""))

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Transition is the one operation that a clone with notifications carries out at a time.
+// Transition is the one notice that a clone with notifications delivers at a time, together with
+// the operation that it announces.
 type Transition struct {
 	Notice
 	Number   uint64        `json:"number"`
@@ -32,6 +33,36 @@ type Notice struct {
 	Nodes     []uint32  `json:"nodes"`
 	Active    []uint32  `json:"active,omitempty"`
 	Promoted  []uint32  `json:"promoted,omitempty"`
+
+	// Change is the whole change that the operation belongs to. It is nil if an older version planned.
+	Change *Change `json:"change,omitempty"`
+	// Repair is the node whose start may run its crashed server as the primary for a moment.
+	Repair uint32 `json:"repair,omitempty"`
+}
+
+// Change lists the nodes of all operations that take a clone from one settled state to the next.
+// Pacemaker calls it a transition. It is never modified.
+type Change struct {
+	// The clone before the change. Active includes Promoted.
+	Active   []uint32 `json:"active,omitempty"`
+	Promoted []uint32 `json:"promoted,omitempty"`
+
+	// The operations, in the order in which they take place.
+	Demote  []uint32 `json:"demote,omitempty"`
+	Stop    []uint32 `json:"stop,omitempty"`
+	Start   []uint32 `json:"start,omitempty"`
+	Promote []uint32 `json:"promote,omitempty"`
+}
+
+// Progress records how far the change of a clone has got. Its lists are replaced, never modified.
+type Progress struct {
+	// The clone before the change.
+	Active   []uint32 `json:"active,omitempty"`
+	Promoted []uint32 `json:"promoted,omitempty"`
+
+	Stopped []uint32      `json:"stopped,omitempty"` // they may have started again since
+	Last    Notice        `json:"last"`              // only Done, Operation and Nodes are set
+	Until   time.Duration `json:"until,omitempty"`   // the last primary is awaited if it starts by then
 }
 
 // Operation is a change of an instance or a role.
@@ -44,6 +75,12 @@ const (
 	OperationPromote Operation = "promote"
 	OperationDemote  Operation = "demote"
 )
+
+// before reports whether an operation precedes another one within a change.
+func (op Operation) before(other Operation) bool {
+	order := []Operation{OperationDemote, OperationStop, OperationStart, OperationPromote}
+	return slices.Index(order, op) < slices.Index(order, other)
+}
 
 // clone returns a copy that an edit of t does not change.
 func (t *Transition) clone() *Transition {
