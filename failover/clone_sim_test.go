@@ -28,6 +28,7 @@ type cloneWorld struct {
 	log    []string
 
 	promotions int
+	history    cloneHistory
 }
 
 type cloneEvent struct {
@@ -95,7 +96,9 @@ func newCloneWorld(seed uint64) *cloneWorld {
 	if seed%7 == 0 {
 		w.s.Most = 3
 	}
-	w.step(Event{Kind: EventConfig, Config: cloneConfig(cloneNodes, w.max, seed%3 != 0)})
+	config := cloneConfig(cloneNodes, w.max, seed%3 != 0)
+	config.Clones["db"].RepairsPrimary, config.Clones["db"].ReplicasStopFirst = seed%2 == 0, seed%4 == 1
+	w.step(Event{Kind: EventConfig, Config: config})
 	for n := uint32(1); n <= cloneNodes; n++ {
 		w.nodes[n] = &cloneNode{}
 		w.after(2*time.Second, func() { w.boot(n) })
@@ -158,6 +161,7 @@ func (w *cloneWorld) step(e Event) {
 			w.on(a.Place, func(n *cloneNode) { n.row.Add(a); w.begin(a.Place, n) })
 		}
 	}
+	w.checkNotices()
 	w.deliverNotices()
 }
 
@@ -218,7 +222,7 @@ func (w *cloneWorld) start(node uint32, n *cloneNode, a Action) {
 	switch {
 	case a.Resource[0] == 'i' && a.Resource != instanceID(node):
 		w.fail("%s starts on n%d", a.Resource, node)
-	case isRoleID(a.Resource) && n.runs[instanceID(node)] != 0:
+	case isRoleID(a.Resource) && n.runs[instanceID(node)] != 0, a.Notice != nil && a.Notice.Repair == node:
 		n.primary = a.Resource
 		w.promotions++
 		if primaries := w.primaries(); len(primaries) > w.max {
@@ -245,6 +249,7 @@ func (w *cloneWorld) finish(at Place, n *cloneNode, a Action) {
 		e.Outcome = OutcomeFailed
 	case a.Kind == ActionOnline:
 		if e.Outcome = OutcomeOnline; instance {
+			n.primary = "" // a repair has ended
 			w.score(at, w.rng.Int32N(100))
 		}
 	case n.primary == a.Resource && w.faulty(4), w.faulty(30):

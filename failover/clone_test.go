@@ -13,6 +13,11 @@ type cloneCase struct {
 	done []string
 	// refuses makes an action fail.
 	refuses func(r string, kind ActionKind) bool
+	// hangs keeps an action from ending.
+	hangs func(r string, kind ActionKind) bool
+
+	changes []string            // the lists of each notice in done
+	heard   map[uint32][]string // the notices that each node has got since the last event but a tick
 }
 
 // newCloneCase starts a clone whose instances get the scores 10, 30 and 20 as they start.
@@ -47,12 +52,17 @@ func (c *cloneCase) score(n uint32, score int32) Event {
 
 // step applies an event and all its consequences, and returns the actions of the event itself.
 func (c *cloneCase) step(first Event) []Action {
-	c.done = nil
+	if c.done, c.changes = nil, nil; first.Kind != EventTick {
+		c.heard = map[uint32][]string{}
+	}
 	actions := Step(c.s, first)
 	var notice uint64
-	for e, ok := goodResult(c.s); ok; e, ok = goodResult(c.s) {
+	for e, ok := c.next(); ok; e, ok = c.next() {
+		if t := c.s.cloneLive("db").Transition; e.Kind == EventNotified {
+			c.heard[e.Node] = append(c.heard[e.Node], map[bool]string{false: "pre-", true: "post-"}[t.Done]+string(t.Operation))
+		}
 		if t := c.s.cloneLive("db").Transition; e.Kind == EventNotified && t.Number != notice {
-			notice = t.Number
+			notice, c.changes = t.Number, append(c.changes, fmt.Sprint(*t.Change))
 			c.done = append(c.done, fmt.Sprintf("%s-%s%v", map[bool]string{false: "pre", true: "post"}[t.Done], t.Operation, t.Nodes))
 		} else if e.Kind == EventResult {
 			kind := c.s.Live.Resources[e.Resource].Op.Kind
@@ -68,6 +78,17 @@ func (c *cloneCase) step(first Event) []Action {
 	return actions
 }
 
+// next returns the next good result, except those of actions that hang.
+func (c *cloneCase) next() (Event, bool) {
+	s := c.s.Clone()
+	for r, l := range s.Live.Resources {
+		if l.Op != nil && c.hangs != nil && c.hangs(r, l.Op.Kind) {
+			l.Op = nil
+		}
+	}
+	return goodResult(s)
+}
+
 func (c *cloneCase) want(done string) {
 	c.t.Helper()
 	if got := strings.Join(c.done, " "); got != done {
@@ -81,9 +102,9 @@ func TestCloneNotifications(t *testing.T) {
 	c.request(Request{Kind: RequestMoveGroupTo, Object: "primary", Node: 1}) // its low score does not undo the request
 	c.want("offline:address@2 pre-demote[2] offline:role@2 post-demote[2] pre-promote[1] online:role@1 online:address@1 post-promote[1]")
 	c.step(Event{Kind: EventNodeDown, Node: 1, Incarnation: 1})
-	c.want("post-demote[1] post-stop[1] pre-promote[2] online:role@2 online:address@2 post-promote[2]")
-	c.request(Request{Kind: RequestOfflineClone, Object: "db"}) // the replica stops first
-	c.want("offline:address@2 pre-stop[3] offline:i3@3 post-stop[3] pre-demote[2] offline:role@2 post-demote[2] pre-stop[2] offline:i2@2")
+	c.want("pre-demote[1] post-demote[1] pre-stop[1] post-stop[1] pre-promote[2] online:role@2 online:address@2 post-promote[2]")
+	c.request(Request{Kind: RequestOfflineClone, Object: "db"})
+	c.want("offline:address@2 pre-demote[2] offline:role@2 post-demote[2] pre-stop[2 3] offline:i2@2 offline:i3@3")
 }
 
 // An agent may stop its instance in order to demote it. A clone that goes offline still ends Offline.
