@@ -203,7 +203,7 @@ func (c *fencedCluster) fenceLostNode(t *testing.T) {
 		t.Fatalf("with a wrong password the group is %s (%v), and the node runs: %v", state, err, c.victim.Running())
 	}
 	why, _ := clusctlLine(c.survivor, "why", "Waits")
-	if err := wantText(why, "may still run Sleep, whose group has WaitForPowerOff"); err != nil {
+	if err := wantText(why, "may still run Sleep: start it"); err != nil {
 		t.Fatal(err)
 	}
 	c.setDevice(t, c.bmc.device, "password="+bmcPassword)

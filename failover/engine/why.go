@@ -194,8 +194,8 @@ func doubt(c *failover.Config, disk string, writer uint32) string {
 		return ""
 	}
 	risk := "may still write to " + r.Name
-	if g := c.Groups[r.Group]; g != nil && g.WaitForPowerOff {
-		risk = "may still run " + r.Name + ", whose group has WaitForPowerOff"
+	if !isDiskType(r.Type) {
+		risk = "may still run " + r.Name
 	}
 	if n == nil { // if it rejoins, it gets a new id
 		return "a node that was evicted was not fenced, and " + risk + ": make sure that it is off, then bring the group online"
