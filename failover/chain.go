@@ -36,7 +36,8 @@ func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[str
 // of r can be chained. It returns nil if r must wait.
 func (s *State) stopsAfter(r string, keepers []string) map[string]uint64 {
 	l := s.Live.Resources[r]
-	if !s.Config.Cluster.Chains || l.Clone != nil || l.Op != nil || l.Force || l.State != ResourceOnline && l.State != ResourceOfflinePending {
+	if !s.Config.Cluster.Chains || l.Clone != nil || l.Op != nil || l.Force || s.anchors(r) ||
+		l.State != ResourceOnline && l.State != ResourceOfflinePending {
 		return nil
 	}
 	after := map[string]uint64{}

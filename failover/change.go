@@ -105,7 +105,8 @@ func (s *State) comesOn(name string, n uint32) bool {
 	}
 	l := s.Live.Resources[r]
 	abandoned := l.State == ResourceFailed && !l.Bounce && (l.RestartAt == 0 || l.Retried)
-	return s.wanted(r) && !abandoned && l.Blocked == "" && !s.holdsDown(l.Group) && !s.pausedFor(r, n) && !s.leftAlone(r)
+	return s.wanted(r) && !abandoned && l.Blocked == "" && !s.holdsDown(l.Group) && !s.pausedFor(r, n) && !s.leftAlone(r) &&
+		s.unanchored(l.Group, n) == ""
 }
 
 // vacantRoles returns the roles of a clone that should be online, and are not or are stopping.

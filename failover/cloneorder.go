@@ -67,9 +67,10 @@ func (s *State) nextOperation(name string) Operation {
 	return OperationStart
 }
 
-// aboutToDemote reports whether a role waits for other members of its group to stop.
+// aboutToDemote reports whether a role waits for other members of its group, or for its followers, to
+// stop.
 func (s *State) aboutToDemote(r string) bool {
-	return s.Live.Resources[r].State == ResourceOfflinePending && s.groupWorks(r)
+	return s.Live.Resources[r].State == ResourceOfflinePending && (s.groupWorks(r) || s.anchors(r))
 }
 
 // aboutToPromote reports whether a role waits for other members of its group to start.

@@ -43,6 +43,9 @@ func (s *State) onGroupsConfig(groups []string, c *Config) {
 	s.reconfigured, s.index.classes = map[string]bool{}, nil
 	var former []string // the members so far
 	for _, g := range groups {
+		s.concernNeighbours(g) // by the old relations
+	}
+	for _, g := range groups {
 		s.reconfigured[g] = true
 		for _, config := range []*GroupConfig{s.Config.Groups[g], part.Groups[g]} {
 			// Such a group can keep a settled one from restarting, or from repairing a rule.
@@ -73,6 +76,7 @@ func (s *State) removeGroupConfig(g string) {
 	if s.Config.Groups[g] == nil {
 		return
 	}
+	s.index.dropNeeds(g, s.Config.Groups[g])
 	for _, r := range s.members(g) {
 		if name := s.Config.Resources[r].Clone; name != "" {
 			s.editClone(name) // its other groups may have waited for this resource
@@ -93,6 +97,7 @@ func (s *State) removeGroupConfig(g string) {
 func (s *State) addGroupsConfig(part *Config) {
 	for g, c := range part.Groups {
 		s.Config.Groups[g] = c
+		s.index.addNeeds(g, c)
 		at, _ := slices.BinarySearchFunc(s.index.groups, g, s.Config.compareGroups)
 		s.index.groups = slices.Insert(s.index.groups, at, g)
 	}
@@ -275,6 +280,7 @@ func (c *Config) clone() Config {
 	d.Groups = cloneMap(c.Groups, func(g *GroupConfig) {
 		g.PreferredOwners, g.AntiAffinity = slices.Clone(g.PreferredOwners), slices.Clone(g.AntiAffinity)
 		g.DependsOn, g.PreferredSites = slices.Clone(g.DependsOn), slices.Clone(g.PreferredSites)
+		g.NeedsClones, g.Follows = slices.Clone(g.NeedsClones), slices.Clone(g.Follows)
 	})
 	d.Resources = cloneMap(c.Resources, func(r *ResourceConfig) {
 		r.PossibleOwners, r.Providers = slices.Clone(r.PossibleOwners), slices.Clone(r.Providers)

@@ -97,8 +97,8 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 	if stuck := s.stuck(g); stuck != "" && v.Kind == MoveDrain {
 		return NodeNone, stuck + " cannot be stopped"
 	}
-	if s.roleOf(g) != "" && (!s.active(v.Target) || !s.hostable(g, v.Target)) {
-		// A drain keeps a primary that no other instance can replace.
+	if (s.roleOf(g) != "" || s.hasNeeds(g) && !s.stopped(g)) && (!s.active(v.Target) || !s.hostable(g, v.Target)) {
+		// A drain keeps a primary that no other instance can replace, and a group whose anchors stay.
 		return s.choose(choice{group: g, not: n, run: v.Kind == MoveDrain, active: true})
 	}
 	if s.up(v.Target) && s.separatingRule(g, v.Target, false) != "" { // the rule would move it a second time
@@ -123,7 +123,7 @@ func (s *State) cleared(n uint32, kind MoveKind) bool {
 		if l.At == nil || l.At.Node != n {
 			continue
 		}
-		waits := l.Op == nil && l.State == ResourceOfflinePending && s.stuck(l.Group) != "" || s.waitsForStuckRole(r)
+		waits := l.Op == nil && l.State == ResourceOfflinePending && s.jammed(l.Group) || s.waitsForStuckRole(r)
 		if kind != MoveLeave || l.Blocked == "" && !waits {
 			return false
 		}

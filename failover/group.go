@@ -171,7 +171,7 @@ func (s *State) settled(g string) (code uint32, ok bool) {
 	if s.satisfied(g) {
 		return CodeOK, true
 	}
-	if l.Move != nil || s.busy(g) || s.stopsElsewhere(g) || s.awaitsInstances(g) {
+	if l.Move != nil || s.busy(g) || s.stopsElsewhere(g) || s.awaitsInstances(g) || l.Unmet.soon() {
 		return 0, false
 	}
 	if l.Start != nil && l.Start.Status == StatusAntiAffinity && s.antiAffine(g, l.Owner, s.lasts) != "" {

@@ -85,6 +85,9 @@ func (x *Inspector) Standing(g string) (st Standing) {
 			}
 		}
 	}
+	if l.Unmet != nil {
+		st.Providers = append(st.Providers, s.anchorGroups(g, l.Owner)...)
+	}
 	if st.Nodes = s.doubtedNodes(g); st.Nodes != nil {
 		return st
 	}
@@ -101,7 +104,7 @@ func (x *Inspector) Standing(g string) (st Standing) {
 	if nowhere && role == "" && !s.isBound(g) {
 		st.Obstacle = "no node can run it (" + joinConsidered(against) + ")"
 	}
-	st.Startable = !nowhere && s.active(l.Owner) && l.Start == nil && !s.Config.Groups[g].Special && !s.locked(g) &&
+	st.Startable = !nowhere && s.active(l.Owner) && l.Start == nil && l.Unmet == nil && !s.Config.Groups[g].Special && !s.locked(g) &&
 		s.disturbs(g, l.Owner) == "" && (role == "" || s.Live.Resources[role].At != nil || s.cloneAllows(role, l.Owner))
 	return st
 }

@@ -80,8 +80,9 @@ func (b *backup[V]) restore() {
 // orphan is a group of the lost node.
 type orphan struct {
 	id       string
-	needed   []string        // the members that serve now, without their providers
-	competes bool            // its new place may be the only one for another group of the node
+	needed   []string // the members that serve now, without their providers
+	competes bool     // its new place decides whether another group of the node finds one
+	placed   bool
 	verdict  health.Casualty // has no Cause while nothing keeps the group down
 }
 
@@ -93,7 +94,7 @@ func (t *trial) lose(n uint32, groups []string) health.Loss {
 		if t.Enough() {
 			return outOfTime
 		}
-		orphans[i] = orphan{id: g, needed: t.serving(g), competes: t.barring(g, n) != ""}
+		orphans[i] = orphan{id: g, needed: t.serving(g), competes: t.barring(g, n) != "" || len(t.followers(g)) > 0}
 	}
 	defer t.takeDown(n, groups)()
 	var waiting []*orphan
@@ -101,8 +102,7 @@ func (t *trial) lose(n uint32, groups []string) health.Loss {
 		if t.Enough() {
 			return outOfTime
 		}
-		o := &orphans[i]
-		if t.rehome(o) && !t.start(o) {
+		if o := &orphans[i]; !t.advance(o) {
 			waiting = append(waiting, o)
 		}
 	}
@@ -110,7 +110,7 @@ func (t *trial) lose(n uint32, groups []string) health.Loss {
 		if t.Enough() {
 			return outOfTime
 		}
-		before, waiting = len(waiting), slices.DeleteFunc(waiting, t.start)
+		before, waiting = len(waiting), slices.DeleteFunc(waiting, t.advance)
 	}
 	loss := health.Loss{Node: t.nodeName(n)}
 	for _, o := range orphans {
@@ -173,6 +173,31 @@ func (t *trial) forgetEdits() {
 	clear(t.Changed.Groups)
 	clear(t.Changed.Resources)
 	t.out = t.out[:0]
+}
+
+// advance places and starts a group, and reports whether its verdict is final. A follower is placed
+// when its leaders have started.
+func (t *trial) advance(o *orphan) bool {
+	if !o.placed {
+		if leader := t.missingLeader(o.id); leader != "" {
+			o.verdict = health.Casualty{Cause: health.LossProvider, Chosen: true, Why: "it follows group " + t.groupName(leader) + ", which would not be online"}
+			return false
+		}
+		if o.placed = true; !t.rehome(o) {
+			return true
+		}
+	}
+	return t.start(o)
+}
+
+// missingLeader returns a leader of a group that has not started on a node that is up, or "".
+func (t *trial) missingLeader(g string) string {
+	for _, id := range t.Config.Groups[g].Follows {
+		if leader := t.leaderOf(id); leader != "" && !t.anyOnline(leader) {
+			return leader
+		}
+	}
+	return ""
 }
 
 // rehome gives a group a new owner, and reports whether it can start there.

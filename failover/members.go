@@ -29,6 +29,7 @@ func (s *State) planMembers(g string) {
 	s.startMembers(g, want, stop)
 	s.endPermits(g, want, stop)
 	s.planRoleWaits(g, want)
+	s.planUnmet(g, want)
 }
 
 // expire fails actions that have passed their deadline, and resources with an embedded failure.
@@ -162,7 +163,7 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
 		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
-			s.demoteRule(r) != "" ||
+			s.demoteRule(r) != "" || s.anchorRule(r) != "" ||
 			!s.provided(r, stop) && (!s.online(r) || !s.leftAlone(r)))
 	}
 	return stop
@@ -212,7 +213,7 @@ func (s *State) stopMembers(g string, want, stop map[string]bool) {
 			l := s.Live.Resources[d]
 			return l == nil || l.At == nil || s.Config.Resources[d].Group != g || !s.relies(d, r, stop) || !stop[d] && s.leftAlone(d)
 		})
-		if len(keepers) == 0 && !s.stopWaits(r) || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
+		if len(keepers) == 0 && !s.anchors(r) && !s.stopWaits(r) || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
 			// Halt repeats an overdue Terminate.
 			s.halt(r, false, s.stopRule(g, r, want))
 			continue
@@ -249,6 +250,8 @@ func (s *State) stopRule(g, r string, want map[string]bool) string {
 		return "the resource should be offline"
 	case s.demoteRule(r) != "":
 		return s.demoteRule(r)
+	case s.anchorRule(r) != "":
+		return s.anchorRule(r)
 	}
 	return "a resource that it depends on is stopping"
 }
@@ -412,7 +415,7 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 // run. In maintenance mode a resource starts only for a client.
 func (s *State) mayStart(r string, node uint32) bool {
 	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.pausedFor(r, node) && s.Live.Resources[r].Writer == NodeNone &&
-		s.refusal(r) == "" && !s.leftAlone(r) && s.cloneAllows(r, node)
+		s.refusal(r) == "" && !s.leftAlone(r) && s.cloneAllows(r, node) && s.unmet(s.Config.Resources[r].Group, node) == ""
 }
 
 // pausedFor reports whether a node's pause keeps a resource from starting there.

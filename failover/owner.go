@@ -34,7 +34,7 @@ func (s *State) planOwner(g string) {
 		s.awaitPreferred(g, l.Owner)
 	case l.Start != nil && l.Start.Awaits != NodeNone && s.available(l.Start.Awaits):
 		s.transfer(g, l.Start.Awaits, &Move{Kind: MoveColdStart, Reason: s.reason("the group was waiting for this preferred owner (ClusterGroupWaitDelay)", "")})
-	case !s.up(l.Owner) && (s.Config.Nodes[l.Owner] == nil || !s.pinned(g)):
+	case !s.up(l.Owner) && (s.Config.Nodes[l.Owner] == nil || !s.pinned(g)) && !s.awaitsLeader(g):
 		s.findOwner(g)
 	}
 }
@@ -354,7 +354,7 @@ func (s *State) leaves(g string) bool {
 // group may have had no better node, have failed there, or be held back by enforced anti-affinity.
 func (s *State) tryRescue(g string) {
 	l := s.Live.Groups[g]
-	if parked := (l.Parked || s.cannotRestartHere(g)) && s.misplaced(g); parked != l.Parked {
+	if parked := (l.Parked || s.unanchored(g, l.Owner) != "" || s.cannotRestartHere(g)) && s.misplaced(g); parked != l.Parked {
 		s.editGroup(g).Parked = parked
 	}
 	held := l.Start != nil && l.Start.Status == StatusAntiAffinity
@@ -365,7 +365,7 @@ func (s *State) tryRescue(g string) {
 	if to == NodeNone {
 		return
 	}
-	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason("the group cannot run on its owner, so it moves to a node that can run it", considered)})
+	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason(s.rescueRule(g), considered)})
 }
 
 // wantsOnline reports whether a member is persistently Online and the group starts automatically.

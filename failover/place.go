@@ -54,6 +54,7 @@ func (s *State) criteria(c choice) []criterion {
 		{"paused", "it is not paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
 		{"cannot be promoted", "its instance can be promoted", func(n uint32) int { return is(s.groupUnfit(c.group, n) != "") }},
 		{"not a possible owner", "it is a possible owner of the most resources", func(n uint32) int { return s.impossible(c.group, n) }},
+		s.anchorCriterion(c.group),
 		{"not renewing its lease", "it renews its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
 		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
 	}, s.roleCriteria(c), []criterion{
@@ -63,11 +64,13 @@ func (s *State) criteria(c choice) []criterion {
 		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.sharesClass(c.group, n, s.belongs) != "") }},
 	}, s.ruleCriteria(c, true), []criterion{
 		{"the group failed there within FailoverPeriod", notJustFailed, func(n uint32) int { return slices.Index(earlier, n) + 1 }},
+		s.followerCriterion(c.group, true),
 		{"not a preferred owner", "it is a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
 		{"not the next preferred owner", "it is the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
 		{"less preferred", "it comes earlier among the preferred owners", func(n uint32) int { return rank(g, n) }},
 		{"outside the preferred site", "its site is preferred", func(n uint32) int { return s.siteRank(g, n) }},
 		{"in another site", "it is in the same site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
+		s.followerCriterion(c.group, false),
 		{"not " + fallback, "it is " + fallback, func(n uint32) int { return is(n != c.fallback) }},
 		{"has more groups", "it has fewer groups", func(n uint32) int { return load[n] }},
 		{"higher node ID", "its node ID breaks the tie", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
@@ -193,6 +196,8 @@ func (s *State) excluded(c choice, n uint32) string {
 		return "the group holds another node's instance of a clone"
 	case c.run && s.groupUnfit(c.group, n) != "":
 		return s.groupUnfit(c.group, n)
+	case c.run && s.againstAnchors(c.group, n) != "" && s.impossible(c.group, n) == 0:
+		return s.againstAnchors(c.group, n)
 	case c.run && !s.hostable(c.group, n):
 		return "not a possible owner"
 	case c.run && s.stuck(c.group) != "":
@@ -219,9 +224,9 @@ func (s *State) available(n uint32) bool {
 }
 
 // hostable reports whether a node is a possible owner of all members that should be online, and
-// whether their clones allow the group there.
+// whether their clones and its anchors allow the group there.
 func (s *State) hostable(g string, n uint32) bool {
-	return s.impossible(g, n) == 0 && !s.awayFromHome(g, n) && (s.isBound(g) || s.groupUnfit(g, n) == "")
+	return s.impossible(g, n) == 0 && !s.awayFromHome(g, n) && (s.isBound(g) || s.groupUnfit(g, n) == "" && s.unanchored(g, n) == "")
 }
 
 // impossible counts the members that should be online but cannot run on a node. One provider of an

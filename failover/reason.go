@@ -22,6 +22,8 @@ func (r Reason) text() string {
 // WaitsFor returns why a group that is placed has not started, or "".
 func (l *GroupLive) WaitsFor() string {
 	switch {
+	case l.Unmet != nil && (l.Start == nil || l.Start.Reason == ""):
+		return l.Unmet.Reason
 	case l.Start != nil:
 		return l.Start.Reason
 	case l.NoStart && l.State == GroupOffline: // a client may have brought its resources online

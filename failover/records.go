@@ -55,6 +55,8 @@ type index struct {
 	nodes      []uint32
 	rules      map[string][]rule   // by group
 	cloned     map[string][]string // by clone: its instances and roles, sorted
+	needers    map[string][]string // by clone: the groups that need it, sorted
+	followers  map[string][]string // by group or role: the groups that follow it, sorted
 	classes    map[string][]string // use inClass
 	sets       map[string][]string // by group: the sets that list it, sorted
 	globalSets []string            // sorted
@@ -64,6 +66,10 @@ func newIndex(c *Config) *index {
 	x := &index{members: map[string][]string{}, dependents: map[string][]string{}, nodes: slices.Sorted(maps.Keys(c.Nodes))}
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
 	x.rules, x.cloned = indexRules(c), map[string][]string{}
+	x.needers, x.followers = map[string][]string{}, map[string][]string{}
+	for g, config := range c.Groups {
+		x.addNeeds(g, config)
+	}
 	x.addResources(c)
 	x.sets = map[string][]string{}
 	for _, id := range sortedKeys(c.Sets) {

@@ -116,6 +116,11 @@ func (s *State) recoveries() []recovery {
 			func(f *failure) bool { return s.unmanaged(f.r) }, s.holdFailed,
 		},
 		{
+			"a clone or leader that the group needs is not online, so no failure is counted", "no recovery",
+			func(f *failure) bool { return s.unmet(f.g, f.group.Owner) != "" },
+			func(f *failure, _ Reason) { s.offlineWhenStopped(f.r) }, // it starts again with them
+		},
+		{
 			"the last move asked for a return on failure, so the group goes back to its previous owner", "return to the previous owner",
 			func(f *failure) bool { return s.mayReturn(f) && (f.retry != RetryHere || !s.restartsLeft(f)) },
 			func(f *failure, why Reason) {

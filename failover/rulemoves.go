@@ -32,7 +32,7 @@ func (s *State) companions(g string, to uint32) (list []companion, blocked strin
 				continue
 			}
 			for _, other := range s.conflicts(r, leader.group, leader.to) {
-				if l := s.Live.Groups[other]; seen[other] || l.Anywhere || l.Move != nil {
+				if l := s.Live.Groups[other]; seen[other] || l.Anywhere || l.Move != nil || slices.Contains(s.followers(leader.group), other) {
 					continue
 				}
 				seen[other] = true
@@ -151,9 +151,13 @@ func (s *State) planRules() {
 }
 
 // mayRepair reports whether a group may move to repair a rule now. It waits for its own starts,
-// stops and recovery, and for the moves of its partners.
+// stops and recovery, and for the moves of its partners. A leader never moves for a repair, because
+// its followers could break other rules.
 func (s *State) mayRepair(g string) bool {
 	l := s.Live.Groups[g]
+	if len(s.followers(g)) > 0 {
+		return false
+	}
 	if !s.movable(g) || !s.available(l.Owner) || l.Queued != nil || s.busy(g) || l.Start != nil && l.Start.Awaits != NodeNone ||
 		slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].State == ResourceFailed && !s.spared(r) }) {
 		return false

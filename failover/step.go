@@ -79,9 +79,10 @@ const maxRounds = 100
 
 // plan emits the actions that lead to the wanted state.
 func (s *State) plan() {
-	for range maxRounds {
+	for round := range maxRounds {
 		before := s.edits
 		s.planNodes()
+		s.concernRelations()
 		clones := s.concernClones()
 		s.eachConcerned(s.abandonDeletion)
 		// Whether a group may move depends on the maintenance mode of the groups that follow it.
@@ -99,6 +100,8 @@ func (s *State) plan() {
 		if s.edits == before {
 			break
 		}
+		// A stop passes along a chain of relations by one group in each pass.
+		s.rest = s.rest || round == maxRounds-1 && s.index.hasRelations()
 	}
 	s.persistStrays()
 	if !s.rest { // they may be waiting for the deferred work

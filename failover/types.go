@@ -195,6 +195,7 @@ type GroupLive struct {
 	Why      []Decision    `json:"why,omitempty"`     // placement decisions, newest first, at most 16
 
 	Breaks []string `json:"breaks,omitempty"` // the affinity rules that it violates; replaced, never modified
+	Unmet  *Unmet   `json:"unmet,omitempty"`  // set while it waits for a clone or leader; replaced, never modified
 }
 
 // Waiter is a request that is answered when a group or node has settled.

@@ -168,7 +168,7 @@ func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	busy := r.group.Move != nil || r.group.Start != nil || r.plan.Cluster.Unfinished ||
+	busy := r.group.Move != nil || r.group.Start != nil || r.group.Unmet != nil && r.group.Unmet.Soon || r.plan.Cluster.Unfinished ||
 		owner != nil && owner.Up && (owner.Suspect || owner.Unchecked)
 	for id, l := range r.members {
 		if l.Blocked != "" {
