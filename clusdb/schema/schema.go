@@ -78,6 +78,8 @@ const (
 	ValGroups          = "Groups"
 	ValDependsOn       = "DependsOn"         // IDs of groups or of group sets
 	ValDependsOnSet    = "DependsOnGroupSet" // id of the one group set that a group depends on
+	ValNeedsClones     = "NeedsClones"       // names of the clones that a group or a clone needs on its node
+	ValFollows         = "Follows"           // IDs of the groups and roles that a group follows
 	ValIsGlobal        = "IsGlobal"
 )
 

@@ -38,7 +38,7 @@ func (a *app) cloneCommand() *cobra.Command {
 		a.cloneSettingsCommand(clones.Update, &cobra.Command{Use: "set NAME [PROPERTY=VALUE...]", Short: "Change the settings of a clone and the properties of its instances"}),
 		a.cloneStateCommand(clones.BringOnline, &cobra.Command{Use: "online NAME", Aliases: []string{"start"}, Short: "Start the instances, also failed ones, and promote one"}),
 		a.cloneStateCommand(clones.TakeOffline, &cobra.Command{Use: "offline NAME", Aliases: []string{"stop"}, Short: "Demote the primary and stop the instances"}),
-		a.switchoverCommand(), a.cloneSecretCommand(), a.cloneRemoveCommand(),
+		a.switchoverCommand(), a.cloneSecretCommand(), a.needCommand(bulk.ClassClone), a.cloneRemoveCommand(),
 	)
 	for _, sub := range cmd.Commands() {
 		if sub.ValidArgsFunction = a.completeClone; sub.Name() == "create" || sub.Name() == "list" {

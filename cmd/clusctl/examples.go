@@ -44,6 +44,9 @@ clusctl disk add wwn-0x5000c500a1b2c3d4 --group Shop --mount-point /srv/shop
 clusctl groupset create Backends
 clusctl groupset add-group Backends Database
 clusctl group depend Shop --set Backends
+clusctl group need Entry proxy
+clusctl group follow Tape Database
+clusctl clone need proxy mount
 clusctl clone create cache --type ocf:heartbeat:redis --promotable port=6380
 clusctl clone online cache --wait
 clusctl clone switchover cache NODE2 --wait

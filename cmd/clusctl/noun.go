@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
@@ -141,7 +142,7 @@ func keepRows(c *client.Client, t *table, key string, class *client.Class, wante
 func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	switch class {
 	case client.Groups:
-		return []*cobra.Command{a.createGroupCommand(), a.dependCommand(class), a.maintenanceCommand(class), a.ownersCommand(class)}
+		return []*cobra.Command{a.createGroupCommand(), a.dependCommand(class), a.needCommand(bulk.ClassGroup), a.followCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Resources:
 		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.resourceSecretCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Types:

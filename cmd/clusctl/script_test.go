@@ -72,6 +72,7 @@ func TestScripts(t *testing.T) {
 	t.Run("paused", func(t *testing.T) { run(t, "testdata/paused") })
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
+	t.Run("relations", func(t *testing.T) { run(t, "testdata/relations") })
 	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
 	t.Run("secrets", func(t *testing.T) { run(t, "testdata/secrets") })
 	t.Run("promoted", func(t *testing.T) { run(t, "testdata/promoted") })

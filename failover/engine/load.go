@@ -101,6 +101,7 @@ func (o *read) readGroup(b valueMap) {
 	g.ColdStart = b.dword("ColdStartSetting", g.ColdStart)
 	g.DependsOn = b.list(schema.ValDependsOn)
 	g.DependsOnSet = b.text(schema.ValDependsOnSet)
+	g.NeedsClones, g.Follows = cloneKeys(b.list(schema.ValNeedsClones)), b.list(schema.ValFollows)
 	g.LockedFromMoving = b.dword("LockedFromMoving", 0) != 0
 	g.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
 	o.group, o.members = &g, b.list(schema.ValContains)

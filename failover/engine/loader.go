@@ -23,6 +23,8 @@ type loader struct {
 	private map[objectID]private        // of groups and resources; see invalidate
 	instead map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
 
+	cloneNeeds map[string][]string // by clone: the clones that its instances need
+
 	keys  map[string]registry.KeyID // of groups and resources, by id
 	known map[registry.KeyID]uint64 // the last change of each key that the planner's state reflects
 
@@ -70,9 +72,12 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 			next.put(idOf(class, k.Name), o)
 		}
 	}
+	var err error
+	if next.cloneNeeds, err = loadCloneNeeds(tx); err != nil {
+		return nil, err
+	}
 	*l = next
 	c := l.assemble()
-	var err error
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
 		return nil, err
 	}
@@ -129,7 +134,7 @@ func (l *loader) drop(id objectID, o *read) {
 func (o *read) namedGroups() []string {
 	switch {
 	case o.group != nil:
-		return o.group.DependsOn
+		return slices.Concat(o.group.DependsOn, o.group.Follows)
 	case o.set != nil:
 		return o.set.Groups
 	case o.rule != nil:
@@ -291,6 +296,7 @@ func (l *loader) addGroup(c *failover.Config, o *read) {
 	if set := l.objects[idOf(schema.ClassGroupSet, o.group.DependsOnSet)]; set != nil {
 		g.DependsOnSet = set.id
 	}
+	g.Follows = l.leaders(g.Follows)
 	c.Groups[o.id] = &g
 	earlier := func(other string) bool {
 		return registry.CompareNames(l.objects[objectID{schema.ClassGroup, other}].id, o.id) < 0
@@ -303,6 +309,7 @@ func (l *loader) addGroup(c *failover.Config, o *read) {
 				r.Online = g.Online
 			}
 			c.Resources[member.id] = r
+			g.NeedsClones = slices.Concat(g.NeedsClones, l.cloneNeeds[r.Clone])
 		}
 	}
 }

@@ -72,6 +72,7 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	control.CreateGroups & control.Function:    describeJSON(describeCreation),
 	control.SetPossibleOwners & control.Function: describeJSON(describeOwners),
 	control.CreateObjects & control.Function:     describeJSON(describeCreation),
+	control.SetRelations & control.Function:      describeJSON(describeRelations),
 	control.ChangeClone & control.Function:       describeJSON(describeClone),
 	control.ChangeTopology & control.Function:    describeJSON(describeTopology),
 	control.AddDisk & control.Function:           describeJSON(describeDisk),

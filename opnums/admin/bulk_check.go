@@ -46,7 +46,7 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 	if req.ClaimsApart {
 		req.Objects = nil
 	}
-	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder)); err != nil {
+	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder, req.Relations)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.problems)
@@ -158,8 +158,8 @@ func (c *checker) orderID(ref bulk.Ref) (string, error) {
 }
 
 // order reports the groups and sets that the planned start order would never start.
-func (c *checker) order(changes []bulk.Order) error {
-	if len(changes) == 0 {
+func (c *checker) order(changes []bulk.Order, relations []bulk.Relations) error {
+	if len(changes)+len(relations) == 0 {
 		return nil
 	}
 	order, err := c.startOrder(c.tx)
@@ -193,7 +193,7 @@ func (c *checker) order(changes []bulk.Order) error {
 			order.global = append(order.global, self)
 		}
 	}
-	blocked := map[string]bool{}
+	blocked := c.relations(order, relations, id)
 	for _, change := range changes {
 		self := id(change.Ref)
 		switch {

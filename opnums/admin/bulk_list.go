@@ -23,7 +23,10 @@ func listInBulk(x *controlOp) ([]byte, error) {
 	var out struct { // a bulk.Listing whose groups are encoded one by one, to measure them
 		Groups []json.RawMessage `json:"groups,omitempty"`
 		Sets   []bulk.Set        `json:"sets,omitempty"`
+
+		Relations bool `json:"relations,omitempty"`
 	}
+	out.Relations = req.Relations && x.db.AllKnow(registry.SecretsVersion)
 	l := &lister{Session: x.Session, tx: x.tx}
 	for i, size := 0, 0; i < len(req.Groups) && size < listingSoftLimitBytes; i++ {
 		g, err := x.lookup(x.tx, schema.ClassGroup, req.Groups[i])
@@ -91,7 +94,7 @@ func (l *lister) names(class schema.Class, e *entry, of func(*registry.Tx, *entr
 func (l *lister) group(g *entry) bulk.Group {
 	out := bulk.Group{
 		ID: g.id, Name: g.name, PreferredOwners: l.names(schema.ClassNode, g, preferredOwnerIDs),
-		Providers: l.names(schema.ClassGroup, g, providers),
+		Providers: l.names(schema.ClassGroup, g, providers), NeedsClones: g.clones, Follows: l.leaderNames(g),
 	}
 	out.Stored, out.Concealed = l.stored(schema.ClassGroup, g)
 	if set := l.names(schema.ClassGroupSet, g, providerSet); len(set) > 0 {

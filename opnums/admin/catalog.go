@@ -203,7 +203,7 @@ func (s *Session) keep(class schema.Class, fresh *catalog) {
 func (cat *catalog) read(tx *registry.Tx, class schema.Class, k registry.SubKey) error {
 	e, err := readEntry(tx, class, k)
 	if err == nil && class == schema.ClassGroup {
-		e.providers, err = providers(tx, &e)
+		err = e.readRelations(tx)
 	}
 	if err == nil && e.name != "" { // otherwise it is no object: a client created the key
 		cat.add(&e)
@@ -237,7 +237,10 @@ func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry,
 
 // inCatalog reports whether catalogs cache the named value.
 func inCatalog(value string) bool {
-	for _, v := range []string{schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups, schema.ValDependsOn} {
+	for _, v := range []string{
+		schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups, schema.ValDependsOn,
+		schema.ValNeedsClones, schema.ValFollows,
+	} {
 		if registry.SameName(v, value) {
 			return true
 		}

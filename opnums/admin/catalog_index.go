@@ -22,6 +22,8 @@ type entry struct {
 	members []string // the resource IDs of a group, or the group IDs of a group set
 
 	providers []string // the groups that a group depends on, and perhaps some that it did earlier
+	clones    []string // the names of the clones that a group needs
+	leaders   []string // the IDs of the groups and roles that a group follows
 
 	substituted bool   // the stored name is invalid, and name is its substitute
 	storedName  string // if substituted, the stored name up to its first NUL
@@ -60,6 +62,8 @@ const (
 	roleMember
 	roleProvider
 	roleStoredName
+	roleClone
+	roleLeader
 )
 
 func compareEntries(a, b *entry) int { return registry.CompareNames(a.id, b.id) }
@@ -106,6 +110,12 @@ func (e *entry) links() []link {
 	}
 	for _, id := range e.providers {
 		list = append(list, link{roleProvider, registry.FoldName(id), e})
+	}
+	for _, name := range e.clones {
+		list = append(list, link{roleClone, registry.FoldName(name), e})
+	}
+	for _, id := range e.leaders {
+		list = append(list, link{roleLeader, registry.FoldName(id), e})
 	}
 	return list
 }

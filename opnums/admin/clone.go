@@ -76,11 +76,7 @@ type cloneEdit struct {
 
 // find returns the clone that the change names.
 func (e *cloneEdit) find(tx *registry.Tx) (*clonestore.Clone, error) {
-	c, err := clonestore.Find(tx, e.Change.Name)
-	if c == nil {
-		return nil, cmp.Or(err, refusef(win32.ErrGroupsetNotFound, "there is no clone %q", e.Change.Name))
-	}
-	return c, err
+	return findClone(tx, e.Change.Name)
 }
 
 // validate checks the type and the properties. That reads too much for an update.
@@ -285,7 +281,7 @@ func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
 // no resources. It reads all that it needs before it writes, because writes outdate the catalogs.
 func (e *cloneEdit) deleteClone(tx *registry.Tx, c *clonestore.Clone) error {
 	byClone, err := e.rolesByClone(tx)
-	if err = cmp.Or(err, e.mayDelete(tx, c.Instances), e.setUnused(tx, c)); err != nil {
+	if err = cmp.Or(err, e.notNeeded(tx, c, byClone[registry.FoldName(c.Name)]), e.mayDelete(tx, c.Instances), e.setUnused(tx, c)); err != nil {
 		return err
 	}
 	doomed := slices.Clone(c.Instances)

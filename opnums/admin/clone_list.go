@@ -91,7 +91,7 @@ func (l *cloneLister) nodeName(id uint32) string {
 func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 	out := clones.Clone{
 		Name: c.Name, Type: c.Type, Promotable: c.PromotedMax > 0, PromotedMax: c.PromotedMax, Notify: c.Notify, Wanted: c.Online,
-		Nodes: []string{}, Promoted: []string{}, Instances: []clones.Instance{}, Roles: []clones.Member{},
+		Nodes: []string{}, Promoted: []string{}, Instances: []clones.Instance{}, Roles: []clones.Member{}, NeedsClones: c.NeedsClones,
 	}
 	for _, id := range c.Nodes {
 		out.Nodes = append(out.Nodes, l.nodeName(id))
@@ -135,13 +135,15 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 		err = nil
 	}
 	l.ok(err)
-	out.Available = state == NodeUp && able
+	out.Available = state == NodeUp && able && l.lackingClone(c, n.ID) == ""
 	switch {
 	case out.State != clones.Offline || !out.Wanted || out.Available:
 	case state == NodePaused:
 		out.Reason = "its node is paused"
 	case state != NodeUp:
 		out.Reason = "its node is down"
+	case able:
+		out.Reason = "its node has no instance of clone " + l.lackingClone(c, n.ID)
 	default:
 		out.Reason = "its node does not have the type, or is not a possible owner"
 	}
@@ -172,6 +174,9 @@ func (l *cloneLister) cloneMember(r *entry) clones.Member {
 		owner, failed := l.owner(l.tx, g)
 		l.ok(failed)
 		m.Group, m.Node = g.name, owner.Name
+		if group, unread := l.liveGroup(l.tx, g); l.ok(unread) && group.Unmet != nil {
+			m.Reason = cmp.Or(m.Reason, group.Unmet.Reason)
+		}
 	}
 	return m
 }

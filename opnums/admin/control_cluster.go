@@ -30,6 +30,7 @@ func clusterControls() []controlRow {
 		{code: control.CheckObjects, run: none, then: inTurn(checkInBulk)},
 		{code: control.CreateGroups, run: none, then: createInBulk},
 		{code: control.CreateObjects, run: none, then: createInBulk},
+		{code: control.SetRelations, run: none, then: setRelations},
 		{code: control.SetPossibleOwners, run: none, then: setOwners},
 		{code: control.ReadTopology, run: none, then: inTurn(readTopology)},
 		{code: control.ChangeTopology, run: none, then: changeTopology},

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 
 	"clusd/internal/api/reason"
@@ -163,7 +164,7 @@ func (s *Session) mayDeleteGroup(tx *registry.Tx, g *entry, members []*entry, fo
 		if core {
 			return refusef(win32.ErrCoreResource, "the cluster needs its core object %q: leave group %q in place", e.name, g.name)
 		}
-		if err = notOfClone(tx, e); err != nil {
+		if err = cmp.Or(notOfClone(tx, e), s.notFollowed(tx, e.id, e.name)); err != nil {
 			return err
 		}
 	}

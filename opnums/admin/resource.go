@@ -107,7 +107,7 @@ func (s *Session) DeleteResource(resource Object) error {
 		if err != nil {
 			return err
 		}
-		if err = cmp.Or(notOfClone(tx, m.entry), s.mustBeStopped(tx, m.entry)); err != nil {
+		if err = cmp.Or(notOfClone(tx, m.entry), s.notFollowed(tx, m.id, m.name), s.mustBeStopped(tx, m.entry)); err != nil {
 			return err
 		}
 		if dependents := m.deps.dependents(m.id); len(dependents) > 0 {
@@ -230,7 +230,7 @@ func (s *Session) mayMove(tx *registry.Tx, resources *catalog, moved []string, f
 		if !ok {
 			return win32.ErrResourceNotAvailable
 		}
-		if err := cmp.Or(notOfClone(tx, r), s.checkSingleton(resources, to, r.kind, false)); err != nil {
+		if err := cmp.Or(notOfClone(tx, r), s.mayLead(tx, r, to), s.checkSingleton(resources, to, r.kind, false)); err != nil {
 			return err
 		}
 		if was.ID == will.ID {

@@ -15,6 +15,10 @@ type startOrder struct {
 	members map[string][]string // the groups of each set
 	holder  map[string]string   // the set of each group
 	global  []string            // the sets that every group outside a global set waits for
+
+	// The relations of relations.go. A clone appears under the IDs of cloneID and cloneNeedsID.
+	clones  map[string][]string // the clones that each group needs
+	leaders map[string][]string // the groups that each group follows, or whose role it follows
 }
 
 func (s *Session) startOrder(tx *registry.Tx) (*startOrder, error) {
@@ -52,7 +56,7 @@ func (s *Session) startOrder(tx *registry.Tx) (*startOrder, error) {
 			o.put(g, id)
 		}
 	}
-	return o, nil
+	return o, o.addRelations(tx, groups)
 }
 
 func foldAll(ids []string) []string {
@@ -80,11 +84,11 @@ func (o *startOrder) take(group string) {
 // waits lists the groups and sets that a group or set waits for directly. A set waits for its
 // members.
 func (o *startOrder) waits(id string) []string {
-	list := slices.Concat(o.needs[id], o.members[id])
+	list := slices.Concat(o.needs[id], o.members[id], o.clones[id], o.leaders[id])
 	if set := o.holder[id]; set != "" {
 		list = append(list, o.needs[set]...)
 	}
-	if _, isSet := o.members[id]; !isSet && !slices.Contains(o.global, o.holder[id]) {
+	if _, isSet := o.members[id]; !isSet && !isCloneID(id) && !slices.Contains(o.global, o.holder[id]) {
 		list = append(list, o.global...)
 	}
 	return list

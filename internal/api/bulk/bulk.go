@@ -12,6 +12,8 @@ const MaxObjects = 500
 type ListRequest struct {
 	Groups []string `json:"groups,omitempty"` // names or IDs
 	Sets   bool     `json:"sets,omitempty"`   // all group sets
+
+	Relations bool `json:"relations,omitempty"` // asks for Listing.Relations
 }
 
 // Listing describes objects as they were at one moment. If the requested groups are large, it has
@@ -19,6 +21,8 @@ type ListRequest struct {
 type Listing struct {
 	Groups []Group `json:"groups,omitempty"`
 	Sets   []Set   `json:"sets,omitempty"`
+
+	Relations bool `json:"relations,omitempty"` // every node can keep Relations
 }
 
 // Property is a writable property with its value.
@@ -43,6 +47,8 @@ type Group struct {
 	PreferredOwners []string    `json:"preferredOwners,omitempty"`
 	Providers       []string    `json:"providers,omitempty"` // the groups that start before it
 	ProviderSet     string      `json:"providerSet,omitempty"`
+	NeedsClones     []string    `json:"needsClones,omitempty"`
+	Follows         []string    `json:"follows,omitempty"` // groups and roles
 	Resources       []Resource  `json:"resources,omitempty"`
 }
 
@@ -91,6 +97,7 @@ type CheckRequest struct {
 	Objects     []Object     `json:"objects,omitempty"`
 	Checkpoints []Checkpoint `json:"checkpoints,omitempty"`
 	StartOrder  []Order      `json:"startOrder,omitempty"`
+	Relations   []Relations  `json:"relations,omitempty"` // Follows names only groups: for a role, its planned group
 	// Claims lists the resources that get another address, disk or other thing that only one may
 	// have. ClaimsApart says that such a list covers Objects, which are otherwise checked for that
 	// too.

@@ -14,10 +14,11 @@ type Clone struct {
 	Promotable  bool             `json:"promotable"`
 	PromotedMax uint32           `json:"promotedMax"`
 	Notify      bool             `json:"notify"`
-	Nodes       []string         `json:"nodes"`               // empty: all
-	Wanted      bool             `json:"wanted"`              // the persistent state is online
-	Stored      []bulk.Property  `json:"stored,omitempty"`    // the properties of every instance
-	Concealed   []bulk.Concealed `json:"concealed,omitempty"` // those whose values the caller does not get
+	Nodes       []string         `json:"nodes"`                 // empty: all
+	NeedsClones []string         `json:"needsClones,omitempty"` // each instance needs their instances on its node
+	Wanted      bool             `json:"wanted"`                // the persistent state is online
+	Stored      []bulk.Property  `json:"stored,omitempty"`      // the properties of every instance
+	Concealed   []bulk.Concealed `json:"concealed,omitempty"`   // those whose values the caller does not get
 
 	State     string     `json:"state"`    // as for a group
 	Promoted  []string   `json:"promoted"` // the nodes whose role is online

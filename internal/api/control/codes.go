@@ -31,6 +31,7 @@ const (
 
 	CreateObjects     = 0x07600732 // returns the number of objects
 	SetPossibleOwners = 0x07600736 // takes the Name and Owners of a resource; returns 1
+	SetRelations      = 0x07600792 // returns 1
 )
 
 // Codes of a node.
@@ -70,6 +71,7 @@ var Table = []Row{
 	{Code: CreateGroups, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
 	{Code: CreateObjects, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
 	{Code: SetPossibleOwners, Access: All, Request: "bulk.Object", Reply: "JSON"},
+	{Code: SetRelations, Access: All, Request: "bulk.Relations", Reply: "JSON"},
 	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
 	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},

@@ -43,6 +43,8 @@ type Clone struct {
 	Nodes       []uint32 // empty: all
 	Set         string   // ID of the group set
 	Instances   []Instance
+
+	NeedsClones []string // Write leaves it alone
 }
 
 // Instance holds the IDs of a clone's objects on one node.
@@ -143,6 +145,8 @@ func (c *Clone) decode(v registry.Value) {
 			n, _ := strconv.ParseUint(text, 10, 32) // 0 is no node
 			c.Nodes = append(c.Nodes, uint32(n))
 		}
+	case is(schema.ValNeedsClones, registry.TypeMultiSZ):
+		c.NeedsClones = registry.DecodeMultiSZ(v.Data)
 	case is(valInstances, registry.TypeMultiSZ):
 		for _, line := range registry.DecodeMultiSZ(v.Data) {
 			c.decodeInstance(line)

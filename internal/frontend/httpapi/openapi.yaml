@@ -963,6 +963,8 @@ components:
         wanted: {type: boolean, description: It should be online}
         maintenance: {type: boolean, description: The mode was turned on for this group}
         preferredOwners: {type: array, items: {type: string}, description: Node names}
+        needsClones: {type: array, items: {type: string}, description: The clones whose instance must be online on its node}
+        follows: {type: array, items: {type: string}, description: The names of the groups and roles that must be online on its node}
         resources: {type: array, items: {type: string}, description: Resource IDs}
         revision: {type: integer, description: Grows when a stored property changes}
     Resource:
@@ -993,6 +995,7 @@ components:
         promotedMax: {type: integer, description: 0 if it is not promotable}
         notify: {type: boolean}
         nodes: {type: array, items: {type: string}, description: The nodes that it is limited to; empty for all}
+        needsClones: {type: array, items: {type: string}, description: The clones that each instance needs on its node}
         wanted: {type: boolean, description: It should be online}
         state: {type: string, description: 'Online, Offline, Failed, PartialOnline or Pending'}
         promoted: {type: array, items: {type: string}, description: The nodes of its primaries}

@@ -192,6 +192,7 @@ func (p *planner) cloneState(spec *cloneSpec, have *clones.Clone) {
 // exportClone declares a clone without its state.
 func exportClone(c *clones.Clone) *cloneSpec {
 	spec := &cloneSpec{object: object{Name: c.Name, noun: cloneNoun, concealed: c.Concealed}, Type: c.Type, Promotable: c.Promotable, Properties: exportProperties(c.Stored)}
+	spec.NeedsClones = c.NeedsClones
 	if c.PromotedMax > 1 {
 		spec.PromotedMax = c.PromotedMax
 	}
@@ -266,7 +267,7 @@ func (r *registryReader) readClones(top *objectKey) {
 			Name: key.Name, Type: k.text("Type"), PromotedMax: min(k.number("PromotedMax", 0), clones.MaxPromoted), Notify: k.number("Notify", 0) != 0,
 			Wanted: k.number("PersistentState", 0) != 0, Nodes: k.names("Nodes", r.nodeKeys),
 		}
-		c.Promotable = c.PromotedMax > 0
+		c.Promotable, c.NeedsClones = c.PromotedMax > 0, k.list("NeedsClones")
 		template := r.open(k.subKey("Template"), bulk.Ref{Class: bulk.ClassResource, Name: key.Name})
 		c.Concealed = template.secrets()
 		c.Stored = template.properties(resourceScope, typeScope(cmp.Or(c.Type, "?")))
@@ -300,6 +301,7 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 		}
 		spec := exportClone(saved)
 		spec.Notify, spec.Properties = &saved.Notify, withResets(saved.Stored, cmp.Or(have, &clones.Clone{}).Stored)
+		spec.NeedsClones = append([]string{}, saved.NeedsClones...)
 		r.declareSecrets(&spec.object, bulk.CloneOwner(saved.Name), spec.Properties, saved.Concealed, cmp.Or(have, &clones.Clone{}).Concealed)
 		if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
 			r.notef(&spec.object, "left out, because none of its nodes is in the cluster")

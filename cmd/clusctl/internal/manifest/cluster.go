@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
@@ -17,6 +18,7 @@ type cluster struct {
 	typeCounts map[string]int    // resources of each type
 	groupNames map[string]string // of all groups
 	groupOf    map[string]string // of all resources
+	roles      map[string]bool   // the resources that are primary roles
 	anyGroup   string
 
 	// The declared groups, the groups that hold declared resources, and the resources of both.
@@ -32,7 +34,7 @@ func readCluster(c *client.Client, m *Manifest) (*cluster, error) {
 	now := &cluster{
 		nodeNames: map[string]string{}, typeNames: map[string]bool{}, typeCounts: map[string]int{}, groupNames: map[string]string{},
 		groupOf: map[string]string{}, groups: map[string]*bulk.Group{}, resources: map[string]*bulk.Resource{},
-		needs: map[string][][]string{}, sets: map[string]*bulk.Set{},
+		needs: map[string][][]string{}, sets: map[string]*bulk.Set{}, roles: map[string]bool{},
 	}
 	if err := now.readNames(c); err != nil {
 		return nil, err
@@ -82,7 +84,10 @@ func (now *cluster) readNames(c *client.Client) error {
 	}
 	for _, resource := range read(&r, func() ([]wire.ResourceEnumEntry, error) { return c.ResourceList("Type") }) {
 		now.groupOf[fold(resource.Name)] = resource.OwnerName
-		now.typeCounts[fold(read(&r, func() (string, error) { return client.Listed(&resource) }))]++
+		kind := fold(read(&r, func() (string, error) { return client.Listed(&resource) }))
+		if now.typeCounts[kind]++; kind == fold(clones.RoleType) {
+			now.roles[fold(resource.Name)] = true
+		}
 	}
 	return r.err
 }

@@ -139,6 +139,7 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 		g := &c.groups[i]
 		add(bulk.ClassGroup, g.Name, map[string]string{
 			"type": fmt.Sprint(g.Type), "preferredOwners": strings.Join(g.PreferredOwners, ", "), "dependsOn": sorted(g.Providers), "dependsOnSet": g.ProviderSet,
+			"needsClones": sorted(g.NeedsClones), "follows": sorted(g.Follows),
 		}, configured(g.Stored, groupScope, scope{}), g.Concealed...)
 		needs := providersOf(g)
 		for j := range g.Resources {

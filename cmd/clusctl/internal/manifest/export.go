@@ -95,7 +95,7 @@ func exportSet(s *bulk.Set) *setSpec {
 func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 	g := &groupSpec{
 		object: object{Name: from.Name, concealed: from.Concealed}, Properties: exportProperties(from.Stored), PreferredOwners: from.PreferredOwners,
-		DependsOn: from.Providers, State: offline,
+		DependsOn: from.Providers, NeedsClones: from.NeedsClones, Follows: from.Follows, State: offline,
 	}
 	g.declareWait()
 	if from.Type != ordinaryGroupType {

@@ -38,6 +38,9 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 			p.resources[fold(r.Name)], p.objects[r.ref()] = declared{r, g}, &r.object
 		}
 	}
+	for _, spec := range m.Clones {
+		p.objects[spec.ref()] = &spec.object
+	}
 	for _, s := range m.Sets {
 		p.objects[s.ref()] = &s.object
 	}
@@ -110,7 +113,7 @@ func (p *planner) inspect(class *client.Class, name string, fn func(o *client.Ob
 
 // askServer has the server validate the planned changes, so that its rules need no copy here.
 func (p *planner) askServer() {
-	requests := []bulk.CheckRequest{{Checkpoints: p.check.Checkpoints, StartOrder: p.check.StartOrder}}
+	requests := []bulk.CheckRequest{{Checkpoints: p.check.Checkpoints, StartOrder: p.check.StartOrder, Relations: p.check.Relations}}
 	for part := range slices.Chunk(p.check.Objects, bulk.MaxObjects) {
 		requests = append(requests, bulk.CheckRequest{Objects: part, ClaimsApart: true})
 	}

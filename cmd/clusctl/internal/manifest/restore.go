@@ -133,6 +133,7 @@ func (r *restorer) group(saved *bulk.Group, whole bool) *groupSpec {
 		g.Properties = withResets(saved.Stored, have.Stored)
 		g.PreferredOwners = r.remainingNodes(&g.object, saved.PreferredOwners)
 		g.DependsOn, g.DependsOnSet = append([]string{}, saved.Providers...), &saved.ProviderSet
+		g.NeedsClones, g.Follows = append([]string{}, saved.NeedsClones...), append([]string{}, saved.Follows...)
 	}
 	return g
 }

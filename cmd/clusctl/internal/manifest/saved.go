@@ -289,6 +289,7 @@ func (r *registryReader) group(k *objectKey) bulk.Group {
 	g := bulk.Group{
 		ID: k.key.Name, Name: k.Name, Type: k.number("GroupType", ordinaryGroupType),
 		PreferredOwners: k.names("PreferredOwners", r.nodeKeys), Providers: k.names("DependsOn", r.groupKeys),
+		NeedsClones: k.list("NeedsClones"), Follows: r.leaders(k),
 	}
 	g.Core = k.number("Flags", 0)&coreFlag != 0 || g.Type > 0 && g.Type <= lastCoreType
 	if id := k.text("DependsOnGroupSet"); id != "" {

@@ -44,10 +44,11 @@ func (p *planner) startOrder(m *Manifest) {
 			o.group(g)
 		}
 	}
+	o.relations(m)
 	p.at = ""
 	p.add(phaseOrder, slices.Concat(o.creations, o.removals, o.demotions, o.joins, o.settings, o.additions)...)
 	if len(p.steps[phaseOrder]) == 0 {
-		p.check.StartOrder = nil
+		p.check.StartOrder, p.check.Relations = nil, nil
 	}
 }
 

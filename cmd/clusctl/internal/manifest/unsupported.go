@@ -8,14 +8,11 @@ func (p *planner) refuseUnsupported(m *Manifest) {
 		}
 	}
 	for _, g := range m.Groups {
-		refuse(&g.object, "needsClones", g.NeedsClones != nil)
-		refuse(&g.object, "follows", g.Follows != nil)
 
 		refuse(&g.object, "needsAttributes", g.NeedsAttributes != nil)
 		refuse(&g.object, "prefersAttributes", g.PrefersAttributes != nil)
 	}
 	for _, c := range m.Clones {
-		refuse(&c.object, "needsClones", c.NeedsClones != nil)
 
 		refuse(&c.object, "needsAttributes", c.NeedsAttributes != nil)
 

@@ -22,6 +22,8 @@ type Group struct {
 	Wanted          bool     `json:"wanted"`
 	Maintenance     bool     `json:"maintenance"`
 	PreferredOwners []string `json:"preferredOwners"`
+	NeedsClones     []string `json:"needsClones,omitempty"`
+	Follows         []string `json:"follows,omitempty"`
 	Resources       []string `json:"resources"`
 	Revision        uint64   `json:"revision"`
 }

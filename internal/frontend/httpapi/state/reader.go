@@ -135,6 +135,8 @@ func (r *Reader) Cluster() Cluster {
 func (r *Reader) Group(o admin.Named) Group {
 	now, err := r.session.GroupState(o.Object)
 	r.check(err)
+	needs, follows, err := r.session.Relations(o.Object)
+	r.check(err)
 	return Group{
 		ID: o.ID, Name: o.Name, Description: r.text(o.Key, schema.ValDescription),
 		State: client.Groups.StateName(now.State), Owner: now.Node,
@@ -143,6 +145,8 @@ func (r *Reader) Group(o admin.Named) Group {
 		Wanted:          r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
 		Maintenance:     r.number(o.Key, failover.ValueMaintenance, 0) != 0,
 		PreferredOwners: r.nodeNames(r.texts(o.Key, schema.ValPreferredOwners)),
+		NeedsClones:     needs,
+		Follows:         follows,
 		Resources:       r.texts(o.Key, schema.ValContains),
 		Revision:        r.revision(o.Key),
 	}

@@ -1,0 +1,92 @@
+package admin
+
+import (
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/internal/api/bulk"
+	"clusd/internal/cluster/clonestore"
+)
+
+// This file adds the relations of groups and clones to the start order, so that one check finds all
+// cycles. A clone waits for the groups of its instances, and each of those for the clone's needs.
+
+// clonePrefix begins the IDs of clones in a startOrder. No key name has a backslash.
+const clonePrefix = `\`
+
+func isCloneID(id string) bool { return strings.HasPrefix(id, clonePrefix) }
+
+// cloneID returns the ID of a clone in a startOrder.
+func cloneID(name string) string { return clonePrefix + registry.FoldName(name) }
+
+// cloneNeedsID returns the ID that stands for the clones that a clone needs.
+func cloneNeedsID(name string) string { return clonePrefix + cloneID(name) }
+
+func cloneIDs(names []string) (ids []string) {
+	for _, name := range names {
+		ids = append(ids, cloneID(name))
+	}
+	return ids
+}
+
+// addRelations adds the stored relations.
+func (o *startOrder) addRelations(tx *registry.Tx, groups *catalog) error {
+	o.clones, o.leaders = map[string][]string{}, map[string][]string{}
+	for g := range groups.entries() {
+		if len(g.clones)+len(g.leaders) == 0 {
+			continue
+		}
+		self := registry.FoldName(g.id)
+		o.clones[self] = cloneIDs(g.clones)
+		for _, id := range g.leaders {
+			if holder, isRole := groups.holderOf(id); isRole {
+				id = holder.id
+			}
+			o.leaders[self] = append(o.leaders[self], registry.FoldName(id))
+		}
+	}
+	list, err := clonestore.List(tx)
+	for _, c := range list {
+		o.setCloneNeeds(c.Name, c.NeedsClones)
+		for _, i := range c.Instances {
+			g := registry.FoldName(i.Group)
+			o.needs[cloneID(c.Name)], o.clones[g] = append(o.needs[cloneID(c.Name)], g), append(o.clones[g], cloneNeedsID(c.Name))
+		}
+	}
+	return err
+}
+
+// setCloneNeeds replaces the clones that a clone needs.
+func (o *startOrder) setCloneNeeds(name string, needs []string) {
+	o.clones[cloneID(name)], o.clones[cloneNeedsID(name)] = []string{cloneNeedsID(name)}, cloneIDs(needs)
+}
+
+// relations adds planned relations to a start order, and reports those that could not be set. It
+// returns the answers of neverStarts so far. id returns the ID of a group.
+func (c *checker) relations(order *startOrder, changes []bulk.Relations, id func(bulk.Ref) string) (blocked map[string]bool) {
+	subjects := make([]string, len(changes))
+	for i, change := range changes {
+		if change.Class == bulk.ClassClone {
+			if subjects[i] = cloneID(change.Name); change.NeedsClones != nil {
+				order.setCloneNeeds(change.Name, *change.NeedsClones)
+			}
+			continue
+		}
+		if subjects[i] = id(change.Ref); change.NeedsClones != nil {
+			order.clones[subjects[i]] = cloneIDs(*change.NeedsClones)
+		}
+		if change.Follows != nil {
+			order.leaders[subjects[i]] = nil
+			for _, name := range *change.Follows {
+				order.leaders[subjects[i]] = append(order.leaders[subjects[i]], id(bulk.Ref{Class: bulk.ClassGroup, Name: name}))
+			}
+		}
+	}
+	blocked = map[string]bool{}
+	for i, change := range changes {
+		if order.neverStarts(subjects[i], blocked) {
+			c.report(change.Ref, "it would never start, because groups or clones would wait for each other")
+		}
+	}
+	return blocked
+}
