@@ -123,7 +123,7 @@ const (
 	// The remaining events are unsolicited. Number is that of the last Online, or of a running
 	// Offline.
 	Failed     // an online resource failed and was terminated; see Proved
-	Failing    // sent before that Terminate; Failed follows
+	Failing    // sent before that Terminate; Failed follows, except for an instance with Clone.Notify
 	Progress   // a pending command is not stuck
 	StatusText // Text and StatusInformation have changed
 	// A host died or was killed; see Reason. Failed events for its online resources follow.

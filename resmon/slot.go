@@ -183,6 +183,10 @@ func (s *slot) work() {
 			reason, blameless := s.failure, s.blameless
 			s.online = false
 			m.events.add(Event{Kind: Failing, Number: s.number, Resource: s.id, Reason: reason, Blameless: blameless})
+			if !blameless && s.stopsOnOrder() {
+				s.failure = ""
+				continue
+			}
 			m.mu.Unlock()
 			err := s.stop(m.ctx, s.number)
 			m.mu.Lock()
@@ -214,6 +218,12 @@ func (s *slot) work() {
 		}
 	}
 	s.working = false
+}
+
+// stopsOnOrder reports whether the resource is left as it is after a failure, until a command or the
+// guardian stops it. An instance of a clone with notifications must get those of its stop first.
+func (s *slot) stopsOnOrder() bool {
+	return s.spec.Clone != nil && s.spec.Clone.Notify && !strings.EqualFold(s.spec.Type, types.PromotionType)
 }
 
 func withReason(reason string, err error) string {

@@ -93,7 +93,8 @@ func TestClone(t *testing.T) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if want := `{"when":"pre","operation":"demote","nodes":["node2"],"active":["node1","node2","node3"],"promoted":["node2"]}`; !slices.Contains(notices, want) {
+		if want := `{"when":"pre","operation":"demote","nodes":["node2"],"active":["node1","node2","node3"],"promoted":["node2"],` +
+			`"change":{"instances":["node1","node2","node3"],"active":["node1","node2","node3"],"promoted":["node2"],"demote":["node2"],"stop":["node2"],"promote":["node3"]}}`; !slices.Contains(notices, want) {
 			t.Errorf("NODE1 did not get %s in\n%s", want, strings.Join(notices, "\n"))
 		}
 	})

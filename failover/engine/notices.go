@@ -81,7 +81,7 @@ func (x *executor) otherNodesInstance(tx *registry.Tx, key registry.KeyID, id st
 // action.
 func (x *executor) encodeNotice(clone, when string, n *failover.Notice) []byte {
 	names := map[uint32]string{}
-	var inactive []uint32
+	var all []uint32
 	err := x.e.read(func(tx *registry.Tx) error {
 		nodes, failed := schema.Nodes(tx)
 		for _, node := range nodes {
@@ -89,9 +89,7 @@ func (x *executor) encodeNotice(clone, when string, n *failover.Notice) []byte {
 		}
 		c, findErr := clonestore.Find(tx, clone)
 		for _, i := range cmp.Or(c, &clonestore.Clone{}).Instances {
-			if !slices.Contains(n.Active, i.Node) {
-				inactive = append(inactive, i.Node)
-			}
+			all = append(all, i.Node)
 		}
 		return cmp.Or(failed, findErr)
 	})
@@ -106,9 +104,18 @@ func (x *executor) encodeNotice(clone, when string, n *failover.Notice) []byte {
 		}
 		return list
 	}
-	data, _ := json.Marshal(types.Notice{ //nolint:errchkjson // it has only strings
+	inactive := slices.DeleteFunc(slices.Clone(all), func(node uint32) bool { return slices.Contains(n.Active, node) })
+	out := types.Notice{
 		When: when, Operation: string(n.Operation), Nodes: named(n.Nodes), Active: named(n.Active), Promoted: named(n.Promoted), Inactive: named(inactive),
-	})
+		Repair: when == "" && n.Repair == x.e.node,
+	}
+	if c := n.Change; c != nil {
+		out.Change = &types.Change{
+			Instances: named(all), Active: named(c.Active), Promoted: named(c.Promoted),
+			Demote: named(c.Demote), Stop: named(c.Stop), Start: named(c.Start), Promote: named(c.Promote),
+		}
+	}
+	data, _ := json.Marshal(out) //nolint:errchkjson // it has only strings and a bool
 	return data
 }
 

@@ -29,7 +29,7 @@ type Clone struct {
 	Instance *Resource
 }
 
-// ControlNotify is the control code that delivers a Notice, as JSON, to an online instance. The
+// ControlNotify is the control code that delivers a Notice, as JSON, to a running instance. The
 // instance returns when it has handled the notice. Its status is only logged. Clients cannot send
 // this code.
 const ControlNotify = control.Notify
@@ -46,6 +46,26 @@ type Notice struct {
 	Active   []string `json:"active,omitempty"` // includes Promoted
 	Promoted []string `json:"promoted,omitempty"`
 	Inactive []string `json:"inactive,omitempty"`
+
+	// Change is the whole change that the operation belongs to. It is nil if an older version planned.
+	Change *Change `json:"change,omitempty"`
+	// Repair allows a start to run a crashed server as the primary for a moment.
+	Repair bool `json:"repair,omitempty"`
+}
+
+// Change lists the nodes of all operations that take a clone from one settled state to the next.
+type Change struct {
+	Instances []string `json:"instances"` // all, in the order of Clone.Number
+
+	// The instances as they were before the change.
+	Active   []string `json:"active,omitempty"` // includes Promoted
+	Promoted []string `json:"promoted,omitempty"`
+
+	// The operations, in the order in which they take place.
+	Demote  []string `json:"demote,omitempty"`
+	Stop    []string `json:"stop,omitempty"`
+	Start   []string `json:"start,omitempty"`
+	Promote []string `json:"promote,omitempty"`
 }
 
 // Cluster answers the questions that a resource's programs ask about the cluster. The engine

@@ -2,7 +2,6 @@ package ocf
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -95,80 +94,4 @@ func (i *instance) cloneEnviron(env []string, dir string) []string {
 		env = append(env, noticeEnviron(clone.Name, *i.notice)...)
 	}
 	return env
-}
-
-// noticeEnviron returns the variables that describe an operation. As in Pacemaker, an empty list is
-// one space.
-func noticeEnviron(clone string, n types.Notice) (env []string) {
-	unpromoted := slices.DeleteFunc(slices.Clone(n.Active), func(node string) bool { return slices.Contains(n.Promoted, node) })
-	lists := map[string][]string{
-		"start": nil, "stop": nil, "promote": nil, "demote": nil, "active": n.Active, "inactive": n.Inactive,
-		"promoted": n.Promoted, "master": n.Promoted, "unpromoted": unpromoted, "slave": unpromoted,
-	}
-	if _, known := lists[n.Operation]; known {
-		lists[n.Operation] = n.Nodes
-	}
-	add := func(name string, words ...string) {
-		if len(words) == 0 {
-			words = []string{" "}
-		}
-		env = append(env, metaPrefix+"notify_"+name+"="+strings.Join(words, " "))
-	}
-	for name, nodes := range lists {
-		add(name+"_uname", nodes...)
-		add(name+"_resource", slices.Repeat([]string{clone}, len(nodes))...)
-	}
-	all := slices.Sorted(slices.Values(slices.Concat(n.Active, n.Inactive)))
-	add("all_uname", all...)
-	add("available_uname", all...)
-	if n.When != "" {
-		add("type", n.When)
-		add("operation", n.Operation)
-	}
-	return env
-}
-
-// useNotice passes the notice in the input of a command to the following actions, until i.turn is
-// released. Input that is no notice comes from a client, and means nothing to an agent.
-func (i *instance) useNotice(input []byte) bool {
-	var n types.Notice
-	if i.resource.Clone == nil || json.Unmarshal(input, &n) != nil || n.Operation == "" {
-		return false
-	}
-	i.notice = &n
-	return true
-}
-
-// Results of a control code ([MS-ERREF] 2.2).
-const (
-	errorInvalidFunction = 1
-	errorInvalidData     = 13
-	errorGenFailure      = 31
-)
-
-// Control runs the notify action for types.ControlNotify. A failure does not fail the instance.
-func (i *instance) Control(ctx context.Context, code uint32, in []byte) (_ []byte, status uint32) {
-	if code != types.ControlNotify {
-		return nil, errorInvalidFunction
-	}
-	if _, ok := i.agent.action("notify", 0); !ok {
-		return nil, 0
-	}
-	ctx, cancel := types.Sooner(ctx, errors.New("did not end within DeadlockTimeout")) // or the host is killed
-	defer cancel()
-	err := i.exclusively(ctx, false, func(ctx context.Context) error {
-		if !i.useNotice(in) {
-			status = errorInvalidData
-			return nil
-		}
-		if i.isStopped() {
-			return nil
-		}
-		return i.succeed(ctx, "notify", i.limit("notify", 0))
-	})
-	if err != nil {
-		types.KeepOutput(i.env, "notice")("clusd: " + err.Error())
-		status = errorGenFailure
-	}
-	return nil, status
 }

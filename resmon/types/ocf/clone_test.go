@@ -171,7 +171,7 @@ func TestRoleEndsWithInstance(t *testing.T) {
 		if got := c.server(); got != "gone" {
 			t.Errorf("demote %s: the server is %s", name, got)
 		}
-		c.Failure(c.instance)
+		c.failure()
 	}
 	c.dir.write(t, "demote.sh", "")
 	c.dir.write(t, "promote.sh", `touch "$D/promoted"; exit 1`)
@@ -179,7 +179,7 @@ func TestRoleEndsWithInstance(t *testing.T) {
 	if e := c.Run(resmon.Online, c.role, resmon.OnlineFailed); !e.Proved || c.server() != "gone" {
 		t.Errorf("failed promote: %+v, and the server is %s", e, c.server())
 	}
-	c.Failure(c.instance)
+	c.failure()
 }
 
 // An instance fails if it changes its role by itself.
@@ -188,12 +188,13 @@ func TestWrongRole(t *testing.T) {
 	c.instance.LooksAlive = 50 * time.Millisecond
 	c.Run(resmon.Online, c.instance, resmon.Onlined)
 	c.dir.write(t, "promoted", "")
-	if e := c.Failure(c.instance); !strings.Contains(e.Reason, "does not have the promoted role") || c.server() != "gone" {
+	if e := c.failing(); !strings.Contains(e.Reason, "does not have the promoted role") || c.server() != "gone" {
 		t.Errorf("%+v, and the server is %s", e, c.server())
 	}
+	c.Run(resmon.Terminate, c.instance, resmon.Stopped)
 	c.promote()
 	c.dir.write(t, "monitor.sh", `rm -f "$D/promoted"`)
-	if e := c.Failure(c.instance); !strings.Contains(e.Reason, "no longer promoted") {
+	if e := c.failure(); !strings.Contains(e.Reason, "no longer promoted") {
 		t.Errorf("%+v", e)
 	}
 }

@@ -23,9 +23,10 @@ type instance struct {
 	agent Agent
 	path  string
 
-	turn     chan struct{} // holds a token while an action runs, and guards the next two
-	notice   *types.Notice // the operation on the clone that the actions of this turn belong to, or nil
-	stopping bool          // the actions of this turn must succeed without clusd
+	turn       chan struct{} // holds a token while an action runs, and guards the next three
+	notice     *types.Notice // the operation on the clone that the actions of this turn belong to, or nil
+	stopping   bool          // the actions of this turn must succeed without clusd
+	stopNotice *types.Notice // of the announced stop of this run, for Terminate; or nil
 
 	mu          sync.Mutex // guards what follows; writing resource also requires turn
 	resource    types.Resource
@@ -119,10 +120,14 @@ func (i *instance) Online(ctx context.Context) error {
 			return err
 		}
 		i.setStopped(false)
+		i.stopNotice = nil
 		if err := errors.Join(i.remember(success), i.recordRole(roleUnpromoted)); err != nil {
 			return err
 		}
 		i.useNotice(i.env.Input())
+		if err := i.repair(ctx); err != nil {
+			return err
+		}
 		end := i.extendPending(ctx, "start")
 		out, err := i.run(ctx, "start", 0, 0, i.limit("start", 0))
 		end()
@@ -211,6 +216,7 @@ func (i *instance) Terminate(ctx context.Context) error {
 
 // terminate requires i.turn to be held.
 func (i *instance) terminate(ctx context.Context) error {
+	i.notice = i.stopNotice
 	limit := i.limit("stop", 0)
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
@@ -252,7 +258,9 @@ func (i *instance) depth() int {
 }
 
 func (i *instance) LooksAlive(ctx context.Context) error {
-	return i.exclusively(ctx, false, i.looksAlive)
+	return i.exclusively(ctx, false, func(ctx context.Context) error {
+		return i.poll(ctx, 0, interval(i.resource.LooksAlive, i.agent.Info().LooksAlive))
+	})
 }
 
 // looksAlive requires i.turn to be held.
@@ -262,7 +270,7 @@ func (i *instance) looksAlive(ctx context.Context) error {
 
 func (i *instance) IsAlive(ctx context.Context) error {
 	return i.exclusively(ctx, false, func(ctx context.Context) error {
-		return i.monitor(ctx, i.depth(), interval(i.resource.IsAlive, i.agent.Info().IsAlive))
+		return i.poll(ctx, i.depth(), interval(i.resource.IsAlive, i.agent.Info().IsAlive))
 	})
 }
 
@@ -307,6 +315,9 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 // notRunning after a successful stop, which is the proof that the OCF specification defines. i.turn
 // is held.
 func (i *instance) probe(ctx context.Context) (int, error) {
+	if i.serverGone() {
+		return notRunning, nil
+	}
 	out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
 	if err != nil {
 		return notRunning, fmt.Errorf("cannot tell whether it is active: %w", err)

@@ -252,6 +252,18 @@ func isPromoted(code int) bool {
 	return code == promoted || code == failedPromoted || code == degradedPromoted
 }
 
+var errSecondPrimary = errors.New("monitor: the instance is promoted, but its node does not have the promoted role")
+
+// poll runs the monitor action of a check. It stops a second primary at once, although other failed
+// instances wait for their notifications. i.turn is held.
+func (i *instance) poll(ctx context.Context, depth int, interval time.Duration) error {
+	err := i.monitor(ctx, depth, interval)
+	if errors.Is(err, errSecondPrimary) {
+		return errors.Join(err, i.terminate(ctx))
+	}
+	return err
+}
+
 // checkRole converts the result of a monitor action that found the instance running. It fails if the
 // instance has another role than clusd has given it. i.turn is held.
 func (i *instance) checkRole(out outcome) error {
@@ -260,7 +272,7 @@ func (i *instance) checkRole(out outcome) error {
 	case err != nil:
 		return err
 	case isPromoted(out.code) && want != rolePromoted:
-		return errors.New("monitor: the instance is promoted, but its node does not have the promoted role")
+		return errSecondPrimary
 	case !isPromoted(out.code) && want == rolePromoted:
 		return errors.New("monitor: the instance is no longer promoted")
 	}
@@ -270,7 +282,9 @@ func (i *instance) checkRole(out outcome) error {
 // runStop runs the stop action. It demotes a promoted instance first, because some agents refuse to
 // stop one. A failed demote does not matter, since stop is the proof. i.turn is held.
 func (i *instance) runStop(ctx context.Context, limit time.Duration) (outcome, error) {
-	i.stopping = true
+	if i.stopping = true; i.serverGone() { // its agent would fail, or wait for ever
+		return outcome{action: "stop", code: success}, nil
+	}
 	if !i.promotable() {
 		return i.run(ctx, "stop", 0, 0, limit)
 	}

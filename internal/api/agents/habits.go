@@ -1,0 +1,26 @@
+package agents
+
+import "strings"
+
+// Server describes how to find the main process of an agent's server. That process works in the
+// server's directory, and its ID is the first line of a file there.
+type Server struct {
+	Directory []string // parameters; the first one with an absolute path names the directory
+	PIDFile   string
+}
+
+// CrashProneServer returns the server of an agent that can neither stop nor start it after a crash,
+// and repairs it in notifications. Such a server has no state but its processes and its files. It
+// returns nil for other resource types.
+func CrashProneServer(typeName string) *Server {
+	if strings.EqualFold(typeName, "ocf:heartbeat:pgsqlms") {
+		return &Server{Directory: []string{"datadir", "pgdata"}, PIDFile: "postmaster.pid"}
+	}
+	return nil
+}
+
+// ReplicasStopFirst reports whether the replicas must stop before the primary is demoted. pgsql
+// otherwise leaves a lock file that keeps the primary from starting again.
+func ReplicasStopFirst(typeName string) bool {
+	return strings.EqualFold(typeName, "ocf:heartbeat:pgsql")
+}
