@@ -258,9 +258,7 @@ func (i *instance) depth() int {
 }
 
 func (i *instance) LooksAlive(ctx context.Context) error {
-	return i.exclusively(ctx, false, func(ctx context.Context) error {
-		return i.poll(ctx, 0, interval(i.resource.LooksAlive, i.agent.Info().LooksAlive))
-	})
+	return i.exclusively(ctx, false, i.looksAlive)
 }
 
 // looksAlive requires i.turn to be held.
@@ -270,7 +268,7 @@ func (i *instance) looksAlive(ctx context.Context) error {
 
 func (i *instance) IsAlive(ctx context.Context) error {
 	return i.exclusively(ctx, false, func(ctx context.Context) error {
-		return i.poll(ctx, i.depth(), interval(i.resource.IsAlive, i.agent.Info().IsAlive))
+		return i.confirm(ctx, i.depth(), interval(i.resource.IsAlive, i.agent.Info().IsAlive))
 	})
 }
 

@@ -254,9 +254,9 @@ func isPromoted(code int) bool {
 
 var errSecondPrimary = errors.New("monitor: the instance is promoted, but its node does not have the promoted role")
 
-// poll runs the monitor action of a check. It stops a second primary at once, although other failed
-// instances wait for their notifications. i.turn is held.
-func (i *instance) poll(ctx context.Context, depth int, interval time.Duration) error {
+// confirm runs the monitor action that decides on a failure. It stops a second primary at once,
+// although other failed instances wait for their notifications. i.turn is held.
+func (i *instance) confirm(ctx context.Context, depth int, interval time.Duration) error {
 	err := i.monitor(ctx, depth, interval)
 	if errors.Is(err, errSecondPrimary) {
 		return errors.Join(err, i.terminate(ctx))
