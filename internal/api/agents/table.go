@@ -26,7 +26,11 @@ var table = []Agent{
 
 	{Type: "ocf:heartbeat:galera", Status: Untested, Note: "MariaDB with Galera", PromoteByScore: true},
 
-	{Type: "ocf:linbit:drbd", Status: Untested, Note: "DRBD; its role waits for the power-off of a lost node"},
+	{
+		Type: "ocf:linbit:drbd", Status: Refused,
+		Note: "its fence-peer handler needs Pacemaker's constraints, so a secondary that has lost its link can be promoted with old data; " +
+			"use a shared disk, or the application's own replication",
+	},
 
 	{Type: "ocf:heartbeat:Stateful", Status: Tested, Note: "an example without a service"},
 	{Type: "ocf:pacemaker:Stateful", Status: Tested, Note: "an example without a service"},
