@@ -239,6 +239,10 @@ func (c *fencedCluster) fenceOnRequest(t *testing.T) {
 	if err := errors.Join(c.victim.AwaitExit(), c.victim.Restart()); err != nil {
 		t.Fatal(err)
 	}
+	nodes.Wait(t, func() error { // the list of nodes may still show the old incarnation as up
+		out, err := c.victim.Clusd("", "status")
+		return errors.Join(err, wantText(out, c.victim.Name+": active"))
+	})
 	c.WaitActive(t)
 	if got := c.bmc.switched(); got != "off on off on" {
 		t.Errorf("the node has joined during the attempt, after %q", got)

@@ -31,7 +31,7 @@ func TestWaits(t *testing.T) {
 // The return of a lost node releases its disks. An evicted node returns with a new id, so the
 // explanation does not suggest starting it.
 func TestDoubt(t *testing.T) {
-	c := &failover.Config{Nodes: map[uint32]*failover.NodeConfig{1: {Name: "NODE1"}}, Resources: map[string]*failover.ResourceConfig{"r": {Name: "disk"}}}
+	c := &failover.Config{Nodes: map[uint32]*failover.NodeConfig{1: {Name: "NODE1"}}, Resources: map[string]*failover.ResourceConfig{"r": {Name: "disk", Type: "Physical Disk"}}}
 	for writer, want := range []string{
 		"",
 		"NODE1 was lost without being fenced, and may still write to disk: start it, or make sure that it is off, then bring the group online",
