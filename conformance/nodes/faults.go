@@ -21,6 +21,7 @@ type FaultOptions struct {
 	Witness  bool   // add a witness machine, on the host after those of the nodes
 	Timing   string // timing profile; the default is "fast"
 	Services bool   // prepare the nodes for Supervise: --stay, Disks, and their own boot ID and /run
+	Furnish  string // with Services: shell commands to run before clusd, as in Options
 	Config   string // extra lines for the configuration files
 	Servers  int    // further hosts for the test's own servers; they are the last of Network.Hosts
 }
@@ -47,7 +48,7 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 			n.Host = c.Network.Hosts[i]
 		}
 		if o.Services {
-			if err := n.prepareService(); err != nil {
+			if err := n.prepareService(o.Furnish); err != nil {
 				tb.Fatal(err)
 			}
 		}

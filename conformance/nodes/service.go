@@ -26,9 +26,9 @@ func restarts(state *os.ProcessState) bool {
 }
 
 // prepareService gives a node the arguments of the unit, and what a machine loses when it boots.
-func (n *Node) prepareService() error {
+func (n *Node) prepareService(furnish string) error {
 	n.stay, n.ownMounts = true, true
-	n.prelude = fmt.Sprintf("mount --bind '%s/id' /proc/sys/kernel/random/boot_id; mount --bind '%[1]s/run' /run", n.bootDir())
+	n.prelude = fmt.Sprintf("mount --bind '%s/id' /proc/sys/kernel/random/boot_id; mount --bind '%[1]s/run' /run\n", n.bootDir()) + furnish
 	return n.boot()
 }
 

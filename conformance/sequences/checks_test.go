@@ -12,6 +12,7 @@ import (
 
 	"clusd/conformance/internal/beats"
 	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
 	"clusd/opnums/client"
 )
@@ -27,7 +28,7 @@ type meddler struct {
 func (m meddler) Do(sequence.Action) error { return m.instead() }
 
 // startByHand runs a second copy of an application on a node for a moment.
-func (c *cluster) startByHand(m *member, name string) error {
+func (c *cluster) startByHand(m *rig.Member, name string) error {
 	program, err := beats.Program()
 	if err != nil {
 		return err
@@ -44,9 +45,9 @@ func (c *cluster) startByHand(m *member, name string) error {
 
 // Each check reports damage that the test does behind the back of a harmless sequence.
 func TestChecksFail(t *testing.T) {
-	s := parse(t, "nodes=2: heal")
+	s := rig.Parse(t, "nodes=2: heal")
 	c := form(t, s.Shape)
-	ctx, first, second := t.Context(), c.members[0], c.members[1]
+	ctx, first, second := t.Context(), c.Members[0], c.Members[1]
 	_, err := c.play(ctx, s, meddler{c, func() error {
 		return errors.Join(c.startByHand(first, groupName(2)), c.startByHand(second, primary), c.crash(groupName(1)),
 			first.Try(ctx, func(s *rawrpc.Session) error { // it fails until the clients have written the value
@@ -56,7 +57,7 @@ func TestChecksFail(t *testing.T) {
 				return s.SetValue(c.ledgerKey(), valueName(0), []byte("damage"))
 			}),
 			os.WriteFile(second.StateDir()+"/run/guardian.log", []byte("panic: by the test\n"), 0o600),
-			second.service.Signal(syscall.SIGKILL))
+			second.Service.Signal(syscall.SIGKILL))
 	}})
 	for _, want := range []string{
 		"g2 ran twice", "primary ran twice", "g1 was interrupted", `returned "damage"`, "panic: by the test", "clusd on NODE2 ended",
@@ -66,32 +67,13 @@ func TestChecksFail(t *testing.T) {
 
 	// The service has restarted the killed node.
 	expect(t, c.checkWhole(ctx), "")
-	expect(t, second.signal(c.estate.file(instance), syscall.SIGSTOP), "")
+	expect(t, second.SignalAll(c.estate.file(instance), syscall.SIGSTOP), "")
 	expect(t, c.checkWhole(ctx), "instance does not run on NODE2")
-	expect(t, second.signal(c.estate.file(instance), syscall.SIGCONT), "")
+	expect(t, second.SignalAll(c.estate.file(instance), syscall.SIGCONT), "")
 
 	c.bound = time.Second
-	_, err = c.play(ctx, s, meddler{c, func() error { return c.ask("group", "offline", groupName(1), "--yes") }})
+	_, err = c.play(ctx, s, meddler{c, func() error { return c.Ask("group", "offline", groupName(1), "--yes") }})
 	expect(t, err, "group g1 is not online")
-}
-
-func TestCheckVoters(t *testing.T) {
-	shape := sequence.Shape{Nodes: 2, Witness: sequence.StoreWitness}
-	for want, damage := range map[string]func(list []status) []status{
-		"":                      func(list []status) []status { return list },
-		"only 1 of 2 nodes":     func(list []status) []status { return list[:1] },
-		"B counts 2 of 3":       func(list []status) []status { list[1].Copies[0].Serving = false; return list },
-		"A counts 2 of 3":       func(list []status) []status { list[0].Copies[2].State = "down"; return list },
-		"as up, and 2 of 3 vot": func(list []status) []status { list[0].Copies[2].Vote = false; return list },
-		"Active:false":          func(list []status) []status { list[1].Active = false; return list },
-	} {
-		var list []status
-		for _, name := range []string{"A", "B"} {
-			node := replicaStatus{State: "up", Serving: true, Vote: true}
-			list = append(list, status{Node: name, Active: true, Copies: []replicaStatus{node, node, {State: "up", Vote: true, Witness: true}}})
-		}
-		expect(t, checkVoters(shape, damage(list)), want)
-	}
 }
 
 func TestCheckEqual(t *testing.T) {

@@ -4,12 +4,12 @@ package sequences
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
 )
 
@@ -18,11 +18,11 @@ import (
 func (c *cluster) startClients(l *ledger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for _, m := range c.members {
+	for _, m := range c.Members {
 		for _, call := range []func(values, string) error{l.write, l.readSome} {
 			wg.Go(func() {
 				for ; ctx.Err() == nil; nodes.Sleep(ctx, 100*time.Millisecond) {
-					_ = withSession(ctx, m, func(s *rawrpc.Session) error { // nodes fail all the time
+					_ = rig.WithSession(ctx, m, func(s *rawrpc.Session) error { // nodes fail all the time
 						for call(s, m.Name) == nil {
 							nodes.Sleep(ctx, pace())
 						}
@@ -44,22 +44,4 @@ func pace() time.Duration {
 		return rand.N(4 * time.Second)
 	}
 	return rand.N(150 * time.Millisecond)
-}
-
-// withSession calls fn with a new session. Unlike Node.Connect, it ends the logon and every call
-// when ctx is done.
-func withSession(ctx context.Context, m *member, fn func(*rawrpc.Session) error) error {
-	dialing, cancel := context.WithTimeout(ctx, nodes.ShortTimeout)
-	defer cancel()
-	conn, err := m.DialContext(dialing, "tcp", fmt.Sprint(m.Address(), ":", nodes.RPCPort))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	s, err := rawrpc.Open(conn, nodes.User, nodes.Password, nodes.LongTimeout)
-	if err != nil {
-		return err
-	}
-	return fn(s)
 }

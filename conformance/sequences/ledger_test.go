@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"clusd/conformance/internal/rig"
 )
 
 // This file checks what clients read against what they have written.
@@ -37,10 +39,7 @@ func newLedger(key string) *ledger { return &ledger{key: key, evidence: map[int]
 
 func valueName(i int) string { return fmt.Sprint("v", i) }
 
-// clockFormat is that of the times in messages, for comparison with the logs.
-const clockFormat = "15:04:05.000"
-
-func clock() string { return time.Now().Format(clockFormat) }
+func clock() string { return time.Now().Format(rig.ClockFormat) }
 
 // confirm records why a value is certain. l.mu is held.
 func (l *ledger) confirm(i int, how, node string) {

@@ -7,21 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"clusd/conformance/internal/rawrpc"
-	"clusd/conformance/nodes"
+	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
 	"clusd/opnums/win32"
 )
-
-// trial is a sequence with a name, which is its seed if it was drawn.
-type trial struct {
-	name string
-	sequence.Sequence
-}
 
 // outcome is what a sequence has done.
 type outcome struct {
@@ -40,43 +33,22 @@ func (o *outcome) String() string {
 		o.faults, o.requests, o.refused, o.starts, o.writes, o.recovery.Round(time.Millisecond))
 }
 
-// playAll runs the trials that next returns, as subtests on one cluster. After a failure it forms a
-// new cluster and goes on. A failure to form one ends the test.
-func playAll(t *testing.T, shape sequence.Shape, next func() (trial, bool)) {
+// suite forms a cluster for each shape, and plays its trials.
+var suite = rig.Suite{Draw: draw, Form: func(t *testing.T, shape sequence.Shape) rig.Player {
 	t.Helper()
-	for tr, more := next(); more; tr, more = next() {
-		formed := false
-		t.Run(shape.String(), func(t *testing.T) {
-			c, logs := form(t, shape), nodes.Kept(t)
-			formed = true
-			for t.Run(tr.name, func(t *testing.T) { c.mustPlay(t, tr, logs) }) {
-				if tr, more = next(); !more {
-					break
-				}
-			}
-		})
-		if !formed {
-			t.Fatalf("no cluster was formed for %s", tr.name)
-		}
-		if !more {
-			break
-		}
-	}
-}
+	return form(t, shape).playTrial
+}}
 
-// mustPlay runs a trial, and reports all that is needed to repeat it.
-func (c *cluster) mustPlay(t *testing.T, tr trial, logs string) {
+func (c *cluster) playTrial(t *testing.T, s sequence.Sequence) ([]string, error) {
 	t.Helper()
-	began := clock()
-	o, err := c.play(t.Context(), tr.Sequence, c)
-	if err != nil {
-		t.Fatalf("%s: %v\nSEQUENCE='%s'\nthe actions, in seconds from %s:\n%s\nthe logs are in %s",
-			tr.name, err, tr.Sequence, began, strings.Join(o.log, "\n"), logs)
+	o, err := c.play(t.Context(), s, c)
+	if err == nil {
+		t.Logf("%s\n%s", s, o)
 	}
-	t.Logf("%s\n%s", tr.Sequence, o)
-	if o.recovery > c.bound/4 {
+	if err == nil && o.recovery > c.bound/4 {
 		t.Logf("the recovery was slow: %s", o.lacked)
 	}
+	return o.log, err
 }
 
 // counter counts the actions that it passes on.
@@ -103,7 +75,7 @@ func (c counter) Do(a sequence.Action) error {
 func (c *cluster) play(ctx context.Context, s sequence.Sequence, through sequence.Cluster) (*outcome, error) {
 	c.played++
 	o, l := &outcome{}, newLedger(c.ledgerKey())
-	err := c.members[0].Try(ctx, func(s *rawrpc.Session) error { _, err := s.CreateKey(l.key); return err })
+	err := c.Members[0].Try(ctx, func(s *rawrpc.Session) error { _, err := s.CreateKey(l.key); return err })
 	if err = errors.Join(err, c.estate.begin()); err != nil {
 		return o, err
 	}
@@ -116,7 +88,7 @@ func (c *cluster) play(ctx context.Context, s sequence.Sequence, through sequenc
 	if err == nil {
 		err = errors.Join(c.closeLedger(ctx, l), c.checkReplicas(ctx))
 	}
-	diskFull, exited := c.checkExits(slices.ContainsFunc(s.Steps, func(step sequence.Step) bool { return step.Verb == sequence.Evict }))
+	diskFull, exited := c.CheckExits(slices.ContainsFunc(s.Steps, func(step sequence.Step) bool { return step.Verb == sequence.Evict }))
 	var lost, unread error
 	o.writes, lost = l.check()
 	o.starts, unread = c.estate.starts()
@@ -128,12 +100,12 @@ func (c *cluster) ledgerKey() string { return fmt.Sprint("Sequence", c.played) }
 
 // closeLedger writes once more through each node, reads all values there, and deletes the key.
 func (c *cluster) closeLedger(ctx context.Context, l *ledger) error {
-	for _, m := range c.members {
+	for _, m := range c.Members {
 		if err := m.Try(ctx, func(s *rawrpc.Session) error { return errors.Join(l.write(s, m.Name), l.readAll(s, m.Name)) }); err != nil {
 			return fmt.Errorf("use the database through %s: %w", m.Name, err)
 		}
 	}
-	return c.members[0].Try(ctx, func(s *rawrpc.Session) error {
+	return c.Members[0].Try(ctx, func(s *rawrpc.Session) error {
 		if err := s.DeleteKey(l.key); !errors.Is(err, win32.ErrFileNotFound) {
 			return err
 		}

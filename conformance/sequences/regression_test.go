@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
 )
 
@@ -17,17 +18,17 @@ func inCI() []string {
 }
 
 // regressions returns the sequences that have failed before: those of the system tier, and the rest.
-func regressions(t *testing.T) (system, long []trial) {
+func regressions(t *testing.T) (system, long []rig.Trial) {
 	t.Helper()
 	list, err := sequence.Regressions(sequence.RealNodes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, s := range list {
-		long = append(long, trial{fmt.Sprint("regression", i+1), s})
+		long = append(long, rig.Trial{Name: fmt.Sprint("regression", i+1), Sequence: s})
 	}
 	for _, part := range inCI() {
-		at := slices.IndexFunc(long, func(tr trial) bool { return strings.Contains(tr.String(), part) })
+		at := slices.IndexFunc(long, func(tr rig.Trial) bool { return strings.Contains(tr.String(), part) })
 		if at < 0 {
 			t.Fatalf("regressions.txt has no sequence with %q", part)
 		}
@@ -45,7 +46,7 @@ func TestSequences(t *testing.T) {
 		{"disks", "nodes=3: slow-disk all; fill-disk leader; wait 1s; stall-disk follower; wait 1s; power-off same; start same"},
 		{"administrator", "nodes=3: move g1 2; switchover 3; drain 1; undrain 1; offline g2; maintain g3; keep-apart; keep-together; evict 2"},
 	} {
-		trials = append(trials, trial{tour[0], parse(t, tour[1])})
+		trials = append(trials, rig.Trial{Name: tour[0], Sequence: rig.Parse(t, tour[1])})
 	}
-	playByShape(t, append(trials, draw(86), draw(144))) // these seeds have the shape of the tour
+	suite.Play(t, append(trials, suite.Seed(86), suite.Seed(144))) // these seeds have the shape of the tour
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"time"
 
+	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
 	"clusd/internal/testkit/sequence"
 	"clusd/opnums/client"
@@ -37,7 +38,7 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 		return problem
 	})
 	if err != nil {
-		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.run(checkTimeout, "", "status")))
+		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.Run(rig.CheckTimeout, "", "status")))
 	}
 	return took, lacked, err
 }
@@ -59,47 +60,19 @@ func (c *cluster) checkSettled(ctx context.Context, settle time.Duration) error 
 // checkWhole returns an error unless all nodes serve and vote, and all applications run where the
 // cluster says. `clusctl status` must agree.
 func (c *cluster) checkWhole(ctx context.Context) error {
-	if err := checkVoters(c.Shape, c.statuses(checkTimeout)); err != nil {
+	if err := c.CheckVoters(); err != nil {
 		return err
 	}
 	if err := c.checkGroups(ctx); err != nil {
 		return err
 	}
-	return c.run(checkTimeout, "", "status")
-}
-
-// checkVoters returns an error unless every node reports that all nodes and the witness are up, and
-// that the cluster has as many votes as its shape allows.
-func checkVoters(shape sequence.Shape, list []status) error {
-	replicas := shape.Nodes
-	if shape.Witness != sequence.NoWitness {
-		replicas++
-	}
-	if len(list) != shape.Nodes {
-		return fmt.Errorf("only %d of %d nodes answer: %+v", len(list), shape.Nodes, list)
-	}
-	for _, s := range list {
-		up, votes := 0, 0
-		for _, r := range s.Copies {
-			// Only the leader knows the state of a witness.
-			if r.State == "up" && (r.Serving || r.Witness) || r.State == "not known here" {
-				up++
-			}
-			if r.Vote {
-				votes++
-			}
-		}
-		if odd := (replicas - 1) | 1; !s.Active || up != replicas || len(s.Copies) != replicas || votes != odd {
-			return fmt.Errorf("%s counts %d of %d replicas as up, and %d of %d votes: %+v", s.Node, up, replicas, votes, odd, s)
-		}
-	}
-	return nil
+	return c.Run(rig.CheckTimeout, "", "status")
 }
 
 func (c *cluster) checkGroups(ctx context.Context) error {
 	owners := map[string]string{}
 	since := c.estate.now()
-	err := c.withClient(ctx, c.members[0], func(cl *client.Client) error {
+	err := c.withClient(ctx, c.Members[0], func(cl *client.Client) error {
 		groups, err := cl.GroupList()
 		for _, g := range groups {
 			if client.Groups.StateName(g.State) == "Online" {
@@ -122,16 +95,16 @@ func (c *cluster) checkGroups(ctx context.Context) error {
 	for _, group := range singles() {
 		err = errors.Join(err, running(group, group))
 	}
-	for _, m := range c.members {
+	for _, m := range c.Members {
 		err = errors.Join(err, running(instance, instance+"-"+m.Name))
 	}
 	return err
 }
 
 // withClient calls fn with a client of one node.
-func (c *cluster) withClient(ctx context.Context, m *member, fn func(*client.Client) error) error {
-	return c.network.Do(func() error {
-		cl, err := client.Dial(ctx, client.Config{Nodes: []string{endpoint(m)}, User: nodes.User, Password: nodes.Password, Timeout: checkTimeout})
+func (c *cluster) withClient(ctx context.Context, m *rig.Member, fn func(*client.Client) error) error {
+	return c.Cluster.Network.Do(func() error {
+		cl, err := client.Dial(ctx, client.Config{Nodes: []string{m.Endpoint()}, User: nodes.User, Password: nodes.Password, Timeout: rig.CheckTimeout})
 		if err != nil {
 			return err
 		}
@@ -144,8 +117,8 @@ func (c *cluster) withClient(ctx context.Context, m *member, fn func(*client.Cli
 // whose client gave up may still be applied.
 func (c *cluster) checkReplicas(ctx context.Context) error {
 	return nodes.Poll(ctx, c.bound, func() error {
-		trees := make([]*client.Tree, len(c.members))
-		for i, m := range c.members {
+		trees := make([]*client.Tree, len(c.Members))
+		for i, m := range c.Members {
 			err := c.withClient(ctx, m, func(cl *client.Client) (err error) {
 				trees[i], err = cl.ReadTree("")
 				return err
@@ -154,7 +127,7 @@ func (c *cluster) checkReplicas(ctx context.Context) error {
 				err = checkEqual(trees[0], trees[i])
 			}
 			if err != nil {
-				return fmt.Errorf("compare the replicas of %s and %s: %w", c.members[0].Name, m.Name, err)
+				return fmt.Errorf("compare the replicas of %s and %s: %w", c.Members[0].Name, m.Name, err)
 			}
 		}
 		return nil

@@ -1,6 +1,4 @@
-//go:build system || long
-
-package sequences
+package rig
 
 import (
 	"context"
@@ -17,79 +15,70 @@ import (
 // slowWrites is the number of writes per second that a slow disk allows.
 const slowWrites = 10
 
-// Do carries out an action, on all of its nodes at once.
-func (c *cluster) Do(a sequence.Action) error {
+// Do carries out an action, on all of its nodes at once. Fail is left to the suite, which knows the
+// applications.
+func (c *Rig) Do(a sequence.Action) error {
 	switch a.Verb { //nolint:exhaustive // the rest follows
 	case sequence.Cut, sequence.Split, sequence.CutLink, sequence.Mute, sequence.Deafen, sequence.LosePackets, sequence.Heal,
 		sequence.CutWitness, sequence.HealWitness:
 		return c.changeNetwork(a)
-	case sequence.Fail:
-		return c.crash(groupName(a.Group))
 	}
 	if a.Verb.ByAdministrator() {
 		return c.administer(a)
 	}
 	var list []*nodes.Node
 	for _, n := range a.Nodes {
-		list = append(list, c.members[n-1].Node)
+		list = append(list, c.Members[n-1].Node)
 	}
-	return nodes.Each(list, func(n *nodes.Node) error { return c.members[n.Index].do(a.Verb, c.stepTimeout()) })
+	return nodes.Each(list, func(n *nodes.Node) error { return c.Members[n.Index].do(a.Verb, c.stepTimeout()) })
 }
 
 // stepTimeout is how long a step waits for the cluster before the sequence goes on.
-func (c *cluster) stepTimeout() time.Duration { return 2*time.Second + c.Lease() }
-
-// crash kills the application of a group, wherever it runs.
-func (c *cluster) crash(group string) (err error) {
-	for _, m := range c.members {
-		err = errors.Join(err, m.signal(c.estate.file(group), syscall.SIGKILL))
-	}
-	return err
-}
+func (c *Rig) stepTimeout() time.Duration { return 2*time.Second + c.Lease() }
 
 // do carries out a fault of one machine, or its repair.
-func (m *member) do(verb sequence.Verb, timeout time.Duration) error {
+func (m *Member) do(verb sequence.Verb, timeout time.Duration) error {
 	switch verb { //nolint:exhaustive // Do handles the others
 	case sequence.Kill:
 		m.paused = false
-		return m.service.Kill()
+		return m.Service.Kill()
 	case sequence.PowerOff:
 		m.paused = false
-		return m.service.PowerOff()
+		return m.Service.PowerOff()
 	case sequence.Stop:
 		m.paused = false
-		err := m.service.Stop()
-		m.service.AwaitIdle(timeout)
+		err := m.Service.Stop()
+		m.Service.AwaitIdle(timeout)
 		return err
 	case sequence.Start:
 		if !m.hasDatabase() {
 			return nil
 		}
-		return m.service.Start()
+		return m.Service.Start()
 	case sequence.Reload:
 		return m.reload(timeout)
 	case sequence.Pause:
-		m.paused = m.service.Running()
-		return m.service.Signal(syscall.SIGSTOP)
+		m.paused = m.Service.Running()
+		return m.Service.Signal(syscall.SIGSTOP)
 	case sequence.Resume:
 		m.paused = false
-		return m.service.Signal(syscall.SIGCONT)
+		return m.Service.Signal(syscall.SIGCONT)
 	case sequence.HangGuardian:
-		return m.signal(nodes.Guardian, syscall.SIGSTOP)
+		return m.SignalAll(nodes.Guardian, syscall.SIGSTOP)
 	case sequence.ResumeGuardian:
-		return m.signal(nodes.Guardian, syscall.SIGCONT)
+		return m.SignalAll(nodes.Guardian, syscall.SIGCONT)
 	case sequence.KillGuardian:
-		return m.signal(nodes.Guardian, syscall.SIGKILL)
+		return m.SignalAll(nodes.Guardian, syscall.SIGKILL)
 	case sequence.HangHost:
-		return m.signal(nodes.ResourceHost, syscall.SIGSTOP)
+		return m.SignalAll(nodes.ResourceHost, syscall.SIGSTOP)
 	case sequence.ResumeHost:
-		return m.signal(nodes.ResourceHost, syscall.SIGCONT)
+		return m.SignalAll(nodes.ResourceHost, syscall.SIGCONT)
 	case sequence.KillHost:
-		return m.signal(nodes.ResourceHost, syscall.SIGKILL)
+		return m.SignalAll(nodes.ResourceHost, syscall.SIGKILL)
 	case sequence.StallDisk:
 		return m.Disk.Freeze()
 	case sequence.SlowDisk:
-		return m.service.Throttle(slowWrites)
+		return m.Service.Throttle(slowWrites)
 	case sequence.FillDisk:
 		return m.fillDisk()
 	case sequence.RepairDisk:
@@ -98,21 +87,22 @@ func (m *member) do(verb sequence.Verb, timeout time.Duration) error {
 	return fmt.Errorf("real nodes cannot %s", verb)
 }
 
-func (m *member) signal(argument string, s syscall.Signal) error {
+// SignalAll sends a signal to the processes of the machine that have an argument.
+func (m *Member) SignalAll(argument string, s syscall.Signal) error {
 	_, err := m.Host.Signal(argument, s)
 	return err
 }
 
 // hasDatabase reports false for a node that has learned of its eviction, until it joins again.
-func (m *member) hasDatabase() bool {
+func (m *Member) hasDatabase() bool {
 	_, err := os.Stat(m.databaseDir())
 	return err == nil
 }
 
-func (m *member) databaseDir() string { return m.StateDir() + "/db" }
+func (m *Member) databaseDir() string { return m.StateDir() + "/db" }
 
-func (m *member) reload(timeout time.Duration) error {
-	if m.paused || !m.service.Running() {
+func (m *Member) reload(timeout time.Duration) error {
+	if m.paused || !m.Service.Running() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -124,10 +114,10 @@ func (m *member) reload(timeout time.Duration) error {
 // period is a span of time. Its end is zero while it lasts.
 type period struct{ from, to time.Time }
 
-func (m *member) isFull() bool { return len(m.full) > 0 && m.full[len(m.full)-1].to.IsZero() }
+func (m *Member) isFull() bool { return len(m.full) > 0 && m.full[len(m.full)-1].to.IsZero() }
 
 // fillDisk leaves no byte free. A stalled disk accepts no write anyway, and is repaired with this one.
-func (m *member) fillDisk() error {
+func (m *Member) fillDisk() error {
 	if m.isFull() || m.Disk.Frozen() {
 		return nil
 	}
@@ -135,7 +125,7 @@ func (m *member) fillDisk() error {
 	return m.Disk.Fill(0)
 }
 
-func (m *member) repairDisk() error {
+func (m *Member) repairDisk() error {
 	err := errors.Join(m.Disk.Unthrottle(), m.Disk.Thaw())
 	if m.isFull() {
 		err = errors.Join(err, m.Disk.Empty())

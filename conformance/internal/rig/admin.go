@@ -1,6 +1,4 @@
-//go:build system || long
-
-package sequences
+package rig
 
 import (
 	"context"
@@ -29,13 +27,14 @@ const (
 // rule is the name of the affinity rule.
 const rule = "rule"
 
-func endpoint(m *member) string { return fmt.Sprint(m.Address(), ":", nodes.EndpointMapperPort) }
+// Endpoint returns the address at which clients reach the node.
+func (m *Member) Endpoint() string { return fmt.Sprint(m.Address(), ":", nodes.EndpointMapperPort) }
 
-// run runs clusctl at the nodes that may answer, and kills it after the timeout.
-func (c *cluster) run(timeout time.Duration, input string, args ...string) error {
+// Run runs clusctl at the nodes that may answer, and kills it after the timeout.
+func (c *Rig) Run(timeout time.Duration, input string, args ...string) error {
 	var hosts []string
 	for _, m := range c.answering() {
-		hosts = append(hosts, endpoint(m))
+		hosts = append(hosts, m.Endpoint())
 	}
 	if len(hosts) == 0 {
 		return errors.New("no node runs")
@@ -48,7 +47,7 @@ func (c *cluster) run(timeout time.Duration, input string, args ...string) error
 		"CLUSCTL_HOST=" + strings.Join(hosts, ","), "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,
 		"CLUSCTL_PROFILE=" + filepath.Join(nodes.Dir(), "no-profile"),
 	}
-	return c.network.Do(func() error {
+	return c.Cluster.Network.Do(func() error {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("clusctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
 		}
@@ -71,20 +70,20 @@ func refusal(err error) error {
 	return fmt.Errorf("%w: %w", sequence.ErrRefused, err)
 }
 
-// ask runs clusctl for a step of a sequence.
-func (c *cluster) ask(args ...string) error { return refusal(c.run(c.stepTimeout(), "", args...)) }
+// Ask runs clusctl for a step of a sequence.
+func (c *Rig) Ask(args ...string) error { return refusal(c.Run(c.stepTimeout(), "", args...)) }
 
-func (c *cluster) administer(a sequence.Action) error {
-	group := groupName(a.Group)
+func (c *Rig) administer(a sequence.Action) error {
+	group := c.names.Group(a.Group)
 	switch a.Verb { //nolint:exhaustive // the others take nodes
 	case sequence.Offline:
-		return c.ask("group", "offline", group, "--yes")
+		return c.Ask("group", "offline", group, "--yes")
 	case sequence.Online:
-		return c.ask("group", "online", group)
+		return c.Ask("group", "online", group)
 	case sequence.Maintain:
-		return c.ask("group", "maintenance", group, "on")
+		return c.Ask("group", "maintenance", group, "on")
 	case sequence.Unmaintain:
-		return c.ask("group", "maintenance", group, "off")
+		return c.Ask("group", "maintenance", group, "off")
 	case sequence.KeepApart:
 		return c.setRule("DifferentNode")
 	case sequence.KeepTogether:
@@ -94,23 +93,23 @@ func (c *cluster) administer(a sequence.Action) error {
 	}
 	var err error
 	for _, n := range a.Nodes {
-		err = errors.Join(err, c.administerNode(a.Verb, group, c.members[n-1]))
+		err = errors.Join(err, c.administerNode(a.Verb, group, c.Members[n-1]))
 	}
 	return err
 }
 
-func (c *cluster) administerNode(verb sequence.Verb, group string, m *member) error {
+func (c *Rig) administerNode(verb sequence.Verb, group string, m *Member) error {
 	switch verb { //nolint:exhaustive // the others take no node
 	case sequence.Move:
-		return c.ask("group", "move", group, m.Name, "--yes")
+		return c.Ask("group", "move", group, m.Name, "--yes")
 	case sequence.Switchover:
-		return c.ask("clone", "switchover", instance, m.Name, "--yes")
+		return c.Ask("clone", "switchover", c.names.Clone, m.Name, "--yes")
 	case sequence.Drain:
-		return c.ask("node", "drain", m.Name, "--yes")
+		return c.Ask("node", "drain", m.Name, "--yes")
 	case sequence.Undrain:
 		return c.undrain(m)
 	case sequence.Evict:
-		err := c.ask("node", "evict", m.Name, "--yes")
+		err := c.Ask("node", "evict", m.Name, "--yes")
 		m.doubted = m.doubted || err != nil
 		return err
 	case sequence.Join:
@@ -119,30 +118,30 @@ func (c *cluster) administerNode(verb sequence.Verb, group string, m *member) er
 	return fmt.Errorf("real nodes cannot %s", verb)
 }
 
-func (c *cluster) setRule(kind string) error {
+func (c *Rig) setRule(kind string) error {
 	if err := c.dropRule(); err != nil {
 		return err
 	}
-	return c.ask("affinity", "create", rule, "--type", kind, groupName(1), groupName(2))
+	return c.Ask("affinity", "create", rule, "--type", kind, c.names.Group(1), c.names.Group(2))
 }
 
-func (c *cluster) dropRule() error {
-	if err := c.ask("affinity", "rm", rule, "--yes"); exitCode(err) != exitNotFound {
+func (c *Rig) dropRule() error {
+	if err := c.Ask("affinity", "rm", rule, "--yes"); exitCode(err) != exitNotFound {
 		return err
 	}
 	return nil
 }
 
 // undrain resumes a node. The cluster refuses that for a node that is not paused, which is the goal.
-func (c *cluster) undrain(m *member) error {
-	refused := c.ask("node", "resume", m.Name)
+func (c *Rig) undrain(m *Member) error {
+	refused := c.Ask("node", "resume", m.Name)
 	if refused == nil || !errors.Is(refused, sequence.ErrRefused) {
 		return refused
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
 	state := uint32(rawrpc.NodeDown)
-	err := withSession(ctx, m, func(s *rawrpc.Session) (err error) {
+	err := WithSession(ctx, m, func(s *rawrpc.Session) (err error) {
 		state, err = s.NodeState(m.Name)
 		return err
 	})
@@ -154,7 +153,7 @@ func (c *cluster) undrain(m *member) error {
 
 // join makes a node a member again, unless it still is one. A node that runs must first learn of
 // its eviction and exit.
-func (c *cluster) join(m *member) error {
+func (c *Rig) join(m *Member) error {
 	list := c.statuses(c.stepTimeout())
 	at := slices.IndexFunc(list, func(s status) bool { return s.Active })
 	if at < 0 {
@@ -170,23 +169,23 @@ func (c *cluster) join(m *member) error {
 		return err
 	case listed && m.hasDatabase():
 		return nil
-	case !m.service.AwaitIdle(c.stepTimeout()):
+	case !m.Service.AwaitIdle(c.stepTimeout()):
 		return refusal(fmt.Errorf("%s still runs", m.Name))
 	case m.Disk.Frozen() || m.isFull():
 		return refusal(fmt.Errorf("the disk of %s does not work", m.Name))
 	default:
-		return c.joinEmpty(m, c.members[c.number(s.Node)-1], listed)
+		return c.joinEmpty(m, c.Members[c.Number(s.Node)-1], listed)
 	}
 }
 
 // joinEmpty removes the databases of a node, joins it through another, and starts it. replace is
 // for a node whose earlier attempt to join was recorded but not answered.
-func (c *cluster) joinEmpty(m, through *member, replace bool) error {
+func (c *Rig) joinEmpty(m, through *Member, replace bool) error {
 	old, err := filepath.Glob(m.databaseDir() + "*")
 	for _, path := range old {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
-	if err = errors.Join(err, m.service.PowerOn()); err != nil {
+	if err = errors.Join(err, m.Service.PowerOn()); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*c.stepTimeout())
@@ -199,5 +198,5 @@ func (c *cluster) joinEmpty(m, through *member, replace bool) error {
 		return errors.Join(refusal(err), os.RemoveAll(m.databaseDir())) // the command may have been killed halfway
 	}
 	m.doubted = false
-	return m.service.Start()
+	return m.Service.Start()
 }

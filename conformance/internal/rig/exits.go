@@ -1,6 +1,4 @@
-//go:build system || long
-
-package sequences
+package rig
 
 import (
 	"errors"
@@ -17,11 +15,11 @@ import (
 // exitDelay is how long after a failed write clusd may still be exiting.
 const exitDelay = 5 * time.Second
 
-// checkExits returns an error for each unexpected exit or panic since the last call. It reports
+// CheckExits returns an error for each unexpected exit or panic since the last call. It reports
 // whether a full disk has ended a clusd.
-func (c *cluster) checkExits(evictions bool) (diskFull bool, err error) {
+func (c *Rig) CheckExits(evictions bool) (diskFull bool, err error) {
 	for _, m := range c.machines {
-		exits, failed := m.service.Exits()
+		exits, failed := m.Service.Exits()
 		err = errors.Join(err, failed, m.checkLogs())
 		for _, e := range exits {
 			switch {
@@ -30,7 +28,7 @@ func (c *cluster) checkExits(evictions bool) (diskFull bool, err error) {
 				// docs/cluster.md says of a full disk that the node "exits and starts again when there is space".
 				diskFull = true
 			default:
-				err = errors.Join(err, fmt.Errorf("clusd on %s ended at %s with %s", m.Name, e.At.Format(clockFormat), e.State))
+				err = errors.Join(err, fmt.Errorf("clusd on %s ended at %s with %s", m.Name, e.At.Format(ClockFormat), e.State))
 			}
 		}
 	}
@@ -43,7 +41,7 @@ func (p period) covers(t time.Time) bool {
 
 // checkLogs looks for a panic of clusd, of a sweep or of a resource host. The guardian logs those of
 // the hosts.
-func (m *member) checkLogs() error {
+func (m *Member) checkLogs() error {
 	log, err := os.ReadFile(m.LogFile())
 	if err != nil {
 		return err

@@ -1,6 +1,4 @@
-//go:build system || long
-
-package sequences
+package rig
 
 import (
 	"slices"
@@ -20,7 +18,7 @@ type links struct {
 }
 
 // changeNetwork carries out a fault of the network or its repair, on both interconnects.
-func (c *cluster) changeNetwork(a sequence.Action) error {
+func (c *Rig) changeNetwork(a sequence.Action) error {
 	l, witness := &c.links, c.Nodes
 	named := func(host int) bool { return slices.Contains(a.Nodes, host+1) }
 	cut := func(selected func(from, to int) bool) {
@@ -50,7 +48,7 @@ func (c *cluster) changeNetwork(a sequence.Action) error {
 			l.noWitness[n-1] = a.Verb == sequence.CutWitness
 		}
 	}
-	return c.network.SetLoss(func(from, to int) int {
+	return c.Cluster.Network.SetLoss(func(from, to int) int {
 		switch {
 		case l.cut[from][to], from == witness && l.noWitness[to], to == witness && l.noWitness[from]:
 			return 100
