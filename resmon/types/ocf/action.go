@@ -90,8 +90,11 @@ func standardEnv() []string {
 
 // environ returns the environment of an action.
 func (i *instance) environ(action string, depth int, interval, limit time.Duration) []string {
+	// A service has no HOME, so agents pass it on when they change the user. PostgreSQL would then
+	// look for its passwords in root's directory.
 	overridden := func(v string) bool {
-		return strings.HasPrefix(v, "OCF_") || strings.HasPrefix(v, "HA_") || strings.HasPrefix(v, "LC_") || strings.HasPrefix(v, "PATH=")
+		return strings.HasPrefix(v, "OCF_") || strings.HasPrefix(v, "HA_") || strings.HasPrefix(v, "LC_") ||
+			strings.HasPrefix(v, "PATH=") || strings.HasPrefix(v, "HOME=")
 	}
 	env := slices.DeleteFunc(i.env.Environ(), overridden)
 	env = append(env, standardEnv()...)
