@@ -21,8 +21,8 @@ const agents = "/usr/lib/ocf/resource.d/heartbeat/"
 // installed are the agents that the nodes have. Listing all of Debian's takes long.
 var installed = []string{"pgsql", "pgsqlms", "redis", "galera", "Stateful"}
 
-// furnish gives a node its name, its own database directories, which survive a crash, and its own
-// /run, which does not. The last argument of the node's command is its configuration file.
+// furnish gives a node its name, and its own database directories and logs, which survive a crash.
+// The last argument of the node's command is its configuration file.
 const furnish = `for config; do :; done
 own=$(dirname $config)/own
 for dir in /etc/postgresql /var/lib/postgresql /var/log/postgresql /etc/redis /var/lib/redis /var/log/redis \
@@ -38,7 +38,7 @@ printf 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n' >$own/nsswit
 mount --bind $own/hosts /etc/hosts
 mount --bind $own/nsswitch.conf /etc/nsswitch.conf
 mount -t tmpfs shm /dev/shm
-mount -t tmpfs -o mode=755 run /run
+mount --rbind $own/var/log /var/log
 install -d -o postgres /run/postgresql
 install -d -o mysql /run/mysqld
 name=$(basename $(dirname $config) | tr A-Z a-z)
@@ -48,9 +48,21 @@ set -- unshare --ipc --uts sh -c 'hostname $0 && exec "$@"' $name "$@"`
 type cluster struct {
 	*nodes.Cluster
 	clusctl string
+	port    string // of the endpoint mapper, with its colon; "" for the default
 }
 
 func start(tb testing.TB, o nodes.Options) *cluster {
+	tb.Helper()
+	c, config := prepare(tb)
+	o.Interconnects, o.OwnMounts, o.Stay, o.Config = 1, true, true, config
+	o.Furnish = "mount -t tmpfs -o mode=755 run /run\n" + furnish
+	c.Cluster = nodes.Start(tb, o)
+	tb.Cleanup(func() { c.keepLogs(tb) })
+	return c
+}
+
+// prepare returns a cluster without nodes, and the configuration that gives them the agents.
+func prepare(tb testing.TB) (c *cluster, config string) {
 	tb.Helper()
 	need.Programs(tb, psql, "pg_createcluster", "redis-server", "mariadbd")
 	dir, err := os.MkdirTemp(nodes.Dir(), "ocf") //nolint:usetesting // it must outlive the nodes
@@ -63,18 +75,14 @@ func start(tb testing.TB, o nodes.Options) *cluster {
 			err = os.Symlink(agents+name, dir+"/heartbeat/"+name)
 		}
 	}
-	c := &cluster{clusctl: filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl")}
-	if _, missing := os.Stat(c.clusctl); err == nil && missing != nil {
-		err = nodes.Command("", "go", "build", "-o", c.clusctl, "clusd/cmd/clusctl")
+	c = &cluster{}
+	if err == nil {
+		c.clusctl, err = nodes.Clusctl()
 	}
 	if err != nil {
 		tb.Fatal(err)
 	}
-	o.Interconnects, o.OwnMounts, o.Furnish, o.Stay = 1, true, furnish, true
-	o.Config = fmt.Sprintf("resources:\n  ocf_dir: %s\n", dir)
-	c.Cluster = nodes.Start(tb, o)
-	tb.Cleanup(func() { c.keepLogs(tb) })
-	return c
+	return c, fmt.Sprintf("resources:\n  ocf_dir: %s\n", dir)
 }
 
 // keepLogs saves the output of the agents and the logs of the databases if the test has failed.
@@ -96,7 +104,7 @@ func (c *cluster) keepLogs(tb testing.TB) {
 func (c *cluster) shell(n *nodes.Node, script string) (string, error) {
 	return nodes.Output("", "nsenter", "--target", fmt.Sprint(n.Process()), "--mount", "--net", "--ipc", "--uts", "env",
 		"PATH="+filepath.Dir(c.clusctl)+":/usr/sbin:/usr/bin:/sbin:/bin",
-		"CLUSCTL_HOST="+n.Address(), "CLUSCTL_USER="+nodes.User, "CLUSCTL_PASSWORD="+nodes.Password, "bash", "-ec", script)
+		"CLUSCTL_HOST="+n.Address()+c.port, "CLUSCTL_USER="+nodes.User, "CLUSCTL_PASSWORD="+nodes.Password, "bash", "-ec", script)
 }
 
 func (c *cluster) run(n *nodes.Node, script string) error {

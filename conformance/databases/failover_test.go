@@ -28,7 +28,8 @@ type service interface {
 	name() string
 	group() string
 	setUp() error
-	// watch records each time that the node's server says it is a primary, until ctx ends.
+	// watch records each time that the node's server says it is a primary, until ctx ends. The value
+	// is the node's index, unless the service has several primaries.
 	watch(ctx context.Context, n *nodes.Node, primaries *history)
 	// standbys returns the nodes that can take over. It fails unless replication is healthy.
 	standbys(clones.Clone) ([]*nodes.Node, error)
@@ -39,7 +40,7 @@ type service interface {
 // database is a service that stores numbers.
 type database interface {
 	service
-	address() string
+	addresses() []string // at which clients write
 	connect(namespace, host string) (*session, error)
 	write(s *session, n int) error
 	// stored returns the numbers on a node, one in a line.
@@ -104,6 +105,29 @@ type subject struct {
 	kept     []int     // the checked writes that were not lost
 }
 
+// startClients watches all servers and writes, until ctx ends.
+func (s *subject) startClients(ctx context.Context, clients *sync.WaitGroup) {
+	for _, n := range s.c.Nodes {
+		clients.Go(func() { s.watch(ctx, n, &s.primaries) })
+	}
+	if db, ok := s.service.(database); ok {
+		clients.Go(func() { write(ctx, s.c, db, &s.acknowledged) })
+	}
+}
+
+// overlaps returns the second primaries since a time.
+func (s *subject) overlaps(since time.Time) []error {
+	return overlaps(s.primaries.since(since), s.members)
+}
+
+// members returns the nodes that a value in s.primaries stands for.
+func (s *subject) members(value int) nodeSet {
+	if _, several := s.service.(galera); several {
+		return component(value)
+	}
+	return single(value)
+}
+
 // settle waits until all instances run and replicate.
 func (s *subject) settle() error {
 	return poll(func() error {
@@ -111,15 +135,20 @@ func (s *subject) settle() error {
 		if err != nil {
 			return err
 		}
-		if len(clone.Promoted) != 1 || slices.ContainsFunc(clone.Members(), func(m clones.Member) bool { return m.State != clones.Online }) {
-			return fmt.Errorf("not all online: %+v", clone.Members())
-		}
-		s.primary, s.safe = s.c.node(clone.Promoted[0]), time.Now()
-		if s.standbys, err = s.service.standbys(clone); err == nil && len(s.standbys) == 0 {
-			err = fmt.Errorf("no standby can take over: %+v", clone.Instances)
-		}
-		return err
+		return s.replicates(clone)
 	})
+}
+
+// replicates returns an error unless all instances run and replicate.
+func (s *subject) replicates(clone clones.Clone) (err error) {
+	if len(clone.Promoted) != int(clone.PromotedMax) || slices.ContainsFunc(clone.Members(), func(m clones.Member) bool { return m.State != clones.Online }) {
+		return fmt.Errorf("not all online: %+v", clone.Members())
+	}
+	s.primary, s.safe = s.c.node(clone.Promoted[0]), time.Now()
+	if s.standbys, err = s.service.standbys(clone); err == nil && len(s.standbys) == 0 {
+		err = fmt.Errorf("no standby can take over: %+v", clone.Instances)
+	}
+	return err
 }
 
 // takeOver waits until another node serves as the primary, and checks what has happened since the
@@ -255,15 +284,10 @@ func serve(tb testing.TB, c *cluster, services ...service) (all []*subject) {
 	}
 	each(tb, all, func(s *subject) error { return s.setUp() })
 	for _, s := range all {
-		for _, n := range c.Nodes {
-			clients.Go(func() { s.watch(tb.Context(), n, &s.primaries) })
-		}
-		if db, ok := s.service.(database); ok {
-			clients.Go(func() { write(tb.Context(), c, db, &s.acknowledged) })
-		}
+		s.startClients(tb.Context(), &clients)
 	}
 	each(tb, all, (*subject).settle)
-	each(tb, all, func(s *subject) error { return onePrimary(s.primaries.since(time.Time{})) })
+	each(tb, all, func(s *subject) error { return errors.Join(s.overlaps(time.Time{})...) })
 	return all
 }
 
@@ -301,22 +325,6 @@ func TestFailover(t *testing.T) {
 	}) &&
 		t.Run("crash", lose((*nodes.Node).Crash, (*nodes.Node).Restart)) &&
 		t.Run("cut cable", lose(cable(false), cable(true)))
-}
-
-// The check of TestFailover accepts a takeover, and notices an overlap.
-func TestOnePrimary(t *testing.T) {
-	answers := func(nodes ...int) (list []event) {
-		for i, n := range nodes {
-			list = append(list, event{n, time.Unix(int64(2*i), 0), time.Unix(int64(2*i+1), 0)})
-		}
-		return list
-	}
-	if err := onePrimary(answers(1, 1, 0, 0)); err != nil {
-		t.Error(err)
-	}
-	if onePrimary(answers(1, 0, 1)) == nil {
-		t.Error("an old primary has answered after its successor")
-	}
 }
 
 // BenchmarkPostgreSQLFailover measures the time from the crash of the primary's node to a client's

@@ -3,14 +3,11 @@
 package databases
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"time"
 
 	"clusd/conformance/nodes"
@@ -28,11 +25,18 @@ func (postgres) name() string    { return "pg" }
 func (postgres) group() string   { return "PostgreSQL" }
 func (postgres) address() string { return "10.79.0.100" }
 
+func (p postgres) addresses() []string { return []string{p.address()} }
+
+// createTable limits the connections of the writer. Those that it abandons during a commit stay until
+// a standby answers, and would lock the agent out.
+const createTable = `runuser -u postgres -- psql -c 'SET synchronous_commit = local' \
+	-c 'CREATE TABLE numbers (n int); CREATE ROLE writer LOGIN CONNECTION LIMIT 20; GRANT ALL ON numbers TO writer'`
+
 func (p postgres) setUp() error {
 	first, others := p.Nodes[0], p.Nodes[1:]
 	// As the package would on each node. The test's clients need no password.
 	err := p.run(first, `pg_createcluster 15 main --port 5432 --locale C -- --no-sync
-echo 'host all postgres all trust' | cat - /etc/postgresql/15/main/pg_hba.conf >/run/hba
+echo 'host all postgres,writer all trust' | cat - /etc/postgresql/15/main/pg_hba.conf >/run/hba
 cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 	if err != nil {
 		return err
@@ -43,7 +47,7 @@ cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 	}{
 		{others, fmt.Sprintf("cp -a %s/own/etc/postgresql /etc; install -d -o postgres /var/lib/postgresql/15{,/main}", first.Dir)},
 		{p.Nodes, p.guide.block("sh # on every node")},
-		{p.Nodes[:1], p.guide.block("sh # on NODE1") + `runuser -u postgres -- psql -c 'SET synchronous_commit = local' -c 'CREATE TABLE numbers (n int)'`},
+		{p.Nodes[:1], p.guide.block("sh # on NODE1") + createTable},
 		{others, p.guide.block("sh # on NODE2 and NODE3")},
 		{p.Nodes[:1], p.guide.block("sh # on NODE1, after the copies")},
 	} {
@@ -54,27 +58,13 @@ cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 	return p.apply(p.guide.block("yaml"))
 }
 
-// connect starts psql. It first checks the port, because psql waits at least 2 s for a connection.
-func (postgres) connect(namespace, host string) (*session, error) {
-	conn, err := dial(namespace, host+":5432")
-	if err != nil {
-		return nil, err
-	}
-	conn.Close()
-	cmd := exec.Command(psql, "-XAt", "-v", "ON_ERROR_STOP=1", "user=postgres sslmode=disable gssencmode=disable host="+host)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	in, inErr := cmd.StdinPipe()
-	out, outErr := cmd.StdoutPipe()
-	if err = errors.Join(inErr, outErr); err == nil {
-		err = nodes.In(namespace, cmd.Start)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &session{in, bufio.NewReader(out), out.(*os.File).SetDeadline, func() {
-		_ = cmd.Process.Kill() // it may have exited
-		_ = cmd.Wait()
-	}}, nil
+func (p postgres) connect(namespace, host string) (*session, error) {
+	return p.connectAs("writer", namespace, host)
+}
+
+func (postgres) connectAs(user, namespace, host string) (*session, error) {
+	return converse(namespace, host+":5432",
+		exec.Command(psql, "-XAt", "-v", "ON_ERROR_STOP=1", "dbname=postgres sslmode=disable gssencmode=disable host="+host+" user="+user))
 }
 
 func (postgres) write(s *session, n int) error {
@@ -86,7 +76,7 @@ func (postgres) write(s *session, n int) error {
 }
 
 func (p postgres) watch(ctx context.Context, n *nodes.Node, primaries *history) {
-	repeat(ctx, watchPause, func() (*session, error) { return p.connect(n.Host.Namespace, "127.0.0.1") }, func(s *session) error {
+	repeat(ctx, watchPause, func() (*session, error) { return p.connectAs("postgres", n.Host.Namespace, "127.0.0.1") }, func(s *session) error {
 		begin := time.Now()
 		reply, err := s.ask("SELECT pg_is_in_recovery();", watchTimeout)
 		if reply == "f" {

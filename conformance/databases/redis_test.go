@@ -24,9 +24,9 @@ type redis struct {
 	guide guide
 }
 
-func (redis) name() string    { return "redis" }
-func (redis) group() string   { return "Redis" }
-func (redis) address() string { return "10.79.0.101" }
+func (redis) name() string        { return "redis" }
+func (redis) group() string       { return "Redis" }
+func (redis) addresses() []string { return []string{"10.79.0.101"} }
 
 func (r redis) setUp() error {
 	if err := nodes.Each(r.Nodes, func(n *nodes.Node) error { return r.run(n, r.guide.block("sh # on every node")) }); err != nil {

@@ -5,12 +5,17 @@ package databases
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"clusd/conformance/nodes"
@@ -52,6 +57,29 @@ func (s *session) ask(line string, timeout time.Duration) (string, error) {
 	}
 	reply, err := s.replies.ReadString('\n')
 	return strings.TrimSpace(reply), err
+}
+
+// converse starts a database's client program in a network namespace. It first checks the port,
+// because those programs wait for seconds for a connection.
+func converse(namespace, address string, cmd *exec.Cmd) (*session, error) {
+	conn, err := dial(namespace, address)
+	if err != nil {
+		return nil, err
+	}
+	conn.Close()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err = errors.Join(inErr, outErr); err == nil {
+		err = nodes.In(namespace, cmd.Start)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &session{in, bufio.NewReader(out), out.(*os.File).SetDeadline, func() {
+		_ = cmd.Process.Kill() // it may have exited
+		_ = cmd.Wait()
+	}}, nil
 }
 
 // dial connects from a network namespace.
@@ -104,18 +132,24 @@ func (h *history) since(t time.Time) []event {
 	return slices.DeleteFunc(slices.Clone(h.events), func(e event) bool { return e.begin.Before(t) })
 }
 
-// write writes the numbers from 1 to the database's address, and records those that it acknowledges.
+// write writes the numbers from 1 to the database's addresses, and records those that it
+// acknowledges.
 func write(ctx context.Context, c *cluster, db database, acknowledged *history) {
-	n := 0
-	repeat(ctx, writePause, func() (*session, error) { return db.connect(c.Network.Clients, db.address()) }, func(s *session) error {
-		n++
-		begin := time.Now()
-		err := db.write(s, n)
-		if err == nil {
-			acknowledged.add(n, begin)
-		}
-		return err
-	})
+	var last atomic.Int64
+	var writers sync.WaitGroup
+	for _, address := range db.addresses() {
+		writers.Go(func() {
+			repeat(ctx, writePause, func() (*session, error) { return db.connect(c.Network.Clients, address) }, func(s *session) error {
+				n, begin := int(last.Add(1)), time.Now()
+				err := db.write(s, n)
+				if err == nil {
+					acknowledged.add(n, begin)
+				}
+				return err
+			})
+		})
+	}
+	writers.Wait()
 }
 
 // awaitWrite returns the first acknowledged write that began after a time.
@@ -129,26 +163,4 @@ func awaitWrite(acknowledged *history, after time.Time) (first event, err error)
 		return nil
 	})
 	return first, err
-}
-
-// onePrimary checks answers of the form "this node is a primary", from a period in which no node
-// became the primary twice. No node may answer so to a question that was asked after its successor
-// had answered.
-func onePrimary(answers []event) error {
-	firstEnd, lastBegin := map[int]time.Time{}, map[int]time.Time{}
-	for _, e := range answers {
-		if firstEnd[e.value].IsZero() {
-			firstEnd[e.value] = e.end
-		}
-		lastBegin[e.value] = e.begin
-	}
-	for a := range firstEnd {
-		for b := range firstEnd {
-			if a < b && lastBegin[a].After(firstEnd[b]) && lastBegin[b].After(firstEnd[a]) {
-				return fmt.Errorf("two primaries: NODE%d from %v to %v, and NODE%d from %v to %v",
-					a+1, firstEnd[a], lastBegin[a], b+1, firstEnd[b], lastBegin[b])
-			}
-		}
-	}
-	return nil
 }

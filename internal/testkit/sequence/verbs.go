@@ -1,5 +1,7 @@
 package sequence
 
+import "slices"
+
 // Verb names a fault, its repair, or an action of an administrator.
 type Verb string
 
@@ -185,6 +187,11 @@ func lookUp(v Verb) (definition, bool) {
 func (v Verb) is(t trait) bool {
 	d, _ := lookUp(v)
 	return d.has(t)
+}
+
+// Undoes reports whether the verb ends the effect of another.
+func (v Verb) Undoes() bool {
+	return slices.ContainsFunc(vocabulary, func(d definition) bool { return d.undo == v })
 }
 
 // ByAdministrator reports whether the verb is an action of an administrator rather than a fault.
