@@ -156,3 +156,24 @@ func TestCloneContinuesOlderTransition(t *testing.T) {
 	c.want("offline:role@2 pre-demote[2] post-demote[2] pre-promote[1] online:role@1 online:address@1 post-promote[1]")
 	c.wantChanges("{[1 2 3] [2] [2] [] [] [1]}")
 }
+
+// A paused node cannot be promoted. If all others are refused in its drain, it is once it is resumed.
+func TestCloneDrainIsRefused(t *testing.T) {
+	c := newCloneCase(t, true)
+	c.refuses = func(r string, kind ActionKind) bool {
+		return r == "role" && kind == ActionOnline && c.s.Live.Groups["primary"].Owner != 2
+	}
+	c.request(Request{Kind: RequestPauseNode, Node: 2, Drain: true})
+	for range 5 {
+		c.wait(time.Second)
+	}
+	for _, lists := range c.changes {
+		if !strings.HasPrefix(lists, "{[1 2 3] [2] [2] [] [] ") {
+			t.Errorf("a candidate was not told of the switchover: %s", lists)
+		}
+	}
+	c.request(Request{Kind: RequestResumeNode, Node: 2})
+	if c.wait(time.Second); !c.s.online("role") {
+		t.Errorf("the nodes did %v:\n%s", c.done, whyText(c.s, "primary"))
+	}
+}
