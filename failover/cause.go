@@ -88,6 +88,7 @@ var requestTexts = map[RequestKind]string{
 
 	RequestOnlineClone:  "bring clone {object} online",
 	RequestOfflineClone: "take clone {object} offline",
+	RequestNamePrimary:  "make node {node} the primary of clone {object}",
 }
 
 func (s *State) describeRequest(r *Request) string {

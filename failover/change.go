@@ -167,7 +167,8 @@ func (s *State) nextNodeOf(r string) uint32 {
 	scores := s.cloneLive(c.Clone).Scores
 	for _, n := range s.index.nodes {
 		score, scored := scores[n]
-		if scored && score >= 0 && (to == NodeNone || score > scores[to]) && s.comesOn(c.Clone, n) && !s.awayFromHome(c.Group, n) {
+		if scored && score >= 0 && (to == NodeNone || score > scores[to]) && s.comesOn(c.Clone, n) && !s.awayFromHome(c.Group, n) &&
+			!s.behind(c.Clone, n) {
 			to = n
 		}
 	}

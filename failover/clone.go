@@ -22,6 +22,13 @@ type CloneConfig struct {
 	RepairsPrimary    bool `json:"repairsPrimary,omitempty"`
 
 	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
+
+	ID      string  `json:"id,omitempty"` // differs for a clone that is created again under its name
+	Lineage Lineage `json:"lineage,omitzero"`
+	// NoLineage is set while an older node may lead, which would not keep the lineage up to date.
+	NoLineage bool `json:"noLineage,omitempty"`
+	// DetectionTime is how long the death of an instance may go unnoticed, in milliseconds.
+	DetectionTime uint32 `json:"detectionTime,omitempty"`
 }
 
 // CloneLive is the volatile state of a clone. It outlasts the clone's configuration while a role may
@@ -34,6 +41,10 @@ type CloneLive struct {
 	Last  string   `json:"last,omitempty"`  // the role that started last
 	// An instance has been promoted, and some instance has been online ever since.
 	Led bool `json:"led,omitempty"`
+
+	// Both are replaced, never modified.
+	Succession *Succession `json:"succession,omitempty"`
+	Named      *Naming     `json:"named,omitempty"`
 
 	// The nodes that the instances were told are active and promoted, sorted.
 	Active     []uint32    `json:"active,omitempty"`
@@ -196,7 +207,12 @@ func (s *State) concernClones() []string {
 			addClone(name)
 		}
 	}
-	return sortedKeys(found)
+	names := sortedKeys(found)
+	for _, name := range names { // the event may have ended a run, and the plan may begin the next
+		s.followReplicas(name)
+		s.reviewNaming(name)
+	}
+	return names
 }
 
 // concern extends the step to a group.
@@ -209,6 +225,8 @@ func (s *State) concern(g string) {
 
 // planClone updates the record of a clone after all its groups were planned.
 func (s *State) planClone(name string) {
+	s.followReplicas(name)
+	s.persistLineage(name)
 	if s.full() { // some of its groups may not have been planned
 		return
 	}
@@ -242,6 +260,11 @@ func (s *State) beginCloneRun(r string, node uint32) {
 		clone := s.editClone(c.Clone)
 		clone.Roles, clone.Last = append(clone.Roles, r), r
 		l.Clone.Instance, l.Clone.ScoreVersion = s.instanceOn(c.Clone, node), clone.ScoreVersion
+		s.recordPromotion(c.Clone, l.Clone.Instance)
+		if s.named(r, node) {
+			named := *clone.Named
+			named.Ordered, clone.Named = true, &named
+		}
 	}
 }
 
@@ -251,6 +274,9 @@ func (s *State) endCloneRun(r string) {
 		s.editResource(r).Clone = nil
 		clone := s.editClone(run.Clone)
 		clone.Roles = slices.DeleteFunc(clone.Roles, func(role string) bool { return role == r })
+		if run.Instance != "" {
+			s.recordEnd(run.Clone)
+		}
 	}
 }
 

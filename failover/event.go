@@ -155,6 +155,7 @@ const (
 
 	RequestOnlineClone  RequestKind = "online-clone" // Object is a key of Config.Clones; Flags: CloneInstancesOnly
 	RequestOfflineClone RequestKind = "offline-clone"
+	RequestNamePrimary  RequestKind = "name-primary" // promotes the instance on Node; Object as above
 )
 
 // ResumeEx in the Flags of a RequestResumeNode selects the checks of ApiResumeNodeEx, which returns
@@ -190,6 +191,10 @@ type Action struct {
 	Text    string  `json:"text,omitempty"`    // ActionNote
 	Reason  Reason  `json:"reason"`
 	Move    *Record `json:"move,omitempty"` // ActionMoved
+
+	// An ActionPersist with these stores the lineage of a clone, and no DWORD.
+	Clone   string   `json:"clone,omitempty"`
+	Lineage *Lineage `json:"lineage,omitempty"`
 
 	Next reason.Step `json:"next,omitzero"` // ActionReply: what the client can do about a refusal
 

@@ -13,7 +13,8 @@ import (
 func (s *State) awaitedFor(r string) uint32 {
 	c := s.Config.Resources[r]
 	n, l, g := s.formerPrimary(c.Clone), s.cloneLive(c.Clone), s.Live.Groups[c.Group]
-	if n == NodeNone || !s.comesOn(c.Clone, n) || !s.startsSoon(c.Clone, n) || !s.possible(r, n) || !s.available(n) {
+	if n == NodeNone || !s.comesOn(c.Clone, n) || !s.startsSoon(c.Clone, n) || !s.possible(r, n) || !s.available(n) ||
+		s.behind(c.Clone, n) || s.passedOver(c.Clone, n) {
 		return NodeNone
 	}
 	if g.Move != nil || g.Owner != n && (s.Live.Resources[r].Assigned || s.pinned(c.Group) || s.isBound(c.Group)) {
@@ -63,18 +64,19 @@ func nextOfClone(l *CloneLive, add func(time.Duration)) {
 	if l.Progress != nil {
 		add(l.Progress.Until)
 	}
+	if l.Succession != nil {
+		for _, replica := range l.Succession.Replicas {
+			add(replica.Until)
+		}
+	}
 }
 
 // repairer returns the node among those about to start whose agent may run a crashed server as the
 // primary for a moment, or NodeNone. That is the last primary, if no other one may be running.
 func (s *State) repairer(name string, starting []uint32) uint32 {
 	n := s.formerPrimary(name)
-	mayRun := func(r string) bool {
-		l := s.Live.Resources[r]
-		return s.Config.Resources[r].Role && (l.Writer != NodeNone || len(l.Strays) > 0)
-	}
 	if !s.Config.Clones[name].RepairsPrimary || !slices.Contains(starting, n) || len(s.cloneLive(name).Roles) > 0 ||
-		slices.ContainsFunc(s.index.cloned[name], mayRun) {
+		s.roleMayRun(name) || s.behind(name, n) {
 		return NodeNone
 	}
 	return n

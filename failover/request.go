@@ -69,6 +69,7 @@ func (s *State) requests() []requestRow {
 		{RequestClusterMaintenance, s.setClusterMaintenance},
 		{RequestOnlineClone, s.setCloneState},
 		{RequestOfflineClone, s.setCloneState},
+		{RequestNamePrimary, s.namePrimary},
 	}
 }
 

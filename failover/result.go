@@ -34,6 +34,8 @@ func (s *State) onResult(e Event) {
 	case OutcomeStopped:
 		if l.Op.Kind == ActionOnline {
 			s.fail(e.Resource, e.Code, e.Text) // it stopped by itself
+		} else if l.Op.Kind == ActionOffline {
+			s.recordOrderlyStop(e.Resource)
 		}
 		s.markStopped(e.Resource)
 	case OutcomeFailed:

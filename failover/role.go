@@ -34,6 +34,14 @@ func (s *State) setScores(n uint32, scores map[string]int32) {
 	}
 }
 
+// score returns the promotion score of a node. As in Pacemaker, a missing score counts as -1.
+func (s *State) score(name string, n uint32) int32 {
+	if score, scored := s.cloneLive(name).Scores[n]; scored {
+		return score
+	}
+	return -1
+}
+
 // roleOf returns the first role of a group that should be online, or "".
 func (s *State) roleOf(g string) string {
 	if len(s.index.cloned) == 0 {
@@ -58,7 +66,7 @@ func (s *State) unfit(r string, n uint32) string {
 	name := s.Config.Resources[r].Clone
 	clone, instance := s.Config.Clones[name], s.instanceOn(name, n)
 	score, scored := s.cloneLive(name).Scores[n]
-	switch at := s.Live.Resources[r].At; {
+	switch {
 	case clone == nil || clone.PromotedMax == 0:
 		return fmt.Sprintf("there is no promotable clone %q", name)
 	case instance == "":
@@ -67,7 +75,14 @@ func (s *State) unfit(r string, n uint32) string {
 		return "its instance is not online"
 	case s.Live.Resources[instance].Clone == nil || s.Live.Resources[instance].Clone.Clone != name:
 		return "its instance was started outside of the clone"
-	case !scored && (at == nil || at.Node != n):
+	case s.named(r, n):
+	case s.passedOver(name, n):
+		return "an administrator has named another instance"
+	case s.behind(name, n) && len(s.cloneLive(name).Roles) == 0:
+		return "was not a replica when the last primary ended, or only for a moment"
+	case s.behind(name, n):
+		return "has not been a replica of the primary yet"
+	case !scored:
 		return "has no promotion score"
 	case score < 0:
 		return "its promotion score is negative"
@@ -206,8 +221,11 @@ func (s *State) demoteRule(r string) string {
 		return ""
 	case !s.serves(run.Instance):
 		return "its instance is stopping, so it is demoted"
-	case s.online(r) && !s.leftAlone(r) && s.cloneLive(run.Clone).Scores[s.Live.Resources[r].At.Node] < 0:
-		return "the promotion score of its instance is negative, so it is demoted"
+	case !s.online(r) || s.leftAlone(r) || s.named(r, s.nodeOf(r)):
+	case s.passedOver(run.Clone, s.nodeOf(r)):
+		return "an administrator has named another instance, so it is demoted"
+	case s.score(run.Clone, s.nodeOf(r)) < 0:
+		return "the promotion score of its instance is negative or was deleted, so it is demoted"
 	}
 	return ""
 }
@@ -242,11 +260,11 @@ func (s *State) roleWaits(r string, owner uint32) string {
 	case s.unfit(r, owner) == "":
 		return s.rival(r, owner)
 	case s.isBound(s.Config.Resources[r].Group) || s.pinned(s.Config.Resources[r].Group):
-		return s.nodeName(owner) + " cannot be promoted: " + s.unfit(r, owner)
+		return s.nodeName(owner) + " cannot be promoted: " + s.unfit(r, owner) + s.awaitedText(r)
 	}
 	var words []string
 	for _, n := range slices.Sorted(maps.Keys(clone.Instances)) {
 		words = append(words, s.nodeName(n)+": "+or(s.excluded(choice{group: s.Config.Resources[r].Group, run: true}, n), s.unfit(r, n)))
 	}
-	return "no instance can be promoted (" + joinConsidered(words) + ")"
+	return "no instance can be promoted (" + joinConsidered(words) + ")" + s.awaitedText(r)
 }

@@ -43,6 +43,7 @@ func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err 
 			config.Instances[i.Node] = i.Resource
 		}
 		configs[cloneKey(c.Name)] = config
+		err = errors.Join(err, loadLineage(tx, c, config))
 	}
 	return configs, err
 }
@@ -52,6 +53,9 @@ func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err 
 func (p *planner) noteClones(e failover.Event, supported bool) {
 	if !supported {
 		e.Config.Clones = nil
+	}
+	for _, c := range e.Config.Clones {
+		c.NoLineage = !p.lineages && c.Lineage.Primary == ""
 	}
 	if len(e.Only) == 0 {
 		p.hasClones = len(e.Config.Clones) > 0

@@ -487,6 +487,8 @@ func (b *batch) persist(tx *registry.Tx, a failover.Action) error {
 	}
 	var path string
 	switch {
+	case a.Lineage != nil:
+		return persistLineage(tx, b.p.state.Config.Clones[a.Clone], a.Lineage)
 	case a.Resource != "":
 		path = schema.KeyResources + `\` + a.Resource
 	case a.Group != "":

@@ -41,6 +41,7 @@ type planner struct {
 
 	membersBy string // the account that added or evicted a node since the configuration was last stepped
 
+	lineages    bool // all nodes keep the lineage of clones
 	hasClones   bool
 	clonesStale bool                        // nodes may lack instances, or have been evicted
 	scoresStale bool                        // the promotion scores must be read again
@@ -395,6 +396,9 @@ func (p *planner) due() ([]input, error) {
 	rules := p.e.db.AllKnow(registry.AffinityVersion)
 	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays || c.RuleMoves != rules { // the last node was upgraded
 		p.configStale, p.loader.stale = true, true
+	}
+	if known := p.e.db.AllKnow(registry.SecretsVersion); known != p.lineages {
+		p.lineages, p.configStale, p.loader.stale = known, true, true
 	}
 	if p.configStale {
 		var e failover.Event

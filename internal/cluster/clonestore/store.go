@@ -45,6 +45,9 @@ type Clone struct {
 	Instances   []Instance
 
 	NeedsClones []string // Write leaves it alone
+
+	Lineage []string // the last primary and its heirs, as IDs of instances; empty if there is no record
+	byScore *bool
 }
 
 // Instance holds the IDs of a clone's objects on one node.
@@ -147,6 +150,10 @@ func (c *Clone) decode(v registry.Value) {
 		}
 	case is(schema.ValNeedsClones, registry.TypeMultiSZ):
 		c.NeedsClones = registry.DecodeMultiSZ(v.Data)
+	case is(valLineage, registry.TypeMultiSZ):
+		c.Lineage = registry.DecodeMultiSZ(v.Data)
+	case is(valPromoteByScore, registry.TypeDWord):
+		c.byScore = new(number != 0)
 	case is(valInstances, registry.TypeMultiSZ):
 		for _, line := range registry.DecodeMultiSZ(v.Data) {
 			c.decodeInstance(line)
