@@ -19,7 +19,8 @@ type Lineage struct {
 	Heirs   []string `json:"heirs,omitempty"` // the replicas that were online when it ended, or are now; sorted
 }
 
-// PrimaryUnknown as Lineage.Primary means that the clone has had a primary, but the record is lost.
+// PrimaryUnknown as Lineage.Primary means that the clone has had a primary, but that no instance
+// counts as the last one.
 const PrimaryUnknown = "unknown"
 
 // Succession is the volatile part of the record. It is replaced, never modified.
@@ -136,6 +137,9 @@ func (s *State) doubtEnd(name string) time.Duration {
 func (s *State) recordPromotion(name, primary string) {
 	s.editSuccession(name, func(x *Succession) {
 		next := Succession{Lineage: Lineage{Primary: primary}, Of: x.Of, Replicas: map[string]Replica{}}
+		if replica := x.Replicas[primary]; replica.Until != 0 { // it may have died before the last primary
+			next.Primary, next.Replicas[primary] = PrimaryUnknown, replica
+		}
 		for _, r := range s.instances(name) {
 			// Those that an administrator or a score has passed over may have other data.
 			if r == primary || !s.online(r) || !x.allows(r) || !x.allows(primary) {
@@ -165,25 +169,34 @@ func (s *State) recordEnd(name string) {
 	})
 }
 
-// recordOrderlyStop records that the Offline of an instance or a role has succeeded. That shows that
-// it was alive when the stop was ordered.
-func (s *State) recordOrderlyStop(r string) {
+// recordResult records what the result of an action shows about an instance or a role. Any result
+// of a role shows that its node is alive. A successful Offline shows that its instance was alive.
+func (s *State) recordResult(r string, orderlyStop bool) {
 	run := s.Live.Resources[r].Clone
 	if run == nil {
 		return
 	}
 	s.editSuccession(run.Clone, func(x *Succession) {
-		if x.Replicas[r].Current { // its stop was ordered after the primary's end
+		if _, promoted := x.Replicas[run.Instance]; promoted {
+			x.confirm(run.Instance)
+		}
+		if orderlyStop && x.Replicas[r].Current { // its stop was ordered after the primary's end
 			x.addHeir(r)
 			delete(x.Replicas, r)
 		}
-		if run.Instance == x.Primary {
+		if orderlyStop && run.Instance == x.Primary {
 			for other, replica := range x.Replicas {
 				replica.Current = true
 				x.Replicas[other] = replica
 			}
 		}
 	})
+}
+
+// confirm makes the instance whose promotion was ordered the last primary.
+func (x *Succession) confirm(instance string) {
+	x.Primary = instance
+	delete(x.Replicas, instance)
 }
 
 // followReplicas brings the record of a clone up to date with its instances.
@@ -211,6 +224,8 @@ func (s *State) followReplicas(name string) {
 			switch {
 			case !replica.Current && !alive && !demoting:
 				delete(x.Replicas, r)
+			case role != "" && r == s.Live.Resources[role].Clone.Instance && replica.Until <= s.Now:
+				x.confirm(r)
 			case replica.Until <= s.Now && (replica.Current || alive):
 				x.Replicas[r] = Replica{Run: replica.Run, Current: true}
 				x.addHeir(r)

@@ -32,8 +32,8 @@ func (s *State) passedOver(name string, n uint32) bool {
 	return x != nil && !x.Ordered && x.Node != n && s.Config.Clones[name] != nil && s.Config.Clones[name].PromotedMax == 1
 }
 
-// roleFor returns the role that would promote the instance on a node, or "". It prefers one that no
-// other role is in the way of.
+// roleFor returns the role that would promote the instance on a node, or "". It prefers one without a
+// rival.
 func (s *State) roleFor(name string, n uint32) (role string) {
 	for _, r := range s.index.cloned[name] {
 		if c := s.Config.Resources[r]; c.Role && s.wanted(r) && !s.awayFromHome(c.Group, n) && (role == "" || s.rival(role, n) != "") {
@@ -115,22 +115,25 @@ func (s *State) reviewNaming(name string) {
 	}
 }
 
-// awaitedText says for which instances a role waits and how to name another. It returns "" unless
-// only the lineage keeps an instance from being promoted.
+// awaitedText says for which instances a role waits and how to name another. It returns "" if the
+// lineage has no part in the wait.
 func (s *State) awaitedText(r string) string {
 	name := s.Config.Resources[r].Clone
 	nodes, ok := s.awaitedNodes(name)
-	if !ok || !slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return s.servesOn(name, n) && s.behind(name, n) }) {
+	last, ruledOut := s.lastPrimary(name), func(n uint32) bool { return s.servesOn(name, n) && s.behind(name, n) }
+	if !ok || s.servesOn(name, last) && !slices.ContainsFunc(s.index.nodes, ruledOut) || len(s.cloneLive(name).Roles) > 0 {
 		return ""
 	}
 	var words []string
 	for _, n := range nodes {
-		if words = append(words, s.nodeName(n)); n == s.lastPrimary(name) {
-			words[len(words)-1] += " (the last primary)"
+		if words = append(words, s.nodeName(n)); n == last {
+			words[len(words)-1] += " (the last primary: keep its data)"
 		}
 	}
-	if words == nil {
-		return "; no instance is known to have the latest data, so an administrator must name the primary"
+	text := "no instance is known to have the latest data"
+	if words != nil {
+		text = "it waits for " + strings.Join(words, " or ")
 	}
-	return "; it waits for " + strings.Join(words, " or ") + ", unless an administrator names another instance as the primary"
+	return "; " + text + "; to name another instance, and lose the writes that it lacks: clusctl clone promote " +
+		reason.ShellQuote(s.Config.Clones[name].Name) + " NODE"
 }

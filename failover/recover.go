@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -40,7 +41,7 @@ func (s *State) formerPrimary(name string) uint32 {
 	if len(l.Promoted) == 1 {
 		return l.Promoted[0]
 	}
-	return s.demotedIn(name, l.Promoted)
+	return cmp.Or(s.demotedIn(name, l.Promoted), s.lastPrimary(name))
 }
 
 // startsSoon reports whether the start of an instance is worth waiting for. It has not failed

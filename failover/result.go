@@ -24,6 +24,7 @@ func (s *State) onResult(e Event) {
 	case e.Outcome != OutcomeProgress:
 		s.cancelFollowers(e.Resource, true)
 	}
+	s.recordResult(e.Resource, l.Op.Kind == ActionOffline && e.Outcome == OutcomeStopped)
 	switch e.Outcome {
 	case OutcomeProgress:
 		s.extendDeadline(e.Resource)
@@ -34,8 +35,6 @@ func (s *State) onResult(e Event) {
 	case OutcomeStopped:
 		if l.Op.Kind == ActionOnline {
 			s.fail(e.Resource, e.Code, e.Text) // it stopped by itself
-		} else if l.Op.Kind == ActionOffline {
-			s.recordOrderlyStop(e.Resource)
 		}
 		s.markStopped(e.Resource)
 	case OutcomeFailed:
