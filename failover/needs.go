@@ -172,10 +172,13 @@ func (s *State) againstAnchors(g string, n uint32) string {
 }
 
 // anchorCriterion prefers the nodes on which the anchors of a group are online, and then those on
-// which they are coming.
+// which they are coming. A group that is not in use can wait, so both are equal for it.
 func (s *State) anchorCriterion(g string) criterion {
 	return criterion{"lacks a clone or leader that the group needs", "it has the clones and leaders that the group needs", func(n uint32) int {
 		level, _ := s.supplyOn(g, n)
+		if level == coming && !s.inUse(g) {
+			level = supplied
+		}
 		return int(level)
 	}}
 }

@@ -79,6 +79,29 @@ func TestGroupBesideInstance(t *testing.T) {
 	c.wantWaits("entry", "")
 }
 
+// The fastest instance does not draw a group away from its preferred owner at its start.
+func TestGroupWaitsForPreferredInstance(t *testing.T) {
+	c := newNeedsCase(t, entryBesideProxy)
+	c.request(Request{Kind: RequestOfflineGroup, Object: "entry"})
+	c.request(Request{Kind: RequestMoveGroupTo, Object: "entry", Node: 3})
+	c.request(Request{Kind: RequestOfflineGroup, Object: "proxy1"})
+	Step(c.s, Event{Kind: EventRequest, Request: &Request{Kind: RequestOnlineGroup, Object: "proxy1"}})
+	c.request(Request{Kind: RequestOnlineGroup, Object: "entry", Flags: OnlineGroupBestNode})
+	c.want("online:proxy1@1 online:ip@1 online:name@1")
+}
+
+// After a cold start a group waits for its preferred owner, and its follower with it.
+func TestColdStartWithRelations(t *testing.T) {
+	c, config := &cloneCase{t: t, s: &State{Now: 1}}, cloneConfig(3, 0, false)
+	entryBesideProxy(config)
+	addPlain(config, "tape", "tape").Follows = []string{"entry"}
+	Step(c.s, Event{Kind: EventConfig, Config: config})
+	c.step(Event{Kind: EventNodeUp, Node: 2, Incarnation: 2})
+	c.want("online:i2@2 online:proxy2@2")
+	c.step(Event{Kind: EventNodeUp, Node: 1, Incarnation: 1})
+	c.want("online:i1@1 online:proxy1@1 online:ip@1 online:name@1 online:tape@1")
+}
+
 func TestChainOfClones(t *testing.T) {
 	c := newNeedsCase(t, func(c *Config) {
 		addPlainClone(c, "mount")

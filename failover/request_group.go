@@ -68,7 +68,8 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		}
 	}
 	if moves {
-		s.startMove(g, &Move{Kind: MoveClient, To: to, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Reason: why})
+		// A group with anchors goes there even if they are not online yet.
+		s.startMove(g, &Move{Kind: MoveClient, To: to, Named: s.hasNeeds(g), Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Reason: why})
 	}
 	switch {
 	case !s.up(l.Owner) && to == NodeNone:

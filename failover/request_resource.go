@@ -89,7 +89,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	}
 	if moves {
 		s.startMove(c.Group, &Move{
-			Kind: MoveClient, To: best, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Keep: true,
+			Kind: MoveClient, To: best, Named: s.hasNeeds(c.Group), Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Keep: true,
 			Reason: s.reason("the request asks for the best node", considered),
 		})
 		return plain(CodeIOPending, "accepted")
