@@ -79,6 +79,16 @@ func (s *State) endChange(name string) {
 	}
 }
 
+// resumeSwitchover returns a role whose promotion has failed to the old primary, if that node was
+// paused or unfit at the time.
+func (s *State) resumeSwitchover(name string) {
+	for _, r := range s.vacantRoles(name) {
+		if l := s.Live.Resources[r]; l.State == ResourceFailed && l.At == nil && !l.Refused {
+			s.undoSwitchover(r)
+		}
+	}
+}
+
 // outlook returns the stops, starts and promotions that the planner expects. It leaves out the
 // starts that follow a promotion, because a candidate would wait for their votes.
 func (s *State) outlook(name string) (c Change) {

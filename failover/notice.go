@@ -89,6 +89,7 @@ func (s *State) planNotices(name string) {
 	case l.Transition != nil:
 		s.advance(name, l.Transition)
 	case !s.reportDifference(name) && !s.announceNext(name):
+		s.resumeSwitchover(name)
 		s.endChange(name)
 	}
 }
