@@ -64,6 +64,9 @@ func waitVerb() verb {
 func groupVerbs() []verb {
 	remove := deleteVerb("Delete an empty group, or with --resources a group and its resources")
 	remove.other = &other{"resources", "take the group offline and delete its resources first", func(c *client.Client, o *client.Object, _ []string) error {
+		if err := ops.CheckNotFollowed(c, o.Name); err != nil {
+			return err
+		}
 		return c.DeleteWhole(o)
 	}}
 	remove.forecast = inGroup

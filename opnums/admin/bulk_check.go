@@ -46,7 +46,8 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 	if req.ClaimsApart {
 		req.Objects = nil
 	}
-	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder, req.Relations)); err != nil {
+	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder, req.Relations),
+		c.deletions(req.Deletions)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.problems)

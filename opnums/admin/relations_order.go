@@ -1,10 +1,14 @@
 package admin
 
 import (
+	"cmp"
+	"errors"
 	"strings"
 
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/reason"
 	"clusd/internal/cluster/clonestore"
 )
 
@@ -89,4 +93,23 @@ func (c *checker) relations(order *startOrder, changes []bulk.Relations, id func
 		}
 	}
 	return blocked
+}
+
+// deletions reports the groups that have followers, or whose roles have.
+func (c *checker) deletions(groups []string) error {
+	for _, name := range groups {
+		g, err := c.lookup(c.tx, schema.ClassGroup, name)
+		if err != nil {
+			return err
+		}
+		for _, id := range append([]string{g.id}, g.members...) {
+			err = cmp.Or(err, c.notFollowed(c.tx, id, g.name))
+		}
+		if refusal, refused := errors.AsType[*reason.Error](err); refused {
+			c.report(bulk.Ref{Class: bulk.ClassGroup, Name: name}, "%v", refusal)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -98,6 +98,7 @@ type CheckRequest struct {
 	Checkpoints []Checkpoint `json:"checkpoints,omitempty"`
 	StartOrder  []Order      `json:"startOrder,omitempty"`
 	Relations   []Relations  `json:"relations,omitempty"` // Follows names only groups: for a role, its planned group
+	Deletions   []string     `json:"deletions,omitempty"` // groups that no relation may name, nor their roles
 	// Claims lists the resources that get another address, disk or other thing that only one may
 	// have. ClaimsApart says that such a list covers Objects, which are otherwise checked for that
 	// too.
