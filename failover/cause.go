@@ -37,6 +37,8 @@ func (s *State) describe(e Event) string {
 		return "node " + node + " finished probing its resources"
 	case EventScores:
 		return "the promotion scores of node " + node + " changed"
+	case EventAttributes:
+		return s.describeAttributes(e.Attributes)
 	case EventNotified:
 		return s.resourceName(e.Resource) + " handled a notification"
 	case EventFenced:

@@ -29,6 +29,8 @@ type CloneConfig struct {
 	NoLineage bool `json:"noLineage,omitempty"`
 	// DetectionTime is how long the death of an instance may go unnoticed, in milliseconds.
 	DetectionTime uint32 `json:"detectionTime,omitempty"`
+
+	Check *CheckConfig `json:"check,omitempty"` // set for a connectivity check; never modified
 }
 
 // CloneLive is the volatile state of a clone. It outlasts the clone's configuration while a role may

@@ -41,6 +41,7 @@ func (s *State) onGroupsConfig(groups []string, c *Config) {
 	part.dropInvalidDependencies()
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
 	s.reconfigured, s.index.classes = map[string]bool{}, nil
+	s.onAttributes(part.Attributes)
 	var former []string // the members so far
 	for _, g := range groups {
 		s.concernNeighbours(g) // by the old relations
@@ -77,6 +78,7 @@ func (s *State) removeGroupConfig(g string) {
 		return
 	}
 	s.index.dropNeeds(g, s.Config.Groups[g])
+	s.index.dropConditions(g, s.Config.Groups[g])
 	for _, r := range s.members(g) {
 		if name := s.Config.Resources[r].Clone; name != "" {
 			s.editClone(name) // its other groups may have waited for this resource
@@ -98,6 +100,7 @@ func (s *State) addGroupsConfig(part *Config) {
 	for g, c := range part.Groups {
 		s.Config.Groups[g] = c
 		s.index.addNeeds(g, c)
+		s.index.addConditions(g, c)
 		at, _ := slices.BinarySearchFunc(s.index.groups, g, s.Config.compareGroups)
 		s.index.groups = slices.Insert(s.index.groups, at, g)
 	}
@@ -275,12 +278,13 @@ func (s *State) planOrphans() {
 }
 
 func (c *Config) clone() Config {
-	d := Config{Cluster: c.Cluster}
+	d := Config{Cluster: c.Cluster, Attributes: maps.Clone(c.Attributes)}
 	d.Nodes = cloneMap(c.Nodes, func(n *NodeConfig) {})
 	d.Groups = cloneMap(c.Groups, func(g *GroupConfig) {
 		g.PreferredOwners, g.AntiAffinity = slices.Clone(g.PreferredOwners), slices.Clone(g.AntiAffinity)
 		g.DependsOn, g.PreferredSites = slices.Clone(g.DependsOn), slices.Clone(g.PreferredSites)
 		g.NeedsClones, g.Follows = slices.Clone(g.NeedsClones), slices.Clone(g.Follows)
+		g.NeedsAttributes, g.PrefersAttributes = slices.Clone(g.NeedsAttributes), slices.Clone(g.PrefersAttributes)
 	})
 	d.Resources = cloneMap(c.Resources, func(r *ResourceConfig) {
 		r.PossibleOwners, r.Providers = slices.Clone(r.PossibleOwners), slices.Clone(r.Providers)

@@ -44,6 +44,8 @@ type Event struct {
 
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
 
+	Attributes Attributes `json:"attributes,omitempty"` // EventAttributes: those that changed, on all nodes
+
 	Who     string   `json:"who,omitempty"`     // EventConfig: the account that added or evicted a node
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration
 	Request *Request `json:"request,omitempty"` // EventRequest
@@ -76,6 +78,8 @@ const (
 
 	EventScores   EventKind = "scores"   // the promotion scores of a node changed
 	EventNotified EventKind = "notified" // an instance has handled the notice with that Number
+
+	EventAttributes EventKind = "attributes" // node attributes changed
 )
 
 // Outcome is the result of an action, or the content of a health report.

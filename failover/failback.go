@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -18,9 +17,9 @@ func (s *State) offerFailback(n uint32) {
 
 // noteFailback adds a node to the failback targets of a group, in order of preference.
 func (s *State) noteFailback(g string, n uint32) {
-	if l, c := s.Live.Groups[g], s.Config.Groups[g]; !slices.Contains(l.Failback, n) {
+	if l := s.Live.Groups[g]; !slices.Contains(l.Failback, n) {
 		list := append(slices.Clone(l.Failback), n)
-		slices.SortStableFunc(list, func(a, b uint32) int { return cmp.Compare(rank(c, a), rank(c, b)) })
+		slices.SortStableFunc(list, func(a, b uint32) int { return s.comparePreference(g, a, b) })
 		s.editGroup(g).Failback = list
 	}
 }
@@ -40,8 +39,7 @@ func (s *State) dropFailback(g string, drop func(n uint32) bool) {
 
 // better reports whether a group prefers a node to its owner.
 func (s *State) better(g string, n uint32) bool {
-	c := s.Config.Groups[g]
-	return rank(c, n) < rank(c, s.Live.Groups[g].Owner) && s.hostable(g, n)
+	return s.comparePreference(g, n, s.Live.Groups[g].Owner) < 0 && s.hostable(g, n)
 }
 
 // tryFailback moves a group to its best failback target once its window is open and no member is
@@ -73,7 +71,7 @@ func (s *State) againstFailback(g string, n uint32) string {
 	case s.crowds(g, n):
 		return "anti-affinity or an affinity rule keeps the group away"
 	}
-	return ""
+	return s.againstReturn(g, n)
 }
 
 // failbackTarget returns the node that a group fails back to once no member is pending. It returns
@@ -127,7 +125,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		owner := s.Config.Nodes[l.Owner]
 		var rule string
 		switch {
-		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n):
+		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n) || s.againstChecks(g, n) != "":
 		case kind == FailbackImmediate && (drained || s.better(g, n)):
 			rule = "the request asks for immediate failback"
 		case kind == FailbackPolicy && c.AutoFailback && (drained && rank(c, n) == rank(c, l.Owner) || s.better(g, n)):

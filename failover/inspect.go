@@ -45,6 +45,12 @@ func (x *Inspector) Look(live Live, now time.Duration) {
 // Config returns the configuration. The caller must not modify it.
 func (x *Inspector) Config() *Config { return &x.s.Config }
 
+// AttributeNames returns the node attributes that conditions read.
+func (x *Inspector) AttributeNames() []string { return x.s.AttributeNames() }
+
+// SetAttributes replaces the values of those attributes.
+func (x *Inspector) SetAttributes(values Attributes) { x.s.Config.Attributes = values }
+
 // Groups returns the IDs of the groups, by priority and then by name.
 func (x *Inspector) Groups() []string { return x.s.index.groups }
 

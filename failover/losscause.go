@@ -86,6 +86,8 @@ func (s *State) obstacle(g string, n uint32) (cause health.LossCause, chosen boo
 	case s.groupUnfit(g, n) != "":
 		instance := s.instanceOn(s.Config.Resources[s.roleOf(g)].Clone, n)
 		return health.LossReplica, instance == "" || !s.wanted(instance) || s.unmanaged(instance)
+	case s.againstAttributes(g, n) != "":
+		return health.LossOwners, true
 	case s.againstAnchors(g, n) != "":
 		return health.LossInstance, !slices.ContainsFunc(s.anchorGroups(g, n), func(a string) bool { return s.wantsOnline(a) && !s.anyOnline(a) })
 	}

@@ -34,7 +34,7 @@ func (u *Unmet) nowhere() bool { return u != nil && u.Nowhere }
 
 func (s *State) hasNeeds(g string) bool {
 	c := s.Config.Groups[g]
-	return c != nil && len(c.NeedsClones)+len(c.Follows) > 0
+	return c != nil && len(c.NeedsClones)+len(c.Follows)+len(c.NeedsAttributes) > 0
 }
 
 // supplyOn returns the worst supply among the anchors of a group on a node, and the reason against
@@ -53,8 +53,11 @@ func (s *State) supplyOn(g string, n uint32) (worst supply, why string) {
 	return worst, why
 }
 
-// cloneSupply is supplyOn for the clones that a group needs.
+// cloneSupply is supplyOn for the clones and the node attributes that a group needs.
 func (s *State) cloneSupply(g string, n uint32) (worst supply, why string) {
+	if why = s.againstAttributes(g, n); why != "" {
+		return absent, why
+	}
 	for _, name := range s.Config.Groups[g].NeedsClones {
 		clone, r := s.Config.Clones[name], s.instanceOn(name, n)
 		switch {
@@ -174,7 +177,7 @@ func (s *State) againstAnchors(g string, n uint32) string {
 // anchorCriterion prefers the nodes on which the anchors of a group are online, and then those on
 // which they are coming. A group that is not in use can wait, so both are equal for it.
 func (s *State) anchorCriterion(g string) criterion {
-	return criterion{"lacks a clone or leader that the group needs", "it has the clones and leaders that the group needs", func(n uint32) int {
+	return criterion{"lacks a clone, leader or attribute that the group needs", "it has all that the group needs", func(n uint32) int {
 		level, _ := s.supplyOn(g, n)
 		if level == coming && !s.inUse(g) {
 			level = supplied

@@ -68,6 +68,7 @@ func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 	if l.Deleting == deletionHeld {
 		add(l.Held + holdTime)
 	}
+	nextOfAttributes(l, add)
 	if l.Start == nil {
 		return
 	}

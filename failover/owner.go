@@ -7,6 +7,7 @@ func (s *State) planOwner(g string) {
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}
+	s.planAttributes(g)
 	if home, ok := s.bound(g); ok {
 		s.postpone(g)
 		s.planHome(g, home)

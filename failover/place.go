@@ -39,12 +39,7 @@ func (s *State) criteria(c choice) []criterion {
 	if s.Live.Groups[c.group].Owner != NodeNone {
 		load = s.loadWithout(c.group)
 	}
-	is := func(b bool) int {
-		if b {
-			return 1
-		}
-		return 0
-	}
+	is := costIf
 	fallback := "the DefaultOwner"
 	if c.fallback == s.Live.Groups[c.group].Owner {
 		fallback = "the current owner"
@@ -57,7 +52,7 @@ func (s *State) criteria(c choice) []criterion {
 		s.anchorCriterion(c.group),
 		{"not renewing its lease", "it renews its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
 		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
-	}, s.roleCriteria(c), []criterion{
+	}, s.reachCriteria(c.group, cutOff), s.roleCriteria(c), []criterion{
 		{"quarantined", "it is not quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
 		{justFailed, notJustFailed, func(n uint32) int { return slices.Index(tried, n) + 1 }},
 	}, s.ruleCriteria(c, false), []criterion{
@@ -65,9 +60,11 @@ func (s *State) criteria(c choice) []criterion {
 	}, s.ruleCriteria(c, true), []criterion{
 		{"the group failed there within FailoverPeriod", notJustFailed, func(n uint32) int { return slices.Index(earlier, n) + 1 }},
 		s.followerCriterion(c.group, true),
+	}, s.preferenceCriteria(c.group), []criterion{
 		{"not a preferred owner", "it is a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
 		{"not the next preferred owner", "it is the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
 		{"less preferred", "it comes earlier among the preferred owners", func(n uint32) int { return rank(g, n) }},
+	}, s.reachCriteria(c.group, unmeasured), []criterion{
 		{"outside the preferred site", "its site is preferred", func(n uint32) int { return s.siteRank(g, n) }},
 		{"in another site", "it is in the same site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
 		s.followerCriterion(c.group, false),
@@ -200,6 +197,8 @@ func (s *State) excluded(c choice, n uint32) string {
 		return s.againstAnchors(c.group, n)
 	case c.run && !s.hostable(c.group, n):
 		return "not a possible owner"
+	case c.run && s.againstChecks(c.group, n) != "":
+		return s.againstChecks(c.group, n)
 	case c.run && s.stuck(c.group) != "":
 		return s.stuck(c.group) + " cannot be stopped on the current owner"
 	case c.against != nil && c.against(n) != "":
@@ -344,9 +343,12 @@ func (s *State) barring(g string, n uint32) string {
 	return s.antiAffine(g, n, s.claims)
 }
 
-// forbidden returns why a client may not move a group to a node, or "". The cause is an affinity
-// rule, or ClusterEnforcedAntiAffinity if the group is online.
+// forbidden returns why a client may not move a group to a node, or "". The cause is a connectivity
+// check, an affinity rule, or ClusterEnforcedAntiAffinity if the group is online.
 func (s *State) forbidden(g string, n, flags uint32) string {
+	if why := s.againstChecks(g, n); n != NodeNone && why != "" && s.inUse(g) {
+		return why
+	}
 	if n == NodeNone || flags&MoveIgnoreAffinity != 0 {
 		return ""
 	}

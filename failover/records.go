@@ -60,6 +60,8 @@ type index struct {
 	classes    map[string][]string // use inClass
 	sets       map[string][]string // by group: the sets that list it, sorted
 	globalSets []string            // sorted
+
+	attributeIndex
 }
 
 func newIndex(c *Config) *index {
@@ -67,8 +69,10 @@ func newIndex(c *Config) *index {
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
 	x.rules, x.cloned = indexRules(c), map[string][]string{}
 	x.needers, x.followers = map[string][]string{}, map[string][]string{}
+	x.attributeIndex = newAttributeIndex(c)
 	for g, config := range c.Groups {
 		x.addNeeds(g, config)
+		x.addConditions(g, config)
 	}
 	x.addResources(c)
 	x.sets = map[string][]string{}

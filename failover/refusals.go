@@ -92,6 +92,9 @@ func (s *State) refuseHost(code uint32, g string, n uint32, resources ...string)
 				"node %q is not a possible owner of resource %q, or lacks its type: use another node, or make it one", node, name)
 		}
 	}
+	if why := s.againstAttributes(g, n); why != "" {
+		return advise(reason.Why.Group(group), code, "node %q cannot run group %q (%s): change its attributes first, or use another node", node, group, why)
+	}
 	if why := s.unanchored(g, n); why != "" {
 		return advise(reason.Why.Group(group), code, "node %q cannot run group %q (%s): bring that online there first, or use another node", node, group, why)
 	}

@@ -47,16 +47,13 @@ func (s *State) holdStart(g string, m *Move) {
 // awaitPreferred lets a group wait for a preferred owner for ClusterGroupWaitDelay after the
 // cluster has started.
 func (s *State) awaitPreferred(g string, owner uint32) {
-	l, c := s.Live.Groups[g], s.Config.Groups[g]
+	l := s.Live.Groups[g]
 	until := s.Live.Cluster.Started + seconds(s.Config.Cluster.GroupWaitDelay)
 	if l.Start == nil || until <= s.Now {
 		return
 	}
-	for _, n := range c.PreferredOwners {
-		if n == owner {
-			return
-		}
-		if node := s.Config.Nodes[n]; node != nil && !node.Paused && !s.available(n) && s.hostable(g, n) {
+	for _, n := range s.preferredTo(g, owner) {
+		if !s.Config.Nodes[n].Paused && !s.available(n) && s.hostable(g, n) {
 			// An available one was already rejected.
 			l.Start.Awaits, l.Start.NotBefore = n, max(l.Start.NotBefore, until)
 			return

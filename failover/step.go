@@ -64,6 +64,8 @@ func (s *State) applyEvent(e Event) {
 		s.onChecked(Place{e.Node, e.Incarnation})
 	case EventScores:
 		s.onScores(e)
+	case EventAttributes:
+		s.onAttributes(e.Attributes)
 	case EventNotified:
 		s.onNotified(e)
 	case EventFenced:

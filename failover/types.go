@@ -64,6 +64,9 @@ type Config struct {
 	Rules     map[string]*RuleConfig     `json:"rules"`     // affinity rules by name
 
 	Clones map[string]*CloneConfig `json:"clones,omitempty"` // by name in lower case
+
+	// Attributes has the node attributes that conditions read. An EventAttributes changes them.
+	Attributes Attributes `json:"attributes,omitempty"`
 }
 
 // NodeConfig is a node of the cluster (not a witness).
@@ -196,6 +199,9 @@ type GroupLive struct {
 
 	Breaks []string `json:"breaks,omitempty"` // the affinity rules that it violates; replaced, never modified
 	Unmet  *Unmet   `json:"unmet,omitempty"`  // set while it waits for a clone or leader; replaced, never modified
+
+	Cutoff     *Cutoff     `json:"cutoff,omitempty"`     // replaced, never modified
+	Departures []Departure `json:"departures,omitempty"` // likewise
 }
 
 // Waiter is a request that is answered when a group or node has settled.

@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/attribute"
 	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
@@ -103,7 +104,7 @@ func (v agentView) Attribute(ctx context.Context, _ string, a types.Attribute) (
 
 func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute, value *string) error {
 	name := strings.ToLower(a.Name)
-	if err := checkAttribute(name, value); err != nil {
+	if err := attribute.Validate(name, value); err != nil {
 		return err
 	}
 	write := writeLasting

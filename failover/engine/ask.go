@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -119,7 +120,7 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	case q.Event != nil && (q.Event.Kind == failover.EventConfig || q.Event.Config != nil):
 		return nil, fmt.Errorf("%w: use set to change properties in a whatif question", ErrQuestion)
 	}
-	other, err := instead(q.Set)
+	other, err := instead(slices.DeleteFunc(slices.Clone(q.Set), isAttributeSetting))
 	if err != nil {
 		return nil, err
 	}
@@ -137,13 +138,20 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
 	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
 	s := &scenario{state: p.state}
-	if len(q.Set) > 0 {
+	if len(other) > 0 {
 		l := loader{instead: other}
 		if c, err = l.config(tx); err != nil {
 			return nil, err
 		}
 		c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
 		s.events = append(s.events, failover.Event{Kind: failover.EventConfig, Config: c})
+	}
+	if set := slices.DeleteFunc(slices.Clone(q.Set), func(x query.Setting) bool { return !isAttributeSetting(x) }); len(set) > 0 {
+		supposed, invalid := supposeAttributes(c, set)
+		if invalid != nil {
+			return nil, invalid
+		}
+		s.events = append(s.events, supposed)
 	}
 	if q.Event != nil {
 		ev := *q.Event

@@ -3,13 +3,13 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/attribute"
 	"clusd/resmon/types"
 )
 
@@ -19,13 +19,6 @@ import (
 
 // keyAttributes holds lasting attributes, below the root and below each node.
 const keyAttributes = "Attributes"
-
-// Limits on attributes.
-const (
-	maxAttributes     = 1024 // of one lifetime, for each node
-	maxAttributeName  = 255  // bytes
-	maxAttributeValue = 4096 // bytes
-)
 
 // infinity is the greatest promotion score, as in Pacemaker.
 const infinity = 1_000_000
@@ -97,9 +90,8 @@ func readScores(tx *registry.Tx, n registry.NodeState) (map[string]int32, error)
 	if err = errors.Join(err, rebootErr); err != nil {
 		return nil, err
 	}
-	maps.Copy(all, reboot)
 	scores := map[string]int32{}
-	for name, text := range all {
+	for name, text := range (&attribute.Node{Reboot: reboot, Forever: all}).Effective() {
 		if clone, ok := strings.CutPrefix(name, types.ScorePrefix); ok {
 			if score, valid := parseScore(text); valid {
 				scores[clone] = score
@@ -116,21 +108,6 @@ func parseScore(text string) (score int32, ok bool) {
 	return int32(min(max(n, -infinity), infinity)), err == nil || errors.Is(err, strconv.ErrRange)
 }
 
-// checkAttribute returns an error if an attribute cannot be stored.
-func checkAttribute(name string, value *string) error {
-	switch {
-	case name == "" || len(name) > maxAttributeName || !storable(name):
-		return fmt.Errorf("the name of an attribute is 1 to %d bytes of UTF-8", maxAttributeName)
-	case value != nil && (len(*value) > maxAttributeValue || !storable(*value)):
-		return fmt.Errorf("the value of attribute %s must be at most %d bytes of UTF-8", name, maxAttributeValue)
-	}
-	return nil
-}
-
-func storable(text string) bool {
-	return strings.ToValidUTF8(text, "") == text && !strings.Contains(text, "\x00")
-}
-
 // changeAttribute applies a write to a set of attributes, and reports whether that changed it.
 func changeAttribute(all map[string]string, name string, value *string) (bool, error) {
 	old, had := all[name]
@@ -138,8 +115,8 @@ func changeAttribute(all map[string]string, name string, value *string) (bool, e
 	case value == nil:
 		delete(all, name)
 		return had, nil
-	case !had && len(all) >= maxAttributes:
-		return false, fmt.Errorf("there are already %d attributes", maxAttributes)
+	case !had && len(all) >= attribute.MaxPerNode:
+		return false, fmt.Errorf("there are already %d attributes", attribute.MaxPerNode)
 	}
 	all[name] = *value
 	return !had || old != *value, nil
@@ -179,4 +156,12 @@ func writeLasting(tx *registry.Tx, node uint32, name string, value *string) erro
 		return tx.DeleteValue(key, name)
 	}
 	return tx.SetString(key, name, *value)
+}
+
+// WriteAttribute sets an attribute of a node, or deletes it if value is nil. name is in lower case.
+func WriteAttribute(tx *registry.Tx, node uint32, lifetime attribute.Lifetime, name string, value *string) error {
+	if lifetime == attribute.Reboot {
+		return writeReboot(tx, node, name, value)
+	}
+	return writeLasting(tx, node, name, value)
 }

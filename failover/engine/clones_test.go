@@ -135,7 +135,7 @@ func TestAttributeLifetimes(t *testing.T) {
 		}
 		for what, err := range map[string]error{
 			"an unknown node": view.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Reboot, Node: "x", Name: "a"}, nil),
-			"a long value":    view.SetAttribute(t.Context(), "", attribute(types.Forever), new(strings.Repeat("x", maxAttributeValue+1))),
+			"a long value":    view.SetAttribute(t.Context(), "", attribute(types.Forever), new(strings.Repeat("x", 1<<13))),
 		} {
 			if err == nil {
 				t.Errorf("%s is accepted", what)

@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/attribute"
 	"clusd/internal/cluster/clonestore"
 )
 
@@ -111,6 +112,7 @@ func (o *read) readGroup(b valueMap) {
 func readPrivate(g *failover.GroupConfig, b valueMap) {
 	g.StopTime = b.dword(failover.ValueCleanStopTime, failover.DefaultGroup().StopTime)
 	g.WaitForPowerOff = b.dword(failover.ValueWaitForPowerOff, 0) != 0
+	g.NeedsAttributes, g.PrefersAttributes = b.list(attribute.NeedsProperty), b.list(attribute.PrefersProperty)
 }
 
 func (o *read) readSet(b valueMap) {

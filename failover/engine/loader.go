@@ -23,7 +23,8 @@ type loader struct {
 	private map[objectID]private        // of groups and resources; see invalidate
 	instead map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
 
-	cloneNeeds map[string][]string // by clone: the clones that its instances need
+	cloneNeeds      map[string][]string // by clone: the clones that its instances need
+	cloneConditions map[string][]string // by clone: the conditions that the nodes of its instances must meet
 
 	keys  map[string]registry.KeyID // of groups and resources, by id
 	known map[registry.KeyID]uint64 // the last change of each key that the planner's state reflects
@@ -82,6 +83,9 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 		return nil, err
 	}
 	if c.Clones, err = loadClones(tx); err != nil {
+		return nil, err
+	}
+	if err = l.loadCloneConditions(tx, c); err != nil {
 		return nil, err
 	}
 	return c, l.addPrivate(tx, c)

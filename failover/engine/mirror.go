@@ -94,7 +94,9 @@ func (m *mirror) update(tx *registry.Tx) (err error) {
 		return err
 	}
 	m.inspector.Look(m.live, m.now)
-	return nil
+	attributes, err := readAttributes(tx, m.inspector.AttributeNames())
+	m.inspector.SetAttributes(attributes)
+	return err
 }
 
 func (m *mirror) readRecords(tx *registry.Tx) error {

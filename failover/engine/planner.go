@@ -47,6 +47,8 @@ type planner struct {
 	scoresStale bool                        // the promotion scores must be read again
 	scores      map[uint64]map[string]int32 // as last stepped, by incarnation
 
+	attributesStale bool // node attributes must be read again
+
 	weighing weighing
 }
 
@@ -281,7 +283,7 @@ func (p *planner) arrived(name string, data []byte) error {
 	case strings.HasPrefix(name, answersAt):
 		p.addCleanup(incarnationOf(name, answersAt), name)
 	case strings.HasPrefix(name, attributesAt):
-		p.scoresStale = true
+		p.scoresStale, p.attributesStale = true, true
 		p.addCleanup(incarnationOf(name, attributesAt), name)
 	case strings.HasPrefix(name, controlsAt):
 		_, rest, _ := strings.Cut(strings.TrimPrefix(name, controlsAt), "/")
@@ -341,7 +343,9 @@ func (p *planner) change(c *registry.Change) error {
 				delete(m, o.Value.Name)
 			}
 		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
-			p.scoresStale = p.scoresStale || isAttributesKey(o.Path)
+			if isAttributesKey(o.Path) {
+				p.scoresStale, p.attributesStale = true, true
+			}
 			if (o.Kind == registry.KeyCreated || o.Kind == registry.KeyDeleted) && strings.HasPrefix(o.Path, schema.KeyNodes+`\`) && affectsFailover(o.Path) {
 				p.membersBy = c.Who.User
 			}
@@ -416,17 +420,22 @@ func (p *planner) due() ([]input, error) {
 			list = append(list, input{event: e})
 		}
 	}
+	attributes, err := p.attributeEvents() // before the nodes, so that none comes up with outdated ones
+	if err != nil {
+		return nil, err
+	}
+	list = append(list, attributes...)
 	configs := len(list)
 	if p.nodesStale {
 		p.nodesStale = false
 		p.forgetScores()
-		err := p.e.db.Local(func(tx *registry.Tx) error {
-			states, err := tx.NodeStates()
-			if err == nil {
-				list = append(list, p.nodeEvents(states)...)
-				err = p.addWrites(tx, states, list[configs:])
+		err = p.e.db.Local(func(tx *registry.Tx) error {
+			states, failed := tx.NodeStates()
+			if failed != nil {
+				return failed
 			}
-			return err
+			list = append(list, p.nodeEvents(states)...)
+			return p.addWrites(tx, states, list[configs:])
 		})
 		if err != nil {
 			return nil, err

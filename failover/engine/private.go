@@ -12,6 +12,7 @@ import (
 	"clusd/failover"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/proptable"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"
@@ -104,7 +105,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 			r.Clone = p.promotes
 		}
 	}
-	return nil
+	return l.addAttributes(tx, c)
 }
 
 // groupParameters returns the stored private properties of a group that are in the table. It skips
@@ -133,6 +134,9 @@ func groupParameters(tx *registry.Tx, group string) (valueMap, error) {
 func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	top, rest, _ := strings.Cut(o.Path, `\`)
 	id, below, _ := strings.Cut(rest, `\`)
+	if strings.EqualFold(top, clonestore.KeyClones) {
+		return true // the template of a connectivity check names its attribute
+	}
 	if !strings.EqualFold(below, schema.KeyParameters) && !strings.EqualFold(below, bulk.KeySecrets) && (below != "" || o.Kind != registry.KeyDeleted) {
 		return false
 	}

@@ -119,6 +119,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 	clock := &wallClock{tx: tx, entries: r.plan.History}
 	d := &query.Detail{Since: clock.at(r.group.Since), BrokenRules: r.group.Breaks}
+	d.Cutoff = r.group.Cutoff.Text()
 	if g := r.config.Groups[r.id]; g != nil {
 		d.Name = g.Name
 		if g.Maintenance {

@@ -25,6 +25,10 @@ type Setting struct {
 	Data   []byte `json:"data,omitempty"` // registry data; empty selects the default
 }
 
+// NodeAttribute as the Object of a Setting selects an attribute of the node ID. Data is its value
+// in UTF-8, or empty for no attribute.
+const NodeAttribute = "NodeAttribute"
+
 // Event is a hypothetical event in a whatif question. It has the fields of failover.Event that
 // clients use, under the same JSON names.
 type Event struct {

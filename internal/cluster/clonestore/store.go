@@ -14,6 +14,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/cluster/secrets"
@@ -44,10 +45,11 @@ type Clone struct {
 	Set         string   // ID of the group set
 	Instances   []Instance
 
-	NeedsClones []string // Write leaves it alone
-
 	Lineage []string // the last primary and its heirs, as IDs of instances; empty if there is no record
 	byScore *bool
+
+	NeedsClones     []string // Write leaves it alone
+	NeedsAttributes []string // likewise
 }
 
 // Instance holds the IDs of a clone's objects on one node.
@@ -154,6 +156,8 @@ func (c *Clone) decode(v registry.Value) {
 		c.Lineage = registry.DecodeMultiSZ(v.Data)
 	case is(valPromoteByScore, registry.TypeDWord):
 		c.byScore = new(number != 0)
+	case is(attribute.NeedsProperty, registry.TypeMultiSZ):
+		c.NeedsAttributes = registry.DecodeMultiSZ(v.Data)
 	case is(valInstances, registry.TypeMultiSZ):
 		for _, line := range registry.DecodeMultiSZ(v.Data) {
 			c.decodeInstance(line)
