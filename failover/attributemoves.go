@@ -39,9 +39,9 @@ func (c *Cutoff) Text() string {
 	case c == nil:
 		return ""
 	case c.Leaves == 0:
-		return "its owner is cut off (" + c.Reason + "), but the group stays: it cannot go to a node that passes"
+		return "The group's node is cut off (" + c.Reason + "). The group stays, because it cannot go to a node that passes."
 	}
-	return "its owner is cut off (" + c.Reason + ") and another node is not, so the group leaves after the check's Dampening"
+	return "The group's node is cut off (" + c.Reason + "). Another node passes, so the group leaves or stops after the check's Dampening."
 }
 
 // Departure counts how often a group had to leave a node because of its attributes.

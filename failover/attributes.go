@@ -161,6 +161,29 @@ func (s *State) againstAttributes(g string, n uint32) string {
 	return ""
 }
 
+// excludedInstance reports whether a group holds an instance whose node fails its conditions, while
+// the node of another instance meets them.
+func (s *State) excludedInstance(g string) bool {
+	return s.againstAttributes(g, s.Live.Groups[g].Owner) != "" && slices.ContainsFunc(s.members(g), func(r string) bool {
+		c := s.Config.Resources[r]
+		return !c.Role && slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return s.instanceOn(c.Clone, n) != "" && s.againstAttributes(g, n) == "" })
+	})
+}
+
+// preferredStart returns a node on which a stopped group should start rather than on its owner,
+// because of the conditions that it prefers. It returns NodeNone if a client has chosen the owner.
+func (s *State) preferredStart(g string) (to uint32, considered string) {
+	l := s.Live.Groups[g]
+	if len(s.index.conditions[g].prefers) == 0 || l.Directed || !s.up(l.Owner) || !s.stopped(g) || !s.movable(g) {
+		return NodeNone, ""
+	}
+	to, considered = s.choose(choice{group: g, run: true, fallback: l.Owner})
+	if to == NodeNone || s.comparePreference(g, to, l.Owner) >= 0 || s.crowds(g, to) {
+		return NodeNone, ""
+	}
+	return to, considered
+}
+
 // reach is the result of the connectivity checks that a group needs, on one node.
 type reach int
 

@@ -24,6 +24,8 @@ type Unmet struct {
 	Soon   bool   `json:"soon,omitempty"` // they are starting on a node that can run the group
 	// No node can run the group. Only a step that concerns it anyway can change that.
 	Nowhere bool `json:"nowhere,omitempty"`
+	// The group holds an instance that its conditions are meant to keep off this node: another node meets them.
+	Excluded bool `json:"excluded,omitempty"`
 }
 
 // soon reports whether the anchors are starting. u may be nil.
@@ -259,7 +261,7 @@ func (s *State) explainUnmet(g string) *Unmet {
 	owner := s.Live.Groups[g].Owner
 	level, _ := s.supplyOn(g, owner)
 	stays := level == coming && s.hostable(g, owner) || s.isBound(g) || s.pinned(g)
-	u := &Unmet{Reason: "it cannot run on " + s.nodeName(owner) + ": " + s.keptFrom(g, owner), Nowhere: true}
+	u := &Unmet{Reason: "it cannot run on " + s.nodeName(owner) + ": " + s.keptFrom(g, owner), Nowhere: true, Excluded: s.excludedInstance(g)}
 	var words []string
 	for _, n := range s.index.nodes {
 		if there, _ := s.supplyOn(g, n); there != absent && s.active(n) && s.hostable(g, n) {

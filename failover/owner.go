@@ -221,6 +221,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	if m.Kind == MoveClient {
 		l.Failback = nil
 	}
+	l.Directed = m.Kind == MoveClient && m.Named && len(s.Config.Groups[g].PrefersAttributes) > 0
 	l.Anywhere = m.Flags&MoveIgnoreAffinity != 0
 	l.Parked = !s.hostable(g, to) || s.Config.Nodes[to].Paused
 	s.setReturn(l, m)

@@ -29,6 +29,9 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	if !s.up(l.Owner) {
 		why.Rule = "the group has no owner that is up, so it starts on the best node"
 	}
+	if best, considered := s.preferredStart(g); best != NodeNone {
+		to, why = best, s.reason("the group starts on the node that it prefers by its attributes", considered)
+	}
 	if r.Flags&OnlineGroupBestNode != 0 && s.stopped(g) || !s.up(l.Owner) { // a running group is not moved
 		to, why.Considered = s.choose(choice{group: g, run: true, ignoreAffinity: ignoreAffinity, fallback: l.Owner})
 	}

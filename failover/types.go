@@ -202,6 +202,7 @@ type GroupLive struct {
 
 	Cutoff     *Cutoff     `json:"cutoff,omitempty"`     // replaced, never modified
 	Departures []Departure `json:"departures,omitempty"` // likewise
+	Directed   bool        `json:"directed,omitempty"`   // it has PrefersAttributes, but a client has chosen its owner
 }
 
 // Waiter is a request that is answered when a group or node has settled.
