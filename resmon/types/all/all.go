@@ -7,6 +7,7 @@ import (
 
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
+	"clusd/resmon/types/connectivity"
 	"clusd/resmon/types/ocf"
 	"clusd/resmon/types/plugin"
 	"clusd/resmon/types/stonith"
@@ -48,5 +49,6 @@ func New(f Folders) (*types.Registry, error) {
 		types.Generic(),
 		address.Kinds(),
 		storage.Kinds(),
+		[]types.Kind{connectivity.Kind()},
 	), families...)
 }

@@ -15,7 +15,7 @@ import (
 
 // builtInTypes are the resource types that clusd can run without an OCF agent or plugin.
 var builtInTypes = []string{
-	"Cloud Witness", "Container", "Distributed Network Name", "File Server", "File Share", "File Share Witness", "Generic Application",
+	"Cloud Witness", "Connectivity Check", "Container", "Distributed Network Name", "File Server", "File Share", "File Share Witness", "Generic Application",
 	"Generic Script", "Generic Service", "IP Address", "IPv6 Address", "NFS Share", "Network Name", "Physical Disk", "Storage Pool", "Virtual Machine",
 }
 

@@ -1,0 +1,9 @@
+package host
+
+import (
+	"clusd/resmon/internal/clusterlink"
+	"clusd/resmon/types"
+)
+
+// Cluster lets a built-in type read and write node attributes; see package connectivity.
+func (r *resource) Cluster() types.Cluster { return clusterlink.Client{Dir: r.server.Dir} }
