@@ -107,9 +107,9 @@ func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute
 	if err := attribute.Validate(name, value); err != nil {
 		return err
 	}
-	write := writeLasting
+	lifetime := attribute.Forever
 	if a.Lifetime == types.Reboot {
-		write = writeReboot
+		lifetime = attribute.Reboot
 	}
 	err := v.whileLeased(ctx, func(ctx context.Context) error {
 		// Promotions depend on attributes, so they may use the reserve of a full disk.
@@ -118,7 +118,10 @@ func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute
 			if unknown != nil {
 				return unknown
 			}
-			return write(tx, node, name, value)
+			if refused := WriteAttributes(tx, node, lifetime, map[string]*string{name: value}); !errors.Is(refused, ErrNodeDown) {
+				return refused
+			}
+			return nil // it would have ended with the incarnation
 		})
 		if failed != nil {
 			return failed

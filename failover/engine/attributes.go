@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,60 +110,77 @@ func parseScore(text string) (score int32, ok bool) {
 	return int32(min(max(n, -infinity), infinity)), err == nil || errors.Is(err, strconv.ErrRange)
 }
 
-// changeAttribute applies a write to a set of attributes, and reports whether that changed it.
-func changeAttribute(all map[string]string, name string, value *string) (bool, error) {
-	old, had := all[name]
-	switch {
-	case value == nil:
-		delete(all, name)
-		return had, nil
-	case !had && len(all) >= attribute.MaxPerNode:
-		return false, fmt.Errorf("there are already %d attributes", attribute.MaxPerNode)
+// The refusals of WriteAttributes.
+var (
+	ErrNodeDown          = errors.New("the node is down")
+	ErrTooManyAttributes = fmt.Errorf("there are already %d attributes", attribute.MaxPerNode)
+)
+
+// WriteAttributes sets attributes of a node, and deletes those whose value is nil. The names are in
+// lower case. The lasting attributes of node 0 are those of the cluster.
+func WriteAttributes(tx *registry.Tx, node uint32, lifetime attribute.Lifetime, changes map[string]*string) error {
+	if lifetime == attribute.Reboot {
+		return writeReboot(tx, node, changes)
 	}
-	all[name] = *value
-	return !had || old != *value, nil
+	return writeLasting(tx, node, changes)
 }
 
-// writeReboot writes an attribute of a node's incarnation. It does nothing if the node is down.
-func writeReboot(tx *registry.Tx, node uint32, name string, value *string) error {
+// applyChanges applies changes to a set of attributes, and returns the names of those that differ.
+func applyChanges(all map[string]string, changes map[string]*string) (names []string, err error) {
+	count := len(all)
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		switch old, had := all[name]; {
+		case changes[name] == nil && had:
+			delete(all, name)
+		case changes[name] != nil && (!had || old != *changes[name]):
+			all[name] = *changes[name]
+		default:
+			continue
+		}
+		names = append(names, name)
+	}
+	if len(all) > max(count, attribute.MaxPerNode) {
+		return nil, ErrTooManyAttributes
+	}
+	return names, nil
+}
+
+// writeReboot writes attributes of a node's incarnation.
+func writeReboot(tx *registry.Tx, node uint32, changes map[string]*string) error {
 	incarnation, err := incarnationOfNode(tx, node)
 	if incarnation == 0 || err != nil {
-		return err
+		return cmp.Or(err, ErrNodeDown)
 	}
 	all, err := rebootAttributes(tx, incarnation)
 	if err = errors.Join(err, tx.GuardVolatile(attributesRecord(incarnation))); err != nil {
 		return err
 	}
-	if differs, err := changeAttribute(all, name, value); !differs {
-		return err
+	if names, full := applyChanges(all, changes); names == nil {
+		return full
 	}
 	tx.Requires(registry.AffinityVersion)
 	return put(tx, attributesRecord(incarnation), all)
 }
 
-// writeLasting writes an attribute of a node, or of the cluster for node 0.
-func writeLasting(tx *registry.Tx, node uint32, name string, value *string) error {
+// writeLasting writes attributes of a node, or of the cluster for node 0.
+func writeLasting(tx *registry.Tx, node uint32, changes map[string]*string) error {
 	all, err := lastingAttributes(tx, node)
 	if err != nil {
 		return err
 	}
-	if differs, full := changeAttribute(all, name, value); !differs {
-		return full
+	names, err := applyChanges(all, changes)
+	if names == nil {
+		return err
 	}
 	key, _, err := tx.CreateKey(registry.Root, attributesKey(node), nil)
-	switch {
-	case err != nil:
-		return err
-	case value == nil:
-		return tx.DeleteValue(key, name)
+	for _, name := range names {
+		switch value := changes[name]; {
+		case err != nil:
+		case value == nil:
+			err = tx.DeleteValue(key, name)
+		default:
+			err = tx.SetString(key, name, *value)
+		}
 	}
-	return tx.SetString(key, name, *value)
-}
-
-// WriteAttribute sets an attribute of a node, or deletes it if value is nil. name is in lower case.
-func WriteAttribute(tx *registry.Tx, node uint32, lifetime attribute.Lifetime, name string, value *string) error {
-	if lifetime == attribute.Reboot {
-		return writeReboot(tx, node, name, value)
-	}
-	return writeLasting(tx, node, name, value)
+	return err
 }

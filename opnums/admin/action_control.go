@@ -73,6 +73,7 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	control.SetPossibleOwners & control.Function: describeJSON(describeOwners),
 	control.CreateObjects & control.Function:     describeJSON(describeCreation),
 	control.SetRelations & control.Function:      describeJSON(describeRelations),
+	control.ChangeAttributes & control.Function:  describeJSON(describeAttributes),
 	control.ChangeClone & control.Function:       describeJSON(describeClone),
 	control.ChangeTopology & control.Function:    describeJSON(describeTopology),
 	control.AddDisk & control.Function:           describeJSON(describeDisk),
@@ -192,6 +193,9 @@ func describeClone(c *clones.Change) string {
 	settings := switches(map[string]*bool{"notify": c.Notify})
 	if c.Nodes != nil {
 		settings = append(settings, "nodes "+cmp.Or(strings.Join(*c.Nodes, " "), "all"))
+	}
+	if c.NeedsAttributes != nil {
+		settings = append(settings, "needs attributes "+listOf(*c.NeedsAttributes, strings.Clone))
 	}
 	if len(c.Properties) > 0 {
 		settings = append(settings, "set "+listOf(c.Properties, func(p bulk.Property) string { return p.Name }))

@@ -92,6 +92,7 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 	out := clones.Clone{
 		Name: c.Name, Type: c.Type, Promotable: c.PromotedMax > 0, PromotedMax: c.PromotedMax, Notify: c.Notify, Wanted: c.Online,
 		Nodes: []string{}, Promoted: []string{}, Instances: []clones.Instance{}, Roles: []clones.Member{}, NeedsClones: c.NeedsClones,
+		NeedsAttributes: c.NeedsAttributes,
 	}
 	for _, id := range c.Nodes {
 		out.Nodes = append(out.Nodes, l.nodeName(id))
@@ -128,6 +129,7 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 
 func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clones.Instance {
 	out := clones.Instance{Member: l.cloneMember(r)}
+	excluded := l.excludedInstance(r)
 	state, err := l.nodeState(l.tx, n)
 	l.ok(err)
 	able, err := l.canHost(l.tx, n, r)
@@ -135,9 +137,9 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 		err = nil
 	}
 	l.ok(err)
-	out.Available = state == NodeUp && able && l.lackingClone(c, n.ID) == ""
+	out.Available = state == NodeUp && able && l.lackingClone(c, n.ID) == "" && !excluded
 	switch {
-	case out.State != clones.Offline || !out.Wanted || out.Available:
+	case out.State != clones.Offline || !out.Wanted || out.Available || excluded:
 	case state == NodePaused:
 		out.Reason = "its node is paused"
 	case state != NodeUp:

@@ -31,6 +31,8 @@ func clusterControls() []controlRow {
 		{code: control.CreateGroups, run: none, then: createInBulk},
 		{code: control.CreateObjects, run: none, then: createInBulk},
 		{code: control.SetRelations, run: none, then: setRelations},
+		{code: control.ListAttributes, run: none, then: inTurn(listAttributes)},
+		{code: control.ChangeAttributes, run: none, then: setAttributes},
 		{code: control.SetPossibleOwners, run: none, then: setOwners},
 		{code: control.ReadTopology, run: none, then: inTurn(readTopology)},
 		{code: control.ChangeTopology, run: none, then: changeTopology},

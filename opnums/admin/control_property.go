@@ -329,6 +329,9 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
 		err = checkNoDeviceDefaults(x.id, list)
 	}
+	if err == nil && s == property.Private && x.class == schema.ClassGroup {
+		err = checkConditions(list)
+	}
 	if err == nil && s == property.Private && x.class == schema.ClassResource {
 		if err = cmp.Or(x.validateWithType(p, list), x.checkWitnessStays(p, list)); err == nil {
 			err = x.claim(list)

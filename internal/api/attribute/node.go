@@ -46,6 +46,16 @@ func (n *Node) Effective() map[string]string {
 	return all
 }
 
+// Changes reports whether a change gives an attribute of the node another value in its lifetime.
+func (n *Node) Changes(c *Change, name string) bool {
+	old, had := n.Forever[name]
+	if c.Lifetime == Reboot {
+		old, had = n.Reboot[name]
+	}
+	value, named := c.Values[name]
+	return named && (had != (value != nil) || had && old != *value)
+}
+
 // Change sets and deletes attributes of one node and lifetime, all or none.
 type Change struct {
 	Node     string             `json:"node"`

@@ -9,16 +9,17 @@ import (
 
 // Clone is the configuration and the state of a clone. It refers to other objects by name.
 type Clone struct {
-	Name        string           `json:"name"`
-	Type        string           `json:"type"`
-	Promotable  bool             `json:"promotable"`
-	PromotedMax uint32           `json:"promotedMax"`
-	Notify      bool             `json:"notify"`
-	Nodes       []string         `json:"nodes"`                 // empty: all
-	NeedsClones []string         `json:"needsClones,omitempty"` // each instance needs their instances on its node
-	Wanted      bool             `json:"wanted"`                // the persistent state is online
-	Stored      []bulk.Property  `json:"stored,omitempty"`      // the properties of every instance
-	Concealed   []bulk.Concealed `json:"concealed,omitempty"`   // those whose values the caller does not get
+	Name            string           `json:"name"`
+	Type            string           `json:"type"`
+	Promotable      bool             `json:"promotable"`
+	PromotedMax     uint32           `json:"promotedMax"`
+	Notify          bool             `json:"notify"`
+	Nodes           []string         `json:"nodes"`                     // empty: all
+	NeedsClones     []string         `json:"needsClones,omitempty"`     // each instance needs their instances on its node
+	NeedsAttributes []string         `json:"needsAttributes,omitempty"` // conditions that the node of an instance must meet
+	Wanted          bool             `json:"wanted"`                    // the persistent state is online
+	Stored          []bulk.Property  `json:"stored,omitempty"`          // the properties of every instance
+	Concealed       []bulk.Concealed `json:"concealed,omitempty"`       // those whose values the caller does not get
 
 	State     string     `json:"state"`    // as for a group
 	Promoted  []string   `json:"promoted"` // the nodes whose role is online
@@ -123,4 +124,6 @@ type Change struct {
 	Notify     *bool           `json:"notify,omitempty"`
 	Nodes      *[]string       `json:"nodes,omitempty"`
 	Properties []bulk.Property `json:"properties,omitempty"`
+
+	NeedsAttributes *[]string `json:"needsAttributes,omitempty"`
 }

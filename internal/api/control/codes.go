@@ -32,6 +32,8 @@ const (
 	CreateObjects     = 0x07600732 // returns the number of objects
 	SetPossibleOwners = 0x07600736 // takes the Name and Owners of a resource; returns 1
 	SetRelations      = 0x07600792 // returns 1
+	ListAttributes    = 0x072007d1
+	ChangeAttributes  = 0x076007d6
 )
 
 // Codes of a node.
@@ -72,6 +74,8 @@ var Table = []Row{
 	{Code: CreateObjects, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
 	{Code: SetPossibleOwners, Access: All, Request: "bulk.Object", Reply: "JSON"},
 	{Code: SetRelations, Access: All, Request: "bulk.Relations", Reply: "JSON"},
+	{Code: ListAttributes, Access: Read, Reply: "[]attribute.Node"},
+	{Code: ChangeAttributes, Access: All, Request: "attribute.Change", Reply: "attribute.Result"},
 	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
 	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},

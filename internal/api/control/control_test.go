@@ -37,6 +37,8 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 		0x07600546: {ChangeTopology, All},
 		0x07200581: {Validate, All},
 		0x07600792: {SetRelations, All},
+		0x072007d1: {ListAttributes, Read},
+		0x076007d6: {ChangeAttributes, All},
 		0x07200711: {Health, Read},
 		0x07200701: {ListConcealed, Read},
 		0x04600402: {ClearQuarantine, All},

@@ -964,6 +964,8 @@ components:
         maintenance: {type: boolean, description: The mode was turned on for this group}
         preferredOwners: {type: array, items: {type: string}, description: Node names}
         needsClones: {type: array, items: {type: string}, description: The clones whose instance must be online on its node}
+        needsAttributes: {type: array, items: {type: string}, description: The conditions that its node must meet}
+        prefersAttributes: {type: array, items: {type: string}, description: The conditions that its node should meet}
         follows: {type: array, items: {type: string}, description: The names of the groups and roles that must be online on its node}
         resources: {type: array, items: {type: string}, description: Resource IDs}
         revision: {type: integer, description: Grows when a stored property changes}
@@ -996,6 +998,7 @@ components:
         notify: {type: boolean}
         nodes: {type: array, items: {type: string}, description: The nodes that it is limited to; empty for all}
         needsClones: {type: array, items: {type: string}, description: The clones that each instance needs on its node}
+        needsAttributes: {type: array, items: {type: string}, description: The conditions that the node of an instance must meet}
         wanted: {type: boolean, description: It should be online}
         state: {type: string, description: 'Online, Offline, Failed, PartialOnline or Pending'}
         promoted: {type: array, items: {type: string}, description: The nodes of its primaries}
@@ -1048,6 +1051,8 @@ components:
         quarantined: {type: boolean}
         downSince: {type: string, format: date-time, description: 'When it went down, if that is known'}
         downReason: {type: string, description: 'Why it is down, if that is known'}
+        attributes: {type: object, additionalProperties: {type: string}, description: Its lasting attributes}
+        rebootAttributes: {type: object, additionalProperties: {type: string}, description: Those that last until it goes down; they hide lasting ones}
     Network:
       type: object
       required: [id, name, description, state, role, subnets, metric]
@@ -1188,6 +1193,7 @@ components:
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         decisions: {type: array, items: {$ref: '#/components/schemas/Decision'}, description: Newest first}
         brokenRules: {type: array, items: {type: string}, description: The affinity rules that the group violates}
+        cutoff: {type: string, description: Set while its node fails a connectivity check that it needs}
     Member:
       type: object
       required: [name, id]

@@ -12,20 +12,22 @@ type Cluster struct {
 
 // Group is a group of resources.
 type Group struct {
-	ID              string   `json:"id"`
-	Name            string   `json:"name"`
-	Description     string   `json:"description"`
-	State           string   `json:"state"`
-	Owner           string   `json:"owner"`
-	Core            bool     `json:"core"`
-	Priority        uint32   `json:"priority"`
-	Wanted          bool     `json:"wanted"`
-	Maintenance     bool     `json:"maintenance"`
-	PreferredOwners []string `json:"preferredOwners"`
-	NeedsClones     []string `json:"needsClones,omitempty"`
-	Follows         []string `json:"follows,omitempty"`
-	Resources       []string `json:"resources"`
-	Revision        uint64   `json:"revision"`
+	ID                string   `json:"id"`
+	Name              string   `json:"name"`
+	Description       string   `json:"description"`
+	State             string   `json:"state"`
+	Owner             string   `json:"owner"`
+	Core              bool     `json:"core"`
+	Priority          uint32   `json:"priority"`
+	Wanted            bool     `json:"wanted"`
+	Maintenance       bool     `json:"maintenance"`
+	PreferredOwners   []string `json:"preferredOwners"`
+	NeedsClones       []string `json:"needsClones,omitempty"`
+	Follows           []string `json:"follows,omitempty"`
+	NeedsAttributes   []string `json:"needsAttributes,omitempty"`
+	PrefersAttributes []string `json:"prefersAttributes,omitempty"`
+	Resources         []string `json:"resources"`
+	Revision          uint64   `json:"revision"`
 }
 
 // Resource is a resource.
@@ -65,6 +67,9 @@ type Node struct {
 	Quarantined bool   `json:"quarantined"`
 	DownSince   string `json:"downSince,omitempty"`
 	DownReason  string `json:"downReason,omitempty"`
+
+	Attributes       map[string]string `json:"attributes,omitempty"`
+	RebootAttributes map[string]string `json:"rebootAttributes,omitempty"`
 }
 
 // Network is a network.

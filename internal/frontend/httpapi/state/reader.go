@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/attribute"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
@@ -140,15 +141,17 @@ func (r *Reader) Group(o admin.Named) Group {
 	return Group{
 		ID: o.ID, Name: o.Name, Description: r.text(o.Key, schema.ValDescription),
 		State: client.Groups.StateName(now.State), Owner: now.Node,
-		Core:            r.number(o.Key, schema.ValFlags, 0)&schema.FlagCore != 0,
-		Priority:        r.number(o.Key, schema.ValPriority, defaultPriority),
-		Wanted:          r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
-		Maintenance:     r.number(o.Key, failover.ValueMaintenance, 0) != 0,
-		PreferredOwners: r.nodeNames(r.texts(o.Key, schema.ValPreferredOwners)),
-		NeedsClones:     needs,
-		Follows:         follows,
-		Resources:       r.texts(o.Key, schema.ValContains),
-		Revision:        r.revision(o.Key),
+		Core:              r.number(o.Key, schema.ValFlags, 0)&schema.FlagCore != 0,
+		Priority:          r.number(o.Key, schema.ValPriority, defaultPriority),
+		Wanted:            r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
+		Maintenance:       r.number(o.Key, failover.ValueMaintenance, 0) != 0,
+		PreferredOwners:   r.nodeNames(r.texts(o.Key, schema.ValPreferredOwners)),
+		NeedsClones:       needs,
+		Follows:           follows,
+		NeedsAttributes:   r.conditions(o.Key, attribute.NeedsProperty),
+		PrefersAttributes: r.conditions(o.Key, attribute.PrefersProperty),
+		Resources:         r.texts(o.Key, schema.ValContains),
+		Revision:          r.revision(o.Key),
 	}
 }
 
@@ -208,7 +211,12 @@ func (r *Reader) Node(o admin.Named) Node {
 		Drain:       word(property.Number(p["NodeDrainStatus"]), "NotInitiated InProgress Completed Failed"),
 		Quarantined: property.Number(p["StatusInformation"])&admin.NodeQuarantined != 0,
 	}
-	if id, notNumber := strconv.ParseUint(o.ID, 10, 32); notNumber == nil && now == failover.NodeDown {
+	id, notNumber := strconv.ParseUint(o.ID, 10, 32)
+	if notNumber != nil {
+		return n
+	}
+	n.RebootAttributes, n.Attributes, err = engine.NodeAttributes(r.tx, uint32(id))
+	if r.check(err); now == failover.NodeDown {
 		down, failed := engine.Down(r.tx, uint32(id))
 		if r.check(failed); down != nil {
 			n.DownReason = down.Cause
@@ -218,6 +226,16 @@ func (r *Reader) Node(o admin.Named) Node {
 		}
 	}
 	return n
+}
+
+// conditions reads a list of conditions from the private properties of a group.
+func (r *Reader) conditions(group registry.KeyID, name string) []string {
+	key, err := r.tx.OpenKey(group, schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil
+	}
+	r.check(err)
+	return r.texts(key, name)
 }
 
 // Network reads a network.
