@@ -145,6 +145,8 @@ func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 		return []*cobra.Command{a.createGroupCommand(), a.dependCommand(class), a.needCommand(bulk.ClassGroup), a.followCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Resources:
 		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.resourceSecretCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
+	case client.Nodes:
+		return []*cobra.Command{a.attributeCommand()}
 	case client.Types:
 		return []*cobra.Command{a.createTypeCommand(), a.ownersCommand(class)}
 	}

@@ -147,7 +147,7 @@ To restore the whole cluster, see "clusd restore cluster".`,
 	f.dry = dryRun(cmd)
 	cmd.Flags().StringArrayVar(&f.Groups, "group", nil, "restore this group with its resources; may be repeated")
 	cmd.Flags().StringArrayVar(&f.Resources, "resource", nil, "restore this resource; may be repeated")
-	cmd.Flags().BoolVar(&f.ClusterProperties, "cluster-properties", false, "restore the cluster's properties, except its access list")
+	cmd.Flags().BoolVar(&f.ClusterProperties, "cluster-properties", false, "restore the cluster's properties, except its access list, and the attributes of nodes")
 	cmd.Flags().StringVar(&f.key, "key", "", "restore the values and sub-keys of this registry key, atomically")
 	cmd.Flags().StringVar(&f.identity, "identity", "", encryptedBackupHelp)
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")

@@ -29,7 +29,7 @@ func (a *app) whatifCommand() *cobra.Command {
 	add("down", "Predict the effects of a node failure", whatifDown)
 	add("drain", "Predict the effects of draining a node", func(c *client.Client, node string) (view, error) { return whatif(c, node, drainEvent) })
 	store := &cobra.Command{Use: "witness", Short: "Predict the effects of losing the share, disk or cloud witness", Args: noArgs}
-	cmd.AddCommand(a.shows(store, whatifWitness), a.whatifSetCommand())
+	cmd.AddCommand(a.shows(store, whatifWitness), a.whatifSetCommand(), a.whatifAttributeCommand())
 	return cmd
 }
 

@@ -71,6 +71,9 @@ time zone.`,
 			for _, rule := range x.BrokenRules {
 				s.sentence("The group violates the affinity rule %q on this node.", rule)
 			}
+			if x.Cutoff != "" {
+				s.sentence("%s", x.Cutoff)
+			}
 			x.writeDecisions(s, wide)
 		}}, nil
 	})

@@ -12,6 +12,7 @@ import (
 	"clusd/internal/api/reason"
 
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/opnums/client"
@@ -88,7 +89,7 @@ func (m *Manifest) declareRole(spec *cloneSpec, role clones.Member) {
 // clones plans the clones. They are created first, because groups may refer to their groups and
 // sets.
 func (p *planner) clones(m *Manifest, now []clones.Clone) {
-	for _, spec := range m.Clones {
+	for _, spec := range checksFirst(m.Clones) {
 		p.at = spec.Name
 		have := clones.Find(now, spec.Name)
 		switch {
@@ -123,6 +124,9 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 	if want := p.nodes(&spec.object, spec.Nodes); spec.Nodes != nil && !maps.Equal(setOf(want, fold), setOf(nodes, fold)) {
 		nodes = append([]string{}, want...)
 		change.Nodes, shown = &nodes, append(shown, "nodes="+cmp.Or(strings.Join(nodes, ","), "all"))
+	}
+	if spec.NeedsAttributes != nil && !slices.Equal(spec.NeedsAttributes, have.NeedsAttributes) {
+		change.NeedsAttributes, shown = &spec.NeedsAttributes, append(shown, "needsAttributes="+listOrNone(spec.NeedsAttributes))
 	}
 	stored := fromBulk(have.Stored)
 	known := slices.Concat(stored, p.typeOf(spec.Type).formats)
@@ -192,7 +196,7 @@ func (p *planner) cloneState(spec *cloneSpec, have *clones.Clone) {
 // exportClone declares a clone without its state.
 func exportClone(c *clones.Clone) *cloneSpec {
 	spec := &cloneSpec{object: object{Name: c.Name, noun: cloneNoun, concealed: c.Concealed}, Type: c.Type, Promotable: c.Promotable, Properties: exportProperties(c.Stored)}
-	spec.NeedsClones = c.NeedsClones
+	spec.NeedsClones, spec.NeedsAttributes = c.NeedsClones, c.NeedsAttributes
 	if c.PromotedMax > 1 {
 		spec.PromotedMax = c.PromotedMax
 	}
@@ -236,7 +240,7 @@ func (m *Manifest) declareClones(list []clones.Clone, all bool) {
 			if len(g.Resources) == 0 {
 				g.State = ""
 			}
-			return len(g.Resources)+len(g.Properties)+len(g.concealed)+len(g.DependsOn) == 0 && g.DependsOnSet == nil
+			return len(g.Resources)+len(g.Properties)+len(g.concealed)+len(g.DependsOn)+len(g.NeedsAttributes) == 0 && g.DependsOnSet == nil
 		})
 		m.Sets = slices.DeleteFunc(m.Sets, func(s *setSpec) bool {
 			if fold(s.Name) != fold(c.Name) {
@@ -268,6 +272,7 @@ func (r *registryReader) readClones(top *objectKey) {
 			Wanted: k.number("PersistentState", 0) != 0, Nodes: k.names("Nodes", r.nodeKeys),
 		}
 		c.Promotable, c.NeedsClones = c.PromotedMax > 0, k.list("NeedsClones")
+		c.NeedsAttributes = k.list(attribute.NeedsProperty)
 		template := r.open(k.subKey("Template"), bulk.Ref{Class: bulk.ClassResource, Name: key.Name})
 		c.Concealed = template.secrets()
 		c.Stored = template.properties(resourceScope, typeScope(cmp.Or(c.Type, "?")))
@@ -301,7 +306,7 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 		}
 		spec := exportClone(saved)
 		spec.Notify, spec.Properties = &saved.Notify, withResets(saved.Stored, cmp.Or(have, &clones.Clone{}).Stored)
-		spec.NeedsClones = append([]string{}, saved.NeedsClones...)
+		spec.NeedsClones, spec.NeedsAttributes = append([]string{}, saved.NeedsClones...), append([]string{}, saved.NeedsAttributes...)
 		r.declareSecrets(&spec.object, bulk.CloneOwner(saved.Name), spec.Properties, saved.Concealed, cmp.Or(have, &clones.Clone{}).Concealed)
 		if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
 			r.notef(&spec.object, "left out, because none of its nodes is in the cluster")

@@ -133,7 +133,7 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 	sorted := func(names []string) string { return strings.Join(slices.Sorted(slices.Values(names)), ", ") }
 	add(classCluster, "", nil, clusterSettings(c.properties))
 	for _, node := range c.nodes {
-		add("node", node, nil, configured(nil, scope{}, scope{}))
+		add("node", node, c.attributeSettings(node), configured(nil, scope{}, scope{}))
 	}
 	for i := range c.groups {
 		g := &c.groups[i]

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/topology"
@@ -34,8 +35,10 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	var r reads
 	var sets []bulk.Set
 	var expected []wire.ResourceEnumEntry
+	var attributes []attribute.Node
 	placement := &topology.Config{}
 	if all {
+		attributes = read(&r, func() ([]attribute.Node, error) { return readAttributes(c) })
 		placement = read(&r, func() (*topology.Config, error) { return readTopology(c) })
 		expected = read(&r, func() ([]wire.ResourceEnumEntry, error) { return c.ResourceList() })
 		for _, g := range read(&r, c.GroupList) {
@@ -71,6 +74,7 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	}
 	m := manifestOf(kept, sets, len(nodes))
 	m.declareClones(cloned, all)
+	m.declareNodes(attributes, cloned)
 	m.declareRules(placement.Rules)
 	m.declareDomains(placement.Domains)
 	return m, nil
@@ -98,6 +102,7 @@ func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 		DependsOn: from.Providers, NeedsClones: from.NeedsClones, Follows: from.Follows, State: offline,
 	}
 	g.declareWait()
+	g.declareConditions(from.Stored)
 	if from.Type != ordinaryGroupType {
 		g.Type = from.Type
 	}

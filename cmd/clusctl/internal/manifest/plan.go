@@ -45,6 +45,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 		p.objects[s.ref()] = &s.object
 	}
 	p.refuseUnsupported(m)
+	p.attributes(m)
 	p.clones(m, existing)
 	p.parseDependencies(m)
 	p.planMoves(m)
@@ -156,7 +157,7 @@ func (p *planner) group(g *groupSpec) {
 	} else if preferred = have.PreferredOwners; g.Type != 0 && g.Type != have.Type {
 		p.of(&g.object, "its type is %d, not %d: delete it first, or omit the type", have.Type, g.Type)
 	}
-	p.add(phaseConfigure, p.properties(&change, client.Groups, p.groupProperties(g), p.formatsOfGroups)...)
+	p.add(phaseConfigure, p.properties(&change, client.Groups, p.withConditions(g, p.groupProperties(g)), p.formatsOfGroups)...)
 	if nodes := p.nodes(&g.object, g.PreferredOwners); g.PreferredOwners != nil && !slices.Equal(nodes, preferred) {
 		s := objectStep("update", client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) },
 			"set the preferred owners of %s %q: %s", listOrNone(nodes))

@@ -34,6 +34,9 @@ func (s *Saved) PlanRestore(c *client.Client, selection Selection) (steps []Step
 	if err = r.declare(selection); err != nil {
 		return nil, nil, err
 	}
+	if selection.ClusterProperties {
+		r.declareNodes()
+	}
 	if steps, err = Plan(c, &r.manifest); err != nil {
 		return nil, nil, err
 	}

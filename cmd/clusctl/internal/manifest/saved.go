@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/clusdb/regf"
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/names"
@@ -22,7 +23,6 @@ type Saved struct {
 	configuration
 	fileTypes map[string]bool   // by folded name: the types that are OCF agents or plugins
 	networks  map[string]string // names by folded ID
-	clones    []clones.Clone
 	sealed    map[string][]byte // see AddSecrets
 	notes     []note            // the parts of the registry that configuration lacks
 }
@@ -34,6 +34,8 @@ type configuration struct {
 	groups     []bulk.Group
 	sets       []bulk.Set
 	rules      []topology.Rule
+	clones     []clones.Clone
+	attributes []attribute.Node
 }
 
 // note is a remark about an object, or about the cluster if of is zero.
@@ -56,6 +58,7 @@ func (n note) String() string {
 func (s *Saved) Manifest() *Manifest {
 	m := manifestOf(slices.DeleteFunc(slices.Clone(s.groups), func(g bulk.Group) bool { return g.Core }), s.sets, len(s.nodes))
 	m.declareClones(s.clones, true)
+	m.declareNodes(s.attributes, s.clones)
 	m.declareRules(s.rules)
 	return m
 }
@@ -90,6 +93,7 @@ func FromRegistry(root *regf.Key) (*Saved, error) {
 	slices.SortFunc(r.sets, func(a, b bulk.Set) int { return strings.Compare(fold(a.Name), fold(b.Name)) })
 	r.readRules(top)
 	r.readClones(top)
+	r.readAttributes()
 	r.properties = top.properties(clusterScope, scope{})
 	return r.Saved, nil
 }
@@ -351,6 +355,8 @@ func readConfigurationOnce(c *client.Client) (*configuration, error) {
 		groups:     read(&r, func() ([]bulk.Group, error) { return readGroups(c, names) }),
 		sets:       read(&r, func() ([]bulk.Set, error) { return readSets(c) }),
 		properties: read(&r, func() ([]bulk.Property, error) { return readClusterProperties(c) }),
+		clones:     read(&r, func() ([]clones.Clone, error) { return readClones(c) }),
+		attributes: read(&r, func() ([]attribute.Node, error) { return readAttributes(c) }),
 	}
 	if config := read(&r, func() (*topology.Config, error) { return readTopology(c) }); config != nil {
 		now.rules = config.Rules
