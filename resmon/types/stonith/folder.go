@@ -2,8 +2,8 @@
 // programs that Pacemaker also uses. The agent fence_NAME becomes the type stonith:fence_NAME, and a
 // resource of that type describes one device that can switch nodes off.
 //
-// Listing and finding types runs no program. An agent's meta-data is read when the properties of a
-// device are first needed, because there are about eighty agents and each is slow to start.
+// An agent's meta-data is read only once the properties of a device are needed, because there are
+// about eighty agents and each is slow to start.
 package stonith
 
 import (
@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,15 +44,24 @@ func IsType(name string) bool {
 type Agents struct {
 	folder string
 
-	mu        sync.Mutex            // guards described, and is held while an agent runs
-	described map[string]types.Info // by file
+	mu        sync.Mutex             // guards described, and is held while an agent runs
+	described map[string]description // by file
 }
+
+// description is the meta-data of an agent.
+type description struct {
+	types.Info
+	asked time.Time
+}
+
+// refreshAge is the age at which List asks an agent again. Its meta-data can depend on other files.
+const refreshAge = 5 * time.Minute
 
 var _ types.Family = (*Agents)(nil)
 
 // Folder returns the family of the agents in a directory.
 func Folder(folder string) *Agents {
-	return &Agents{folder: folder, described: map[string]types.Info{}}
+	return &Agents{folder: folder, described: map[string]description{}}
 }
 
 // Find returns the type with the given name.
@@ -59,7 +69,7 @@ func (a *Agents) Find(name string) (types.Kind, error) {
 	if !IsType(name) {
 		return types.Kind{}, fmt.Errorf("%w: %s", types.ErrUnknownType, name)
 	}
-	kinds, err := a.List(context.Background())
+	kinds, err := a.list()
 	if err != nil {
 		return types.Kind{}, err
 	}
@@ -74,6 +84,32 @@ func (a *Agents) Find(name string) (types.Kind, error) {
 
 // List returns the types of all agents, without their properties.
 func (a *Agents) List(context.Context) ([]types.Kind, error) {
+	a.refresh()
+	return a.list()
+}
+
+// refresh reads old descriptions again. It runs the agents without the lock, and keeps a description
+// if that fails, so that it can neither delay nor prevent a power-off.
+func (a *Agents) refresh() {
+	a.mu.Lock()
+	described := maps.Clone(a.described)
+	a.mu.Unlock()
+	for file, d := range described {
+		if time.Since(d.asked) < refreshAge || version(file) != d.Version {
+			continue
+		}
+		if info, err := readMetadata(file); err == nil {
+			info.Version = d.Version
+			d.Info = info
+		}
+		d.asked = time.Now()
+		a.mu.Lock()
+		a.described[file] = d
+		a.mu.Unlock()
+	}
+}
+
+func (a *Agents) list() ([]types.Kind, error) {
 	entries, err := os.ReadDir(a.folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list the fence agents: %w", err)
@@ -96,7 +132,8 @@ func version(file string) string {
 	if err != nil || !s.Mode().IsRegular() || s.Mode()&0o111 == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d-%d", s.Size(), s.ModTime().UnixNano())
+	target, _ := filepath.EvalSymlinks(file) // the files of a package have the same time
+	return fmt.Sprintf("%d-%d-%s", s.Size(), s.ModTime().UnixNano(), filepath.Base(target))
 }
 
 // outline returns what is known about an agent's type without running the agent.
@@ -126,14 +163,14 @@ func (a *Agents) describe(file string) (types.Info, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := version(file)
-	if info, ok := a.described[file]; ok && info.Version == now {
-		return info, nil
+	if d, ok := a.described[file]; ok && d.Version == now {
+		return d.Info, nil
 	}
 	info, err := readMetadata(file)
 	if err != nil {
 		return info, fmt.Errorf("meta-data of %s: %w", file, err)
 	}
 	info.Version = now
-	a.described[file] = info
+	a.described[file] = description{info, time.Now()}
 	return info, nil
 }
