@@ -15,7 +15,7 @@ const clonesHost = "shared-clones"
 
 var _ types.ClusterUser = (*Monitor)(nil)
 
-// UseCluster lets the agents of clones query and change the cluster until the monitor ends.
+// UseCluster lets agents query and change the cluster until the monitor ends.
 func (m *Monitor) UseCluster(c types.Cluster) {
 	l, err := clusterlink.Listen(m.o.Dir)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
+	"clusd/internal/api/agents"
 )
 
 // diskTypes are the resource types whose data two writers would corrupt. The guardian can cut off
@@ -24,17 +25,14 @@ var diskTypes = []string{
 // or that have no disk.
 var sharedKinds = []string{"nfs", "nfs4", "cifs", "smb3", "glusterfs", "ceph", "lustre", "gfs2", "ocfs2", "none", "tmpfs"}
 
-// replicatedDisk is the agent whose primary role lives in the kernel, where no guardian ends it.
-const replicatedDisk = "ocf:linbit:drbd"
-
-// promotesDisk reports whether a resource is a running role of a replicated disk.
+// promotesDisk reports whether a resource is a running role that no guardian can end.
 func (p *planner) promotesDisk(o *read) bool {
 	l := p.state.Live.Resources[o.id]
 	if l == nil || l.Clone == nil {
 		return false
 	}
 	instance := p.loader.objects[idOf(schema.ClassResource, l.Clone.Instance)]
-	return instance != nil && registry.SameName(instance.resource.Type, replicatedDisk)
+	return instance != nil && agents.Find(instance.resource.Type).OutlivesLease
 }
 
 // addWrites sets Expired and Writes in the NodeDown events that rest on lease expiry alone. That

@@ -9,7 +9,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// This file has what an Env offers to the instances and roles of clones; see package ocf.
+// This file has what an Env offers to agents, most of it for clones; see package ocf.
 
 // Commands returns this host's server for the commands of agents. The first call starts it in dir.
 func (r *resource) Commands(dir string) (_ *crm.Server, err error) {

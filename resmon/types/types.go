@@ -134,6 +134,7 @@ type Info struct {
 	File        string // path of the code, shown as DllName
 	Version     string // changes when the code does
 	Unavailable string // why no node can run this type; normally ""
+	Refusal     string // why no new resource may have this type; normally ""
 
 	// Timeouts for resources when neither they nor the cluster set one. 0 selects the constants
 	// above.

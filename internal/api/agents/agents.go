@@ -5,7 +5,6 @@ package agents
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -35,10 +34,16 @@ type Agent struct {
 	// Attaches is set if the agent only steers a server that runs without it. Its monitor reports
 	// that server, also before start and after stop.
 	Attaches bool
+	// OutlivesLease is set if the guardian cannot end the promoted role, because the kernel or a
+	// foreign process holds it. After the loss of its node, the role waits for the power-off.
+	OutlivesLease bool
 }
 
-// All returns the rows, in the order of the manual.
-func All() []Agent { return slices.Clone(table) }
+// IsAgent reports whether a resource type is an OCF agent.
+func IsAgent(typeName string) bool {
+	const prefix = "ocf:"
+	return len(typeName) > len(prefix) && strings.EqualFold(typeName[:len(prefix)], prefix)
+}
 
 // Find returns the row of a resource type, or a zero Agent. Names are case-insensitive.
 func Find(typeName string) Agent {
@@ -65,7 +70,8 @@ func Refusal(typeName string) string {
 // is used in a promotable clone, where an agent without a row is untested too.
 func Warning(typeName string, promotable bool) string {
 	a := Find(typeName)
-	if a.Status != Untested && (a.Status != "" || !promotable) {
+	unknown := a.Status == "" && promotable && IsAgent(typeName)
+	if a.Status != Untested && !unknown {
 		return ""
 	}
 	return fmt.Sprintf("the agent %s has not been tested with its real service in clusd: try its failovers before you rely on it", typeName)

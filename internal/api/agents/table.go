@@ -27,7 +27,7 @@ var table = []Agent{
 	{Type: "ocf:heartbeat:galera", Status: Untested, Note: "MariaDB with Galera", PromoteByScore: true},
 
 	{
-		Type: "ocf:linbit:drbd", Status: Refused,
+		Type: "ocf:linbit:drbd", Status: Refused, OutlivesLease: true,
 		Note: "its fence-peer handler needs Pacemaker's constraints, so a secondary that has lost its link can be promoted with old data; " +
 			"use a shared disk, or the application's own replication",
 	},
@@ -35,7 +35,10 @@ var table = []Agent{
 	{Type: "ocf:heartbeat:Stateful", Status: Tested, Note: "an example without a service"},
 	{Type: "ocf:pacemaker:Stateful", Status: Tested, Note: "an example without a service"},
 
-	{Type: "ocf:mssql:ag", Status: Untested, Note: "SQL Server's availability groups; tests run a stand-in that follows its source", Attaches: true},
+	{
+		Type: "ocf:mssql:ag", Status: Untested, Attaches: true, OutlivesLease: true,
+		Note: "[SQL Server](#sql-server); tests run a stand-in that follows its source",
+	},
 	{Type: "ocf:heartbeat:conntrackd", Status: Untested, Note: "connection tracking of a firewall"},
 	{Type: "ocf:heartbeat:db2", Status: Untested, Note: "Db2, alone or with HADR"},
 	{Type: "ocf:heartbeat:mariadb", Status: Untested, Note: "MariaDB with replication"},
@@ -63,6 +66,7 @@ var table = []Agent{
 	{Type: "ocf:heartbeat:azure-events", Status: Refused, Note: azureEvents},
 	{Type: "ocf:heartbeat:azure-events-az", Status: Refused, Note: azureEvents},
 	{Type: "ocf:heartbeat:NodeUtilization", Status: Refused, Note: "it reports capacities, by which clusd does not place groups; leave it out"},
+	{Type: "ocf:pacemaker:o2cb", Status: Refused, Note: needsDLM},
 	{Type: "ocf:heartbeat:storage-mon", Status: Refused, Note: nodeHealth + "; let the resources that use the disk check it"},
 
 	{Type: "ocf:heartbeat:ClusterMon", Status: Refused, PacemakerOnly: true, Note: showsCluster},

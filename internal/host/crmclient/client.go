@@ -18,9 +18,14 @@ const Socket = "socket"
 // NotConnected is Pacemaker's exit code for a cluster that cannot be reached.
 const NotConnected = 102
 
-// Names returns the names of the commands.
+// Names returns the names of the commands. It includes those that clusd does not implement, so that
+// an agent finds neither Pacemaker's own program nor none.
 func Names() []string {
-	return []string{"attrd_updater", "cibadmin", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_resource", "pacemakerd"}
+	return []string{
+		"attrd_updater", "cibadmin", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_resource", "pacemakerd",
+		"cibsecret", "crm", "crm_diff", "crm_error", "crm_failcount", "crm_report", "crm_rule", "crm_shadow", "crm_simulate",
+		"crm_standby", "crm_ticket", "crm_verify", "crmadmin", "pcs", "stonith_admin",
+	}
 }
 
 // Run runs the command that args[0] names, and returns its exit code. If that is none of Names, it

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusd/resmon/types"
@@ -55,15 +56,15 @@ func (c *command) crmAttribute(ctx context.Context) error {
 	}
 	switch {
 	case *clone == own:
-		*clone = cmp.Or(f.Arg(0), c.Clone.Name)
+		*clone = cmp.Or(f.Arg(0), c.name())
 	case f.NArg() > 0:
-		return usage("clusd does not support the argument %q", f.Arg(0))
+		return c.strayArgument(f.Arg(0))
 	}
 	switch {
 	case *clone != "":
 		*name, o.section = scoreName(*clone), cmp.Or(o.section, "reboot")
 	case *name == "":
-		return usage("clusd requires --name or --promotion")
+		return unsupported("it requires --name or --promotion")
 	case o.node != "":
 		o.section = cmp.Or(o.section, "forever")
 	default:
@@ -74,7 +75,7 @@ func (c *command) crmAttribute(ctx context.Context) error {
 
 func (c *command) crmMaster(ctx context.Context) error {
 	o := c.attributeFlags()
-	clone := c.flags.StringP("resource", "r", c.Clone.Name, "")
+	clone := c.flags.StringP("resource", "r", c.name(), "")
 	if err := c.parse(0); err != nil {
 		return err
 	}
@@ -93,11 +94,11 @@ func (c *command) access(ctx context.Context, name string, o *attributeOptions) 
 	a := types.Attribute{Lifetime: sections[o.section], Node: strings.ToLower(o.node), Name: name}
 	switch {
 	case a.Lifetime == "":
-		return usage("clusd does not support the type or lifetime %q", o.section)
+		return unsupported("it has no type or lifetime %q", o.section)
 	case c.given("delete", "delete-attr"):
 		return c.Cluster.SetAttribute(ctx, c.Resource, a, nil)
 	case c.given("update", "attr-value"):
-		return c.Cluster.SetAttribute(ctx, c.Resource, a, &o.value)
+		return c.set(ctx, a, o.value)
 	}
 	value, err := c.Cluster.Attribute(ctx, c.Resource, a)
 	if errors.Is(err, types.ErrNoAttribute) && c.given("default") {
@@ -112,6 +113,15 @@ func (c *command) access(ctx context.Context, name string, o *attributeOptions) 
 		c.printf("scope=%s  name=%s value=%s\n", scopes[a.Lifetime], name, value)
 	}
 	return nil
+}
+
+// set sets an attribute, unless it is an order to Pacemaker that clusd would not carry out.
+func (c *command) set(ctx context.Context, a types.Attribute, value string) error {
+	isOrder := slices.Contains([]string{"standby", "maintenance", "maintenance-mode", "terminate"}, a.Name)
+	if isOrder && !slices.Contains([]string{"off", "false", "no", "n", "0"}, strings.ToLower(value)) {
+		return unsupported("it does not act on the attribute %s", a.Name)
+	}
+	return c.Cluster.SetAttribute(ctx, c.Resource, a, &value)
 }
 
 func (c *command) attrdUpdater(ctx context.Context) error {
@@ -137,7 +147,7 @@ func (c *command) attrdUpdater(ctx context.Context) error {
 	case *remove:
 		return c.Cluster.SetAttribute(ctx, c.Resource, a, nil)
 	case c.given("update", "update-value", "update-both"):
-		return c.Cluster.SetAttribute(ctx, c.Resource, a, value)
+		return c.set(ctx, a, *value)
 	case *all || !*query && *node == "":
 		return c.queryNodes(ctx, *name, "")
 	}

@@ -45,7 +45,7 @@ func (c *command) crmNode(ctx context.Context) error {
 		}
 		c.printf("%s\n", state.Nodes[at].Name)
 	default:
-		return usage("clusd requires one of -n, -i, -l, -p, -q and -N")
+		return unsupported("it requires one of -n, -i, -l, -p, -q and -N")
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ const (
 // any failure for an attribute that is not set, and pgsql would then promote outdated data.
 type retrying struct {
 	types.Cluster
-	abort context.CancelCauseFunc
+	abort func(cause error) // as in Caller
 }
 
 // retry repeats a call until the cluster answers it. Only ctx limits the wait for clusd.
@@ -46,7 +46,6 @@ func (r retrying) read(ctx context.Context, call func() error) error {
 	err := retry(ctx, call)
 	if errors.Is(err, errUnavailable) {
 		r.abort(fmt.Errorf("failed to answer a query of the agent: %w", err))
-		<-ctx.Done() // the agent must not see the failure before it is killed
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -28,26 +29,46 @@ func (c *command) crmResource(ctx context.Context) error {
 	resource, node := f.StringP("resource", "r", "", ""), f.StringP("node", "N", "", "")
 	ban, locate, quiet := f.BoolP("ban", "B", false, ""), f.BoolP("locate", "W", false, ""), f.BoolP("quiet", "Q", false, "")
 	parameter, meta := f.StringP("get-parameter", "g", "", ""), f.BoolP("meta", "m", false, "")
+	utilization := f.BoolP("utilization", "z", false, "")
+	f.StringP("set-parameter", "p", "", "")
+	f.StringP("parameter-value", "v", "", "")
+	f.StringP("delete-parameter", "d", "", "")
 	if err := c.parse(0); err != nil {
 		return err
 	}
 	name, _, _ := strings.Cut(*resource, ":")
-	own := strings.EqualFold(name, c.Clone.Name)
+	own, writes := strings.EqualFold(name, c.name()), c.given("set-parameter", "delete-parameter")
 	switch {
+	// Virtual machines report their size in each monitor. clusd places nothing by it.
+	case own && *utilization && writes:
+		return nil
+	case own && *utilization && *parameter != "":
+		return types.ErrNoAttribute
+	case writes:
 	case *locate:
 		return c.locate(ctx, name, *quiet)
-	case own && *ban && *node != "":
+	case own && *ban && *node != "" && c.Clone.Name != "":
 		c.Log(fmt.Sprintf("clusd: the agent takes its instance on %s offline", *node))
 		return c.Cluster.Ban(ctx, c.Resource, c.Clone.Name, strings.ToLower(*node))
 	case own && *meta && *parameter != "":
 		value, ok := Meta(c.Clone)[*parameter]
-		if !ok {
+		if !ok || c.Clone.Name == "" {
 			return types.ErrNoAttribute
 		}
 		c.printf("%s\n", value)
 		return nil
 	}
-	return usage("clusd supports only --locate, and for the agent's own clone --ban with --node and --get-parameter with --meta")
+	return unsupported("it supports only --locate, and for the agent's own clone --ban with --node and --get-parameter with --meta")
+}
+
+// findClone returns the clone with a name, or nil.
+func findClone(state *types.ClusterState, name string) *types.CloneState {
+	for i := range state.Clones {
+		if strings.EqualFold(state.Clones[i].Name, name) {
+			return &state.Clones[i]
+		}
+	}
+	return nil
 }
 
 func (c *command) locate(ctx context.Context, name string, quiet bool) error {
@@ -55,20 +76,22 @@ func (c *command) locate(ctx context.Context, name string, quiet bool) error {
 	if err != nil {
 		return err
 	}
-	for _, clone := range state.Clones {
-		if !strings.EqualFold(clone.Name, name) {
-			continue
-		}
-		for _, i := range clone.Instances {
-			switch {
-			case !i.Active:
-			case quiet:
-				c.printf("%s\n", i.Node)
-			default:
-				c.printf("resource %s is running on: %s%s\n", clone.Name, i.Node, either(i.Promoted, " Promoted", ""))
-			}
-		}
-		return nil
+	clone := cmp.Or(findClone(state, name), findClone(state, strings.TrimSuffix(name, "-clone")))
+	switch {
+	case clone != nil:
+	case c.Clone.Name != "" && strings.EqualFold(name, c.Clone.Name): // it was deleted, or stops without clusd
+		return types.ErrNoClone
+	default: // it may be an ordinary resource that runs
+		return unsupported("it locates only clones, and there is no clone %q", name)
 	}
-	return types.ErrNoClone
+	for _, i := range clone.Instances {
+		switch {
+		case !i.Active:
+		case quiet:
+			c.printf("%s\n", i.Node)
+		default:
+			c.printf("resource %s is running on: %s%s\n", clone.Name, i.Node, either(i.Promoted, " Promoted", ""))
+		}
+	}
+	return nil
 }

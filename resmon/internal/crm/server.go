@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,15 +43,25 @@ type Server struct {
 	dir     string
 	cluster types.Cluster
 
-	mu      sync.Mutex // guards actions
-	actions map[int]*action
+	mu       sync.Mutex       // guards what follows
+	actions  map[int]*action  // by process ID
+	starting map[*action]bool // those whose process ID is not known yet
 }
 
 // action is a running action of an agent.
 type action struct {
-	ctx    context.Context // ends after the action
-	caller Caller
-	slots  chan struct{} // holds a token for each running command
+	Action
+	ctx     context.Context // ends after the action
+	started chan struct{}   // closed when it leaves Server.starting
+	slots   chan struct{}   // holds a token for each running command
+	aborted atomic.Bool
+}
+
+// abort kills the action, and waits for its end. So the agent never sees the result of the command.
+func (a *action) abort(cause error) {
+	a.aborted.Store(true)
+	a.Kill(cause)
+	<-a.ctx.Done()
 }
 
 // Listen starts a server. It creates a directory in parent with the socket and with a link to this
@@ -60,7 +73,7 @@ func Listen(parent string, cluster types.Cluster) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{dir: filepath.Join(parent, filepath.Base(draft)[1:]), cluster: cluster, actions: map[int]*action{}}
+	s := &Server{dir: filepath.Join(parent, filepath.Base(draft)[1:]), cluster: cluster, actions: map[int]*action{}, starting: map[*action]bool{}}
 	socket := filepath.Join(draft, crmclient.Socket)
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
 	if err != nil {
@@ -106,35 +119,50 @@ func (s *Server) Dir() string { return s.dir }
 
 // Action describes an action of an agent to the server.
 type Action struct {
-	Caller      // without Cluster
+	Caller      // without Cluster and Abort
 	Stops  bool // it demotes or stops, so it must succeed without clusd
+	// LastResort marks the last attempt to stop a resource whose processes are dead. It survives a
+	// command that is not implemented, because its failure would have the node fenced.
+	LastResort bool
 	// Limit is the time that the action has. One that stops waits for clusd for a tenth of it, because
 	// a node that is cut off answers only when its lease has ended.
 	Limit time.Duration
-	// Abort kills the action. The server calls it if a query cannot be answered.
-	Abort context.CancelCauseFunc
+	// Kill kills the action's process group. The server calls it if a command cannot be answered.
+	Kill context.CancelCauseFunc
 }
 
 // Begin calls start, which starts an action and returns its process ID. The server then runs the
 // commands of that process and its descendants, until end is called after the process has exited.
-func (s *Server) Begin(a Action, start func() (pid int, err error)) (end func(), err error) {
-	a.Cluster = retrying{s.cluster, a.Abort}
+func (s *Server) Begin(described Action, start func() (pid int, err error)) (end func(), err error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	a := &action{Action: described, ctx: ctx, started: make(chan struct{}), slots: make(chan struct{}, maxCommands)}
+	a.Cluster = retrying{s.cluster, a.abort}
 	if a.Stops {
 		a.Cluster = &stopping{Cluster: s.cluster, node: a.Node, timeout: min(stopTimeout, a.Limit/10)}
 	}
-	s.mu.Lock() // so that the first command finds its action
-	defer s.mu.Unlock()
+	if !a.LastResort {
+		a.Abort = a.abort
+	}
+	s.mu.Lock()
+	s.starting[a] = true
+	s.mu.Unlock()
 	pid, err := start()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.starting, a)
+	close(a.started)
 	if err != nil {
+		cancel()
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	s.actions[pid] = &action{ctx: ctx, caller: a.Caller, slots: make(chan struct{}, maxCommands)}
+	s.actions[pid] = a
 	return func() {
 		cancel()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		delete(s.actions, pid)
+		if s.actions[pid] == a {
+			delete(s.actions, pid)
+		}
 	}, nil
 }
 
@@ -145,37 +173,59 @@ func (s *Server) accept(l *net.UnixListener) {
 			time.Sleep(acceptPause) // out of descriptors
 			continue
 		}
-		a, err := s.actionOf(conn)
-		if err != nil {
-			finish(conn, Result{Code: crmclient.NotConnected, Stderr: "clusd refuses the command: " + err.Error() + "\n"})
+		a, groups := s.actionOf(conn)
+		if a == nil {
+			finish(conn, Result{Code: crmclient.NotConnected, Stderr: "clusd refuses the command: only a running action of an agent may use it\n"})
 			continue
 		}
 		go func() {
-			defer func() { <-a.slots }()
-			finish(conn, a.serve(conn))
+			result := a.serve(conn)
+			if a.aborted.Load() { // programs such as timeout and su start a group of their own
+				<-a.ctx.Done()
+				for _, group := range slices.Backward(groups) {
+					_ = unix.Kill(-group, unix.SIGKILL) // it may be gone
+				}
+			}
+			finish(conn, result)
 		}()
 	}
 }
 
-// actionOf returns the action that the peer belongs to, and takes one of its slots.
-func (s *Server) actionOf(conn *net.UnixConn) (*action, error) {
+// actionOf returns the action that the peer belongs to, or nil. It also returns the other process
+// groups on the way from the peer up to the action.
+func (s *Server) actionOf(conn *net.UnixConn) (a *action, groups []int) {
 	pid, err := peer(conn)
-	for i := 0; err == nil && pid > 1 && i < maxAncestors; i++ {
+	if err != nil {
+		return nil, nil
+	}
+	s.mu.Lock()
+	starting := slices.Collect(maps.Keys(s.starting))
+	s.mu.Unlock()
+	for _, next := range starting { // the peer may belong to one of them
+		if a, groups = s.ancestor(pid); a != nil {
+			return a, groups
+		}
+		<-next.started
+	}
+	return s.ancestor(pid)
+}
+
+// ancestor is actionOf for the actions whose process ID is known.
+func (s *Server) ancestor(pid int) (_ *action, groups []int) {
+	for i := 0; pid > 1 && i < maxAncestors; i++ {
 		s.mu.Lock()
 		a := s.actions[pid]
 		s.mu.Unlock()
-		if a == nil {
-			pid, err = parentOf(pid)
-			continue
+		if a != nil {
+			return a, slices.DeleteFunc(groups, func(group int) bool { return group == pid || group <= 1 || group == unix.Getpgrp() })
 		}
-		select {
-		case a.slots <- struct{}{}:
-			return a, nil
-		default:
-			return nil, fmt.Errorf("the agent runs more than %d commands at once", maxCommands)
+		parent, group, err := parentOf(pid)
+		if err != nil {
+			break
 		}
+		pid, groups = parent, append(groups, group)
 	}
-	return nil, errors.New("only a running action of a clone's agent may use it")
+	return nil, nil
 }
 
 // peer returns the ID of the process that has connected.
@@ -193,29 +243,45 @@ func peer(conn *net.UnixConn) (int, error) {
 	return int(cred.Pid), nil
 }
 
-func parentOf(pid int) (parent int, err error) {
+// parentOf returns the parent and the process group of a process.
+func parentOf(pid int) (parent, group int, err error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	var state string // "pid (name) state parent ...", and the name may contain any character
-	_, err = fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent)
-	return parent, err
+	var state string // "pid (name) state parent group ...", and the name may contain any character
+	_, err = fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent, &group)
+	return parent, group, err
 }
 
 // serve reads a command line and runs it.
 func (a *action) serve(conn *net.UnixConn) Result {
+	select {
+	case a.slots <- struct{}{}:
+		defer func() { <-a.slots }()
+	default:
+		return a.reject(fmt.Errorf("more than %d run at once", maxCommands))
+	}
 	_ = conn.SetReadDeadline(time.Now().Add(ioTimeout)) // on failure, the read fails too
 	line, err := io.ReadAll(io.LimitReader(conn, maxLine+1))
-	if len(line) > maxLine {
-		err = fmt.Errorf("it is longer than %d bytes", maxLine)
+	switch {
+	case err != nil:
+		return a.reject(err)
+	case len(line) > maxLine:
+		return a.reject(fmt.Errorf("it is longer than %d bytes", maxLine))
+	case len(line) == 0: // the command was killed before it wrote
+		return Result{Code: exitError}
 	}
-	if err != nil {
-		text := "clusd: failed to read a command: " + err.Error()
-		a.caller.Log(text)
-		return Result{Code: exitUsage, Stderr: text + "\n"}
+	return Run(a.ctx, a.Caller, strings.Split(string(line), "\x00"))
+}
+
+// reject ends the action because of a command that was not read.
+func (a *action) reject(why error) Result {
+	err := fmt.Errorf("failed to read a command of the agent, so %w: %w", ErrUnsupported, why)
+	if a.Log("clusd: " + err.Error()); a.Abort != nil {
+		a.Abort(err)
 	}
-	return Run(a.ctx, a.caller, strings.Split(string(line), "\x00"))
+	return Result{Code: exitUsage, Stderr: err.Error() + "\n"}
 }
 
 // finish sends a result and closes the connection. A short result never blocks.

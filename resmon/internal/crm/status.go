@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ func (c *command) crmMon(ctx context.Context) error {
 		return err
 	}
 	if !*legacy && *format != "xml" {
-		return usage("clusd supports only XML output")
+		return unsupported("it supports only XML output")
 	}
 	state, err := c.state(ctx)
 	if err != nil {
@@ -89,12 +90,16 @@ func role(clone types.CloneState, i types.InstanceState) string {
 // cibadmin prints the nodes, clones and attributes in the form of Pacemaker's configuration.
 func (c *command) cibadmin(ctx context.Context) error {
 	query := c.flags.BoolP("query", "Q", false, "")
+	path := c.flags.StringP("xpath", "A", "", "")
 	c.flags.BoolP("local", "l", false, "")
 	if err := c.parse(0); err != nil {
 		return err
 	}
 	if !*query {
-		return usage("clusd supports only --query")
+		return unsupported("it supports only --query")
+	}
+	if c.given("xpath") {
+		return c.queryPath(ctx, *path)
 	}
 	state, err := c.state(ctx)
 	if err != nil {
@@ -122,6 +127,36 @@ func (c *command) cibadmin(ctx context.Context) error {
 		e.add("primitive", "id", clone.Name, "class", class, "provider", provider, "type", agent)
 	}
 	root.write(&c.out, "")
+	return nil
+}
+
+// rebootPairs matches the one form of XPath that is supported: an attribute of all nodes, or of those
+// that are online. The stored clones of rabbitmq-cluster find their peers with it.
+var rebootPairs = regexp.MustCompile(`^//node_state(\[@crmd='online'\])?//nvpair\[@name='([^']*)'\]$`)
+
+// queryPath prints the elements that an XPath selects.
+func (c *command) queryPath(ctx context.Context, path string) error {
+	match := rebootPairs.FindStringSubmatch(path)
+	if match == nil {
+		return unsupported("it supports only the XPath //node_state//nvpair[@name='NAME']")
+	}
+	state, err := c.state(ctx)
+	if err != nil {
+		return err
+	}
+	found, onlyOnline, name := newElement("xpath-query"), match[1] != "", match[2]
+	for _, n := range state.Nodes {
+		if value, has := n.Reboot[strings.ToLower(name)]; has && (n.Online || !onlyOnline) {
+			found.add("nvpair", "id", fmt.Sprint("status-", n.ID, "-", name), "name", name, "value", value)
+		}
+	}
+	switch len(found.children) {
+	case 0:
+		return types.ErrNoAttribute
+	case 1:
+		found = found.children[0]
+	}
+	found.write(&c.out, "")
 	return nil
 }
 

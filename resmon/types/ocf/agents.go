@@ -3,8 +3,6 @@ package ocf
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -33,26 +31,12 @@ const (
 // Agents is the family of resource types for the agents in a directory. It is safe for concurrent
 // use.
 //
-// Meta-data is read once per version of an agent and cached on disk under the hash of the agent's
-// file, because querying a hundred shell scripts takes seconds.
+// Meta-data is cached on disk, because querying a hundred shell scripts takes seconds; see cache.go.
 type Agents struct {
 	folder, cache string
 
-	mu    sync.Mutex // guards known
-	known map[string]known
-}
-
-// known is the cached meta-data of a file.
-type known struct {
-	file  stamp
-	agent Agent
-}
-
-// stamp identifies the version of a file without reading it.
-type stamp struct {
-	inode    uint64
-	size     int64
-	modified time.Time
+	mu    sync.Mutex       // guards known
+	known map[string]known // by path
 }
 
 var _ types.Family = (*Agents)(nil)
@@ -79,7 +63,7 @@ func (a *Agents) Find(name string) (types.Kind, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), metadataTime)
 	defer cancel()
-	kind, err := a.kind(ctx, path)
+	kind, err := a.kind(ctx, path, true)
 	if err != nil {
 		return kind, fmt.Errorf("the agent %s is installed, but cannot be used: %w", path, err)
 	}
@@ -138,6 +122,7 @@ func quote(path string) string {
 
 // List returns the types of all agents, and the type of roles if an agent can be promoted.
 func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
+	a.refresh(ctx)
 	files := a.files()
 	kinds, errs := make([]types.Kind, len(files)), make([]error, len(files))
 	slots := make(chan struct{}, metadataRuns)
@@ -146,7 +131,7 @@ func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			kinds[i], errs[i] = a.kind(ctx, path)
+			kinds[i], errs[i] = a.kind(ctx, path, false)
 		})
 	}
 	wg.Wait()
@@ -164,68 +149,15 @@ func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
 	return list, errors.Join(errs...)
 }
 
-// kind builds the type for an agent's file.
-func (a *Agents) kind(ctx context.Context, path string) (types.Kind, error) {
-	agent, err := a.load(ctx, path)
+// kind builds the type for an agent's file. used says that the type is wanted for more than a list.
+func (a *Agents) kind(ctx context.Context, path string, used bool) (types.Kind, error) {
+	k, err := a.load(ctx, path, used)
 	if err != nil {
 		return types.Kind{}, err
 	}
-	info := agent.Info()
-	info.DisplayName, info.File, info.Version = agent.Short, path, agent.Version
-	return types.Kind{Info: info, Code: code{agent: agent, path: path}}, nil
-}
-
-// load returns the meta-data of an agent: from memory, from the cache, or from the agent.
-func (a *Agents) load(ctx context.Context, path string) (Agent, error) {
-	s, err := os.Stat(path)
-	if err != nil {
-		return Agent{}, err
-	}
-	file := stamp{size: s.Size(), modified: s.ModTime()}
-	if sys, ok := s.Sys().(*syscall.Stat_t); ok {
-		file.inode = sys.Ino
-	}
-	a.mu.Lock()
-	k, ok := a.known[path]
-	a.mu.Unlock()
-	if ok && k.file == file {
-		return k.agent, nil
-	}
-	agent, err := a.loadFile(ctx, path)
-	if err != nil {
-		return Agent{}, err
-	}
-	a.mu.Lock()
-	a.known[path] = known{file, agent}
-	a.mu.Unlock()
-	return agent, nil
-}
-
-func (a *Agents) loadFile(ctx context.Context, path string) (Agent, error) {
-	provider, name := filepath.Base(filepath.Dir(path)), filepath.Base(path)
-	kept := ""
-	if a.cache != "" {
-		content, err := os.ReadFile(path)
-		if err != nil {
-			return Agent{}, err
-		}
-		sum := sha256.Sum256(content)
-		kept = filepath.Join(a.cache, hex.EncodeToString(sum[:])+".xml")
-		if text, err := os.ReadFile(kept); err == nil {
-			if agent, err := ParseMetadata(provider, name, text); err == nil {
-				return agent, nil
-			}
-		}
-	}
-	text, err := askMetadata(ctx, path)
-	if err != nil {
-		return Agent{}, fmt.Errorf("meta-data of %s: %w", Prefix+provider+":"+name, err)
-	}
-	agent, err := ParseMetadata(provider, name, text)
-	if err == nil && kept != "" {
-		_ = keep(kept, text) // without the cache, loading is only slower
-	}
-	return agent, err
+	info := k.agent.Info()
+	info.DisplayName, info.File, info.Version, info.Refusal = k.agent.Short, path, k.agent.Version, k.refusal
+	return types.Kind{Info: info, Code: code{agent: k.agent, path: path}}, nil
 }
 
 // keep writes a cache file atomically.
@@ -253,7 +185,8 @@ func askMetadata(ctx context.Context, path string) ([]byte, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, "meta-data")
 	cmd.Dir = "/"
-	cmd.Env = append(standardEnv(), "OCF_RESOURCE_INSTANCE=undef",
+	cmd.Env = append(standardEnv(), "OCF_RESOURCE_INSTANCE=undef", noPacemaker,
+		metaPrefix+"on_node=undef", // libraries call crm_node -n, and Pacemaker's then asks no cluster
 		"OCF_RESOURCE_TYPE="+filepath.Base(path), "OCF_RESOURCE_PROVIDER="+filepath.Base(filepath.Dir(path)))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return unix.Kill(-cmd.Process.Pid, unix.SIGKILL) }

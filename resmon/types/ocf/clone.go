@@ -1,19 +1,16 @@
 package ocf
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
 
-// cloneEnv is what a resource host offers to the instances and roles of clones.
+// cloneEnv is what a resource host offers to agents, most of it for clones.
 type cloneEnv interface {
 	types.Env
 	Commands(dir string) (*crm.Server, error)
@@ -40,53 +37,14 @@ func (i *instance) name() string {
 	return i.resource.ID
 }
 
-// start starts an action. The action of a clone can run Pacemaker's commands until end is called.
-// i.turn is held.
-func (i *instance) start(c types.Command, limit time.Duration, abort context.CancelCauseFunc, exited func(error)) (p types.Process, end func(), err error) {
-	if i.resource.Clone == nil {
-		p, err = i.env.Scope().Start(c, exited)
-		return p, func() {}, err
-	}
-	commands, err := i.commands()
-	if err != nil {
-		return nil, nil, fmt.Errorf("provide Pacemaker's commands: %w", err)
-	}
-	c.Env = i.cloneEnviron(c.Env, commands.Dir())
-	end, err = commands.Begin(crm.Action{
-		Caller: crm.Caller{Resource: i.resource.ID, Node: i.node(), Clone: *i.resource.Clone, Log: c.Output},
-		Stops:  i.stopping, Limit: limit, Abort: abort,
-	}, func() (int, error) {
-		var failed error
-		if p, failed = i.env.Scope().Start(c, exited); failed != nil {
-			return 0, failed
-		}
-		return p.(interface{ ID() int }).ID(), nil
-	})
-	return p, end, err
-}
-
-func (i *instance) commands() (*crm.Server, error) {
-	env, ok := i.env.(cloneEnv)
-	if !ok {
-		return nil, errNoClones
-	}
-	dir, err := cloneDir()
-	if err != nil {
-		return nil, err
-	}
-	return env.Commands(dir)
-}
-
 const metaPrefix = "OCF_RESKEY_CRM_meta_"
 
-// cloneEnviron adapts the environment of an action to a clone. dir has Pacemaker's commands.
-func (i *instance) cloneEnviron(env []string, dir string) []string {
-	env = slices.DeleteFunc(env, func(v string) bool {
-		// Agents run $SHELL with the syntax of bash, which sets the variable by itself.
-		return strings.HasPrefix(v, "PATH=") || strings.HasPrefix(v, "HA_SBIN_DIR=") || strings.HasPrefix(v, "SHELL=")
-	})
+// cloneEnviron adapts the environment of an action to a clone.
+func (i *instance) cloneEnviron(env []string) []string {
+	// Agents run $SHELL with the syntax of bash, which sets the variable by itself.
+	env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, "SHELL=") })
 	clone := *i.resource.Clone
-	env = append(env, "PATH="+dir+":"+standardPath, "HA_SBIN_DIR="+dir, metaPrefix+"clone="+strconv.Itoa(clone.Number))
+	env = append(env, metaPrefix+"clone="+strconv.Itoa(clone.Number))
 	for name, value := range crm.Meta(clone) {
 		env = append(env, metaPrefix+strings.ReplaceAll(name, "-", "_")+"="+value)
 	}

@@ -1,14 +1,18 @@
 package ocf
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
+	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"clusd/internal/api/agents"
 	"clusd/resmon/types"
 )
 
@@ -26,29 +30,31 @@ var plain = map[string]bool{
 	"ocf:heartbeat:db2": true, "ocf:heartbeat:mysql": true, "ocf:heartbeat:pgsql": true, "ocf:heartbeat:sapinstance": true,
 }
 
-// pacemakerOnly lists agents that work only with Pacemaker, each with the reason.
-var pacemakerOnly = map[string]string{
-	"ocf:heartbeat:clustermon":   "it shows the state of a Pacemaker cluster; use clusctl status",
-	"ocf:heartbeat:pingd":        "it sets node attributes of Pacemaker; an IP Address resource watches its network by itself",
-	"ocf:heartbeat:ctdb":         "it needs a Pacemaker clone on every node; use the resource type File Server",
-	"ocf:heartbeat:sysinfo":      "it sets node attributes of Pacemaker; use clusd's metrics",
-	"ocf:heartbeat:o2cb":         "it needs corosync and the distributed lock manager",
-	"ocf:pacemaker:controld":     "it needs corosync and the distributed lock manager",
-	"ocf:pacemaker:ping":         "it sets node attributes of Pacemaker; an IP Address resource watches its network by itself",
-	"ocf:pacemaker:clustermon":   "it shows the state of a Pacemaker cluster; use clusctl status",
-	"ocf:pacemaker:sysinfo":      "it sets node attributes of Pacemaker; use clusd's metrics",
-	"ocf:pacemaker:healthcpu":    "it sets node attributes of Pacemaker",
-	"ocf:pacemaker:healthsmart":  "it sets node attributes of Pacemaker",
-	"ocf:pacemaker:healthiowait": "it sets node attributes of Pacemaker",
-	"ocf:pacemaker:attribute":    "it sets node attributes of Pacemaker",
-	"ocf:pacemaker:remote":       "it is run by Pacemaker itself",
-}
-
 // Refused returns the reason why clusd cannot run the agent, or "".
 func (a Agent) Refused() string {
-	name := strings.ToLower(a.TypeName())
-	if why := pacemakerOnly[name]; why != "" {
-		return fmt.Sprintf("%s works with Pacemaker only: %s", a.TypeName(), why)
+	if !agents.Find(a.TypeName()).PacemakerOnly {
+		return ""
+	}
+	return agents.Refusal(a.TypeName())
+}
+
+// pacemakerPath matches a line of a script that names one of Pacemaker's programs by its path.
+var pacemakerPath = regexp.MustCompile(`(?m)^(?:[ \t]*|[ \t]*[^#\s].*?[^\w/.}\n])((?:/usr)?/s?bin/(?:crm_[a-z]+|crmadmin|cibadmin|attrd_updater|stonith_admin))\b`)
+
+// pathRefusal returns why no new resource may use a script that bypasses clusd's commands, or "".
+// The table of agents decides for those that it has.
+func (a Agent) pathRefusal(script []byte) string {
+	if agents.Find(a.TypeName()).Status != "" || !bytes.HasPrefix(script, []byte("#!")) {
+		return ""
+	}
+	for line := range bytes.Lines(script) {
+		if !bytes.Contains(line, []byte("bin/")) { // much faster than the expression
+			continue
+		}
+		if match := pacemakerPath.FindSubmatch(line); match != nil {
+			return fmt.Sprintf("the agent %s is refused: it calls %s by its path, so clusd cannot answer it; write $HA_SBIN_DIR/%s in the agent",
+				a.TypeName(), match[1], path.Base(string(match[1])))
+		}
 	}
 	return ""
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/api/agents"
+	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
 
@@ -23,9 +25,11 @@ type instance struct {
 	agent Agent
 	path  string
 
-	turn       chan struct{} // holds a token while an action runs, and guards the next three
+	turn       chan struct{} // holds a token while an action runs, and guards the next five
 	notice     *types.Notice // the operation on the clone that the actions of this turn belong to, or nil
 	stopping   bool          // the actions of this turn must succeed without clusd
+	lastResort bool          // they are the last attempt to stop the resource; see crm.Action
+	demoted    bool          // they follow a demote that has succeeded
 	stopNotice *types.Notice // of the announced stop of this run, for Terminate; or nil
 
 	mu          sync.Mutex // guards what follows; writing resource also requires turn
@@ -59,7 +63,7 @@ func (i *instance) exclusively(ctx context.Context, force bool, f func(context.C
 		return fmt.Errorf("another action of the agent does not end: %w", context.Cause(ctx))
 	}
 	defer func() { <-i.turn }()
-	i.notice, i.stopping = nil, false
+	i.notice, i.stopping, i.lastResort, i.demoted = nil, false, false, false
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	if !force {
@@ -236,6 +240,7 @@ func (i *instance) terminate(ctx context.Context) error {
 	if err := i.env.Scope().Kill(ctx); err != nil {
 		return errors.Join(first, err)
 	}
+	i.lastResort = true
 	if err := stop(i.limit("stop", 0)); err != nil {
 		return fmt.Errorf("%w; and again after its processes were killed: %w", first, err)
 	}
@@ -313,12 +318,19 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 // notRunning after a successful stop, which is the proof that the OCF specification defines. i.turn
 // is held.
 func (i *instance) probe(ctx context.Context) (int, error) {
-	if i.serverGone() {
+	if i.serverGone() || i.attaches() && i.isStopped() {
 		return notRunning, nil
 	}
 	out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
-	if err != nil {
+	switch {
+	case errors.Is(err, crm.ErrUnsupported) && i.isStopped():
+		return notRunning, i.env.Scope().Kill(ctx) // the processes of the probe may still be dying
+	case err != nil:
 		return notRunning, fmt.Errorf("cannot tell whether it is active: %w", err)
+	case out.code == success && i.attaches(): // a replica runs whether or not its instance does
+		if now, unread := i.recordedRole(); unread == nil && now == roleNone {
+			return notRunning, nil
+		}
 	}
 	switch out.code {
 	case success, promoted, failedPromoted, degraded, degradedPromoted:
@@ -331,6 +343,10 @@ func (i *instance) probe(ctx context.Context) (int, error) {
 	}
 	return notRunning, nil
 }
+
+// attaches reports whether the agent only steers a server that runs without it. Its monitor never
+// reports a stop, so the success of stop is the proof.
+func (i *instance) attaches() bool { return agents.Find(i.agent.TypeName()).Attaches }
 
 // Reload applies changed properties to an online resource if the agent supports that. It returns
 // false if they must wait for the next Online. Timeouts always apply at once.

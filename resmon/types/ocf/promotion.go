@@ -155,7 +155,7 @@ func (p *promotion) Offline(ctx context.Context) error {
 		if err := i.succeed(ctx, "demote", limit); err != nil {
 			return err
 		}
-		i.notice, i.stopping = nil, false
+		i.notice, i.stopping, i.demoted = nil, false, true
 		out, err := i.run(ctx, "monitor", 0, interval(i.resource.LooksAlive, i.agent.Info().LooksAlive), i.limit("monitor", 0))
 		switch {
 		case err != nil:
@@ -285,7 +285,8 @@ func (i *instance) runStop(ctx context.Context, limit time.Duration) (outcome, e
 	if i.stopping = true; i.serverGone() { // its agent would fail, or wait for ever
 		return outcome{action: "stop", code: success}, nil
 	}
-	if !i.promotable() {
+	// An agent that attaches ends the role in its stop, and its demote would wait for the cluster.
+	if !i.promotable() || i.attaches() {
 		return i.run(ctx, "stop", 0, 0, limit)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("did not end within %v", limit.Round(time.Millisecond)))

@@ -314,7 +314,15 @@ func (n *Node) Wait(what string, fits func(resmon.Event) bool) resmon.Event {
 // End issues a command and returns the event that ends it.
 func (n *Node) End(k resmon.Kind, r types.Resource) resmon.Event {
 	n.T.Helper()
-	number := n.Do(k, r)
+	return n.EndWith(k, r, nil)
+}
+
+// EndWith is End for a command with an input.
+func (n *Node) EndWith(k resmon.Kind, r types.Resource, input []byte) resmon.Event {
+	n.T.Helper()
+	n.number++
+	number := n.number
+	n.Monitor.Do(resmon.Command{Number: number, Kind: k, Resource: r, In: input})
 	return n.Wait(fmt.Sprintf("the end of command %d of %s", k, r.Name), func(e resmon.Event) bool {
 		return e.Kind >= resmon.Opened && e.Kind <= resmon.Configured && e.Number == number && e.Resource == r.ID
 	})

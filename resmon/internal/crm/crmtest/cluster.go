@@ -12,8 +12,10 @@ import (
 	"clusd/resmon/types"
 )
 
-// Cluster has the nodes n1, n2 and n3, and is seen from n1. Its clone st is promoted on n3.
+// Cluster has the nodes n1, n2 and n3, and is seen from n1. Its clone st has an instance on each.
 type Cluster struct {
+	Primary string // the node with the promoted instance; n3 if empty
+
 	mu     sync.Mutex // guards what follows
 	values map[types.Attribute]string
 	err    error
@@ -53,7 +55,7 @@ func (c *Cluster) State(context.Context, string) (*types.ClusterState, error) {
 	clone := types.CloneState{Name: "st", Type: "ocf:heartbeat:Stateful", PromotedMax: 1, Online: true}
 	for i, n := range nodes {
 		s.Nodes = append(s.Nodes, types.NodeState{ID: uint32(i + 1), Name: n, Online: true, Reboot: of(types.Reboot, n), Forever: of(types.Forever, n)})
-		clone.Instances = append(clone.Instances, types.InstanceState{Node: n, Active: true, Promoted: n == "n3"})
+		clone.Instances = append(clone.Instances, types.InstanceState{Node: n, Active: true, Promoted: n == cmp.Or(c.Primary, "n3")})
 	}
 	s.Clones = append(s.Clones, clone)
 	return s, c.err
