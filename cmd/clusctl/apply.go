@@ -65,6 +65,9 @@ func (a *app) apply(cmd *cobra.Command, f *applyFlags) error {
 	if err != nil {
 		return err
 	}
+	if len(steps) > 0 {
+		warnOfAgents(cmd, m)
+	}
 	if err = a.runSteps(cmd, steps, f.dry, f.yes); err != nil || f.dry || !f.wait {
 		return err
 	}

@@ -95,6 +95,7 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 		if err != nil {
 			return err
 		}
+		warnOfAgent(cmd, change.Type, change.PromotedMax > 0)
 		return a.changeClone(cmd, change, *dry)
 	}
 	return cmd

@@ -12,6 +12,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/api/agents"
 	"clusd/internal/api/bulk"
 	"clusd/opnums/client"
 )
@@ -207,11 +208,15 @@ func (a *app) createResourceCommand() *cobra.Command {
 			if err := c.With(client.Groups, group, mustExist); err != nil {
 				return err
 			}
+			if why := agents.Refusal(kind); why != "" {
+				return errors.New(why)
+			}
 			return c.With(client.Types, kind, func(o *client.Object) error {
 				_, err := o.Properties()
 				return err
 			})
 		}
+		warnOfAgent(cmd, kind, false)
 		return a.create(cmd, client.Resources, bulk.Object{Group: group, Type: kind}, args, *dry, check,
 			func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
 	}

@@ -47,6 +47,7 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		s.Groups[i].Unsuspendable = m.unsuspendable[s.Groups[i].ID]
 	}
 	whole, err := nodeHealth(e.db, e)
+	whole.Agents = s.Agents
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
 	return whole, err
 }
@@ -55,6 +56,7 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 func (e *Engine) addGroups(tx *registry.Tx, m *mirror, s *health.Snapshot) error {
 	c := m.inspector.Config()
 	s.Maintenance, s.Groups = c.Cluster.Maintenance, make([]health.Group, 0, len(c.Groups))
+	s.Agents = agentUses(c)
 	for _, id := range m.inspector.Groups() {
 		g, err := e.groupHealth(tx, m, id)
 		if err != nil {

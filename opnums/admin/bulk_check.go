@@ -87,6 +87,9 @@ func (c *checker) object(o *bulk.Object) error {
 		if invalid := names.Check(o.Name); invalid != nil {
 			c.report(o.Ref, "%v", invalid)
 		}
+		if refusal := c.checkNewOfType(o.Type); refusal != nil {
+			c.report(o.Ref, "%v", refusal)
+		}
 		if reservedGroupType(o.GroupType) {
 			c.report(o.Ref, "type %d is reserved for the cluster's own groups", o.GroupType)
 		}

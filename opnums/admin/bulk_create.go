@@ -132,6 +132,9 @@ func (c *creation) validate(tx *registry.Tx) error {
 		if o.group != nil && o.group.key != 0 {
 			err = c.checkNotDeleting(tx, o.group)
 		}
+		if err == nil {
+			err = c.checkNewOfType(o.kind)
+		}
 		for scope := range o.properties {
 			if err == nil {
 				o.properties[scope], err = c.plannedValues(tx, o.Object, &entry{name: o.Name, kind: o.kind}, property.Scope(scope))

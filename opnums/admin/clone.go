@@ -110,6 +110,9 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	if err := clones.CheckName(e.Change.Name); err != nil {
 		return refusef(win32.ErrInvalidName, "%v", err)
 	}
+	if err := e.checkNewOfType(e.Type); err != nil {
+		return err
+	}
 	kind, err := e.lookup(tx, schema.ClassResourceType, e.Type)
 	if errors.Is(err, win32.ErrClusterResourceTypeNotFound) {
 		return refusef(win32.ErrClusterResourceTypeNotFound, "there is no resource type %q", e.Type)

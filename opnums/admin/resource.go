@@ -28,6 +28,9 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 	if err := checkName(name); err != nil {
 		return Object{}, err
 	}
+	if err := s.checkNewOfType(typeName); err != nil {
+		return Object{}, err
+	}
 	id := schema.NewID()
 	// Checked outside the update, which would otherwise conflict with each resource that comes
 	// online.

@@ -39,6 +39,7 @@ func Assess(s Snapshot) Report {
 		a.judgeNetworks()
 		a.judgeGroups()
 		a.judgeMaintenance()
+		a.judgeAgents()
 	}
 	a.addNotes()
 	for _, p := range s.Remarks {

@@ -140,6 +140,8 @@ const (
 	NoReplica        Kind = "no-replica"
 	Maintenance      Kind = "maintenance"
 	Unsuspendable    Kind = "unsuspendable"
+	AgentRefused     Kind = "agent-refused"
+	AgentUntested    Kind = "agent-untested"
 	NoRecipient      Kind = "no-recovery-recipient"
 	Other            Kind = "other"
 )
@@ -160,6 +162,7 @@ var kinds = map[Kind]struct {
 	GroupFailed: {Critical, false}, GroupOffline: {Critical, false}, InstanceOffline: {Warning, false},
 	RepeatedFailures: {Critical, false}, CannotStop: {Critical, false}, MayRunElsewhere: {Critical, false},
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},
+	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, Other: {Warning, false},
 }
 

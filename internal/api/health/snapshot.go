@@ -27,8 +27,9 @@ type Snapshot struct {
 	Networks   []Network
 	Interfaces []Interface
 	Groups     []Group
-	Clones     []Clone // the promotable ones
-	Losses     []Loss  // a node that has none is not known to be dispensable
+	Clones     []Clone    // the promotable ones
+	Agents     []AgentUse // sorted by type
+	Losses     []Loss     // a node that has none is not known to be dispensable
 
 	// Remarks are findings that arrive as text: those on a node's listeners, and those of a server
 	// of an earlier release. Make them with Remark.

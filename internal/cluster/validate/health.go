@@ -43,6 +43,7 @@ var placements = map[health.Kind]placement{ //nolint:exhaustive // see place
 	health.WitnessFailed: {"quorum", report.Error}, health.WitnessNoCopy: {"quorum", report.Warning},
 	health.NoQuorum: {check: "quorum"}, health.NoRecipient: {"backup", report.Warning},
 	health.SuspendedLately: {check: "nodes"}, health.Other: {check: "nodes"},
+	health.AgentRefused: {"groups", report.Error}, health.AgentUntested: {"groups", report.Warning},
 	health.Unfenced: {}, health.NoCgroups: {},
 }
 

@@ -1,0 +1,23 @@
+package health
+
+import "clusd/internal/api/agents"
+
+// AgentUse lists the resources and clones of an OCF agent.
+type AgentUse struct {
+	Type       string
+	Promotable bool     // one of them is a promotable clone
+	Users      []string // their names, sorted
+}
+
+// judgeAgents reports the agents that are refused or untested. One that serves Pacemaker alone has
+// no possible owners, and its group says so.
+func (a *assessment) judgeAgents() {
+	for _, use := range a.Agents {
+		text := use.Type + " of " + quoteSome(use.Users)
+		if row := agents.Find(use.Type); row.Status == agents.Refused && !row.PacemakerOnly {
+			a.add(AgentRefused, a.cluster(), "refused agent: "+text, row.Note, "replace it, because clusd only keeps it running")
+		} else if agents.Warning(use.Type, use.Promotable) != "" {
+			a.add(AgentUntested, a.cluster(), "untested agent: "+text, "it has not run with its real service in clusd", "try its failovers before you rely on it")
+		}
+	}
+}

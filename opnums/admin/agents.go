@@ -1,0 +1,23 @@
+package admin
+
+import (
+	"clusd/internal/api/agents"
+	"clusd/opnums/win32"
+)
+
+// checkNewOfType refuses a new resource or clone of an OCF agent that clusd cannot run faithfully.
+// Stored ones are not checked, and a stored clone still gets an instance on a new node.
+func (s *Session) checkNewOfType(typeName string) error {
+	if !agents.IsAgent(typeName) {
+		return nil
+	}
+	why := agents.Refusal(typeName)
+	if why == "" {
+		info, _ := s.engine.FindType(typeName) // this node need not have the agent
+		why = info.Refusal
+	}
+	if why != "" {
+		return refusef(win32.ErrInvalidParameter, "%s", why)
+	}
+	return nil
+}
