@@ -28,7 +28,7 @@ Comments at the top list all that it leaves out and what you must edit. No group
 
 FILE is a hive from "reg save HKLM\Cluster FILE", a file from "reg export HKLM\Cluster FILE", or an
 unencrypted backup of clusd. With --pacemaker it is a CIB from "cibadmin --query". Use - for standard
-input.
+input. Convert a CIB on a machine that has its agents: the command reads their meta-data.
 
 This command is experimental: it has not been tested with the database of a Windows cluster.`,
 		Args: takes("FILE"),
@@ -53,6 +53,7 @@ type imported struct {
 	manifest any
 	groups   int
 	notes    []string
+	headings map[int]string // by the index of the first note below each
 }
 
 func importCIB(stdin io.Reader, path string) (*imported, error) {
@@ -60,12 +61,15 @@ func importCIB(stdin io.Reader, path string) (*imported, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, notes, err := pacemaker.Convert(data)
+	m, notes, err := pacemaker.ConvertFor(data, pacemaker.InstalledMetadata)
 	if err != nil {
 		return nil, usertext.InFile(path, err)
 	}
-	result := &imported{manifest: m, groups: len(m.Groups)}
-	for _, n := range notes {
+	result := &imported{manifest: m, groups: len(m.Groups), headings: map[int]string{}}
+	for i, n := range notes {
+		if i == 0 || n.Kind != notes[i-1].Kind {
+			result.headings[i] = n.Kind.Heading()
+		}
 		result.notes = append(result.notes, n.String())
 	}
 	return result, nil
@@ -78,7 +82,7 @@ func importRegistry(stdin io.Reader, path string) (*imported, error) {
 		return nil, err
 	}
 	m, notes := saved.Import()
-	return &imported{m, len(m.Groups), notes}, nil
+	return &imported{manifest: m, groups: len(m.Groups), notes: notes}, nil
 }
 
 // loadRegistry reads the objects in a hive, a backup or a registry file. Errors name the file.
@@ -139,7 +143,10 @@ func (im *imported) print(cmd *cobra.Command) error {
 	}
 	var b strings.Builder
 	b.WriteString("# clusctl import is experimental. Review this file before you apply it.\n")
-	for _, note := range im.notes {
+	for i, note := range im.notes {
+		if heading := im.headings[i]; heading != "" {
+			fmt.Fprintf(&b, "#\n# %s:\n", heading)
+		}
 		fmt.Fprintf(&b, "# - %s\n", printable.String(note))
 	}
 	if _, err = fmt.Fprint(cmd.OutOrStdout(), b.String(), string(text)); err != nil {

@@ -5,190 +5,222 @@ import (
 	"slices"
 )
 
+// role is the state of a clone's instance that a constraint means.
+type role int
+
+const (
+	started role = iota
+	promoted
+	unpromoted
+)
+
+// roleOf returns the role that a constraint names, or that an action enters or leaves.
+func roleOf(text string) role {
+	switch {
+	case oneOf(text, "Promoted", "Master", "promote", "demote"):
+		return promoted
+	case oneOf(text, "Unpromoted", "Slave"):
+		return unpromoted
+	}
+	return started
+}
+
 // end is one side of a constraint.
 type end struct {
 	*target
-	role string // for an order, the action
+	role role
 }
 
-// resources returns the resources that stand for the end, or nil if none do.
-func (e end) resources() []*resource {
-	switch {
-	case e.clone == nil && oneOf(e.role, "", "Started", "start"):
+// resources returns the resources that stand for the end. They are in one group. The result is nil
+// for the instances of a clone.
+func (e end) resources() (list []*resource) {
+	if e.chain == nil {
 		return e.members
-	case e.clone != nil && e.clone.role != nil && oneOf(e.role, "Promoted", "Master", "promote"):
-		return []*resource{e.clone.role}
+	}
+	for _, k := range e.chain {
+		if k.role != nil && e.role == promoted {
+			list = append(list, k.role)
+		}
+	}
+	return list
+}
+
+// group returns the group of the end's resources, or nil.
+func (e end) group() *group {
+	if list := e.resources(); list != nil {
+		return list[0].group.root()
 	}
 	return nil
 }
 
-// pendingRule is a colocation that becomes an affinity rule once all groups are merged.
-type pendingRule struct {
-	from   *element
-	score  int
-	groups []*group
+// unit returns the group or the clone without which nothing of the end runs, or nil.
+func (e end) unit() *unit {
+	if g := e.group(); g != nil {
+		return &g.unit
+	}
+	if e.chain != nil {
+		return &e.chain[0].unit
+	}
+	return nil
 }
 
-// constraints converts the colocations first, because they decide which resources share a group.
-func (c *converter) constraints(section *element) {
-	for _, e := range section.all("rsc_colocation") {
-		c.colocation(e)
+// heads returns the resources that start first, and tails those that start last.
+func (e end) heads() []*resource {
+	if list := e.resources(); !e.unordered {
+		return list[:1]
 	}
-	for _, e := range section.all("rsc_order") {
-		c.order(e)
+	return e.members
+}
+
+func (e end) tails() []*resource {
+	if list := e.resources(); !e.unordered {
+		return list[len(list)-1:]
 	}
-	for _, e := range section.all("rsc_location") {
+	return e.members
+}
+
+func (e end) lastClone() *clone { return e.chain[len(e.chain)-1] }
+
+// constraints reads all constraints, decides which resources share a group, and then relates them.
+func (c *converter) constraints(root *element) {
+	for _, e := range root.below("constraints", "rsc_location") {
 		c.location(e)
 	}
+	c.settleNodes()
+	for _, e := range root.below("constraints", "rsc_ticket") {
+		c.ticket(e)
+	}
+	for _, e := range root.below("constraints", "rsc_colocation") {
+		c.colocation(e)
+	}
+	for _, e := range root.below("constraints", "rsc_order") {
+		c.order(e)
+	}
+	c.combineOrders()
+	c.mergeGroups()
+	c.relate()
 }
 
-// ends returns what an ID names: one end, or several for a tag.
-func (c *converter) ends(constraint *element, id, role string) (ends []end) {
-	ids := []string{id}
-	if tag := c.byID[id]; tag != nil && tag.name == "tag" && c.spend(len(tag.children)) {
-		tag.settled, ids = true, nil
-		for _, ref := range tag.children {
-			ids = append(ids, ref.peek("id"))
-		}
+func (c *converter) addTag(tag *element) {
+	tag.settled = true
+	for _, ref := range tag.children {
+		c.aliases[tag.peek("id")] = append(c.aliases[tag.peek("id")], ref.peek("id"))
 	}
-	for _, id := range ids {
-		if t := c.targets[id]; t != nil {
-			ends = append(ends, end{t, role})
-		} else {
-			c.lose(constraint, "the manifest has no resource %.100q", id)
-		}
-	}
-	return ends
+	c.idle(tag, "the names of tags")
 }
 
-func (c *converter) setMembers(constraint, set *element, role string) (ends []end) {
-	for _, ref := range set.all("resource_ref") {
-		ends = append(ends, c.ends(constraint, ref.peek("id"), role)...)
+// ends returns what an ID names: one end, or several for a tag or a template.
+func (c *converter) ends(constraint *element, id string, r role) (ends []end) {
+	seen := map[string]bool{}
+	for ids := []string{id}; len(ids) > 0 && c.spend(1); ids = ids[1:] {
+		switch t := c.targets[ids[0]]; {
+		case seen[ids[0]]:
+		case c.aliases[ids[0]] != nil:
+			ids = append(ids, c.aliases[ids[0]]...)
+		case t == nil:
+			c.note(Advice, constraint, "the CIB has no resource %.100q, so that part has no effect", ids[0])
+		case r != started && t.members != nil, r != started && t.chain != nil && !t.chain[0].out.Promotable:
+			c.note(Changed, constraint, "%q has no roles, so the constraint applies whenever it runs", t.id)
+			ends = append(ends, end{t, started})
+		default:
+			ends = append(ends, end{t, r})
+		}
+		seen[ids[0]] = true
 	}
 	return ends
 }
 
 // step is a resource set, or one side of a constraint without sets.
 type step struct {
+	set        *element // nil without sets
 	ends       []end
 	sequential bool
+	action     string
 }
 
 // steps returns the resource sets of a constraint. roleName is their attribute for the role.
-func (c *converter) steps(e *element, roleName string) (steps []step) {
+func (c *converter) steps(e *element, roleName, fallback string) (steps []step) {
 	for _, set := range e.all("resource_set") {
 		set = c.use(set)
 		set.accept("require-all", yes...)
-		if c.spend(len(set.children)) {
-			steps = append(steps, step{c.setMembers(e, set, set.get(roleName)), !oneOf(set.get("sequential"), no...)})
+		s := step{set: set, sequential: !oneOf(set.get("sequential"), no...), action: cmp.Or(set.get(roleName), fallback)}
+		for _, ref := range set.all("resource_ref") {
+			s.ends = append(s.ends, c.ends(e, ref.peek("id"), roleOf(s.action))...)
 		}
+		steps = append(steps, s)
 	}
 	return steps
 }
 
-// between calls fn for each pair of ends from two neighbouring steps.
-func (c *converter) between(steps []step, fn func(a, b end)) {
-	for i := 1; i < len(steps); i++ {
-		if !c.spend(len(steps[i-1].ends) * len(steps[i].ends)) {
-			return
-		}
-		for _, a := range steps[i-1].ends {
-			for _, b := range steps[i].ends {
-				fn(a, b)
-			}
-		}
+// subjects returns the resources of a constraint that has only one side.
+func (c *converter) subjects(e *element, roleName string) (ends []end) {
+	if id := e.get("rsc"); id != "" {
+		ends = c.ends(e, id, roleOf(roleName))
 	}
+	for _, s := range c.steps(e, "role", roleName) {
+		ends = append(ends, s.ends...)
+	}
+	return ends
 }
 
-func (c *converter) colocation(e *element) {
-	score, ok := parseScore(e.get("score"))
-	if !ok || !oneOf(e.get("node-attribute"), "", "#uname") {
-		c.lose(e, "it needs a score, and cannot compare node attributes")
+// first returns the ends of a step that touch the step before it, and last those that touch the next.
+func (s step) first() []end {
+	if s.sequential {
+		return s.ends[:min(1, len(s.ends))]
+	}
+	return s.ends
+}
+
+func (s step) last() []end {
+	if s.sequential {
+		return s.ends[max(0, len(s.ends)-1):]
+	}
+	return s.ends
+}
+
+// pairs calls fn for each pair of ends from two lists.
+func (c *converter) pairs(as, bs []end, fn func(a, b end)) {
+	if !c.spend(len(as) * len(bs)) {
 		return
 	}
-	steps := c.steps(e, "role")
-	if steps == nil {
-		steps = []step{
-			{ends: c.ends(e, e.get("with-rsc"), e.get("with-rsc-role"))},
-			{ends: c.ends(e, e.get("rsc"), e.get("rsc-role"))},
-		}
-	}
-	for _, s := range steps {
-		if s.sequential && len(s.ends) > 1 {
-			c.colocate(e, score, s.ends...)
-		}
-	}
-	c.between(steps, func(a, b end) { c.colocate(e, score, a, b) })
-}
-
-// colocate merges the groups of the ends into the first if the score is INFINITY. Any other score
-// gives an affinity rule.
-func (c *converter) colocate(e *element, score int, ends ...end) {
-	var groups []*group
-	for _, end := range ends {
-		members := end.resources()
-		if members == nil {
-			c.lose(e, "only the single primary of a clone can be colocated, and %q is not one", end.id)
-			return
-		}
-		groups = append(groups, members[0].group)
-	}
-	if score != infinity {
-		c.rules = append(c.rules, pendingRule{e, score, groups})
-		return
-	}
-	for _, g := range groups[1:] {
-		if first := groups[0].root(); g.root() != first {
-			g.root().into = first
+	for _, a := range as {
+		for _, b := range bs {
+			fn(a, b)
 		}
 	}
 }
 
-func (c *converter) order(e *element) {
-	e.get("symmetrical") // clusd always stops in the reverse order
-	e.accept("require-all", yes...)
-	if score, ok := parseScore(e.get("score")); ok && score == 0 || !oneOf(e.get("kind"), "", "Mandatory") {
-		c.lose(e, "an order is always mandatory in clusd")
-		return
+// present reports whether the manifest has both ends of a constraint. A dependent is held if it
+// must not run without the other end, and that is incomplete.
+func (c *converter) present(e *element, dependent, other end, mandatory bool) bool {
+	if mandatory && other.lacks != "" && dependent.unit() != nil {
+		c.hold(dependent.unit(), e, "it needs %.100q, which is left out", other.lacks)
 	}
-	steps := c.steps(e, "action")
-	if steps == nil {
-		first := e.get("first-action")
-		steps = []step{{ends: c.ends(e, e.get("first"), first)}, {ends: c.ends(e, e.get("then"), cmp.Or(e.get("then-action"), first))}}
+	absent := slices.IndexFunc([]end{dependent, other}, func(x end) bool { return x.unit() == nil })
+	if absent >= 0 {
+		c.dropWith(e, []end{dependent, other}[absent])
 	}
-	var chain []step
-	for _, s := range steps {
-		if !s.sequential {
-			chain = append(chain, s)
-			continue
-		}
-		for one := range slices.Chunk(s.ends, 1) {
-			chain = append(chain, step{ends: one})
-		}
-	}
-	c.between(chain, func(first, then end) { c.orderPair(e, first, then) })
+	return absent < 0
 }
 
-func (c *converter) orderPair(e *element, first, then end) {
-	before, after := first.resources(), then.resources()
-	started := first.clone != nil && oneOf(first.role, "", "start")
-	switch {
-	case after == nil || before == nil && !started:
-		c.lose(e, "clusd cannot order %s of %q before %s of %q", cmp.Or(first.role, "start"), first.id, cmp.Or(then.role, "start"), then.id)
-	case started && first.clone == then.clone: // a promotion always follows the start
-	case started:
-		g := after[0].group.root()
-		if g.afterSet != "" && g.afterSet != first.clone.Name {
-			c.lose(e, "a group can wait for only one clone")
-			return
-		}
-		g.afterSet = first.clone.Name
-		c.check(e, "%q waits for the clone only when it starts", then.id)
-	case before[0].group.root() == after[0].group.root():
-		after[0].needs = append(after[0].needs, edge[*resource]{before[len(before)-1], e})
-	default:
-		g := after[0].group.root()
-		g.after = append(g.after, edge[*group]{before[0].group.root(), e})
-		c.check(e, "%q waits for %q only when it starts, because they are in different groups", then.id, first.id)
+// dropWith reports a constraint on a resource that the manifest lacks.
+func (c *converter) dropWith(e *element, absent end) {
+	kind := LeftOut
+	if absent.lacks == "" { // the resource's own note says all
+		kind = Advice
+	}
+	c.drop(kind, e, "it names %.100q, which is left out", absent.id)
+}
+
+// abandon reports a constraint as left out. If it is mandatory, its dependent is held.
+func (c *converter) abandon(e *element, dependent end, mandatory bool, format string, args ...any) {
+	if c.drop(LeftOut, e, format, args...); mandatory && dependent.unit() != nil {
+		c.hold(dependent.unit(), e, "this constraint is left out")
+	}
+}
+
+func (c *converter) ticket(e *element) {
+	for _, x := range c.subjects(e, e.get("rsc-role")) {
+		c.abandon(e, x, true, "clusd has no tickets, so another site could run the same resource")
 	}
 }

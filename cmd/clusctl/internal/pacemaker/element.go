@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"clusd/internal/text/usertext"
@@ -23,7 +24,7 @@ const (
 type element struct {
 	name     string
 	line     int
-	attrs    []attribute
+	attrs    []xmlAttribute
 	children []*element
 	parent   *element
 
@@ -31,7 +32,7 @@ type element struct {
 	settled bool // the element with all its content
 }
 
-type attribute struct {
+type xmlAttribute struct {
 	name, value string
 	used        bool
 }
@@ -66,7 +67,7 @@ func parse(text string) (root *element, byID map[string]*element, err error) {
 			}
 			e := &element{name: t.Name.Local, line: line, parent: open}
 			for _, a := range t.Attr {
-				e.attrs = append(e.attrs, attribute{name: a.Name.Local, value: a.Value})
+				e.attrs = append(e.attrs, xmlAttribute{name: a.Name.Local, value: a.Value})
 			}
 			if id := e.get("id"); id != "" && byID[id] == nil && e.name != "resource_ref" && e.name != "obj_ref" {
 				byID[id] = e
@@ -116,6 +117,19 @@ func (e *element) all(name string) (list []*element) {
 	return list
 }
 
+// below returns the children with a name of all sections with a name, and marks both as used.
+func (e *element) below(section, name string) (list []*element) {
+	for _, s := range e.all(section) {
+		list = append(list, s.all(name)...)
+	}
+	return list
+}
+
+// defines reports whether e has an attribute, even an empty one.
+func (e *element) defines(name string) bool {
+	return slices.ContainsFunc(e.attrs, func(a xmlAttribute) bool { return a.name == name })
+}
+
 // has reports whether e has a child with the name.
 func (e *element) has(name string) bool {
 	for _, child := range e.children {
@@ -152,6 +166,8 @@ func (e *element) String() string {
 		return fmt.Sprintf("parameter %.100q of %s", name, e.parent.parent)
 	case e.name == "nvpair" && e.parent.parent != nil:
 		return fmt.Sprintf("%.100s=%.100q of %s", name, e.peek("value"), e.parent.parent)
+	case e.name == "node" && e.peek("uname") != "":
+		return fmt.Sprintf("node %.100q", e.peek("uname"))
 	case e.peek("id") != "":
 		return fmt.Sprintf("%.100s %.100q", e.name, e.peek("id"))
 	}

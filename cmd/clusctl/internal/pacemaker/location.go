@@ -2,7 +2,11 @@ package pacemaker
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strings"
+
+	"clusd/internal/api/attribute"
 )
 
 // scores holds the sum of the location constraints for each node that one of them names.
@@ -14,105 +18,215 @@ func (s scores) add(more scores) {
 	}
 }
 
-func (c *converter) location(e *element) {
-	e.accept("resource-discovery", "always")
-	add, ok := c.locationScores(e)
-	if !ok {
-		return
-	}
-	if e.get("rsc-pattern") != "" {
-		c.lose(e, "it names its resources by a pattern")
-		return
-	}
-	role := e.get("role")
-	for _, rule := range e.all("rule") {
-		role = cmp.Or(c.follow(rule).get("role"), role)
-	}
-	var ends []end
-	if id := e.get("rsc"); id != "" {
-		ends = c.ends(e, id, role)
-	}
-	for _, set := range e.all("resource_set") {
-		ends = append(ends, c.setMembers(e, set, cmp.Or(set.get("role"), role))...)
-		set.get("sequential")
-	}
-	for _, end := range ends {
-		members := end.resources()
-		switch {
-		case !c.spend(len(add)):
-		case members != nil:
-			members[0].group.scores.add(add)
-		case end.clone != nil && oneOf(end.role, "", "Started"):
-			end.clone.scores.add(add)
-			if end.clone.role != nil && !c.optIn { // Pacemaker adds the score to that of the promotion
-				end.clone.role.group.scores.add(add)
-			}
-		default:
-			c.lose(e, "the role %s of %q has no location", end.role, end.id)
-		}
-	}
+// sorted returns nodes by their scores, the best first.
+func (s scores) sorted(nodes []string) []string {
+	return slices.SortedStableFunc(slices.Values(nodes), func(a, b string) int { return cmp.Compare(s[b], s[a]) })
 }
 
-// locationScores returns the scores that a location constraint gives.
-func (c *converter) locationScores(e *element) (scores, bool) {
-	all := scores{}
+// preference is a condition with the score of its rule.
+type preference struct {
+	condition string
+	score     int
+}
+
+// placement is the effect of one rule, or of a location without rules.
+type placement struct {
+	score  int
+	nodes  scores  // for a rule that depends only on the node
+	wanted formula // otherwise: where a positive score applies, or where a negative one does not
+}
+
+func (c *converter) location(e *element) {
+	if !oneOf(e.get("resource-discovery"), "", "always") {
+		c.note(Detail, e, "clusd probes a resource on all its possible owners, whatever resource-discovery says")
+	}
 	if uname := e.get("node"); uname != "" {
 		score, ok := parseScore(e.get("score"))
-		if !ok || c.nodeNames[uname] == "" {
-			c.lose(e, "it needs a score and a node of the cluster, and has %q and %q", e.peek("score"), uname)
-			return nil, false
+		if n := c.nodeNamed(uname); ok && n != nil {
+			c.placeAll(e, e.get("role"), &placement{score: score, nodes: scores{n.name: score}})
+		} else {
+			c.drop(Advice, e, "it has no effect without a score and a node of the cluster, and has %.100q and %.100q", e.peek("score"), uname)
 		}
-		all[c.nodeNames[uname]] = score
 	}
 	for _, rule := range e.all("rule") {
 		rule = c.use(rule)
-		score, ok := parseScore(rule.get("score"))
-		for uname, node := range c.nodeNames {
-			holds, known := c.holds(rule, uname)
-			if ok = ok && known; holds {
-				all[node] = addScores(all[node], score)
+		c.placeAll(e, cmp.Or(rule.get("role"), e.get("role")), c.placementOf(e, rule))
+	}
+}
+
+// placementOf converts a rule. If clusd cannot evaluate it, the result has only a score.
+func (c *converter) placementOf(e, rule *element) *placement {
+	score, scored := parseScore(rule.get("score"))
+	name := strings.ToLower(rule.get("score-attribute"))
+	if !scored {
+		score = 1
+	}
+	f, ok := c.formulaOf(rule, score < 0, 0)
+	p := &placement{score: score}
+	if _, err := attribute.Parse(name + ">0"); ok && !scored && err == nil {
+		c.tested[name], p.wanted = true, append(f, attribute.Condition{{Name: name, Operator: attribute.Greater, Value: "0"}})
+		c.note(Changed, e, "any value of %s above 0 is as good as another, and none bans a node", name)
+		return p
+	}
+	switch {
+	case !ok || !scored:
+	case !f.fixed():
+		p.wanted = f
+	default:
+		p.nodes = scores{}
+		for _, n := range c.nodes {
+			if f.holdsOn(n.name) != (score < 0) {
+				p.nodes[n.name] = score
 			}
 		}
-		if !ok {
-			c.lose(e, "a rule can only have a fixed score and compare #uname")
-			return nil, false
-		}
 	}
-	return all, true
+	return p
 }
 
-// holds evaluates a rule that depends only on the name of the node.
-func (c *converter) holds(rule *element, uname string) (holds, known bool) {
-	or := rule.get("boolean-op") == "or"
-	holds, known = !or, c.spend(len(rule.children))
-	for i := 0; known && i < len(rule.children); i++ {
-		x := rule.children[i]
-		operation := x.peek("operation")
-		x.settled = true
-		known = x.name == "expression" && x.peek("attribute") == "#uname" && oneOf(operation, "eq", "ne") && oneOf(x.peek("value-source"), "", "literal")
-		if matches := oneOf(uname, x.peek("value")) == (operation == "eq"); matches == or {
-			holds = or
-		}
-	}
-	return holds, known
-}
-
-// allowed returns the nodes that may run something, or nil if all may. As in Pacemaker, each
-// negative score bans a node. With optIn, so does the lack of a score.
-func (c *converter) allowed(s scores, optIn bool) []string {
-	nodes := slices.DeleteFunc(append([]string{}, c.nodes...), func(node string) bool {
-		score, named := s[node]
-		return score < 0 || optIn && !named
-	})
-	if len(nodes) == len(c.nodes) {
+// matching returns the resources that the rsc-pattern of a location names.
+func (c *converter) matching(e *element, r role) (ends []end) {
+	text, inverted := strings.CutPrefix(e.get("rsc-pattern"), "!")
+	if text == "" {
 		return nil
 	}
-	return nodes
+	const maxPattern = 256
+	pattern, err := regexp.CompilePOSIX(text[:min(len(text), maxPattern)])
+	if err != nil || len(text) > maxPattern {
+		c.drop(LeftOut, e, "its pattern is invalid, or longer than %d bytes", maxPattern)
+		return nil
+	}
+	for _, t := range c.declared {
+		if c.spend(len(text)) && pattern.MatchString(t.id) != inverted {
+			ends = append(ends, c.ends(e, t.id, r)...)
+		}
+	}
+	return ends
 }
 
-// preferred returns the nodes with a positive score, the best first.
-func (c *converter) preferred(s scores) []string {
-	nodes := slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool { return s[node] <= 0 })
-	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(s[b], s[a]) })
-	return nodes
+// placeAll applies a placement to the resources of a location.
+func (c *converter) placeAll(e *element, roleName string, p *placement) {
+	for _, x := range append(c.subjects(e, roleName), c.matching(e, roleOf(roleName))...) {
+		bans := p.score < 0
+		switch {
+		case !c.spend(1 + len(p.nodes) + len(p.wanted)):
+		case x.unit() == nil:
+			c.dropWith(e, x)
+		case p.nodes == nil && p.wanted == nil:
+			c.abandon(e, x, bans, "clusd evaluates no dates, versions, references to parameters, built-in attributes but the node's, or very large rules")
+		case x.group() != nil:
+			if g := x.group(); bans && x.heads()[0] != g.resources[0] {
+				c.note(Changed, e, "it bans all of the group %q, and not only %q and the members after it", g.name, x.id)
+			}
+			c.place(e, x.unit(), p)
+		case x.role == promoted:
+			c.abandon(e, x, bans, "clusd cannot choose the nodes of several primaries")
+		default: // Pacemaker applies a location of the unpromoted role to the instance
+			for _, k := range x.chain {
+				c.place(e, &k.unit, p)
+			}
+		}
+	}
+}
+
+func (c *converter) place(e *element, u *unit, p *placement) {
+	u.scores.add(p.nodes)
+	if len(p.nodes) > 0 {
+		u.locations = append(u.locations, e)
+	}
+	if p.wanted == nil || !c.spend(len(u.conditions)) {
+		return
+	}
+	if p.score >= 0 {
+		u.admitted = append(u.admitted, p.wanted)
+	}
+	for _, text := range p.wanted.texts() {
+		switch {
+		case p.score < 0:
+			u.require(text)
+		case p.score > 0 && u.isGroup:
+			u.prefers = append(u.prefers, preference{text, p.score})
+			c.note(Detail, e, "its rule ranks the nodes when %q is placed, but does not move it while it runs", u.name)
+		}
+	}
+	if p.score < 0 && p.score > -infinity {
+		c.note(Changed, e, "its rule is a ban, which no other score or stickiness outweighs")
+	}
+	for _, k := range c.clones {
+		name, _ := k.out.Properties[attribute.CheckAttribute].(string)
+		tests := func(t attribute.Test) bool { return oneOf(t.Name, cmp.Or(name, attribute.DefaultCheckAttribute)) }
+		if c.spend(1) && p.score < 0 && k.out.Type == attribute.CheckType && slices.ContainsFunc(slices.Concat(p.wanted...), tests) {
+			c.note(Changed, e, "%q keeps running if all nodes fail the connectivity check %q", u.name, k.name)
+		}
+	}
+}
+
+// settleNodes decides where each group and clone may run.
+func (c *converter) settleNodes() {
+	for _, k := range c.clones {
+		c.allowNodes(&k.unit, c.optIn)
+	}
+	for _, g := range c.groups {
+		c.allowNodes(&g.unit, c.optIn && !g.hasRole() && !g.resources[0].isDevice())
+		for _, r := range g.resources {
+			if k := r.promotes; k != nil { // Pacemaker adds the clone's scores to those of the promotion
+				g.nodes, g.locations = common(g.nodes, k.nodes), append(g.locations, k.locations...)
+				g.scores.add(k.scores)
+			}
+		}
+	}
+}
+
+// allowNodes sets the nodes of a unit. As in Pacemaker, each negative score bans a node. With optIn,
+// so does the lack of a score.
+func (c *converter) allowNodes(u *unit, optIn bool) {
+	c.spend(len(c.nodes) / 8)
+	u.nodes = slices.DeleteFunc(c.nodeNames(), func(name string) bool { return u.scores[name] < 0 })
+	if !optIn {
+		return
+	}
+	named := slices.DeleteFunc(slices.Clone(u.nodes), func(name string) bool { _, ok := u.scores[name]; return !ok })
+	f, ok := onNodes(named), u.admitted != nil
+	for i := 0; ok && i < len(u.admitted); i++ {
+		if f, ok = either(f, u.admitted[i]); !ok {
+			c.note(Changed, u.from, "its rules allow no further nodes, because together they are too large")
+		}
+	}
+	if !ok {
+		u.nodes = named
+	} else if len(named) < len(u.nodes) {
+		for _, text := range f.texts() {
+			u.require(text)
+		}
+	}
+}
+
+// preferredOwners returns the nodes that a group prefers, and whether it returns to a better one.
+func (c *converter) preferredOwners(g *group) (owners []string, failback bool) {
+	ranked, sticky := g.scores.sorted(g.nodes), g.stickiness()
+	noteAll := func(kind Kind, format string, args ...any) {
+		for _, e := range g.locations {
+			c.note(kind, e, format, args...)
+		}
+	}
+	for _, n := range c.nodes {
+		if score := g.scores[n.name]; score < 0 && score > -infinity && (score+sticky >= 0 || g.hasRole()) {
+			noteAll(Changed, "the score %d bans %q from %s, although its stickiness or promotion score could outweigh that", score, g.name, n.name)
+		}
+	}
+	if len(ranked) == 0 || g.scores[ranked[0]] == g.scores[ranked[len(ranked)-1]] {
+		return nil, false
+	}
+	owners = slices.DeleteFunc(slices.Clone(ranked), func(name string) bool { return g.scores[name] <= 0 })
+	if g.hasRole() {
+		noteAll(Detail, "the agent's score alone chooses the primary of %q: the preference only breaks a tie, and moves no primary", g.name)
+		return owners, false
+	}
+	moves := func(to, from string) bool { return g.scores[to] > addScores(g.scores[from], sticky) }
+	failback = moves(ranked[0], ranked[len(ranked)-1])
+	for i := 1; failback && i < len(ranked) && i <= len(owners); i++ {
+		if !moves(ranked[i-1], ranked[i]) {
+			noteAll(Detail, "%q may also fail back from %s to %s, although its stickiness outweighs the difference", g.name, ranked[i], ranked[i-1])
+		}
+	}
+	return owners, failback
 }

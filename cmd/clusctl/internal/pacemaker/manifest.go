@@ -1,28 +1,42 @@
 package pacemaker
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
+	"clusd/internal/api/clones"
 	"clusd/internal/api/names"
 )
 
 // Manifest has the keys of docs/manifest.md that a conversion writes.
 type Manifest struct {
+	Nodes  []Node  `json:"nodes,omitempty"`
 	Groups []Group `json:"groups"`
 	Clones []Clone `json:"clones,omitempty"`
 	Rules  []Rule  `json:"affinityRules,omitempty"`
 }
 
+// Node declares the attributes of a node.
+type Node struct {
+	Name       string            `json:"name"`
+	Attributes map[string]string `json:"attributes"`
+}
+
 // Group declares a group.
 type Group struct {
-	Name            string     `json:"name"`
-	Properties      properties `json:"properties,omitempty"`
-	PreferredOwners []string   `json:"preferredOwners,omitempty"`
-	DependsOn       []string   `json:"dependsOn,omitempty"`
-	DependsOnSet    string     `json:"dependsOnSet,omitempty"`
-	Resources       []Resource `json:"resources"`
+	Name              string     `json:"name"`
+	Properties        properties `json:"properties,omitempty"`
+	PreferredOwners   []string   `json:"preferredOwners,omitempty"`
+	DependsOn         []string   `json:"dependsOn,omitempty"`
+	DependsOnSet      string     `json:"dependsOnSet,omitempty"`
+	NeedsClones       []string   `json:"needsClones,omitempty"`
+	Follows           []string   `json:"follows,omitempty"`
+	NeedsAttributes   []string   `json:"needsAttributes,omitempty"`
+	PrefersAttributes []string   `json:"prefersAttributes,omitempty"`
+	WaitForPowerOff   bool       `json:"waitForPowerOff,omitempty"`
+	Resources         []Resource `json:"resources,omitempty"`
 }
 
 // Resource declares a resource.
@@ -36,13 +50,15 @@ type Resource struct {
 
 // Clone declares a clone.
 type Clone struct {
-	Name        string     `json:"name"`
-	Type        string     `json:"type"`
-	Promotable  bool       `json:"promotable,omitempty"`
-	PromotedMax string     `json:"promotedMax,omitempty"`
-	Notify      bool       `json:"notify"`
-	Nodes       []string   `json:"nodes,omitempty"`
-	Properties  properties `json:"properties,omitempty"`
+	Name            string     `json:"name"`
+	Type            string     `json:"type"`
+	Promotable      bool       `json:"promotable,omitempty"`
+	PromotedMax     string     `json:"promotedMax,omitempty"`
+	Notify          bool       `json:"notify"`
+	Nodes           []string   `json:"nodes,omitempty"`
+	NeedsClones     []string   `json:"needsClones,omitempty"`
+	NeedsAttributes []string   `json:"needsAttributes,omitempty"`
+	Properties      properties `json:"properties,omitempty"`
 }
 
 // Rule declares an affinity rule.
@@ -66,127 +82,156 @@ func (p properties) time(name string) uint32 {
 }
 
 func (c *converter) manifest() *Manifest {
-	m := &Manifest{Groups: []Group{}}
-	var roots []*group
+	m := &Manifest{Nodes: c.declareNodes(), Groups: []Group{}}
 	for _, g := range c.groups {
-		if root := g.root(); root == g {
-			roots = append(roots, g)
-		} else {
-			root.resources = append(root.resources, g.resources...)
-			root.scores.add(g.scores)
+		for _, leader := range g.followsGroups { // the name of a role would mean only the role
+			if slices.ContainsFunc(leader.resources, func(r *resource) bool { return r.promotes != nil && r.Name == leader.name }) {
+				leader.name = c.newName(leader.name + "-group")
+			}
 		}
 	}
-	after := withoutCycles(c, roots, func(g *group) []edge[*group] { return g.after })
-	for _, g := range roots {
-		out := c.declareGroup(g)
-		for _, other := range after[g] {
-			out.DependsOn = append(out.DependsOn, other.name)
-		}
-		m.Groups = append(m.Groups, out)
-	}
+	var instances []Group
 	for _, k := range c.clones {
 		m.Clones = append(m.Clones, c.declareClone(k))
+		for i := 0; i < len(k.nodes) && (k.afterClone != nil || k.afterGroups != nil); i++ {
+			instances = append(instances, k.startOrder(clones.InstanceName(k.name, k.nodes[i])))
+		}
 	}
-	m.Rules = c.declareRules()
+	for _, g := range c.groups {
+		if g.into == nil {
+			m.Groups = append(m.Groups, c.declareGroup(g))
+		}
+	}
+	m.Groups, m.Rules = append(m.Groups, instances...), c.declareRules()
 	return m
 }
 
-func (c *converter) declareGroup(g *group) Group {
-	out := Group{Name: g.name, PreferredOwners: c.preferred(g.scores), DependsOnSet: g.afterSet}
-	hasRole := slices.ContainsFunc(g.resources, func(r *resource) bool { return r.Type == promotionType })
-	owners := c.allowed(g.scores, c.optIn && !hasRole) // the clone's nodes limit a role
-	if owners != nil && len(owners) == 0 {
-		c.notes = append(c.notes, Note{c.lineOf(g.name), true, fmt.Sprintf("the bans of %q are left out: they allow no node", g.name)})
+// startOrder returns a group with the start order of a unit.
+func (u *unit) startOrder(name string) Group {
+	out := Group{Name: name}
+	for _, g := range u.afterGroups {
+		out.DependsOn = append(out.DependsOn, g.name)
 	}
-	needs, stickiness := withoutCycles(c, g.resources, func(r *resource) []edge[*resource] { return r.needs }), 0
-	for _, r := range g.resources {
-		r.PossibleOwners, stickiness = owners, addScores(stickiness, r.stickiness)
-		for _, other := range needs[r] {
-			r.DependsOn = append(r.DependsOn, other.Name)
-		}
-		out.Resources = append(out.Resources, r.Resource)
-	}
-	if best := out.PreferredOwners; len(best) > 0 && g.scores[best[0]] > stickiness && !hasRole {
-		out.Properties = properties{"AutoFailbackType": "1"}
+	if u.afterClone != nil {
+		out.DependsOnSet = u.afterClone.name
 	}
 	return out
 }
 
-func (c *converter) lineOf(id string) int {
-	if e := c.byID[id]; e != nil {
-		return e.line
+// someNodes returns a list for a manifest, in which nil means all nodes.
+func (c *converter) someNodes(nodes []string) []string {
+	if len(nodes) == 0 || len(nodes) == len(c.nodes) && !c.optIn {
+		return nil
 	}
-	return 1
+	return nodes
+}
+
+// needs returns the clones and the conditions that a unit needs.
+func (c *converter) needs(u *unit) (cloneNames, conditions []string) {
+	for _, k := range u.clones {
+		cloneNames = append(cloneNames, k.name)
+	}
+	if len(u.nodes) == 0 && len(c.nodes) > 0 {
+		u.require(heldAttribute)
+		c.note(Advice, u.from, "its locations allow no node, so %q needs the attribute %s", u.name, heldAttribute)
+	}
+	if len(u.conditions) > maxConditions {
+		u.conditions = nil
+		c.hold(u, u.from, "its rules have more than %d conditions and are left out", maxConditions)
+	}
+	return cloneNames, u.conditions
+}
+
+func (c *converter) declareGroup(g *group) Group {
+	c.limitChains(g)
+	out := g.startOrder(g.name)
+	out.NeedsClones, out.NeedsAttributes = c.needs(&g.unit)
+	for _, leader := range g.followsGroups {
+		out.Follows = append(out.Follows, leader.name)
+	}
+	for _, r := range g.followsRoles {
+		out.Follows = append(out.Follows, r.Name)
+	}
+	slices.SortStableFunc(g.prefers, func(a, b preference) int { return cmp.Compare(b.score, a.score) })
+	for _, p := range g.prefers[:min(len(g.prefers), maxConditions)] {
+		out.PrefersAttributes = withItem(out.PrefersAttributes, p.condition)
+	}
+	var failback bool
+	if out.PreferredOwners, failback = c.preferredOwners(g); failback && out.Follows == nil {
+		out.Properties = properties{"AutoFailbackType": "1"}
+	}
+	for _, r := range g.resources {
+		r.PossibleOwners, out.WaitForPowerOff = c.someNodes(g.nodes), out.WaitForPowerOff || r.fenced && c.fencing.on()
+		for _, other := range r.needs {
+			r.DependsOn = append(r.DependsOn, other.Name)
+		}
+		out.Resources = append(out.Resources, r.Resource)
+	}
+	return out
+}
+
+// limitChains cuts the chains of dependencies that are too long for the server.
+func (c *converter) limitChains(g *group) {
+	const maxChain = 100
+	lengths := map[*resource]int{}
+	var length func(r *resource) int
+	length = func(r *resource) int {
+		if lengths[r] > 0 {
+			return lengths[r]
+		}
+		lengths[r] = 1
+		for _, other := range r.needs {
+			lengths[r] = max(lengths[r], 1+length(other))
+		}
+		if lengths[r] > maxChain {
+			lengths[r], r.needs = 1, nil
+			c.hold(&g.unit, r.from, "a chain has at most %d resources, and the dependencies of this one are left out", maxChain)
+		}
+		return lengths[r]
+	}
+	for _, r := range g.resources {
+		length(r)
+	}
 }
 
 func (c *converter) declareClone(k *clone) Clone {
-	count := len(c.nodes)
-	if k.Nodes = c.allowed(k.scores, c.optIn); len(k.Nodes) > 0 {
-		count = len(k.Nodes)
-	} else if k.Nodes != nil {
-		c.notes = append(c.notes, Note{k.from.line, true, fmt.Sprintf("the bans of %q are left out: they allow no node", k.Name)})
-	}
-	if n, err := strconv.Atoi(k.meta.peek("clone-max")); err == nil && n >= count {
-		k.meta.take("clone-max")
-	}
-	return k.Clone
+	c.limitInstances(k)
+	k.out.Nodes = c.someNodes(k.nodes)
+	k.out.NeedsClones, k.out.NeedsAttributes = c.needs(&k.unit)
+	return k.out
 }
 
 func (c *converter) declareRules() (rules []Rule) {
-	const maxRules, maxGroups = 512, 64
-	made := map[*element]int{}
+	const maxRules = 512
+	taken := map[string]bool{}
 	for _, p := range c.rules {
-		r := Rule{Name: p.from.peek("id"), Type: "SameNode", Soft: p.score != -infinity}
-		for _, g := range p.groups {
-			r.Groups = append(r.Groups, g.root().name)
+		g, other := p.groups[0].root(), p.groups[1].root()
+		r := Rule{Name: p.from.peek("id"), Type: "SameNode", Soft: !p.hard, Groups: []string{g.name, other.name}}
+		if p.score < 0 {
+			r.Type, r.Soft = "DifferentNode", p.score != -infinity
 		}
-		slices.Sort(r.Groups)
-		r.Groups = slices.Compact(r.Groups)
 		switch {
-		case p.score < 0 && len(r.Groups) < len(p.groups):
-			c.lose(p.from, "its resources must be in one group")
-		case p.score == 0 || len(r.Groups) == 1:
-		case len(rules) == maxRules || len(r.Groups) > maxGroups || r.Name == "":
-			c.lose(p.from, "a cluster has up to %d rules, each with a name and up to %d groups", maxRules, maxGroups)
-		case names.CheckTopology(r.Name) != nil:
-			c.lose(p.from, "%v", names.CheckTopology(r.Name))
+		case g == other && p.score < 0:
+			c.drop(LeftOut, p.from, "other constraints put its resources into one group")
+		case g == other:
+		case len(rules) == maxRules || names.CheckTopology(r.Name+"-512") != nil || r.Name == "":
+			c.drop(LeftOut, p.from, "a cluster has up to %d rules, each with a valid name", maxRules)
 		default:
-			if p.score < 0 {
-				r.Type = "DifferentNode"
-			}
-			if !r.Soft {
-				c.check(p.from, "its groups share a node if no other is left, unless you set ClusterEnforcedAntiAffinity=1")
-			}
-			if made[p.from]++; made[p.from] > 1 {
-				r.Name += " " + strconv.Itoa(made[p.from])
-			}
-			rules = append(rules, r)
+			r.Name = unusedName(r.Name, func(name string) bool { return taken[strings.ToLower(name)] })
+			taken[strings.ToLower(r.Name)], rules = true, append(rules, r)
+			c.noteRule(p.from, r)
 		}
 	}
 	return rules
 }
 
-// withoutCycles returns the distinct dependencies of each item, except those that close a cycle.
-func withoutCycles[T comparable](c *converter, items []T, edges func(T) []edge[T]) map[T][]T {
-	kept, open, seen := map[T][]T{}, map[T]bool{}, map[[2]T]bool{}
-	var visit func(T)
-	visit = func(item T) {
-		if _, visited := open[item]; visited {
-			return
-		}
-		open[item] = true
-		for _, e := range edges(item) {
-			if open[e.on] {
-				c.notes = append(c.notes, Note{e.from.line, true, fmt.Sprintf("an order of %s is left out: it closes a cycle", e.from)})
-			} else if pair := [2]T{item, e.on}; !seen[pair] {
-				seen[pair], kept[item] = true, append(kept[item], e.on)
-				visit(e.on)
-			}
-		}
-		open[item] = false
+func (c *converter) noteRule(e *element, r Rule) {
+	switch {
+	case r.Soft:
+		c.note(Detail, e, "it becomes a soft rule, which places both groups and moves neither while it runs")
+	case r.Type == "SameNode":
+		c.note(Detail, e, "it becomes a hard rule, because the score exceeds the stickiness: each group takes the other along")
+	default:
+		c.note(Changed, e, "its groups share a node if no other is left, unless you set ClusterEnforcedAntiAffinity=1; then the one that runs first stays")
 	}
-	for _, item := range items {
-		visit(item)
-	}
-	return kept
 }

@@ -2,286 +2,241 @@ package pacemaker
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/clones"
+	"clusd/internal/api/agents"
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/names"
 )
 
-// resource is a primitive, or the primary role of a clone.
-type resource struct {
-	Resource
-	group      *group // as declared; see group.root
-	needs      []edge[*resource]
-	stickiness int
-}
-
-// edge is a dependency, with the element that asks for it.
-type edge[T any] struct {
-	on   T
-	from *element
-}
-
-// group is a Pacemaker group, or the group that a single resource gets. Mandatory colocation merges
-// groups.
-type group struct {
-	name      string
-	resources []*resource
-	scores    scores
-	after     []edge[*group]
-	afterSet  string
-	into      *group // the group that it was merged into
-}
-
-func (g *group) root() *group {
-	for g.into != nil {
-		g.into, g = cmp.Or(g.into.into, g.into), g.into
-	}
-	return g
-}
-
-type clone struct {
-	Clone
-	from   *element
-	meta   settings
-	scores scores
-	role   *resource // nil unless it has exactly one primary
-}
-
-// target is what an ID in a constraint names: resources in their start order, or a clone.
-type target struct {
-	id      string
-	members []*resource
-	clone   *clone
-}
+const serviceType = "Generic Service"
 
 func (c *converter) resources(section *element) {
 	for _, e := range section.children {
 		switch e.name {
 		case "primitive":
-			c.addGroup(e, []*element{e})
+			c.addMembers(e, []*element{e})
 		case "group":
-			e.used = true
-			c.addGroup(e, e.all("primitive"), e)
+			c.addGroup(e)
 		case "clone", "master":
 			c.addClone(e)
+		case "template":
+			e.settled = e.settled || !e.used // see primitive
+			continue
+		default:
+			c.leaveOut(e, "it has no counterpart")
+		}
+		if t := c.targets[e.peek("id")]; t != nil {
+			c.declared = append(c.declared, t)
+		}
+	}
+	if len(c.groups)+len(c.clones) > 0 {
+		c.note(Setting, section, "clusd checks every resource, also one without a monitor operation. Unless migration-threshold is 1 to 1000, "+
+			"a group moves at the second failure in 15 minutes; Pacemaker restarts it without limit, and moves it after a failed start")
+	}
+}
+
+// leaveOut reports a resource as left out, with all that it contains.
+func (c *converter) leaveOut(e *element, format string, args ...any) {
+	c.drop(LeftOut, e, format, args...)
+	for inner := range reachable(c, func(x *element) []*element { return x.children }, e) {
+		if id := inner.peek("id"); c.targets[id] == nil && (inner == e || oneOf(inner.name, "primitive", "group")) {
+			c.targets[id] = &target{id: id, lacks: id}
 		}
 	}
 }
 
-func (c *converter) addGroup(e *element, primitives []*element, parent ...*element) {
-	if err := names.Check(e.peek("id")); err != nil && parent != nil {
-		c.lose(e, "%v", err)
+// checkName reports whether a group or resource can have the ID of e as its name, and reserves it.
+func (c *converter) checkName(e *element) bool {
+	name := e.peek("id")
+	switch err := names.Check(name); {
+	case err != nil:
+		c.leaveOut(e, "%v", err)
+	case c.names[strings.ToLower(name)]:
+		c.leaveOut(e, "its name is not unique in clusd, which ignores case")
+	default:
+		c.names[strings.ToLower(name)] = true
+		return true
+	}
+	return false
+}
+
+func (c *converter) addGroup(e *element) {
+	if e.used = true; !c.checkName(e) {
 		return
 	}
-	g, meta := &group{name: e.peek("id"), scores: scores{}}, c.settingsOf("meta_attributes", parent...)
-	meta.accept("collocated", yes...)
+	e.get("description")
+	meta, primitives := c.settingsOf("meta_attributes", e), e.all("primitive")
 	ordered := !oneOf(meta.take("ordered"), no...)
+	if !oneOf(meta.take("collocated"), no...) {
+		t := c.addMembers(e, primitives, e)
+		if t.unordered = !ordered; !ordered && len(t.members) > 1 {
+			c.note(Detail, e, "its members start together, and each keeps running when an earlier one cannot")
+		}
+		for i := 1; ordered && i < len(t.members); i++ {
+			t.members[i].needs = []*resource{t.members[i-1]}
+		}
+		return
+	}
+	var previous *target
 	for _, p := range primitives {
-		r, _ := c.primitive(p, parent...)
+		t := c.addMembers(p, []*element{p}, e)
+		if c.aliases[e.peek("id")] = append(c.aliases[e.peek("id")], t.id); ordered && previous != nil {
+			c.addOrder(&order{from: e, first: end{target: previous}, then: end{target: t}, start: true, stop: true})
+		}
+		previous = t
+	}
+}
+
+// addMembers makes a group of primitives, under the name of e.
+func (c *converter) addMembers(e *element, primitives []*element, parents ...*element) *target {
+	g, t := newGroup(e.peek("id"), e), &target{id: e.peek("id")}
+	for _, p := range primitives {
+		r, _ := c.primitive(p, parents...)
 		if r == nil {
+			t.lacks = cmp.Or(t.lacks, c.targets[p.peek("id")].lacks)
 			continue
 		}
-		if n := len(g.resources); n > 0 && ordered {
-			r.needs = append(r.needs, edge[*resource]{g.resources[n-1], e})
-		}
+		c.holdIfFlawed(&g.unit, r, t.lacks)
 		r.group, g.resources = g, append(g.resources, r)
 		c.targets[r.Name] = &target{id: r.Name, members: []*resource{r}}
 	}
-	switch {
-	case g.resources != nil:
-		c.groups, c.targets[g.name] = append(c.groups, g), &target{id: g.name, members: g.resources}
-	case parent != nil:
-		c.lose(e, "it has no resource that clusd can run")
+	if t.members = slices.Clone(g.resources); t.members != nil {
+		c.groups = append(c.groups, g)
+	}
+	if c.targets[t.id] == nil {
+		c.targets[t.id] = t
+	}
+	return t
+}
+
+// holdIfFlawed holds the unit of a resource that lacks a parameter or an earlier member.
+func (c *converter) holdIfFlawed(u *unit, r *resource, missing string) {
+	if missing != "" && !slices.Contains(u.conditions, heldAttribute) {
+		c.hold(u, r.from, "it needs %.100q, which is left out", missing)
+	}
+	for _, flaw := range r.flaws {
+		c.hold(u, r.from, "%s", flaw)
 	}
 }
 
-func (c *converter) addClone(e *element) {
-	e.used = true
-	parents := []*element{e}
-	if groups := e.all("group"); len(groups) == 1 {
-		parents = []*element{groups[0], e}
-	}
-	primitives := parents[0].all("primitive")
-	if len(primitives) != 1 {
-		c.lose(e, "a clone has exactly one resource")
-		return
-	}
-	p := primitives[0]
-	if err := clones.CheckName(p.peek("id")); err != nil {
-		c.lose(e, "%v", err)
-		return
-	}
-	r, meta := c.primitive(p, parents...)
-	if r == nil {
-		c.lose(e, "its resource is left out")
-		return
-	}
-	// Agents build the names of attributes from the primitive's ID, so the clone takes that.
-	k := &clone{Clone: Clone{Name: r.Name, Type: r.Type, Properties: r.Properties}, from: e, meta: meta, scores: scores{}}
-	k.Notify = oneOf(meta.take("notify"), yes...)
-	k.Promotable = oneOf(meta.take("promotable"), yes...) || e.name == "master"
-	meta.accept("globally-unique", no...)
-	meta.accept("ordered", no...)
-	meta.take("interleave") // it affects only constraints between clones, which are reported
-	for _, name := range []string{"clone-node-max", "promoted-node-max", "master-node-max"} {
-		meta.accept(name, "1")
-	}
-	if k.Promotable {
-		c.addRole(k)
-	}
-	c.clones = append(c.clones, k)
-	for _, named := range append(parents, p) {
-		c.targets[named.peek("id")] = &target{id: named.peek("id"), clone: k}
-	}
-}
-
-func (c *converter) addRole(k *clone) {
-	for _, name := range []string{"master-max", "promoted-max"} {
-		if n, err := strconv.Atoi(k.meta.peek(name)); err == nil && n >= 1 && n <= clones.MaxPromoted {
-			if k.meta.take(name); n > 1 {
-				k.PromotedMax = strconv.Itoa(n)
-			}
-		}
-	}
-	name := k.Name + "-primary"
-	if k.PromotedMax != "" || c.names[strings.ToLower(name)] {
-		return
-	}
-	c.names[strings.ToLower(name)] = true
-	g := &group{name: name, scores: scores{}}
-	k.role = &resource{Resource: Resource{Name: name, Type: promotionType, Properties: properties{"Clone": k.Name}}, group: g}
-	g.resources, c.groups = []*resource{k.role}, append(c.groups, g)
-}
-
-// primitive converts a primitive, which inherits settings from its parents. It returns nil if the
-// primitive is left out.
+// primitive converts a primitive, which inherits settings from its parents. If it is left out, the
+// result is nil and its ID has an empty target.
 func (c *converter) primitive(e *element, parents ...*element) (*resource, settings) {
-	if e.used = true; !c.spend(1) {
-		return nil, nil
-	}
-	owners := []*element{e}
+	e.used = true
+	r, owners := &resource{Resource: Resource{Name: e.peek("id"), Properties: properties{}}, from: e}, []*element{e}
 	if t := c.byID[e.get("template")]; t != nil && t.name == "template" {
-		t.used, owners = true, append(owners, t)
+		t.used, t.settled, owners = true, false, append(owners, t)
+		c.aliases[t.peek("id")] = append(c.aliases[t.peek("id")], r.Name)
 	}
-	r := &resource{Resource: Resource{Name: e.peek("id"), Properties: properties{}}}
-	if r.Name == "" || c.names[strings.ToLower(r.Name)] {
-		c.lose(e, "its name is not unique in clusd, which ignores case")
+	cloned := len(parents) > 0 && parents[len(parents)-1].name != "group"
+	if !c.checkName(e) || !c.setType(r, owners[len(owners)-1], cloned) {
 		return nil, nil
 	}
-	if err := names.Check(r.Name); err != nil {
-		c.lose(e, "%v", err)
-		return nil, nil
-	}
-	if !c.setType(r, e, owners[len(owners)-1]) {
-		return nil, nil
-	}
-	c.names[strings.ToLower(r.Name)] = true
 	if text := e.get("description"); text != "" {
 		r.Properties["Description"] = text
 	}
-	c.parameters(r, c.settingsOf("instance_attributes", slices.Concat(owners, parents)...))
-	c.operations(r, owners)
+	if why := c.parameters(r, slices.Concat(owners, parents)); why != "" {
+		c.leaveOutHarmless(r, why)
+		return nil, nil
+	}
 	meta := c.settingsOf("meta_attributes", slices.Concat(owners, parents, c.defaults)...)
-	c.metaAttributes(r, e, meta)
+	c.metaAttributes(r, meta)
+	c.operations(r, owners, cloned, meta)
 	return r, meta
 }
 
-// The types whose names have no prefix.
-const (
-	serviceType   = "Generic Service"
-	promotionType = "OCF Promotion"
-)
+// leaveOutHarmless reports a resource as left out that no other relies on for its data.
+func (c *converter) leaveOutHarmless(r *resource, why string) {
+	kind := LeftOut
+	if r.isDevice() {
+		kind = Fencing
+	}
+	c.drop(kind, r.from, "%s", why)
+	c.targets[r.Name] = &target{id: r.Name}
+}
 
 // setType sets the type of r from the element that defines it, and reports whether clusd has it.
-func (c *converter) setType(r *resource, e, definition *element) bool {
-	class, provider, agent := definition.get("class"), definition.get("provider"), definition.get("type")
-	switch {
-	case agent == "":
-		c.lose(e, "it has no type")
-	case class == "ocf" && provider == "pacemaker" && !oneOf(agent, "Dummy", "Stateful"):
-		c.lose(e, "the agent ocf:pacemaker:%s needs Pacemaker", agent)
+func (c *converter) setType(r *resource, definition *element, cloned bool) bool {
+	class, provider, name := definition.get("class"), definition.get("provider"), definition.get("type")
+	r.Type = class + ":" + name
+	if class == "ocf" {
+		r.Type = "ocf:" + provider + ":" + name
+	}
+	pings := oneOf(r.Type, "ocf:pacemaker:ping", "ocf:pacemaker:pingd", "ocf:heartbeat:pingd")
+	watches := oneOf(name, "ClusterMon", "SysInfo", "NodeUtilization", "HealthCPU", "HealthIOWait", "HealthSMART")
+	switch refusal := agents.Refusal(r.Type); {
+	case c.refused[r.Name] != "":
+		c.leaveOut(r.from, "%s", c.refused[r.Name])
+	case name == "" || names.CheckTopology(r.Type) != nil:
+		c.leaveOut(r.from, "it has no valid type")
+	case class == "stonith":
+		c.fencing.configured = true
+		return true
+	case pings && cloned:
+		r.Type = attribute.CheckType
+		return true
+	case pings:
+		c.leaveOutHarmless(r, "a connectivity check must be a clone")
+	case refusal != "" && watches:
+		c.leaveOutHarmless(r, refusal)
+	case refusal != "":
+		c.leaveOut(r.from, "%s", refusal)
 	case class == "ocf":
-		r.Type = "ocf:" + provider + ":" + agent
 		if provider == "pacemaker" {
-			c.check(e, "its agent is part of Pacemaker's packages; ocf:heartbeat:%s is not", agent)
+			c.note(Advice, r.from, "its agent is part of Pacemaker's packages, so keep those installed")
 		}
-		if oneOf(agent, "Filesystem", "LVM", "LVM-activate") {
-			c.check(e, "a Physical Disk or Storage Pool is safer, because the cluster can cut off its writes")
+		if !cloned && oneOf(name, "Filesystem", "LVM", "LVM-activate") {
+			c.note(Advice, r.from, "a Physical Disk or Storage Pool is safer, because the cluster can cut off its writes")
 		}
+		if warning := agents.Warning(r.Type, false); warning != "" {
+			c.note(Advice, r.from, "%s", warning)
+		}
+		return true
 	case oneOf(class, "systemd", "lsb", "service"):
-		r.Type, r.Properties["ServiceName"] = serviceType, agent
-	case class == "stonith" && strings.HasPrefix(agent, "fence_"):
-		r.Type = "stonith:" + agent
+		r.Type, r.Properties["ServiceName"] = serviceType, name
+		return true
 	default:
-		c.lose(e, "clusd cannot run %s:%s", class, agent)
+		c.leaveOut(r.from, "clusd cannot run %s", r.Type)
 	}
-	return r.Type != ""
+	return false
 }
 
-func (c *converter) parameters(r *resource, s settings) {
-	if r.Type == serviceType {
-		return
+func (c *converter) metaAttributes(r *resource, meta settings) {
+	const maxThreshold = 1000 // a higher RestartThreshold would keep a resource that cannot start on its node
+	if oneOf(meta.take("target-role"), "Stopped", "Unpromoted", "Slave") {
+		r.idle = true
+		c.note(Setting, r.from, "its target-role is %s, but in clusd it starts fully with its group or clone", meta.peek("target-role"))
 	}
-	fences := strings.HasPrefix(r.Type, "stonith:")
-	if fences {
-		c.plugs(r, s)
+	if unmanaged, paused := oneOf(meta.take("is-managed"), no...), oneOf(meta.take("maintenance"), yes...); unmanaged || paused {
+		r.idle = true
+		c.note(Setting, r.from, "Pacemaker does not manage it, but clusd does until you use clusctl resource maintenance")
 	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		switch {
-		case fences && strings.HasPrefix(name, "pcmk_"), name == "", strings.Contains(name, ":"):
-		case s.peek(name) == "lrm://":
-			c.lose(s[name][0], "its value is in a file of cibsecret: set it with clusctl resource secret set, or clone secret set")
-		case s.take(name) != "":
-			r.Properties[name] = s.peek(name)
-		}
-	}
-}
-
-// plugs converts the list of the nodes that a fencing device can switch off.
-func (c *converter) plugs(r *resource, s settings) {
-	separator := func(r rune) bool { return strings.ContainsRune(" \t;", r) }
-	var list []string
-	mapped := map[string]bool{}
-	for _, entry := range strings.FieldsFunc(s.take("pcmk_host_map"), separator) {
-		uname, plug, _ := strings.Cut(strings.Replace(entry, "=", ":", 1), ":")
-		list, mapped[uname] = append(list, cmp.Or(c.nodeNames[uname], uname)+"="+plug), true
-	}
-	for _, uname := range strings.FieldsFunc(strings.ReplaceAll(s.take("pcmk_host_list"), ",", " "), separator) {
-		if !mapped[uname] {
-			list = append(list, cmp.Or(c.nodeNames[uname], uname))
-		}
-	}
-	if list != nil {
-		s.accept("pcmk_host_check", "static-list")
-		r.Properties["Plugs"] = list
-	}
-}
-
-func (c *converter) metaAttributes(r *resource, e *element, meta settings) {
-	meta.accept("is-managed", yes...)
-	meta.accept("maintenance", no...)
+	r.critical = !oneOf(meta.take("critical"), no...)
+	r.fenced = !r.isDevice() && !oneOf(meta.peek("requires"), "quorum", "nothing")
+	meta.accept("requires", "quorum", "fencing")
 	meta.accept("allow-migrate", no...)
 	meta.accept("priority", "0")
-	meta.accept("requires", "quorum", "fencing")
-	meta.accept("target-role", "Started", "Promoted", "Master")
-	if meta.accept("target-role", "Stopped") {
-		c.check(e, "it is disabled in Pacemaker, and starts with its group in clusd")
-	}
-	var ok bool
-	if r.stickiness, ok = parseScore(meta.peek("resource-stickiness")); ok && r.stickiness >= 0 {
+	meta.accept("multiple-active", "stop_start")
+	c.ignore(meta, "description", "record-pending")
+	c.dropSetting(Setting, meta, "requires", "every resource needs quorum, and no device unfences a node")
+	c.dropSetting(Setting, meta, "allow-migrate", "a move stops the resource and starts it again")
+	c.dropSetting(Setting, meta, "priority", "all groups have the same Priority")
+	if score, ok := parseScore(meta.peek("resource-stickiness")); ok && score >= 0 {
 		meta.take("resource-stickiness")
+		r.stickiness = score
 	}
 	if failures, ok := parseScore(meta.peek("migration-threshold")); ok && failures >= 0 {
-		meta.take("migration-threshold")
-		r.Properties["RestartThreshold"] = strconv.Itoa(cmp.Or(failures, infinity) - 1)
+		if meta.take("migration-threshold"); failures >= 1 && failures <= maxThreshold {
+			r.Properties["RestartThreshold"] = strconv.Itoa(failures - 1)
+		}
 	}
-	if period, ok := parseTime(meta.peek("failure-timeout")); ok && period > 0 {
-		meta.take("failure-timeout")
-		r.Properties.setTime("RestartPeriod", period)
-		r.Properties.setTime("RetryPeriodOnFailure", period)
+	if period, ok := parseTime(meta.peek("failure-timeout")); ok {
+		if meta.take("failure-timeout"); period > 0 {
+			r.Properties.setTime("RestartPeriod", period)
+			r.Properties.setTime("RetryPeriodOnFailure", period)
+		}
 	}
 }

@@ -62,7 +62,7 @@
           <nvpair id="power-delay" name="pcmk_delay_max" value="10"/>
         </instance_attributes>
       </primitive>
-      <clone id="ping-clone"><primitive id="ping" class="ocf" provider="pacemaker" type="ping"/></clone>
+      <clone id="ping-clone"><primitive id="ping" class="ocf" provider="pacemaker" type="ping"><instance_attributes id="ping-i"><nvpair id="ping-h" name="host_list" value="192.0.2.1"/></instance_attributes></primitive></clone>
       <bundle id="box"/>
     </resources>
     <constraints>
