@@ -1,7 +1,7 @@
-# line 65: primitive "ping" is left out: it has no host_list
 # line 66: bundle "box" is left out: it has no counterpart
 # line 83: rsc_order "cycle" is left out: "cache" after "web" closes a cycle
 # line 52: primitive "reports": "reports" cannot start until you remove import-incomplete from its needsAttributes, because the parameters that depend on a rule are left out
+# line 74: rsc_location "connected": "shop" keeps running if all nodes fail the connectivity check "ping"
 # line 78: rsc_colocation "apart": its groups share a node if no other is left, unless you set ClusterEnforcedAntiAffinity=1; then the one that runs first stays
 # line 80: rsc_order "chain": "shop" waits for the group of "db-address" only when it starts: it keeps running when that stops, fails or moves
 # line 80: rsc_order "chain": "reports" waits for the group of "shop" only when it starts: it keeps running when that stops, fails or moves
@@ -103,6 +103,12 @@ clones:
   properties:
     LooksAlivePollInterval: "3000"
     OCF_PROMOTE_TIMEOUT: "60000"
+- name: ping
+  type: Connectivity Check
+  notify: false
+  properties:
+    Hosts:
+    - 192.0.2.1
 affinityRules:
 - name: apart
   type: DifferentNode
