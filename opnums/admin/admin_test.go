@@ -162,7 +162,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
-		Properties Quorum ResourceState StateSequence Topology TypeOf
+		Properties Quorum Relations ResourceState StateSequence Topology TypeOf
 		AllProperties Find Links List Snapshot`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
 		name := method.Name

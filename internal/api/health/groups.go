@@ -226,9 +226,28 @@ func (a *assessment) offline(g *Group) *Problem {
 		if p = a.add(kind, g.object(), g.object().is(g.State), g.Waits, ""); g.Startable {
 			p.advise(BringOnline)
 		}
+		if idle := a.idleProvider(g); idle != "" {
+			a.causes[idle] = p
+		}
 	}
 	a.markPrimary(p, g)
 	return p
+}
+
+// idleProvider returns a key of causes for a group or clone that g waits for and that was taken
+// offline, or "". That is no problem of its own, so the groups that wait for it share one. The key
+// has a backslash, which no ID has.
+func (a *assessment) idleProvider(g *Group) string {
+	for _, id := range g.Providers {
+		switch other := a.groups[id]; {
+		case other == nil || other.State != "Offline" || other.Lacking:
+		case other.Instance != "":
+			return `clone\` + other.Instance
+		default:
+			return `group\` + id
+		}
+	}
+	return ""
 }
 
 // awaited returns the problem that keeps a group from starting, or nil.
@@ -245,6 +264,9 @@ func (a *assessment) awaited(g *Group) *Problem {
 	}
 	if c := a.clones[g.Role]; c != nil && !g.Startable {
 		return a.replicaProblem(c)
+	}
+	if idle := a.idleProvider(g); idle != "" {
+		return a.causes[idle]
 	}
 	return nil
 }
