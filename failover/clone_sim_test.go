@@ -29,6 +29,7 @@ type cloneWorld struct {
 
 	promotions int
 	history    cloneHistory
+	data       cloneData
 }
 
 type cloneEvent struct {
@@ -98,6 +99,7 @@ func newCloneWorld(seed uint64) *cloneWorld {
 	}
 	config := cloneConfig(cloneNodes, w.max, seed%3 != 0)
 	config.Clones["db"].RepairsPrimary, config.Clones["db"].ReplicasStopFirst = seed%2 == 0, seed%4 == 1
+	config.Clones["db"].DetectionTime, w.data = cloneDetectionTime, newCloneData()
 	w.step(Event{Kind: EventConfig, Config: config})
 	for n := uint32(1); n <= cloneNodes; n++ {
 		w.nodes[n] = &cloneNode{}
@@ -138,7 +140,7 @@ func (w *cloneWorld) runFor(d time.Duration) {
 }
 
 func (w *cloneWorld) step(e Event) {
-	if e.At = w.now; w.blind != nil {
+	if e.At = w.now; w.blind != nil && w.s.Config.Clones != nil {
 		w.blind(w.s)
 	}
 	checked := w.blind == nil && w.rng.IntN(50) == 0
@@ -154,6 +156,11 @@ func (w *cloneWorld) step(e Event) {
 	}
 	if w.s.edits > 2000 {
 		w.fail("the step does not come to an end")
+	}
+	for _, a := range actions {
+		if a.Lineage != nil {
+			w.data.stored = *a.Lineage
+		}
 	}
 	for _, a := range actions {
 		if a.Number != 0 {
@@ -208,7 +215,7 @@ func (w *cloneWorld) begin(at Place, n *cloneNode) {
 			limit = time.Minute
 		}
 		w.after(limit, func() {
-			if n.up && n.incarnation == at.Incarnation && n.latest[a.Resource] == a.Number {
+			if w.reportCrash(at); n.up && n.incarnation == at.Incarnation && n.latest[a.Resource] == a.Number {
 				w.finish(at, n, a)
 			}
 		})
@@ -219,6 +226,12 @@ func isRoleID(id string) bool { return id[0] == 'r' }
 
 func (w *cloneWorld) start(node uint32, n *cloneNode, a Action) {
 	n.runs[a.Resource] = a.Number
+	if isRoleID(a.Resource) {
+		w.checkData(node)
+	} else if a.Resource == instanceID(node) {
+		w.data.crashed[node] = false
+	}
+	defer w.write()
 	switch {
 	case a.Resource[0] == 'i' && a.Resource != instanceID(node):
 		w.fail("%s starts on n%d", a.Resource, node)
@@ -245,11 +258,14 @@ func (w *cloneWorld) finish(at Place, n *cloneNode, a Action) {
 	e := Event{Kind: EventResult, Resource: a.Resource, Number: a.Number, Outcome: OutcomeStopped}
 	instance := a.Resource == instanceID(at.Node)
 	switch {
+	case a.Kind != ActionTerminate && w.data.crashed[at.Node] && (instance || isRoleID(a.Resource)):
+		e.Outcome = OutcomeFailed
 	case a.Kind == ActionOnline && (w.faulty(10) || isRoleID(a.Resource) && n.primary != a.Resource):
 		e.Outcome = OutcomeFailed
 	case a.Kind == ActionOnline:
 		if e.Outcome = OutcomeOnline; instance {
 			n.primary = "" // a repair has ended
+			w.setServer(at.Node, !n.cut)
 			w.score(at, w.rng.Int32N(100))
 		}
 	case n.primary == a.Resource && w.faulty(4), w.faulty(30):
@@ -262,6 +278,9 @@ func (w *cloneWorld) finish(at Place, n *cloneNode, a Action) {
 		}
 		if delete(n.runs, a.Resource); instance || n.primary == a.Resource {
 			n.primary = ""
+		}
+		if instance {
+			w.setServer(at.Node, false)
 		}
 	}
 	n.row.End(a, a.Kind.Succeeded(e.Outcome))
@@ -289,6 +308,7 @@ func (w *cloneWorld) lose(id uint32) {
 	n.cut = true
 	w.after(10*time.Second, func() {
 		n.up, n.primary = false, ""
+		w.setServer(id, false)
 		w.step(Event{Kind: EventNodeDown, Node: id, Incarnation: n.incarnation, Expired: true})
 		w.after(time.Minute, func() { w.boot(id) })
 	})
@@ -357,6 +377,10 @@ func (w *cloneWorld) settle() {
 	}
 	w.step(Event{Kind: EventRequest, Request: &Request{Kind: RequestOnlineClone, Object: "db"}})
 	w.runFor(5 * time.Minute)
+	if awaited, ok := w.s.awaitedNodes("db"); ok && awaited == nil {
+		w.name(1)
+		w.runFor(time.Minute)
+	}
 	for id, n := range w.nodes {
 		if n.runs[instanceID(id)] == 0 {
 			w.fail("in the end, %s does not run", instanceID(id))
@@ -377,6 +401,7 @@ func (w *cloneWorld) run() error {
 	for range 60 {
 		w.runFor(time.Duration(w.rng.Int64N(int64(12 * time.Second))))
 		w.disturb()
+		w.disturbData()
 	}
 	if w.blind == nil && w.failed == nil {
 		w.settle()
