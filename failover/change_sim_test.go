@@ -72,7 +72,11 @@ func TestCloneNoticeMutants(t *testing.T) {
 		want  error
 		blind func(*State)
 	}{
-		"a notice describes one operation": {errLists, func(s *State) { s.cloneLive("db").Progress = nil }},
+		"a notice describes one operation": {errLists, func(s *State) {
+			if l := s.cloneLive("db"); l.Progress != nil && l.Progress.Last.Done {
+				l.Progress = nil
+			}
+		}},
 		"a stop counts as a demotion": {errLists, func(s *State) {
 			if p := s.cloneLive("db").Progress; p != nil {
 				p.Stopped = union(p.Stopped, p.Promoted)

@@ -157,6 +157,9 @@ func (w *cloneWorld) step(e Event) {
 	if w.s.edits > 2000 {
 		w.fail("the step does not come to an end")
 	}
+	if len(w.log) > 20_000 {
+		w.fail("the planner does not come to rest")
+	}
 	for _, a := range actions {
 		if a.Lineage != nil {
 			w.data.stored = *a.Lineage

@@ -85,8 +85,8 @@ func (l *Lineage) dropHeir(instance string) {
 	l.Heirs = slices.DeleteFunc(l.Heirs, func(heir string) bool { return heir == instance })
 }
 
-// allows reports whether an instance may be promoted while there is no primary.
-func (x Succession) allows(instance string) bool {
+// Allows reports whether an instance may be promoted while there is no primary.
+func (x Succession) Allows(instance string) bool {
 	return x.Primary == "" || x.Primary == instance || slices.Contains(x.Heirs, instance) || x.Replicas[instance].Current
 }
 
@@ -94,7 +94,7 @@ func (x Succession) allows(instance string) bool {
 // may be the target of a switchover, because the demotion will show that the primary was alive.
 func (s *State) behind(name string, n uint32) bool {
 	x, instance := s.succession(name), s.instanceOn(name, n)
-	if x.allows(instance) || s.Config.Clones[name].PromoteByScore {
+	if x.Allows(instance) || s.Config.Clones[name].PromoteByScore {
 		return false
 	}
 	_, beside := x.Replicas[instance]
@@ -142,7 +142,7 @@ func (s *State) recordPromotion(name, primary string) {
 		}
 		for _, r := range s.instances(name) {
 			// Those that an administrator or a score has passed over may have other data.
-			if r == primary || !s.online(r) || !x.allows(r) || !x.allows(primary) {
+			if r == primary || !s.online(r) || !x.Allows(r) || !x.Allows(primary) {
 				continue
 			}
 			old, known := x.Replicas[r]

@@ -99,6 +99,9 @@ func showClone(c *client.Client, args []string) (view, error) {
 		if trouble := cloneTrouble(clone); trouble != "" {
 			fmt.Fprintln(s, trouble)
 		}
+		if note := lineageNote(clone); note != "" {
+			fmt.Fprintf(s, "\n%s\n", printable.String(note))
+		}
 		if wide && len(result.Properties) > 0 {
 			fmt.Fprintf(s, "\nProperties: %s\n", printable.String(assignments(result.Properties)))
 		}

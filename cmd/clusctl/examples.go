@@ -50,6 +50,7 @@ clusctl clone need proxy mount
 clusctl clone create cache --type ocf:heartbeat:redis --promotable port=6380
 clusctl clone online cache --wait
 clusctl clone switchover cache NODE2 --wait
+clusctl clone promote cache NODE3 --wait
 clusctl affinity create Controllers --type DifferentNode DC1 DC2
 clusctl affinity set Controllers --soft
 clusctl faultdomain create Berlin --type Site

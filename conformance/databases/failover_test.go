@@ -145,7 +145,9 @@ func (s *subject) replicates(clone clones.Clone) (err error) {
 		return fmt.Errorf("not all online: %+v", clone.Members())
 	}
 	s.primary, s.safe = s.c.node(clone.Promoted[0]), time.Now()
-	if s.standbys, err = s.service.standbys(clone); err == nil && len(s.standbys) == 0 {
+	s.standbys, err = s.service.standbys(clone)
+	s.standbys = slices.DeleteFunc(s.standbys, func(n *nodes.Node) bool { return instanceOn(clone, n).Behind })
+	if err == nil && len(s.standbys) == 0 {
 		err = fmt.Errorf("no standby can take over: %+v", clone.Instances)
 	}
 	return err

@@ -48,7 +48,7 @@ cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 		{others, fmt.Sprintf("cp -a %s/own/etc/postgresql /etc; install -d -o postgres /var/lib/postgresql/15{,/main}", first.Dir)},
 		{p.Nodes, p.guide.block("sh # on every node")},
 		{p.Nodes[:1], p.guide.block("sh # on NODE1") + createTable},
-		{others, p.guide.block("sh # on NODE2 and NODE3")},
+		{others, strings.ReplaceAll(p.guide.block("sh # on NODE2 and NODE3"), "10.79.0.11", "10.79.0.1")},
 		{p.Nodes[:1], p.guide.block("sh # on NODE1, after the copies")},
 	} {
 		if err := nodes.Each(step.on, func(n *nodes.Node) error { return p.run(n, step.script) }); err != nil {

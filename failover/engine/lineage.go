@@ -69,6 +69,18 @@ func checkInterval(tx *registry.Tx, c *clonestore.Clone) (longest time.Duration,
 	return longest, nil
 }
 
+// ForgetLineages is for the restore of a whole cluster. Other instances may have been promoted since
+// the backup, so an administrator must name the primary of each clone that had one.
+func ForgetLineages(tx *registry.Tx) error {
+	list, err := clonestore.List(tx)
+	for _, c := range list {
+		if len(c.Lineage) > 0 {
+			err = errors.Join(err, c.SetLineage(tx, failover.PrimaryUnknown, nil))
+		}
+	}
+	return err
+}
+
 // persistLineage writes the lineage of an ActionPersist.
 func persistLineage(tx *registry.Tx, config *failover.CloneConfig, l *failover.Lineage) error {
 	if config == nil { // a later step of the batch has deleted the clone
@@ -81,5 +93,6 @@ func persistLineage(tx *registry.Tx, config *failover.CloneConfig, l *failover.L
 	case c == nil || c.Set != config.ID:
 		return fmt.Errorf("%w: clone %s was deleted", errReload, config.Name)
 	}
+	tx.Requires(registry.SecretsVersion)
 	return c.SetLineage(tx, l.Primary, l.Heirs)
 }

@@ -172,7 +172,7 @@ func (s *Session) describeRequest(r *failover.Request) string {
 		return "cluster maintenance " + onOff(r.Value != 0)
 	case failover.RequestShutdown:
 		return "shut the cluster down"
-	case failover.RequestOnlineClone, failover.RequestOfflineClone:
+	case failover.RequestOnlineClone, failover.RequestOfflineClone, failover.RequestNamePrimary:
 		return s.action // ChangeClone has the name as it was typed
 	}
 	return describeNodeRequest(r, func(id uint32) string { return s.Label(nodeWithID(id)) })

@@ -190,7 +190,10 @@ func describeClone(c *clones.Change) string {
 	if c.Verb != clones.BringOnline && c.Verb != clones.TakeOffline {
 		text = string(c.Verb) + " clone " + c.Name
 	}
-	settings := switches(map[string]*bool{"notify": c.Notify})
+	settings := switches(map[string]*bool{"notify": c.Notify, "promoteByScore": c.PromoteByScore})
+	if c.Verb == clones.Promote {
+		text = "name " + c.Node + " as the primary of clone " + c.Name
+	}
 	if c.Nodes != nil {
 		settings = append(settings, "nodes "+cmp.Or(strings.Join(*c.Nodes, " "), "all"))
 	}

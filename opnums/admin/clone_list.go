@@ -121,6 +121,7 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 			out.Instances = append(out.Instances, instance)
 		}
 	}
+	addLineage(&out, c, live, l.nodes)
 	if out.State = out.Summarize(); live.Transition != nil {
 		out.State = clones.Pending
 	}

@@ -21,6 +21,10 @@ type Clone struct {
 	Stored          []bulk.Property  `json:"stored,omitempty"`          // the properties of every instance
 	Concealed       []bulk.Concealed `json:"concealed,omitempty"`       // those whose values the caller does not get
 
+	// PromoteByScore lets an instance that was away be promoted. An older server leaves it out.
+	PromoteByScore *bool  `json:"promoteByScore,omitempty"`
+	LastPrimary    string `json:"lastPrimary,omitempty"` // the node that was promoted last, if that is known
+
 	State     string     `json:"state"`    // as for a group
 	Promoted  []string   `json:"promoted"` // the nodes whose role is online
 	Instances []Instance `json:"instances"`
@@ -43,6 +47,7 @@ type Instance struct {
 	Member
 	Available  bool              `json:"available"` // its node is up, not paused, and has the type
 	Promoted   bool              `json:"promoted"`
+	Behind     bool              `json:"behind,omitempty"` // it may lack data, so it would not follow a lost primary
 	Score      *int32            `json:"score,omitempty"`
 	Attributes map[string]string `json:"attributes,omitempty"` // those of its node that contain the clone's name
 }
@@ -87,6 +92,16 @@ func (c *Clone) Summarize() string {
 	return Online
 }
 
+// InstanceOn returns the instance on the node of a name, or nil.
+func (c *Clone) InstanceOn(node string) *Instance {
+	for i := range c.Instances {
+		if strings.EqualFold(c.Instances[i].Node, node) {
+			return &c.Instances[i]
+		}
+	}
+	return nil
+}
+
 // Find returns the clone of a name in a list, or nil.
 func Find(list []Clone, name string) *Clone {
 	if at := slices.IndexFunc(list, func(c Clone) bool { return strings.EqualFold(c.Name, name) }); at >= 0 {
@@ -104,7 +119,8 @@ const (
 	Update      Verb = "update"
 	BringOnline Verb = "online"
 	TakeOffline Verb = "offline"
-	Delete      Verb = "delete" // the clone must be stopped
+	Promote     Verb = "promote" // names the primary, whatever data it has
+	Delete      Verb = "delete"  // the clone must be stopped
 )
 
 // Change creates, changes or deletes one clone.
@@ -120,10 +136,13 @@ type Change struct {
 	Type        string `json:"type,omitempty"`
 	PromotedMax uint32 `json:"promotedMax,omitempty"` // 0: not promotable
 
+	Node string `json:"node,omitempty"` // for Promote
+
 	// For Create and Update. A nil field is not changed.
 	Notify     *bool           `json:"notify,omitempty"`
 	Nodes      *[]string       `json:"nodes,omitempty"`
 	Properties []bulk.Property `json:"properties,omitempty"`
 
 	NeedsAttributes *[]string `json:"needsAttributes,omitempty"`
+	PromoteByScore  *bool     `json:"promoteByScore,omitempty"`
 }

@@ -29,7 +29,6 @@ func (c *Clone) SetPromoteByScore(tx *registry.Tx, on bool) error {
 
 // SetLineage stores the ID of the instance that was promoted last, and those of its heirs.
 func (c *Clone) SetLineage(tx *registry.Tx, primary string, heirs []string) error {
-	tx.Requires(registry.SecretsVersion)
 	c.Lineage = append([]string{primary}, heirs...)
 	return tx.SetStrings(c.Key, valLineage, c.Lineage)
 }

@@ -1002,6 +1002,8 @@ components:
         wanted: {type: boolean, description: It should be online}
         state: {type: string, description: 'Online, Offline, Failed, PartialOnline or Pending'}
         promoted: {type: array, items: {type: string}, description: The nodes of its primaries}
+        lastPrimary: {type: string, description: 'The node that was promoted last, if that is known'}
+        promoteByScore: {type: boolean, description: An instance that was away may be promoted}
         instances: {type: array, items: {$ref: '#/components/schemas/CloneInstance'}}
         roles: {type: array, items: {$ref: '#/components/schemas/CloneRole'}}
     CloneRole:
@@ -1028,6 +1030,7 @@ components:
         retries: {type: boolean, description: 'It has failed, and restarts soon'}
         available: {type: boolean, description: 'Its node is up, not paused, and has the type'}
         promoted: {type: boolean}
+        behind: {type: boolean, description: 'It may lack data, so it would not follow a lost primary'}
         score: {type: integer, description: 'The promotion score, from -1000000 to 1000000; absent if it has none'}
         attributes: {type: object, additionalProperties: {type: string}, description: The node attributes that contain the name of the clone}
     ResourceType:

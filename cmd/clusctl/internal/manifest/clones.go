@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"clusd/internal/api/reason"
 
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/api/agents"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
@@ -120,6 +122,9 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 	if spec.Notify != nil && *spec.Notify != have.Notify {
 		change.Notify, shown = spec.Notify, append(shown, "notify="+strconv.FormatBool(*spec.Notify))
 	}
+	if want := spec.PromoteByScore; want != nil && *want != promotesByScore(spec.Type, have) {
+		change.PromoteByScore, shown = want, append(shown, "promoteByScore="+strconv.FormatBool(*want))
+	}
 	nodes := have.Nodes
 	if want := p.nodes(&spec.object, spec.Nodes); spec.Nodes != nil && !maps.Equal(setOf(want, fold), setOf(nodes, fold)) {
 		nodes = append([]string{}, want...)
@@ -151,6 +156,14 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 	}
 	p.add(phaseRelease, cloneStep(change, fmt.Sprintf("%s clone %q: %s", change.Verb, spec.Name, strings.Join(shown, " "))))
 	p.expectInstances(spec.Name, nodes)
+}
+
+// promotesByScore returns the setting of a clone, or the default of its type if it has none.
+func promotesByScore(kind string, c *clones.Clone) bool {
+	if c.PromoteByScore != nil {
+		return *c.PromoteByScore
+	}
+	return agents.Find(kind).PromoteByScore
 }
 
 // expectInstances lets the rest of the plan refer to the groups and the set that a clone's step
@@ -199,6 +212,9 @@ func exportClone(c *clones.Clone) *cloneSpec {
 	spec.NeedsClones, spec.NeedsAttributes = c.NeedsClones, c.NeedsAttributes
 	if c.PromotedMax > 1 {
 		spec.PromotedMax = c.PromotedMax
+	}
+	if promotesByScore(c.Type, c) != agents.Find(c.Type).PromoteByScore {
+		spec.PromoteByScore = c.PromoteByScore
 	}
 	if c.Notify != c.Promotable {
 		spec.Notify = &c.Notify
@@ -273,6 +289,9 @@ func (r *registryReader) readClones(top *objectKey) {
 		}
 		c.Promotable, c.NeedsClones = c.PromotedMax > 0, k.list("NeedsClones")
 		c.NeedsAttributes = k.list(attribute.NeedsProperty)
+		if stored := k.number("PromoteByScore", math.MaxUint32); stored != math.MaxUint32 {
+			c.PromoteByScore = new(stored != 0)
+		}
 		template := r.open(k.subKey("Template"), bulk.Ref{Class: bulk.ClassResource, Name: key.Name})
 		c.Concealed = template.secrets()
 		c.Stored = template.properties(resourceScope, typeScope(cmp.Or(c.Type, "?")))
@@ -307,6 +326,7 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 		spec := exportClone(saved)
 		spec.Notify, spec.Properties = &saved.Notify, withResets(saved.Stored, cmp.Or(have, &clones.Clone{}).Stored)
 		spec.NeedsClones, spec.NeedsAttributes = append([]string{}, saved.NeedsClones...), append([]string{}, saved.NeedsAttributes...)
+		spec.PromoteByScore = new(promotesByScore(saved.Type, saved))
 		r.declareSecrets(&spec.object, bulk.CloneOwner(saved.Name), spec.Properties, saved.Concealed, cmp.Or(have, &clones.Clone{}).Concealed)
 		if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
 			r.notef(&spec.object, "left out, because none of its nodes is in the cluster")

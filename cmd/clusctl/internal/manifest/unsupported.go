@@ -13,10 +13,7 @@ func (p *planner) refuseUnsupported(m *Manifest) {
 		refuse(&g.object, "prefersAttributes", g.PrefersAttributes != nil)
 	}
 	for _, c := range m.Clones {
-
 		refuse(&c.object, "needsAttributes", c.NeedsAttributes != nil)
-
-		refuse(&c.object, "promoteByScore", c.PromoteByScore != nil)
 	}
 	for _, n := range m.Nodes {
 		refuse(&n.object, "attributes", n.Attributes != nil)

@@ -55,6 +55,9 @@ func CheckClone(c *client.Client, change clones.Change) error {
 	if err != nil {
 		return err
 	}
+	if err = checkServerNamesPrimaries(c, &change); err != nil {
+		return err
+	}
 	refusal := &reason.Error{}
 	switch err = controlClones(c, control.ChangeClone, in, refusal); {
 	case err != nil || refusal.Status == 0:
@@ -65,6 +68,19 @@ func CheckClone(c *client.Client, change clones.Change) error {
 		return exit.With(exit.Usage, refusal)
 	}
 	return exit.With(exit.Failure, refusal)
+}
+
+// checkServerNamesPrimaries refuses a change that an older server would ignore in part.
+// control.Health is of the same release as those parts.
+func checkServerNamesPrimaries(c *client.Client, change *clones.Change) error {
+	if change.PromoteByScore == nil && change.Verb != clones.Promote {
+		return nil
+	}
+	err := controlClones(c, control.Health, nil, new(json.RawMessage))
+	if errors.Is(err, ErrNoClones) || errors.Is(err, win32.ErrInvalidParameter) {
+		return exit.Errorf(exit.Failure, "this server promotes by score alone: upgrade all nodes first")
+	}
+	return err
 }
 
 // CloneChanger returns a function that validates and sends a change, and that is safe to retry. If

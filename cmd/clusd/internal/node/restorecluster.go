@@ -8,9 +8,11 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
+	"clusd/failover/engine"
 	"clusd/internal/cluster/netmon"
 )
 
@@ -25,7 +27,9 @@ func PrepareClusterRestore(c *config.Config, a *archive.Archive, o clusdb.Restor
 		return nil, err
 	}
 	o.Node, o.Addresses, o.Logger = c.NodeName, c.Network().PeerAddresses(adapters), logging.New(c).For("clusdb")
-	o.Edit = netmon.DropKeys // a node that was evicted after the backup knows them
+	o.Edit = func(tx *registry.Tx) error { // a node that was evicted after the backup knows the keys
+		return errors.Join(netmon.DropKeys(tx), engine.ForgetLineages(tx))
+	}
 	r, err := clusdb.PrepareRestore(c.DatabaseDir(), a, o)
 	return r, restoreClusterError(c, err)
 }

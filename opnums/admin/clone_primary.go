@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/api/clones"
+	"clusd/internal/cluster/clonestore"
+	"clusd/opnums/win32"
+)
+
+// This file has what an administrator decides about the choice of a clone's primary.
+
+// requireLineages refuses a feature that an older node would ignore.
+func (e *cloneEdit) requireLineages(feature string) error {
+	if !e.db.AllKnow(registry.SecretsVersion) {
+		return refusef(win32.ErrClusterUpgradeIncompatible, "%s needs a newer version of clusd on every node: finish the upgrade first", feature)
+	}
+	return nil
+}
+
+// setPromoteByScore stores the setting, if the change has it.
+func (e *cloneEdit) setPromoteByScore(tx *registry.Tx, c *clonestore.Clone) error {
+	if e.PromoteByScore == nil {
+		return nil
+	}
+	if c.PromotedMax != 1 && *e.PromoteByScore != c.PromotesByScore() {
+		return refusef(win32.ErrInvalidParameter, "promoteByScore applies only to a clone with one primary, which %q is not: leave it out", c.Name)
+	}
+	if err := e.requireLineages("promoteByScore"); err != nil {
+		return err
+	}
+	return c.SetPromoteByScore(tx, *e.PromoteByScore)
+}
+
+// namePrimary carries out clones.Promote. The planner checks the state of the instance.
+func (e *cloneEdit) namePrimary() error {
+	r := failover.Request{Kind: failover.RequestNamePrimary, Object: strings.ToLower(e.Change.Name)}
+	err := e.View(func(tx *registry.Tx) error {
+		c, err := e.find(tx)
+		if err != nil {
+			return err
+		}
+		if c.PromotedMax == 0 {
+			return refusef(win32.ErrInvalidParameter, "clone %q is not promotable", c.Name)
+		}
+		nodes, err := schema.Nodes(tx)
+		if err != nil {
+			return err
+		}
+		ids, err := nodeIDs(nodes, []string{e.Change.Node})
+		if err == nil {
+			r.Node, err = ids[0], e.requireLineages("naming a primary")
+		}
+		return err
+	})
+	if err != nil || e.DryRun {
+		return err
+	}
+	return e.do(r)
+}
+
+// addLineage adds to the description of a clone which instances may be promoted.
+func addLineage(out *clones.Clone, c *clonestore.Clone, live *failover.CloneLive, names map[uint32]schema.Node) {
+	out.PromoteByScore = new(c.PromotesByScore())
+	if live.Succession == nil || live.Succession.Of != c.Set {
+		return
+	}
+	for _, i := range c.Instances {
+		instance := out.InstanceOn(names[i.Node].Name)
+		if instance == nil {
+			continue
+		}
+		instance.Behind = !c.PromotesByScore() && !live.Succession.Allows(i.Resource)
+		if i.Resource == live.Succession.Primary {
+			out.LastPrimary = instance.Node
+		}
+	}
+}
