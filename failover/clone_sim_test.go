@@ -99,7 +99,7 @@ func newCloneWorld(seed uint64) *cloneWorld {
 	}
 	config := cloneConfig(cloneNodes, w.max, seed%3 != 0)
 	config.Clones["db"].RepairsPrimary, config.Clones["db"].ReplicasStopFirst = seed%2 == 0, seed%4 == 1
-	config.Clones["db"].DetectionTime, w.data = cloneDetectionTime, newCloneData()
+	config.Clones["db"].PromoteByScore, w.data = true, newCloneData() // until guardData
 	w.step(Event{Kind: EventConfig, Config: config})
 	for n := uint32(1); n <= cloneNodes; n++ {
 		w.nodes[n] = &cloneNode{}
@@ -418,6 +418,9 @@ func TestCloneSimulation(t *testing.T) {
 	promotions := 0
 	for seed := range soak.Rounds(t, 30, 5000) {
 		w := newCloneWorld(uint64(seed))
+		if seed/3%4 != 0 {
+			w.guardData()
+		}
 		if err := w.run(); err != nil {
 			for _, line := range w.log[max(len(w.log)-40, 0):] {
 				t.Log(line)

@@ -24,11 +24,18 @@ type cloneData struct {
 	behind   map[uint32]bool // the nodes that lack a write
 	replicas map[uint32]bool // those whose server runs
 	crashed  map[uint32]bool // those whose server has died since its last start
+	guarded  bool            // the lineage applies, and the faults of this file occur
 	stored   Lineage         // the registry's value
 }
 
 func newCloneData() cloneData {
 	return cloneData{behind: map[uint32]bool{}, replicas: map[uint32]bool{}, crashed: map[uint32]bool{}}
+}
+
+// guardData turns the rule on, and with it the check and the faults.
+func (w *cloneWorld) guardData() {
+	c := w.s.Config.Clones["db"]
+	c.PromoteByScore, c.DetectionTime, w.data.guarded = false, cloneDetectionTime, true
 }
 
 // write lets a living primary write.
@@ -50,7 +57,7 @@ func (w *cloneWorld) setServer(id uint32, runs bool) {
 
 // checkData checks the data of a node whose promotion begins.
 func (w *cloneWorld) checkData(id uint32) {
-	if w.max == 1 && w.data.replicas[id] && w.data.behind[id] {
+	if w.data.guarded && w.max == 1 && w.data.replicas[id] && w.data.behind[id] {
 		w.fail("%w: n%d, with %+v", errBehind, id, w.s.succession("db"))
 	}
 }
@@ -64,6 +71,9 @@ func (w *cloneWorld) reportCrash(at Place) {
 
 // disturbData causes a fault that the planner learns of late, or names a primary.
 func (w *cloneWorld) disturbData() {
+	if !w.data.guarded {
+		return
+	}
 	id := 1 + w.rng.Uint32N(cloneNodes)
 	if primaries := w.primaries(); len(primaries) > 0 && w.rng.IntN(3) == 0 {
 		id = primaries[0]
@@ -145,6 +155,7 @@ func TestCloneLineageMutants(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(1000) {
 				w := newCloneWorld(seed)
+				w.guardData()
 				if w.blind = func(*State) { mutate(w) }; errors.Is(w.run(), errBehind) {
 					return
 				}

@@ -136,7 +136,7 @@ var lineageCases = map[string]func(c *cloneCase){
 	},
 	"a promotion without a result may have taken place": func(c *cloneCase) {
 		c.down(1)
-		c.hangs = func(r string, _ ActionKind) bool { return r == "role" }
+		c.hangs = func(r string, _ ActionKind) bool { return r == "role" || r == "address" }
 		c.down(2, 3)
 		c.hangs = nil
 		c.up(2, 3)
