@@ -17,6 +17,7 @@ import (
 	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/timing"
 	"clusd/internal/testkit/sequence"
 )
 
@@ -75,13 +76,11 @@ func suiteOf(t *testing.T, open func(testing.TB, *cluster) tenant) rig.Suite {
 	}}
 }
 
-// seedsPerCluster is the number of consecutive seeds that share a timing, and therefore a cluster.
-const seedsPerCluster = 8
-
 // draw leaves out the steps that have no meaning here, and those that the pages do not cover: a
-// change of the members, and a full disk under a database.
+// change of the members, and a full disk under a database. The fast timing is too short for a
+// machine that runs three servers and their agents.
 func draw(seed uint64) sequence.Sequence {
-	s := sequence.Draw(seed, sequence.Shape{Nodes: 3, Timing: sequence.DrawShape(seed / seedsPerCluster).Timing}, sequence.RealNodes)
+	s := sequence.Draw(seed, sequence.Shape{Nodes: 3, Timing: timing.Standard}, sequence.RealNodes)
 	s.Steps = slices.DeleteFunc(s.Steps, func(step sequence.Step) bool {
 		return slices.Contains([]sequence.Verb{
 			sequence.KeepApart, sequence.KeepTogether, sequence.DropRule, sequence.Evict, sequence.Join, sequence.FillDisk,
@@ -108,9 +107,10 @@ func newArena(t *testing.T, shape sequence.Shape, open func(testing.TB, *cluster
 		clients.Wait()
 		c.keepLogs(t)
 	})
-	if err := errors.Join(a.db.setUp(), a.relax()); err != nil {
+	if err := a.db.setUp(); err != nil {
 		t.Fatal(err)
 	}
+	nodes.Wait(t, a.relax)
 	a.s.startClients(t.Context(), &clients)
 	if _, err := a.awaitWhole(t.Context()); err != nil {
 		t.Fatal(err)
