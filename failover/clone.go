@@ -20,6 +20,8 @@ type CloneConfig struct {
 	// have stopped. With RepairsPrimary, the start of a crashed primary runs it as one for a moment.
 	ReplicasStopFirst bool `json:"replicasStopFirst,omitempty"`
 	RepairsPrimary    bool `json:"repairsPrimary,omitempty"`
+	// ComparesReplicas means that the agent promotes the running replica that has received the most.
+	ComparesReplicas bool `json:"comparesReplicas,omitempty"`
 
 	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
 

@@ -168,7 +168,7 @@ func (s *State) stopWaits(r string) bool {
 func (s *State) startWaits(r string) bool {
 	switch c := s.Config.Resources[r]; {
 	case c.Role:
-		return s.gathering(c.Clone) || !s.announced(r, c.Clone, OperationPromote)
+		return s.gathering(c.Clone) || s.founding(c.Clone) || !s.announced(r, c.Clone, OperationPromote)
 	case c.Clone != "":
 		return !s.announced(r, c.Clone, OperationStart)
 	}

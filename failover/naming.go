@@ -120,6 +120,7 @@ func (s *State) reviewNaming(name string) {
 func (s *State) awaitedText(r string) string {
 	name := s.Config.Resources[r].Clone
 	nodes, ok := s.awaitedNodes(name)
+	nodes = slices.DeleteFunc(nodes, func(n uint32) bool { return s.uncompared(name, n) != NodeNone })
 	last, ruledOut := s.lastPrimary(name), func(n uint32) bool { return s.servesOn(name, n) && s.behind(name, n) }
 	if !ok || s.servesOn(name, last) && !slices.ContainsFunc(s.index.nodes, ruledOut) || len(s.cloneLive(name).Roles) > 0 {
 		return ""

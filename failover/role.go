@@ -82,6 +82,8 @@ func (s *State) unfit(r string, n uint32) string {
 		return "was not a replica when the last primary ended, or only for a moment"
 	case s.behind(name, n):
 		return "has not been a replica of the primary yet"
+	case s.uncompared(name, n) != NodeNone:
+		return s.uncomparedText(name, n)
 	case !scored:
 		return "has no promotion score"
 	case score < 0:
@@ -257,6 +259,8 @@ func (s *State) roleWaits(r string, owner uint32) string {
 		return s.unfit(r, owner)
 	case s.gathering(name):
 		return "it waits for the instances to start"
+	case s.founding(name) && s.unfit(r, owner) == "":
+		return "it waits for the first primary"
 	case s.unfit(r, owner) == "":
 		return s.rival(r, owner)
 	case s.isBound(s.Config.Resources[r].Group) || s.pinned(s.Config.Resources[r].Group):

@@ -39,6 +39,7 @@ func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err 
 	for _, c := range list {
 		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
 		config.ReplicasStopFirst, config.RepairsPrimary = agents.ReplicasStopFirst(c.Type), agents.CrashProneServer(c.Type) != nil
+		config.ComparesReplicas = agents.ComparesReplicas(c.Type)
 		for _, i := range c.Instances {
 			config.Instances[i.Node] = i.Resource
 		}

@@ -24,3 +24,9 @@ func CrashProneServer(typeName string) *Server {
 func ReplicasStopFirst(typeName string) bool {
 	return strings.EqualFold(typeName, "ocf:heartbeat:pgsql")
 }
+
+// ComparesReplicas reports whether the agent promotes the running replica that has received the most.
+// It does not know which replicas have confirmed a commit, so it must see all of them.
+func ComparesReplicas(typeName string) bool {
+	return strings.EqualFold(typeName, "ocf:heartbeat:pgsqlms")
+}
