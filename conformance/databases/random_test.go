@@ -4,6 +4,7 @@ package databases
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,6 +19,29 @@ import (
 func TestRandom(t *testing.T) {
 	for _, agent := range slices.Sorted(maps.Keys(tenants)) {
 		t.Run(agent, func(t *testing.T) { suiteOf(t, tenants[agent]).PlayRandom(t) })
+	}
+}
+
+// regressions are the steps that have lost data or availability, or that random ones rarely reach.
+var regressions = map[string][]string{
+	// Only NODE1 and NODE2 have the last commits.
+	"pgsqlms": {"switchover 1; wait 25s; cut-link 1,3; wait 1s; offline g2; wait 2s; power-off 1; wait 20s"},
+	"pgsql":   {"power-off all"},
+	// NODE3 returns first, without the last writes.
+	"redis": {"power-off 3; wait 7s; power-off all; start 3; wait 2s; start 1; wait 10s"},
+	// No server is left. Then the first two to return wait for the one with the last commits.
+	"galera": {"fail g1; fail g2; fail g3", "stop 3; wait 5s; power-off all; start 3; start 2; wait 15s"},
+}
+
+func TestRegressions(t *testing.T) {
+	for _, agent := range slices.Sorted(maps.Keys(regressions)) {
+		t.Run(agent, func(t *testing.T) {
+			var trials []rig.Trial
+			for i, steps := range regressions[agent] {
+				trials = append(trials, rig.Trial{Name: fmt.Sprint("regression", i+1), Sequence: rig.Parse(t, "nodes=3 timing=standard: "+steps)})
+			}
+			suiteOf(t, tenants[agent]).Play(t, trials)
+		})
 	}
 }
 
