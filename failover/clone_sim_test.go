@@ -99,6 +99,7 @@ func newCloneWorld(seed uint64) *cloneWorld {
 	}
 	config := cloneConfig(cloneNodes, w.max, seed%3 != 0)
 	config.Clones["db"].RepairsPrimary, config.Clones["db"].ReplicasStopFirst = seed%2 == 0, seed%4 == 1
+	config.Clones["db"].ComparesReplicas = seed%4 == 2
 	config.Clones["db"].PromoteByScore, w.data = true, newCloneData() // until guardData
 	w.step(Event{Kind: EventConfig, Config: config})
 	for n := uint32(1); n <= cloneNodes; n++ {

@@ -39,12 +39,15 @@ func (g galera) addresses() (list []string) {
 	return list
 }
 
-// installMariaDB does what the package would, with small files. The test's clients need no password.
+// installMariaDB does what the package would, with small files. The test's clients need no
+// password. After a crash, mysqld_safe must not kill the servers of other nodes, which it can see.
 const installMariaDB = `cat >/etc/mysql/mariadb.conf.d/80-small.cnf <<END
 [mysqld]
 skip_name_resolve
 innodb_log_file_size = 8M
 innodb_buffer_pool_size = 32M
+[mysqld_safe]
+skip_kill_mysqld
 END
 cat >/run/mysqld/tables.sql <<END
 FLUSH PRIVILEGES;

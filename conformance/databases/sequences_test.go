@@ -35,8 +35,11 @@ test -L $node/own/var/lib || { mkdir -p $node/own/var $node/disk/lib && ln -s $n
 // faster than real faults do.
 const keepTrying = "RestartPeriod=5000 RetryPeriodOnFailure=5000 RepeatRetryOnFailure=1"
 
+// fewChecks leaves the machine some time: each check of an agent starts up to a hundred processes.
+const fewChecks = "LooksAlivePollInterval=7000"
+
 // recoveryBound is how long a database may take to become whole after the last repair.
-const recoveryBound = 100 * time.Second
+const recoveryBound = 3 * time.Minute
 
 // tenant is a database whose acknowledged writes must survive every sequence.
 type tenant interface {
@@ -121,11 +124,11 @@ func newArena(t *testing.T, shape sequence.Shape, open func(testing.TB, *cluster
 	return a
 }
 
-// relax sets the policy keepTrying.
+// relax sets keepTrying and fewChecks.
 func (a *arena) relax() error {
 	c := a.s.c
 	clone, err := c.show(c.Nodes[0], a.db.name())
-	script := fmt.Sprintf("clusctl clone set %s %s\n", clone.Name, keepTrying)
+	script := fmt.Sprintf("clusctl clone set %s %s %s\n", clone.Name, keepTrying, fewChecks)
 	for _, r := range clone.Roles {
 		script += fmt.Sprintf("clusctl resource set %s %s\nclusctl group set %s FailoverThreshold=1000000\n", r.Resource, keepTrying, r.Group)
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
 
@@ -117,18 +116,8 @@ func (p postgres) help(clone clones.Clone, waited time.Duration) (string, error)
 	if len(clone.Promoted) > 0 {
 		return paf{p}.help(clone, waited)
 	}
-	if last := p.lastPrimary(clone); last != nil && waited > election && p.run(last, "test -e /var/lib/postgresql/tmp/PGSQL.lock") == nil {
-		return "unlocked " + last.Name, p.run(last, p.guide.block("sh # on the former primary"))
+	if last := p.node(clone.LastPrimary); last != nil && waited > election && p.run(last, "test -e /var/lib/postgresql/tmp/PGSQL.lock") == nil {
+		return "unlocked " + last.Name, p.run(last, p.guide.block("sh # on the last primary"))
 	}
 	return "", nil
-}
-
-// lastPrimary returns the node that the manual names as the last primary, or nil.
-func (p postgres) lastPrimary(clone clones.Clone) *nodes.Node {
-	for _, status := range []string{"LATEST", synchronous} {
-		if at := slices.IndexFunc(clone.Instances, func(i clones.Instance) bool { return i.Attributes["pg-data-status"] == status }); at >= 0 {
-			return p.node(clone.Instances[at].Node)
-		}
-	}
-	return nil
 }

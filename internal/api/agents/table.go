@@ -22,9 +22,9 @@ var table = []Agent{
 
 	{Type: "ocf:heartbeat:redis", Status: Tested, Note: "Redis; its replication is asynchronous"},
 
-	{Type: "ocf:heartbeat:pgsqlms", Status: Untested, Note: "PostgreSQL with PAF"},
+	{Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF"},
 
-	{Type: "ocf:heartbeat:galera", Status: Untested, Note: "MariaDB with Galera", PromoteByScore: true},
+	{Type: "ocf:heartbeat:galera", Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
 
 	{
 		Type: "ocf:linbit:drbd", Status: Refused, OutlivesLease: true,
