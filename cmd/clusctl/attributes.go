@@ -14,6 +14,7 @@ import (
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
 	"clusd/internal/api/attribute"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 )
 
@@ -99,6 +100,14 @@ func (a *app) changeAttributesCommand(verb, argument, short string) *cobra.Comma
 		return err
 	}
 	return cmd
+}
+
+// offersConditions returns an error if the server would ignore the conditions in a change.
+func offersConditions(c *client.Client, change *clones.Change) (err error) {
+	if change.NeedsAttributes != nil {
+		_, err = ops.Attributes(c)
+	}
+	return err
 }
 
 // whatifAttributeCommand predicts the effects of other attributes.

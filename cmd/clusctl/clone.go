@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,6 +74,7 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 	change, promotable, dry := clones.Change{Verb: verb}, false, dryRun(cmd)
 	notify := cmd.Flags().Bool("notify", false, "tell the instances of each start, stop, promotion and demotion (a new promotable clone does)")
 	nodes := cmd.Flags().StringSlice("nodes", nil, `the nodes that run an instance, separated by commas; "" is all nodes`)
+	needs := cmd.Flags().StringSlice("needs-attributes", nil, `the conditions that the node of an instance must meet, separated by commas; "" is none`)
 	if verb == clones.Create {
 		cmd.Flags().StringVar(&change.Type, "type", "", "resource type of the instances, such as ocf:heartbeat:redis")
 		cmd.Flags().BoolVar(&promotable, "promotable", false, "promote one instance to primary")
@@ -83,15 +85,18 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 	cmd.Args = takesName
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		change.Name, change.Notify, change.Nodes = args[0], ifSet(cmd, "notify", notify), ifSet(cmd, "nodes", nodes)
+		change.NeedsAttributes = ifSet(cmd, "needs-attributes", needs)
 		switch {
 		case verb == clones.Create && change.Type == "":
 			return exit.Usagef("clone create takes --type; see clusctl type list")
-		case verb == clones.Update && len(args) == 1 && change.Notify == nil && change.Nodes == nil:
-			return exit.Usagef("clone set takes PROPERTY=VALUE, --notify or --nodes")
+		case verb == clones.Update && len(args) == 1 && change.Notify == nil && change.Nodes == nil && change.NeedsAttributes == nil:
+			return exit.Usagef("clone set takes PROPERTY=VALUE, --needs-attributes, --notify or --nodes")
 		case promotable:
 			change.PromotedMax = max(change.PromotedMax, 1)
 		}
-		err := a.run(cmd.Context(), func(c *client.Client) error { return addCloneProperties(c, &change, args[1:]) })
+		err := a.run(cmd.Context(), func(c *client.Client) error {
+			return cmp.Or(offersConditions(c, &change), addCloneProperties(c, &change, args[1:]))
+		})
 		if err != nil {
 			return err
 		}

@@ -73,6 +73,7 @@ func TestScripts(t *testing.T) {
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
 	t.Run("relations", func(t *testing.T) { run(t, "testdata/relations") })
+	t.Run("attributes", func(t *testing.T) { run(t, "testdata/attributes") })
 	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
 	t.Run("secrets", func(t *testing.T) { run(t, "testdata/secrets") })
 	t.Run("promoted", func(t *testing.T) { run(t, "testdata/promoted") })

@@ -33,7 +33,8 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		if failed = m.addUnchecked(tx, running); failed != nil {
 			return failed
 		}
-		return errors.Join(e.addGroups(tx, m, &s), e.preparePrediction(tx, m))
+		s.Checks, failed = m.checkResults(tx)
+		return errors.Join(failed, e.addGroups(tx, m, &s), e.preparePrediction(tx, m))
 	})
 	if err == nil {
 		s.Losses, err = m.predictLosses(ctx)
@@ -49,6 +50,7 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
+	whole.Checks = s.Checks
 	return whole, err
 }
 

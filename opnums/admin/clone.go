@@ -33,6 +33,9 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	if err := s.View(e.validate); err != nil {
 		return err
 	}
+	if err := s.View(e.validateCheck); err != nil {
+		return err
+	}
 	err := s.Update(func(tx *registry.Tx) error {
 		if failed := e.apply(tx); failed != nil || !change.DryRun {
 			return failed
@@ -227,7 +230,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c)); err != nil {
 		return err
 	}
-	if err = writeCloneProperties(tx, c, e.properties); err != nil {
+	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties)); err != nil {
 		return err
 	}
 	return c.Reconcile(tx, nodes, taken)

@@ -37,6 +37,7 @@ func Assess(s Snapshot) Report {
 	a.judgeWitness()
 	if !s.NoQuorum {
 		a.judgeNetworks()
+		a.judgeChecks()
 		a.judgeGroups()
 		a.judgeMaintenance()
 		a.judgeAgents()

@@ -117,6 +117,10 @@ var problemCases = []struct {
 		s.stop("Shop", "Failed", Resource{State: "Failed", Strays: []Stray{{"N2", "it may run on N2"}}})
 	}, []string{`node-down critical +may-run-elsewhere: node "N2" is Down: it may run on N2; start`}},
 	{
+		"a node fails a connectivity check", func(s *Snapshot) { s.Checks = []Check{{"gateway", []string{"N2"}, 2}, {"dns", nil, 3}} },
+		[]string{`connectivity-check-failing warning: connectivity check "gateway" reaches no host from N2: groups that need it leave`},
+	},
+	{
 		"no replica replicates", (*Snapshot).disconnect,
 		[]string{`no-replica warning: clone "pg" has no replica that could take over: N2: its promotion score is negative, N3: its`},
 	},

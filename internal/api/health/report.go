@@ -130,6 +130,7 @@ const (
 	WitnessNoCopy    Kind = "witness-without-database"
 	NetworkFailed    Kind = "network-failed"
 	InterfaceFailed  Kind = "interface-failed"
+	CheckFailing     Kind = "connectivity-check-failing"
 	GroupFailed      Kind = "group-failed"
 	GroupOffline     Kind = "group-offline"
 	InstanceOffline  Kind = "instance-offline"
@@ -158,7 +159,7 @@ var kinds = map[Kind]struct {
 	FilesNotCopied: {Warning, true}, SuspendedNow: {Critical, true}, SuspendedLately: {Note, true},
 	Unfenced: {Note, true}, NoCgroups: {Note, true},
 	WitnessFailed: {Warning, true}, WitnessAtRisk: {Warning, true}, WitnessNoCopy: {Note, true},
-	NetworkFailed: {Warning, false}, InterfaceFailed: {Warning, false},
+	NetworkFailed: {Warning, false}, InterfaceFailed: {Warning, false}, CheckFailing: {Warning, false},
 	GroupFailed: {Critical, false}, GroupOffline: {Critical, false}, InstanceOffline: {Warning, false},
 	RepeatedFailures: {Critical, false}, CannotStop: {Critical, false}, MayRunElsewhere: {Critical, false},
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},

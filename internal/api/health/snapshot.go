@@ -29,7 +29,8 @@ type Snapshot struct {
 	Groups     []Group
 	Clones     []Clone    // the promotable ones
 	Agents     []AgentUse // sorted by type
-	Losses     []Loss     // a node that has none is not known to be dispensable
+	Checks     []Check
+	Losses     []Loss // a node that has none is not known to be dispensable
 
 	// Remarks are findings that arrive as text: those on a node's listeners, and those of a server
 	// of an earlier release. Make them with Remark.
