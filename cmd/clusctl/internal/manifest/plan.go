@@ -44,7 +44,6 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	for _, s := range m.Sets {
 		p.objects[s.ref()] = &s.object
 	}
-	p.refuseUnsupported(m)
 	p.attributes(m)
 	p.clones(m, existing)
 	p.parseDependencies(m)
