@@ -159,7 +159,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed.Level = LevelNone
 
 	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
-	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
+	reads := strings.Fields(`Attributes AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
 		Properties Quorum Relations ResourceState StateSequence Topology TypeOf
