@@ -11,6 +11,18 @@ import (
 	"clusd/conformance/nodes"
 )
 
+// servePAF starts PAF with restarts to spare, because its first election may have used one.
+func servePAF(tb testing.TB) (paf, []*subject) {
+	tb.Helper()
+	c := start(tb, nodes.Options{})
+	p := newPAF(tb, c)
+	all := serve(tb, c, p)
+	if err := c.run(c.Nodes[0], "clusctl clone set paf RestartThreshold=5"); err != nil {
+		tb.Fatal(err)
+	}
+	return p, all
+}
+
 // killPostmaster ends a node's server by SIGKILL, and waits until its other processes have noticed.
 func (p paf) killPostmaster(n *nodes.Node) error {
 	return p.run(n, `pid=$(head -1 /var/lib/postgresql/15/main/postmaster.pid)
@@ -38,9 +50,7 @@ func (s *subject) resumesOn(tb testing.TB, n *nodes.Node, began time.Time) error
 
 // PAF cannot stop a crashed server. It repairs it in the notifications of a recovery in place.
 func TestPAFRecoversCrashedPrimary(t *testing.T) {
-	c := start(t, nodes.Options{})
-	p := newPAF(t, c)
-	all := serve(t, c, p)
+	p, all := servePAF(t)
 	each(t, all, func(s *subject) error {
 		old, began := s.primary, time.Now()
 		if err := p.killPostmaster(old); err != nil {

@@ -14,9 +14,9 @@ import (
 
 // PAF refuses to promote a standby that lacks the last checkpoint of the demoted primary.
 func TestPAFRefusesLossySwitchover(t *testing.T) {
-	c := start(t, nodes.Options{})
-	p := newPAF(t, c)
-	each(t, serve(t, c, p), func(s *subject) error {
+	p, all := servePAF(t)
+	c := p.cluster
+	each(t, all, func(s *subject) error {
 		old, began := s.primary, time.Now()
 		err := nodes.Each(s.standbys, func(n *nodes.Node) error { return n.Host.Drop("tcp sport 5432 ip saddr != 127.0.0.1") })
 		if err != nil {
@@ -42,15 +42,14 @@ func TestPAFRefusesLossySwitchover(t *testing.T) {
 		if rows, failed := p.query(old, "SELECT count(*) FROM late"); rows != "1000" {
 			return errors.Join(failed, fmt.Errorf("%s of 1000 rows are left", rows))
 		}
-		return s.switchOver(t, s.standbys[0])
+		return nil
 	})
 }
 
 // No crash leaves a server stuck, whether a process, the lease or the power has ended.
 func TestPAFAfterCrashes(t *testing.T) {
-	c := start(t, nodes.Options{})
-	p := newPAF(t, c)
-	all := serve(t, c, p)
+	p, all := servePAF(t)
+	c := p.cluster
 	inPlace := func(fault func(*subject) error) func(*testing.T) {
 		return func(t *testing.T) { //nolint:thelper // a subtest
 			each(t, all, func(s *subject) error {

@@ -220,8 +220,12 @@ func (i *instance) Terminate(ctx context.Context) error {
 
 // terminate requires i.turn to be held.
 func (i *instance) terminate(ctx context.Context) error {
-	i.notice = i.stopNotice
-	limit := i.limit("stop", 0)
+	return i.terminateAfter(ctx, i.limit("stop", 0))
+}
+
+// terminateAfter is like terminate, with a limit for the first stop.
+func (i *instance) terminateAfter(ctx context.Context, limit time.Duration) error {
+	i.notice, limit = i.stopNotice, min(limit, i.limit("stop", 0))
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
 		if !i.promotable() || !urgent(ctx) { // otherwise the processes are dead already

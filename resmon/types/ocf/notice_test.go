@@ -25,6 +25,18 @@ func (c *clone) failure() resmon.Event {
 	return e
 }
 
+// The next promotion does not wait long for an instance that was refused and does not stop.
+func TestRefusedInstanceIsKilled(t *testing.T) {
+	c := newClone(t, nil)
+	c.Run(resmon.Online, c.instance, resmon.Onlined)
+	c.dir.write(t, "promote.sh", "exit 1")
+	c.dir.write(t, "stop.sh", `grep -qs sleep /proc/$(cat "$D/pid")/cmdline && sleep 600`)
+	if e := c.Run(resmon.Online, c.role, resmon.OnlineFailed); !e.Proved || c.server() != "gone" {
+		t.Errorf("%+v, and the server is %s", e, c.server())
+	}
+	c.failure()
+}
+
 // A failed instance is notified before its stop, and the stop has the same lists.
 func TestFailedInstanceIsNotified(t *testing.T) {
 	c := newClone(t, nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"clusd/resmon/types"
@@ -33,6 +34,7 @@ type promotion struct {
 	// passive probes and terminates in the role's scope, which works while the instance's scope is
 	// frozen or is being killed.
 	passive *instance
+	refused atomic.Bool // the last promote has failed
 
 	mu         sync.Mutex     // guards configured
 	configured types.Resource // of the instance; it may still run with an earlier configuration
@@ -134,7 +136,9 @@ func (p *promotion) Online(ctx context.Context) error {
 		i.useNotice(p.env.Input())
 		limit := i.limit("promote", 0)
 		defer types.KeepOn(ctx, p.env, "waiting for the agent to promote the instance", limit)()
-		return i.succeed(ctx, "promote", limit)
+		err := i.succeed(ctx, "promote", limit)
+		p.refused.Store(err != nil)
+		return err
 	})
 }
 
@@ -172,6 +176,11 @@ func (p *promotion) Offline(ctx context.Context) error {
 	})
 }
 
+// refusedStop limits the orderly stop of an instance whose promotion has failed, because the next
+// promotion waits for it. A PostgreSQL standby never ends its shutdown while a server that is ahead
+// of it replicates from it.
+const refusedStop = 10 * time.Second
+
 // Terminate stops the instance if it may be promoted. Nothing less proves that it is not.
 func (p *promotion) Terminate(ctx context.Context) error {
 	if active, err := p.Active(ctx); err == nil && !active {
@@ -187,6 +196,9 @@ func (p *promotion) Terminate(ctx context.Context) error {
 	return p.with(ctx, p.passive, true, func(ctx context.Context, now role) error {
 		if now == roleUnpromoted || now == roleNone && before.role == rolePromoted { // demoted or stopped meanwhile
 			return nil
+		}
+		if p.refused.Load() {
+			return p.passive.terminateAfter(ctx, refusedStop)
 		}
 		return p.passive.terminate(ctx)
 	})
