@@ -82,7 +82,7 @@ func checkFile(t *testing.T, file, dir, text string) {
 	switch {
 	case strings.Contains(text, "rules:"):
 		return // rules for Prometheus
-	case strings.HasPrefix(text, "groups:") || strings.Contains(text, "\ngroups:"):
+	case strings.HasPrefix(text, "groups:") || strings.HasPrefix(text, "clones:") || strings.Contains(text, "\ngroups:"):
 		text = strings.ReplaceAll(text, "NODE2", "NODE1") // apply checks the nodes, and this cluster has one
 		args = []string{"clusctl", "apply", "--dry-run", "-f"}
 	default:
