@@ -198,7 +198,10 @@ func (w *cloneWorld) deliverNotices() {
 	for _, to := range t.Pending {
 		if n, number := w.nodes[to.Place.Node], t.Number; n.notice < number && !w.faulty(100) {
 			n.notice = number
-			w.after(time.Second, func() { w.report(to.Place, Event{Kind: EventNotified, Resource: to.Resource, Number: number}) })
+			w.after(time.Second, func() {
+				w.reportCrash(to.Place)
+				w.report(to.Place, Event{Kind: EventNotified, Resource: to.Resource, Number: number})
+			})
 		}
 	}
 }

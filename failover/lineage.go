@@ -193,6 +193,17 @@ func (s *State) recordResult(r string, orderlyStop bool) {
 	})
 }
 
+// recordAnswer records that an instance has answered the notice before a promotion. So it has
+// outlived the last primary.
+func (s *State) recordAnswer(name, instance string) {
+	s.editSuccession(name, func(x *Succession) {
+		if replica := x.Replicas[instance]; replica.Current && len(s.cloneLive(name).Roles) == 0 {
+			replica.Until = 0
+			x.Replicas[instance] = replica
+		}
+	})
+}
+
 // confirm makes the instance whose promotion was ordered the last primary.
 func (x *Succession) confirm(instance string) {
 	x.Primary = instance

@@ -139,7 +139,11 @@ var lineageCases = map[string]func(c *cloneCase){
 		c.hangs = func(r string, _ ActionKind) bool { return r == "role" || r == "address" }
 		c.down(2, 3)
 		c.hangs = nil
-		c.up(2, 3)
+		if c.up(2); c.s.Config.Clones["db"].Notify { // n3 has answered a notice
+			c.wantNoPrimary("it waits for n3 (the last primary")
+			return
+		}
+		c.up(3)
 		c.wantNoPrimary("no instance is known to have the latest data")
 	},
 	"a failed promotion may have taken place": func(c *cloneCase) {

@@ -73,6 +73,9 @@ func (s *State) onNotified(e Event) {
 	if t := s.cloneLive(l.Clone.Clone).Transition; t != nil && t.Number == e.Number && slices.ContainsFunc(t.Pending, sender) {
 		t = s.editClone(l.Clone.Clone).Transition
 		t.Pending = slices.DeleteFunc(t.Pending, sender)
+		if t.Operation == OperationPromote && !t.Done {
+			s.recordAnswer(l.Clone.Clone, e.Resource)
+		}
 	}
 }
 

@@ -3,14 +3,19 @@
 package sequences
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/testkit/sequence"
 	"clusd/opnums/client"
 )
@@ -32,7 +37,7 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 			problem = c.checkSettled(ctx, settle)
 		}
 		if problem != nil {
-			lacked = problem.Error()
+			lacked, problem = problem.Error(), errors.Join(problem, c.nameLostPrimary(ctx))
 			nodes.Sleep(ctx, 200*time.Millisecond) // each check starts several processes
 		}
 		return problem
@@ -41,6 +46,20 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.Run(rig.CheckTimeout, "", "status")))
 	}
 	return took, lacked, err
+}
+
+// nameLostPrimary names a primary if no instance has the data any more, as after an eviction.
+func (c *cluster) nameLostPrimary(ctx context.Context) error {
+	var list []clones.Clone
+	err := c.withClient(ctx, c.Members[0], func(cl *client.Client) error {
+		const bufferSize = 64 << 10
+		data, failed := cl.Cluster().ControlSized(control.ListClones, nil, bufferSize)
+		return cmp.Or(failed, json.Unmarshal(data, &list))
+	})
+	if err != nil || len(list) == 0 || slices.ContainsFunc(list[0].Instances, func(i clones.Instance) bool { return !i.Behind }) {
+		return err
+	}
+	return c.Ask("clone", "promote", instance, c.Members[0].Name, "--yes")
 }
 
 // checkSettled waits, and returns an error unless the cluster is then whole and has started nothing.

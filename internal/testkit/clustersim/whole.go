@@ -27,13 +27,26 @@ func (w *world) awaitWhole() error {
 	for ; ; time.Sleep(w.Lease() / 2) {
 		err := w.allServe()
 		if err == nil {
-			err = w.asAdministrator(w.whole)
+			err = errors.Join(w.asAdministrator(w.nameAfterEviction), w.asAdministrator(w.whole))
 		}
 		if err == nil && before == nil || err != nil && time.Now().After(limit) {
 			return err
 		}
 		before = err
 	}
+}
+
+// nameAfterEviction names a primary if all instances that had the data were evicted. No other
+// sequence may need an administrator.
+func (w *world) nameAfterEviction(s *admin.Session, _ *process) error {
+	if !slices.ContainsFunc(w.Steps, func(step sequence.Step) bool { return step.Verb == sequence.Evict }) {
+		return nil
+	}
+	list, err := s.Clones()
+	if err != nil || len(list) == 0 || slices.ContainsFunc(list[0].Instances, func(i clones.Instance) bool { return !i.Behind }) {
+		return err
+	}
+	return s.ChangeClone(clones.Change{Verb: clones.Promote, Name: cloneName, Node: w.machines[0].name})
 }
 
 func (w *world) allServe() error {
