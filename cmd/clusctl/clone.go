@@ -25,7 +25,7 @@ import (
 const cloneHelp = `List and change clones, which run an instance of a resource on each node.
 
 A promotable clone also has a primary role: the resource NAME-primary in the group NAME-primary. ` +
-	`The cluster promotes the instance with the highest score. Add an address to that group to have it follow the primary.`
+	`The cluster promotes the instance with the highest score, among those that have the data of the last primary. Add an address to that group to have it follow the primary.`
 
 func (a *app) cloneCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -39,7 +39,7 @@ func (a *app) cloneCommand() *cobra.Command {
 		a.cloneSettingsCommand(clones.Update, &cobra.Command{Use: "set NAME [PROPERTY=VALUE...]", Short: "Change the settings of a clone and the properties of its instances"}),
 		a.cloneStateCommand(clones.BringOnline, &cobra.Command{Use: "online NAME", Aliases: []string{"start"}, Short: "Start the instances, also failed ones, and promote one"}),
 		a.cloneStateCommand(clones.TakeOffline, &cobra.Command{Use: "offline NAME", Aliases: []string{"stop"}, Short: "Demote the primary and stop the instances"}),
-		a.switchoverCommand(), a.cloneSecretCommand(), a.needCommand(bulk.ClassClone), a.cloneRemoveCommand(),
+		a.switchoverCommand(), a.promoteCommand(), a.cloneSecretCommand(), a.needCommand(bulk.ClassClone), a.cloneRemoveCommand(),
 	)
 	for _, sub := range cmd.Commands() {
 		if sub.ValidArgsFunction = a.completeClone; sub.Name() == "create" || sub.Name() == "list" {
@@ -49,9 +49,9 @@ func (a *app) cloneCommand() *cobra.Command {
 	return cmd
 }
 
-// completeClone completes the name of a clone, and the node of a switchover. It ignores errors.
+// completeClone completes the name of a clone, and the node to promote. It ignores errors.
 func (a *app) completeClone(cmd *cobra.Command, args []string, typed string) (names []string, _ cobra.ShellCompDirective) {
-	if len(args) == 1 && cmd.Name() == "switchover" {
+	if len(args) == 1 && (cmd.Name() == "switchover" || cmd.Name() == "promote") {
 		return a.complete(client.Nodes)(cmd, nil, typed)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), completeTimeout)
@@ -75,6 +75,7 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 	notify := cmd.Flags().Bool("notify", false, "tell the instances of each start, stop, promotion and demotion (a new promotable clone does)")
 	nodes := cmd.Flags().StringSlice("nodes", nil, `the nodes that run an instance, separated by commas; "" is all nodes`)
 	needs := cmd.Flags().StringSlice("needs-attributes", nil, `the conditions that the node of an instance must meet, separated by commas; "" is none`)
+	byScore := cmd.Flags().Bool("promote-by-score", false, "also promote an instance that was away; only for agents that compare their data themselves")
 	if verb == clones.Create {
 		cmd.Flags().StringVar(&change.Type, "type", "", "resource type of the instances, such as ocf:heartbeat:redis")
 		cmd.Flags().BoolVar(&promotable, "promotable", false, "promote one instance to primary")
@@ -86,11 +87,13 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		change.Name, change.Notify, change.Nodes = args[0], ifSet(cmd, "notify", notify), ifSet(cmd, "nodes", nodes)
 		change.NeedsAttributes = ifSet(cmd, "needs-attributes", needs)
+		change.PromoteByScore = ifSet(cmd, "promote-by-score", byScore)
 		switch {
 		case verb == clones.Create && change.Type == "":
 			return exit.Usagef("clone create takes --type; see clusctl type list")
-		case verb == clones.Update && len(args) == 1 && change.Notify == nil && change.Nodes == nil && change.NeedsAttributes == nil:
-			return exit.Usagef("clone set takes PROPERTY=VALUE, --needs-attributes, --notify or --nodes")
+		case verb == clones.Update && len(args) == 1 && change.Notify == nil && change.Nodes == nil && change.NeedsAttributes == nil &&
+			change.PromoteByScore == nil:
+			return exit.Usagef("clone set takes PROPERTY=VALUE, --needs-attributes, --notify, --nodes or --promote-by-score")
 		case promotable:
 			change.PromotedMax = max(change.PromotedMax, 1)
 		}
@@ -266,7 +269,7 @@ func switchableRole(c *clones.Clone, target []string) (clones.Member, error) {
 	case c.PromotedMax != 1:
 		return clones.Member{}, exit.Errorf(exit.Failure, "only a promotable clone with one primary can be switched over")
 	case at < 0:
-		return clones.Member{}, exit.Errorf(exit.Failure, "clone %q has no primary: see clusctl clone show %s", c.Name, c.Name)
+		return clones.Member{}, exit.Errorf(exit.Failure, "clone %q has no primary: see clusctl clone show %s, or name one with clusctl clone promote", c.Name, c.Name)
 	}
 	var obstacles []string
 	for i := range c.Instances {

@@ -30,6 +30,9 @@ func (s *Session) ChangeClone(change clones.Change) error {
 		return refusef(win32.ErrClusterUpgradeIncompatible, "clones need a newer version of clusd on every node")
 	}
 	e := &cloneEdit{Session: s, Change: &change}
+	if change.Verb == clones.Promote {
+		return e.namePrimary()
+	}
 	if err := s.View(e.validate); err != nil {
 		return err
 	}
@@ -145,7 +148,7 @@ func (e *cloneEdit) apply(tx *registry.Tx) error {
 	if err != nil {
 		return err
 	}
-	switch e.Verb { //nolint:exhaustive // Create is handled above
+	switch e.Verb { //nolint:exhaustive // Create and Promote are handled above
 	case clones.Update:
 		return e.configure(tx, c)
 	case clones.BringOnline, clones.TakeOffline:
@@ -227,7 +230,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c)); err != nil {
+	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
 	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties)); err != nil {
