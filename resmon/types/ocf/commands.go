@@ -23,7 +23,7 @@ func (i *instance) start(c types.Command, limit time.Duration, kill context.Canc
 	commands, err := i.commands()
 	switch {
 	case err == nil:
-	case i.resource.Clone == nil && i.stopping: // few such agents call one, and a full /run must not prevent a stop
+	case i.resource.Clone == nil && c.Args[0] != "start": // a full /run must not prevent a probe or a stop
 		p, err = i.env.Scope().Start(c, exited)
 		return p, func() {}, err
 	default:

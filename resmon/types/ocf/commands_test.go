@@ -59,6 +59,19 @@ func TestCommandsOutsideOfClones(t *testing.T) {
 	}
 }
 
+// A stored clone of a refused agent starts, and finds its peers.
+func TestStoredCloneOfRefusedAgentRuns(t *testing.T) {
+	c := newClone(t, nil)
+	c.dir.install(t, "heartbeat/rabbitmq-cluster", "#!/bin/sh\nexec "+string(c.dir)+`/x "$@"`)
+	c.retype("ocf:heartbeat:rabbitmq-cluster")
+	c.dir.write(t, "start.sh", `crm_attribute -N n2 -l reboot -n peer -v rabbit@n2
+cibadmin -Q --xpath "//node_state[@crmd='online']//nvpair[@name='peer']" >"$D/peers"`)
+	c.Run(resmon.Online, c.instance, resmon.Onlined)
+	if got := c.read("peers"); !strings.Contains(got, `value="rabbit@n2"`) {
+		t.Errorf("the peers are %q", got)
+	}
+}
+
 func TestStatefulOfPacemaker(t *testing.T) {
 	c := newClone(t, nil)
 	c.dir.install(t, "pacemaker/Stateful", "#!/bin/sh\nexec "+debian+`/pacemaker/Stateful "$@"`)
