@@ -68,6 +68,7 @@ func TestScripts(t *testing.T) {
 		})
 	}
 	t.Run("fresh", func(t *testing.T) { run(t, "testdata/fresh") })
+	t.Run("agents", func(t *testing.T) { run(t, "testdata/agents") })
 	t.Run("shared", func(t *testing.T) { run(t, "testdata") })
 	t.Run("paused", func(t *testing.T) { run(t, "testdata/paused") })
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
