@@ -285,8 +285,8 @@ func (t *trial) start(o *orphan) bool {
 	}
 	l := t.Live.Groups[o.id]
 	l.Start, l.Started, l.Online, o.verdict = nil, max(t.Now, 1), max(t.Now, 1), health.Casualty{}
-	for _, r := range t.members(o.id) {
-		if t.wanted(r) && t.fits(r, l.Owner) {
+	for r, wanted := range t.wants(o.id) {
+		if wanted && t.fits(r, l.Owner) {
 			t.Live.Resources[r].State = ResourceOnline
 		}
 	}

@@ -251,6 +251,7 @@ func TestLossesFollowRelations(t *testing.T) {
 		entryBesideProxy(c)
 		tapeWithBase(c)
 		addPlain(c, "a-report", "report").Follows = []string{"tape"}
+		c.Resources["disk"].Online = false // it runs only as a provider
 	})
 	casualties := func() (list []string) {
 		for _, x := range c.s.losses(surroundings(c.s, func(string) bool { return false }))[0].Groups {
