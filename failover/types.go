@@ -295,7 +295,7 @@ type ResourceLive struct {
 	FailedAt time.Duration `json:"failedAt,omitempty"` // time of the last failure
 	FailedOn uint32        `json:"failedOn,omitempty"` // node of the last failure
 
-	// The starts that have failed since it was last online or a client asked for it. No decision
+	// The starts that have failed since it was last online or a client asked for it. No safety rule
 	// depends on the count, so a leader of an earlier version may drop it.
 	FailedStarts int `json:"failedStarts,omitempty"`
 

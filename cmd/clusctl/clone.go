@@ -323,7 +323,7 @@ func switchedFrom(node string, target []string) cloneGoal {
 		case len(c.Promoted) == 0:
 			return health.Progress{State: clones.Failed, Busy: c.State == clones.Pending},
 				exit.Errorf(exit.Failure, "clone %q has no primary%s", c.Name, cloneTrouble(c))
-		case len(target) == 0 && c.Promoted[0] == node:
+		case c.Promoted[0] == node && (len(target) == 0 || !strings.EqualFold(node, target[0])):
 			return health.Progress{State: clones.Failed}, exit.Errorf(exit.Failure, "the primary is still on %s: see clusctl history", node)
 		}
 		return health.Progress{Goal: health.GoalSettled, State: c.State}, nil
