@@ -3,7 +3,6 @@ package pacemaker
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -68,7 +67,7 @@ func (c *converter) cloneOf(p *element, parents []*element) *clone {
 		for _, name := range []string{"clone-max", "clone-node-max", "globally-unique"} {
 			meta.take(name)
 		}
-		r.group = newGroup(r.Name, e)
+		r.group = c.newGroup(r.Name, e)
 		r.group.resources = []*resource{r}
 		c.groups, c.targets[r.Name] = append(c.groups, r.group), &target{id: r.Name}
 		return nil
@@ -143,7 +142,7 @@ func (c *converter) addRole(k *clone, before []*clone) {
 		k.role.group, k.role.needs = previous.group, []*resource{previous}
 		c.note(Changed, k.from, "each agent of the group must give a promotion score on the same node")
 	} else {
-		k.role.group = newGroup(name, k.from)
+		k.role.group = c.newGroup(name, k.from)
 		c.groups = append(c.groups, k.role.group)
 	}
 	k.role.group.resources = append(k.role.group.resources, k.role)
@@ -174,14 +173,16 @@ func (c *converter) limitInstances(k *clone) {
 
 // connectivity converts the parameters of ping or pingd. It returns why that fails, or "".
 func (c *converter) connectivity(r *resource, s settings) string {
+	const maxHosts = 64
 	hosts := strings.Fields(s.take("host_list"))
-	if len(hosts) == 0 {
-		return "it has no host_list"
+	name := strings.ToLower(cmp.Or(s.take("name"), attribute.DefaultCheckAttribute))
+	switch {
+	case len(hosts) == 0 || len(hosts) > maxHosts:
+		return fmt.Sprintf("its host_list must have 1 to %d hosts", maxHosts)
+	case !parameterName.MatchString(name) || c.checks[name] != "":
+		return "its attribute has an invalid name, or another check sets it"
 	}
-	r.Properties[attribute.CheckHosts] = slices.Clip(hosts)
-	if name := s.take("name"); name != "" {
-		r.Properties[attribute.CheckAttribute] = name
-	}
+	r.Properties[attribute.CheckHosts], r.Properties[attribute.CheckAttribute], c.checks[name] = hosts, name, r.Name
 	if n, err := strconv.ParseUint(s.peek("multiplier"), 10, 20); err == nil && n > 0 {
 		r.Properties[attribute.CheckMultiplier] = s.take("multiplier")
 	}

@@ -64,6 +64,14 @@ func (e end) unit() *unit {
 	return nil
 }
 
+// lastUnit returns the group or the clone that runs only if all of the end does.
+func (e end) lastUnit() *unit {
+	if g := e.group(); g != nil {
+		return &g.unit
+	}
+	return &e.lastClone().unit
+}
+
 // heads returns the resources that start first, and tails those that start last.
 func (e end) heads() []*resource {
 	if list := e.resources(); !e.unordered {

@@ -110,7 +110,12 @@ func TestInvalidNamesAreLeftOut(t *testing.T) {
 func FuzzConvert(f *testing.F) {
 	f.Add(sample(f))
 	f.Add(bytes.ReplaceAll(sample(f), []byte(` id="c`), []byte(` id-ref="c`)))
+	for _, c := range cases() {
+		f.Add(cib(c.resources, c.constraints))
+	}
+	f.Add([]byte(agentMetadata))
 	f.Fuzz(func(t *testing.T, data []byte) {
+		parseAgent(data)
 		first, err := convert(data)
 		if second, _ := convert(data); err == nil && first != second {
 			t.Errorf("two conversions differ:\n%s\n%s", first, second)

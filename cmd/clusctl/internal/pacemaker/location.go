@@ -151,11 +151,9 @@ func (c *converter) place(e *element, u *unit, p *placement) {
 	if p.score < 0 && p.score > -infinity {
 		c.note(Changed, e, "its rule is a ban, which no other score or stickiness outweighs")
 	}
-	for _, k := range c.clones {
-		name, _ := k.out.Properties[attribute.CheckAttribute].(string)
-		tests := func(t attribute.Test) bool { return oneOf(t.Name, cmp.Or(name, attribute.DefaultCheckAttribute)) }
-		if c.spend(1) && p.score < 0 && k.out.Type == attribute.CheckType && slices.ContainsFunc(slices.Concat(p.wanted...), tests) {
-			c.note(Changed, e, "%q keeps running if all nodes fail the connectivity check %q", u.name, k.name)
+	for _, test := range slices.Concat(p.wanted...) {
+		if check := c.checks[test.Name]; check != "" && p.score < 0 {
+			c.note(Changed, e, "%q keeps running if all nodes fail the connectivity check %q", u.name, check)
 		}
 	}
 }

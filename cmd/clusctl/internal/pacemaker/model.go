@@ -54,7 +54,10 @@ type group struct {
 	followsRoles  []*resource
 }
 
-func newGroup(name string, from *element) *group {
+// newGroup returns a group, with a number after its name if another differs only in case.
+func (c *converter) newGroup(name string, from *element) *group {
+	name = unusedName(name, func(s string) bool { return c.spend(1) && c.groupNames[strings.ToLower(s)] })
+	c.groupNames[strings.ToLower(name)] = true
 	return &group{unit: unit{name: name, from: from, isGroup: true, scores: scores{}}}
 }
 

@@ -33,6 +33,7 @@ func (c *converter) order(e *element) {
 			switch stops := oneOf(after.action, "stop", "demote"); {
 			case oneOf(kind, "Serialize"):
 				c.drop(LeftOut, e, "its resources may start and stop at the same time")
+			case a.target == b.target && !stops && oneOf(before.action, "stop", "demote"): // clusd does that anyway
 			case stops != oneOf(before.action, "stop", "demote"):
 				c.abandon(e, b, !stops && !o.optional, "clusd cannot order %.20s of %q before %.20s of %q", before.action, a.id, after.action, b.id)
 			case stops:

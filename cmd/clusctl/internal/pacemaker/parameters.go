@@ -20,6 +20,14 @@ var addressAgent = regexp.MustCompile(`(?i)^ocf:[^:]*:(IPaddr2?|IPv6addr|IPsrcad
 // isAddress reports whether a resource only brings clients to its node.
 func (r *resource) isAddress() bool { return addressAgent.MatchString(r.Type) }
 
+// misplaced returns the meta attributes that old versions of Pacemaker also read among parameters.
+func misplaced() []string {
+	return []string{
+		"target-role", "target_role", "is-managed", "is_managed", "resource-stickiness", "resource_stickiness", "migration-threshold",
+		"failure-timeout", "multiple-active", "allow-migrate", "clone-max", "clone-node-max", "globally-unique",
+	}
+}
+
 // parameters converts the instance attributes. It returns why the resource is left out, or "".
 func (c *converter) parameters(r *resource, owners []*element) string {
 	s, a := c.settingsOf("instance_attributes", owners...), c.agents.find(r.Type)
@@ -30,9 +38,8 @@ func (c *converter) parameters(r *resource, owners []*element) string {
 			}
 		}
 	}
-	// Old versions of Pacemaker read meta attributes here too.
-	c.ignore(s, "target-role", "target_role", "is-managed", "is_managed", "resource-stickiness", "resource_stickiness", "migration-threshold",
-		"failure-timeout", "multiple-active", "allow-migrate", "clone-max", "clone-node-max", "globally-unique")
+	c.ignore(s, misplaced()...)
+	maps.DeleteFunc(s, func(name string, _ []*element) bool { return slices.Contains(misplaced(), name) })
 	switch {
 	case r.Type == serviceType:
 		return ""
@@ -61,8 +68,11 @@ func (c *converter) parameters(r *resource, owners []*element) string {
 	return ""
 }
 
-// parameterName matches the names that can be passed to an agent and are no properties of clusd.
-var parameterName, ownName = regexp.MustCompile(`^[\w.-]{1,255}$`), regexp.MustCompile(`(?i)^(CRM_.*|OCF_\w+_TIMEOUT|AllowSuspend|Plugs|Fence(Timeout|Always)|StayOff)$`)
+// parameterName matches the names that can be passed to an agent.
+var parameterName = regexp.MustCompile(`^[\w.-]{1,255}$`)
+
+// ownName matches the properties and variables of clusd itself.
+var ownName = regexp.MustCompile(`(?i)^(CRM_.*|OCF_\w+_TIMEOUT|AllowSuspend|Plugs|Fence(Timeout|Always)|StayOff)$`)
 
 // parameter sets the property for one parameter. a is nil if the agent is unknown.
 func (c *converter) parameter(r *resource, a *agent, pair *element, name string, repeated bool) {

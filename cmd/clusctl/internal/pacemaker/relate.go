@@ -53,6 +53,7 @@ func (c *converter) relate() {
 		}
 	}
 	c.checkTies()
+	c.spreadHolds()
 }
 
 // depends reports whether one end starts after another in their group.
@@ -151,10 +152,7 @@ func (c *converter) noteStricter(o *order) {
 
 // orderApart converts an order between different groups or clones.
 func (c *converter) orderApart(o *order) {
-	then, first := o.then.unit(), o.first.unit()
-	if o.first.group() == nil {
-		first = &o.first.lastClone().unit
-	}
+	then, first := o.then.unit(), o.first.lastUnit()
 	beside, full := reachable(c, besideOf, then)[first], o.start && o.stop && !o.optional
 	switch {
 	case then == first:
@@ -211,15 +209,26 @@ func (c *converter) orderStarts(o *order, then, first *unit) {
 	} else {
 		then.afterGroups, what = withItem(then.afterGroups, g), "the group of "
 	}
-	switch {
-	case o.optional:
-		c.note(Changed, o.from, "%q always waits for %s%q when it starts, and their stops have no order", o.then.id, what, o.first.id)
-	case o.stop:
-		c.note(Changed, o.from, "%q waits for %s%q only when it starts: it keeps running when that stops, fails or moves", o.then.id, what, o.first.id)
-	case g == nil:
-		c.note(Detail, o.from, "%q waits for only one instance of %q", o.then.id, o.first.id)
-	case o.then.group() != nil:
-		c.ties = append(c.ties, tie{o.from, o.then, o.first, true})
+	kind, stops := Changed, ""
+	if o.stop {
+		stops = ", and does not stop before it"
+	} else if o.optional {
+		kind = Detail
+	}
+	if !o.optional {
+		c.awaited = append(c.awaited, o)
+	}
+	c.note(kind, o.from, "%q waits for %s%q only when it starts, for at most GroupDependencyTimeout (10 minutes)%s", o.then.id, what, o.first.id, stops)
+}
+
+// spreadHolds holds what only the start order keeps from running before something that is held.
+func (c *converter) spreadHolds() {
+	for _, o := range c.awaited {
+		for u := range reachable(c, waitsOf, o.first.lastUnit()) {
+			if slices.Contains(u.conditions, heldAttribute) || len(u.nodes) == 0 && len(c.nodes) > 0 {
+				c.hold(o.then.unit(), o.from, "it needs %q, which cannot start", o.first.id)
+			}
+		}
 	}
 }
 

@@ -41,19 +41,24 @@ func (c *converter) resources(section *element) {
 // leaveOut reports a resource as left out, with all that it contains.
 func (c *converter) leaveOut(e *element, format string, args ...any) {
 	c.drop(LeftOut, e, format, args...)
-	for inner := range reachable(c, func(x *element) []*element { return x.children }, e) {
+	parts := reachable(c, func(x *element) []*element { return x.children }, e)
+	parts[e] = true // also beyond the limit of work
+	for inner := range parts {
 		if id := inner.peek("id"); c.targets[id] == nil && (inner == e || oneOf(inner.name, "primitive", "group")) {
 			c.targets[id] = &target{id: id, lacks: id}
 		}
 	}
 }
 
-// checkName reports whether a group or resource can have the ID of e as its name, and reserves it.
+// checkName reports whether a group or resource can have the ID of e as its name. It reserves the
+// name of a resource.
 func (c *converter) checkName(e *element) bool {
 	name := e.peek("id")
 	switch err := names.Check(name); {
 	case err != nil:
 		c.leaveOut(e, "%v", err)
+	case e.name == "group":
+		return true
 	case c.names[strings.ToLower(name)]:
 		c.leaveOut(e, "its name is not unique in clusd, which ignores case")
 	default:
@@ -92,7 +97,7 @@ func (c *converter) addGroup(e *element) {
 
 // addMembers makes a group of primitives, under the name of e.
 func (c *converter) addMembers(e *element, primitives []*element, parents ...*element) *target {
-	g, t := newGroup(e.peek("id"), e), &target{id: e.peek("id")}
+	g, t := c.newGroup(e.peek("id"), e), &target{id: e.peek("id")}
 	for _, p := range primitives {
 		r, _ := c.primitive(p, parents...)
 		if r == nil {
