@@ -3,6 +3,8 @@ package pacemaker
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -171,22 +173,26 @@ func (c *converter) limitInstances(k *clone) {
 	}
 }
 
+var pingHost = regexp.MustCompile(`^[\w.:%-]+$`)
+
 // connectivity converts the parameters of ping or pingd. It returns why that fails, or "".
 func (c *converter) connectivity(r *resource, s settings) string {
-	const maxHosts = 64
+	const maxHosts, maxMultiplier, maxDampening = 64, 1_000_000, 3_600_000
 	hosts := strings.Fields(s.take("host_list"))
 	name := strings.ToLower(cmp.Or(s.take("name"), attribute.DefaultCheckAttribute))
 	switch {
 	case len(hosts) == 0 || len(hosts) > maxHosts:
 		return fmt.Sprintf("its host_list must have 1 to %d hosts", maxHosts)
-	case !parameterName.MatchString(name) || c.checks[name] != "":
+	case slices.ContainsFunc(hosts, func(host string) bool { return !pingHost.MatchString(host) }):
+		return "its host_list has something else than addresses and host names"
+	case attribute.ValidateName(name) != nil || c.checks[name] != "":
 		return "its attribute has an invalid name, or another check sets it"
 	}
 	r.Properties[attribute.CheckHosts], r.Properties[attribute.CheckAttribute], c.checks[name] = hosts, name, r.Name
-	if n, err := strconv.ParseUint(s.peek("multiplier"), 10, 20); err == nil && n > 0 {
+	if n, err := strconv.ParseUint(s.peek("multiplier"), 10, 32); err == nil && n > 0 && n <= maxMultiplier {
 		r.Properties[attribute.CheckMultiplier] = s.take("multiplier")
 	}
-	if delay, ok := parseTime(s.peek("dampen")); ok {
+	if delay, ok := parseTime(s.peek("dampen")); ok && delay <= maxDampening {
 		s.take("dampen")
 		r.Properties.setTime(attribute.CheckDampening, delay)
 	}

@@ -30,23 +30,23 @@ type converter struct {
 	nodes             []*node
 	optIn             bool // symmetric-cluster=false
 	fencing           fencing
-	defaults, opTimes []*element      // rsc_defaults and op_defaults
-	checks map[string]string // the connectivity checks, by their attribute
-	tested            map[string]bool // the node attributes that rules name
+	defaults, opTimes []*element        // rsc_defaults and op_defaults
+	checks            map[string]string // the connectivity checks, by their attribute
+	tested            map[string]bool   // the node attributes that rules name
 
-	targets  map[string]*target  // by ID
-	declared []*target           // those directly below the section resources
-	aliases  map[string][]string // IDs that stand for several others
-	names    map[string]bool     // of the resources and clones, in lower case
-groupNames map[string]bool // in lower case
-	ids      map[string]bool     // of the CIB's resources, in lower case
-	groups   []*group
-	clones   []*clone
-	bonds    []bond
-	orders   []*order
-	rules    []pendingRule
-	awaited []*order // the mandatory orders that have become part of the start order
-	ties     []tie
+	targets    map[string]*target  // by ID
+	declared   []*target           // those directly below the section resources
+	aliases    map[string][]string // IDs that stand for several others
+	names      map[string]bool     // of the resources and clones, in lower case
+	groupNames map[string]bool     // in lower case
+	ids        map[string]bool     // of the CIB's resources, in lower case
+	groups     []*group
+	clones     []*clone
+	bonds      []bond
+	orders     []*order
+	rules      []pendingRule
+	awaited    []*order // the mandatory orders that have become part of the start order
+	ties       []tie
 }
 
 // Convert is ConvertFor without the meta-data of any agent.
@@ -68,8 +68,8 @@ func ConvertFor(data []byte, metadata func(typeName string) []byte) (*Manifest, 
 		}
 		c := &converter{
 			byID: byID, agents: agents, refused: refused, work: work + len(byID), noted: map[Note]bool{}, tested: map[string]bool{}, checks: map[string]string{},
-			targets: map[string]*target{}, aliases: map[string][]string{}, 
-names: map[string]bool{}, groupNames: map[string]bool{"cluster group": true}, ids: map[string]bool{},
+			targets: map[string]*target{}, aliases: map[string][]string{},
+			names: map[string]bool{}, groupNames: map[string]bool{"cluster group": true}, ids: map[string]bool{},
 		}
 		m := c.convert(root)
 		// Claims depend on possible owners, so they are known last. Another pass drops the losers.

@@ -97,6 +97,7 @@ func (c *converter) manifest() *Manifest {
 			instances = append(instances, k.startOrder(clones.InstanceName(k.name, k.nodes[i])))
 		}
 	}
+	c.checkInfluence()
 	for _, g := range c.groups {
 		if g.into == nil {
 			m.Groups = append(m.Groups, c.declareGroup(g))
@@ -159,6 +160,9 @@ func (c *converter) declareGroup(g *group) Group {
 	var failback bool
 	if out.PreferredOwners, failback = c.preferredOwners(g); failback && out.Follows == nil {
 		out.Properties = properties{"AutoFailbackType": "1"}
+	}
+	if out.PreferredOwners == nil {
+		out.PreferredOwners = g.suited
 	}
 	for _, r := range g.resources {
 		r.PossibleOwners, out.WaitForPowerOff = c.someNodes(g.nodes), out.WaitForPowerOff || r.fenced && c.fencing.on()

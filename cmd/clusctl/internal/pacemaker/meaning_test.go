@@ -125,8 +125,11 @@ func cases() []meaningCase {
 		{"an order of stops", ab, list{with("b", "a", ""), before("b", "a", `first-action="stop"`)}, "a(a b>a) |"},
 		{"against the order", ab, list{with("b", "a", ""), before("b", "a", "")}, "a(a>b b) | changed:2"},
 		{"without influence", ab, list{with("b", "a", `influence="false"`), before("a", "b", "")}, "a(a); b(b) follows=a |"},
-		{"followers in order", abc, list{with("b", "a", ""), with("c", "a", ""), ban("b", "n3"), ban("c", "n3"), before("b", "c", "")},
-			"a(a); b(b) nodes=N1,N2 follows=a; c(c) nodes=N1,N2 follows=a,b | detail:2 detail:3"},
+		{
+			"followers in order", abc,
+			list{with("b", "a", ""), with("c", "a", ""), ban("b", "n3"), ban("c", "n3"), before("b", "c", "")},
+			"a(a) prefers=N1,N2; b(b) nodes=N1,N2 follows=a; c(c) nodes=N1,N2 follows=a,b | changed:2 changed:3 detail:2 detail:3",
+		},
 		{"two leaders", abc, list{with("c", "a", ""), with("c", "b", "")}, "a(a b c>a>b) | changed:3 detail:2 detail:3"},
 		{"a member as leader", wrap("group", "g", ab) + dummies("c"), list{with("c", "a", `influence="false"`), before("a", "c", "")}, "g(a b>a); c(c) follows=g | changed:2 changed:3"},
 		{"colocated sets", abc, list{`<rsc_colocation score="INFINITY">` + set("", "c") + set("", "a b") + "</rsc_colocation>"}, "a(a b>a c>b) | detail:2"},
@@ -145,17 +148,26 @@ func cases() []meaningCase {
 		{"a cloned group", wrap("clone", "G", wrap("group", "g", ab)) + dummies("c"), list{with("c", "G", ""), before("G", "c", "")}, "clone a; clone b clones=a; c(c) clones=b |"},
 		{"fewer instances", wrap("clone", "P", dummies("p"), "clone-max=2"), list{`<rsc_location rsc="P" node="n3" score="1"/>`}, "clone p nodes=N3,N1 | changed:1"},
 		{"a mount keeps its start order", db + dummies("a"), asymmetric, "clone db; db-primary(db-primary a>db-primary) | changed:4 detail:2"},
+		{"beside any instance", db + dummies("a"), list{with("a", "DB", ""), before("DB", "a", "")}, "clone db; db-primary(db-primary); a(a) clones=db | detail:2"},
+		{"a follower with fewer nodes", db + dummies("a"), list{with("a", "DB", atPrimary), before("DB", "a", afterPromote), ban("a", "n1")},
+			"clone db; db-primary(db-primary); a(a) nodes=N2,N3 follows=db-primary | changed:2 detail:2"},
 		{"several primaries", wrap("master", "DB", dummies("db"), "promoted-max=2") + dummies("a"), list{with("a", "DB", atPrimary)}, "clone db; a(a) " + held + " | lost:2 changed:1 changed:2"},
-		{"a group named like its role", db + ab, list{with("a", "DB", atPrimary), before("DB", "a", afterPromote), with("b", "a", `influence="false"`), before("a", "b", "")},
-			"clone db; db-primary-group(db-primary a>db-primary); b(b) follows=db-primary-group |"},
+		{
+			"a group named like its role", db + ab,
+			list{with("a", "DB", atPrimary), before("DB", "a", afterPromote), with("b", "a", `influence="false"`), before("a", "b", "")},
+			"clone db; db-primary-group(db-primary a>db-primary); b(b) follows=db-primary-group |",
+		},
 
 		{"without its storage", drbd + abc, list{with("a", "D", atPrimary), before("a", "b", "")}, "a(a) " + held + "; b(b) after=a " + held + "; c(c) | lost:1 lost:2 changed:2 changed:3"},
 		{"without an earlier member", wrap("group", "g", ofType("x", "heartbeat::drbddisk")+ab), nil, "g(a b>a) " + held + " | lost:1 changed:1"},
 		{"a ticket", ab, list{`<rsc_ticket rsc="a" ticket="t"/>`}, "a(a) " + held + "; b(b) | lost:2 changed:2"},
 		{"one address twice", ofType("a", "ocf:heartbeat:IPaddr2", "ip=192.0.2.1") + ofType("b", "ocf:heartbeat:IPaddr", "ip=192.0.2.1"), nil, "a(a) | lost:1"},
 
-		{"ping", wrap("clone", "P", ofType("p", "ocf:pacemaker:ping", "host_list=192.0.2.1")) + dummies("a"),
-			list{rule("a", `score="-INFINITY" boolean-op="or"`, "pingd not_defined", "pingd lte 0")}, "clone p; a(a) needs=pingd>0 | changed:2"},
+		{
+			"ping", wrap("clone", "P", ofType("p", "ocf:pacemaker:ping", "host_list=192.0.2.1")) + dummies("a"),
+			list{rule("a", `score="-INFINITY" boolean-op="or"`, "pingd not_defined", "pingd lte 0")},
+			"clone p; a(a) needs=pingd>0 | changed:2",
+		},
 		{"a ban by two tests", dummies("a"), list{rule("a", `score="-INFINITY"`, "site ne x", "#uname eq n2")}, "a(a) needs=site=x or #uname=N1 or #uname=N3 |"},
 		{"a ban by names", dummies("a"), list{rule("a", `score="-INFINITY"`, "#uname ne n1", "#uname ne n2")}, "a(a) nodes=N1,N2 |"},
 		{"a preference", dummies("a"), list{rule("a", `score="5"`, "site eq x"), rule("a", `score="9"`, "#uname eq n2")}, "a(a) prefers=site=x,N2 | detail:2"},
@@ -191,9 +203,9 @@ func convertFile(t *testing.T, name string) (*Manifest, []Note) {
 
 func TestCommonConfigurations(t *testing.T) {
 	for name, want := range map[string]string{
-		"postgres-paf":   "clone db; db-primary(db-primary>address address) | changed:13 changed:14",
+		"postgres-paf":   "clone db; db-primary(db-primary>address address) | changed:14 changed:15",
 		"address-2000":   "clone store; store-primary(store-primary); front(front) follows=store-primary | changed:12 detail:12",
-		"one-way":        "database(database); tape(tape) nodes=NODE1 follows=database | detail:9",
+		"one-way":        "database(database) prefers=NODE1; tape(tape) nodes=NODE1 follows=database | changed:9 detail:9",
 		"no-order":       "clone cache; cache-primary(cache-primary writers>cache-primary) | detail:12",
 		"unordered":      "volume(volume data>volume logs>volume) | detail:5",
 		"beside-a-clone": "clone proxy; entry(entry) clones=proxy |",

@@ -52,6 +52,7 @@ type group struct {
 
 	followsGroups []*group
 	followsRoles  []*resource
+	suited        []string // the nodes that a follower can use, if that is not all
 }
 
 // newGroup returns a group, with a number after its name if another differs only in case.

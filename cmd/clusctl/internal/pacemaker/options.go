@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/attribute"
 	"clusd/internal/api/names"
 )
 
@@ -116,7 +117,7 @@ func (c *converter) declareNodes() (list []Node) {
 		c.dropSetting(Setting, s, "standby", "the node runs resources until you use clusctl node drain")
 		c.dropSetting(Setting, s, "maintenance", "clusd manages the node's resources")
 		for _, name := range slices.Sorted(maps.Keys(s)) {
-			if lower := strings.ToLower(name); c.tested[lower] && s.peek(name) != "" {
+			if lower := strings.ToLower(name); c.tested[lower] && s.peek(name) != "" && attribute.Validate(lower, new(s.peek(name))) == nil {
 				out.Attributes[lower] = cmp.Or(out.Attributes[lower], s.take(name))
 			}
 			c.dropSetting(Setting, s, name, "no rule tests it; if an agent reads it, set it with clusctl node attribute")

@@ -12,7 +12,7 @@ import (
 type formula []attribute.Condition
 
 // maxConditions limits a formula, and each of its conditions.
-const maxConditions = 64
+const maxConditions = attribute.MaxConditions
 
 // either returns the formula that holds if a or b does, and false if it is too large.
 func either(a, b formula) (formula, bool) {

@@ -3,8 +3,8 @@
 # line 52: primitive "reports": "reports" cannot start until you remove import-incomplete from its needsAttributes, because the parameters that depend on a rule are left out
 # line 74: rsc_location "connected": "shop" keeps running if all nodes fail the connectivity check "ping"
 # line 78: rsc_colocation "apart": its groups share a node if no other is left, unless you set ClusterEnforcedAntiAffinity=1; then the one that runs first stays
-# line 80: rsc_order "chain": "shop" waits for the group of "db-address" only when it starts: it keeps running when that stops, fails or moves
-# line 80: rsc_order "chain": "reports" waits for the group of "shop" only when it starts: it keeps running when that stops, fails or moves
+# line 80: rsc_order "chain": "shop" waits for the group of "db-address" only when it starts, for at most GroupDependencyTimeout (10 minutes), and does not stop before it
+# line 80: rsc_order "chain": "reports" waits for the group of "shop" only when it starts, for at most GroupDependencyTimeout (10 minutes), and does not stop before it
 # line 6: stonith-enabled="true" of crm_config: no device switches NODE3 off: without a watchdog, groups with waitForPowerOff wait for such a node when it is lost
 # line 7: no-quorum-policy="ignore" of crm_config is left out: a node without quorum always stops its resources, so two nodes need a witness
 # line 14: utilization "u" is left out: it has no counterpart
@@ -107,6 +107,7 @@ clones:
   type: Connectivity Check
   notify: false
   properties:
+    Attribute: pingd
     Hosts:
     - 192.0.2.1
 affinityRules:
