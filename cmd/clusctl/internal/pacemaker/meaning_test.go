@@ -138,7 +138,7 @@ func cases() []meaningCase {
 		{"rather together", ab, list{with("b", "a", `score="10"`)}, "a(a); b(b); SameNode[b a] soft=false | detail:2"},
 		{"by an attribute", ab, list{with("b", "a", `node-attribute="site"`)}, "a(a); b(b) " + held + " | lost:2 changed:2"},
 		{"serialized", ab, list{before("a", "b", `kind="Serialize"`)}, "a(a); b(b) | lost:2"},
-		{"a cycle of orders", ab, list{before("a", "b", ""), before("b", "a", "")}, "a(a); b(b) after=a | lost:3 changed:2"},
+		{"a cycle of orders", ab, list{before("a", "b", ""), before("b", "a", "")}, "a(a) " + held + "; b(b) after=a " + held + " | lost:3 changed:2 changed:3"},
 		{"not collocated", wrap("group", "g", ab, "collocated=false"), nil, "a(a); b(b) after=a | changed:1"},
 		{"names that differ in case", wrap("group", "A", dummies("b")) + dummies("a"), nil, "A(b); a-2(a) |"},
 
@@ -149,8 +149,11 @@ func cases() []meaningCase {
 		{"fewer instances", wrap("clone", "P", dummies("p"), "clone-max=2"), list{`<rsc_location rsc="P" node="n3" score="1"/>`}, "clone p nodes=N3,N1 | changed:1"},
 		{"a mount keeps its start order", db + dummies("a"), asymmetric, "clone db; db-primary(db-primary a>db-primary) | changed:4 detail:2"},
 		{"beside any instance", db + dummies("a"), list{with("a", "DB", ""), before("DB", "a", "")}, "clone db; db-primary(db-primary); a(a) clones=db | detail:2"},
-		{"a follower with fewer nodes", db + dummies("a"), list{with("a", "DB", atPrimary), before("DB", "a", afterPromote), ban("a", "n1")},
-			"clone db; db-primary(db-primary); a(a) nodes=N2,N3 follows=db-primary | changed:2 detail:2"},
+		{
+			"a follower with fewer nodes", db + dummies("a"),
+			list{with("a", "DB", atPrimary), before("DB", "a", afterPromote), ban("a", "n1")},
+			"clone db; db-primary(db-primary); a(a) nodes=N2,N3 follows=db-primary | changed:2 detail:2",
+		},
 		{"several primaries", wrap("master", "DB", dummies("db"), "promoted-max=2") + dummies("a"), list{with("a", "DB", atPrimary)}, "clone db; a(a) " + held + " | lost:2 changed:1 changed:2"},
 		{
 			"a group named like its role", db + ab,

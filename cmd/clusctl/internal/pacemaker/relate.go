@@ -28,7 +28,7 @@ func (c *converter) relate() {
 	strict := func(o *order) bool { return o.start && !o.optional }
 	for _, o := range c.orders { // these decide the direction within a group
 		if inside(o) && strict(o) && o.stop && !c.depend(o.then, o.first) {
-			c.abandon(o.from, o.then, false, "%q after %q closes a cycle", o.then.id, o.first.id)
+			c.abandonCycle(o)
 		}
 	}
 	ordered := map[[2]end]bool{}
@@ -48,12 +48,16 @@ func (c *converter) relate() {
 			case c.depend(o.then, o.first):
 				c.noteStricter(o)
 			default:
-				c.abandon(o.from, o.then, false, "%q after %q closes a cycle", o.then.id, o.first.id)
+				c.abandonCycle(o)
 			}
 		}
 	}
 	c.checkTies()
 	c.spreadHolds()
+}
+
+func (c *converter) abandonCycle(o *order) {
+	c.abandon(o.from, o.then, o.start && !o.optional, "%q after %q closes a cycle", o.then.id, o.first.id)
 }
 
 // depends reports whether one end starts after another in their group.
@@ -200,7 +204,7 @@ func (c *converter) orderStarts(o *order, then, first *unit) {
 		return
 	}
 	if !c.link(then, first, false) {
-		c.abandon(o.from, o.then, false, "%q after %q closes a cycle", o.then.id, o.first.id)
+		c.abandonCycle(o)
 		return
 	}
 	what := "an instance of "

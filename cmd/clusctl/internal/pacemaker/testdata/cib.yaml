@@ -5,6 +5,8 @@
 # line 78: rsc_colocation "apart": its groups share a node if no other is left, unless you set ClusterEnforcedAntiAffinity=1; then the one that runs first stays
 # line 80: rsc_order "chain": "shop" waits for the group of "db-address" only when it starts, for at most GroupDependencyTimeout (10 minutes), and does not stop before it
 # line 80: rsc_order "chain": "reports" waits for the group of "shop" only when it starts, for at most GroupDependencyTimeout (10 minutes), and does not stop before it
+# line 80: rsc_order "chain": "reports" cannot start until you remove import-incomplete from its needsAttributes, because it needs "shop", which cannot start
+# line 83: rsc_order "cycle": "shop" cannot start until you remove import-incomplete from its needsAttributes, because this constraint is left out
 # line 6: stonith-enabled="true" of crm_config: no device switches NODE3 off: without a watchdog, groups with waitForPowerOff wait for such a node when it is lost
 # line 7: no-quorum-policy="ignore" of crm_config is left out: a node without quorum always stops its resources, so two nodes need a witness
 # line 14: utilization "u" is left out: it has no counterpart
@@ -27,6 +29,7 @@ groups:
   - db-primary
   needsAttributes:
   - pingd>=1 or !pingd
+  - import-incomplete
   waitForPowerOff: true
   resources:
   - name: cache
