@@ -71,10 +71,12 @@ func readAttributes(tx *registry.Tx, names []string) (failover.Attributes, error
 	return all, err
 }
 
-// attributeEvents returns an event if an attribute has changed that a condition reads.
-func (p *planner) attributeEvents() ([]input, error) {
-	if !p.attributesStale && !p.nodesStale {
-		return nil, nil
+// withAttributes adds an event to a list if an attribute has changed that a condition reads. The event
+// precedes the nodes that come up, so that none has outdated attributes. It follows the losses before
+// them, so that a group does not seem to leave a lost node for its attributes.
+func (p *planner) withAttributes(list []input) ([]input, error) {
+	if !p.attributesStale {
+		return list, nil
 	}
 	p.attributesStale = false
 	var now failover.Attributes
@@ -86,9 +88,13 @@ func (p *planner) attributeEvents() ([]input, error) {
 		return maps.Equal(values, p.state.Config.Attributes[name])
 	})
 	if len(now) == 0 {
-		return nil, err
+		return list, err
 	}
-	return []input{{event: failover.Event{Kind: failover.EventAttributes, Attributes: now}}}, err
+	at := slices.IndexFunc(list, func(in input) bool { return in.event.Kind == failover.EventNodeUp })
+	if at < 0 {
+		at = len(list)
+	}
+	return slices.Insert(list, at, input{event: failover.Event{Kind: failover.EventAttributes, Attributes: now}}), err
 }
 
 // isAttributeSetting reports whether a setting of a whatif question is a node attribute.

@@ -420,16 +420,11 @@ func (p *planner) due() ([]input, error) {
 			list = append(list, input{event: e})
 		}
 	}
-	attributes, err := p.attributeEvents() // before the nodes, so that none comes up with outdated ones
-	if err != nil {
-		return nil, err
-	}
-	list = append(list, attributes...)
 	configs := len(list)
 	if p.nodesStale {
-		p.nodesStale = false
+		p.nodesStale, p.attributesStale = false, true
 		p.forgetScores()
-		err = p.e.db.Local(func(tx *registry.Tx) error {
+		err := p.e.db.Local(func(tx *registry.Tx) error {
 			states, failed := tx.NodeStates()
 			if failed != nil {
 				return failed
@@ -441,8 +436,9 @@ func (p *planner) due() ([]input, error) {
 			return nil, err
 		}
 	}
-	if p.oneAtATime && len(list) > 0 {
-		return list, nil
+	list, err := p.withAttributes(list)
+	if err != nil || p.oneAtATime && len(list) > 0 {
+		return list, err
 	}
 	records := len(list)
 	n := min(len(p.inputs), maxInputs)
