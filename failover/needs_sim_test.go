@@ -33,6 +33,7 @@ type needsRun struct {
 	healthy  bool // its start has succeeded, and it has neither failed nor been told to stop
 	anchors  bool // its start has succeeded, and it has not been told to stop
 	resisted bool // a Terminate has failed
+	chained  bool // it was healthy when it got a stop that waits for another, and so may never begin
 }
 
 const needsNodes = 3
@@ -117,6 +118,11 @@ func (w *needsWorld) step(e Event) {
 	if w.s.edits > 2000 {
 		w.fail("the step does not come to an end")
 	}
+	for r, run := range w.runs {
+		if run.chained && w.s.Live.Resources[r].State == ResourceOnline { // its stop was called off
+			run.healthy, run.anchors, run.chained = true, true, false
+		}
+	}
 	for i := range actions {
 		w.judge(&actions[i])
 	}
@@ -149,7 +155,7 @@ func (w *needsWorld) judge(a *Action) {
 		if run.anchors {
 			w.judgeStop(a.Resource, run.node)
 		}
-		run.healthy, run.anchors = false, false
+		run.healthy, run.anchors, run.chained = false, false, run.healthy && len(a.After) > 0
 	}
 }
 
