@@ -24,7 +24,7 @@ func (a *app) attributeCommand() *cobra.Command {
 		Use: "attribute", Short: "List, set and delete the attributes that agents and conditions read", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := &cobra.Command{Use: "list [NODE...]", Short: "List the attributes of nodes", ValidArgsFunction: a.complete(client.Nodes)}
+	list := &cobra.Command{Use: "list [NAME...]", Short: "List the attributes of all nodes, or of the named ones", ValidArgsFunction: a.complete(client.Nodes)}
 	cmd.AddCommand(
 		a.shows(list, listAttributes),
 		a.changeAttributesCommand("set", "NAME=VALUE", "Set attributes of a node"),
