@@ -7,7 +7,8 @@ import "slices"
 
 // uncompared returns the node of a replica that keeps the instance on n from being promoted, or
 // NodeNone. A commit may have reached only that replica, and an agent with ComparesReplicas cannot
-// see it: the replica does not run, or has restarted and forgotten what it had received.
+// see it: the replica does not run, is about to stop, or has restarted and forgotten what it had
+// received.
 func (s *State) uncompared(name string, n uint32) uint32 {
 	c := s.Config.Clones[name]
 	if !c.ComparesReplicas || c.PromoteByScore || len(s.cloneLive(name).Roles) > 0 {
@@ -18,7 +19,7 @@ func (s *State) uncompared(name string, n uint32) uint32 {
 		return NodeNone
 	}
 	for _, other := range s.index.nodes {
-		if r := c.Instances[other]; r != "" && r != x.Primary && !(x.Replicas[r].Current && s.online(r)) {
+		if r := c.Instances[other]; r != "" && r != x.Primary && (!x.Replicas[r].Current || !s.serves(r)) {
 			return other
 		}
 	}

@@ -24,6 +24,14 @@ func TestComparesReplicas(t *testing.T) {
 			instance(c, RequestOfflineResource, 1)
 			down(c, 2)
 		}, NodeNone, "it may lack commits that only the replica on n1 has received"},
+		"a replica is about to stop": {func(c *cloneCase) {
+			Step(c.s, Event{Kind: EventRequest, Request: &Request{Kind: RequestOfflineResource, Object: instanceID(1)}})
+			Step(c.s, Event{Kind: EventNodeDown, Node: 2, Incarnation: 2, Expired: true})
+			if c.s.unfit("role", 3) == "" {
+				c.t.Error("n3 may be promoted while the stop of n1 is announced")
+			}
+			c.step(Event{Kind: EventTick})
+		}, NodeNone, "only the replica on n1"},
 		"a replica has restarted since": {func(c *cloneCase) {
 			instance(c, RequestOfflineResource, 1)
 			down(c, 2)
