@@ -165,7 +165,7 @@ func (c *converter) limitInstances(k *clone) {
 	case limit >= len(nodes):
 	case limit == 0:
 		c.hold(&k.unit, k.from, "its clone-max is 0")
-	case k.conditions != nil:
+	case !subset(k.conditions, []string{heldAttribute}):
 		c.note(Changed, k.from, "%q runs on every node that meets its conditions, although clone-max is %d", k.name, limit)
 	default:
 		k.nodes = k.scores.sorted(nodes)[:limit]

@@ -163,6 +163,7 @@ func cases() []meaningCase {
 
 		{"without its storage", drbd + abc, list{with("a", "D", atPrimary), before("a", "b", "")}, "a(a) " + held + "; b(b) after=a " + held + "; c(c) | lost:1 lost:2 changed:2 changed:3"},
 		{"without an earlier member", wrap("group", "g", ofType("x", "heartbeat::drbddisk")+ab), nil, "g(a b>a) " + held + " | lost:1 changed:1"},
+		{"a refused service", wrap("group", "g", ofType("x", "systemd::libvirtd")+dummies("a")), nil, "g(a) " + held + " | lost:1 changed:1"},
 		{"a ticket", ab, list{`<rsc_ticket rsc="a" ticket="t"/>`}, "a(a) " + held + "; b(b) | lost:2 changed:2"},
 		{"one address twice", ofType("a", "ocf:heartbeat:IPaddr2", "ip=192.0.2.1") + ofType("b", "ocf:heartbeat:IPaddr", "ip=192.0.2.1"), nil, "a(a) | lost:1"},
 
@@ -231,7 +232,8 @@ func TestProperties(t *testing.T) {
 		{device, "plug=n2 missing_as_off=1", "FenceAlways:1 Plugs:[N2] plug:n2", "a wrong plug would count"},
 		{device, "pcmk_host_map=n1:4;n2:4", "FenceAlways:1", "one machine for several nodes"},
 		{device, "pcmk_host_map=n1:4 delay=30 pcmk_off_timeout=20", "FenceAlways:1 Plugs:[N1=4] delay:30", "ends before its delay"},
-		{agent, "count=7 netmask=24 type=x target-role=started", "count:7 netmask:string:24 type:string:x", "does not list it"},
+		{agent, "count=7 netmask=24 target-role=started", "count:7 netmask:string:24", "does not list it"},
+		{agent, "name=x", "", "cannot pass a parameter of that name"},
 		{agent, "count=022", "", heldAttribute},
 		{agent, "plug=lrm://", "", heldAttribute},
 	} {

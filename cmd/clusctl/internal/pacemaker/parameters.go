@@ -83,7 +83,7 @@ func (c *converter) parameter(r *resource, a *agent, pair *element, name string,
 	value, why := pair.peek("value"), ""
 	isCommon := slices.ContainsFunc(proptable.Of("resource", ""), func(row proptable.Row) bool { return strings.EqualFold(row.Name, name) })
 	switch {
-	case repeated || !parameterName.MatchString(name) || ownName.MatchString(name):
+	case repeated || !parameterName.MatchString(name) || ownName.MatchString(name) || isCommon && a != nil && p == nil:
 		why = "clusd cannot pass a parameter of that name"
 	case value == "lrm://":
 		why = "its value is in a file of cibsecret: set it with clusctl resource secret set, or clone secret set"

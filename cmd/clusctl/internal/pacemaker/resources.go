@@ -2,6 +2,7 @@ package pacemaker
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,10 @@ import (
 )
 
 const serviceType = "Generic Service"
+
+// refusedService matches the units that the server refuses as a Generic Service.
+var refusedService = regexp.MustCompile(`^(docker|containerd|libvirtd|virtqemud|virtlxcd)(\.service)?$|^[-.]|[/ \t]|` +
+	`\.(socket|target|timer|mount|automount|slice|scope|path|swap|device)$`)
 
 func (c *converter) resources(section *element) {
 	for _, e := range section.children {
@@ -200,6 +205,8 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 			c.note(Advice, r.from, "%s", warning)
 		}
 		return true
+	case oneOf(class, "systemd", "lsb", "service") && refusedService.MatchString(name):
+		c.leaveOut(r.from, "a Generic Service must be a service unit whose workloads end with it; start %s outside the cluster", name)
 	case oneOf(class, "systemd", "lsb", "service"):
 		r.Type, r.Properties["ServiceName"] = serviceType, name
 		return true
