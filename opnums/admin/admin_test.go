@@ -158,10 +158,10 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed := readable
 	closed.Level = LevelNone
 
-	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
+	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted ExplainNoQuorum KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
 	reads := strings.Fields(`Attributes AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
-		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
-		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
+		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState Health ID InterfaceState Interfaces ListGroups
+		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion Outcome
 		Properties Quorum Relations ResourceState StateSequence Topology TypeOf
 		AllProperties Find Links List Snapshot`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
