@@ -68,6 +68,7 @@ func TestClone(t *testing.T) {
 		}
 		one.untilClone("node1 node2*")
 		checkRole(t, two)
+		checkStoredLineage(t, one)
 
 		three := w.add()
 		w.must(agentView{three.e}.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Forever, Name: "master-db"}, new("INFINITY")))
