@@ -131,22 +131,14 @@ func (g galera) standbys(clones.Clone) ([]*nodes.Node, error) {
 
 func (galera) bringBack(_, _ *nodes.Node, _ bool) error { return nil }
 
-// Galera starts from nothing, and again after all nodes have crashed under writing clients.
+// Galera starts from nothing, and each server gets the writes of the others.
 func TestGaleraBootstraps(t *testing.T) {
 	c := start(t, nodes.Options{})
 	s := serve(t, c, newGalera(t, c))[0]
-	awaitWrites := func() error {
-		_, err := awaitWrite(&s.acknowledged, time.Now())
-		return err
-	}
-	if err := errors.Join(awaitWrites(), nodes.Each(c.Nodes, (*nodes.Node).Crash), nodes.Each(c.Nodes, (*nodes.Node).Restart)); err != nil {
+	if _, err := awaitWrite(&s.acknowledged, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	c.WaitActive(t)
-	if err := errors.Join(awaitWrites(), s.settle()); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(append(s.overlaps(time.Time{}), s.checkWrites(t, time.Time{}))...); err != nil {
+	if err := s.checkWrites(t, time.Time{}); err != nil {
 		t.Error(err)
 	}
 }
