@@ -61,8 +61,16 @@ func (c *comparison) compare(t *testing.T) {
 		lasting = event{}
 	}
 	next := c.schedule(t, ours, lasting)
+	if len(next.operations()) == 0 {
+		return
+	}
+	// What it stops although nothing wants to move violates a mandatory constraint.
+	sticky := *c.cib
+	sticky.stickiness = "INFINITY"
+	forced := sticky.schedule(t, ours, lasting)
 	for _, a := range next.operations() {
-		c.differ(a.resource, next.after(ours).census(a.resource) != ours.census(a.resource), "Pacemaker would go on with the %s", a)
+		grave := a.operation == stop && forced.has(a) || next.after(ours).census(a.resource) != ours.census(a.resource)
+		c.differ(a.resource, grave, "Pacemaker would go on with the %s", a)
 	}
 }
 
