@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/control"
 	"clusd/opnums/wire"
 )
 
@@ -20,6 +21,16 @@ const (
 // whyAnswer returns the reply of a mock server to a why question.
 func whyAnswer(text string) wire.ClusterControlOut {
 	return wire.ClusterControlOut{OutBuffer: []byte(text), OutBufferSize: uint32(len(text)), BytesReturned: uint32(len(text))}
+}
+
+// onlyWhy answers why questions with text, and finds no problem in a check of objects.
+func onlyWhy(text string) func(wire.ClusterControlIn) wire.ClusterControlOut {
+	return func(in wire.ClusterControlIn) wire.ClusterControlOut {
+		if in.ControlCode == control.CheckObjects {
+			return whyAnswer("[]")
+		}
+		return whyAnswer(text)
+	}
 }
 
 // --wait ends with the true outcome. The group is in the first state until the server has answered
@@ -91,7 +102,7 @@ func TestRefusedWhileBusy(t *testing.T) {
 			s := &server{}
 			s.answers = []any{
 				after(5, wire.OfflineGroupOut{Status: notPossible}, wire.OfflineGroupOut{}),
-				whyAnswer(fmt.Sprintf(`{"detail":{"busy":%t}}`, busy)),
+				onlyWhy(fmt.Sprintf(`{"detail":{"busy":%t}}`, busy)),
 				func() wire.GetGroupStateOut {
 					if s.count("ApiOfflineGroup") <= 5 {
 						return wire.GetGroupStateOut{State: failed}
@@ -110,7 +121,7 @@ func TestRefusedWhileBusy(t *testing.T) {
 func TestRemoveFailsWhileStopping(t *testing.T) {
 	for needed, code := range map[int]int{2: 0, 100: exit.Failure} {
 		s := &server{}
-		s.answers = []any{whyAnswer(`{"detail":{}}`), func() wire.GetGroupStateOut {
+		s.answers = []any{onlyWhy(`{"detail":{}}`), func() wire.GetGroupStateOut {
 			if s.count("ApiOfflineGroup") < needed {
 				return wire.GetGroupStateOut{State: failed}
 			}
