@@ -18,8 +18,8 @@ func tale(t *testing.T, text string) (*script, []Action) {
 		e.At = x.now
 		actions = append(actions, Step(x.s, e)...)
 	}
-	for line := range strings.SplitSeq(text, ";") {
-		line, config := strings.CutPrefix(strings.TrimSpace(line), "+")
+	for item := range strings.SplitSeq(text, ";") {
+		line, config := strings.CutPrefix(strings.TrimSpace(item), "+")
 		switch {
 		case config:
 			c := x.s.Config.clone()

@@ -117,7 +117,7 @@ func usableVotes(status *clusdb.Status) quorum.Quorum {
 	return q
 }
 
-var storeKinds = map[clusdb.StoreCondition]health.Kind{
+var storeKinds = map[clusdb.StoreCondition]health.Kind{ //nolint:exhaustive // an intact store is no finding
 	clusdb.StoreRebuilding: health.StoreDamaged, clusdb.StoreFileDamaged: health.FileDamaged, clusdb.StoreDisputed: health.StoreDisputed,
 }
 

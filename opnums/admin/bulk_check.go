@@ -20,7 +20,7 @@ import (
 // maxProblems limits the output of control.CheckObjects.
 const maxProblems = 100
 
-var bulkClasses = map[bulk.Class]schema.Class{
+var bulkClasses = map[bulk.Class]schema.Class{ //nolint:exhaustive // a clone is no object of the schema
 	bulk.ClassGroup: schema.ClassGroup, bulk.ClassResource: schema.ClassResource, bulk.ClassSet: schema.ClassGroupSet,
 }
 

@@ -310,7 +310,7 @@ func (c *creation) store(tx *registry.Tx) error {
 
 func (c *creation) write(o *newObject) (err error) {
 	tx, lists := c.tx, map[string][]string{}
-	switch o.Class {
+	switch o.Class { //nolint:exhaustive // bulkClasses has refused a clone
 	case bulk.ClassGroup:
 		o.stored, err = c.initGroup(tx, o.id, o.Name, cmp.Or(o.GroupType, schema.GroupTypeUnknown))
 		c.newGroups[registry.FoldName(o.Name)].key, lists[schema.ValPreferredOwners] = o.stored.Key, o.owners

@@ -50,7 +50,7 @@ func (e *cloneEdit) namePrimary() error {
 		if err != nil {
 			return err
 		}
-		ids, err := nodeIDs(nodes, []string{e.Change.Node})
+		ids, err := nodeIDs(nodes, []string{e.Node})
 		if err == nil {
 			r.Node, err = ids[0], e.requireLineages("naming a primary")
 		}

@@ -35,10 +35,9 @@ func (s *Snapshot) stop(name, state string, resources ...Resource) *Group {
 	return g
 }
 
-// lose takes down N2 or N3.
-func (s *Snapshot) lose(number int) {
-	n := &s.Nodes[number-1]
-	n.State, s.Interfaces[number-1].State, s.Clones[0].Replicas[number-2].Unfit = "Down", "Unavailable", "down"
+func (s *Snapshot) loseN3() {
+	n := &s.Nodes[2]
+	n.State, s.Interfaces[2].State, s.Clones[0].Replicas[1].Unfit = "Down", "Unavailable", "down"
 	s.stop("pg-"+n.Name, "Offline").Nodes = []string{n.Name}
 }
 
@@ -65,7 +64,7 @@ var problemCases = []struct {
 		s.Groups[0].Resources = []Resource{{State: "Online", Restarts: 5, FailedAgo: loopQuiet}}
 	}, nil},
 	{"a dead node that gossip lists", func(s *Snapshot) {
-		s.lose(3)
+		s.loseN3()
 		s.Nodes[2].Isolated, s.Nodes[2].Quarantined = true, true
 	}, []string{`node-down warning +instance-offline: node "N3" is Down: group "pg-N3" waits for it; start clusd there; if it runs, check`}},
 	{
@@ -73,7 +72,7 @@ var problemCases = []struct {
 		[]string{`node-down warning: node "N3" is Down: it runs an incompatible version; install`},
 	},
 	{"a chain of groups behind a down node", func(s *Snapshot) {
-		s.lose(3)
+		s.loseN3()
 		s.Groups = append(s.Groups, Group{ID: "Disk", Name: "Disk"})
 		s.stop("Shop", "Offline").Providers = []string{"DB", "Disk"}
 		g := s.stop("Disk", "Offline")
@@ -134,7 +133,7 @@ var problemCases = []struct {
 	}, []string{`no-primary critical +group-offline: clone "pg" lacks its primary: group "DB" is Offline: it waits for the instances to start$`}},
 	{"no primary because of a down node", func(s *Snapshot) {
 		s.disconnect()
-		s.lose(3)
+		s.loseN3()
 		s.stop("DB", "Offline")
 	}, []string{`node-down critical +instance-offline +group-offline +no-primary: node "N3" is Down: clone "pg" lacks its primary; groups`}},
 	{
@@ -142,7 +141,7 @@ var problemCases = []struct {
 		[]string{`disk-full critical: disk full: N1 (it refuses changes: free`, `disk-stalled critical: disk stalled: N2 (`},
 	},
 	{"a stalled disk takes its node down", func(s *Snapshot) {
-		s.lose(3)
+		s.loseN3()
 		s.Nodes[2].Disk = DiskStalled
 	}, []string{`disk-stalled critical +node-down +instance-offline: disk stalled: N3 (writes to its database do not finish, and the node is Down; group`}},
 	{
@@ -152,7 +151,7 @@ var problemCases = []struct {
 		[]string{`store-disputed critical: store disputed: N1 (checksum: start the nodes`},
 	},
 	{"no quorum", func(s *Snapshot) {
-		s.lose(3)
+		s.loseN3()
 		s.NoQuorum, s.Suspended, s.Nodes[1].Unreachable, s.Nodes[2].Unreachable = true, []string{"app"}, true, true
 	}, []string{`no-quorum critical: no quorum on N1: it cannot reach N2, N3; suspended now: app; start clusd there`}},
 	{
@@ -249,7 +248,7 @@ func BenchmarkAssess(b *testing.B) {
 		"failed":  {State: "Failed", Lacking: true, Startable: true, Resources: []Resource{crashed}},
 	} {
 		s := healthy()
-		s.lose(3)
+		s.loseN3()
 		for i := range 10_000 {
 			g.ID, g.Name = fmt.Sprint(i), fmt.Sprint("Group ", i)
 			s.Groups = append(s.Groups, g)

@@ -32,7 +32,7 @@ func (a *assessment) judgeQuorum() {
 }
 
 // nodeFaults words the conditions of a node's disk and store.
-var nodeFaults = map[Kind]struct{ label, consequence, advice string }{
+var nodeFaults = map[Kind]struct{ label, consequence, advice string }{ //nolint:exhaustive // only those of disks and stores
 	StalledDisk:   {"disk stalled", "writes to its database do not finish", "check that disk"},
 	FullDisk:      {"disk full", "it refuses changes", "free space on the disk of its database"},
 	LowDisk:       {"disk nearly full", "it refuses changes when the space is used up", "free space on the disk of its database"},

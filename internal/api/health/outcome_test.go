@@ -47,7 +47,7 @@ func TestOutcome(t *testing.T) {
 }
 
 func TestLongerConfirmation(t *testing.T) {
-	for lasted, want := range map[time.Duration]Result{time.Second: Pending, 2 * time.Second: Reached} {
+	for lasted, want := range map[time.Duration]Result{time.Second: Pending, 2 * time.Second: Reached} { //nolint:exhaustive // durations are no enumeration
 		if got := Outcome(Progress{Goal: GoalOnline, State: "Online", Lasted: lasted, Confirm: 2 * time.Second}); got != want {
 			t.Errorf("after %v: %v, want %v", lasted, got, want)
 		}

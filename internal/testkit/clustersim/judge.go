@@ -207,7 +207,7 @@ func (w *world) followAdvice() {
 
 // follow sends the request of an advice.
 func follow(s *admin.Session, a health.Advice) error {
-	class, known := map[health.Class]schema.Class{health.ClassGroup: schema.ClassGroup, health.ClassNode: schema.ClassNode}[a.Object.Class]
+	class, known := map[health.Class]schema.Class{health.ClassGroup: schema.ClassGroup, health.ClassNode: schema.ClassNode}[a.Object.Class] //nolint:exhaustive // others are an error
 	if !known {
 		return fmt.Errorf("no step of a sequence calls for advice on a %s", a.Object.Class)
 	}

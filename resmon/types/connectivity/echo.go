@@ -134,8 +134,9 @@ func echo(ctx context.Context, address netip.Addr) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNoSocket, err)
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	end := func() { _ = conn.Close() } // the second call fails, and nothing is buffered
+	defer end()
+	defer context.AfterFunc(ctx, end)()
 	token := []byte(rand.Text())
 	packet, err := (&icmp.Message{Type: request, Body: &icmp.Echo{ID: int(token[0])<<8 | int(token[1]), Data: token}}).Marshal(nil)
 	if err != nil {

@@ -110,7 +110,7 @@ func describeWith(t *testing.T, agent string, parameters ...string) types.Info {
 
 func TestTimeoutFollowsAgent(t *testing.T) {
 	info := describeWith(t, "fence_mock", "power_timeout=150", "login_timeout=5", "delay=0", disableTimeout)
-	for want, p := range map[time.Duration]types.Properties{
+	for want, p := range map[time.Duration]types.Properties{ //nolint:exhaustive // durations are no enumeration
 		185 * time.Second: {},
 		200 * time.Second: {"delay": "15"},
 		time.Minute:       {"power_timeout": "1"},

@@ -80,7 +80,7 @@ func PlannedProperties(c *client.Client, o *bulk.Object, args []string) ([]bulk.
 
 func plannedFormats(c *client.Client, o *bulk.Object) (formats []client.Property, err error) {
 	class, name, read := client.Types, o.Type, (*client.Object).ResourceFormats
-	switch o.Class {
+	switch o.Class { //nolint:exhaustive // a clone is not created in bulk
 	case bulk.ClassResource:
 	case bulk.ClassSet:
 		return GroupSetFormats(), nil

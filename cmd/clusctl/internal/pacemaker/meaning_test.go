@@ -100,7 +100,7 @@ func outline(m *Manifest, notes []Note) string {
 	}
 	var kinds []string
 	for _, n := range notes {
-		if name := map[Kind]string{LeftOut: "lost", Changed: "changed", Detail: "detail"}[n.Kind]; name != "" {
+		if name := map[Kind]string{LeftOut: "lost", Changed: "changed", Detail: "detail"}[n.Kind]; name != "" { //nolint:exhaustive // the others change no meaning
 			kinds = withItem(kinds, fmt.Sprint(name, ":", n.Line))
 		}
 	}

@@ -99,7 +99,7 @@ func TestAgainstPacemaker(t *testing.T) {
 	need.Programs(t, "crm_simulate")
 	const standardSeeds = 150
 	first, count := setting("SEED", 1), setting("SEEDS", standardSeeds)
-	same, excused := map[eventKind]int{}, 0
+	same, excused := make(map[eventKind]int), 0
 	for seed := first; seed < first+count; seed++ {
 		switch o := try(t, seed, func(*failover.Config) {}); {
 		case len(o.faults) > 0:

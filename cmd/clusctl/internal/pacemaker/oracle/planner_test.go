@@ -42,6 +42,7 @@ type task struct {
 }
 
 func newPlanner(t *testing.T, r *rand.Rand) *planner {
+	t.Helper()
 	return &planner{t: t, random: r, state: &failover.State{}, running: placement{}, done: map[uint64]bool{}, notices: map[string]int{}}
 }
 

@@ -122,8 +122,3 @@ type event struct {
 func (e event) String() string { return fmt.Sprint(e.kind, " ", e.resource, " ", e.node) }
 
 func (e event) is(k eventKind, node string) bool { return e.kind == k && e.node == node }
-
-// empties reports whether the event leaves nothing on a node.
-func (e event) empties(node string) bool {
-	return e.is(nodeLoss, node) || e.is(drain, node) || e.is(shutdown, node)
-}
