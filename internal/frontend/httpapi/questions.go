@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb/schema"
 	"clusd/failover/query"
+	"clusd/internal/api/control"
 	"clusd/internal/api/output"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/internal/frontend/wording"
@@ -54,7 +55,7 @@ func nodeNamer(now *state.Snapshot, former map[uint32]string) func(uint32) strin
 
 func (c *call) explain(now *state.Snapshot, groupID, group string) (*wording.Explanation, error) {
 	var answer client.Answer
-	if err := c.ask(query.Question{Kind: "why", Group: groupID}, &answer); err != nil {
+	if err := c.ask(query.Question{Kind: control.AskWhy, Group: groupID}, &answer); err != nil {
 		return nil, err
 	}
 	return wording.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil)), nil
@@ -135,7 +136,7 @@ func getHistory(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := query.Question{Kind: "history", Limit: limit}
+	q := query.Question{Kind: control.AskHistory, Limit: limit}
 	if onlyMoves {
 		q.Limit = historySize
 	}

@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/control"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -47,7 +48,7 @@ func whatIf(c *call) (any, error) {
 		return nil, err
 	}
 	var answer engine.Answer
-	err = c.holding(c.s.questions, func() error { return c.ask(map[string]any{"kind": "whatif", "event": event}, &answer) })
+	err = c.holding(c.s.questions, func() error { return c.ask(map[string]any{"kind": control.AskWhatIf, "event": event}, &answer) })
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ import (
 	"clusd/failover/detect"
 	"clusd/failover/engine"
 	"clusd/failover/query"
+	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/resmon"
 )
@@ -415,7 +416,7 @@ func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
 	const maxEntries = 1000
 	ctx, cancel := context.WithTimeout(context.Background(), engineTimeout)
 	defer cancel()
-	question, err := json.Marshal(query.Question{Kind: "history", Limit: maxEntries})
+	question, err := json.Marshal(query.Question{Kind: control.AskHistory, Limit: maxEntries})
 	if err != nil {
 		return nil, err
 	}

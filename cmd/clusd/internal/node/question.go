@@ -23,18 +23,12 @@ type queryEngine struct {
 	now    func() time.Time
 }
 
-// logQuestion requests the recent log, and logAnswer is the reply. clusctl uses the same format.
-type (
-	logQuestion struct {
-		Kind    string  `json:"kind"`
-		Minutes float64 `json:"minutes"` // 0: the whole buffer
-	}
-	logAnswer struct {
-		Node    string            `json:"node"`
-		Process int               `json:"process"`
-		Log     []json.RawMessage `json:"log"`
-	}
-)
+// logAnswer is the reply to a control.LogQuestion. clusctl uses the same format.
+type logAnswer struct {
+	Node    string            `json:"node"`
+	Process int               `json:"process"`
+	Log     []json.RawMessage `json:"log"`
+}
 
 // Health adds the version of this program to the engine's facts.
 func (a *queryEngine) Health(ctx context.Context) (health.Snapshot, error) {
@@ -60,7 +54,7 @@ func (a *queryEngine) remarks(ctx context.Context) ([]byte, error) {
 
 // Ask answers queries for the log and for status remarks, and passes all others to the engine.
 func (a *queryEngine) Ask(ctx context.Context, question []byte) ([]byte, error) {
-	var q logQuestion
+	var q control.LogQuestion
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, fmt.Errorf("%w: %w", engine.ErrQuestion, err)
 	}
