@@ -68,7 +68,7 @@ func TestLeaseEndsDuringAction(t *testing.T) {
 				t.Error("the server runs after the lease")
 			}
 			typetest.Until(t, "the guardian has stopped the server", func() (string, bool) {
-				return c.Log(), c.server() == "gone" && c.Logged("left:0")
+				return c.Log(), c.server() == "gone" && c.Logged("left:0 reason:the run lease ends")
 			})
 			if c.Logged("not stopped at the end of the run lease") {
 				t.Errorf("a fenced node would have reset itself:\n%s", c.Log())
