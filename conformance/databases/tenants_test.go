@@ -116,7 +116,11 @@ func (p postgres) help(clone clones.Clone, waited time.Duration) (string, error)
 	if len(clone.Promoted) > 0 {
 		return paf{p}.help(clone, waited)
 	}
-	if last := p.node(clone.LastPrimary); last != nil && waited > election && p.run(last, "test -e /var/lib/postgresql/tmp/PGSQL.lock") == nil {
+	last := p.node(clone.LastPrimary)
+	if last == nil || instanceOn(clone, last).State == clones.Online { // a promotion under way has the lock file too
+		return "", nil
+	}
+	if waited > election && p.run(last, "test -e /var/lib/postgresql/tmp/PGSQL.lock") == nil {
 		return "unlocked " + last.Name, p.run(last, p.guide.block("sh # on the last primary"))
 	}
 	return "", nil
