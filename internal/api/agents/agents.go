@@ -37,6 +37,10 @@ type Agent struct {
 	// OutlivesLease is set if the guardian cannot end the promoted role, because the kernel or a
 	// foreign process holds it. After the loss of its node, the role waits for the power-off.
 	OutlivesLease bool
+
+	// The functions in habits.go describe these.
+	crashProne                          *Server
+	replicasStopFirst, comparesReplicas bool
 }
 
 // IsAgent reports whether a resource type is an OCF agent.

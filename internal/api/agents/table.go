@@ -18,11 +18,14 @@ const (
 
 // table follows Debian 12: resource-agents 4.12, resource-agents-paf 2.3 and Pacemaker 2.1.5.
 var table = []Agent{
-	{Type: "ocf:heartbeat:pgsql", Status: Tested, Note: "PostgreSQL with streaming replication"},
+	{Type: "ocf:heartbeat:pgsql", Status: Tested, Note: "PostgreSQL with streaming replication", replicasStopFirst: true},
 
 	{Type: "ocf:heartbeat:redis", Status: Tested, Note: "Redis; its replication is asynchronous"},
 
-	{Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF"},
+	{
+		Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF", comparesReplicas: true,
+		crashProne: &Server{Directory: []string{"datadir", "pgdata"}, PIDFile: "postmaster.pid"},
+	},
 
 	{Type: "ocf:heartbeat:galera", Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
 
