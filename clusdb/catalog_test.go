@@ -21,7 +21,8 @@ import (
 )
 
 // layeredStore returns an open store with three SSTables, and the records that it must contain.
-// Each SSTable overwrites and deletes records of the previous one.
+// Each SSTable overwrites and deletes records of the previous one. Every fourth value is too large
+// for the catalog.
 func layeredStore(t *testing.T) (dir string, s *store.Store, want map[string]string) {
 	t.Helper()
 	dir, want = t.TempDir(), map[string]string{}
@@ -33,7 +34,11 @@ func layeredStore(t *testing.T) (dir string, s *store.Store, want map[string]str
 		txn := s.Current.Load().Begin()
 		for i := 0; i < 120; i += int(index) {
 			key := fmt.Sprintf("v%03d", i)
-			if want[key] = fmt.Sprintf("%0100d", index); index > 1 && i%5 == 0 {
+			size := 100
+			if i%4 == 0 {
+				size += store.MaxResidentValue
+			}
+			if want[key] = fmt.Sprintf("%0*d", size, index); index > 1 && i%5 == 0 {
 				delete(want, key)
 				txn.Delete([]byte(key))
 			} else {
@@ -131,6 +136,30 @@ func TestFlippedTables(t *testing.T) {
 		if failures[name] < 50 {
 			t.Errorf("%s has failed only %d times: the flips do not reach it", name, failures[name])
 		}
+	}
+}
+
+// Small values come from memory, so they stay right when the tables are damaged. A reader cannot
+// change them. They are no longer returned once the damage is known.
+func TestResidentValues(t *testing.T) {
+	t.Parallel()
+	dir, s, want := layeredStore(t)
+	defer s.Shutdown()
+	poke(t, only(t, filepath.Join(dir, "*.sst")), 20, 0xaa)
+	txn := s.Current.Load().Begin()
+	defer txn.Discard()
+	for range 2 {
+		val, _, err := txn.Get([]byte("v003"))
+		if err != nil || string(val) != want["v003"] {
+			t.Fatalf("got %q, %v", val, err)
+		}
+		clear(val)
+	}
+	if _, err := s.Verify(); !errors.Is(err, ErrDamaged) {
+		t.Errorf("verify: %v", err)
+	}
+	if _, _, err := txn.Get([]byte("v003")); !errors.Is(err, ErrDamaged) {
+		t.Errorf("read after the damage was found: %v", err)
 	}
 }
 

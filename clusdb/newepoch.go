@@ -71,10 +71,19 @@ func (b *epochBuilder) takeOver(id *pb.LogID, nextCopy uint64) error {
 	if err == nil {
 		err = b.update(dropStores)
 	}
+	if err == nil {
+		err = b.update(dropCloneRecords)
+	}
 	if err != nil {
 		return err
 	}
 	return b.append(nil, &raftpb.ConfState{Voters: []uint64{id.Copy}})
+}
+
+// dropCloneRecords deletes what the types of clones know of their data. The new epoch may lack later
+// changes, and an old record would promote an instance that lacks commits.
+func dropCloneRecords(tx *registry.Tx) error {
+	return tx.EachHidden(registry.HiddenCloneRecord, func(name string, _ []byte) error { return tx.SetHidden(name, nil) })
 }
 
 func dropStores(tx *registry.Tx) error {

@@ -108,7 +108,7 @@ func (g *storeMonitor) rebuildLocally(a *registry.Applier) error {
 	if err != nil {
 		return err
 	}
-	a.Revision, a.RecentStale = s.Current.Load(), true
+	a.Revision = s.Current.Load()
 	g.db.publishStore(s)
 	return nil
 }

@@ -18,7 +18,7 @@ func TestDamagedTable(t *testing.T) {
 	t.Parallel()
 	finders := map[string]func(w *world, db *DB){
 		"read": func(w *world, db *DB) {
-			if err := listFlipValues(w.t, db, 2); !errors.Is(err, ErrDamaged) {
+			if err := listFlipValues(w.t, db); !errors.Is(err, ErrDamaged) {
 				w.t.Errorf("read: %v", err)
 			}
 		},
@@ -36,7 +36,7 @@ func TestDamagedTable(t *testing.T) {
 							return
 						}
 						<-time.After(5 * time.Second) // several leases
-						if db := w.node(id); db.node.leader.Load() == id || listFlipValues(t, db, 2) == nil {
+						if db := w.node(id); db.node.leader.Load() == id || listFlipValues(t, db) == nil {
 							t.Error("the damaged replica leads or answers")
 						}
 						if h := w.node(1).integrity.storeHealth(id); h.Condition != StoreRebuilding {
@@ -59,7 +59,7 @@ func TestDamagedTable(t *testing.T) {
 						seen = c.Ops[0].Value.Name == "meanwhile"
 					}
 					w.repairedOnce(db, incarnation, "")
-					if err := listFlipValues(t, db, 2); err != nil {
+					if err := listFlipValues(t, db); err != nil {
 						t.Error(err)
 					}
 				})
@@ -92,7 +92,7 @@ func TestScrub(t *testing.T) {
 					n := uint32(0)
 					w.until("the file is replaced", func() bool {
 						n++
-						setFlipValues(t, db, n)
+						w.set(db, "n", n)
 						<-time.After(200 * time.Millisecond)
 						_, repairs := db.StoreHealth()
 						return repairs > 0
@@ -104,8 +104,8 @@ func TestScrub(t *testing.T) {
 					}
 					db = w.open(3)
 					w.ready(db)
-					if err := listFlipValues(t, db, n); err != nil {
-						t.Error(err)
+					if have := w.get(db, "n"); have != n {
+						t.Errorf("the replica has %d, want %d", have, n)
 					}
 				})
 			})

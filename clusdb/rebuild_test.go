@@ -20,33 +20,38 @@ import (
 
 const flipValues = 11
 
+// flipData returns a number as a value so large that each read goes to the store's files.
+func flipData(n uint32) []byte {
+	return append(registry.EncodeDWord(n), make([]byte, store.MaxResidentValue)...)
+}
+
 // setFlipValues sets all values of the key Flip.
 func setFlipValues(t *testing.T, db *DB, to uint32) {
 	t.Helper()
 	update(t, db, func(tx *registry.Tx) error {
 		key, _, err := tx.CreateKey(registry.Root, "Flip", nil)
 		for i := range flipValues {
-			err = errors.Join(err, tx.SetDWord(key, fmt.Sprint("v", i), to))
+			err = errors.Join(err, tx.SetValue(key, fmt.Sprint("v", i), registry.TypeBinary, flipData(to)))
 		}
 		return err
 	})
 }
 
 // listFlipValues lists the values, and fails the test unless it gets an error or all values with
-// the wanted number.
-func listFlipValues(t *testing.T, db *DB, want uint32) error {
+// the number that layered has written last.
+func listFlipValues(t *testing.T, db *DB) error {
 	t.Helper()
-	var have []uint32
+	const want = 2
+	var have [][]byte
 	err := db.View(context.Background(), func(tx *registry.Tx) error {
 		key, _ := tx.OpenKey(registry.Root, "Flip") // ignores the error, so View itself must fail
 		for v := range tx.Values(key) {
-			n, _ := tx.DWord(key, v.Name, 0)
-			have = append(have, n)
+			have = append(have, v.Data)
 		}
 		return nil
 	})
-	if err == nil && !slices.Equal(have, slices.Repeat([]uint32{want}, flipValues)) {
-		t.Errorf("replica %d answers %v, want %d each", db.copyID(), have, want)
+	if err == nil && !slices.EqualFunc(have, slices.Repeat([][]byte{flipData(want)}, flipValues), slices.Equal) {
+		t.Errorf("replica %d answers %.4x, want %d each", db.copyID(), have, want)
 	}
 	return err
 }
@@ -160,7 +165,7 @@ func TestDamagedTableWithoutHelp(t *testing.T) {
 				db := w.layered(1)
 				w.damageNewestTable(1)
 				w.repairedOnce(db, db.incarnation.Load(), "")
-				if err := listFlipValues(t, db, 2); err != nil {
+				if err := listFlipValues(t, db); err != nil {
 					t.Error(err)
 				}
 				for id, other := range w.all() {
@@ -173,7 +178,7 @@ func TestDamagedTableWithoutHelp(t *testing.T) {
 				db = w.layered(1)
 				w.damageFile(1, "snap-*", 100)
 				w.damageNewestTable(1)
-				_ = listFlipValues(t, db, 2)
+				_ = listFlipValues(t, db)
 				w.until("the database stops", func() bool { return db.Err() != nil })
 				if err := db.halt(); !errors.Is(err, ErrDamaged) {
 					t.Errorf("stopped with %v", err)
@@ -198,10 +203,10 @@ func TestDamagedTableAndSource(t *testing.T) {
 				incarnation, streams := db.incarnation.Load(), w.streams.Load()
 				w.damageFile(3, pattern, 300)
 				w.damageNewestTable(3)
-				if err := listFlipValues(t, db, 2); !errors.Is(err, ErrDamaged) {
+				if err := listFlipValues(t, db); !errors.Is(err, ErrDamaged) {
 					t.Errorf("read: %v", err)
 				}
-				w.until("it answers", func() bool { return listFlipValues(t, db, 2) == nil })
+				w.until("it answers", func() bool { return listFlipValues(t, db) == nil })
 				if w.streams.Load() != streams+1 || db.incarnation.Load() != incarnation {
 					t.Errorf("%d snapshots were sent; incarnation %d, was %d", w.streams.Load()-streams, db.incarnation.Load(), incarnation)
 				}

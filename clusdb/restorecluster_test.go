@@ -53,7 +53,9 @@ func (w *world) backedUp() *archive.Archive {
 			_, setErr := SetPeerAddresses(tx, node+1, []string{fmt.Sprint("machine", node+1)})
 			err = errors.Join(err, setErr)
 		}
-		return errors.Join(err, tx.SetSecret("s", []byte("secret")), tx.SetHidden(registry.HiddenToken+"00", []byte("token")))
+		return errors.Join(err, tx.SetSecret("s", []byte("secret")), tx.SetHidden(registry.HiddenToken+"00", []byte("token")),
+			tx.SetHidden(registry.HiddenAPITokens+"00", []byte("token")),
+			tx.SetHidden(registry.HiddenCloneRecord+"DB", []byte("record")))
 	})
 	w.set(a, "n", 1)
 	backup := archiveOf(w.t, a)
@@ -192,10 +194,14 @@ func TestRestoreCluster(t *testing.T) {
 		view(t, db, func(tx *registry.Tx) error {
 			secret, err1 := tx.Secret("s")
 			join, err2 := tx.Hidden(registry.HiddenToken + "00")
-			if string(secret) != "secret" || join != nil {
-				t.Errorf("secret %q, token %q", secret, join)
+			record, err3 := tx.Hidden(registry.HiddenCloneRecord + "DB")
+			if api, failed := tx.Hidden(registry.HiddenAPITokens + "00"); api != nil || failed != nil {
+				t.Errorf("API token %q, %v", api, failed)
 			}
-			return errors.Join(err1, err2)
+			if string(secret) != "secret" || join != nil || record != nil {
+				t.Errorf("secret %q, token %q, record %q", secret, join, record)
+			}
+			return errors.Join(err1, err2, err3)
 		})
 		w.follow(db, 1, 3)
 		w.vote("NODE1", "NODE2", "NODE3")

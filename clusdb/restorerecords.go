@@ -28,8 +28,8 @@ func (r *ClusterRestore) rewrite(b *epochBuilder, members *memberPlan, authority
 	return err
 }
 
-// rewriteHidden deletes the join tokens, which may have been used since the backup. For a new
-// identity it also deletes all secrets, and stores the new authority.
+// rewriteHidden deletes the join tokens and API tokens, which may have been used or revoked since
+// the backup. For a new identity it also deletes all secrets, and stores the new authority.
 func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Members, authority *peer.Authority) error {
 	plain := map[string]bool{registry.HiddenNextCopy: true, registry.HiddenNetworks: true, registry.HiddenAuthority: true}
 	for _, p := range members.List {
@@ -37,7 +37,7 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	}
 	err := tx.EachHidden("", func(name string, _ []byte) error {
 		switch {
-		case strings.HasPrefix(name, registry.HiddenToken):
+		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
 		case r.o.NewIdentity && !plain[name]:
 			r.Lost = append(r.Lost, secretName(name))
 		default:

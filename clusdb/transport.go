@@ -77,6 +77,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 		},
 		OnNewEpoch: func(epoch uint64) { l.db.Load().onNewEpoch(epoch) },
 		OnRefused:  l.refused,
+		RareProbes: func() bool { return l.db.Load().AllKnow(registry.SecretsVersion) },
 	})
 	if err != nil {
 		return nil, err

@@ -96,9 +96,9 @@ func TestVolatileBounds(t *testing.T) {
 	dir := formed(t)
 	db := opened(t, dir)
 	name := func(i int) string { return fmt.Sprintf("%05d%s", i, strings.Repeat("n", registry.MaxVolatileName-5)) }
-	for from := 0; from < registry.MaxVolatiles; from += 7500 {
+	for from := 0; from < registry.MaxVolatilesLarge; from += 8000 {
 		update(t, db, func(tx *registry.Tx) error {
-			for i := from; i < from+7500; i++ {
+			for i := from; i < from+8000; i++ {
 				if err := tx.SetVolatile(name(i), []byte{1}); err != nil {
 					return err
 				}
@@ -109,14 +109,14 @@ func TestVolatileBounds(t *testing.T) {
 	more := func(i int) error {
 		return db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetVolatile(name(i), []byte{2}) })
 	}
-	if err := more(registry.MaxVolatiles); !errors.Is(err, registry.ErrTooLarge) {
+	if err := more(registry.MaxVolatilesLarge); !errors.Is(err, registry.ErrTooLarge) {
 		t.Errorf("one too many: %v", err)
 	}
 	if err := more(3); err != nil {
 		t.Errorf("change an existing record: %v", err)
 	}
 	update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile(name(0), nil) })
-	if err := more(registry.MaxVolatiles); err != nil {
+	if err := more(registry.MaxVolatilesLarge); err != nil {
 		t.Errorf("the maximum number: %v", err)
 	}
 	if err := db.Close(); err != nil {

@@ -274,11 +274,16 @@ func (db *DB) ReceiveSnapshot(from uint64, message []byte, r io.Reader) error {
 // Unreachable tells raft that messages to a replica may have been lost.
 func (db *DB) Unreachable(id uint64) { db.node.post(func() { db.node.rn.ReportUnreachable(id) }) }
 
-// Silent is Unreachable by node ID, for the failure detector. It makes the leader probe that node
-// sooner.
+// Silent is Unreachable by node ID, for the failure detector. It makes raft and the transport probe
+// that node sooner.
 func (db *DB) Silent(node uint32) {
-	if id := db.members.Load().ReplicaOf(lease.NodeID(node)); id != 0 {
-		db.Unreachable(id)
+	id := db.members.Load().ReplicaOf(lease.NodeID(node))
+	if id == 0 {
+		return
+	}
+	db.Unreachable(id)
+	if db.link != nil {
+		db.link.t.Probe(peer.ID(id))
 	}
 }
 

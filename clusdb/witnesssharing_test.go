@@ -54,7 +54,7 @@ func TestStoreMustBeShared(t *testing.T) {
 	})
 }
 
-// A partition at the moment of the split gives two clusters. That is the limit in docs/safety.md,
+// A partition at the moment of the split gives two clusters. That is the limit in docs/explanations/safety.md,
 // and shows that the fault of the other tests is a real one.
 func TestStoreSplitWithinWindow(t *testing.T) {
 	t.Parallel()

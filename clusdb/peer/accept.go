@@ -153,7 +153,8 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 		buf = smallBuf
 	}
 	c.raw.fresh = make(chan struct{}, 1)
-	if c.live(4*max(t.cfg.DeadAfter, t.cfg.PingIdle), buf) != nil || t.answer(c, reply, nil) != nil {
+	c.disableTCPKeepalive()
+	if c.live(t.inboundTimeout(), buf) != nil || t.answer(c, reply, nil) != nil {
 		return
 	}
 	admitted()
@@ -168,6 +169,7 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 		t.gate.meet(who.Copy, canonical(host))
 		p.normal.heard()
 		p.urgent.heard()
+		p.requestProbes() // the peer may have left a failed network, or restarted
 	}
 	t.receive(in, key)
 }

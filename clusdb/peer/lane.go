@@ -30,6 +30,7 @@ type lane struct {
 	cancel context.CancelFunc
 	queue  chan []byte
 	kick   chan struct{} // capacity 1; requests an immediate attempt
+	probe  chan struct{} // capacity 1; requests an early probe of the idle connection
 
 	queuedBytes atomic.Int64 // queued bytes
 	down        atomic.Bool  // the last round of attempts failed; nothing is queued
@@ -48,6 +49,7 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 		frames = min(frames, maxUrgentQueue)
 	}
 	l := &lane{t: t, to: to, kind: kind, addrs: slices.Clone(addrs), kick: make(chan struct{}, 1), queue: make(chan []byte, frames)}
+	l.probe = make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
 	t.wg.Go(l.run)
 	return l
@@ -86,6 +88,7 @@ func (l *lane) run() {
 			if err = l.use(own, c, h); errors.Is(err, ErrSilent) {
 				l.t.silent(l.to, c.addr)
 			}
+			l.t.probeAll()
 			lost = c.addr
 			if time.Since(began) > 2*l.t.cfg.BackoffMax {
 				delay = 0
@@ -166,6 +169,7 @@ func (l *lane) giveUp() {
 func (l *lane) use(own *local, c *conn, h Hello) error {
 	stop := context.AfterFunc(l.ctx, func() { c.close(ErrClosed) })
 	defer stop()
+	c.disableTCPKeepalive()
 	l.mu.Lock()
 	l.c = c
 	known := slices.Contains(l.known(), c.addr)
@@ -207,10 +211,14 @@ func (l *lane) write(c *conn) error {
 	tick := time.NewTicker(quiet)
 	defer tick.Stop()
 	idle, heard := false, c.raw.got.Load()
+	var probe <-chan struct{} // nil unless idle, so that a request waits until then
+	var idleSince time.Time
 	rest := func(now bool) error {
 		every, silence := quiet, l.t.cfg.DeadAfter+c.way
+		probe = nil
 		if now {
-			every, silence = l.t.cfg.PingIdle, 0
+			every, silence = l.t.probeInterval(), 0
+			probe, idleSince = l.probe, time.Now()
 		}
 		idle = now
 		tick.Reset(every)
@@ -230,6 +238,8 @@ func (l *lane) write(c *conn) error {
 			if err == nil {
 				err = l.batch(w, f)
 			}
+		case <-probe:
+			tick.Reset(max(l.t.cfg.PingIdle-time.Since(idleSince), time.Millisecond))
 		case <-tick.C:
 			if got := c.raw.got.Load(); got != heard && !idle {
 				err = rest(true)

@@ -59,6 +59,10 @@ type Config struct {
 	Serving func() bool       // whether this node is part of a serving majority; sent to revoked peers
 	Admit   func(Hello) error // lets the owner refuse a peer, e.g. by its incarnation
 
+	// RareProbes reports whether every peer has this function too, and so tolerates long silence.
+	// An idle connection is then probed once per PingIdle times the number of peers.
+	RareProbes func() bool
+
 	OnReachable   func(id ID, h Hello)   // the urgent lane to id has connected; resend important frames
 	OnUnreachable func(id ID, err error) // a connection was lost or failed; sent frames may be lost
 	OnNewEpoch    func(epoch uint64)     // a member that is not revoked is in a later epoch
@@ -73,7 +77,7 @@ type Config struct {
 // Limits bound time and memory.
 type Limits struct {
 	PingEvery        time.Duration // shortest keepalive interval of a busy connection; at most twice that; default 50 ms
-	PingIdle         time.Duration // probe interval of an idle connection; default 1 s
+	PingIdle         time.Duration // shortest probe interval of an idle connection; default 1 s
 	DeadAfter        time.Duration // silence, beyond the round trip, that closes a connection; default 300 ms
 	DialTimeout      time.Duration // for one attempt on one address, with the handshake; default 1 s
 	DialStagger      time.Duration // delay before the next address is tried in parallel; default 50 ms

@@ -44,9 +44,10 @@ type Applier struct {
 	Sessions        map[uint64]*Session
 	LeaseState      *lease.State
 	paths           paths
-	recent          map[string][]byte // see remember
-	RecentStale     bool              // recent may hold uncommitted records
 	hook            func(point string)
+
+	// Deprecated: RecentStale has no effect.
+	RecentStale bool
 }
 
 // Session holds the outcomes of one incarnation's requests.
@@ -57,7 +58,7 @@ type Session struct {
 
 // NewApplier returns an Applier that continues from a revision. It calls hook at each crash point.
 func NewApplier(rev *store.Revision, hook func(string)) (*Applier, error) {
-	a := &Applier{Revision: rev, Sessions: map[uint64]*Session{}, recent: map[string][]byte{}, hook: hook}
+	a := &Applier{Revision: rev, Sessions: map[uint64]*Session{}, hook: hook}
 	t := tree{txn: rev.Begin()}
 	defer t.txn.Discard()
 	var err error
@@ -154,16 +155,12 @@ type Batch struct {
 }
 
 func (a *Applier) newBatch() *Batch {
-	if a.RecentStale {
-		clear(a.recent)
-	}
-	a.RecentStale = true
 	n := a.counters
 	count := &pb.Counters{Ordinal: n.Ordinal, History: n.History, Time: n.Time, Volatiles: n.Volatiles}
 	return &Batch{
 		Applier: a,
 		w: writer{
-			tree:  tree{txn: a.Begin(), recent: a.recent},
+			tree:  tree{txn: a.Begin()},
 			paths: &a.paths, count: count,
 		},
 		Index:      a.Mark.Index,
@@ -284,7 +281,7 @@ func (b *Batch) finish(c *pb.Command, s *Session, r *pb.Result) {
 // command checks the preconditions and carries out the operations.
 func (b *Batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 	w := &b.w
-	w.index, w.time, w.change = b.Index, c.Time, change
+	w.index, w.version, w.time, w.change = b.Index, c.Version, c.Time, change
 	if code, err := b.guards(c.Guards); err != nil || code != pb.Code_CODE_OK {
 		return &pb.Result{Code: code}, err
 	}
@@ -418,7 +415,7 @@ func (b *Batch) commit(last Entry) error {
 		return err
 	}
 	b.Applier.hook("after badger commit")
-	b.Applier.Revision, b.Applier.counters, b.Applier.LeaseState, b.Applier.RecentStale = rev, b.counters, b.LeaseState, false
+	b.Applier.Revision, b.Applier.counters, b.Applier.LeaseState = rev, b.counters, b.LeaseState
 	for inc, s := range b.touched {
 		if s == nil {
 			delete(b.Applier.Sessions, inc)

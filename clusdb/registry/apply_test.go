@@ -158,8 +158,8 @@ func TestGuards(t *testing.T) {
 	guarded := func(number, want uint64) []byte {
 		g := &pb.Guard{Kind: pb.GuardKind_GUARD_VALUE, Key: uint64(Root), Name: folded, Want: want}
 		op := set("a", byte(number))
-		if number == 3 { // this outcome is not remembered
-			op.Data = make([]byte, maxRecentValue)
+		if number == 3 { // this record is too large for the catalog
+			op.Data = make([]byte, store.MaxResidentValue)
 		}
 		return encoded(t, &pb.Command{Number: number, Guards: []*pb.Guard{g}, Ops: []*pb.Op{op}})
 	}

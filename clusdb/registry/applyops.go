@@ -25,14 +25,15 @@ const maxOldBytes = 8 << 20
 // and the index. The proposer chose the time, the IDs and the descriptors.
 type writer struct {
 	tree
-	index  uint64 // of the entry
-	time   int64
-	change *Change // nil: changes are not recorded
-	paths  *paths
-	count  *pb.Counters // nil in the local view of a Tx
-	writes int
-	bytes  int
-	old    int // bytes of old values recorded in changes
+	index   uint64 // of the entry
+	version uint32 // of the command
+	time    int64
+	change  *Change // nil: changes are not recorded
+	paths   *paths
+	count   *pb.Counters // nil in the local view of a Tx
+	writes  int
+	bytes   int
+	old     int // bytes of old values recorded in changes
 }
 
 // errTooBig means that a command exceeds the write limits.
@@ -44,30 +45,8 @@ func (w *writer) set(key, val []byte) error {
 	if w.writes > maxWrites || w.bytes > maxWriteBytes {
 		return errTooBig
 	}
-	w.remember(key, val)
 	w.txn.Set(key, val)
 	return nil
-}
-
-// Limits of the Applier's record cache, about 1 MB in all.
-const (
-	maxRecent      = 2048 // records
-	maxRecentValue = 512  // bytes per record
-)
-
-// remember caches a written record. Each change reads the old record first, and Badger would search
-// every table that has a version of it.
-func (w *writer) remember(key, val []byte) {
-	switch {
-	case w.recent == nil:
-	case len(val) > maxRecentValue || key[0] == spaceRest: // would pin the whole value in memory
-		delete(w.recent, string(key))
-	default:
-		if len(w.recent) >= maxRecent {
-			clear(w.recent)
-		}
-		w.recent[string(key)] = val
-	}
 }
 
 func (w *writer) del(key []byte) error {
@@ -76,7 +55,6 @@ func (w *writer) del(key []byte) error {
 	if w.writes > maxWrites || w.bytes > maxWriteBytes {
 		return errTooBig
 	}
-	delete(w.recent, string(key))
 	w.txn.Delete(key)
 	return nil
 }
@@ -448,7 +426,7 @@ func (w *writer) setVolatile(o *pb.Op) (pb.Code, error) {
 		return 0, err
 	}
 	if w.count != nil && old.Changed == 0 {
-		if w.count.Volatiles >= MaxVolatiles {
+		if w.count.Volatiles >= volatileLimit(w.version) {
 			return pb.Code_CODE_TOO_LARGE, nil
 		}
 		w.count.Volatiles++
@@ -474,13 +452,16 @@ func (w *writer) deleteVolatile(o *pb.Op) (pb.Code, error) {
 	return pb.Code_CODE_OK, w.note(ChangeOp{Kind: VolatileDeleted, Value: Value{Name: string(o.Name)}})
 }
 
+// clearVolatile is exempt from the limits of a command, because a cold start must succeed.
 func (w *writer) clearVolatile() error {
 	err := w.txn.Scan([]byte{spaceVolatile}, nil, math.MaxInt, false, func(name, _ []byte) error {
-		return w.del(volatileKey(name))
+		w.txn.Delete(volatileKey(name))
+		return nil
 	})
 	if err != nil {
 		return err
 	}
+	w.writes++ // a later failure of the command must undo this
 	if w.count != nil {
 		w.count.Volatiles = 0
 	}

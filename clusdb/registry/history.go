@@ -123,8 +123,12 @@ func (t tree) event(slot uint64) (Event, error) {
 	return e, nil
 }
 
-// Is reports whether name is the user's SID or name. The domain may be omitted.
+// Is reports whether name is the user's SID or name. The domain may be omitted. A caller
+// with an API token, "ann token:deploy", is also "ann" and "token:deploy".
 func (w Who) Is(name string) bool {
+	if user, token, ok := strings.Cut(w.User, " token:"); ok && (SameName(user, name) || SameName("token:"+token, name)) {
+		return true
+	}
 	_, account, _ := strings.Cut(w.User, `\`)
 	return w.SID == name || SameName(w.User, name) || account != "" && SameName(account, name)
 }

@@ -21,6 +21,9 @@ const (
 	HiddenAuthority = "authority" // the cluster's CA, as PEM
 	HiddenToken     = `token\`    // plus the token ID in hex: peer.TokenRecord
 	HiddenNetworks  = "networks"  // removed networks, as JSON
+
+	HiddenAPITokens   = `api token\` // begins the names of all records about API tokens
+	HiddenCloneRecord = `clone\`     // plus the folded name: what the type of a clone knows of its data
 )
 
 // MemberName returns the name of a replica's hidden record.

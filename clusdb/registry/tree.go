@@ -11,15 +11,11 @@ import (
 // tree reads and writes the records of the registry in one transaction.
 // It belongs to one goroutine.
 type tree struct {
-	txn    *store.Txn
-	recent map[string][]byte // the Applier's cache; otherwise nil
+	txn *store.Txn
 }
 
 // get reads one record, whose bytes must not be changed. ok is false when it is absent.
 func (t tree) get(key []byte) (val []byte, ok bool, err error) {
-	if val, ok = t.recent[string(key)]; ok {
-		return val, true, nil
-	}
 	return t.txn.Get(key)
 }
 

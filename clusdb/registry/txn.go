@@ -34,6 +34,8 @@ type Tx struct {
 	guarded map[string]struct{}
 	newID   func() KeyID
 	action  string // see Describe
+
+	limitChecked bool // see raiseVolatileLimit
 }
 
 // localIndex marks the records that local has and the snapshot has not.

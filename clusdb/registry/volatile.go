@@ -13,15 +13,44 @@ import (
 // They last for one boot session of the cluster: the first node that comes Up after all were Down
 // clears them.
 //
-// A record holds the index of its last change and the data. There are at most MaxVolatiles, so that
-// one command can clear them.
+// A record holds the index of its last change and the data. Their number is limited, because one
+// command clears them.
 
 // Bounds of a volatile record.
 const (
 	MaxVolatileName = 255              // bytes
 	MaxVolatileSize = MaxValueSize / 2 // bytes of the data
-	MaxVolatiles    = 30000
+	MaxVolatiles    = 30000            // records, while a node is older than LargeClusterVersion
+
+	// MaxVolatilesLarge replaces MaxVolatiles for commands of LargeClusterVersion.
+	MaxVolatilesLarge = 64000
 )
+
+// LargeClusterVersion is the first version whose nodes hold MaxVolatilesLarge records, and finish a
+// failover plan that takes several commands.
+const LargeClusterVersion = SecretsVersion
+
+// volatileLimit returns the number of records at which a command of a version can add no more.
+func volatileLimit(version uint32) uint32 {
+	if version >= LargeClusterVersion {
+		return MaxVolatilesLarge
+	}
+	return MaxVolatiles
+}
+
+// raiseVolatileLimit gives the command LargeClusterVersion if all nodes know it and the command
+// could reach MaxVolatiles. The commands of a small cluster stay readable for a downgraded node.
+func (tx *Tx) raiseVolatileLimit() error {
+	if tx.limitChecked || tx.host == nil || tx.host.CommandVersion() < LargeClusterVersion {
+		return nil
+	}
+	tx.limitChecked = true
+	n, err := tx.snapshot().counters()
+	if n.GetVolatiles() > MaxVolatiles-MaxCommandOps {
+		tx.Requires(LargeClusterVersion)
+	}
+	return err
+}
 
 // Volatile is one volatile record. Data is valid until the function that got the Tx returns, and
 // must not be changed.
@@ -112,10 +141,13 @@ func (tx *Tx) volatiles(prefix string, after []byte, n int) ([]Volatile, error) 
 }
 
 // SetVolatile writes a record, or deletes it if data is nil. It adds no precondition. Error:
-// ErrTooLarge, which Update also returns if there are already 30,000 records.
+// ErrTooLarge, which Update also returns if there are too many records.
 func (tx *Tx) SetVolatile(name string, data []byte) error {
 	if len(name) > MaxVolatileName || len(data) > MaxVolatileSize {
 		return ErrTooLarge
+	}
+	if err := tx.raiseVolatileLimit(); err != nil {
+		return err
 	}
 	kind := pb.OpKind_OP_SET_VOLATILE
 	if data == nil {

@@ -92,6 +92,10 @@ type Token struct {
 	Privileges Privileges
 	Cluster    Mask // rights on the cluster; they also apply to keys without explicit permissions
 
+	// The limits of an API token. They apply to the cluster, so AccessCheck ignores them.
+	Delegated bool // the caller may not issue credentials or change access
+	ReadOnly  bool // the caller has at most read access
+
 	sids map[SID]struct{}
 }
 

@@ -18,14 +18,27 @@ import (
 )
 
 // Badger hides read errors: it treats a bad block as an empty one. So Badger is never asked which
-// records exist. The catalog, which is in memory, has the key and the checksum of every record.
-// Badger only supplies values, and each value is checked against the catalog. DESIGN.md, "Damage",
-// has the argument.
+// records exist. The catalog, which is in memory, has the key and the checksum of every record,
+// and the value of every small one. Badger only supplies large values. Each value is checked against
+// its checksum. DESIGN.md, "Damage", has the argument.
+
+// MaxResidentValue is the size in bytes up to which the catalog holds a value. That covers the
+// properties and states of objects, and leaves checkpoints and other bulk data on disk.
+const MaxResidentValue = 2 << 10
 
 // catalogEntry describes one replicated record.
 type catalogEntry struct {
-	key string
-	sum uint64
+	key   string
+	value string // empty if Badger has to supply it
+	sum   uint64
+}
+
+func newEntry(key, val []byte, sum uint64) catalogEntry {
+	if len(val) > MaxResidentValue {
+		val = nil
+	}
+	both := string(key) + string(val) // one allocation
+	return catalogEntry{both[:len(key)], both[len(key):], sum}
 }
 
 // catalogDegree is the degree of the B-tree. A write copies one node on each level.
@@ -60,8 +73,8 @@ type Revision struct {
 // do not add up to the digest in the mark.
 func loadRevision(s *Store, mark *pb.Mark) (*Revision, error) {
 	catalog := newCatalog()
-	digest, err := scanRecords(s.Badger, mark.Index, func(key, _ []byte, sum uint64) error {
-		catalog.ReplaceOrInsert(catalogEntry{string(key), sum})
+	digest, err := scanRecords(s.Badger, mark.Index, func(key, val []byte, sum uint64) error {
+		catalog.ReplaceOrInsert(newEntry(key, val, sum))
 		return nil
 	})
 	if err != nil {
@@ -125,7 +138,7 @@ func (r *Revision) Each(visit func(key, val []byte) error) error {
 // goroutine. Once the store has failed, all of its reads and commits fail.
 type Txn struct {
 	base    *Revision
-	reader  *badger.Txn // nil until the first read
+	reader  *badger.Txn // nil until the first read of a large value
 	catalog *btree.BTreeG[catalogEntry]
 	digest  uint64
 	pending map[string][]byte // nil until the first write; a key that is not in catalog is deleted
@@ -153,15 +166,28 @@ func (t *Txn) Get(key []byte) (val []byte, ok bool, err error) {
 	if !ok {
 		return nil, false, nil
 	}
-	val, err = t.value(key, e.sum)
+	val, err = t.value(key, e)
 	return val, err == nil, err
 }
 
-// value returns the value of a record that the catalog lists with the given checksum.
-func (t *Txn) value(key []byte, sum uint64) (val []byte, err error) {
-	if pending, ok := t.pending[string(key)]; ok {
+// value returns the value of a record that the catalog lists.
+func (t *Txn) value(key []byte, e catalogEntry) (val []byte, err error) {
+	if pending, ok := t.pending[e.key]; ok {
 		return pending, nil
 	}
+	if e.value != "" {
+		val = []byte(e.value)
+	} else if val, err = t.readBadger([]byte(e.key)); err != nil {
+		return nil, err
+	}
+	if Checksum(key, val) != e.sum {
+		return nil, t.base.Store.Fail(fmt.Errorf("record %x does not match its checksum", e.key))
+	}
+	return val, nil
+}
+
+// readBadger returns the unverified value of a record that must exist.
+func (t *Txn) readBadger(key []byte) (val []byte, err error) {
 	s := t.base.Store
 	if t.reader == nil {
 		t.reader = s.Badger.NewTransactionAt(t.base.Mark.Index, false)
@@ -181,8 +207,6 @@ func (t *Txn) value(key []byte, sum uint64) (val []byte, err error) {
 		return nil, dberr.ErrClosed
 	case err != nil:
 		return nil, s.Fail(fmt.Errorf("record %x: %w", key, err))
-	case Checksum(key, val) != sum:
-		return nil, s.Fail(fmt.Errorf("record %x does not match its checksum", key))
 	}
 	return val, nil
 }
@@ -211,7 +235,7 @@ func (t *Txn) Scan(prefix, after []byte, n int, withValues bool, yield func(suff
 		var err error
 		key := []byte(e.key)
 		if withValues {
-			val, err = t.value(key, e.sum)
+			val, err = t.value(key, e)
 		}
 		if err == nil {
 			err = yield(key[len(prefix):], val)
@@ -226,7 +250,7 @@ func (t *Txn) Scan(prefix, after []byte, n int, withValues bool, yield func(suff
 // Set writes a record. val must not change afterwards.
 func (t *Txn) Set(key, val []byte) {
 	t.prepareWrite()
-	e := catalogEntry{string(key), Checksum(key, val)}
+	e := newEntry(key, val, Checksum(key, val))
 	old, _ := t.catalog.ReplaceOrInsert(e)
 	t.digest += e.sum - old.sum
 	t.pending[e.key] = val

@@ -44,9 +44,14 @@ func (n *Network) Heal(from, to string) { n.set(from, to, false) }
 func (n *Network) set(from, to string, cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.cut[[2]string{from, to}] == cut {
+		return
+	}
 	n.cut[[2]string{from, to}] = cut
 	for h := range n.halves {
-		h.signal()
+		if h.from == from && h.to == to || h.from == to && h.to == from {
+			h.signal()
+		}
 	}
 }
 
