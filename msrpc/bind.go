@@ -67,6 +67,7 @@ type secContext struct {
 	checked  int64         // coarse time at which the logon was last validated
 	headers  bool          // signatures cover the headers
 	unkeyed  bool          // the handshake failed because it produced no keys for signatures
+	local    bool          // of a connection from ServeLocal
 
 	used, shared bool   // requests have used it; on several presentation contexts
 	usedWith     uint16 // presentation context of the last request
@@ -76,7 +77,7 @@ func (s *secContext) pending() bool { return s.acceptor != nil }
 func (s *secContext) failed() bool  { return s.acceptor == nil && s.ctx == nil }
 
 // protects reports whether PDUs carry signatures.
-func (s *secContext) protects() bool { return s != nil && s.level >= auth.LevelPkt }
+func (s *secContext) protects() bool { return s != nil && s.level >= auth.LevelPkt && !s.local }
 
 // ended returns the reason why the logon is no longer valid, or nil. It checks at most once per
 // tick of the coarse clock, because a check may have to stat a file.
@@ -337,7 +338,13 @@ func betterOffer(p *proposal, all []proposal) bool {
 // authenticate processes the token of a bind or alter_context. It returns the security context and
 // the reply token, or nil if the PDU has no token.
 func (c *conn) authenticate(tr *secTrailer, alter bool) (*secContext, []byte, *refusal) {
-	if !tr.present {
+	switch {
+	case c.known != nil && tr.present:
+		return nil, nil, &refusal{nak: nakUnknownAuth, fault: FaultAccessDenied, why: errors.New("a local connection takes no token")}
+	case c.known != nil && !alter:
+		sec, refused := c.logOnLocally()
+		return sec, nil, refused
+	case !tr.present:
 		return nil, nil, nil
 	}
 	sec := c.findSecurity(tr.ctxID)
@@ -491,7 +498,7 @@ func (c *conn) acknowledge(h *header, t pduType, results []result, sec *secConte
 		pdu = binary.LittleEndian.AppendUint16(pdu, r.reason)
 		pdu = appendSyntax(pdu, &r.transfer)
 	}
-	if sec != nil { // like Windows, send a sec_trailer even without a token
+	if sec != nil && !sec.local { // like Windows, send a sec_trailer even without a token
 		pdu = append(appendTrailer(pdu, 0, headerSize, controlAlign, sec), token...)
 	}
 	if len(pdu) > maxBindSize {

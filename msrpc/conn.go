@@ -23,6 +23,7 @@ type conn struct {
 	nc            net.Conn
 	addr          netip.Addr
 	remote, local net.Addr
+	known         *auth.Identity // the client, if the connection came from ServeLocal
 	ctx           context.Context
 	cancel        context.CancelFunc
 

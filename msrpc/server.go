@@ -162,7 +162,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 		nc, err := l.Accept()
 		if err == nil {
 			delay = 0
-			s.serveConn(nc)
+			s.serveConn(nc, nil)
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
@@ -180,8 +180,9 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 	}
 }
 
-// serveConn takes over an accepted connection, or closes it when there are too many.
-func (s *Server) serveConn(nc net.Conn) {
+// serveConn takes over an accepted connection, or closes it when there are too many. known is
+// the client of a local connection, or nil.
+func (s *Server) serveConn(nc net.Conn, known *auth.Identity) {
 	addr := SiteOf(nc.RemoteAddr())
 	s.mu.Lock()
 	from := s.peers[addr]
@@ -195,6 +196,7 @@ func (s *Server) serveConn(nc net.Conn) {
 		return
 	}
 	c := newConn(s, nc, addr)
+	c.known = known
 	s.addConn(c)
 	s.wg.Add(1)
 	if s.reaper == nil {

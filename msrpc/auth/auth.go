@@ -59,8 +59,21 @@ type Identity struct {
 	// "Windows 10.0.20348". It may be empty, and proves nothing.
 	ClientVersion string
 	// Ended returns the reason why the logon is no longer valid, or nil. If Ended is nil, the logon
-	// never expires. A call costs at most one check of a file.
+	// never expires. A call costs at most one check of a file or read of the database.
 	Ended func() error
+	// APIToken is the name of the API token with which the peer acts as the account, or "".
+	APIToken string
+	// ReadOnly is set if that token allows only reading.
+	ReadOnly bool
+}
+
+// AuditName returns User, followed by the name of the API token if there is one. No account has
+// such a name, because it contains a colon.
+func (id *Identity) AuditName() string {
+	if id.APIToken == "" {
+		return id.User
+	}
+	return id.User + " token:" + id.APIToken
 }
 
 // endsAt returns an Identity.Ended function for a logon that expires at end.
