@@ -1,7 +1,6 @@
 package scope
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -134,7 +133,11 @@ func killEach(dir string) error {
 }
 
 // within returns the processes in dir and its child cgroups.
-func within(dir string) (pids []int, err error) {
+func within(dir string) ([]int, error) { return collect(dir, func(string) bool { return true }) }
+
+// collect returns the processes in dir, and in the children of each cgroup for which descend is true.
+func collect(dir string, descend func(path string) bool) (pids []int, err error) {
+	var r procReader
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if gone(err) || err == nil && !d.IsDir() {
 			return nil
@@ -142,18 +145,18 @@ func within(dir string) (pids []int, err error) {
 		if err != nil {
 			return err
 		}
-		f, err := os.Open(filepath.Join(path, "cgroup.procs"))
-		if gone(err) {
-			return nil
-		}
-		if err != nil {
+		// A threaded cgroup refuses the read. One of its ancestors lists its processes.
+		list, err := r.read(filepath.Join(path, "cgroup.procs"))
+		if err != nil && !gone(err) && !errors.Is(err, unix.EOPNOTSUPP) {
 			return err
 		}
-		defer f.Close() //nolint:errcheck // only read
-		for lines := bufio.NewScanner(f); lines.Scan(); {
-			if pid, err := strconv.Atoi(lines.Text()); err == nil && pid > 1 {
+		for line := range bytes.FieldsSeq(list) {
+			if pid, err := strconv.Atoi(string(line)); err == nil && pid > 1 {
 				pids = append(pids, pid)
 			}
+		}
+		if !descend(path) {
+			return filepath.SkipDir
 		}
 		return nil
 	})

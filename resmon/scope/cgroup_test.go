@@ -24,17 +24,17 @@ import (
 )
 
 // roots returns one root with cgroups and one without.
-func roots(t *testing.T) map[string]Root {
-	t.Helper()
-	need.Root(t, "to create cgroups")
-	mark := fmt.Sprintf("test-%d-%s", os.Getpid(), t.Name())
+func roots(tb testing.TB) map[string]Root {
+	tb.Helper()
+	need.Root(tb, "to create cgroups")
+	mark := fmt.Sprintf("test-%d-%s", os.Getpid(), tb.Name())
 	dir, err := NewCgroup("clusd-" + mark)
 	if err != nil {
-		t.Fatalf("needs a writable cgroup v2 hierarchy: %v", err)
+		tb.Fatalf("needs a writable cgroup v2 hierarchy: %v", err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		if err := (Root{Cgroup: dir}).RemoveAll(); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 	return map[string]Root{"cgroup": {Cgroup: dir, Mark: mark}, "walk": {Mark: mark + "-walk"}}

@@ -79,6 +79,7 @@ func (p *process) Left() bool {
 // Start runs a program in the scope.
 func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error) {
 	attr := &os.ProcAttr{Dir: c.Dir, Env: append(c.Env, s.mark()), Sys: &syscall.SysProcAttr{Setsid: true, Pdeathsig: unix.SIGKILL}}
+	attr.Sys.Credential = c.Account
 	if s.root.Cgroup != "" {
 		dir, err := s.openDir()
 		if err != nil {

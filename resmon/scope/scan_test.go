@@ -20,13 +20,3 @@ func TestProcReader(t *testing.T) {
 		}
 	}
 }
-
-// BenchmarkScan measures one scan of /proc. Each stop of an application takes several, so they are
-// part of the outage of a move.
-func BenchmarkScan(b *testing.B) {
-	for b.Loop() {
-		if _, err := scan(); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

@@ -52,8 +52,9 @@ func (r Root) Scope(id string, launcher *Launcher) (*Scope, error) {
 }
 
 // Whole makes the scope also cover processes that have left its cgroup: su and sudo open a session,
-// which systemd moves to another cgroup. This needs a scan of all processes, so use it only for
-// resources that have no other proof of being stopped. The scope must have a launcher.
+// which systemd moves to another cgroup. This needs a scan of the processes that are in no
+// resource's cgroup, so use it only for resources that have no other proof of being stopped. The
+// scope must have a launcher.
 func (s *Scope) Whole() *Scope {
 	s.whole = s.root.Cgroup != ""
 	return s
@@ -64,12 +65,12 @@ func (s *Scope) mark() string { return markName + "=" + s.root.Mark + "/" + s.id
 
 const markName = "CLUSD_SCOPE"
 
-// found returns the tagged processes and their descendants, in any cgroup. It includes previously
-// found processes until they exit.
+// found returns the tagged processes and their descendants, also outside the scope's cgroup. It
+// includes previously found processes until they exit.
 func (s *Scope) found() ([]int, error) {
 	take := scan
 	if s.whole {
-		take = s.launcher.sharedScans.take
+		take = s.candidates
 	}
 	all, err := take()
 	if err != nil {

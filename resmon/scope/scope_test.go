@@ -18,13 +18,13 @@ import (
 
 const patience = 60 * time.Second
 
-func launcher(t *testing.T, memory uint64) *Launcher {
-	t.Helper()
+func launcher(tb testing.TB, memory uint64) *Launcher {
+	tb.Helper()
 	l, err := NewLauncher(memory)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(l.Close)
+	tb.Cleanup(l.Close)
 	return l
 }
 

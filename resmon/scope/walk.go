@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -32,9 +33,11 @@ func (p proc) in(mark string) bool {
 }
 
 // scan reads /proc and returns all processes with their tags.
-func scan() ([]proc, error) {
+func scan() ([]proc, error) { return withMarks(processes()) }
+
+// withMarks adds the tags to the result of processes or describe.
+func withMarks(all []proc, err error) ([]proc, error) {
 	var r procReader
-	all, err := processes()
 	for i, p := range all {
 		if !p.zombie {
 			all[i].marks = r.marksOf(p)
@@ -87,7 +90,7 @@ type shared struct {
 }
 
 // take returns the result of a scan that started after this call.
-func (l *sharedScans) take() ([]proc, error) {
+func (l *sharedScans) take(scan func() ([]proc, error)) ([]proc, error) {
 	l.mu.Lock()
 	s := l.next
 	if s != nil {
@@ -114,6 +117,13 @@ func (l *sharedScans) take() ([]proc, error) {
 type strays struct {
 	mu    sync.Mutex
 	began map[int]uint64
+}
+
+// pids returns the processes that were found last.
+func (s *strays) pids() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.began))
 }
 
 // among returns the processes that have the tag or were found before, and their descendants.
@@ -244,14 +254,21 @@ func processes() ([]proc, error) {
 	if err != nil {
 		return nil, err
 	}
+	var pids []int
+	for _, name := range names {
+		if pid, err := strconv.Atoi(name); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return describe(pids)
+}
+
+// describe returns those of the given processes that exist and are no kernel threads.
+func describe(pids []int) ([]proc, error) {
 	var all []proc
 	var r procReader
-	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
-			continue
-		}
-		stat, err := r.read("/proc/" + name + "/stat")
+	for _, pid := range pids {
+		stat, err := r.read("/proc/" + strconv.Itoa(pid) + "/stat")
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
 			continue
 		}

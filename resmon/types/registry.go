@@ -120,6 +120,11 @@ func (r *Registry) List(ctx context.Context) ([]Info, error) {
 			}
 		}
 	}
+	if r.promotes() { // its roles need no agent
+		if k, err := r.Find(PromotionType); err == nil {
+			all[strings.ToLower(k.Name)] = found{k, stamp(k.File)}
+		}
+	}
 	r.mu.Lock()
 	r.found = all
 	r.mu.Unlock()

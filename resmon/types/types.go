@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -307,6 +308,8 @@ type Command struct {
 	Args []string // without the name of the program
 	Env  []string
 	Dir  string
+	// Account is the account that runs the program, or nil for that of the host.
+	Account *syscall.Credential
 	// Input is the standard input. It is never written to a disk, so it may hold secrets.
 	Input []byte
 	// Receives each line of standard output and error, split at 1 KiB, including that of processes
