@@ -35,7 +35,7 @@ func TestStatuses(t *testing.T) {
 }
 
 func TestDocument(t *testing.T) {
-	const page = "../../../docs/agents.md"
+	const page = "../../../docs/reference/agents.md"
 	const begin, end = "<!-- generated: go test ./internal/api/agents -update -->\n", "<!-- end -->\n"
 	var want strings.Builder
 	for _, part := range []struct {

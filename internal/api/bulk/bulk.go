@@ -104,6 +104,9 @@ type CheckRequest struct {
 	// too.
 	Claims      []Object `json:"claims,omitempty"`
 	ClaimsApart bool     `json:"claimsApart,omitempty"`
+	// Secrets lists resources and clones with values to compare with their secrets. The server
+	// ignores it unless the caller has full access.
+	Secrets []Object `json:"secrets,omitempty"`
 }
 
 // CreateRequest lists new objects, each group before its resources. The server creates all of them
@@ -123,6 +126,8 @@ type Object struct {
 	Properties []Property `json:"properties,omitempty"`
 	// Dependencies lists the providers of a new resource or set. It needs one of each inner list.
 	Dependencies [][]string `json:"dependencies,omitempty"`
+	// Spread puts a new group on the best node instead of the connected one. Older servers ignore it.
+	Spread bool `json:"spread,omitempty"`
 }
 
 // Checkpoint is a checkpoint to add to a resource, or to remove from it.
@@ -149,4 +154,7 @@ type Problem struct {
 	// Release is set instead of Reason, and only for CheckRequest.Claims. The listed properties of
 	// the resource must be reset before any are set, because another resource is to get what it has.
 	Release bool `json:"release,omitempty"`
+	// Unchanged is set instead of Reason, and only for CheckRequest.Secrets. It names a secret that
+	// already has the given value.
+	Unchanged string `json:"unchanged,omitempty"`
 }

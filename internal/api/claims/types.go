@@ -3,7 +3,10 @@ package claims
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"clusd/internal/api/postgres"
 )
 
 // Resource is what the claims of a resource depend on.
@@ -14,6 +17,7 @@ type Resource struct {
 	Properties map[string]string
 	Unique     [][]string // of an agent: the sets of parameters that identify an instance
 	Server     string     // of a File Share: the ID of the File Server that it depends on
+	Clone      string     // of an instance: the name of its clone
 }
 
 func (r *Resource) text(name string) string { return strings.TrimSpace(r.Properties[name]) }
@@ -40,6 +44,7 @@ var builtIn = map[string]rule{
 	"nfs share": {"path clients", func(r *Resource) []Claim {
 		return exports(r.text("path"), r.text("clients"))
 	}},
+	"postgresql":      {"port datadirectory adopt", ofDatabase},
 	"container":       {"name", func(r *Resource) []Claim { return container("podman", r.text("name")) }},
 	"generic service": {"servicename", func(r *Resource) []Claim { return service(r.text("servicename")) }},
 }
@@ -119,6 +124,20 @@ func ofGuest(r *Resource) []Claim {
 	if domain := r.text("domain"); domain != "" {
 		key := "guest " + domain + " " + cmp.Or(r.text("uri"), "qemu:///system")
 		list = slices.Insert(list, 0, Claim{Key: key, Text: "the guest " + domain, Reach: Storage})
+	}
+	return list
+}
+
+// ofDatabase returns the claims of an instance of PostgreSQL. A directory to adopt is on one node.
+func ofDatabase(r *Resource) []Claim {
+	port, dir := "TCP port "+cmp.Or(r.text("port"), strconv.Itoa(postgres.DefaultPort)), r.text("datadirectory")
+	if dir == "" && r.Clone != "" {
+		dir = postgres.DefaultDirectory(r.Clone)
+	}
+	list := append([]Claim{{Key: port, Text: "the " + port, Reach: Node}}, file("data directory", dir, Node)...)
+	if node, adopted, err := postgres.ParseAdopt(r.text("adopt")); err == nil {
+		list = append(list, file("data directory", adopted, Node)...)
+		list[len(list)-1].Realm = strings.ToLower(node)
 	}
 	return list
 }

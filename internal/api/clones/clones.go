@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/postgres"
 )
 
 // Clone is the configuration and the state of a clone. It refers to other objects by name.
@@ -50,7 +51,12 @@ type Instance struct {
 	Behind     bool              `json:"behind,omitempty"` // it may lack data, so it would not follow a lost primary
 	Score      *int32            `json:"score,omitempty"`
 	Attributes map[string]string `json:"attributes,omitempty"` // those of its node that contain the clone's name
+	// Database is what an online instance of the type PostgreSQL says of itself.
+	Database *postgres.Report `json:"database,omitempty"`
 }
+
+// Broken reports whether the instance is online, but its database cannot run.
+func (i *Instance) Broken() bool { return i.Database != nil && i.Database.State == postgres.Broken }
 
 // The states of a clone and of its members.
 const (
@@ -73,12 +79,12 @@ func (c *Clone) Members() []Member {
 }
 
 // Summarize derives the state of a clone from its members. It is Online if every available node
-// runs its instance and, in a promotable clone, there is a primary.
+// runs its instance, no instance is broken and, in a promotable clone, there is a primary.
 func (c *Clone) Summarize() string {
 	has := func(states ...string) bool {
 		return slices.ContainsFunc(c.Members(), func(m Member) bool { return slices.Contains(states, m.State) })
 	}
-	missing := slices.ContainsFunc(c.Instances, func(i Instance) bool { return i.Available && i.State != Online })
+	missing := slices.ContainsFunc(c.Instances, func(i Instance) bool { return i.Available && i.State != Online || i.Broken() })
 	switch {
 	case has(OnlinePending, OfflinePending):
 		return Pending
@@ -143,6 +149,7 @@ type Change struct {
 	Nodes      *[]string       `json:"nodes,omitempty"`
 	Properties []bulk.Property `json:"properties,omitempty"`
 
+	NeedsClones     *[]string `json:"needsClones,omitempty"`
 	NeedsAttributes *[]string `json:"needsAttributes,omitempty"`
 	PromoteByScore  *bool     `json:"promoteByScore,omitempty"`
 }

@@ -1,5 +1,5 @@
 // Package clones describes clones as clients and the server exchange them. A clone runs an instance
-// of one resource on each node. Package clonestore keeps clones in the registry, and docs/clones.md
+// of one resource on each node. Package clonestore keeps clones in the registry, and docs/guides/clones.md
 // explains them.
 package clones
 

@@ -34,6 +34,15 @@ const (
 	SetRelations      = 0x07600792 // returns 1
 	ListAttributes    = 0x072007d1
 	ChangeAttributes  = 0x076007d6
+	CreatePostgreSQL  = 0x07600802
+
+	ListAccountNames = 0x07200881 // a reader gets only the accounts that the access list has
+	ListTokens       = 0x07200885
+	CreateToken      = 0x0760088a
+	RevokeToken      = 0x0760088e
+
+	PlanRebalance = 0x072008c1
+	Rebalance     = 0x076008c6 // begins one move of the plan; returns 1
 )
 
 // Codes of a node.
@@ -54,7 +63,8 @@ const (
 
 // Codes of a resource type.
 const (
-	ScanDisks = 0x02000501 // makes the type Physical Disk inspect one node's disks
+	ScanDisks        = 0x02000501 // makes the type Physical Disk inspect one node's disks
+	SurveyPostgreSQL = 0x02000801 // asks the type PostgreSQL whether one node can run a new database
 )
 
 // Codes of several classes. The sender adds the class in the top byte.
@@ -78,6 +88,7 @@ var Table = []Row{
 	{Code: ChangeAttributes, Access: All, Request: "attribute.Change", Reply: "attribute.Result"},
 	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
 	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
+	{Code: CreatePostgreSQL, Access: All, Request: "postgres.CreateRequest", Reply: "postgres.CreateResult"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},
 	{Code: BeginBackup, Access: Backup, Reply: "bytes", Action: "back up"},
 	{Code: ReadBackup, Access: Backup, Request: "bytes", Reply: "bytes"},
@@ -94,6 +105,12 @@ var Table = []Row{
 	{Code: Health, Access: Read, Reply: "health.Report"},
 	{Code: Validate, Access: All, Reply: "report.Report", Action: "validate the cluster"},
 	{Code: ListConcealed, Access: Read, Request: "bulk.Ref", Reply: "[]bulk.Concealed"},
+	{Code: ListAccountNames, Access: Read, Reply: "[]access.Name"},
+	{Code: ListTokens, Access: AllUnaudited, Reply: "[]access.Token"},
+	{Code: CreateToken, Access: All, Request: "access.TokenRequest", Reply: "access.Token"},
+	{Code: RevokeToken, Access: All, Request: "access.TokenRequest", Reply: "access.Token"},
+	{Code: PlanRebalance, Access: Read, Reply: "balance.Plan"},
+	{Code: Rebalance, Access: All, Request: "balance.Move", Reply: "JSON"},
 	{Code: ClearQuarantine, Access: All},
 	{Code: CancelDrain, Access: All},
 	{Code: Fence, Access: All, Reply: "fence.Status", Action: "fence a node"},
@@ -103,6 +120,7 @@ var Table = []Row{
 	{Code: Notify, Access: Internal, Request: "JSON"},
 	{Code: ReadOutput, Access: AllUnaudited, Request: "output.Query", Reply: "output.Page"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
+	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: SetMaintenance, Classes: withMaintenance, Access: All, Request: "DWORD"},

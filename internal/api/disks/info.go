@@ -26,6 +26,13 @@ func (id ID) String() string {
 	return strconv.FormatUint(uint64(id.Signature), 10)
 }
 
+// The read-only properties in which a Physical Disk reports the ID that it found at its last start,
+// and the value that its property Device had then.
+const (
+	DetectedID     = "DetectedDiskId"
+	DetectedDevice = "DetectedDevice"
+)
+
 // GUIDID returns the ID for a GUID in any case, with or without braces.
 func GUIDID(text string) ID { return ID{GUID: "{" + strings.ToLower(strings.Trim(text, "{}")) + "}"} }
 

@@ -9,3 +9,17 @@ type Status struct {
 	Device  string `json:"device,omitempty"`  // the device that has confirmed the power-off
 	Failure string `json:"failure,omitempty"` // with Device: the node was not switched on again
 }
+
+// Problem explains why a requested fencing that has ended was no success, as a predicate of the node.
+// It returns "" after a success.
+func (s Status) Problem() string {
+	switch {
+	case s.Device != "" && s.Failure != "":
+		return "was switched off, but not on again: " + s.Failure
+	case s.Device != "":
+		return ""
+	case s.Failure != "":
+		return "was not fenced: " + s.Failure
+	}
+	return "may not have been fenced, because the fencing was interrupted: the cluster log says why"
+}

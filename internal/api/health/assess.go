@@ -24,6 +24,7 @@ type assessment struct {
 	groups map[string]*Group   // by ID
 	causes map[string]*Problem // by the ID of a judged group; nil if it is well
 	clones map[string]*Clone   // by name
+	roles  map[string]string   // by the name of a clone: the name of the group of its primary role
 
 	waiting map[*Problem][]string // the names of the groups that its Detail has yet to list
 	spelled map[*Problem]int      // counts up to maxSpelled
@@ -31,7 +32,7 @@ type assessment struct {
 
 // Assess judges a cluster. Its cost is linear in the size of the snapshot, which it does not modify.
 func Assess(s Snapshot) Report {
-	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, waiting: map[*Problem][]string{}, spelled: map[*Problem]int{}}
+	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, roles: map[string]string{}, waiting: map[*Problem][]string{}, spelled: map[*Problem]int{}}
 	a.judgeQuorum()
 	a.judgeNodes()
 	a.judgeWitness()

@@ -179,19 +179,23 @@ var problemCases = []struct {
 	}},
 }
 
+func problemLines(r Report) (got []string) {
+	for _, p := range r.Problems {
+		head := fmt.Sprint(p.Kind, " ", p.Severity)
+		for _, e := range p.Explains {
+			head += " +" + string(e.Kind)
+		}
+		got = append(got, head+": "+p.String()+"$")
+	}
+	return got
+}
+
 func TestProblems(t *testing.T) {
 	for _, c := range problemCases {
 		s := healthy()
 		c.change(s)
 		r := Assess(*s)
-		var got []string
-		for _, p := range r.Problems {
-			head := fmt.Sprint(p.Kind, " ", p.Severity)
-			for _, e := range p.Explains {
-				head += " +" + string(e.Kind)
-			}
-			got = append(got, head+": "+p.String()+"$")
-		}
+		got := problemLines(r)
 		if !slices.EqualFunc(got, c.want, strings.HasPrefix) || r.Well != (c.want == nil) {
 			t.Errorf("%s: well %t\n got %s\nwant %s", c.name, r.Well, strings.Join(got, "\n     "), strings.Join(c.want, "\n     "))
 		}
@@ -230,13 +234,13 @@ func TestQuorumOutlook(t *testing.T) {
 }
 
 func TestKindsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/health.md")
+	page, err := os.ReadFile("../../../docs/reference/health.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kind := range Kinds() {
 		if row := fmt.Sprintf("| `%s` | %s |", kind, kinds[kind].severity); !strings.Contains(string(page), row) {
-			t.Errorf("docs/health.md lacks %s", row)
+			t.Errorf("docs/reference/health.md lacks %s", row)
 		}
 	}
 }

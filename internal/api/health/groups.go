@@ -53,10 +53,17 @@ func (a *assessment) judgeGroups() {
 		if a.causeOf(g.ID) == nil && g.Role != "" && !g.Lacking {
 			led[g.Role] = true
 		}
+		if g.Role != "" {
+			a.roles[g.Role] = g.Name
+		}
+	}
+	alone := map[string]*Problem{} // by clone
+	for i := range a.Databases {
+		alone[a.Databases[i].Name] = a.judgeDatabase(&a.Databases[i])
 	}
 	for i := range a.Clones {
 		if c := &a.Clones[i]; led[c.Name] {
-			a.judgeReplicas(c)
+			a.judgeReplicas(c, alone[c.Name])
 		}
 	}
 }
@@ -282,8 +289,8 @@ func (a *assessment) replicaProblem(c *Clone) *Problem {
 }
 
 // judgeReplicas reports a clone whose primary could not be replaced. A clone without replicas is a
-// risk that the administrator chose.
-func (a *assessment) judgeReplicas(c *Clone) {
+// risk that the administrator chose. told is a problem that says so already, or nil.
+func (a *assessment) judgeReplicas(c *Clone, told *Problem) {
 	if len(c.Replicas) == 0 || slices.ContainsFunc(c.Replicas, func(r Replica) bool { return r.Unfit == "" }) {
 		return
 	}
@@ -292,6 +299,10 @@ func (a *assessment) judgeReplicas(c *Clone) {
 		reasons = append(reasons, r.Node+": "+r.Unfit)
 	}
 	o, text := Object{Class: ClassClone, Name: c.Name}, fmt.Sprintf("clone %q has no replica that could take over", c.Name)
+	if told != nil {
+		told.explain(NoReplica, o)
+		return
+	}
 	if p := a.replicaProblem(c); p != nil {
 		p.explain(NoReplica, o)
 		p.Detail = join("; ", p.Detail, text+" ("+strings.Join(reasons, ", ")+")")

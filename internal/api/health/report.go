@@ -104,7 +104,7 @@ const (
 	Critical Severity = "critical" // a service is down, or data is at risk
 )
 
-// Kind is the stable name of a kind of finding. docs/health.md lists them.
+// Kind is the stable name of a kind of finding. docs/reference/health.md lists them.
 type Kind string
 
 // The kinds of findings.
@@ -139,6 +139,12 @@ const (
 	MayRunElsewhere  Kind = "may-run-elsewhere"
 	NoPrimary        Kind = "no-primary"
 	NoReplica        Kind = "no-replica"
+	PrimaryAlone     Kind = "primary-alone"
+	CommitsWait      Kind = "commits-wait"
+	InstanceBroken   Kind = "instance-broken"
+	NotStreaming     Kind = "standby-not-streaming"
+	RestartPending   Kind = "restart-pending"
+	DirectoryKept    Kind = "directory-kept"
 	Maintenance      Kind = "maintenance"
 	Unsuspendable    Kind = "unsuspendable"
 	AgentRefused     Kind = "agent-refused"
@@ -163,6 +169,8 @@ var kinds = map[Kind]struct {
 	GroupFailed: {Critical, false}, GroupOffline: {Critical, false}, InstanceOffline: {Warning, false},
 	RepeatedFailures: {Critical, false}, CannotStop: {Critical, false}, MayRunElsewhere: {Critical, false},
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},
+	PrimaryAlone: {Warning, false}, CommitsWait: {Critical, false}, InstanceBroken: {Warning, false}, NotStreaming: {Warning, false},
+	RestartPending: {Note, true}, DirectoryKept: {Note, true},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, Other: {Warning, false},
 }

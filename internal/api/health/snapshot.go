@@ -27,7 +27,8 @@ type Snapshot struct {
 	Networks   []Network
 	Interfaces []Interface
 	Groups     []Group
-	Clones     []Clone    // the promotable ones
+	Clones     []Clone // the promotable ones
+	Databases  []Database
 	Agents     []AgentUse // sorted by type
 	Checks     []Check
 	Losses     []Loss // a node that has none is not known to be dispensable

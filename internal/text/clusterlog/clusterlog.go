@@ -37,17 +37,22 @@ var components = map[string]string{"clusdb": "DM", "detect": "NM", "failover": "
 // levels maps log levels to Windows' names, padded to equal width.
 var levels = map[string]string{"trace": "DBG  ", "debug": "DBG  ", "info": "INFO ", "warn": "WARN ", "error": "ERR  ", "fatal": "ERR  ", "panic": "ERR  "}
 
-// Line formats the entry as one line without a line break. prefix precedes the message.
-func (e Entry) Line(process int, zone *time.Location, prefix string) string {
-	text := prefix + e.Text("message")
+// Message returns the message and the fields of the entry as printable text.
+func (e Entry) Message() string {
+	text := e.Text("message")
 	for _, name := range e.fieldOrder() {
 		if !slices.Contains([]string{"time", "sub", "level", "message", "node"}, name) {
 			text += " " + name + "=" + compact(e[name])
 		}
 	}
+	return Printable(text)
+}
+
+// Line formats the entry as one line without a line break. prefix precedes the message.
+func (e Entry) Line(process int, zone *time.Location, prefix string) string {
 	at, _ := e.Time()
 	return fmt.Sprintf("%08x.%08x::%s %s [%s] %s", process, process, at.In(zone).Format("2006/01/02-15:04:05.000"),
-		cmp.Or(levels[e.Text("level")], levels["info"]), cmp.Or(components[e.Text("sub")], "CS"), Printable(text))
+		cmp.Or(levels[e.Text("level")], levels["info"]), cmp.Or(components[e.Text("sub")], "CS"), Printable(prefix)+e.Message())
 }
 
 // Printable replaces the characters with which a name could break the line, reorder it or send

@@ -60,9 +60,20 @@ var version12 = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b(.*\n(?:[%#].*\n|\n)*-
 // Parse decodes data with package usertext and returns its documents, except the empty ones.
 // Errors are of type *usertext.Error.
 func Parse(data []byte) ([]*Node, error) {
+	return Limits{Entries: MaxEntries, ExpandedBytes: maxExpandedBytes}.Parse(data)
+}
+
+// Limits bounds a text after its aliases are expanded.
+type Limits struct {
+	Entries       int // list items and keys
+	ExpandedBytes int // of all scalars
+}
+
+// Parse is the function Parse with other limits.
+func (l Limits) Parse(data []byte) ([]*Node, error) {
 	text, err := usertext.Decode(data)
 	if err == nil {
-		err = checkText(text)
+		err = l.checkText(text)
 	}
 	if err != nil {
 		return nil, err
@@ -70,12 +81,12 @@ func Parse(data []byte) ([]*Node, error) {
 	if strings.Contains(text, "%YAML") {
 		text = version12.ReplaceAllString(text, "%YAML 1.1$1")
 	}
-	loader, err := yaml.NewLoader(strings.NewReader(text), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(checkDepth))))
+	loader, err := yaml.NewLoader(strings.NewReader(adaptJSON(text)), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(checkDepth))))
 	if err != nil {
 		return nil, err
 	}
 	var docs []*Node
-	var r resolver
+	r := resolver{limits: l}
 	for {
 		var doc yaml.Node
 		if err = loader.Load(&doc); errors.Is(err, io.EOF) {
@@ -105,7 +116,7 @@ func checkDepth(depth int, _ *yaml.DepthContext) error {
 // checkText refuses characters that YAML forbids or would turn into line breaks. It also refuses a
 // text with too many entries before the library allocates them. For that it counts the punctuation
 // that can start an entry, even inside strings and comments.
-func checkText(text string) error {
+func (l Limits) checkText(text string) error {
 	line, entries := 1, 0
 	var previous rune
 	for _, r := range text {
@@ -114,8 +125,8 @@ func checkText(text string) error {
 		case !blank && (unicode.IsControl(r) || r == '\u2028' || r == '\u2029' || r == '\ufffe' || r == '\uffff'):
 			return usertext.Errorf(line, `invalid control character: remove it, or write it as an escape such as "\u001b" in double quotes`)
 		case r == ',' || r == '[' || r == '{' || blank && (previous == ':' || previous == '-' || previous == '?'):
-			if entries++; entries > MaxEntries {
-				return tooMany(line)
+			if entries++; entries > l.Entries {
+				return l.tooMany(line)
 			}
 		}
 		if previous = r; r == '\n' {
@@ -125,8 +136,8 @@ func checkText(text string) error {
 	return nil
 }
 
-func tooMany(line int) error {
-	return usertext.Errorf(line, "the file has more list items and keys than the limit of %d", MaxEntries)
+func (l Limits) tooMany(line int) error {
+	return usertext.Errorf(line, "the file has more list items and keys than the limit of %d", l.Entries)
 }
 
 func syntaxError(text string, err error) error {
@@ -161,7 +172,10 @@ func syntaxError(text string, err error) error {
 }
 
 // resolver converts the library's nodes. It counts what it produces, because aliases multiply.
-type resolver struct{ entries, bytes int }
+type resolver struct {
+	limits         Limits
+	entries, bytes int
+}
 
 func (r *resolver) node(from *yaml.Node, depth int) (*Node, error) {
 	switch {
@@ -174,11 +188,11 @@ func (r *resolver) node(from *yaml.Node, depth int) (*Node, error) {
 	case from.Tag == "!" || from.Style&yaml.TaggedStyle != 0 && !plainTags[from.Tag]:
 		return nil, usertext.Errorf(from.Line, "tags are not supported: put a value that starts with ! in quotes")
 	}
-	if r.entries += len(from.Content); r.entries > 2*MaxEntries { // a key and its value are two nodes
-		return nil, tooMany(from.Line)
+	if r.entries += len(from.Content); r.entries > 2*r.limits.Entries { // a key and its value are two nodes
+		return nil, r.limits.tooMany(from.Line)
 	}
-	if r.bytes += len(from.Value); r.bytes > maxExpandedBytes {
-		return nil, usertext.Errorf(from.Line, "aliases expand the file beyond the limit of %d MiB", maxExpandedBytes>>20)
+	if r.bytes += len(from.Value); r.bytes > r.limits.ExpandedBytes {
+		return nil, usertext.Errorf(from.Line, "aliases expand the file beyond the limit of %d MiB", r.limits.ExpandedBytes>>20)
 	}
 	n := &Node{Line: from.Line, Text: from.Value, Anchored: from.Anchor != ""}
 	switch {

@@ -1,0 +1,37 @@
+package clones
+
+import (
+	"slices"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file judges the progress of a clone, for the clients that wait for it.
+
+// InService reports whether a PostgreSQL instance is the primary, or a standby that can take over.
+func (i *Instance) InService() bool {
+	r := i.Database
+	return r != nil && (i.Promoted && r.State == postgres.Primary || r.State == postgres.Streaming && r.Synchronous)
+}
+
+// Replicated reports whether a database has a primary, and all its available instances are in
+// service.
+func (c *Clone) Replicated() bool {
+	return len(c.Promoted) > 0 && !slices.ContainsFunc(c.Instances, func(i Instance) bool { return i.Available && !i.InService() })
+}
+
+// Preparing reports whether an instance is creating, copying or recovering its database. The
+// primary role may fail meanwhile, and starts once the instance is ready.
+func (c *Clone) Preparing() bool {
+	busy := []postgres.State{postgres.Empty, postgres.Starting, postgres.Copying, postgres.Rewinding}
+	return postgres.IsType(c.Type) && slices.ContainsFunc(c.Instances, func(i Instance) bool {
+		return i.State == Online && (i.Database == nil || slices.Contains(busy, i.Database.State))
+	})
+}
+
+// GivenUp reports whether a member has failed, and the cluster will not start it again soon.
+func (c *Clone) GivenUp() bool {
+	failed := func(m Member) bool { return m.State == Failed && !m.Retries }
+	return slices.ContainsFunc(c.Instances, func(i Instance) bool { return failed(i.Member) }) ||
+		!c.Preparing() && slices.ContainsFunc(c.Roles, failed)
+}

@@ -1,0 +1,156 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"clusd/internal/api/output"
+	"clusd/internal/api/postgres"
+	"clusd/internal/api/reason"
+)
+
+// This file judges clones of the type PostgreSQL by the reports of their instances.
+
+// Database is a clone of the type PostgreSQL.
+type Database struct {
+	Name      string
+	Instances []DatabaseInstance
+}
+
+// DatabaseInstance is the instance of a Database on one node.
+type DatabaseInstance struct {
+	Node     string
+	Group    string           // ID
+	Promoted bool             // the primary role is online on its node
+	Report   *postgres.Report // nil unless the instance is online
+}
+
+func (i *DatabaseInstance) is(states ...postgres.State) bool {
+	return i.Report != nil && slices.Contains(states, i.Report.State)
+}
+
+func (d *Database) object() Object { return Object{Class: ClassClone, Name: d.Name} }
+
+// primary returns the instance that accepts writes, or nil.
+func (d *Database) primary() *DatabaseInstance {
+	for i := range d.Instances {
+		if instance := &d.Instances[i]; instance.Promoted && instance.is(postgres.Primary) {
+			return instance
+		}
+	}
+	return nil
+}
+
+// nodesThat returns the nodes of the online instances for which is holds.
+func (d *Database) nodesThat(is func(*postgres.Report) bool) (names []string) {
+	for _, i := range d.Instances {
+		if i.Report != nil && is(i.Report) {
+			names = append(names, i.Node)
+		}
+	}
+	return names
+}
+
+// Alone reports whether the primary has no synchronous standby. A strict primary keeps its last
+// standbys in the record when they are gone, so its own report is not enough.
+func (d *Database) Alone() bool {
+	p := d.primary()
+	return p != nil && (p.Report.Alone ||
+		p.Report.Strict && d.nodesThat(func(r *postgres.Report) bool { return r.State == postgres.Streaming }) == nil)
+}
+
+// judgeDatabase returns the problem that says that the primary is alone, or nil.
+func (a *assessment) judgeDatabase(d *Database) *Problem {
+	primary := d.primary()
+	var cause *Problem // why a standby is missing
+	for i := range d.Instances {
+		instance := &d.Instances[i]
+		if p := a.judgeInstance(d, instance, primary != nil); instance != primary {
+			cause = cmp.Or(cause, p)
+		}
+	}
+	a.addDatabaseNotes(d)
+	if !d.Alone() || len(d.Instances) == 1 && !primary.Report.Strict { // one instance is a chosen risk
+		return nil
+	}
+	kind, text := PrimaryAlone, fmt.Sprintf("clone %q has no synchronous standby", d.Name)
+	detail := "new commits exist only on " + primary.Node + ", and no other instance can take over"
+	if primary.Report.Strict {
+		kind, detail = CommitsWait, fmt.Sprintf("its commits wait (clusctl clone set %s %s=%s accepts them on %s alone)",
+			reason.ShellQuote(d.Name), postgres.PropDurability, postgres.Available, primary.Node)
+	}
+	if cause != nil {
+		cause.explain(kind, d.object())
+		cause.Detail = join("; ", cause.Detail, text+", so "+detail)
+		return cause
+	}
+	advice := "make sure that another instance is online, and wait until it has caught up"
+	if len(d.Instances) == 1 {
+		advice = "give the clone a second node"
+	}
+	return a.add(kind, d.object(), text, detail, advice)
+}
+
+// judgeInstance returns the problem that keeps an instance from its work, or nil. led says that the
+// database has a primary.
+func (a *assessment) judgeInstance(d *Database, i *DatabaseInstance, led bool) *Problem {
+	if i.Report == nil {
+		return cmp.Or(a.causeOf(i.Group), a.absent[i.Node])
+	}
+	var p *Problem
+	detail, lines := output.Split(i.Report.Detail)
+	state := join(": ", string(i.Report.State), detail)
+	switch {
+	case i.is(postgres.Broken):
+		p = a.add(InstanceBroken, d.object(), fmt.Sprintf("the instance of clone %q on %s is broken", d.Name, i.Node), detail,
+			"fix that; the instance keeps trying")
+		if i.Promoted {
+			p.explain(NoPrimary, d.object())
+			p.Detail = join("; ", p.Detail, fmt.Sprintf("clone %q lacks its primary", d.Name))
+		}
+	case i.Promoted && !i.is(postgres.Primary):
+		p = a.add(NoPrimary, d.object(), fmt.Sprintf("clone %q lacks its primary", d.Name),
+			"the server on "+i.Node+" accepts no writes ("+state+")", "")
+	case i.is(postgres.Copying, postgres.Rewinding, postgres.CatchingUp), led && !i.is(postgres.Primary, postgres.Streaming):
+		p = a.add(NotStreaming, d.object(), fmt.Sprintf("the standby of clone %q on %s does not stream", d.Name, i.Node), state, "")
+	default:
+		return nil
+	}
+	p.Output = lines
+	return p
+}
+
+func (a *assessment) addDatabaseNotes(d *Database) {
+	if nodes := d.nodesThat(func(r *postgres.Report) bool { return r.PendingRestart }); nodes != nil {
+		a.add(RestartPending, d.object(), fmt.Sprintf("restart pending: %q on %s", d.Name, join(", ", nodes...)),
+			"a changed setting is not in effect", "run clusctl postgres restart "+reason.ShellQuote(d.Name))
+	}
+	for _, i := range d.Instances {
+		if i.Report != nil && i.Report.Kept != "" {
+			a.add(DirectoryKept, d.object(), fmt.Sprintf("kept directory: %q of %q on %s", i.Report.Kept, d.Name, i.Node),
+				"it may hold commits that exist nowhere else", "save what you need, and delete it")
+		}
+	}
+}
+
+// stalledWithout returns the strict databases that accept commits now, and would have no standby
+// without a node. The planner does not predict that, because their primary role would be online.
+// known are the casualties that it does predict.
+func (a *assessment) stalledWithout(node string, known []Casualty) (list []Casualty) {
+	for i := range a.Databases {
+		d := &a.Databases[i]
+		if p := d.primary(); p == nil || !p.Report.Strict || d.Alone() {
+			continue
+		}
+		able := d.nodesThat(func(r *postgres.Report) bool { return r.State != postgres.Broken })
+		if len(able) != 2 || !slices.Contains(able, node) || slices.ContainsFunc(known, func(c Casualty) bool { return c.Primary == d.Name }) {
+			continue
+		}
+		list = append(list, Casualty{
+			Group: a.roles[d.Name], Primary: d.Name, Cause: LossReplica, Chosen: len(d.Instances) == 2,
+			Why: "its Durability is strict, and commits would wait for a standby",
+		})
+	}
+	return list
+}

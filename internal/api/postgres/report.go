@@ -1,0 +1,112 @@
+package postgres
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"clusd/internal/text/usertext"
+)
+
+// State says what an instance does.
+type State string
+
+// The states of an instance.
+const (
+	Primary    State = "primary"
+	Streaming  State = "streaming"   // a standby that receives from the primary
+	CatchingUp State = "catching up" // a standby that does not receive yet, although there is a primary
+	Waiting    State = "waiting"     // a standby without a primary
+	Starting   State = "starting"    // the server does not answer yet
+	Empty      State = "empty"       // it has no data yet
+	Copying    State = "copying"
+	Rewinding  State = "rewinding"
+	Broken     State = "broken" // Detail says why; the instance keeps trying
+)
+
+// Report is what an instance says of itself. It lasts until the instance stops or its node goes
+// down.
+type Report struct {
+	State  State  `json:"state"`
+	Detail string `json:"detail,omitempty"` // a clause: the cause, or the progress of a copy
+	// Synchronous says that the record lists this standby, so it can take over.
+	Synchronous bool `json:"synchronous,omitempty"`
+	// Alone says that the record lists no standby of this primary. With Strict, its commits wait.
+	Alone  bool `json:"alone,omitempty"`
+	Strict bool `json:"strict,omitempty"`
+	// LagBytes is the WAL that a streaming standby has not replayed. It is up to 5 s old.
+	LagBytes       uint64 `json:"lagBytes,omitempty"`
+	PendingRestart bool   `json:"pendingRestart,omitempty"` // a changed setting waits for a restart
+	Kept           string `json:"kept,omitempty"`           // a directory with data that may exist nowhere else
+	Run            string `json:"run,omitempty"`            // differs for each start of the server
+}
+
+// ReportAttribute returns the name of the node attribute that holds the Report of an instance.
+func ReportAttribute(clone string) string { return "postgresql-" + strings.ToLower(clone) }
+
+// Encode returns the value of the attribute.
+func (r Report) Encode() string {
+	text, _ := json.Marshal(r) //nolint:errchkjson // all fields can be encoded
+	return string(text)
+}
+
+// DecodeReport parses the value of the attribute. It returns nil if that is no report.
+func DecodeReport(text string) *Report {
+	var r Report
+	if json.Unmarshal([]byte(text), &r) != nil || r.State == "" {
+		return nil
+	}
+	return &r
+}
+
+// Summary returns the report as one line without control characters, such as "streaming,
+// synchronous, 16 KiB behind" or "copying: 40%".
+func (r Report) Summary() string {
+	words := []string{string(r.State)}
+	switch {
+	case r.Alone && r.Strict:
+		words = append(words, "commits wait for a standby")
+	case r.Alone:
+		words = append(words, "no synchronous standby")
+	case r.Synchronous:
+		words = append(words, "synchronous")
+	case r.State == Streaming:
+		words = append(words, "not synchronous")
+	}
+	if r.State == Streaming && r.LagBytes > 0 {
+		words = append(words, r.Lag()+" behind")
+	}
+	if r.PendingRestart {
+		words = append(words, "restart pending")
+	}
+	line := strings.Join(words, ", ")
+	if r.Detail != "" {
+		line += ": " + r.Detail
+	}
+	return strings.Map(func(c rune) rune {
+		if usertext.Unsafe(c) {
+			return ' '
+		}
+		return c
+	}, line)
+}
+
+// Lag returns LagBytes with a unit, rounded down. It returns "" unless the instance streams,
+// because the lag is not known then.
+func (r Report) Lag() string {
+	if r.State != Streaming {
+		return ""
+	}
+	n, units := r.LagBytes, []string{"B", "KiB", "MiB", "GiB"}
+	for ; n >= 10<<10 && len(units) > 1; units = units[1:] {
+		n >>= 10
+	}
+	return fmt.Sprintf("%d %s", n, units[0])
+}
+
+// Survey is what a node finds before a database is created.
+type Survey struct {
+	Major   int      `json:"major,omitempty"`   // of the programs that it would use
+	Managed bool     `json:"managed,omitempty"` // the directory to adopt has belonged to a clone before
+	Faults  []string `json:"faults,omitempty"`  // clauses that say why the node cannot run the database
+}

@@ -1,0 +1,161 @@
+package postgres
+
+import (
+	"slices"
+	"strings"
+)
+
+// LSN is a position in the write-ahead log (WAL).
+type LSN uint64
+
+// Member is one data directory. A directory gets a new ID when it is created, copied or rewound.
+type Member struct {
+	Node string `json:"node"` // in lower case
+	ID   string `json:"id"`
+}
+
+// Record says who has the acknowledged commits. Each is on Primary. Unless Standbys is empty, each
+// is also on at least one of those. Every write of a record is conditional on the previous one.
+type Record struct {
+	System string `json:"system"` // PostgreSQL's system identifier
+	Major  int    `json:"major"`
+	// Epoch changes when a promotion is forced. A directory of another epoch may hold the only copy
+	// of acknowledged commits, and its timelines may have the same numbers as the new ones.
+	Epoch string `json:"epoch"`
+	Term  uint64 `json:"term"` // counts the promotions
+	// Serial counts the changes of Standbys. So no record returns, and a write that was given up
+	// cannot find its condition true again.
+	Serial uint64 `json:"serial,omitempty"`
+
+	Primary  Member   `json:"primary"`
+	Standbys []Member `json:"standbys,omitempty"` // sorted by node
+	// Final is set once Primary has shut down cleanly. Every commit ends before it, and a server
+	// that has reached it has the shutdown checkpoint.
+	Final LSN `json:"final,omitempty"`
+}
+
+// Promoted returns the record that must be stored before a member is promoted.
+func (r Record) Promoted(m Member) Record {
+	r.Primary, r.Standbys, r.Final = m, nil, 0
+	r.Term++
+	return r
+}
+
+// WithStandbys returns the record that the action Store writes.
+func (r Record) WithStandbys(members []Member) Record {
+	r.Standbys = members
+	r.Serial++
+	return r
+}
+
+// Verdict says whether a member may be promoted.
+type Verdict struct {
+	Promote bool
+	// If Source is set, the member may be promoted once it has received Source's WAL up to
+	// Position.
+	Source   Member
+	Position LSN
+	// Otherwise the member waits for these. It may be among them, if it does not know its position.
+	Awaited []Member
+}
+
+// Judge decides whether a member may be promoted. positions has the end of the WAL of each server
+// that knows it. They must have been read after the last primary was proved stopped.
+func Judge(r Record, self Member, positions map[Member]LSN) Verdict {
+	own, known := positions[self]
+	reach := func(source Member, position LSN) Verdict {
+		if own >= position {
+			return Verdict{Promote: true}
+		}
+		return Verdict{Source: source, Position: position}
+	}
+	switch {
+	case self == r.Primary:
+		return Verdict{Promote: true}
+	case !slices.Contains(r.Standbys, self):
+		return Verdict{Awaited: append([]Member{r.Primary}, r.Standbys...)}
+	case known && r.Final != 0 && own >= r.Final:
+		return Verdict{Promote: true}
+	}
+	if last, ok := positions[r.Primary]; ok && known && r.Final != 0 && last >= r.Final {
+		return reach(r.Primary, r.Final)
+	}
+	best := self
+	var silent []Member
+	for _, m := range r.Standbys {
+		if position, ok := positions[m]; !ok {
+			silent = append(silent, m)
+		} else if position > positions[best] {
+			best = m
+		}
+	}
+	if silent != nil {
+		return Verdict{Awaited: silent}
+	}
+	return reach(best, positions[best])
+}
+
+// Quorum is what a primary knows of its own synchronous replication.
+type Quorum struct {
+	// Told are the standbys in synchronous_standby_names, of which any one acknowledges a commit.
+	Told []Member
+	// Barrier is the primary's position at a moment after Told had taken effect, or 0 if there has
+	// been no such moment. So Told alone has acknowledged every later commit.
+	Barrier LSN
+	// Flushed has the positions of the standbys that are connected.
+	Flushed map[Member]LSN
+	// Unsure says that a Store has failed and none has succeeded since. It may still take effect.
+	Unsure bool
+}
+
+// Action is a kind of Step.
+type Action int
+
+// The actions of a primary.
+const (
+	Rest    Action = iota // nothing is to do now
+	Store                 // store Record.WithStandbys(Members)
+	Tell                  // make Members the Told, and forget the Barrier
+	Confirm               // wait until Told has taken effect, and then read the Barrier
+)
+
+// Step is the next thing that a primary does.
+type Step struct {
+	Action  Action
+	Members []Member
+}
+
+// Next returns the step that brings the standbys of the record nearer to wanted. Any step may be
+// the last one: the promise of Record holds after each. All lists are sorted by node. Telling a
+// strict server no members makes its commits wait. The WAL of each wanted member must be known to
+// be a prefix of the primary's.
+func Next(recorded []Member, q Quorum, wanted []Member, strict bool) Step {
+	grown := union(recorded, wanted)
+	switch {
+	case q.Unsure:
+		return Step{Store, recorded} // the new Serial voids the write that is in doubt
+	case len(wanted) == 0 && strict:
+		return Step{}
+	case len(wanted) == 0 && len(recorded) > 0:
+		return Step{Action: Store}
+	case len(recorded) > 0 && len(grown) > len(recorded):
+		return Step{Store, grown}
+	case !slices.Equal(q.Told, wanted):
+		return Step{Tell, wanted}
+	case slices.Equal(recorded, wanted):
+		return Step{}
+	case q.Barrier == 0:
+		return Step{Action: Confirm}
+	case slices.ContainsFunc(wanted, func(m Member) bool { return q.Flushed[m] >= q.Barrier }):
+		return Step{Store, wanted}
+	}
+	return Step{}
+}
+
+func union(a, b []Member) []Member { return slices.Compact(Sorted(slices.Concat(a, b))) }
+
+// Sorted sorts members by node, and returns them.
+func Sorted(members []Member) []Member {
+	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Node+"\x00"+a.ID, b.Node+"\x00"+b.ID) })
+	return members
+}
