@@ -146,15 +146,36 @@ func (n *namespace) Query(ctx context.Context, query string) (*cim.Result, error
 		case *wql.Association:
 			result.Instances, err = c.associated(s)
 		}
-		if e := cim.AsError(err); e != nil && slices.Contains([]cim.Status{cim.InvalidQuery, cim.NotSupported, cim.InvalidPath}, e.Status) {
-			c.refuse(refusal.Query, query[:min(len(query), wql.MaxBytes)])
-		}
+		c.countRefusedQuery(query, err)
 		return result, err
 	})
 }
 
+// countRefusedQuery counts a query if err says that clusd does not understand it.
+func (c *call) countRefusedQuery(query string, err error) {
+	if e := cim.AsError(err); e != nil && slices.Contains([]cim.Status{cim.InvalidQuery, cim.NotSupported, cim.InvalidPath}, e.Status) {
+		c.refuse(refusal.Query, query[:min(len(query), wql.MaxBytes)])
+	}
+}
+
+// selectedClasses runs a schema query.
+func (c *call) selectedClasses(s *wql.Select) (*cim.Result, error) {
+	private, err := c.privateClasses()
+	if err != nil {
+		return nil, err
+	}
+	classes, err := s.SelectClasses(c.NodeName(), c.model.name, slices.Concat(c.model.classes, private))
+	return &cim.Result{Classes: classes}, err
+}
+
 // selected runs a SELECT statement.
 func (c *call) selected(s *wql.Select) (*cim.Result, error) {
+	if s.Within != 0 {
+		return nil, cim.Errorf(cim.InvalidQuery, "only an event query can have WITHIN")
+	}
+	if s.IsSchema() {
+		return c.selectedClasses(s)
+	}
 	class, err := c.class(s.Class)
 	if err != nil {
 		return nil, err
@@ -179,7 +200,7 @@ func (c *call) selected(s *wql.Select) (*cim.Result, error) {
 
 // selectFrom adds the matching instances of one table to a result.
 func (c *call) selectFrom(t *table, plan *wql.Plan, result *cim.Result) error {
-	rows, err := c.candidates(t, plan)
+	rows, err := c.candidates(t, plan, "")
 	if err != nil {
 		return err
 	}
@@ -207,10 +228,11 @@ func (c *call) selectFrom(t *table, plan *wql.Plan, result *cim.Result) error {
 }
 
 // candidates returns the rows that may match a query. It uses an index if the query fixes a key.
-func (c *call) candidates(t *table, plan *wql.Plan) (rows []row, err error) {
+// prefix precedes the names of the properties in the query.
+func (c *call) candidates(t *table, plan *wql.Plan, prefix string) (rows []row, err error) {
 	for _, i := range t.class.Keys() {
 		key := t.class.Properties[i].Name
-		wanted, fixed := plan.Candidates(key)
+		wanted, fixed := plan.Candidates(prefix + key)
 		if !fixed || t.indexes[key] == nil {
 			continue
 		}

@@ -312,19 +312,19 @@ func BenchmarkQuery(b *testing.B) {
 
 func TestManualListsEveryClassAndMethod(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/wmi.md")
+	page, err := os.ReadFile("../../../docs/reference/wmi.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range clusterTables() {
 		_, rest, found := strings.Cut(string(page), "| `"+strings.TrimPrefix(table.name, "MSCluster_")+"` |")
 		if !found && !strings.Contains(string(page), "`"+strings.TrimPrefix(table.name, "MSCluster_")+"`") {
-			t.Errorf("docs/wmi.md lacks %s", table.name)
+			t.Errorf("docs/reference/wmi.md lacks %s", table.name)
 		}
 		line, _, _ := strings.Cut(rest, "\n")
 		for name := range table.methods {
 			if !strings.Contains(line, "`"+name+"`") {
-				t.Errorf("docs/wmi.md lacks %s.%s", table.name, name)
+				t.Errorf("docs/reference/wmi.md lacks %s.%s", table.name, name)
 			}
 		}
 	}

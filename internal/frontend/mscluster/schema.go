@@ -20,6 +20,8 @@ var (
 	clusterSchema string
 	//go:embed cimv2.csv
 	systemSchema string
+	//go:embed wmi.csv
+	commonSchema string
 )
 
 // flavors holds the qualifiers that a schema file may use.
@@ -54,9 +56,11 @@ func (m *model) table(class string) *table {
 	return nil
 }
 
-// loadModel reads a schema file and checks the tables against it.
-func loadModel(name, text string, tables []*table) (*model, error) {
-	reader := csv.NewReader(strings.NewReader(text))
+// loadModel reads a schema file and checks the tables against it. It adds the system classes.
+// children are the names of the namespaces below this one.
+func loadModel(name, text string, tables []*table, children ...string) (*model, error) {
+	tables = append(tables, namespaceTable(children))
+	reader := csv.NewReader(strings.NewReader(commonSchema + text))
 	reader.Comment, reader.FieldsPerRecord = '#', 4
 	rows, err := reader.ReadAll()
 	if err != nil {
@@ -79,6 +83,15 @@ func loadModel(name, text string, tables []*table) (*model, error) {
 		}
 	}
 	return m, nil
+}
+
+func namespaceTable(children []string) *table {
+	return &table{name: "__NAMESPACE", list: func(*call) (rows []row, _ error) {
+		for _, name := range children {
+			rows = append(rows, row{keys: []string{name}})
+		}
+		return rows, nil
+	}}
 }
 
 // declare adds the class of a row, with the members in the rows that follow it.

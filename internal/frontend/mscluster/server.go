@@ -1,10 +1,10 @@
-// Package mscluster serves the CIM namespaces root/MSCluster and root/cimv2 from package admin.
+// Package mscluster serves the CIM namespaces root, root/MSCluster and root/cimv2 from package admin.
 // WMI and WS-Management both use it, so access checks, the audit log and the count of refusals are
 // the same on either.
 //
-// The classes are rows of mscluster.csv and cimv2.csv. Each class with instances or methods has a
-// table (table.go), which is listed in clusterTables or systemTables. A request that only reads
-// sees one snapshot of the database.
+// The classes are rows of mscluster.csv, cimv2.csv and wmi.csv. Each class with instances or
+// methods has a table (table.go), which is listed in clusterTables or systemTables. A request that
+// only reads sees one snapshot of the database.
 package mscluster
 
 import (
@@ -34,10 +34,12 @@ type Config struct {
 	Refusals *refusal.Log   // may be nil
 }
 
-// Server opens namespaces for callers. It is safe for concurrent use and starts no goroutines.
+// Server opens namespaces for callers. It is safe for concurrent use. Only event queries start
+// goroutines, and Close waits for them.
 type Server struct {
 	cfg    Config
 	models map[string]*model // by normalized name
+	events *subscribers
 
 	// Semaphores for requests that may read many objects, and for those that ask other nodes.
 	scans, probes chan struct{}
@@ -64,8 +66,13 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	root, err := loadModel("ROOT", "", nil, "CIMV2", "MSCluster")
+	if err != nil {
+		return nil, err
+	}
 	return &Server{
-		cfg: cfg, models: map[string]*model{"root/mscluster": cluster, "root/cimv2": system},
+		events: &subscribers{limits: defaultEventLimits(), all: map[*subscription]struct{}{}, accounts: map[string]*subscriber{}},
+		cfg:    cfg, models: map[string]*model{"root": root, "root/mscluster": cluster, "root/cimv2": system},
 		scans: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)), probes: make(chan struct{}, 2),
 	}, nil
 }
@@ -87,7 +94,7 @@ func (s *Server) Open(ctx context.Context, name string, id *auth.Identity, remot
 			return nil
 		}
 		c.refuse(refusal.Namespace, cim.NormalizeNamespace(name))
-		return cim.Errorf(cim.InvalidNamespace, "clusd has no namespace %.100q, only root/MSCluster and root/cimv2", name)
+		return cim.Errorf(cim.InvalidNamespace, "clusd has no namespace %.100q, only root, root/MSCluster and root/cimv2", name)
 	})
 	if err != nil {
 		return nil, err

@@ -28,6 +28,7 @@ const (
 	InvalidPath
 	ReadOnly
 	QuotaExceeded
+	QueueOverflow // events were lost
 )
 
 var statuses = [...]struct {
@@ -52,6 +53,7 @@ var statuses = [...]struct {
 	InvalidPath:             {4, 0x8004103A, "WBEM_E_INVALID_OBJECT_PATH"},
 	ReadOnly:                {4, 0x80041023, "WBEM_E_READ_ONLY"},
 	QuotaExceeded:           {27, 0x8004106C, "WBEM_E_QUOTA_VIOLATION"},
+	QueueOverflow:           {27, 0x80041069, "WBEM_E_QUEUE_OVERFLOW"},
 }
 
 // Code returns the CIM status code (DMTF DSP0200), such as 6 for CIM_ERR_NOT_FOUND.

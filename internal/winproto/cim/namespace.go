@@ -36,6 +36,8 @@ type Namespace interface {
 
 	// Query runs a WQL query: SELECT, ASSOCIATORS OF or REFERENCES OF.
 	Query(ctx context.Context, query string) (*Result, error)
+	// Subscribe starts an event query. ctx limits only the start. The caller must close the result.
+	Subscribe(ctx context.Context, query string) (Subscription, error)
 	// Associators returns the instances that are associated with the instance at path.
 	Associators(ctx context.Context, path Path, filter AssociationFilter) ([]*Instance, error)
 	// References returns the associations that refer to the instance at path. It uses the fields
@@ -50,8 +52,8 @@ type Namespace interface {
 
 // Result is the answer to a query.
 type Result struct {
-	// Class is the class after FROM, reduced to the selected columns. It is nil for ASSOCIATORS OF
-	// and REFERENCES OF.
+	// Class is the class after FROM, reduced to the selected columns. It is nil for ASSOCIATORS OF,
+	// REFERENCES OF and a schema query.
 	Class *Class
 	// Columns are the selected properties, in the order of the query and the spelling of the
 	// class. They are nil if the query selects whole instances.
@@ -59,6 +61,8 @@ type Result struct {
 	// Instances may belong to different classes. Instances of one class share one *Class. If
 	// there are Columns, that class has only those properties (see [Class.Project]).
 	Instances []*Instance
+	// Classes is the answer to a schema query, which selects from meta_class. It is nil for others.
+	Classes []*Class
 }
 
 // AssociationFilter narrows the associations of an instance. An empty field matches everything,

@@ -112,6 +112,11 @@ func (c *Call) Export(o Object, iid GUID) (*InterfacePointer, error) {
 	return refs[0].Ref.pointer(iid, c.server.resolverBindings(c.Call)), nil
 }
 
+// Renew restarts the lifetime of the called object. A method that waits for minutes must call it.
+func (c *Call) Renew() {
+	_, _ = c.server.objectOf(c.Call) // an object that was released meanwhile has no lifetime
+}
+
 // Server is an object resolver and an object exporter. It is safe for concurrent use.
 type Server struct {
 	cfg        Config

@@ -30,7 +30,7 @@ const (
 )
 
 // Session is a successful logon. That of Negotiate and Kerberos lasts as long as its connection,
-// that of Basic for one request.
+// that of Basic and Bearer for one request.
 type Session struct {
 	Identity *auth.Identity
 	Scheme   string
@@ -203,11 +203,11 @@ func (s *Server) establish(r *http.Request, ctx auth.Context, scheme string, aut
 func (s *Server) accept(r *http.Request, session *Session, authType uint8) (*Session, error) {
 	c, id := connOf(r), session.Identity
 	session.Remote = c.RemoteAddr()
-	if err := c.wait(r, s.cfg.Throttle.Accepted(session.Remote, id.User)); err != nil {
+	if err := c.wait(r, s.cfg.Throttle.Accepted(session.Remote, id.AuditName())); err != nil {
 		return nil, err
 	}
 	c.authed.Store(true)
-	s.cfg.Audit.Info().Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", session.Remote).
+	s.cfg.Audit.Info().Str("user", id.AuditName()).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", session.Remote).
 		Uint8("auth_type", authType).Str("http_scheme", session.Scheme).Bool("tls", r.TLS != nil).Msg("logged on")
 	return session, nil
 }

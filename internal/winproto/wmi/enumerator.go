@@ -17,13 +17,26 @@ type enumerator struct {
 	rows        []wmio.Encoded
 	size        int64 // of rows, in bytes
 	forwardOnly bool
+	events      *eventSource // replaces rows for an event query
 
 	mu       sync.Mutex
 	position int
 }
 
 func (e *enumerator) export(c *dcom.Call) (*dcom.InterfacePointer, error) {
-	return c.Export(dcom.Object{Value: e, Interfaces: []dcom.GUID{iidEnumerator, iidFetchSmartEnum}, Size: e.size}, iidEnumerator)
+	o := dcom.Object{Value: e, Interfaces: []dcom.GUID{iidEnumerator, iidFetchSmartEnum}, Size: e.size, Release: e.events.hold()}
+	return c.Export(o, iidEnumerator)
+}
+
+// fetch returns the next rows or events. The error is the status for the client.
+func (e *enumerator) fetch(c *dcom.Call, in countIn, size func(wmio.Encoded) int) ([]wmio.Encoded, error) {
+	if e.events != nil {
+		return e.events.next(c, in.Timeout, in.Count)
+	}
+	if err := c.TakeTurn(); err != nil {
+		return nil, err
+	}
+	return e.advance(in.Count, size)
 }
 
 // advance moves past at most count rows and returns them, with the status for the client.
@@ -49,10 +62,7 @@ func (s *Server) nextObjects(e *enumerator, c *dcom.Call, in *countIn, out *next
 	if err := s.mayRead(c); err != nil {
 		return err
 	}
-	if err := c.TakeTurn(); err != nil {
-		return err
-	}
-	rows, result := e.advance(in.Count, wmio.Encoded.Size)
+	rows, result := e.fetch(c, *in, wmio.Encoded.Size)
 	for _, row := range rows {
 		out.Objects = append(out.Objects, objectPointer(row))
 	}
@@ -60,8 +70,8 @@ func (s *Server) nextObjects(e *enumerator, c *dcom.Call, in *countIn, out *next
 	return result
 }
 
-func (e *enumerator) skip(_ *dcom.Call, in *countIn, _ *resultOut) error {
-	_, result := e.advance(in.Count, func(wmio.Encoded) int { return 0 })
+func (e *enumerator) skip(c *dcom.Call, in *countIn, _ *resultOut) error {
+	_, result := e.fetch(c, *in, func(wmio.Encoded) int { return 0 })
 	return result
 }
 
@@ -87,7 +97,7 @@ func (e *enumerator) clone(c *dcom.Call, _ *struct{}, out *pointerOut) (err erro
 }
 
 func (e *enumerator) getSmartEnum(c *dcom.Call, _ *struct{}, out *pointerOut) (err error) {
-	smart := dcom.Object{Value: &smartEnum{source: e}, Interfaces: []dcom.GUID{iidSmartEnum}, Size: e.size}
+	smart := dcom.Object{Value: &smartEnum{source: e}, Interfaces: []dcom.GUID{iidSmartEnum}, Size: e.size, Release: e.events.hold()}
 	out.Pointer, err = c.Export(smart, iidSmartEnum)
 	return err
 }
@@ -102,15 +112,12 @@ type smartEnum struct {
 }
 
 func (s *smartEnum) next(c *dcom.Call, in *smartNextIn, out *smartNextOut) error {
-	if err := c.TakeTurn(); err != nil {
-		return err
-	}
+	rows, result := s.source.fetch(c, countIn{in.Timeout, in.Count}, wmio.Encoded.OwnSize)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if in.Proxy != s.proxy {
+	if in.Proxy != s.proxy || s.source.events != nil { // each batch of events has classes of its own
 		s.proxy, s.writer = in.Proxy, wmio.ArrayWriter{}
 	}
-	rows, result := s.source.advance(in.Count, wmio.Encoded.OwnSize)
 	if len(rows) > 0 {
 		out.Array = s.writer.Array(rows)
 		out.Returned, out.Size = uint32(len(rows)), uint32(len(out.Array))

@@ -5,7 +5,6 @@ import (
 
 	"clusd/internal/winproto/cim"
 	"clusd/internal/winproto/dcom"
-	"clusd/internal/winproto/refusal"
 )
 
 func (s *services) putInstance(c *dcom.Call, in *putIn, out *putOut) error {
@@ -44,7 +43,7 @@ func (s *services) put(c *dcom.Call, ns cim.Namespace, inst *cim.Instance, f fla
 		if cim.AsError(err).Status != cim.NotFound {
 			return "", err
 		}
-		s.server.refused(c, refusal.Method, "IWbemServices.PutInstance of a new "+class.Name)
+		s.server.refused(c, "IWbemServices.PutInstance of a new "+class.Name)
 		return "", status(cim.NotSupported)
 	}
 	if options.properties != nil {
@@ -53,7 +52,7 @@ func (s *services) put(c *dcom.Call, ns cim.Namespace, inst *cim.Instance, f fla
 		}
 	}
 	if name := options.unsupported(inst); name != "" {
-		s.server.refused(c, refusal.Method, "IWbemServices.PutInstance with "+name)
+		s.server.refused(c, "IWbemServices.PutInstance with "+name)
 		return "", unsupportedPutExtension
 	}
 	if inst, err = ns.Put(c.Context(), inst); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"clusd/internal/winproto/cim"
 	"clusd/internal/winproto/dcom"
-	"clusd/internal/winproto/refusal"
 	"clusd/internal/winproto/wmio"
 )
 
@@ -45,14 +44,20 @@ func (s *services) createInstanceEnum(c *dcom.Call, in *enumIn, out *pointerOut)
 	return err
 }
 
+// beginQuery is beginEnumeration, and also checks the language of a query.
+func (s *services) beginQuery(c *dcom.Call, method string, in *queryIn, allowed flags) (cim.Namespace, error) {
+	ns, err := s.beginEnumeration(c, method, in.Flags, allowed)
+	if language := in.Language.String(); err == nil && !strings.EqualFold(language, "WQL") {
+		s.server.refused(c, "IWbemServices."+method+" in the language "+language)
+		return nil, status(cim.InvalidQueryLanguage)
+	}
+	return ns, err
+}
+
 func (s *services) execQuery(c *dcom.Call, in *queryIn, out *pointerOut) error {
-	ns, err := s.beginEnumeration(c, "ExecQuery", in.Flags, shallow|prototype|ensureLocatable|directRead)
+	ns, err := s.beginQuery(c, "ExecQuery", in, shallow|prototype|ensureLocatable|directRead)
 	if err != nil {
 		return err
-	}
-	if language := in.Language.String(); !strings.EqualFold(language, "WQL") {
-		s.server.refused(c, refusal.Method, "IWbemServices.ExecQuery in the language "+language)
-		return status(cim.InvalidQueryLanguage)
 	}
 	result, err := ns.Query(c.Context(), in.Query.String())
 	if err == nil && in.Flags.has(ensureLocatable) {
@@ -67,6 +72,10 @@ func (s *services) execQuery(c *dcom.Call, in *queryIn, out *pointerOut) error {
 			return status(cim.InvalidQuery)
 		}
 		out.Pointer, err = enumerate(c, in.Flags, []*cim.Result{result}, convert.prototypeObject)
+		return err
+	}
+	if result.Classes != nil {
+		out.Pointer, err = enumerate(c, in.Flags, result.Classes, convert.classObject)
 		return err
 	}
 	instances := result.Instances
@@ -91,12 +100,6 @@ func withKeys(c *dcom.Call, ns cim.Namespace, query string, result *cim.Result) 
 	}
 	columns := strings.TrimSpace(query)[len("SELECT"):] // only a SELECT has columns
 	return ns.Query(c.Context(), "SELECT "+strings.Join(keyNames(class), ",")+","+columns)
-}
-
-// execNotificationQuery refuses a subscription to events, and counts its query.
-func (s *services) execNotificationQuery(c *dcom.Call, in *queryIn, _ *pointerOut) error {
-	s.server.refused(c, refusal.Query, in.Query.String())
-	return status(cim.NotSupported)
 }
 
 // enumerate encodes the results of an operation and exports an enumerator of them.

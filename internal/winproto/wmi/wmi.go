@@ -2,8 +2,8 @@
 // dcom. It has no knowledge of the cluster, and leaves access checks to the namespaces.
 //
 // Every operation finishes before its call returns, even if the client asks to "return
-// immediately": the enumerator or call result that it gets is complete. The methods that would call
-// the client back are refused.
+// immediately": the enumerator or call result that it gets is complete. Only the enumerator of an
+// event query waits. The methods that would call the client back are refused.
 package wmi
 
 import (
@@ -166,13 +166,13 @@ func (s *Server) mayRead(c *dcom.Call) error {
 // refuse returns a method that is counted and fails with WBEM_E_NOT_SUPPORTED.
 func refuse[Out any, P response[Out]](s *Server, name string) dcom.Method {
 	return handle(func(_ any, c *dcom.Call, _ *struct{}, _ P) error {
-		s.refused(c, refusal.Method, name)
+		s.refused(c, name)
 		return status(cim.NotSupported)
 	})
 }
 
-func (s *Server) refused(c *dcom.Call, kind refusal.Kind, what string) {
-	s.cfg.Refusals.Add(kind, what, refusal.Host(c.Remote))
+func (s *Server) refused(c *dcom.Call, what string) {
+	s.cfg.Refusals.Add(refusal.Method, what, refusal.Host(c.Remote))
 }
 
 // flags is the parameter lFlags ([MS-WMI] 2.2.5, 2.2.6, 2.2.9).
@@ -197,7 +197,7 @@ func (f flags) has(mask flags) bool { return f&mask != 0 }
 // checkFlags refuses flags other than the allowed ones and those that all methods accept.
 func (s *Server) checkFlags(c *dcom.Call, method string, f, allowed flags) error {
 	if unknown := f &^ (allowed | returnImmediately | ignoredFlags); unknown != 0 {
-		s.refused(c, refusal.Method, fmt.Sprintf("IWbemServices.%s with the flags %#x", method, uint32(unknown)))
+		s.refused(c, fmt.Sprintf("IWbemServices.%s with the flags %#x", method, uint32(unknown)))
 		return status(cim.InvalidParameter)
 	}
 	return nil

@@ -71,6 +71,9 @@ func (o *operation) findInstances(ctx context.Context, c *cursor) (err error) {
 		if result, err = o.ns.Query(ctx, filter.text()); err != nil {
 			return err
 		}
+		if result.Classes != nil {
+			return faultUnsupported.refuse("query of", "meta_class")
+		}
 		if c.mode != "" && result.Columns != nil && len(result.Class.Keys()) == 0 {
 			return faultFilter.errorf("a query for references must select all keys of %s", result.Class.Name)
 		}

@@ -49,7 +49,7 @@ var faultOfStatus = map[cim.Status]*faultKind{
 	cim.InvalidParameter: faultParameter, cim.InvalidMethodParameters: faultParameter, cim.TypeMismatch: faultParameter,
 	cim.NoSuchProperty: faultParameter, cim.ReadOnly: faultParameter, cim.InvalidPath: faultSelectors,
 	cim.NotSupported: faultAction, cim.MethodNotAvailable: faultAction, cim.MethodNotFound: faultAction,
-	cim.InvalidQuery: faultFilter, cim.InvalidQueryLanguage: faultDialect,
+	cim.InvalidQuery: faultFilter, cim.InvalidQueryLanguage: faultDialect, cim.QueueOverflow: faultQuota,
 }
 
 // faultError is a failure of the protocol, as opposed to one of the namespace.

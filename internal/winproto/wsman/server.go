@@ -92,18 +92,19 @@ func (s *Server) serveSession(w http.ResponseWriter, r *http.Request, session *h
 	if !ok {
 		return
 	}
-	var protocol string
+	var form framing
 	if session.Sealer != nil {
-		if body, protocol, err = unseal(session.Sealer, r.Header.Get("Content-Type"), body); err != nil {
+		if body, form, err = unseal(session.Sealer, r.Header.Get("Content-Type"), body); err != nil {
 			s.cfg.HTTP.Audit.Warn().Err(err).Str("user", session.Identity.User).Stringer("remote", session.Remote).Msg("message refused")
 			refuseHTTP(w, http.StatusBadRequest, err.Error())
 			return
 		}
+		body = withoutPadding(body)
 	}
 	envelope, status := s.answer(r.Context(), body, session, s.Schemes(r))
 	contentType := soapType + ";charset=" + charsetOf(body)
 	if session.Sealer != nil {
-		contentType, envelope = seal(session.Sealer, protocol, charsetOf(body), envelope)
+		contentType, envelope = seal(session.Sealer, form, charsetOf(body), envelope)
 	}
 	respond(w, status, contentType, envelope)
 }

@@ -287,14 +287,18 @@ func (copySealer) Unwrap(_, data []byte) ([]byte, error) { return data, nil }
 
 // FuzzUnseal checks that any data survives the framing, even if it looks like framing.
 func FuzzUnseal(f *testing.F) {
-	_, sealed := seal(copySealer{}, protocolSPNEGO, "UTF-8", []byte("text"))
+	_, sealed := seal(copySealer{}, framing{protocolSPNEGO, "\t"}, "UTF-8", []byte("text"))
 	f.Add(sealed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		contentType, body := seal(copySealer{}, protocolKerberos, "UTF-8", data)
-		if got, protocol, err := unseal(copySealer{}, contentType, body); err != nil || protocol != protocolKerberos || !bytes.Equal(got, data) {
-			t.Errorf("%q, %s, %v", got, protocol, err)
+		want := framing{protocolKerberos, strings.Repeat("\t", len(data)%2)}
+		contentType, body := seal(copySealer{}, want, "UTF-8", data)
+		if got, form, err := unseal(copySealer{}, contentType, body); err != nil || form != want || !bytes.Equal(got, data) {
+			t.Errorf("%q, %q, %v", got, form, err)
 		}
 		_, _, _ = unseal(copySealer{}, contentType, data)
+		if cut := data[len(withoutPadding(data)):]; len(bytes.Trim(cut, "\x00")) > 0 {
+			t.Errorf("%q was taken for padding", cut)
+		}
 	})
 }
 

@@ -1,11 +1,12 @@
 // Package wql parses and evaluates queries in the WMI Query Language ([MS-WMI] 2.2.1): SELECT,
 // ASSOCIATORS OF and REFERENCES OF. Keywords, names and comparisons of strings ignore case.
 //
-// Errors have the status cim.InvalidQuery, or cim.NotSupported for a query about events or classes.
+// Errors have the status cim.InvalidQuery, or cim.NotSupported for a clause that clusd lacks.
 package wql
 
 import (
 	"strings"
+	"time"
 
 	"clusd/internal/winproto/cim"
 )
@@ -23,8 +24,9 @@ type Statement interface{ statement() }
 // Select is a SELECT statement. [Select.Bind] checks it against its class.
 type Select struct {
 	Class   string
-	columns []string  // nil for *
-	where   condition // nil if there is none
+	Within  time.Duration // the polling interval of an event query, or 0
+	columns []string      // nil for *
+	where   condition     // nil if there is none
 }
 
 // Association is an ASSOCIATORS OF or REFERENCES OF statement.
@@ -68,7 +70,8 @@ func Parse(query string) (Statement, error) {
 // query, so no method needs to return one.
 type parser struct {
 	scanner
-	depth int
+	depth  int
+	events bool // the query has WITHIN
 }
 
 func (p *parser) is(word string) bool {
@@ -118,14 +121,14 @@ func (p *parser) selection() *Select {
 	}
 	p.require("FROM")
 	s.Class = p.take(name, "a class name")
-	if strings.EqualFold(s.Class, "meta_class") {
-		p.unsupported("queries for classes")
-	}
-	if p.is("WITHIN") || p.is("GROUP") {
-		p.unsupported("queries for events")
+	if p.events = p.accept("WITHIN"); p.events {
+		s.Within = p.interval()
 	}
 	if p.accept("WHERE") {
 		s.where = p.junction("OR")
+	}
+	if p.is("GROUP") {
+		p.unsupported("GROUP")
 	}
 	return s
 }
@@ -170,7 +173,7 @@ func (p *parser) factor() condition {
 		c := p.junction("OR")
 		p.require(")")
 		return c
-	case p.token.kind == text || p.token.kind == number || p.is("TRUE") || p.is("FALSE") || p.is("NULL"):
+	case p.token.kind == text || p.token.kind == number || p.isNamedConstant():
 		value := p.constant()
 		op := p.operator().mirrored()
 		return &comparison{property: p.property(), op: op, value: value}
@@ -199,6 +202,9 @@ func (p *parser) predicate(property []string) condition {
 		c = &comparison{property: property, op: equal}
 	default:
 		op := p.operator()
+		if p.events && p.token.kind == name && !p.isNamedConstant() {
+			return &relation{left: property, op: op, right: p.property()}
+		}
 		c = &comparison{property: property, op: op, value: p.constant()}
 	}
 	if negated {
@@ -228,6 +234,8 @@ func (p *parser) operator() operator {
 	p.next()
 	return op
 }
+
+func (p *parser) isNamedConstant() bool { return p.is("TRUE") || p.is("FALSE") || p.is("NULL") }
 
 // constant returns nil for NULL.
 func (p *parser) constant() *constant {

@@ -57,8 +57,9 @@ func (p *Plan) Matches(o Object) bool { return p.where == nil || p.where.holds(o
 
 // Candidates returns values of a string or reference property such that each matching object has
 // one of them. They differ in more than case. It returns false if the clause allows any value.
+// The name of the property may be dotted.
 func (p *Plan) Candidates(property string) ([]string, bool) {
-	constants, ok := candidates(p.where, property)
+	constants, ok := limits(p.where, func(c condition) (*constant, bool) { return requiredValue(c, property) })
 	var values []string
 	seen := map[string]bool{}
 	for _, c := range constants {
@@ -69,23 +70,36 @@ func (p *Plan) Candidates(property string) ([]string, bool) {
 	return values, ok
 }
 
-func candidates(c condition, property string) (values []*constant, ok bool) {
-	switch c := c.(type) {
-	case *comparison:
-		if c.op == equal && c.value != nil && len(c.property) == 1 && strings.EqualFold(c.property[0], property) {
-			return []*constant{c.value}, true
-		}
-	case *junction:
-		for _, part := range c.parts {
-			some, limited := candidates(part, property)
-			if limited == c.all { // one limited part limits AND, and one unlimited part frees OR
-				return some, limited
-			}
-			values = append(values, some...)
-		}
-		return values, !c.all
+// requiredValue returns the constant of a condition of the form "property = constant".
+func requiredValue(c condition, property string) (*constant, bool) {
+	if c, ok := c.(*comparison); ok && c.op == equal && c.value != nil && isNamed(c.property, property) {
+		return c.value, true
 	}
 	return nil, false
+}
+
+func isNamed(property []string, dotted string) bool {
+	return strings.EqualFold(strings.Join(property, "."), dotted)
+}
+
+// limits returns the results of leaf for some parts of a condition, such that one of those parts
+// holds whenever the condition does. It returns false if there are no such parts.
+func limits[T any](c condition, leaf func(condition) (T, bool)) (values []T, ok bool) {
+	j, isJunction := c.(*junction)
+	if !isJunction {
+		if value, found := leaf(c); found {
+			return []T{value}, true
+		}
+		return nil, false
+	}
+	for _, part := range j.parts {
+		some, limited := limits(part, leaf)
+		if limited == j.all { // one limited part limits AND, and one unlimited part frees OR
+			return some, limited
+		}
+		values = append(values, some...)
+	}
+	return values, !j.all
 }
 
 // systemProperties are the properties that every object has, by name in upper case.

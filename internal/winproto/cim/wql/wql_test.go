@@ -71,6 +71,18 @@ func TestWhere(t *testing.T) {
 	}
 }
 
+func TestPropertiesCompareInEventQueries(t *testing.T) {
+	for where, want := range map[string]bool{
+		"State > Hour": true, "State <= Hour": false, "Name = Name": true, "Name != Private.VmID": true, "Core = TRUE": true,
+		"Empty = Private.Missing": true, "Empty <> Name": true, "Name <> Empty": true, "Name > Empty": false,
+		"List = List": true, "List <> Name": true, "Private <> Private": false,
+	} {
+		if mustPlan(t, "SELECT * FROM C WITHIN 0.5 WHERE "+where).Matches(sample()) != want {
+			t.Errorf("%s: want %v", where, want)
+		}
+	}
+}
+
 func TestRefusedQueries(t *testing.T) {
 	const where = "SELECT * FROM C WHERE "
 	for want, queries := range map[cim.Status][]string{ //nolint:exhaustive // only the cases under test
@@ -80,10 +92,11 @@ func TestRefusedQueries(t *testing.T) {
 			where + "Name.X = 1", where + "Name LIKE '['", where + "Name ISA 'C'", where + "(State = 1", where + "At > 'now'",
 			where + strings.Repeat("(", 100) + "State = 1" + strings.Repeat(")", 100), where + strings.Repeat("NOT ", 5000),
 			where + "Name LIKE '" + strings.Repeat("_", maxLikeChars+1) + "'", where + "State = 1" + strings.Repeat(" ", MaxBytes),
+			"SELECT * FROM C WITHIN 0", "SELECT * FROM C WITHIN x", "SELECT * FROM C WITHIN 1 WHERE Name = Nope",
 			`ASSOCIATORS OF {C.Name="}`, `REFERENCES OF {C=@} WHERE AssocClass = X`,
 		},
 		cim.InvalidPath:  {"ASSOCIATORS OF {}"},
-		cim.NotSupported: {"SELECT * FROM E WITHIN 2", "SELECT * FROM meta_class", "ASSOCIATORS OF {C=@} WHERE SchemaOnly"},
+		cim.NotSupported: {"SELECT * FROM C WITHIN 2 GROUP WITHIN 5", "ASSOCIATORS OF {C=@} WHERE SchemaOnly"},
 	} {
 		for _, query := range queries {
 			if _, err := plan(query); err == nil || cim.AsError(err).Status != want || strings.Contains(err.Error(), "hunter2") {
@@ -149,12 +162,49 @@ func TestLikeAgreesWithRegexp(t *testing.T) {
 	}
 }
 
+func checkSchemaQuery(t *testing.T, query string, class *cim.Class) {
+	t.Helper()
+	statement, _ := Parse(query)
+	if s, ok := statement.(*Select); ok && s.IsSchema() {
+		if found, err := s.SelectClasses("N", "root", []*cim.Class{class}); (err == nil) != (found != nil) {
+			t.Errorf("got the classes %v and the error %v", found, err)
+		}
+	}
+}
+
+func checkEventQuery(t *testing.T, query string, target *cim.Instance) {
+	t.Helper()
+	statement, _ := Parse(query)
+	s, ok := statement.(*Select)
+	if !ok {
+		return
+	}
+	if s.Within < 0 {
+		t.Errorf("the interval is %v", s.Within)
+	}
+	class := cim.NewClass("E", nil, nil, []cim.Property{
+		{Name: cim.TargetInstance, Type: cim.Object, Default: target}, {Name: cim.PreviousInstance, Type: cim.Object, Default: target},
+	}, nil)
+	p, err := s.Bind(class)
+	if err != nil || p.CheckTargets([]*cim.Class{target.Class}) != nil || !p.MatchesEvent(cim.NewInstance(class)) {
+		return
+	}
+	if names, limited := p.TargetClasses(); limited && !slices.ContainsFunc(names, target.Class.IsA) {
+		t.Errorf("the event matches, but its instance is none of %q", names)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(`SELECT Name, __PATH FROM C WHERE NOT (State >= 0x1 OR Name LIKE '[^a-c]%\'') AND Private.VmID IS NOT NULL`)
 	f.Add(`select * from C where Name = "grün's 100% a\b" or Ref = 'N.A="1"' and __this isa Base`)
 	f.Add(`ASSOCIATORS OF {C.Name="a"} WHERE ResultClass = D`)
+	f.Add(`SELECT * FROM meta_class WHERE __THIS ISA 'Base' AND __SUPERCLASS IS NOT NULL OR __PATH LIKE '%:C'`)
+	f.Add(`SELECT * FROM E WITHIN 2.5 WHERE TargetInstance ISA 'C' AND TargetInstance.State >= PreviousInstance.Hour`)
+	f.Add(`SELECT * FROM E WITHIN 1e99 WHERE TargetInstance.__CLASS = 'C' OR TargetInstance ISA Base`)
 	object := sample()
 	f.Fuzz(func(t *testing.T, query string) {
+		checkSchemaQuery(t, query, object.Class())
+		checkEventQuery(t, query, object.Instance)
 		p, err := plan(query)
 		if err != nil && cim.AsError(err).Status == cim.Failed {
 			t.Errorf("the error has no status: %v", err)
