@@ -67,7 +67,7 @@ func OutcomeOf(attempted, failed, denied bool) Outcome {
 
 // Caller returns the user who calls a method from remote, which may be nil.
 func Caller(id *auth.Identity, remote net.Addr, method string) registry.Who {
-	who := registry.Who{SID: id.SID, User: id.User, Call: method}
+	who := registry.Who{SID: id.SID, User: id.AuditName(), Call: method}
 	if id.Domain != "" {
 		who.User = id.Domain + `\` + id.User
 	}

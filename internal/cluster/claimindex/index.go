@@ -39,8 +39,8 @@ func New(db *clusdb.DB, live LiveFunc) *Index { return &Index{db: db, live: live
 
 // edits lists what has to be read again. The maps are keyed by lower-case ID.
 type edits struct {
-	all, nodes        bool
-	resources, groups map[string]bool
+	all, nodes               bool
+	resources, groups, types map[string]bool
 }
 
 // maxEdits limits the objects that are noted for an Index that is not used.
@@ -87,7 +87,7 @@ func (e *edits) addOp(o *registry.ChangeOp) {
 		return is && below == ""
 	}
 	if e.resources == nil {
-		e.resources, e.groups = map[string]bool{}, map[string]bool{}
+		e.resources, e.groups, e.types = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	}
 	switch {
 	case strings.EqualFold(top, schema.KeyResources):
@@ -99,9 +99,22 @@ func (e *edits) addOp(o *registry.ChangeOp) {
 			e.groups[strings.ToLower(id)] = true
 		}
 	case strings.EqualFold(top, schema.KeyResourceTypes):
-		e.all = claims.Applies(id) && (private || named(valueUnique))
+		if claims.Applies(id) && (private || named(valueUnique)) {
+			e.types[strings.ToLower(id)] = true
+		}
 	case strings.EqualFold(top, schema.KeyNodes), strings.EqualFold(top, schema.KeyNetworkInterfaces):
 		e.nodes = true
+	}
+}
+
+// addResourcesOfTypes adds the resources that inherit from the changed types.
+func (e *edits) addResourcesOfTypes(typeOf map[string]string) {
+	for changed := range e.types {
+		for id, kind := range typeOf {
+			if strings.EqualFold(kind, changed) {
+				e.resources[id] = true
+			}
+		}
 	}
 }
 
@@ -129,6 +142,7 @@ func (x *Index) View(fn func(v *View) error) error {
 		if todo.all || !complete {
 			err = x.readAll(tx)
 		} else {
+			todo.addResourcesOfTypes(x.typeOf)
 			err = x.read(tx, maps.Keys(todo.groups), maps.Keys(todo.resources), todo.nodes)
 		}
 		if err != nil {

@@ -224,3 +224,21 @@ func FuzzParseRunsWith(f *testing.F) {
 		}
 	})
 }
+
+// The device names follow the private properties of resources of any type.
+func TestDevices(t *testing.T) {
+	f := newFixture(t)
+	want := func(text string) {
+		t.Helper()
+		if got, err := f.Devices(); err != nil || fmt.Sprint(got) != text {
+			t.Errorf("devices %v, %v; want %s", got, err, text)
+		}
+	}
+	f.put("A", "Generic Application", "CommandLine", "serve /dev/sdx")
+	want("map[a:[/dev/sdx]]")
+	f.put("A", "Generic Application", "CommandLine", "serve")
+	f.put("b", "ocf:x:y", "device", "/dev/sdy")
+	want("map[b:[/dev/sdy]]")
+	f.update(func(tx *registry.Tx) error { return tx.DeleteTree(registry.Root, schema.KeyResources+`\b`) })
+	want("map[]")
+}

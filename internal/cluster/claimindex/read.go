@@ -38,6 +38,9 @@ type content struct {
 	keptRun map[string]uint64 // their run, by resource
 	nodes   claims.Table
 	groupOf map[string]string // by resource
+	typeOf  map[string]string // by resource, if its type has claims
+
+	devices map[string][]string // see Index.Devices; nil until that is called
 }
 
 // reader reads values, and keeps the first error.
@@ -112,7 +115,7 @@ func (r *reader) parameters(container, id, kind string) map[string]string {
 // claimsOf returns the claims of a resource with its own properties. Its type supplies defaults.
 // key is 0 if the resource does not exist yet.
 func (r *reader) claimsOf(key registry.KeyID, kind string, own map[string]string) []claims.Claim {
-	resource := claims.Resource{Type: kind, Properties: r.parameters(schema.KeyResourceTypes, kind, kind)}
+	resource := claims.Resource{Type: kind, Clone: r.text(key, clonestore.ValClone), Properties: r.parameters(schema.KeyResourceTypes, kind, kind)}
 	maps.Copy(resource.Properties, own)
 	for _, set := range r.list(r.key(schema.KeyResourceTypes, kind), valueUnique) {
 		resource.Unique = append(resource.Unique, strings.Split(set, ","))
@@ -136,7 +139,7 @@ func (c *content) holder(r *reader, key registry.KeyID, id string) claims.Holder
 }
 
 func (c *content) readAll(tx *registry.Tx) error {
-	*c = content{keptRun: map[string]uint64{}, groupOf: map[string]string{}}
+	*c = content{keptRun: map[string]uint64{}, groupOf: map[string]string{}, typeOf: map[string]string{}}
 	r := &reader{tx: tx}
 	groups, resources := r.children(schema.KeyGroups), r.children(schema.KeyResources)
 	return errors.Join(r.err, c.read(tx, slices.Values(groups), slices.Values(resources), true))
@@ -170,6 +173,8 @@ func (c *content) readResource(r *reader, id string) {
 	c.stored.Remove(id)
 	c.kept.Remove(id)
 	delete(c.keptRun, id)
+	delete(c.typeOf, id)
+	c.readDevices(r, id)
 	key := r.key(schema.KeyResources, id)
 	if key == 0 {
 		delete(c.groupOf, id)
@@ -178,6 +183,7 @@ func (c *content) readResource(r *reader, id string) {
 	if !claims.Applies(kind) {
 		return
 	}
+	c.typeOf[id] = kind
 	stored := c.holder(r, key, id)
 	kept := stored
 	stored.Claims = r.claimsOf(key, kind, r.parameters(schema.KeyResources, id, kind))

@@ -122,6 +122,10 @@ func (c *Clone) AddRole(tx *registry.Tx) error {
 // instance is online.
 func (c *Clone) AddSet(tx *registry.Tx) error {
 	const whenOnline = 2 // StartupSetting
+	// A client may have deleted the key of an earlier clone of this name.
+	if err := c.dropRecord(tx); err != nil {
+		return err
+	}
 	c.Set = schema.NewID()
 	return schema.CreateObject(tx, schema.KeyGroupSets, c.Set, schema.ValName, c.Name, "StartupSetting", uint32(whenOnline), "StartupCount", uint32(1))
 }

@@ -12,8 +12,11 @@ const (
 )
 
 // PromotesByScore reports whether an instance that was away may be promoted. The default depends on
-// the agent.
+// the agent. A type that keeps a record needs no lineage.
 func (c *Clone) PromotesByScore() bool {
+	if c.KeepsRecord() {
+		return true
+	}
 	if c.byScore != nil {
 		return *c.byScore
 	}

@@ -124,6 +124,7 @@ func read(tx *registry.Tx, key registry.KeyID, name string) (*Clone, error) {
 		}
 		c.decode(v)
 	}
+	c.Notify = c.Notify && !c.KeepsRecord() // its instances watch the cluster themselves
 	return c, nil
 }
 
@@ -221,5 +222,5 @@ func (c *Clone) Delete(tx *registry.Tx) error {
 	if c.Set != "" {
 		err = tx.DeleteTree(registry.Root, schema.KeyGroupSets+`\`+c.Set)
 	}
-	return errors.Join(err, tx.DeleteTree(registry.Root, KeyClones+`\`+c.Name), secrets.Drop(tx, bulk.CloneOwner(c.Name)), touch(tx))
+	return errors.Join(err, tx.DeleteTree(registry.Root, KeyClones+`\`+c.Name), secrets.Drop(tx, bulk.CloneOwner(c.Name)), c.dropRecord(tx), touch(tx))
 }

@@ -173,6 +173,8 @@ func sleep(ctx context.Context, d time.Duration) {
 
 // work is what a node should do now.
 type work struct {
+	mayHaveDevices func() bool // reads all resources, once for all lost nodes of a search
+
 	targets []uint32   // nodes to fence
 	expired []sighting // attempts to abandon
 	waits   bool       // more may become due without a change of the database
@@ -194,6 +196,10 @@ func (s *Service) findWork() (w work, err error) {
 		if self, _ := nodeStates(nodes).of(s.db.NodeID()); failed != nil || !self.Up {
 			return failed
 		}
+		w.mayHaveDevices = sync.OnceValue(func() bool {
+			devices, unread := Devices(tx)
+			return len(devices) > 0 || unread != nil
+		})
 		for _, n := range nodes {
 			failed = errors.Join(failed, s.findWorkFor(tx, n, nodes, &w, passed))
 		}
@@ -220,6 +226,9 @@ func (s *Service) findWorkFor(tx *registry.Tx, n registry.NodeState, nodes nodeS
 		return nil
 	}
 	if !passed(sighting{target: n.Node, incarnation: n.Incarnation, failures: r.Failures}, r.pause(s.db.NodeID())) {
+		return nil
+	}
+	if !r.Requested && (n.Reason != lease.LeaseOver || !w.mayHaveDevices()) {
 		return nil
 	}
 	now, later, err := s.needed(tx, n)

@@ -17,12 +17,15 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/location"
+	"clusd/internal/api/postgres"
 	"clusd/resmon/types/stonith"
 )
 
 // IsWitness reports whether a resource type is a witness with credentials. Only the database uses
 // those, not the resource.
-func IsWitness(kind string) bool { return !stonith.IsType(kind) && Fixed(kind) != nil }
+func IsWitness(kind string) bool {
+	return !stonith.IsType(kind) && !postgres.IsType(kind) && Fixed(kind) != nil
+}
 
 // Fixed returns the properties of a resource type that are always secrets.
 func Fixed(kind string) []string {
@@ -33,6 +36,8 @@ func Fixed(kind string) []string {
 		return []string{"PrimaryKey", "PrimaryToken"}
 	case stonith.IsType(kind):
 		return stonith.Secrets()
+	case postgres.IsType(kind):
+		return []string{postgres.PropPassword, postgres.PropReplicationPassword}
 	}
 	return nil
 }
