@@ -1,6 +1,7 @@
 package resmon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -32,6 +33,8 @@ type currentWriters struct {
 	m *Monitor
 }
 
+var _ types.RecordKeeper = currentWriters{}
+
 var errOldIncarnation = errors.New("the resource was started before this node rejoined the cluster")
 
 func (w currentWriters) check(resource string) error {
@@ -55,6 +58,37 @@ func (w currentWriters) Ban(ctx context.Context, resource, clone, node string) e
 		return err
 	}
 	return w.Cluster.Ban(ctx, resource, clone, node)
+}
+
+func (w currentWriters) keeper() (types.RecordKeeper, error) {
+	if k, ok := w.Cluster.(types.RecordKeeper); ok {
+		return k, nil
+	}
+	return nil, clusterlink.ErrNoRecords
+}
+
+func (w currentWriters) ViewClone(ctx context.Context, resource string) (*types.CloneView, error) {
+	k, err := w.keeper()
+	if err != nil {
+		return nil, err
+	}
+	return k.ViewClone(ctx, resource)
+}
+
+func (w currentWriters) SwapRecord(ctx context.Context, resource, old, next string) error {
+	k, err := w.keeper()
+	if err = cmp.Or(err, w.check(resource)); err != nil {
+		return err
+	}
+	return k.SwapRecord(ctx, resource, old, next)
+}
+
+func (w currentWriters) SetAttributes(ctx context.Context, resource string, values map[string]*string) error {
+	k, err := w.keeper()
+	if err = cmp.Or(err, w.check(resource)); err != nil {
+		return err
+	}
+	return k.SetAttributes(ctx, resource, values)
 }
 
 // stopTime returns how long a resource may run after the end of the run lease. An instance that can

@@ -210,7 +210,7 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 		err := r.offline(ctx, in.GetNumber(), in.GetIn())
 		return answer(false, err == nil, err), nil
 	case pb.Verb_TERMINATE:
-		err := r.terminate(ctx, in.GetNumber())
+		err := r.terminateOrJoin(ctx, in.GetNumber())
 		return answer(false, err == nil, err), nil
 	case pb.Verb_CHECK:
 		active, err := r.active(ctx)
@@ -276,7 +276,7 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 		go sc.AdoptOutput(r.KeepOutput("leftover"))
 	}
 	done := s.calls.enter(spec.ID)
-	r.instance, err = kind.Code.Open(r, spec)
+	r.instance, err = s.types.Open(kind, r, spec)
 	done()
 	if err != nil {
 		return r.hide.removeFrom(err)
@@ -330,9 +330,10 @@ func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAl
 		first, cancel = context.WithTimeout(ctx, min(left/2, left-guard.DefaultStop))
 		defer cancel()
 	}
-	over, users := map[string]chan struct{}{}, map[string][]string{}
+	stops, users := map[string]*finalStop{}, map[string][]string{}
 	for _, r := range all {
-		over[r.id] = make(chan struct{})
+		stops[r.id] = &finalStop{done: make(chan struct{})}
+		r.final.Store(stops[r.id])
 		if r.idle() {
 			continue
 		}
@@ -343,14 +344,15 @@ func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAl
 	var wg sync.WaitGroup
 	for i, r := range all {
 		wg.Go(func() {
-			defer close(over[r.id])
+			defer close(stops[r.id].done)
 			for _, id := range users[r.id] {
 				select {
-				case <-over[id]:
+				case <-stops[id].done:
 				case <-first.Done():
 				}
 			}
 			err := r.terminate(ctx, 0)
+			stops[r.id].err = err
 			a := &pb.Stopped{Id: r.id, Proved: err == nil}
 			if err != nil {
 				a.Error = err.Error()

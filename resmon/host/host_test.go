@@ -73,6 +73,28 @@ func TestStopAllInOrder(t *testing.T) {
 	}
 }
 
+// While StopAll terminates a role, neither its instance nor clusd runs a second termination.
+func TestStopAllRunsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		told := make(chan string, 3)
+		s := &server{calls: &calls{}, resources: map[string]*resource{}}
+		for id, takes := range map[string]time.Duration{"role": 100 * time.Millisecond, "instance": 0} {
+			s.resources[id] = &resource{server: s, id: id, phase: pb.Phase_ON, instance: used{polled{told: told, id: id}, takes}, scope: empty{}}
+		}
+		s.resources["role"].spec.Clone = &types.Clone{Instance: &types.Resource{ID: "instance"}}
+		go s.StopAll(t.Context(), nil)
+		synctest.Wait()
+		out, err := s.callResource(t.Context(), &pb.CallRequest{Verb: pb.Verb_TERMINATE, Id: "role", Number: 1})
+		if err != nil || !out.GetProved() || len(told) == 0 {
+			t.Errorf("the Terminate of clusd: %v, %v, after %d terminations", out, err, len(told))
+		}
+		time.Sleep(time.Second)
+		if count, first := len(told), <-told; count != 2 || first != "role" {
+			t.Errorf("%d terminations, the first of the %s", count, first)
+		}
+	})
+}
+
 // late is an instance and a scope in which one call blocks until its deadline.
 type late struct {
 	types.Instance

@@ -37,6 +37,7 @@ type resource struct {
 	busy   atomic.Int32 // calls in progress
 	last   lastLines    // the output since the last Online began
 	hide   passwords
+	final  atomic.Pointer[finalStop] // nil until StopAll
 
 	mu           sync.Mutex // guards what follows; never held while calling the type
 	instance     types.Instance
@@ -84,6 +85,9 @@ func (r *resource) providers() (ids []string) {
 	defer r.mu.Unlock()
 	for _, p := range r.spec.Providers {
 		ids = append(ids, p.ID)
+	}
+	if r.isRole() { // its Terminate kills the instance's programs, including a stop action
+		ids = append(ids, r.spec.Clone.Instance.ID)
 	}
 	return ids
 }
@@ -213,7 +217,7 @@ func (r *resource) reopen() error {
 	r.mu.Lock()
 	r.looksOff = false // as for the first Open
 	r.mu.Unlock()
-	next, err := kind.Code.Open(r, spec)
+	next, err := r.server.types.Open(kind, r, spec)
 	if err != nil {
 		return err
 	}
@@ -245,6 +249,32 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 		return err
 	}
 	return r.prove(ctx)
+}
+
+// finalStop is the termination of a resource by StopAll. Nothing starts in the host after it.
+type finalStop struct {
+	done chan struct{}
+	err  error // valid once done is closed
+}
+
+// terminateOrJoin is terminate, but shares the result of StopAll. clusd terminates a resource whose
+// start StopAll has interrupted, and two terminations would kill each other's programs.
+func (r *resource) terminateOrJoin(ctx context.Context, number uint64) error {
+	stop := r.final.Load()
+	if stop == nil {
+		return r.terminate(ctx, number)
+	}
+	early, cancel := types.Sooner(ctx, errLate)
+	defer cancel()
+	select {
+	case <-early.Done():
+		return context.Cause(early)
+	case <-stop.done:
+	}
+	if stop.err == nil {
+		return nil
+	}
+	return r.terminate(ctx, number)
 }
 
 // terminate stops the resource by force, even if another call is running. Commands up to number are

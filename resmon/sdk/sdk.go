@@ -4,7 +4,7 @@
 //	func main() { sdk.Main(sdk.Kind{Info: sdk.Info{Name: "Acme Box"}, Open: open}) }
 //
 // Install the program in /usr/lib/clusd/types on each node that may run such resources. See
-// docs/third-party-types.md for details. Programs in other languages implement pb/type.proto
+// docs/reference/third-party-types.md for details. Programs in other languages implement pb/type.proto
 // directly.
 package sdk
 

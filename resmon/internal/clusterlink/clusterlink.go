@@ -34,6 +34,10 @@ const (
 	opGet   = "get"
 	opSet   = "set"
 	opBan   = "ban"
+
+	opViewClone  = "view-clone"
+	opSwapRecord = "swap-record"
+	opSetAll     = "set-all"
 )
 
 type request struct {
@@ -41,6 +45,8 @@ type request struct {
 	Attribute    types.Attribute
 	Value        *string
 	Clone, Node  string
+	Old, Next    string
+	Values       map[string]*string
 }
 
 type reply struct {
@@ -48,10 +54,13 @@ type reply struct {
 	Cause string // a key of causes, or ""
 	Value string
 	State *types.ClusterState
+	View  *types.CloneView
 }
 
 // causes are the errors that callers branch on.
-var causes = map[string]error{"attribute": types.ErrNoAttribute, "node": types.ErrNoNode, "clone": types.ErrNoClone}
+var causes = map[string]error{
+	"attribute": types.ErrNoAttribute, "node": types.ErrNoNode, "clone": types.ErrNoClone, "record": types.ErrRecordChanged,
+}
 
 // Listen creates the socket in the guardian's directory.
 func Listen(dir string) (net.Listener, error) {
@@ -117,6 +126,8 @@ func answer(ctx context.Context, in request, cluster types.Cluster) (out reply) 
 		err = cluster.SetAttribute(ctx, in.Resource, in.Attribute, in.Value)
 	case opBan:
 		err = cluster.Ban(ctx, in.Resource, in.Clone, in.Node)
+	case opViewClone, opSwapRecord, opSetAll:
+		out.View, err = answerKeeper(ctx, in, cluster)
 	default:
 		err = fmt.Errorf("unknown operation %q", in.Op)
 	}

@@ -22,7 +22,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// Limits of the server; see docs/limits.md.
+// Limits of the server; see docs/reference/limits.md.
 const (
 	maxLine      = 256 << 10 // bytes in a command line
 	maxCommands  = 32        // of one action at a time

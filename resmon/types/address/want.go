@@ -1,6 +1,7 @@
 package address
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -51,16 +52,10 @@ func want(r types.Resource) (wanted, error) {
 		return wanted{adapter: n.Adapter, network: n.Name, label: labelOf(r.ID)}, nil
 	}
 	subnet := subnetFor(n, addr)
-	bits := prefixLength(r.Properties)
+	bits := cmp.Or(prefixLength(r.Properties), defaultLength(n, addr))
 	if addr.Is4() && r.Properties.Number("OverrideAddressMatch") == 0 && n.Prefix != "" && !subnet.Contains(addr) {
 		return wanted{}, fmt.Errorf("%s is not in network %q, which is %s: set property Network to another one, or OverrideAddressMatch to 1",
 			addr, n.Name, n.Prefix)
-	}
-	if bits == 0 && subnet.IsValid() {
-		bits = subnet.Bits()
-	}
-	if bits == 0 && addr.Is6() {
-		bits = 64 // the standard for host subnets, RFC 4291
 	}
 	if bits == 0 {
 		return wanted{}, errors.New("property SubnetMask is not set")
@@ -70,6 +65,37 @@ func want(r types.Resource) (wanted, error) {
 		return wanted{}, err
 	}
 	return wanted{prefix: netip.PrefixFrom(addr, bits), adapter: n.Adapter, network: n.Name}, nil
+}
+
+// defaultLength returns the prefix length of an address that has none of its own, or 0.
+func defaultLength(n types.Network, addr netip.Addr) int {
+	switch subnet := subnetFor(n, addr); {
+	case subnet.IsValid() && subnet.Bits() > 0:
+		return subnet.Bits()
+	case addr.Is6():
+		return 64 // the standard for host subnets, RFC 4291
+	}
+	return 0
+}
+
+// Derived returns the values that an address resource uses for those of its properties that are unset.
+func Derived(r types.Resource) types.Properties {
+	p := types.Properties{}
+	n, err := NetworkOf(r)
+	if err != nil {
+		return p
+	}
+	p["Network"] = n.Name
+	addr, _ := netip.ParseAddr(r.Properties.Text("Address")) // there may be none yet
+	switch bits := defaultLength(n, addr); {
+	case byDHCP(r.Properties):
+		p["Address"], p["SubnetMask"] = r.Properties.Text("DhcpAddress"), r.Properties.Text("DhcpSubnetMask")
+	case addr.Is6():
+		p["PrefixLength"] = uint32(bits)
+	case addr.Is4() && bits > 0:
+		p["SubnetMask"] = net.IP(net.CIDRMask(bits, 32)).String()
+	}
+	return p
 }
 
 // byDHCP reports whether a resource gets its address from a DHCP server.

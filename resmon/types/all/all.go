@@ -10,6 +10,7 @@ import (
 	"clusd/resmon/types/connectivity"
 	"clusd/resmon/types/ocf"
 	"clusd/resmon/types/plugin"
+	"clusd/resmon/types/postgresql"
 	"clusd/resmon/types/stonith"
 	"clusd/resmon/types/storage"
 )
@@ -38,6 +39,8 @@ func New(f Folders) (*types.Registry, error) {
 	var families []types.Family
 	if f.OCF != "" {
 		families = append(families, ocf.Folder(f.OCF, ocfCache))
+	} else {
+		families = append(families, ocf.Roles{})
 	}
 	if f.Fence != "" {
 		families = append(families, stonith.Folder(f.Fence))
@@ -49,6 +52,6 @@ func New(f Folders) (*types.Registry, error) {
 		types.Generic(),
 		address.Kinds(),
 		storage.Kinds(),
-		[]types.Kind{connectivity.Kind()},
+		[]types.Kind{connectivity.Kind(), postgresql.Kind()},
 	), families...)
 }

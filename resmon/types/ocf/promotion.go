@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +22,21 @@ func (a *Agents) promotionKind() types.Kind {
 		Properties: []types.Property{{Name: types.PromotionOf, Format: types.SZ, Default: "", Required: true}},
 	}}
 }
+
+// Roles is the family of a node without a folder of agents. It knows only the type of roles, which
+// a types.Promoter needs.
+type Roles struct{}
+
+// Find implements types.Family.
+func (Roles) Find(name string) (types.Kind, error) {
+	if !strings.EqualFold(name, types.PromotionType) {
+		return types.Kind{}, types.ErrUnknownType
+	}
+	return Folder(os.DevNull, "").promotionKind(), nil
+}
+
+// List implements types.Family.
+func (Roles) List(context.Context) ([]types.Kind, error) { return nil, nil }
 
 type promotionCode struct{ agents *Agents }
 
@@ -78,7 +95,7 @@ func (c promotionCode) Open(plain types.Env, r types.Resource) (types.Instance, 
 	if !ok {
 		return nil, &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("the type %s cannot be promoted", kind.Name)}
 	}
-	of := instanceOf(r)
+	of := r.PromotedInstance()
 	of.Properties = kind.Adapt(of.Properties)
 	scope, suspended, err := env.InstanceScope(of.ID)
 	if err != nil {
@@ -89,14 +106,6 @@ func (c promotionCode) Open(plain types.Env, r types.Resource) (types.Instance, 
 		active:  agent.open(scopedEnv{env, scope}, of),
 		passive: agent.open(scopedEnv{env, bothScopes{env.Scope(), scope}}, of),
 	}, nil
-}
-
-// instanceOf returns the instance of a role.
-func instanceOf(role types.Resource) types.Resource {
-	of, clone := *role.Clone.Instance, *role.Clone
-	clone.Instance = nil
-	of.Clone, of.Node = &clone, role.Node
-	return of
 }
 
 // with runs f while no other action of the instance runs. i then has the configuration with which
@@ -244,7 +253,7 @@ func (p *promotion) Reload(_ context.Context, r types.Resource) (bool, error) {
 	if r.Clone == nil || r.Clone.Instance == nil || r.Clone.Instance.ID != p.id || r.Clone.Instance.Type != p.configured.Type {
 		return false, nil
 	}
-	p.configured = instanceOf(r)
+	p.configured = r.PromotedInstance()
 	p.configured.Properties = p.active.agent.Info().Adapt(p.configured.Properties)
 	return true, nil
 }

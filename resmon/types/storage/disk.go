@@ -83,6 +83,15 @@ func (d *disk) Online(ctx context.Context) error {
 	if err = d.reserve(device); err != nil {
 		return err
 	}
+	if err = d.attach(ctx, device, there); err == nil {
+		d.publishID(device)
+	}
+	return err
+}
+
+// attach mounts the device, or checks that it can be read if there is no mount point. If there
+// is set, it is mounted already.
+func (d *disk) attach(ctx context.Context, device string, there bool) (err error) {
 	if d.point() == "" {
 		return d.IsAlive(ctx)
 	}

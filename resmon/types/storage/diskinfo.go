@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
 	"clusd/resmon/types"
 )
@@ -80,10 +81,31 @@ func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint3
 		}
 		return nil, statusOK
 	case getDiskNumberInfo:
-		id := identify(sysfs, blockdev.Number(device))
+		id := d.identify(device)
 		return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, id.number), id.sector), statusOK
 	}
 	return d.info(device, code), statusOK
+}
+
+// identify describes the disk's device. The kernel has no number for an image file, so that gets one
+// from the resource's ID. It is above the numbers of block devices, whose majors end at 511, and it
+// fits a signed integer.
+func (d *disk) identify(device string) identity {
+	const firstImage = 1 << 30
+	id := identify(sysfs, blockdev.Number(device))
+	if !id.known {
+		id.known, id.number = true, firstImage+crc32.ChecksumIEEE([]byte(d.resource.ID))%firstImage
+	}
+	return id
+}
+
+// publishID reports the disk's ID, so that every node can show it without reading the disk.
+func (d *disk) publishID(device string) {
+	text := ""
+	if found, err := disks.ParseInfo(d.info(device, getDiskInfo)); err == nil && found.ID != (disks.ID{}) {
+		text = found.ID.String()
+	}
+	d.env.Publish(types.Properties{disks.DetectedID: text, disks.DetectedDevice: d.resource.Properties.Text("Device")})
 }
 
 // pathValid checks that a path is on the disk, which must be mounted. The directory under the mount
@@ -149,7 +171,7 @@ func (d *disk) info(device string, code uint32) []byte {
 	if err != nil {
 		s = super{}
 	}
-	id := identify(sysfs, blockdev.Number(device))
+	id := d.identify(device)
 	number := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	var list []byte
 	if gpt, mbr := table(device, id); gpt != [16]byte{} {
@@ -308,7 +330,7 @@ const sysfs = "/sys"
 
 // identity is the kernel's information about a block device and the disk that contains it.
 type identity struct {
-	known   bool   // it is a block device
+	known   bool   // it has a number
 	number  uint32 // this node's number for the disk
 	size    uint64 // size of the disk in bytes
 	sector  uint32 // sector size in bytes
@@ -385,9 +407,9 @@ func disksBelow(disk string) []string {
 
 // agreed returns the value that all disks have in common, or "". The paths of a multipath disk
 // agree; the disks of a volume that spans several do not.
-func agreed(disks []string, say func(string) string) string {
+func agreed(below []string, say func(string) string) string {
 	common := ""
-	for i, d := range disks {
+	for i, d := range below {
 		s := say(d)
 		if i > 0 && s != common {
 			return ""

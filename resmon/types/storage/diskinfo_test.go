@@ -39,16 +39,16 @@ func sizes(values map[uint32][]byte) map[uint32]int {
 }
 
 // Each control code has its own partition structure, which extends the previous one. Unknown values
-// are omitted: an image file has no number, address or serial number.
+// are omitted: an image file has no address or serial number.
 func TestDiskInfo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "disk")
 	shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L Data -U 00112233-4455-6677-8899-aabbccddeeff %s", file, file)
 	d := &disk{resource: resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": "/srv/nothing-here"})}
 	const info, ex, ex2 = 4 + 520 + 520 + 12 + 64, 8 + 8 + 4 + 4 + 16, 16 + 520 + 4
 	for code, want := range map[uint32]map[uint32]int{
-		getDiskInfo:    {syntaxDiskSignature: 4, syntaxPartition: info},
-		getDiskInfoEx:  {syntaxDiskSignature: 4, syntaxDiskGUID: 78, syntaxDiskSize: 8, syntaxPartitionEx: info + ex},
-		getDiskInfoEx2: {syntaxDiskSignature: 4, syntaxDiskGUID: 78, syntaxDiskSize: 8, syntaxPartitionEx2: info + ex + ex2},
+		getDiskInfo:    {syntaxDiskSignature: 4, syntaxDiskNumber: 4, syntaxPartition: info},
+		getDiskInfoEx:  {syntaxDiskSignature: 4, syntaxDiskGUID: 78, syntaxDiskSize: 8, syntaxDiskNumber: 4, syntaxPartitionEx: info + ex},
+		getDiskInfoEx2: {syntaxDiskSignature: 4, syntaxDiskGUID: 78, syntaxDiskSize: 8, syntaxDiskNumber: 4, syntaxPartitionEx2: info + ex + ex2},
 	} {
 		out, status := d.Control(context.Background(), code, nil)
 		all := values(t, out)

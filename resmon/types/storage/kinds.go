@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"clusd/internal/api/disks"
 	"clusd/resmon/types"
 )
 
@@ -26,6 +27,7 @@ func Kinds() []types.Kind {
 			types.Must("Device"), types.Text("MountPoint"), types.Text("FileSystem"), types.Text("MountOptions"),
 			number("DiskRunChkDsk", 0, 6), types.YesNo("PersistentReservations"), types.Number("DiskSignature", 0),
 			number("DiskIdType", 5000, 5000), types.Text("DiskIdGuid"), number("MaintenanceMode", 0, 3),
+			types.Shown(types.Text(disks.DetectedID)), types.Shown(types.Text(disks.DetectedDevice)),
 		}}},
 		{Code: poolType{}, Info: types.Info{Name: "Storage Pool", Check: checkPool, Properties: []types.Property{
 			types.Text("VolumeGroup"), types.List("Devices"), types.Text("MountPoint"), types.Text("MountOptions"),

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -67,8 +68,11 @@ func checkServer(p types.Properties) error {
 	return checkPasswordDatabase(p)
 }
 
+// netbiosLength is the maximum length of a NetBIOS name.
+const netbiosLength = 15
+
 func netbios(name string) bool {
-	return len(name) <= 15 && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+	return len(name) <= netbiosLength && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }
 
 // sambaOption checks a line of smb.conf.
@@ -121,7 +125,8 @@ func (s *server) config() error {
 	name := s.resource.Properties.Text("Name")
 	for _, p := range s.resource.Providers {
 		if name == "" && strings.EqualFold(p.Type, "Network Name") {
-			name = strings.ToUpper(p.Properties.Text("Name"))
+			name = strings.ToUpper(cmp.Or(p.Properties.Text("Name"), p.Properties.Text("DnsName")))
+			name = name[:min(len(name), netbiosLength)]
 		}
 	}
 	lines = append(lines,

@@ -1,0 +1,213 @@
+package postgresql
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+)
+
+// This file writes what clusd owns in PostgreSQL's configuration: one included file, and one block
+// each of pg_hba.conf and pg_ident.conf.
+
+const (
+	settingsFile = "clusd.conf"
+	includeLine  = "include '" + settingsFile + "' # written by clusd; keep it last\n"
+	blockBegin   = "# BEGIN clusd: the cluster rewrites this block\n"
+	blockEnd     = "# END clusd\n"
+	// systemSockets is where the programs of the distributions look for a server's socket.
+	systemSockets = "/run/postgresql"
+)
+
+// defaults are settings that the property Parameters may change.
+var defaults = []postgres.Setting{
+	{Name: "synchronous_commit", Value: "on"},
+	{Name: "max_wal_senders", Value: "70"},
+	{Name: "max_replication_slots", Value: "70"},
+	{Name: "max_slot_wal_keep_size", Value: "10GB"},
+	{Name: "wal_keep_size", Value: "256MB"}, // a new primary has no slots yet, and a rewind reads old WAL
+	{Name: "wal_sender_timeout", Value: "10s"},
+	{Name: "wal_receiver_timeout", Value: "10s"},
+	{Name: "wal_retrieve_retry_interval", Value: "500ms"},
+}
+
+// replication is the part of the configuration that follows the record.
+type replication struct {
+	upstream string // a connection string, or ""
+	slot     string
+	told     []postgres.Member
+}
+
+// standbyNames returns the value of synchronous_standby_names.
+func standbyNames(told []postgres.Member, strict bool) string {
+	var ids []string
+	for _, m := range told {
+		ids = append(ids, m.ID)
+	}
+	switch {
+	case ids == nil && !strict:
+		return ""
+	case ids == nil:
+		ids = []string{"clusd_nobody"}
+	}
+	return "ANY 1 (" + strings.Join(ids, ", ") + ")"
+}
+
+// fixedSettings are passed on the command line too, where no file can override them.
+func (s *supervisor) fixedSettings() []postgres.Setting {
+	sockets := s.run.sockets()
+	if _, err := os.Stat(systemSockets); err == nil {
+		sockets += "," + systemSockets
+	}
+	return []postgres.Setting{
+		{Name: "data_directory", Value: s.dir.path},
+		{Name: "hba_file", Value: filepath.Join(s.dir.path, "pg_hba.conf")},
+		{Name: "ident_file", Value: filepath.Join(s.dir.path, "pg_ident.conf")},
+		{Name: "cluster_name", Value: s.self.ID},
+		{Name: "listen_addresses", Value: "*"},
+		{Name: "port", Value: strconv.Itoa(s.config.port)},
+		{Name: "unix_socket_directories", Value: sockets},
+		{Name: "fsync", Value: "on"},
+		{Name: "full_page_writes", Value: "on"},
+		{Name: "wal_log_hints", Value: "on"},
+		{Name: "recovery_min_apply_delay", Value: "0"},
+		{Name: "recovery_target_timeline", Value: "latest"},
+		{Name: "restart_after_crash", Value: "off"}, // it would come back as a standby, unnoticed
+	}
+}
+
+func arguments(settings []postgres.Setting) (args []string) {
+	for _, s := range settings {
+		args = append(args, "-c", s.Name+"="+s.Value)
+	}
+	return args
+}
+
+func settingsText(settings []postgres.Setting) string {
+	var b strings.Builder
+	b.WriteString("# clusd rewrites this file. Set the property Parameters of the clone instead.\n")
+	quote := strings.NewReplacer(`\`, `\\`, `'`, `''`)
+	for _, s := range settings {
+		fmt.Fprintf(&b, "%s = '%s'\n", s.Name, quote.Replace(s.Value))
+	}
+	return b.String()
+}
+
+// withInclude makes the included file the last word of postgresql.conf.
+func withInclude(text string) string {
+	text = strings.ReplaceAll(strings.ReplaceAll(text, strings.TrimSuffix(includeLine, "\n")+"\r\n", ""), includeLine, "")
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text + includeLine
+}
+
+var oldBlock = regexp.MustCompile(`(?ms)^# BEGIN clusd:.*?^# END clusd\r?(\n|\z)`)
+
+// withBlock puts lines at the top of a file, in place of an earlier block.
+func withBlock(lines string) func(string) string {
+	return func(text string) string { return blockBegin + lines + blockEnd + oldBlock.ReplaceAllString(text, "") }
+}
+
+var assignment = regexp.MustCompile(`^\s*([A-Za-z_]+)[\s=]`)
+
+// without turns the lines that set some settings into comments.
+func without(unwanted func(name string) bool) func(string) string {
+	return func(text string) string {
+		var b strings.Builder
+		for line := range strings.Lines(text) {
+			if name := assignment.FindStringSubmatch(line); name != nil && unwanted(strings.ToLower(name[1])) {
+				b.WriteString("# clusd sets this: ")
+			}
+			b.WriteString(line)
+		}
+		return b.String()
+	}
+}
+
+// accessRules lets root and the nodes log on as postgres.Role, and clients from the allowed
+// networks as anybody else.
+func accessRules(peers []types.PeerView, allow []netip.Prefix) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "local all,replication %s peer map=clusd\n", postgres.Role)
+	for _, p := range peers {
+		for _, text := range p.Addresses {
+			if a, err := netip.ParseAddr(text); err == nil {
+				fmt.Fprintf(&b, "host all,replication %s %s scram-sha-256\n", postgres.Role, netip.PrefixFrom(a.WithZone(""), a.BitLen()))
+			}
+		}
+	}
+	fmt.Fprintf(&b, "host all,replication %s all reject\n", postgres.Role)
+	for _, network := range allow {
+		fmt.Fprintf(&b, "host all all %s scram-sha-256\n", network)
+	}
+	return b.String()
+}
+
+// configure brings the files up to date, and has a running server reload them if they changed. The
+// files that administrators edit are read only if thorough is set, or if something has changed.
+func (s *supervisor) configure(thorough bool) error {
+	s.acceptParameters()
+	settings := settingsText(slices.Concat(defaults, s.parameters, s.fixedSettings(), []postgres.Setting{
+		{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
+		{Name: "primary_conninfo", Value: s.replication.upstream},
+		{Name: "primary_slot_name", Value: s.replication.slot},
+		{Name: "synchronous_standby_names", Value: standbyNames(s.replication.told, s.config.strict)},
+	}))
+	access := accessRules(s.view.Peers, s.config.allow)
+	written := settings + access + s.config.replicationPassword
+	if written == s.written && !thorough {
+		return nil
+	}
+	s.written = ""
+	settingsErr := s.dir.write(settingsFile, settings)
+	errs := []error{settingsErr, s.run.writePassword(s.dir.owner, s.config.replicationPassword)}
+	for name, change := range map[string]func(string) string{
+		"postgresql.conf":      withInclude,
+		"postgresql.auto.conf": without(func(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" }),
+		"pg_hba.conf":          withBlock(access),
+		"pg_ident.conf":        withBlock("clusd root " + postgres.Role + "\n"),
+	} {
+		err := s.dir.edit(name, change)
+		errs = append(errs, err)
+	}
+	s.server.reload()
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	s.written = written
+	return nil
+}
+
+// acceptParameters leaves out the parameters that PostgreSQL refuses. One of them would keep all
+// servers from starting, and from reloading the settings of replication.
+func (s *supervisor) acceptParameters() {
+	if slices.Equal(s.offered, s.config.parameters) {
+		return
+	}
+	try := func(settings ...postgres.Setting) error {
+		args := append([]string{"-C", "port", "-D", s.dir.path, "--config-file=" + os.DevNull}, arguments(settings)...)
+		_, err := s.dir.owner.query(s.programs.path("postgres"), args...)
+		return err
+	}
+	s.offered, s.parameters, s.refused = s.config.parameters, s.config.parameters, ""
+	if try(s.offered...) == nil || try() != nil { // then the parameters are not at fault
+		return
+	}
+	s.parameters = nil
+	for _, p := range s.offered {
+		if err := try(p); err != nil {
+			s.refused = fmt.Sprintf("the parameter %s is ignored (%v)", p.Name, err)
+		} else {
+			s.parameters = append(s.parameters, p)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package postgresql
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+)
+
+func TestStandbyNames(t *testing.T) {
+	two := []postgres.Member{{Node: "a", ID: "clusd_1"}, {Node: "b", ID: "clusd_2"}}
+	if got := standbyNames(two, false); got != "ANY 1 (clusd_1, clusd_2)" {
+		t.Error(got)
+	}
+	if alone, strict := standbyNames(nil, false), standbyNames(nil, true); alone != "" || strict == "" {
+		t.Errorf("without standbys: %q, and %q if strict", alone, strict)
+	}
+}
+
+func TestValuesStayText(t *testing.T) {
+	got := settingsText([]postgres.Setting{{Name: "archive_command", Value: `cp '%p' x\'`}})
+	if want := `archive_command = 'cp ''%p'' x\\'''` + "\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestEditsKeepTheAdministratorsLines(t *testing.T) {
+	for _, end := range []string{"\n", "\r\n"} {
+		saved := func(text string) string { return strings.ReplaceAll(text, "\n", end) }
+		if got := withInclude(saved("a = 1\n" + includeLine + "b = 2")); got != saved("a = 1\n")+"b = 2\n"+includeLine {
+			t.Errorf("postgresql.conf: %q", got)
+		}
+		if got := withBlock("new\n")(saved("first\n" + withBlock("old\n")("last\n"))); got != withBlock("new\n")(saved("first\nlast\n")) {
+			t.Errorf("pg_hba.conf: %q", got)
+		}
+	}
+	got := without(postgres.Reserved)("work_mem = '8MB'\n  Synchronous_Standby_Names ''\n")
+	if got != "work_mem = '8MB'\n# clusd sets this:   Synchronous_Standby_Names ''\n" {
+		t.Errorf("postgresql.auto.conf: %q", got)
+	}
+}
+
+func FuzzEdits(f *testing.F) {
+	f.Add("port = 1\n" + blockBegin + "x\n" + blockEnd + includeLine)
+	f.Fuzz(func(t *testing.T, text string) {
+		if !strings.HasSuffix("\n"+withInclude(text), "\n"+includeLine) {
+			t.Errorf("the included file is not last in %q", withInclude(text))
+		}
+		if !strings.HasPrefix(withBlock("rule\n")(text), blockBegin+"rule\n"+blockEnd) {
+			t.Error("the block is not first")
+		}
+		if once := without(postgres.Reserved)(text); without(postgres.Reserved)(once) != once {
+			t.Errorf("a reserved setting is left in %q", once)
+		}
+	})
+}
+
+func TestOnlyNodesLogOnAsTheSupervisor(t *testing.T) {
+	got := accessRules([]types.PeerView{{Addresses: []string{"192.0.2.1", "fe80::1%eth0"}}}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
+	want := `local all,replication clusd peer map=clusd
+host all,replication clusd 192.0.2.1/32 scram-sha-256
+host all,replication clusd fe80::1/128 scram-sha-256
+host all,replication clusd all reject
+host all all 0.0.0.0/0 scram-sha-256
+`
+	if got != want {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestBadProperties(t *testing.T) {
+	for want, p := range map[string]types.Properties{
+		"absolute path":   {postgres.PropDataDirectory: "data"},
+		"neither":         {postgres.PropDurability: "safe"},
+		"NODE:DIRECTORY":  {postgres.PropAdopt: "/var/lib/db"},
+		"not a network":   {postgres.PropAllow: []string{"all"}},
+		"sets fsync":      {postgres.PropParameters: []string{"FSYNC=off"}},
+		"give at most":    {postgres.PropAllow: make([]string, postgres.MaxListed+1)},
+		"is not from 102": {postgres.PropPort: uint32(80)},
+	} {
+		if err := Kind().Validate(p); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: got %v, want %q", p, err, want)
+		}
+	}
+}

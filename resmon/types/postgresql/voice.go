@@ -1,0 +1,137 @@
+package postgresql
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"strings"
+	"time"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/text/redact"
+	"clusd/resmon/types"
+)
+
+// This file publishes what the supervisor knows: its report, and its score or its objection.
+
+// The promotion scores.
+const (
+	primaryScore = "1000" // it needs no other node
+	standbyScore = "100"
+	lastScore    = "1" // for a recorded primary whose promotion may fail
+)
+
+const (
+	// figureInterval is the least time between two reports that differ only in a figure.
+	figureInterval = 5 * time.Second
+	// abstainTime is how long an instance leaves the role to others after it has failed at it.
+	abstainTime = 10 * time.Second
+	maxClause   = 400 // bytes
+)
+
+// statement is a report, and a score or else the reason for its lack.
+type statement struct {
+	report           postgres.Report
+	score, objection string
+}
+
+// voice is what the supervisor has said.
+type voice struct {
+	last         statement
+	stored       map[string]string // the attributes, as they were read or written last
+	changed      time.Time         // when more than a figure changed last
+	figured      time.Time         // when a figure changed last
+	abstention   string            // why it has failed at the role
+	abstainUntil time.Time
+}
+
+func (v *voice) abstains() bool { return time.Now().Before(v.abstainUntil) }
+
+// unsettled reports whether a next step is likely to be due soon.
+func (v *voice) unsettled() bool {
+	r := v.last.report
+	settled := r.State == postgres.Broken || r.State == postgres.Streaming && r.Synchronous || r.State == postgres.Primary && !r.Alone
+	return !settled && time.Since(v.changed) < quickTime
+}
+
+func (s *supervisor) abstain(why string) {
+	s.voice.abstention, s.voice.abstainUntil = why, time.Now().Add(abstainTime)
+}
+
+func (s *supervisor) object(r postgres.Report, objection string) statement {
+	return statement{report: r, objection: objection}
+}
+
+func (s *supervisor) offer(r postgres.Report, score string) statement {
+	switch {
+	case s.voice.abstains():
+		return s.object(r, s.voice.abstention)
+	case s.leader.resigned: // without a score, the role is demoted
+		return s.object(r, "it has stopped being the primary")
+	}
+	return statement{report: r, score: score}
+}
+
+// clause makes a text fit for an attribute, which every account may read.
+func (s *supervisor) clause(text string) string {
+	text = redact.Filter{}.WithSecret(s.config.password).WithSecret(s.config.replicationPassword).Apply(text)
+	text = strings.Join(strings.Fields(text), " ")
+	return strings.ToValidUTF8(text[:min(len(text), maxClause)], "")
+}
+
+// publish stores a statement in the attributes of this node, unless they have it.
+func (s *supervisor) publish(ctx context.Context, now statement) error {
+	v, r := &s.voice, &now.report
+	r.Detail, r.Strict, r.Kept = s.clause(cmp.Or(r.Detail, s.refused)), s.config.strict, s.dir.kept()
+	now.objection = s.clause(now.objection)
+	if s.server != nil {
+		r.Run = s.server.id
+	}
+	old := now
+	old.report.LagBytes = v.last.report.LagBytes
+	switch {
+	case now == v.last:
+	case old != v.last:
+		v.changed, v.figured = time.Now(), time.Now()
+	case time.Since(v.figured) < figureInterval:
+		now = old
+	default:
+		v.figured = time.Now()
+	}
+	if now.report.State != v.last.report.State || now.report.State == postgres.Broken && now.report.Detail != v.last.report.Detail {
+		s.log("the instance is now: %s", now.report.Summary())
+	}
+	if now != v.last {
+		s.env.Status(now.report.Summary(), 0)
+	}
+	v.last = now
+	return s.setAttributes(ctx, now.report.Encode(), now.score, now.objection)
+}
+
+// withdraw deletes the attributes of an instance that stops. They do not count while it is offline.
+func (s *supervisor) withdraw(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = s.setAttributes(ctx, "", "", "") // they end with the node's incarnation at the latest
+}
+
+func (s *supervisor) setAttributes(ctx context.Context, report, score, objection string) error {
+	clone := strings.ToLower(s.config.clone)
+	next := map[string]string{postgres.ReportAttribute(clone): report, types.ScorePrefix + clone: score, types.ObjectionPrefix + clone: objection}
+	values, differs := map[string]*string{}, false
+	for name, value := range next {
+		if differs, values[name] = differs || s.voice.stored[name] != value, nil; value != "" {
+			values[name] = &value
+		}
+	}
+	if !differs {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	err := s.env.RecordKeeper().SetAttributes(ctx, s.id, values)
+	if err == nil {
+		s.voice.stored = maps.Clone(next)
+	}
+	return err
+}
