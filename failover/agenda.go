@@ -13,8 +13,11 @@ type agenda struct {
 	groups map[string]bool   // groups that wait for other groups, for a node or for time
 	timers map[string]bool   // resources that need a tick
 	clones map[string]bool   // clones with a timer
+	disks  map[string]bool   // at least the groups with GroupLive.Waits, also within a step
 	where  map[string]uint32 // whereabouts, by group
 	load   map[uint32]int    // number of groups, by whereabouts
+
+	late []string // groups that the visit of another has set in motion; see eachConcerned
 }
 
 // derive builds the index and the agenda of a state that was decoded or cloned.
@@ -24,7 +27,7 @@ func (s *State) derive() {
 	}
 	if s.agenda == nil {
 		s.agenda = &agenda{groups: map[string]bool{}, timers: map[string]bool{}, where: map[string]uint32{}, load: map[uint32]int{}}
-		s.agenda.clones = map[string]bool{}
+		s.agenda.clones, s.agenda.disks = map[string]bool{}, map[string]bool{}
 		for name := range s.Live.Clones {
 			s.fileClone(name)
 		}
@@ -68,6 +71,7 @@ func (s *State) fileGroup(g string) {
 		a.where[g] = s.whereabouts(g)
 		a.load[a.where[g]]++
 	}
+	a.disks = include(a.disks, g, l != nil && l.Waits)
 	a.groups = include(a.groups, g, l != nil && (l.unsettled() || l.Waits || len(l.Waiters) > 0 || l.Deleting != ""))
 }
 
@@ -122,7 +126,19 @@ func (s *State) candidates() []string {
 
 // anyWaits reports whether any group waits for a disk that a lost node may still write to.
 func (s *State) anyWaits() bool {
-	return slices.ContainsFunc(s.candidates(), func(g string) bool { return s.Live.Groups[g].Waits })
+	for g := range s.agenda.disks {
+		if l := s.Live.Groups[g]; l != nil && l.Waits {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitDisk makes a group wait for a disk, and returns its record.
+func (s *State) awaitDisk(g string) *GroupLive {
+	l := s.editGroup(g)
+	l.Waits, s.agenda.disks[g] = true, true
+	return l
 }
 
 // loadWithout returns the number of groups that belong on each node, not counting one group.

@@ -37,6 +37,9 @@ func TestPartialEqualsFull(t *testing.T) {
 			if w.r.IntN(3) == 0 {
 				step(Event{Kind: EventConfig, Config: w.editGroups(&p.full.Config)})
 			}
+			if w.r.IntN(4) == 0 {
+				step(Event{Kind: EventConfig, Config: w.editShared(&p.full.Config)})
+			}
 			if result, ok := goodResult(p.full); ok && w.r.IntN(4) > 0 {
 				step(result)
 			}
@@ -67,14 +70,15 @@ func TestWaitingRecords(t *testing.T) {
 // and agenda again before each step. partial gets only the changed groups and keeps both.
 type twins struct {
 	full, partial *State
-	partials      int // configuration events that named groups
+	partials      int // configuration events that were partial
 }
 
 func (p *twins) step(e Event) error {
 	p.full.index, p.full.agenda = nil, nil
 	short := e
 	if e.Kind == EventConfig && p.partial.Config.Groups != nil {
-		if short.Only, short.Config = changedGroups(&p.partial.Config, e.Config); short.Only == nil {
+		short.Only, short.Config = changedGroups(&p.partial.Config, e.Config)
+		if short.Shared = changedShared(&p.partial.Config, e.Config, short.Config); !short.Partial() {
 			return nil
 		}
 		p.partials++
@@ -90,7 +94,9 @@ func (p *twins) step(e Event) error {
 	case !reflect.DeepEqual(p.partial.Config, p.full.Config):
 		return fmt.Errorf("the configurations differ after a change of %v", short.Only)
 	case !slices.Equal(p.partial.index.groups, p.full.index.groups) || !reflect.DeepEqual(p.partial.index.members, p.full.index.members) ||
-		!reflect.DeepEqual(p.partial.index.dependents, p.full.index.dependents):
+		!reflect.DeepEqual(p.partial.index.dependents, p.full.index.dependents) ||
+		!reflect.DeepEqual(p.partial.index.rules, p.full.index.rules) || !reflect.DeepEqual(p.partial.index.sets, p.full.index.sets) ||
+		!slices.Equal(p.partial.index.globalSets, p.full.index.globalSets) || !slices.Equal(p.partial.inClass("x"), p.full.inClass("x")):
 		return fmt.Errorf("index:\n%+v, want\n%+v", p.partial.index, p.full.index)
 	case gotAt != wantAt:
 		return fmt.Errorf("next tick at %v, want %v", gotAt, wantAt)
@@ -105,6 +111,9 @@ func checkAgenda(s *State) error {
 		load[s.whereabouts(g)]++
 		timed := false
 		s.nextOfGroup(g, l, func(at time.Duration) { timed = timed || at > s.Now })
+		if l.Waits != s.agenda.disks[g] {
+			return fmt.Errorf("the agenda is wrong about whether %s waits for a disk", g)
+		}
 		if timed && !s.agenda.groups[g] {
 			return fmt.Errorf("%s has a timer and is not on the agenda", g)
 		}
@@ -165,5 +174,74 @@ func (w *world) editGroups(from *Config) *Config {
 			w.changeResource(&c, c.Resources[r])
 		}
 	}
+	return &c
+}
+
+// changedShared returns Event.Shared for a change, and adds the changed objects to part.
+func changedShared(was, now, part *Config) *Shared {
+	shared := &Shared{Cluster: was.Cluster != now.Cluster || !reflect.DeepEqual(was.Nodes, now.Nodes)}
+	shared.Sets, part.Sets = changedIn(was.Sets, now.Sets)
+	shared.Rules, part.Rules = changedIn(was.Rules, now.Rules)
+	if shared.Cluster {
+		part.Cluster, part.Nodes = now.Cluster, now.Nodes
+	} else if len(shared.Sets)+len(shared.Rules) == 0 {
+		return nil
+	}
+	return shared
+}
+
+// changedIn returns the keys whose values differ, and their new values.
+func changedIn[V any](was, now map[string]*V) ([]string, map[string]*V) {
+	same := func(id string, _ *V) bool { return reflect.DeepEqual(was[id], now[id]) }
+	both, part := maps.Clone(was), maps.Clone(now)
+	maps.Copy(both, now)
+	maps.DeleteFunc(both, same)
+	maps.DeleteFunc(part, same)
+	return sortedKeys(both), part
+}
+
+// editShared returns a configuration in which something that groups share has changed, at times
+// together with groups.
+func (w *world) editShared(from *Config) *Config {
+	r := w.r
+	if r.IntN(4) == 0 {
+		from = w.editGroups(from)
+	}
+	c := from.clone()
+	some := func(list ...string) []string {
+		return slices.DeleteFunc(list, func(string) bool { return r.IntN(2) == 0 })
+	}
+	groups, set, name, on := some(sortedKeys(c.Groups)...), pick(r, "S", "T"), pick(r, "R", "R0", "R1"), r.IntN(2) == 0
+	node, number, site := c.Nodes[w.someNodes(&c)[0]], pick[uint32](r, 0, 1, 30, 600), pick(r, "", "a", "b")
+	group := &GroupConfig{}
+	if len(groups) > 0 {
+		group = c.Groups[pick(r, groups...)]
+	}
+	pick(r,
+		func() { c.Cluster.QuarantineThreshold, c.Cluster.QuarantineDuration = number, number },
+		func() {
+			c.Cluster.GroupDependencyTimeout, c.Cluster.GroupWaitDelay, c.Cluster.ShutdownTimeout = number, number, number
+		},
+		func() {
+			c.Cluster.IgnorePersistentState, c.Cluster.DrainOnShutdown, c.Cluster.PreferredSite = on, on, site
+		},
+		func() { c.Cluster.EnforcedAntiAffinity = on },
+		func() { c.Cluster.UnfencedDiskTakeover = on },
+		func() { node.Site = site },
+		func() { node.FaultDomain = site },
+		func() { node.Paused = on && number == 0 },
+		func() { delete(c.Sets, set) },
+		func() {
+			c.Sets[set] = &SetConfig{
+				Name: set, Groups: groups, DependsOn: some("S"), Global: on, StartupSetting: pick(r, SetDelay, SetOnline), StartupDelay: number,
+			}
+		},
+		func() { delete(c.Rules, name) },
+		func() {
+			c.Rules[name] = &RuleConfig{Type: r.Uint32N(5), Groups: groups, Enabled: number > 0, Soft: number == 1}
+		},
+		func() { group.AntiAffinity = some("x", "y", "x") },
+		func() { group.DependsOn, group.DependsOnSet = some("G0", "G1"), pick(r, "", set) },
+	)()
 	return &c
 }

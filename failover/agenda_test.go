@@ -54,3 +54,25 @@ func TestStepVisitsOneGroup(t *testing.T) {
 		t.Errorf("a new group was not placed: %+v", l)
 	}
 }
+
+// A partial change that ends the wait for the last owners places the waiting groups.
+func TestChangeEndsWaitForLastOwner(t *testing.T) {
+	c := threeNodes(manyGroups+1, 1).Config.clone()
+	c.Cluster = DefaultCluster()
+	for _, g := range c.Groups {
+		g.DefaultOwner, g.PreferredOwners = 2, nil
+	}
+	hasty := &Config{Cluster: c.Cluster, Nodes: c.Nodes}
+	hasty.Cluster.GroupWaitDelay = 0
+	for _, e := range []Event{{Only: []string{"G001"}, Config: &Config{}}, {Shared: &Shared{Cluster: true}, Config: hasty}} {
+		s := &State{}
+		Step(s, Event{Kind: EventConfig, At: time.Second, Config: &c})
+		Step(s, Event{Kind: EventNodeUp, At: time.Second, Node: 1, Incarnation: 1})
+		before := s.Live.Groups["G050"].Owner
+		e.Kind, e.At = EventConfig, time.Second
+		Step(s, e)
+		if after := s.Live.Groups["G050"].Owner; before != NodeNone || after != 1 {
+			t.Errorf("change of %v: the owner was %d and is %d", e.Only, before, after)
+		}
+	}
+}

@@ -91,6 +91,8 @@ var requestTexts = map[RequestKind]string{
 	RequestOnlineClone:  "bring clone {object} online",
 	RequestOfflineClone: "take clone {object} offline",
 	RequestNamePrimary:  "make node {node} the primary of clone {object}",
+
+	RequestRebalanceGroup: "rebalance the cluster by moving {object} to node {node}",
 }
 
 func (s *State) describeRequest(r *Request) string {

@@ -24,6 +24,9 @@ type CloneConfig struct {
 	ComparesReplicas bool `json:"comparesReplicas,omitempty"`
 
 	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
+	// KeepsRecord means that the type knows which instance has the data; see decline.go. Such a clone
+	// has PromoteByScore, and neither Notify nor a lineage.
+	KeepsRecord bool `json:"keepsRecord,omitempty"`
 
 	ID      string  `json:"id,omitempty"` // differs for a clone that is created again under its name
 	Lineage Lineage `json:"lineage,omitzero"`
@@ -40,6 +43,11 @@ type CloneConfig struct {
 type CloneLive struct {
 	Scores       map[uint32]int32 `json:"scores,omitempty"`       // promotion scores of nodes that are up
 	ScoreVersion uint64           `json:"scoreVersion,omitempty"` // counts the changes of Scores
+	// Objections says why the instances of a clone with a record have no score, by node.
+	Objections map[uint32]string `json:"objections,omitempty"`
+	// SwitchedFrom is the node that the role of such a clone has left on purpose, until the next
+	// promotion has ended.
+	SwitchedFrom uint32 `json:"switchedFrom,omitempty"`
 
 	Roles []string `json:"roles,omitempty"` // the roles that may be running, even if they were deleted
 	Last  string   `json:"last,omitempty"`  // the role that started last
@@ -66,6 +74,7 @@ type CloneRun struct {
 	Instance     string `json:"instance,omitempty"`     // the instance that it promotes
 	ScoreVersion uint64 `json:"scoreVersion,omitempty"` // CloneLive.ScoreVersion at its start
 	DemoteFailed bool   `json:"demoteFailed,omitempty"` // Terminate failed, so the instance is stopped
+	Withdrawn    bool   `json:"withdrawn,omitempty"`    // the instance has lost its score meanwhile
 }
 
 // CloneInstancesOnly in the Flags of a request for a clone leaves the groups of its roles alone.
@@ -95,7 +104,7 @@ func (s *State) cloneLive(name string) *CloneLive {
 }
 
 func (l *CloneLive) deepen() {
-	l.Scores, l.Roles = maps.Clone(l.Scores), slices.Clone(l.Roles)
+	l.Scores, l.Objections, l.Roles = maps.Clone(l.Scores), maps.Clone(l.Objections), slices.Clone(l.Roles)
 	l.Transition, l.Progress = l.Transition.clone(), clonePointer(l.Progress)
 }
 
@@ -249,6 +258,9 @@ func (s *State) planClone(name string) {
 	if led != l.Led {
 		s.editClone(name).Led = led
 	}
+	if l.SwitchedFrom != NodeNone && slices.ContainsFunc(l.Roles, s.online) {
+		s.editClone(name).SwitchedFrom = NodeNone
+	}
 	s.planNotices(name)
 }
 
@@ -279,6 +291,7 @@ func (s *State) endCloneRun(r string) {
 		clone := s.editClone(run.Clone)
 		clone.Roles = slices.DeleteFunc(clone.Roles, func(role string) bool { return role == r })
 		if run.Instance != "" {
+			clone.SwitchedFrom = NodeNone
 			s.recordEnd(run.Clone)
 		}
 	}

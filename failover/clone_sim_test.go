@@ -27,6 +27,8 @@ type cloneWorld struct {
 	failed error
 	log    []string
 
+	record     bool // the type keeps a record
+	declined   int
 	promotions int
 	history    cloneHistory
 	data       cloneData
@@ -222,7 +224,7 @@ func (w *cloneWorld) begin(at Place, n *cloneNode) {
 			limit = time.Minute
 		}
 		w.after(limit, func() {
-			if w.reportCrash(at); n.up && n.incarnation == at.Incarnation && n.latest[a.Resource] == a.Number {
+			if w.reportCrash(at); n.up && n.incarnation == at.Incarnation && n.latest[a.Resource] == a.Number && !w.declines(at, n, a) {
 				w.finish(at, n, a)
 			}
 		})
@@ -359,7 +361,7 @@ func (w *cloneWorld) edit(resource string) {
 	r := c.Resources[resource]
 	switch p := w.rng.IntN(6); {
 	case p == 0:
-		c.Clones["db"].Notify = !c.Clones["db"].Notify
+		c.Clones["db"].Notify = !c.Clones["db"].Notify && !w.record
 	case p < 3 || !r.Role:
 		addCloneResource(&c, fmt.Sprint("rival", w.now), pick(w.rng, "second", "third"), true)
 	case p == 3:
@@ -376,7 +378,7 @@ func (w *cloneWorld) edit(resource string) {
 func (w *cloneWorld) settle() {
 	w.calm = true
 	w.runFor(3 * time.Minute)
-	w.step(Event{Kind: EventConfig, Config: cloneConfig(cloneNodes, w.max, w.s.Config.Clones["db"].Notify)})
+	w.step(Event{Kind: EventConfig, Config: w.keepRecord(cloneConfig(cloneNodes, w.max, w.s.Config.Clones["db"].Notify))})
 	w.runFor(3 * time.Minute)
 	for id := uint32(1); id <= cloneNodes; id++ {
 		w.step(Event{Kind: EventRequest, Request: &Request{Kind: RequestResumeNode, Node: id}})

@@ -17,6 +17,8 @@ const gatherTime = 20 * time.Second
 func (s *State) gathering(clone string) bool {
 	l := s.cloneLive(clone)
 	switch {
+	case s.keepsRecord(clone): // its scores say when an instance is ready
+		return false
 	case l.Repairing != "":
 		return true
 	case l.Transition != nil && l.Transition.Operation == OperationPromote:
@@ -152,7 +154,7 @@ func (s *State) stopWaits(r string) bool {
 		instance := s.Live.Resources[run.Instance]
 		return instance != nil && instance.At != nil && instance.Blocked == ""
 	}
-	if role := s.roleOn(run.Clone, r); role != "" && !s.Live.Resources[role].Clone.DemoteFailed {
+	if role := s.roleOn(run.Clone, r); role != "" && !s.Live.Resources[role].Clone.DemoteFailed || s.awaitsDemotion(r) {
 		return true
 	}
 	op, told := OperationStop, s.cloneLive(run.Clone).Active

@@ -34,28 +34,44 @@ func (s *State) onConfig(c *Config) {
 	s.releaseDisks(sortedKeys(s.Live.Resources))
 }
 
-// onGroupsConfig replaces the configuration of some groups and their members (Event.Only). The
-// result is that of onConfig with the whole configuration, but other groups are not visited.
-func (s *State) onGroupsConfig(groups []string, c *Config) {
-	part := c.clone()
+// onPartialConfig replaces the configuration of some groups with their members, and of some shared
+// objects. The result is that of onConfig with the whole configuration, but the step visits only
+// the groups that the change touches.
+func (s *State) onPartialConfig(groups []string, shared *Shared, c *Config) {
+	part, deadline := c.clone(), s.lastOwnerDeadline()
 	part.dropInvalidDependencies()
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
-	s.reconfigured, s.index.classes = map[string]bool{}, nil
+	s.reconfigured = map[string]bool{}
 	s.onAttributes(part.Attributes)
 	var former []string // the members so far
+	classes := map[string]bool{}
 	for _, g := range groups {
 		s.concernNeighbours(g) // by the old relations
 	}
 	for _, g := range groups {
 		s.reconfigured[g] = true
 		for _, config := range []*GroupConfig{s.Config.Groups[g], part.Groups[g]} {
-			// Such a group can keep a settled one from restarting, or from repairing a rule.
-			s.all = s.all || (s.Config.Cluster.EnforcedAntiAffinity || len(s.index.rules) > 0) && config != nil && len(config.AntiAffinity) > 0
+			addClasses(classes, config)
 		}
 		former = append(former, s.members(g)...)
 		s.removeGroupConfig(g)
 	}
 	s.addGroupsConfig(&part)
+	for _, id := range shared.Sets {
+		s.replaceSet(id, part.Sets[id])
+	}
+	for _, name := range shared.Rules {
+		s.replaceRule(name, part.Rules[name])
+	}
+	if shared.Cluster && !s.replaceCluster(&part) {
+		whole := s.Config
+		whole.Cluster, whole.Nodes = part.Cluster, part.Nodes
+		s.onConfig(&whole)
+		return
+	}
+	// Groups that wait for their last owner are not on the agenda, and their tick may not come now.
+	s.all = s.all || s.Now < deadline && s.lastOwnerDeadline() < deadline
+	s.concernClasses(classes)
 	for _, g := range groups {
 		if part.Groups[g] == nil && s.Live.Groups[g] != nil {
 			s.dropGroup(g)
@@ -79,6 +95,7 @@ func (s *State) removeGroupConfig(g string) {
 	}
 	s.index.dropNeeds(g, s.Config.Groups[g])
 	s.index.dropConditions(g, s.Config.Groups[g])
+	s.leaveClasses(g)
 	for _, r := range s.members(g) {
 		if name := s.Config.Resources[r].Clone; name != "" {
 			s.editClone(name) // its other groups may have waited for this resource
@@ -101,6 +118,7 @@ func (s *State) addGroupsConfig(part *Config) {
 		s.Config.Groups[g] = c
 		s.index.addNeeds(g, c)
 		s.index.addConditions(g, c)
+		s.joinClasses(g)
 		at, _ := slices.BinarySearchFunc(s.index.groups, g, s.Config.compareGroups)
 		s.index.groups = slices.Insert(s.index.groups, at, g)
 	}
@@ -177,7 +195,7 @@ func (s *State) adopt(r, g string) {
 		s.editResource(r)
 		if c.Writer != NodeNone && s.Live.Cluster.Started == 0 {
 			l.Writer = c.Writer
-			s.editGroup(g).Waits = true
+			s.awaitDisk(g)
 		}
 		if s.Live.Cluster.Started == 0 { // a cold start: each node probes all resources as it joins
 			l.Probed = s.identity(r)

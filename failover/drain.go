@@ -5,6 +5,9 @@ import "clusd/internal/api/reason"
 // planNodes ends quarantines, moves groups off nodes that are being vacated, and reports when a
 // node is empty.
 func (s *State) planNodes() {
+	if s.brief {
+		return
+	}
 	for _, n := range s.index.nodes {
 		l := s.Live.Nodes[n]
 		if l != nil && l.Quarantine != 0 && !s.quarantined(n) {
@@ -170,7 +173,7 @@ func (s *State) endMoves(n uint32, kind MoveKind, rule string) {
 // running.
 func (s *State) planShutdown() {
 	d := s.Live.Cluster.Shutdown
-	if d == nil || d.Done {
+	if d == nil || d.Done || s.brief {
 		return
 	}
 	running, stuck := 0, ""

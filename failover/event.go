@@ -32,6 +32,9 @@ type Event struct {
 	Retry    Retry   `json:"retry,omitempty"` // set for a failed Online
 	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all current signals
 
+	// Backlog says that further results follow at once. The step may leave other groups to them.
+	Backlog bool `json:"backlog,omitempty"`
+
 	// Foreign accompanies RetryElsewhere if the resource by design cannot exist on the node, such as
 	// an address of another subnet.
 	Foreign bool `json:"foreign,omitempty"`
@@ -43,6 +46,8 @@ type Event struct {
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed
 
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
+	// Objections are, for EventScores, the reasons why instances have no score, by clone.
+	Objections map[string]string `json:"objections,omitempty"`
 
 	Attributes Attributes `json:"attributes,omitempty"` // EventAttributes: those that changed, on all nodes
 
@@ -53,7 +58,20 @@ type Event struct {
 	// Only limits an EventConfig to these groups. Config then holds just them and all their members,
 	// and those that it lacks were deleted. If a resource changes its group, both groups are named.
 	Only []string `json:"only,omitempty"`
+	// Shared limits an EventConfig to the groups in Only, which may be none, and to these objects.
+	Shared *Shared `json:"shared,omitempty"`
 }
+
+// Shared names the objects other than groups that a partial EventConfig replaces. The sets and
+// rules that its Config lacks were deleted.
+type Shared struct {
+	Cluster bool     `json:"cluster,omitempty"` // Config.Cluster and all of Config.Nodes
+	Sets    []string `json:"sets,omitempty"`
+	Rules   []string `json:"rules,omitempty"`
+}
+
+// Partial reports whether an EventConfig holds only a part of the configuration.
+func (e Event) Partial() bool { return len(e.Only) > 0 || e.Shared != nil }
 
 // EventKind is a kind of event.
 type EventKind string

@@ -41,7 +41,9 @@ type Replica struct {
 
 // keepsLineage reports whether the planner records the lineage of a clone. Several primaries have
 // to reconcile their data themselves.
-func (c *CloneConfig) keepsLineage() bool { return c != nil && c.PromotedMax == 1 && !c.NoLineage }
+func (c *CloneConfig) keepsLineage() bool {
+	return c != nil && c.PromotedMax == 1 && !c.NoLineage && !c.KeepsRecord
+}
 
 // succession returns the record of a clone. The registry's copy counts only after a cold start and
 // for a new clone, because a client may have written an old one back.

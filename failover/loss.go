@@ -27,7 +27,7 @@ func (x *Inspector) Losses(around Surroundings) []health.Loss { return x.s.losse
 
 func (s *State) losses(around Surroundings) []health.Loss {
 	t := &trial{Surroundings: around, State: &State{
-		Config: s.Config, Live: s.Live, Now: s.Now, index: s.index, agenda: &agenda{load: map[uint32]int{}},
+		Config: s.Config, Live: s.Live, Now: s.Now, index: s.index, agenda: &agenda{load: map[uint32]int{}, disks: map[string]bool{}},
 		Changed: Changed{Groups: map[string]bool{}, Resources: map[string]bool{}},
 	}}
 	owned, arriving := map[uint32][]string{}, map[uint32]string{}

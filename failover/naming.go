@@ -119,6 +119,9 @@ func (s *State) reviewNaming(name string) {
 // lineage has no part in the wait.
 func (s *State) awaitedText(r string) string {
 	name := s.Config.Resources[r].Clone
+	if s.keepsRecord(name) {
+		return s.forceText(r)
+	}
 	nodes, ok := s.awaitedNodes(name)
 	nodes = slices.DeleteFunc(nodes, func(n uint32) bool { return s.uncompared(name, n) != NodeNone })
 	last, ruledOut := s.lastPrimary(name), func(n uint32) bool { return s.servesOn(name, n) && s.behind(name, n) }
@@ -135,6 +138,5 @@ func (s *State) awaitedText(r string) string {
 	if words != nil {
 		text = "it waits for " + strings.Join(words, " or ")
 	}
-	return "; " + text + "; to name another instance, and lose the writes that it lacks: clusctl clone promote " +
-		reason.ShellQuote(s.Config.Clones[name].Name) + " NODE"
+	return "; " + text + "; to name another instance, and lose the writes that it lacks: " + s.promoteCommand(name)
 }

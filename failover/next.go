@@ -14,6 +14,7 @@ func (s *State) Next() (at time.Duration, ok bool) {
 	if s.Live.Cluster.Unfinished {
 		return s.Now + 1, true
 	}
+	add(s.lastOwnerDeadline())
 	for r := range s.agenda.timers {
 		nextOfResource(s.Live.Resources[r], add)
 	}

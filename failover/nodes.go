@@ -71,6 +71,7 @@ func (s *State) onNodeDown(e Event) {
 	}
 	s.all = true
 	s.setScores(n, nil)
+	s.setObjections(n, nil)
 	l = s.editNode(n)
 	if v := l.Vacate; v != nil {
 		s.reply(v.Request, CodeOK, s.reason("the node is down, so nothing runs on it", ""))
@@ -132,8 +133,7 @@ func (s *State) blockDisk(n uint32, disk string) {
 		return
 	}
 	s.setWriter(disk, n)
-	l := s.editGroup(g)
-	l.Waits = true
+	l := s.awaitDisk(g)
 	for _, r := range s.members(g) {
 		if s.Live.Resources[r].Wish == WishOnline {
 			// That request predates the loss, so it must not start the member.

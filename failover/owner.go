@@ -35,7 +35,7 @@ func (s *State) planOwner(g string) {
 		s.awaitPreferred(g, l.Owner)
 	case l.Start != nil && l.Start.Awaits != NodeNone && s.available(l.Start.Awaits):
 		s.transfer(g, l.Start.Awaits, &Move{Kind: MoveColdStart, Reason: s.reason("the group was waiting for this preferred owner (ClusterGroupWaitDelay)", "")})
-	case !s.up(l.Owner) && (s.Config.Nodes[l.Owner] == nil || !s.pinned(g)) && !s.awaitsLeader(g):
+	case !s.up(l.Owner) && (s.Config.Nodes[l.Owner] == nil || !s.pinned(g)) && !s.awaitsLeader(g) && !s.awaitsLastOwner(g):
 		s.findOwner(g)
 	}
 }
@@ -193,11 +193,12 @@ func (s *State) findOwner(g string) {
 	case l.Waits:
 		rule = "the owner is down, so the group moves, but it stays offline while that node " + s.lostNodeRisk(g)
 	}
-	to, considered := s.choose(choice{group: g, after: l.Owner, fallback: c.DefaultOwner})
+	to, considered := c.DefaultOwner, ""
 	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {
 		// The group is new, or a cold start has deferred it. No criterion applies.
-		to, considered = c.DefaultOwner, ""
 		rule = "the group has no owner yet, so it goes to its DefaultOwner, which at first is the node through which it was created"
+	} else {
+		to, considered = s.choose(choice{group: g, after: l.Owner, fallback: c.DefaultOwner})
 	}
 	if to == NodeNone {
 		return

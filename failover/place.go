@@ -30,20 +30,29 @@ type criterion struct {
 
 // criteria returns the criteria for choosing the owner of a group, most important first.
 func (s *State) criteria(c choice) []criterion {
+	load, fallback := s.loadWithout(c.group), "the DefaultOwner"
+	if c.fallback == s.Live.Groups[c.group].Owner {
+		fallback = "the current owner"
+	}
+	if s.Live.Groups[c.group].Owner == NodeNone && slices.ContainsFunc(s.members(c.group), func(r string) bool { return s.Config.Resources[r].Role }) {
+		load = nil // the first primary of a clone must not depend on unrelated groups
+	}
+	return append(s.preferences(c), []criterion{
+		{"not " + fallback, "it is " + fallback, func(n uint32) int { return costIf(n != c.fallback) }},
+		{"has more groups", "it has fewer groups", func(n uint32) int { return load[n] }},
+		{"higher node ID", "its node ID breaks the tie", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
+	}...)
+}
+
+// preferences returns the criteria that say how well a node suits a group. The other criteria only
+// decide between nodes that suit it equally.
+func (s *State) preferences(c choice) []criterion {
 	g := s.Config.Groups[c.group]
 	tried, earlier := s.Live.Groups[c.group].Tried, s.Live.Groups[c.group].Earlier
 	if len(s.failovers(c.group)) == 0 {
 		earlier = nil
 	}
-	load := map[uint32]int{} // groups by node; ignored at a cold start, when few nodes are up
-	if s.Live.Groups[c.group].Owner != NodeNone {
-		load = s.loadWithout(c.group)
-	}
 	is := costIf
-	fallback := "the DefaultOwner"
-	if c.fallback == s.Live.Groups[c.group].Owner {
-		fallback = "the current owner"
-	}
 	const antiAffine, noAntiAffine = "hosts an anti-affine group", "it hosts no anti-affine group"
 	return slices.Concat([]criterion{
 		{"paused", "it is not paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
@@ -68,9 +77,6 @@ func (s *State) criteria(c choice) []criterion {
 		{"outside the preferred site", "its site is preferred", func(n uint32) int { return s.siteRank(g, n) }},
 		{"in another site", "it is in the same site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
 		s.followerCriterion(c.group, false),
-		{"not " + fallback, "it is " + fallback, func(n uint32) int { return is(n != c.fallback) }},
-		{"has more groups", "it has fewer groups", func(n uint32) int { return load[n] }},
-		{"higher node ID", "its node ID breaks the tie", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
 	})
 }
 

@@ -67,7 +67,10 @@ type index struct {
 func newIndex(c *Config) *index {
 	x := &index{members: map[string][]string{}, dependents: map[string][]string{}, nodes: slices.Sorted(maps.Keys(c.Nodes))}
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
-	x.rules, x.cloned = indexRules(c), map[string][]string{}
+	x.rules, x.cloned = map[string][]rule{}, map[string][]string{}
+	for name, r := range c.Rules {
+		x.addRule(name, *r)
+	}
 	x.needers, x.followers = map[string][]string{}, map[string][]string{}
 	x.attributeIndex = newAttributeIndex(c)
 	for g, config := range c.Groups {
@@ -77,12 +80,7 @@ func newIndex(c *Config) *index {
 	x.addResources(c)
 	x.sets = map[string][]string{}
 	for _, id := range sortedKeys(c.Sets) {
-		for _, g := range c.Sets[id].Groups {
-			x.sets[g] = append(x.sets[g], id)
-		}
-		if c.Sets[id].Global {
-			x.globalSets = append(x.globalSets, id)
-		}
+		x.addSet(id, c.Sets[id])
 	}
 	return x
 }

@@ -100,7 +100,10 @@ func (s *State) undoSwitchover(r string) bool {
 	}
 	l, g := s.cloneLive(c.Clone), c.Group
 	from := s.demotedIn(c.Clone, l.Promoted)
-	if from == NodeNone || slices.Contains(l.Progress.Stopped, from) || s.pinned(g) || !s.wants(g)[r] ||
+	if from == NodeNone || slices.Contains(l.Progress.Stopped, from) {
+		from = l.SwitchedFrom
+	}
+	if from == NodeNone || s.pinned(g) || !s.wants(g)[r] ||
 		s.excluded(choice{group: g, not: s.Live.Groups[g].Owner, run: true}, from) != "" {
 		return false
 	}

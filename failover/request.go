@@ -50,6 +50,7 @@ func (s *State) requests() []requestRow {
 		{RequestOfflineGroup, s.ofGroup(s.offlineGroup)},
 		{RequestMoveGroup, s.ofGroup(s.moveGroup)},
 		{RequestMoveGroupTo, s.ofGroup(s.moveGroup)},
+		{RequestRebalanceGroup, s.ofGroup(s.rebalanceGroup)},
 		{RequestCancelGroup, s.ofGroup(s.cancelGroup)},
 		{RequestHoldGroup, s.ofGroup(s.holdGroup)},
 		{RequestOnlineResource, s.ofResource(s.onlineResource)},

@@ -32,6 +32,9 @@ func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHer
 
 // failFor is like fail, for an Online action that says where a retry may succeed.
 func (s *State) failFor(r string, retry Retry, code uint32, text string) {
+	if s.decline(r, text) {
+		return
+	}
 	l := s.Live.Resources[r]
 	starting := l.Op != nil && l.Op.Kind == ActionOnline
 	s.dropOp(r)
@@ -56,7 +59,7 @@ func (s *State) decideRecovery(r string, retry Retry) {
 	if c == nil || s.Live.Groups[c.Group] == nil {
 		return
 	}
-	f := &failure{r: r, g: c.Group, cfg: c, live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
+	f := &failure{r: r, g: c.Group, cfg: s.recoveryConfig(c), live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
 	f.live.RestartAt, f.live.Recovery, f.live.Limit = 0, "", ""
 	retried := f.live.Retried
 	if retry == RetryHere && s.pausedFor(r, f.group.Owner) {

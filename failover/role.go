@@ -13,6 +13,7 @@ import (
 func (s *State) onScores(e Event) {
 	if s.current(Place{e.Node, e.Incarnation}) {
 		s.setScores(e.Node, e.Scores)
+		s.setObjections(e.Node, e.Objections)
 	}
 }
 
@@ -31,6 +32,7 @@ func (s *State) setScores(n uint32, scores map[string]int32) {
 			}
 			l.Scores[n] = score
 		}
+		s.noteWithdrawal(name, n)
 	}
 }
 
@@ -85,9 +87,9 @@ func (s *State) unfit(r string, n uint32) string {
 	case s.uncompared(name, n) != NodeNone:
 		return s.uncomparedText(name, n)
 	case !scored:
-		return "has no promotion score"
+		return or(s.cloneLive(name).Objections[n], "has no promotion score")
 	case score < 0:
-		return "its promotion score is negative"
+		return or(s.cloneLive(name).Objections[n], "its promotion score is negative")
 	}
 	return ""
 }
@@ -202,6 +204,12 @@ func (s *State) assign(r string, m *Move, to uint32) {
 	if s.Config.Resources[r].Role {
 		chosen := m.Kind != MoveNodeLoss && m.Kind != MoveColdStart && m.Kind != MoveRescue
 		s.editResource(r).Assigned = chosen && s.unfit(r, to) == ""
+		if name := s.Config.Resources[r].Clone; s.keepsRecord(name) {
+			l := s.editClone(name)
+			if l.SwitchedFrom = NodeNone; chosen && m.Kind != MoveReturn && m.Kind != MoveFailover {
+				l.SwitchedFrom = m.From
+			}
+		}
 	}
 }
 

@@ -85,6 +85,7 @@ func (s *State) takeAlong(g string, m *Move) {
 	}
 	list, _ := s.companions(g, s.Live.Groups[g].Owner)
 	for _, c := range list {
+		s.agenda.late = append(s.agenda.late, c.group)
 		s.startMove(c.group, &Move{Kind: MoveAffinity, To: c.to, Named: true, Reason: Reason{
 			Cause:      "group " + s.groupName(g) + " moved to " + s.nodeName(s.Live.Groups[g].Owner),
 			Rule:       "the affinity rule " + c.rule + " keeps its groups together, so the group follows",
@@ -101,10 +102,10 @@ func (s *State) concernPartners() {
 	if s.partners == nil {
 		s.partners = map[string]bool{}
 	}
-	everyRule, seen := len(s.Changed.Nodes) > 0, map[string]bool{}
+	classes, seen := map[string]bool{}, map[string]bool{}
 	for _, groups := range []map[string]bool{s.Changed.Groups, s.reconfigured} {
 		for g := range groups {
-			everyRule = everyRule || s.Config.Groups[g] != nil && len(s.Config.Groups[g].AntiAffinity) > 0
+			addClasses(classes, s.Config.Groups[g])
 			for _, r := range s.index.rules[g] {
 				if !seen[r.name] {
 					seen[r.name] = true
@@ -115,7 +116,14 @@ func (s *State) concernPartners() {
 			}
 		}
 	}
-	if everyRule {
+	for class := range classes {
+		for _, g := range s.inClass(class) {
+			if len(s.index.rules[g]) > 0 {
+				s.partners[g] = true
+			}
+		}
+	}
+	if len(s.Changed.Nodes) > 0 {
 		for g := range s.index.rules {
 			s.partners[g] = true
 		}

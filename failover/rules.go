@@ -1,6 +1,9 @@
 package failover
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file says where affinity rules allow a group. rulemoves.go moves groups to satisfy them.
 
@@ -13,22 +16,19 @@ type rule struct {
 // together reports whether the rule keeps its groups together rather than apart.
 func (r rule) together() bool { return r.Type == RuleSameNode || r.Type == RuleSameFaultDomain }
 
-// indexRules returns the rules of each group, sorted by name.
-func indexRules(c *Config) map[string][]rule {
-	rules := map[string][]rule{}
-	for _, name := range sortedKeys(c.Rules) {
-		r := *c.Rules[name]
-		if !r.Enabled || r.Type == RuleNone || r.Type > RuleDifferentNode {
-			continue
-		}
-		// A group that is listed twice would count twice, but only from the side of its partners.
-		r.Groups = slices.Compact(slices.Sorted(slices.Values(r.Groups)))
-		for _, g := range r.Groups {
-			rules[g] = append(rules[g], rule{&r, name})
-		}
+// addRule adds a rule to the rules of its groups, which are sorted by name.
+func (x *index) addRule(name string, r RuleConfig) {
+	if !r.Enabled || r.Type == RuleNone || r.Type > RuleDifferentNode {
+		return
 	}
-	return rules
+	// A group that is listed twice would count twice, but only from the side of its partners.
+	r.Groups = slices.Compact(slices.Sorted(slices.Values(r.Groups)))
+	for _, g := range r.Groups {
+		x.rules[g] = insertSorted(x.rules[g], rule{&r, name}, compareRules)
+	}
 }
+
+func compareRules(a, b rule) int { return cmp.Compare(a.name, b.name) }
 
 // near reports whether two nodes are the same node or, for a fault domain rule, in the same domain.
 func (s *State) near(r rule, a, b uint32) bool {

@@ -15,6 +15,8 @@ import (
 // world is a simulated cluster: nodes that delay, fail, hang and die under a seeded random sequence of faults, and an engine that
 // feeds Step and carries its actions out. Time is virtual, and a seed always gives the same run.
 type world struct {
+	backlog bool // every result claims that others follow
+
 	r       *rand.Rand
 	now     time.Duration
 	queue   timeline
@@ -70,6 +72,7 @@ const leaseTime = time.Second
 func newWorld(seed uint64) *world {
 	w := &world{r: rand.New(rand.NewPCG(seed, 8)), s: &State{}, nodes: map[uint32]*simNode{}, check: newChecker()}
 	w.check.onReply = w.answered
+	w.backlog = seed%8 == 0 || seed%7 == 3
 	if seed%4 == 0 {
 		w.s.Most = 1 + int(seed%3) // steps that reach their limit at once
 	}
@@ -171,6 +174,7 @@ func (w *world) feed(e Event) {
 		return
 	}
 	e.At, e.Local = w.now, int(w.now/time.Minute)%1440
+	e.Backlog = w.backlog
 	w.trace = append(w.trace, e)
 	if w.chance(1) {
 		w.s = mustReload(w.s)

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -12,6 +13,7 @@ import (
 // state with the actual one, so a decision that later events have outdated is simply made again.
 func Step(s *State, e Event) []Action {
 	s.begin(e)
+	s.deferOthers(&e)
 	s.applyEvent(e)
 	s.plan()
 	s.updateAgenda()
@@ -37,8 +39,8 @@ func (s *State) begin(e Event) {
 func (s *State) applyEvent(e Event) {
 	switch e.Kind {
 	case EventConfig:
-		if len(e.Only) > 0 {
-			s.onGroupsConfig(e.Only, e.Config)
+		if e.Partial() {
+			s.onPartialConfig(e.Only, cmp.Or(e.Shared, &Shared{}), e.Config)
 		} else {
 			s.onConfig(e.Config)
 		}
@@ -129,12 +131,20 @@ func (s *State) full() bool {
 	return true
 }
 
-// eachConcerned calls f for the groups that this step may change, in order of priority.
+// eachConcerned calls f for the groups that this step may change, in order of priority. That
+// includes a group that f sets in motion before its turn, as a pass over all groups would.
 func (s *State) eachConcerned(f func(g string)) {
-	for _, g := range s.candidates() {
-		if s.concerned(g) {
-			f(g)
+	list := s.toPlan()
+	for i := 0; i < len(list); i++ {
+		if s.concerned(list[i]) {
+			f(list[i])
 		}
+		for _, g := range s.agenda.late {
+			if at, listed := slices.BinarySearchFunc(list, g, s.Config.compareGroups); !listed && at > i {
+				list = slices.Insert(slices.Clip(list), at, g)
+			}
+		}
+		s.agenda.late = nil
 	}
 }
 

@@ -34,6 +34,7 @@ type State struct {
 	edits int      // record edits in the current step
 	all   bool     // the step concerns every group
 	rest  bool     // work was deferred to the next step
+	brief bool     // the step plans only for the group of its result
 
 	agenda       *agenda         // derived from Live; nil until it is built
 	reconfigured map[string]bool // groups whose configuration the current step has replaced

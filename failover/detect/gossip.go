@@ -108,8 +108,7 @@ func (g *gossip) create() error {
 	c.Keyring = g.ring
 	c.Transport = transport{g}
 	c.Delegate, c.Events, c.Alive = g, events, g
-	c.ProbeInterval, c.ProbeTimeout = 2*delay, delay
-	c.SuspicionMult, c.SuspicionMaxTimeoutMult = threshold, 2
+	setProbeTiming(c, delay, threshold)
 	c.GossipInterval, c.TCPTimeout = delay, streamTimeout
 	c.PushPullInterval, c.GossipToTheDeadTime = 60*delay, 60*delay
 	c.EnableCompression = false // packets are small
@@ -120,6 +119,17 @@ func (g *gossip) create() error {
 	}
 	g.list.Store(list)
 	return nil
+}
+
+// setProbeTiming makes probes up to three times rarer if the threshold is high. A suspicion begins
+// about two probe intervals after a failure, so it is shortened to end at the same time.
+func setProbeTiming(c *memberlist.Config, delay time.Duration, threshold int) {
+	factor := min(max(threshold/6, 1), 3)
+	c.ProbeInterval, c.ProbeTimeout = 2*delay*time.Duration(factor), delay
+	c.SuspicionMult, c.SuspicionMaxTimeoutMult = (threshold+2)/factor-2, 2
+	if factor > 1 {
+		c.SuspicionMaxTimeoutMult = 1 // confirmations by other nodes would come too late
+	}
 }
 
 func (g *gossip) leave() {

@@ -225,6 +225,8 @@ func TestGossipOfStrangers(t *testing.T) {
 		w := settled(t, 2, 1)
 		defer w.stopAll()
 		const node, stranger = 2, 9
+		w.nodes[node-1].stop() // its own gossip would take a slot of its address
+		synctest.Wait()
 		dial := func(from uint32) net.Conn {
 			c, err := w.f.dial(t.Context(), address(0, from), netip.AddrPortFrom(address(0, 1), Port))
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/query"
+	"clusd/internal/api/balance"
 	"clusd/internal/api/control"
 )
 
@@ -18,6 +19,8 @@ import (
 type question struct {
 	query.Question
 	Event *failover.Event `json:"event,omitempty"`
+	// Groups repeats the request of Event for each of these IDs, which also identify the requests.
+	Groups []string `json:"groups,omitempty"`
 }
 
 // changed returns the key of an object in loader.instead.
@@ -54,6 +57,8 @@ type Answer struct {
 	// Unsuspendable names, by the id of a running group without a stop time, a resource that cannot
 	// be suspended.
 	Unsuspendable map[string]string `json:"unsuspendable,omitempty"`
+
+	Rebalance *balance.Plan `json:"rebalance,omitempty"`
 }
 
 // Failure says why a resource is Failed.
@@ -85,6 +90,8 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 			}
 		case control.AskWhatIf:
 			supposed, err = e.loadScenario(tx, q)
+		case control.AskRebalance:
+			supposed, err = e.loadScenario(tx, question{Question: query.Question{Kind: q.Kind}})
 		case control.AskTrace:
 			a.Trace = e.trace.read()
 		default:
@@ -97,7 +104,12 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 	}
 	a.Unsuspendable = e.unsuspendable(running)
 	if supposed != nil { // outside of the transaction, so that a long forecast does not block the database
-		a.Forecast = failover.WhatIf(supposed.state, func() bool { return ctx.Err() != nil }, supposed.events...)
+		cancelled := func() bool { return ctx.Err() != nil }
+		if q.Kind == control.AskRebalance {
+			a.Rebalance = failover.Rebalance(supposed.state, cancelled)
+		} else {
+			a.Forecast = failover.WhatIf(supposed.state, cancelled, supposed.events...)
+		}
 		if err = ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -115,7 +127,7 @@ type scenario struct {
 // whole configuration, so a forecast costs no more than planning the real cluster.
 func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	switch {
-	case q.Event == nil && len(q.Set) == 0:
+	case q.Kind == control.AskWhatIf && q.Event == nil && len(q.Set) == 0:
 		return nil, fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)
 	case q.Event != nil && (q.Event.Kind == failover.EventConfig || q.Event.Config != nil):
 		return nil, fmt.Errorf("%w: use set to change properties in a whatif question", ErrQuestion)
@@ -153,6 +165,11 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 		}
 		s.events = append(s.events, supposed)
 	}
+	if len(q.Groups) > 0 {
+		each, invalid := q.eventPerGroup()
+		s.events = append(s.events, each...)
+		return s, invalid
+	}
 	if q.Event != nil {
 		ev := *q.Event
 		if l := p.state.Live.Nodes[ev.Node]; l != nil && ev.Kind == failover.EventNodeDown && ev.Incarnation == 0 {
@@ -164,4 +181,25 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 		s.events = append(s.events, ev)
 	}
 	return s, nil
+}
+
+// maxForecastGroups limits the groups that one forecast starts, stops or moves.
+const maxForecastGroups = 2000
+
+// eventPerGroup returns a copy of the question's request for each of its groups.
+func (q *question) eventPerGroup() ([]failover.Event, error) {
+	kinds := []failover.RequestKind{failover.RequestOnlineGroup, failover.RequestOfflineGroup, failover.RequestMoveGroup, failover.RequestMoveGroupTo}
+	if q.Event == nil || q.Event.Request == nil || !slices.Contains(kinds, q.Event.Request.Kind) {
+		return nil, fmt.Errorf("%w: groups needs a request that starts, stops or moves a group", ErrQuestion)
+	}
+	if len(q.Groups) > maxForecastGroups {
+		return nil, fmt.Errorf("%w: a forecast takes at most %d groups", ErrQuestion, maxForecastGroups)
+	}
+	events := make([]failover.Event, len(q.Groups))
+	for i, id := range q.Groups {
+		r := *q.Event.Request
+		r.ID, r.Object = id, id
+		events[i] = failover.Event{Kind: failover.EventRequest, Request: &r}
+	}
+	return events, nil
 }

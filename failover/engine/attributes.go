@@ -85,19 +85,35 @@ func NodeAttributes(tx *registry.Tx, node uint32) (reboot, forever map[string]st
 	return reboot, forever, errors.Join(err, rebootErr, foreverErr)
 }
 
-// readScores returns the promotion scores of a node by clone.
-func readScores(tx *registry.Tx, n registry.NodeState) (map[string]int32, error) {
+// nodeScores holds the promotion scores of a node, and the objections of its instances, by clone.
+type nodeScores struct {
+	values     map[string]int32
+	objections map[string]string
+}
+
+func (s nodeScores) equal(other nodeScores) bool {
+	return maps.Equal(s.values, other.values) && maps.Equal(s.objections, other.objections)
+}
+
+// maxObjectionBytes limits an objection, because decisions quote those of several nodes.
+const maxObjectionBytes = 512
+
+// readScores returns the promotion scores of a node.
+func readScores(tx *registry.Tx, n registry.NodeState) (nodeScores, error) {
 	all, err := lastingAttributes(tx, n.Node)
 	reboot, rebootErr := rebootAttributes(tx, n.Incarnation)
 	if err = errors.Join(err, rebootErr); err != nil {
-		return nil, err
+		return nodeScores{}, err
 	}
-	scores := map[string]int32{}
+	scores := nodeScores{map[string]int32{}, map[string]string{}}
 	for name, text := range (&attribute.Node{Reboot: reboot, Forever: all}).Effective() {
 		if clone, ok := strings.CutPrefix(name, types.ScorePrefix); ok {
 			if score, valid := parseScore(text); valid {
-				scores[clone] = score
+				scores.values[clone] = score
 			}
+		}
+		if clone, ok := strings.CutPrefix(name, types.ObjectionPrefix); ok {
+			scores.objections[clone] = strings.ToValidUTF8(text[:min(len(text), maxObjectionBytes)], "")
 		}
 	}
 	return scores, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err 
 	for _, c := range list {
 		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
 		config.ReplicasStopFirst, config.RepairsPrimary = agents.ReplicasStopFirst(c.Type), agents.CrashProneServer(c.Type) != nil
-		config.ComparesReplicas = agents.ComparesReplicas(c.Type)
+		config.ComparesReplicas, config.KeepsRecord = agents.ComparesReplicas(c.Type), c.KeepsRecord()
 		for _, i := range c.Instances {
 			config.Instances[i.Node] = i.Resource
 		}
@@ -58,10 +57,13 @@ func (p *planner) noteClones(e failover.Event, supported bool) {
 	for _, c := range e.Config.Clones {
 		c.NoLineage = !p.lineages && c.Lineage.Primary == ""
 	}
-	if len(e.Only) == 0 {
+	if !e.Partial() {
 		p.hasClones = len(e.Config.Clones) > 0
 		p.clonesStale = p.hasClones
 		p.forgetScores()
+	}
+	if e.Shared != nil && len(e.Shared.Sets) > 0 { // the set of a clone may have lost an instance
+		p.clonesStale = p.hasClones
 	}
 }
 
@@ -139,9 +141,11 @@ func (p *planner) scoreEvents(inputs []input) (list []input, err error) {
 			if readErr != nil {
 				return readErr
 			}
-			if old, known := p.scores[n.Incarnation]; !known || !maps.Equal(old, scores) {
+			if old, known := p.scores[n.Incarnation]; !known || !old.equal(scores) {
 				p.scores[n.Incarnation] = scores
-				list = append(list, input{event: failover.Event{Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation, Scores: scores}})
+				list = append(list, input{event: failover.Event{
+					Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation, Scores: scores.values, Objections: scores.objections,
+				}})
 			}
 		}
 		return failed
@@ -150,4 +154,4 @@ func (p *planner) scoreEvents(inputs []input) (list []input, err error) {
 }
 
 // forgetScores makes the planner step the scores of all nodes again.
-func (p *planner) forgetScores() { p.scores, p.scoresStale = map[uint64]map[string]int32{}, true }
+func (p *planner) forgetScores() { p.scores, p.scoresStale = map[uint64]nodeScores{}, true }

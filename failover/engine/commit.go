@@ -22,6 +22,7 @@ import (
 type batch struct {
 	p           *planner
 	next        plan
+	seen        map[uint32]seen
 	names       []string          // in order of their first change
 	writes      map[string][]byte // by record name; nil deletes
 	persists    []failover.Action
@@ -34,12 +35,13 @@ type batch struct {
 	needsCommit bool // something has changed
 	chained     bool // has chained actions
 	strays      bool // has records that only planners of registry.RideThroughVersion understand
+	large       bool // has records that only planners of registry.LargeClusterVersion understand
 	clones      bool // has records of clones
 }
 
-// Size limits of a batch, below registry.MaxCommandBytes. A step cannot be split across commands.
-// Package failover limits its size, but the loss of a node with very many resources can still be
-// large. Above trimHistoryAtBytes, past decisions are dropped from the records.
+// Size limits of a batch, below registry.MaxCommandBytes. Package failover limits the size of a
+// step, but a cold start or the loss of a node with very many resources can still be large. Above
+// trimHistoryAtBytes, past decisions are dropped from the records. See also overflow.go.
 const (
 	batchSoftLimitBytes = 1 << 20
 	trimHistoryAtBytes  = 2 << 20
@@ -52,9 +54,17 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	if !ok || term != p.term {
 		return registry.ErrNotLeader
 	}
+	if p.plan.Overflow > 0 { // the state was loaded from records that lack a part of the last plan
+		return cmp.Or(p.unpackOverflow(ctx), errReload)
+	}
 	b := newBatch(p, now)
 	p.e.trace.begin(p.state)
 	p.changeLog.begin(p.state)
+	events := make([]*failover.Event, len(inputs))
+	for i := range inputs {
+		events[i] = &inputs[i].event
+	}
+	failover.MarkBacklog(events)
 	for i, in := range inputs {
 		if i > 0 && b.size > batchSoftLimitBytes { // leave the rest to the next command
 			rest := slices.DeleteFunc(slices.Clone(inputs[i:]), func(in input) bool { return in.name == "" })
@@ -73,18 +83,17 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 		if err != nil {
 			return err
 		}
-		p.plan, p.echo = b.next, b.next.Version
+		p.plan, p.seen, p.echo = b.next, b.seen, b.next.Version
 	}
 	p.changeLog.flush(p.e.log)
 	p.e.trace.add(b.steps)
-	return nil
+	return p.unpackOverflow(ctx)
 }
 
 func newBatch(p *planner, now time.Duration) *batch {
 	b := &batch{p: p, next: p.plan, writes: map[string][]byte{}, touched: map[string]bool{}, guarded: map[string]bool{}, now: now, wall: p.e.wall()}
 	b.next.Version++
-	b.next.Seen = map[uint32]seen{}
-	maps.Copy(b.next.Seen, p.plan.Seen)
+	b.seen = maps.Clone(p.seen)
 	return b
 }
 
@@ -200,16 +209,6 @@ func (b *batch) dropBuffers(ctx context.Context) (bool, error) {
 		return errors.Join(errs...)
 	})
 	return dropped, err
-}
-
-// repeated reports whether a report was already stepped, and otherwise marks it as stepped.
-func (b *batch) repeated(e failover.Event, number uint64) bool {
-	s := b.next.Seen[e.Node]
-	if e.Incarnation < s.Incarnation || e.Incarnation == s.Incarnation && number <= s.Number {
-		return true
-	}
-	b.next.Seen[e.Node] = seen{e.Incarnation, number}
-	return false
 }
 
 func (b *batch) set(name string, data []byte) {
@@ -380,6 +379,9 @@ func (b *batch) commit(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := errors.Join(b.storeSeen(), b.packOverflow()); err != nil {
+		return err
+	}
 	b.next.Now, b.next.Cluster = p.state.Now, p.state.Live.Cluster
 	if err := b.json(planRecord, b.next); err != nil {
 		return err
@@ -393,10 +395,8 @@ func (b *batch) commit(ctx context.Context) error {
 	return p.e.at(afterCommit)
 }
 
-// write is the transaction of the command. It fails if the data that the plan is based on has
-// changed.
-func (b *batch) write(tx *registry.Tx) error {
-	p := b.p
+// requireLatest makes a command fail unless this planner leads and knows the latest plan.
+func (p *planner) requireLatest(tx *registry.Tx) error {
 	if err := tx.RequireTerm(p.term); err != nil {
 		return err
 	}
@@ -406,6 +406,15 @@ func (b *batch) write(tx *registry.Tx) error {
 	}
 	if was != nil && was.Version != p.plan.Version || was == nil && p.plan.Version != 0 {
 		return fmt.Errorf("%w: plan version", errReload)
+	}
+	return nil
+}
+
+// write is the transaction of the command. It fails if the data that the plan is based on has
+// changed.
+func (b *batch) write(tx *registry.Tx) error {
+	if err := b.p.requireLatest(tx); err != nil {
+		return err
 	}
 	if err := b.current(tx); err != nil {
 		return err
@@ -420,6 +429,9 @@ func (b *batch) write(tx *registry.Tx) error {
 	}
 	if b.strays {
 		tx.Requires(registry.RideThroughVersion)
+	}
+	if b.large {
+		tx.Requires(registry.LargeClusterVersion)
 	}
 	if b.clones {
 		tx.Requires(registry.AffinityVersion)

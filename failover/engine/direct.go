@@ -54,7 +54,7 @@ func (p *planner) directInputs() []input {
 	var list []input
 	for node, b := range h.last {
 		l, next := p.state.Live.Nodes[node], uint64(1)
-		if s := p.plan.Seen[node]; s.Incarnation == b.Incarnation {
+		if s := p.seen[node]; s.Incarnation == b.Incarnation {
 			next = s.Number + 1
 		}
 		late := time.Since(b.arrived) > p.e.executor.reports.directReportTimeout // its statuses may be stale
@@ -108,20 +108,23 @@ func (r *reporter) sendDirect(ctx context.Context, b reportBatch) bool {
 	return false
 }
 
-// planned wakes sendDirect if a plan includes the reports that it sent.
-func (r *reporter) planned(data []byte) {
+// planned wakes sendDirect if a plan includes the reports that it sent. The record is the plan
+// record, or this node's seenRecord.
+func (r *reporter) planned(name string, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.taken == nil {
 		return
 	}
-	var p struct {
-		Seen map[uint32]seen `json:"seen"`
+	var s seen
+	if name == planRecord {
+		var p plan
+		_ = json.Unmarshal(data, &p) // after an error the reports time out, and are committed
+		s = p.Seen[r.e.node]
+	} else {
+		_ = json.Unmarshal(data, &s) // as above
 	}
-	if json.Unmarshal(data, &p) != nil {
-		return
-	}
-	if s := p.Seen[r.e.node]; s.Incarnation == r.sent.Incarnation && s.Number >= r.sent.Number {
+	if s.Incarnation == r.sent.Incarnation && s.Number >= r.sent.Number {
 		close(r.taken)
 		r.taken = nil
 	}

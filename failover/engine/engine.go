@@ -218,6 +218,7 @@ func (w *waiters) takeSpent() []string {
 
 // wake delivers the replies and answers in a change to their waiters.
 func (e *Engine) wake(c *registry.Change) {
+	ownMark := seenRecord(e.node)
 	for i := range c.Ops {
 		switch o := &c.Ops[i]; o.Kind { //nolint:exhaustive // no other change is a reply
 		case registry.VolatileSet:
@@ -228,8 +229,8 @@ func (e *Engine) wake(c *registry.Change) {
 			switch o.Value.Name {
 			case haltRecord:
 				e.halted(o.Value.Data)
-			case planRecord:
-				e.executor.reports.planned(o.Value.Data)
+			case planRecord, ownMark:
+				e.executor.reports.planned(o.Value.Name, o.Value.Data)
 			}
 		case registry.NodeDown:
 			e.waiting.over(func(inc uint64) bool { return inc == o.Incarnation })

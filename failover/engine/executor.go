@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,6 +49,7 @@ type executor struct {
 	// These two index runs. They may name resources that have stopped since.
 	failed     map[string]bool            // resources whose failure was reported
 	dependents map[string]map[string]bool // by provider
+	ofType     byType
 
 	started claims.Table // the claims with which each resource last started here
 	skipped bool         // skipClaimed has ended a probe, and afterSkips has not run since
@@ -276,7 +279,7 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 			case o.Kind == registry.VolatileDeleted:
 				delete(x.controls, o.Value.Name)
 			case o.Key != 0 && c.Who.Call != planCall && c.Who.Call != ReportCall:
-				edits.add(o.Path)
+				edits.add(o)
 			}
 		}
 	}
@@ -303,6 +306,7 @@ func (x *executor) forget(id string) {
 	delete(x.probes, id)
 	delete(x.failed, id)
 	delete(x.dependents, id)
+	x.ofType.remove(id)
 	x.started.Remove(id)
 	if !x.out { // deleting a resource is a way out for one that cannot be stopped
 		x.dismiss(id)
@@ -341,6 +345,9 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 	var err error
 	switch {
 	case strings.HasPrefix(name, actionsAt), strings.HasPrefix(name, fencesAt):
+		if !x.namedIn(data) {
+			return
+		}
 		var a failover.Action
 		if err = decode(name, data, &a); err == nil {
 			x.action(a)
@@ -358,8 +365,12 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 		}
 	case strings.HasPrefix(name, resourcesAt):
 		var l failover.ResourceLive
-		if err = decode(name, data, &l); err == nil {
-			x.resourceChanged(strings.TrimPrefix(name, resourcesAt), &l)
+		id := strings.TrimPrefix(name, resourcesAt)
+		if x.runs[id] != nil || x.namedIn(data) {
+			err = decode(name, data, &l)
+		}
+		if err == nil {
+			x.resourceChanged(id, &l)
 		}
 	case strings.HasPrefix(name, clonesAt):
 		var l failover.CloneLive
@@ -378,7 +389,14 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 	}
 }
 
-// resourceChanged handles the live record of a resource.
+// namedIn reports whether a record may hold a failover.Place of this incarnation. Every node gets
+// every record, and in a large cluster it would spend most of its time decoding those of others.
+func (x *executor) namedIn(record []byte) bool {
+	return bytes.Contains(record, strconv.AppendUint([]byte(`"incarnation":`), x.inc, 10))
+}
+
+// resourceChanged handles the live record of a resource. l may be empty if the resource does not
+// run here and the record does not name this incarnation.
 func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	_, known := x.clean[id]
 	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.searchFailed && !known {

@@ -33,6 +33,9 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		if failed = m.addUnchecked(tx, running); failed != nil {
 			return failed
 		}
+		if s.Databases, failed = Databases(tx); failed != nil {
+			return failed
+		}
 		s.Checks, failed = m.checkResults(tx)
 		return errors.Join(failed, e.addGroups(tx, m, &s), e.preparePrediction(tx, m))
 	})
@@ -50,7 +53,7 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
-	whole.Checks = s.Checks
+	whole.Checks, whole.Databases = s.Checks, s.Databases
 	return whole, err
 }
 

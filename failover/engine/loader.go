@@ -3,10 +3,8 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -14,24 +12,26 @@ import (
 )
 
 // loader reads the configuration and caches its objects. After config, the planner passes every
-// change to note, and update then reads only the groups that have changed.
+// change to note, and update then reads only the objects that have changed.
 type loader struct {
-	seen    map[registry.KeyID]*read
-	objects map[objectID]*read
-	holders map[string][]string         // the groups that list a resource; all ids are folded
-	named   map[string]int              // by folded group id: how many groups, sets and rules refer to it
-	private map[objectID]private        // of groups and resources; see invalidate
-	instead map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
+	seen      map[registry.KeyID]*read
+	objects   map[objectID]*read
+	holders   map[string][]string         // the groups that list a resource; all ids are folded
+	referrers map[objectID]map[*read]bool // the objects that refer to one, which need not exist
+	private   map[objectID]private        // of groups and resources; see invalidate
+	instead   map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
 
 	cloneNeeds      map[string][]string // by clone: the clones that its instances need
 	cloneConditions map[string][]string // by clone: the conditions that the nodes of its instances must meet
 
+	nodes map[objectID]*read        // the nodes among objects
 	keys  map[string]registry.KeyID // of groups and resources, by id
 	known map[registry.KeyID]uint64 // the last change of each key that the planner's state reflects
 
-	index uint64              // of the snapshot that was read last
-	dirty map[objectID]string // groups and resources that have changed since, with their key names
-	stale bool                // anything else has changed
+	index   uint64              // of the snapshot that was read last
+	dirty   map[objectID]string // objects that have changed since, with their key names
+	cluster bool                // a value of the cluster has changed
+	stale   bool                // the whole configuration must be read
 }
 
 // objectID identifies an object, ignoring case.
@@ -42,16 +42,20 @@ type objectID struct {
 
 func idOf(class schema.Class, id string) objectID { return objectID{class, registry.FoldName(id)} }
 
+// loadedClasses are the classes of the objects that the loader caches.
+var loadedClasses = []schema.Class{
+	schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassResourceType, schema.ClassGroupSet, schema.ClassAffinityRule,
+}
+
 // config reads the whole configuration.
 func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 	next := loader{
-		seen: make(map[registry.KeyID]*read), objects: map[objectID]*read{}, holders: map[string][]string{}, named: map[string]int{},
+		seen: make(map[registry.KeyID]*read), objects: map[objectID]*read{}, holders: map[string][]string{},
 		keys: map[string]registry.KeyID{}, known: make(map[registry.KeyID]uint64), dirty: map[objectID]string{},
+		referrers: map[objectID]map[*read]bool{}, nodes: map[objectID]*read{},
 		private: l.private, instead: l.instead, index: tx.Index(),
 	}
-	for _, class := range []schema.Class{
-		schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassResourceType, schema.ClassGroupSet, schema.ClassAffinityRule,
-	} {
+	for _, class := range loadedClasses {
 		top, err := tx.OpenKey(registry.Root, class.Container())
 		if errors.Is(err, registry.ErrNotFound) {
 			continue
@@ -78,7 +82,7 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 		return nil, err
 	}
 	*l = next
-	c := l.assemble()
+	c := l.assemble(l.objects)
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
 		return nil, err
 	}
@@ -107,14 +111,21 @@ func (l *loader) put(id objectID, o *read) {
 		r = registry.FoldName(r)
 		l.holders[r] = append(l.holders[r], id.folded)
 	}
-	for _, g := range o.namedGroups() {
-		l.named[registry.FoldName(g)]++
+	for _, to := range o.references() {
+		if l.referrers[to] == nil {
+			l.referrers[to] = map[*read]bool{}
+		}
+		l.referrers[to][o] = true
+	}
+	if o.node != nil {
+		l.nodes[id] = o
 	}
 }
 
 // drop undoes put.
 func (l *loader) drop(id objectID, o *read) {
 	delete(l.objects, id)
+	delete(l.nodes, id)
 	delete(l.seen, o.key)
 	delete(l.known, o.key)
 	if l.keys[o.id] == o.key {
@@ -126,126 +137,38 @@ func (l *loader) drop(id objectID, o *read) {
 			delete(l.holders, r)
 		}
 	}
-	for _, g := range o.namedGroups() {
-		g = registry.FoldName(g)
-		if l.named[g]--; l.named[g] == 0 {
-			delete(l.named, g)
+	for _, to := range o.references() {
+		if delete(l.referrers[to], o); len(l.referrers[to]) == 0 {
+			delete(l.referrers, to)
 		}
 	}
 }
 
-// namedGroups returns the groups that an object refers to.
-func (o *read) namedGroups() []string {
+// references returns the objects that the configuration of an object is linked with, except for
+// those within a group.
+func (o *read) references() (list []objectID) {
+	add := func(class schema.Class, ids ...string) {
+		for _, id := range ids {
+			if id != "" {
+				list = append(list, idOf(class, id))
+			}
+		}
+	}
 	switch {
 	case o.group != nil:
-		return slices.Concat(o.group.DependsOn, o.group.Follows)
+		add(schema.ClassGroup, o.group.DependsOn...)
+		add(schema.ClassGroup, o.group.Follows...)
+		add(schema.ClassResource, o.group.Follows...)
+		add(schema.ClassGroupSet, o.group.DependsOnSet)
+	case o.resource != nil:
+		add(schema.ClassResourceType, o.resource.Type)
 	case o.set != nil:
-		return o.set.Groups
+		add(schema.ClassGroup, o.set.Groups...)
+		add(schema.ClassGroupSet, o.set.DependsOn...)
 	case o.rule != nil:
-		return o.rule.Groups
+		add(schema.ClassGroup, o.rule.Groups...)
 	}
-	return nil
-}
-
-// reset makes the next update read the whole configuration. Call it after changes were missed.
-func (l *loader) reset() { l.stale, l.private = true, nil }
-
-// note records the change of a key at an index, and reports whether update has work because of it.
-func (l *loader) note(index uint64, o *registry.ChangeOp) bool {
-	if index <= l.index || o.Key == 0 || o.Kind == registry.SecuritySet || !l.invalidate(o) && !affectsFailover(o.Path) {
-		return false
-	}
-	top, rest, _ := strings.Cut(o.Path, `\`)
-	id, _, _ := strings.Cut(rest, `\`)
-	value := o.Kind == registry.ValueSet || o.Kind == registry.ValueDeleted
-	switch {
-	case l.stale:
-	case id == "" && value && top != "" && !strings.EqualFold(top, schema.KeyQuorum):
-		return false // a container has no configuration; see schema.Touch
-	case id != "" && strings.EqualFold(top, schema.KeyGroups):
-		l.dirty[idOf(schema.ClassGroup, id)] = id
-	case id != "" && strings.EqualFold(top, schema.KeyResources):
-		l.dirty[idOf(schema.ClassResource, id)] = id
-	default:
-		l.stale = true
-	}
-	return true
-}
-
-// update returns the event for the changes since the last read. Its Config is nil if they affect no
-// group. The changes up to index noted were passed to note.
-func (l *loader) update(tx *registry.Tx, noted uint64) (e failover.Event, err error) {
-	// The snapshot may be ahead of the watch. An object from there must not be combined with cached
-	// ones that have changed too: a resource that has moved would be in no group, and be stopped.
-	changes, all := tx.Host().Changes(max(noted, l.index), tx.Index())
-	if !all {
-		l.reset()
-	}
-	for _, c := range changes {
-		for i := range c.Ops {
-			l.note(c.Index, &c.Ops[i])
-		}
-	}
-	e.Kind = failover.EventConfig
-	if !l.stale {
-		if e.Only, err = l.readDirty(tx); err != nil {
-			return e, err
-		}
-	}
-	switch {
-	case l.stale:
-		e.Only = nil
-		e.Config, err = l.config(tx)
-	case len(e.Only) > 0:
-		e.Config = &failover.Config{Groups: map[string]*failover.GroupConfig{}, Resources: map[string]*failover.ResourceConfig{}}
-		for _, id := range e.Only {
-			if o := l.objects[idOf(schema.ClassGroup, id)]; o != nil {
-				l.addGroup(e.Config, o)
-			}
-		}
-		err = l.addPrivate(tx, e.Config)
-	}
-	return e, err
-}
-
-// readDirty reads the changed groups and resources, and returns the ids of the affected groups. It
-// sets stale if a group was created or deleted that other objects refer to.
-func (l *loader) readDirty(tx *registry.Tx) ([]string, error) {
-	affected := map[string]bool{}
-	var resources []string // folded; their groups are affected
-	for id, name := range l.dirty {
-		was := l.objects[id]
-		now, err := l.reread(tx, id.class, name)
-		if err != nil {
-			return nil, fmt.Errorf("read %s\\%s: %w", id.class.Container(), name, err)
-		}
-		if was != nil {
-			l.drop(id, was)
-		}
-		if now != nil {
-			l.put(id, now)
-		}
-		if id.class == schema.ClassResource {
-			resources = append(resources, id.folded)
-			continue
-		}
-		l.stale = l.stale || l.named[id.folded] > 0 && (was == nil || now == nil || was.id != now.id)
-		for _, o := range []*read{was, now} {
-			if o != nil {
-				affected[o.id] = true
-				for _, r := range o.members { // another group may list it too
-					resources = append(resources, registry.FoldName(r))
-				}
-			}
-		}
-	}
-	for _, r := range resources {
-		for _, g := range l.holders[r] {
-			affected[l.objects[objectID{schema.ClassGroup, g}].id] = true
-		}
-	}
-	l.index, l.dirty = tx.Index(), map[objectID]string{}
-	return slices.Sorted(maps.Keys(affected)), nil
+	return list
 }
 
 // reread returns the current version of an object, or nil if it does not exist.
@@ -264,13 +187,13 @@ func (l *loader) reread(tx *registry.Tx, class schema.Class, id string) (*read, 
 	return l.object(tx, class, registry.SubKey{ID: key, Name: info.Name, Changed: info.Changed})
 }
 
-// assemble links all cached objects into a configuration.
-func (l *loader) assemble() *failover.Config {
+// assemble links cached objects into a configuration.
+func (l *loader) assemble(objects map[objectID]*read) *failover.Config {
 	c := &failover.Config{
 		Nodes: map[uint32]*failover.NodeConfig{}, Groups: map[string]*failover.GroupConfig{},
 		Resources: map[string]*failover.ResourceConfig{}, Sets: map[string]*failover.SetConfig{}, Rules: map[string]*failover.RuleConfig{},
 	}
-	for _, o := range l.objects {
+	for _, o := range objects {
 		switch {
 		case o.node != nil:
 			// The id must be canonical, or a key that a client has named "01" could replace node 1.

@@ -65,12 +65,27 @@ func randomEdit(r *rand.Rand, tx *registry.Tx) error {
 		func() error { return tx.DeleteTree(registry.Root, resource) },
 		func() error { return schema.Touch(tx, schema.ClassGroupSet) },
 	}
-	if r.IntN(12) == 0 { // these need the whole configuration
+	groupSet, rule := schema.KeyGroupSets+`\`+name("s", 2), schema.KeyAffinityRules+`\`+name("a", 2)
+	if r.IntN(2) == 0 { // what groups share
 		edits = []func() error{
 			func() error { return number(schema.KeyResourceTypes+`\`+kind, schema.ValPendingTimeout, 3) },
 			func() error { return number(schema.KeyResourceTypes+`\`+kind+parameters, "ScriptFilepath", 3) },
-			func() error { return list(schema.KeyGroupSets+`\s`, schema.ValGroups, names("g", groups, 1)) },
-			func() error { return list(schema.KeyAffinityRules+`\a`, schema.ValGroups, names("g", groups, 1)) },
+			func() error { return list(schema.KeyResourceTypes+`\`+kind, schema.ValPossibleNodes, names("", 3, 2)) },
+			func() error { return tx.DeleteTree(registry.Root, schema.KeyResourceTypes+`\`+kind) },
+			func() error { return list(groupSet, schema.ValGroups, names("g", groups, 3)) },
+			func() error { return list(groupSet, schema.ValDependsOn, names("s", 2, 1)) },
+			func() error { return tx.DeleteTree(registry.Root, groupSet) },
+			func() error { return text(group, schema.ValDependsOnSet, name("s", 2)) },
+			func() error {
+				return list(group, schema.ValFollows, append(names("g", groups, 1), names("r", resources, 1)...))
+			},
+			func() error { return list(group, "AntiAffinityClassNames", names("c", 2, 2)) },
+			func() error { return list(rule, schema.ValGroups, names("g", groups, 3)) },
+			func() error { return number(rule, schema.ValRuleType, 5) },
+			func() error { return tx.DeleteTree(registry.Root, rule) },
+			func() error { return text(schema.KeyNodes+`\1`, propFaultDomain, name("d", 2)) },
+			func() error { return number(schema.KeyNodes+`\1`, schema.ValPaused, 2) },
+			func() error { return text(schema.KeyQuorum, schema.ValQuorumResource, name("r", resources)) },
 			func() error { return tx.SetDWord(registry.Root, "ClusterGroupWaitDelay", r.Uint32N(3)) },
 		}
 	}
@@ -85,8 +100,7 @@ func TestLoaderFollowsChanges(t *testing.T) {
 		w := newWorld(t, 1)
 		m := w.list[0]
 		m.stop() // no planner writes to the registry
-		partial := 0
-		for seed := range uint64(4) {
+		for seed := range uint64(6) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			watcher := m.db.WatchCommitted(0)
 			t.Cleanup(watcher.Close)
@@ -126,11 +140,10 @@ func TestLoaderFollowsChanges(t *testing.T) {
 				if a, b := describe(got), describe(want); a != b {
 					t.Fatalf("seed %d, round %d, after a change of %v:\n%s, want\n%s", seed, round, e.Only, a, b)
 				}
-				partial += min(len(e.Only), 1)
+				if round > 0 && e.Config != nil && !e.Partial() {
+					t.Fatalf("seed %d, round %d: the whole configuration was read", seed, round)
+				}
 			}
-		}
-		if partial < 200 {
-			t.Errorf("only %d events named groups", partial)
 		}
 	})
 }

@@ -77,7 +77,7 @@ func (m *mirror) update(tx *registry.Tx) (err error) {
 	for _, g := range change.Only {
 		delete(m.unsuspendable, g)
 	}
-	if len(change.Only) > 0 {
+	if change.Partial() {
 		if change.Config, err = m.loader.config(tx); err != nil {
 			return err
 		}

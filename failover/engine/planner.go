@@ -26,7 +26,8 @@ type planner struct {
 	inbox *inbox
 
 	state       *failover.State
-	plan        plan // as committed
+	plan        plan            // as committed
+	seen        map[uint32]seen // as committed, by node
 	loader      loader
 	changeLog   changeLog
 	orders      map[string]bool            // resources that have an action record
@@ -43,9 +44,9 @@ type planner struct {
 
 	lineages    bool // all nodes keep the lineage of clones
 	hasClones   bool
-	clonesStale bool                        // nodes may lack instances, or have been evicted
-	scoresStale bool                        // the promotion scores must be read again
-	scores      map[uint64]map[string]int32 // as last stepped, by incarnation
+	clonesStale bool                  // nodes may lack instances, or have been evicted
+	scoresStale bool                  // the promotion scores must be read again
+	scores      map[uint64]nodeScores // as last stepped, by incarnation
 
 	attributesStale bool // node attributes must be read again
 
@@ -212,7 +213,7 @@ func (p *planner) read(tx *registry.Tx) error {
 	p.state = &failover.State{Live: failover.Live{
 		Nodes: map[uint32]*failover.NodeLive{}, Groups: map[string]*failover.GroupLive{}, Resources: map[string]*failover.ResourceLive{},
 	}}
-	p.orders = map[string]bool{}
+	p.orders, p.seen = map[string]bool{}, map[uint32]seen{}
 	p.cleanup = map[uint64]map[string]bool{}
 	p.index = tx.Index()
 	for v, err := range tx.Volatiles(prefix) {
@@ -222,6 +223,9 @@ func (p *planner) read(tx *registry.Tx) error {
 		if err = p.record(v.Name, v.Data); err != nil {
 			return err
 		}
+	}
+	for node, s := range p.plan.Seen {
+		p.loadSeen(node, s)
 	}
 	p.state.Now, p.state.Live.Cluster = p.plan.Now, p.plan.Cluster
 	return nil
@@ -249,6 +253,8 @@ func (p *planner) record(name string, data []byte) error {
 			return fmt.Errorf("volatile record %s: %w", name, err)
 		}
 		return into(live.Nodes, n, name, data)
+	case strings.HasPrefix(name, seenAt):
+		return p.loadSeenRecord(name, data)
 	case strings.HasPrefix(name, actionsAt):
 		p.orders[id(actionsAt)] = true
 	default:

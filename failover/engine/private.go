@@ -69,6 +69,10 @@ type private struct {
 	typeName string
 	identity string
 	promotes string // the clone of a role
+
+	// defaults counts the changes of a type's private properties. A resource has the count that it
+	// was read with.
+	defaults uint64
 }
 
 // addPrivate completes a configuration. It reads only the objects that are not cached.
@@ -90,12 +94,13 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 	for id, r := range c.Resources {
 		key := idOf(schema.ClassResource, id)
 		p, cached := l.private[key]
-		if !cached || p.typeName != r.Type {
+		defaults := l.private[idOf(schema.ClassResourceType, r.Type)].defaults
+		if !cached || p.typeName != r.Type || p.defaults != defaults {
 			properties, err := loadProperties(tx, id, r.Type)
 			if err != nil {
 				return err
 			}
-			p.typeName, p.identity = r.Type, identity(r.Type, properties)
+			p.typeName, p.identity, p.defaults = r.Type, identity(r.Type, properties), defaults
 			p.promotes = cloneKey(properties.Text(types.PromotionOf))
 			l.private[key] = p
 		}
@@ -146,7 +151,9 @@ func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	}
 	switch p, cached := l.private[key]; {
 	case strings.EqualFold(top, schema.KeyResourceTypes): // its resources inherit the values
-		maps.DeleteFunc(l.private, func(_ objectID, p private) bool { return registry.SameName(p.typeName, id) })
+		if key.class = schema.ClassResourceType; l.private != nil {
+			l.private[key] = private{defaults: l.private[key].defaults + 1}
+		}
 		return true
 	case strings.EqualFold(top, schema.KeyGroups), strings.EqualFold(top, schema.KeyResources):
 		if cached && p.typeName != "" && p.identity == "" && !isRole(p.typeName) && o.Kind != registry.KeyDeleted {

@@ -25,15 +25,17 @@ type edits struct {
 
 func newEdits() *edits { return &edits{resources: map[string]bool{}, types: map[string]bool{}} }
 
-// add records a change of the key at path.
-func (e *edits) add(path string) {
-	top, rest, _ := strings.Cut(path, `\`)
-	id, _, _ := strings.Cut(rest, `\`)
+// add records the change of a key.
+func (e *edits) add(o *registry.ChangeOp) {
+	top, rest, _ := strings.Cut(o.Path, `\`)
+	id, below, _ := strings.Cut(rest, `\`)
 	switch {
 	case strings.EqualFold(top, schema.KeyResources):
 		e.resources[id] = true
 	case strings.EqualFold(top, schema.KeyResourceTypes):
-		e.types[registry.FoldName(id)] = true
+		if below != "" || o.Kind == registry.KeyDeleted || isTypeDefault(o.Value.Name) {
+			e.types[registry.FoldName(id)] = true
+		}
 	case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
 		e.networks = true
 	case strings.EqualFold(top, clonestore.KeyClones):
@@ -41,8 +43,34 @@ func (e *edits) add(path string) {
 	}
 }
 
+// isTypeDefault reports whether typeDefaults reads the named value.
+func isTypeDefault(name string) bool {
+	return slices.ContainsFunc([]string{schema.ValPendingTimeout, schema.ValDeadlockTimeout, schema.ValLooksAlive, schema.ValIsAlive},
+		func(v string) bool { return registry.SameName(v, name) })
+}
+
+// byType holds, by folded type name, the resources that have run with the defaults of that type.
+type byType map[string]map[string]bool
+
+func (b *byType) add(typeName, id string) {
+	if *b == nil {
+		*b = byType{}
+	}
+	name := registry.FoldName(typeName)
+	if (*b)[name] == nil {
+		(*b)[name] = map[string]bool{}
+	}
+	(*b)[name][id] = true
+}
+
+func (b *byType) remove(id string) {
+	for _, ids := range *b {
+		delete(ids, id)
+	}
+}
+
 // reconfigure configures the running resources that the edits affect. Only a change of a network or
-// a type makes it visit all of them.
+// a clone makes it visit all of them.
 func (x *executor) reconfigure(e *edits) {
 	affected := maps.Clone(e.resources)
 	for provider := range e.resources { // a name follows its addresses
@@ -54,12 +82,19 @@ func (x *executor) reconfigure(e *edits) {
 			}
 		}
 	}
-	if e.networks || e.clones || len(e.types) > 0 {
+	if e.networks || e.clones {
 		for id, r := range x.runs {
 			switch {
 			case e.networks: // a distributed name follows the networks
 				affected[id] = true
-			case !affected[id] && (e.types[registry.FoldName(r.as.Type)] || r.as.Clone != nil): // the type supplies defaults
+			case !affected[id] && r.as.Clone != nil:
+				x.configureIfChanged(id)
+			}
+		}
+	}
+	for name := range e.types {
+		for id := range x.ofType[name] {
+			if x.runs[id] != nil && !affected[id] {
 				x.configureIfChanged(id)
 			}
 		}
@@ -97,6 +132,13 @@ func (x *executor) configuration(id string) resmon.Resource {
 // setConfiguration records the configuration that the monitor gets for a running resource.
 func (x *executor) setConfiguration(r resmon.Resource) {
 	x.runs[r.ID].as = r
+	x.ofType.add(r.Type, r.ID)
+	for _, p := range r.Providers {
+		x.ofType.add(p.Type, r.ID)
+	}
+	if r.Clone != nil && r.Clone.Instance != nil {
+		x.ofType.add(r.Clone.Instance.Type, r.ID)
+	}
 	for _, id := range describedIn(r) {
 		if x.dependents[id] == nil {
 			x.dependents[id] = map[string]bool{}

@@ -32,6 +32,8 @@ const (
 	answersAt    = prefix + "y/" // their answers, by incarnation and number
 	fencesAt     = prefix + "k/" // by node and incarnation
 	historyAt    = prefix + "h/" // by slot
+	overflowAt   = prefix + "o/" // the parts of a large plan that are not unpacked yet
+	seenAt       = prefix + "u/" // the last stepped report, by node
 	haltRecord   = prefix + "z"  // the incarnations that must exit after a cluster shutdown
 	historySlots = 1024
 )
@@ -71,13 +73,9 @@ type plan struct {
 	Now     time.Duration        `json:"now"`
 	Cluster failover.ClusterLive `json:"cluster"`
 	History uint64               `json:"history"` // number of the next entry
-	Seen    map[uint32]seen      `json:"seen"`    // by node
-}
+	Seen    map[uint32]seen      `json:"seen"`    // by node; see seen.go
 
-// seen identifies the last stepped report of a node, so that none is stepped twice.
-type seen struct {
-	Incarnation uint64 `json:"incarnation"`
-	Number      uint64 `json:"number"`
+	Overflow int `json:"overflow,omitempty"` // number of records under overflowAt
 }
 
 // reply is the answer to a request.

@@ -94,7 +94,7 @@ func Provider(tx *registry.Tx, id string) (p types.Provider, further [][]string,
 
 // OnNetwork returns the id of the first of resources whose address is on a network, or "".
 func OnNetwork(tx *registry.Tx, network string, resources []string) (string, error) {
-	list, err := networks(tx, 0) // without node-specific data
+	list, err := Networks(tx)
 	if err != nil {
 		return "", err
 	}
@@ -109,6 +109,9 @@ func OnNetwork(tx *registry.Tx, network string, resources []string) (string, err
 	}
 	return "", nil
 }
+
+// Networks returns the networks as resource types see them, without node-specific data.
+func Networks(tx *registry.Tx) ([]types.Network, error) { return networks(tx, 0) }
 
 func networks(tx *registry.Tx, node uint32) ([]types.Network, error) {
 	list, err := schema.Objects(tx, schema.ClassNetwork)

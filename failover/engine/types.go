@@ -174,8 +174,9 @@ func (p *TypePublisher) create(tx *registry.Tx, all registry.KeyID, t *resmon.Ty
 	if err != nil {
 		return err
 	}
-	if t.Unavailable != "" {
-		return tx.SetStrings(key, schema.ValPossibleNodes, nil)
+	// Without a list, only a type that Windows predefines counts as present on every node.
+	if err = tx.SetStrings(key, schema.ValPossibleNodes, nil); err != nil {
+		return err
 	}
 	return p.mark(tx, key, t)
 }

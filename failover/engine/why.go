@@ -76,7 +76,7 @@ func groupConfig(tx *registry.Tx, group string) (*failover.Config, error) {
 	if err = errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	c := l.assemble()
+	c := l.assemble(l.objects)
 	c.Cluster, err = clusterConfig(tx, nil)
 	return c, err
 }

@@ -269,6 +269,7 @@ func (w *world) group(id string, members ...string) {
 		errs := []error{
 			err, tx.SetString(g, schema.ValName, id), tx.SetDWord(g, schema.ValPersistentState, 0),
 			tx.SetStrings(g, schema.ValContains, members), schema.Touch(tx, schema.ClassGroup),
+			tx.SetDWord(g, failover.ValueDefaultOwner, w.list[0].id),
 		}
 		for i, r := range members {
 			key, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\`+r, nil)

@@ -34,7 +34,7 @@ func (r Runner) lacks() trait {
 func DrawShape(seed uint64) Shape {
 	random := rand.New(rand.NewPCG(seed, 1))
 	s := Shape{
-		Nodes:  pick(random, 2, 2, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6, MaxNodes),
+		Nodes:  pick(random, 2, 2, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6, 7),
 		Timing: pick(random, timing.Fast, timing.Fast, timing.Standard),
 	}
 	s.Witness = pick(random, NoWitness, NoWitness, NoWitness, StoreWitness)

@@ -19,7 +19,7 @@ import (
 
 // Limits of a sequence.
 const (
-	MaxNodes = 7
+	MaxNodes = 64
 	Groups   = 3 // every cluster has this many groups, and one promotable clone
 	maxWait  = time.Hour
 )

@@ -41,7 +41,7 @@ func TestDrawnSequencesParse(t *testing.T) {
 func TestParseNamesTheMistake(t *testing.T) {
 	for text, want := range map[string]string{
 		"kill 1":                  "begins with its cluster",
-		"nodes=8: heal":           "nodes=2 to nodes=7",
+		"nodes=65: heal":          "nodes=2 to nodes=64",
 		"nodes=2 timing=slow:":    `"timing=slow"`,
 		"nodes=2: explode 1":      "unknown verb",
 		"nodes=2: kill 3":         `"3" is no node`,

@@ -55,6 +55,13 @@ const (
 	Fail      Verb = "fail"       // a resource of the group crashes
 )
 
+// Faults of a database server. Only the suite of the type PostgreSQL draws them and carries them out.
+const (
+	KillServer  Verb = "kill-server"  // SIGKILL to the postmaster
+	KillBackend Verb = "kill-backend" // SIGKILL to the process of one session
+	Wipe        Verb = "wipe"         // the machine boots with an empty disk for the database
+)
+
 // Faults of the disk that holds a node's database. They add up until RepairDisk.
 const (
 	StallDisk  Verb = "stall-disk" // no write completes
@@ -99,7 +106,7 @@ const (
 	harmless                        // all nodes still run and reach each other
 	needsWitness                    // it applies only to a cluster with a witness
 	needsStore                      // it applies only to a witness store
-	neverDrawn                      // a second fault soon after it may break a promise: see docs/safety.md
+	neverDrawn                      // a second fault soon after it may break a promise: see docs/explanations/safety.md
 	simulatedOnly                   // real nodes cannot do it
 	realOnly                        // the simulation cannot do it
 )
@@ -157,6 +164,9 @@ var vocabulary = []definition{
 	{Reload, oneNode, 0, "", 3},
 	{SkewClock, oneNode, harmless | simulatedOnly, "", 2},
 	{Fail, noNode, ofGroup, "", 2},
+	{KillServer, oneNode, neverDrawn | realOnly, "", 0},
+	{KillBackend, oneNode, neverDrawn | realOnly, "", 0},
+	{Wipe, oneNode, neverDrawn | realOnly, "", 0},
 
 	{Evict, oneNode, byAdmin, Join, 2},
 	{Join, someNodes, byAdmin, "", 0},

@@ -1,0 +1,189 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/api/attribute"
+	"clusd/internal/cluster/clonestore"
+	"clusd/resmon/types"
+)
+
+// This file serves the types that keep a record of their clone. Unlike an agent, such a type gets
+// no answer from a node without a run lease.
+
+var _ types.RecordKeeper = agentView{}
+
+// commitStably commits a change, and returns once every node that answers has it. It may use the
+// reserve of a full disk, because promotions depend on it. It never writes for a later incarnation.
+func (v agentView) commitStably(ctx context.Context, fn func(tx *registry.Tx) error) error {
+	asked, _ := v.e.db.RunLease()
+	return v.whileLeased(ctx, func(ctx context.Context) error {
+		err := v.e.db.Commit(ctx, registry.Who{Call: agentCall}, func(tx *registry.Tx) error {
+			if now, _ := v.e.db.RunLease(); now != asked {
+				return errNoLease
+			}
+			return fn(tx)
+		})
+		if err != nil {
+			return err
+		}
+		return v.e.db.Settled(ctx)
+	})
+}
+
+// cloneOf returns the clone that lists a resource as its instance on this node.
+func (v agentView) cloneOf(tx *registry.Tx, resource string) (*clonestore.Clone, error) {
+	none := fmt.Errorf("%w: resource %s is no instance on this node", types.ErrNoClone, resource)
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+resource)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil, none
+	}
+	if err != nil {
+		return nil, err
+	}
+	name, err := tx.String(key, clonestore.ValClone)
+	if err != nil {
+		return nil, err
+	}
+	c, err := clonestore.Find(tx, name)
+	if c == nil {
+		return nil, cmp.Or(err, none)
+	}
+	if own, _ := c.On(v.e.node); !registry.SameName(own.Resource, resource) {
+		return nil, none
+	}
+	return c, nil
+}
+
+func (v agentView) SwapRecord(ctx context.Context, resource, old, next string) error {
+	return v.commitStably(ctx, func(tx *registry.Tx) error {
+		c, err := v.cloneOf(tx, resource)
+		if err != nil {
+			return err
+		}
+		stored, err := c.Record(tx)
+		switch {
+		case err != nil || stored == next: // an attempt with an unknown outcome may have stored it
+			return err
+		case stored != old:
+			return types.ErrRecordChanged
+		}
+		return c.SetRecord(tx, next)
+	})
+}
+
+func (v agentView) SetAttributes(ctx context.Context, _ string, values map[string]*string) error {
+	changes := make(map[string]*string, len(values))
+	for name, value := range values {
+		name = strings.ToLower(name)
+		if err := attribute.Validate(name, value); err != nil {
+			return err
+		}
+		changes[name] = value
+	}
+	return v.commitStably(ctx, func(tx *registry.Tx) error { return writeReboot(tx, v.e.node, changes) })
+}
+
+func (v agentView) ViewClone(ctx context.Context, resource string) (view *types.CloneView, err error) {
+	err = v.whileLeased(ctx, func(ctx context.Context) error {
+		return v.e.db.View(ctx, func(tx *registry.Tx) error {
+			c, failed := v.cloneOf(tx, resource)
+			if failed == nil {
+				view, failed = describePeers(tx, c)
+			}
+			return failed
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	return view, nil
+}
+
+// describePeers reads the view of a clone. Its cost does not depend on other clones or groups.
+func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, error) {
+	record, recordErr := c.Record(tx)
+	live, liveErr := ViewClone(tx, c.Name)
+	roles, rolesErr := roleNodes(tx, live)
+	nodes, nodesErr := schema.Nodes(tx)
+	states, statesErr := tx.NodeStates()
+	addresses, addressesErr := nodeAddresses(tx, nodes)
+	if err := errors.Join(recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
+		return nil, err
+	}
+	view, suffix := &types.CloneView{Record: record}, strings.ToLower(c.Name)
+	for _, n := range nodes {
+		if _, at := c.On(n.ID); at < 0 {
+			continue
+		}
+		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}
+		if at := slices.IndexFunc(states, func(s registry.NodeState) bool { return s.Node == n.ID && s.Up }); at >= 0 {
+			all, err := rebootAttributes(tx, states[at].Incarnation)
+			if err != nil {
+				return nil, err
+			}
+			maps.DeleteFunc(all, func(name, _ string) bool { return !strings.HasSuffix(name, suffix) })
+			peer.Up, peer.Attributes = true, all
+		}
+		if live.Named != nil && live.Named.Node == n.ID {
+			view.Named = peer.Node
+		}
+		view.Peers = append(view.Peers, peer)
+	}
+	return view, nil
+}
+
+// roleNodes returns the nodes on which a role of a clone may be running.
+func roleNodes(tx *registry.Tx, clone *failover.CloneLive) (map[uint32]bool, error) {
+	nodes := map[uint32]bool{}
+	for _, id := range clone.Roles {
+		l, err := peek[failover.ResourceLive](tx, resourceRecord(id))
+		if err != nil {
+			return nil, err
+		}
+		if l != nil && l.At != nil {
+			nodes[l.At.Node] = true
+		}
+	}
+	return nodes, nil
+}
+
+// nodeAddresses returns the IP addresses of each node: those of its replica of the database, and
+// then those of its interfaces.
+func nodeAddresses(tx *registry.Tx, nodes []schema.Node) (map[uint32][]string, error) {
+	members, membersErr := tx.Members()
+	interfaces, err := schema.NetworkInterfaces(tx)
+	if err = errors.Join(membersErr, err); err != nil {
+		return nil, err
+	}
+	all := map[uint32][]string{}
+	add := func(node uint32, a netip.Addr) {
+		if text := a.Unmap().String(); a.Zone() == "" && !slices.Contains(all[node], text) {
+			all[node] = append(all[node], text)
+		}
+	}
+	for _, n := range nodes {
+		for _, text := range members.Find(members.ReplicaOf(lease.NodeID(n.ID))).GetAddresses() {
+			if a, invalid := netip.ParseAddrPort(text); invalid == nil {
+				add(n.ID, a.Addr())
+			}
+		}
+	}
+	for _, i := range interfaces {
+		for _, a := range i.Addresses {
+			add(i.Node, a)
+		}
+	}
+	return all, nil
+}
