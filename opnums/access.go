@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/internal/cluster/accounts"
 	"clusd/internal/cluster/audit"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -135,11 +136,7 @@ func (t *tokens) of(id *auth.Identity) (*sd.Token, error) {
 	if token != nil {
 		return token, nil
 	}
-	user := id.SID
-	if id.Anonymous {
-		user = ""
-	}
-	token, err := sd.NewToken(user, id.Groups...)
+	token, err := accounts.AccessToken(id)
 	if err != nil {
 		return nil, fmt.Errorf("caller %s: %w", id.User, err)
 	}

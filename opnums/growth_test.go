@@ -1,6 +1,7 @@
 package opnums
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"syscall"
@@ -9,6 +10,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/control"
+	"clusd/internal/api/topology"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
@@ -82,12 +85,71 @@ func lifeCycle(tb testing.TB, c *client, count int, meter func() float64, report
 		wantStatus(tb, "enum", must[wire.CreateResEnumOut](tb, c, 22, wire.CreateResEnumIn{Resource: r, Type: kinds}).Status, 0)
 		must[wire.CloseResourceOut](tb, c, 11, wire.CloseResourceIn{Resource: r})
 	})
+	sharedChanges(tb, c, groups, phase)
 	phase("offline", func(i int, _ string) {
 		must[wire.OfflineGroupOut](tb, c, 50, wire.OfflineGroupIn{Group: groups[i]})
 		c.until(tb, "a new group", groups[i], failover.GroupOffline)
 	})
+	phase("add-dependency", func(i int, _ string) { // so each group but the last is deleted as a provider
+		in := wire.SetGroupDependencyExpressionIn{Group: groups[i], DependencyExpression: "[old 0]"}
+		if i > 0 {
+			in.DependencyExpression = fmt.Sprintf("[new %d]", i-1)
+		}
+		wantStatus(tb, "depend", must[wire.SetGroupDependencyExpressionOut](tb, c, 175, in).Status, 0)
+	})
 	phase("delete", func(i int, _ string) {
 		wantStatus(tb, "delete", must[wire.DeleteGroupOut](tb, c, 43, wire.DeleteGroupIn{Group: groups[i], Force: 1}).Status, 0)
+	})
+}
+
+// sharedChanges changes the objects that groups share, and what relates groups to each other.
+func sharedChanges(tb testing.TB, c *client, groups []wire.HGroup, phase func(kind string, change func(i int, name string))) {
+	tb.Helper()
+	const ofResource, ofType, ofGroup, ofNode, ofCluster = 1 << 24, 2 << 24, 3 << 24, 4 << 24, 7 << 24
+	const common, private = 0x40005e, 0x400086 // the codes that set properties
+	set := func(h any, code uint32, name string, syntax proplist.Syntax, data []byte) {
+		c.ask(tb, h, code, proplist.Append(nil, []proplist.Property{proplist.One(name, syntax, data)}))
+	}
+	cluster, node := c.cluster(tb), must[wire.OpenNodeOut](tb, c, 66, wire.OpenNodeIn{NodeName: testNode}).Node
+	phase("cluster", func(i int, _ string) {
+		set(cluster, ofCluster|common, "QuarantineDuration", proplist.SyntaxDWord, dword(uint32(100+i)))
+	})
+	phase("node", func(_ int, name string) {
+		set(node, ofNode|common, "Description", proplist.SyntaxSZ, registry.EncodeSZ(name))
+	})
+	phase("type-description", func(_ int, name string) {
+		set("Generic Application", ofType|common, "Description", proplist.SyntaxSZ, registry.EncodeSZ(name))
+	})
+	phase("type-timeout", func(i int, _ string) { // one resource has this type
+		set(admin.TypeNetworkName, ofType|common, "PendingTimeout", proplist.SyntaxDWord, dword(uint32(100_000+i)))
+	})
+	phase("type", func(_ int, name string) {
+		in := wire.CreateResourceTypeIn{TypeName: name, DisplayName: name, DLLName: "/opt/acme/volume"}
+		wantStatus(tb, "create", must[wire.CreateResourceTypeOut](tb, c, 26, in).Status, 0)
+		wantStatus(tb, "delete", must[wire.DeleteResourceTypeOut](tb, c, 27, wire.DeleteResourceTypeIn{TypeName: name}).Status, 0)
+	})
+	phase("group-set", func(i int, name string) {
+		h := must[wire.CreateGroupSetOut](tb, c, 163, wire.CreateGroupSetIn{GroupSetName: name}).GroupSet
+		wantStatus(tb, "add", must[wire.AddGroupToGroupSetOut](tb, c, 167, wire.AddGroupToGroupSetIn{GroupSet: h, Group: groups[i]}).Status, 0)
+		wantStatus(tb, "delete", must[wire.DeleteGroupSetOut](tb, c, 166, wire.DeleteGroupSetIn{GroupSet: h}).Status, 0)
+	})
+	editRule := func(e topology.RuleEdit) {
+		in, err := json.Marshal(topology.Change{Rules: []topology.RuleEdit{e}})
+		if err != nil {
+			tb.Fatal(err)
+		}
+		c.ask(tb, cluster, control.ChangeTopology, in)
+	}
+	phase("create-rule", func(i int, name string) {
+		editRule(topology.RuleEdit{Verb: topology.Create, Name: name, Type: failover.RuleSameNode, Add: []string{name, fmt.Sprint("old ", i)}})
+	})
+	phase("anti-affinity", func(i int, name string) {
+		set(groups[i], ofGroup|common, "AntiAffinityClassNames", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{name}))
+	})
+	phase("delete-rule", func(_ int, name string) { editRule(topology.RuleEdit{Verb: topology.Delete, Name: name}) })
+	phase("disk", func(i int, name string) {
+		disk := c.makeResource(tb, groups[i], name+" disk", admin.TypePhysicalDisk)
+		set(disk, ofResource|private, "Device", proplist.SyntaxSZ, registry.EncodeSZ(fmt.Sprint("/dev/disk/by-id/growth-", i)))
 	})
 }
 

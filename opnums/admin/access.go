@@ -66,6 +66,16 @@ func (s *Session) requireAll(objects ...Object) error {
 	return s.require(clusdb.StateReadWrite, LevelAll, objects...)
 }
 
+// requireLogon refuses a caller with an API token. It guards the operations that issue a credential
+// or change access, because their effect would outlast the token.
+func (s *Session) requireLogon(action string) error {
+	token, err := s.client.Token()
+	if err != nil || !token.Delegated {
+		return err
+	}
+	return refusef(win32.ErrAccessDenied, "an API token cannot %s: log on with a password or Kerberos", action)
+}
+
 // Grant evaluates a requested access mask against the cluster's security descriptor and returns
 // the level to open an object with ([MS-CMRP] 3.1.4.2.116). Like Admit, it covers the rest of the
 // session.
@@ -84,7 +94,7 @@ func (s *Session) Grant(want sd.Mask) (Level, error) {
 	}
 	best := LevelOf(d, token)
 	if best == LevelNone || best < LevelAll && want&(sd.ClusterChange|generic) != 0 {
-		return LevelNone, s.denial(best)
+		return LevelNone, s.denial(token, best)
 	}
 	// Only the descriptor can grant the remaining rights.
 	if more := want &^ (sd.ClusterAll | sd.GenericRead | generic | sd.MaximumAllowed); more != 0 {
@@ -149,13 +159,16 @@ func (s *Session) checkLevel(d *sd.Descriptor, need Level) error {
 		return err
 	}
 	if has := LevelOf(d, token); has < need {
-		return s.denial(has)
+		return s.denial(token, has)
 	}
 	return nil
 }
 
 // denial returns the refusal for a caller whose level is too low.
-func (s *Session) denial(has Level) error {
+func (s *Session) denial(token *sd.Token, has Level) error {
+	if token.ReadOnly && has == LevelRead {
+		return refusef(win32.ErrAccessDenied, "the API token is read-only: use a token with full access")
+	}
 	who, text := s.client.Who(), "account %q may read the cluster, and this needs more: ask an administrator for full access"
 	if has == LevelNone {
 		text = "account %q has no access to the cluster: ask an administrator to grant it"
@@ -217,6 +230,9 @@ func (s *Session) KeyToken() (*sd.Token, error) {
 // leave the caller without full access. This keeps the last administrator from locking everyone
 // out. Empty data means the default descriptor.
 func (s *Session) checkNewDescriptor(raw []byte) error {
+	if err := s.requireLogon("change access"); err != nil {
+		return err
+	}
 	d := sd.DefaultCluster()
 	if len(raw) > 0 {
 		var err error

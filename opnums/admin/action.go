@@ -172,8 +172,8 @@ func (s *Session) describeRequest(r *failover.Request) string {
 		return "cluster maintenance " + onOff(r.Value != 0)
 	case failover.RequestShutdown:
 		return "shut the cluster down"
-	case failover.RequestOnlineClone, failover.RequestOfflineClone, failover.RequestNamePrimary:
-		return s.action // ChangeClone has the name as it was typed
+	case failover.RequestOnlineClone, failover.RequestOfflineClone, failover.RequestNamePrimary, failover.RequestRebalanceGroup:
+		return s.action // the operation has the names as they were typed
 	}
 	return describeNodeRequest(r, func(id uint32) string { return s.Label(nodeWithID(id)) })
 }

@@ -75,9 +75,13 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	control.SetRelations & control.Function:      describeJSON(describeRelations),
 	control.ChangeAttributes & control.Function:  describeJSON(describeAttributes),
 	control.ChangeClone & control.Function:       describeJSON(describeClone),
+	control.CreatePostgreSQL & control.Function:  describeJSON(describeDatabase),
 	control.ChangeTopology & control.Function:    describeJSON(describeTopology),
 	control.AddDisk & control.Function:           describeJSON(describeDisk),
 	control.SetWitness & control.Function:        describeJSON(describeWitness),
+	control.Rebalance & control.Function:         describeJSON(describeRebalance),
+	control.CreateToken & control.Function:       describeJSON(describeNewToken),
+	control.RevokeToken & control.Function:       describeJSON(describeRevocation),
 }
 
 func describeAs(format string) func(string, []byte) string {
@@ -162,19 +166,24 @@ func describeUpgrade(_ string, in []byte) string {
 func describeAccountAccess(_ string, in []byte) string {
 	list, errList := proplist.Parse(in)
 	account, mask, how, err := accountAccess(list)
-	switch {
-	case errList != nil || err != nil:
+	if errList != nil || err != nil {
 		return "change access with invalid input"
-	case how == sd.Deny && mask&sd.ClusterRead == 0:
-		return "block changes by " + account.String()
-	case how == sd.Deny:
-		return "block " + account.String()
-	case how != sd.Allow:
-		return "remove the access entry of " + account.String()
-	case mask == sd.ClusterAll:
-		return "grant full access to " + account.String()
 	}
-	return "grant read access to " + account.String()
+	return describeEntry(account.String(), mask, how)
+}
+
+func describeEntry(account string, mask sd.Mask, how sd.ACEType) string {
+	switch {
+	case how == sd.Deny && mask&sd.ClusterRead == 0:
+		return "block changes by " + account
+	case how == sd.Deny:
+		return "block " + account
+	case how != sd.Allow:
+		return "remove the access entry of " + account
+	case mask == sd.ClusterAll:
+		return "grant full access to " + account
+	}
+	return "grant read access to " + account
 }
 
 func describeOwners(o *bulk.Object) string {

@@ -137,7 +137,12 @@ func callWithObjects(method reflect.Value, o Object) error {
 	for i := range args {
 		if args[i] = reflect.Zero(method.Type().In(i)); args[i].Type() == reflect.TypeOf(o) {
 			args[i] = reflect.ValueOf(o)
+		} else if args[i].Kind() == reflect.Pointer {
+			args[i] = reflect.New(args[i].Type().Elem())
 		}
+	}
+	if method.Type().IsVariadic() {
+		args = args[:len(args)-1]
 	}
 	results := method.Call(args)
 	err, _ := results[len(results)-1].Interface().(error)
@@ -158,12 +163,15 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed := readable
 	closed.Level = LevelNone
 
-	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted ExplainNoQuorum KeyToken Label OnlyIf PrepareValueWrite Recheck RegistryValue Update View")
+	unchecked := strings.Fields("Admit ConcealProperties ConcealValue SeesPasswords AskControl Asked Atomically Deleted ExplainNoQuorum KeyToken Label MayStillVote OnlyIf PrepareValueWrite Recheck RegistryValue Rehearse StoredTopology Update View")
 	reads := strings.Fields(`Attributes AvailableDisks CheckDependency Clones ClusterDisks Concealed Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState Health ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion Outcome
 		Properties Quorum Relations ResourceState StateSequence Topology TypeOf
-		AllProperties Find Links List Snapshot`)
+		AllProperties Find Links List Snapshot
+		AttributesOf Checkpoints DescribeGroupSet DescribeGroupSets Disks FindClone GroupLinks ObserveClone ProviderNames SupposeClone
+		Ask Forecast Observe ObserveDrain Secrets Suppose
+		AccessList AddressOf ClusterLog Fencing ForecastGroups PlanRebalance Processes Votes VotesWithout VotesWithWeight Witness`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
 		name := method.Name
 		if _, promoted := reflect.TypeFor[*Cluster]().MethodByName(name); promoted || slices.Contains(unchecked, name) {

@@ -2,12 +2,21 @@ package admin
 
 import (
 	"clusd/internal/api/agents"
+	"clusd/internal/api/postgres"
 	"clusd/opnums/win32"
 )
 
-// checkNewOfType refuses a new resource or clone of an OCF agent that clusd cannot run faithfully.
-// Stored ones are not checked, and a stored clone still gets an instance on a new node.
+// checkNewOfType refuses a type that no new resource outside a clone may have.
 func (s *Session) checkNewOfType(typeName string) error {
+	if postgres.IsType(typeName) {
+		return errDatabaseAlone
+	}
+	return s.checkAgent(typeName)
+}
+
+// checkAgent refuses a new resource or clone of an OCF agent that clusd cannot run faithfully.
+// Stored ones are not checked, and a stored clone still gets an instance on a new node.
+func (s *Session) checkAgent(typeName string) error {
 	if !agents.IsAgent(typeName) {
 		return nil
 	}

@@ -37,6 +37,15 @@ func (s *Session) Attributes() (list []attribute.Node, err error) {
 	return list, err
 }
 
+// AttributesOf returns the attributes of the node with a name or ID.
+func (s *Session) AttributesOf(node string) (out attribute.Node, err error) {
+	err = s.read(func(tx *registry.Tx) (failed error) {
+		_, out, failed = NodeAttributes(tx, node)
+		return failed
+	})
+	return out, err
+}
+
 // listAttributes implements control.ListAttributes.
 func listAttributes(x *controlOp) ([]byte, error) {
 	list, err := x.Attributes()
@@ -114,23 +123,30 @@ func foldedAttributes(c *attribute.Change) (map[string]*string, error) {
 	return folded, nil
 }
 
-func changeAttributes(tx *registry.Tx, c *attribute.Change) (warnings []string, err error) {
+// NodeAttributes returns the ID and the attributes of the node with a name or ID.
+func NodeAttributes(tx *registry.Tx, node string) (id uint32, out attribute.Node, err error) {
 	nodes, err := schema.Nodes(tx)
 	if err != nil {
-		return nil, err
+		return 0, out, err
 	}
-	ids, err := nodeIDs(nodes, []string{c.Node})
+	ids, err := nodeIDs(nodes, []string{node})
 	if err != nil {
-		return nil, err
+		return 0, out, err
 	}
-	before := attribute.Node{Name: nodes[slices.IndexFunc(nodes, func(n schema.Node) bool { return n.ID == ids[0] })].Name}
-	if before.Reboot, before.Forever, err = engine.NodeAttributes(tx, ids[0]); err != nil {
+	out.Name = nodes[slices.IndexFunc(nodes, func(n schema.Node) bool { return n.ID == ids[0] })].Name
+	out.Reboot, out.Forever, err = engine.NodeAttributes(tx, ids[0])
+	return ids[0], out, err
+}
+
+func changeAttributes(tx *registry.Tx, c *attribute.Change) (warnings []string, err error) {
+	id, before, err := NodeAttributes(tx, c.Node)
+	if err != nil {
 		return nil, err
 	}
 	if warnings, err = attributeWarnings(tx, &before, c); err != nil {
 		return nil, err
 	}
-	switch err = engine.WriteAttributes(tx, ids[0], c.Lifetime, c.Values); {
+	switch err = engine.WriteAttributes(tx, id, c.Lifetime, c.Values); {
 	case errors.Is(err, engine.ErrNodeDown):
 		return nil, refusef(win32.ErrClusterNodeDown, "node %q is down, so it has no reboot attributes: start it, or use the lifetime forever", before.Name)
 	case errors.Is(err, engine.ErrTooManyAttributes):

@@ -70,12 +70,15 @@ func (s *Session) Recovery() (r Recovery, err error) {
 
 // AddRecipient makes later archives hold the cluster's key, encrypted to an age public key.
 func (s *Session) AddRecipient(recipient string) error {
+	if err := s.requireLogon("add backup recipients"); err != nil {
+		return err
+	}
 	return s.editRecipients("AddBackupRecipient", func(list []string) ([]string, error) {
 		if err := archive.CheckRecipient(recipient); err != nil {
 			return nil, refusef(win32.ErrInvalidParameter, "%w", err)
 		}
 		if slices.Contains(list, strings.ToLower(recipient)) {
-			return nil, win32.ErrAlreadyExists
+			return nil, refusef(win32.ErrAlreadyExists, "the cluster already has this recipient")
 		}
 		return append(list, strings.ToLower(recipient)), nil
 	})
@@ -86,7 +89,7 @@ func (s *Session) RemoveRecipient(recipient string) error {
 	return s.editRecipients("RemoveBackupRecipient", func(list []string) ([]string, error) {
 		i := slices.Index(list, strings.ToLower(recipient))
 		if i < 0 {
-			return nil, win32.ErrFileNotFound
+			return nil, refusef(win32.ErrFileNotFound, "the cluster has no such recipient")
 		}
 		return slices.Delete(list, i, i+1), nil
 	})
@@ -97,6 +100,11 @@ func (s *Session) editRecipients(call string, edit func([]string) ([]string, err
 		return err
 	}
 	return s.db.Update(s.ctx, s.whoFor(call), func(tx *registry.Tx) error {
+		if s.condition != nil {
+			if err := s.condition(tx); err != nil {
+				return err
+			}
+		}
 		list, err := clusdb.BackupRecipients(tx)
 		if err != nil {
 			return err

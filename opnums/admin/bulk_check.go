@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ type checker struct {
 // checkInBulk implements control.CheckObjects.
 func checkInBulk(x *controlOp) ([]byte, error) {
 	var req bulk.CheckRequest
-	if !x.decodeJSON(&req) || len(req.Objects) > bulk.MaxObjects {
+	if !x.decodeJSON(&req) || len(req.Objects)+len(req.Secrets) > bulk.MaxObjects {
 		return nil, win32.ErrInvalidParameter
 	}
 	c := &checker{Session: x.Session, tx: x.tx, problems: []bulk.Problem{}}
@@ -47,7 +48,7 @@ func checkInBulk(x *controlOp) ([]byte, error) {
 		req.Objects = nil
 	}
 	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder, req.Relations),
-		c.deletions(req.Deletions)); err != nil {
+		c.deletions(req.Deletions), c.compareSecrets(req.Secrets)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.problems)
@@ -179,17 +180,18 @@ func (c *checker) order(changes []bulk.Order, relations []bulk.Relations) error 
 	}
 	for _, change := range changes {
 		self := id(change.Ref)
-		order.needs[self] = nil
+		order.needs.set(self, nil)
 		for _, provider := range change.Providers {
-			order.needs[self] = append(order.needs[self], id(provider))
+			order.needs.set(self, append(order.needs.get(self), id(provider)))
 		}
 		if change.Class != bulk.ClassSet {
 			continue
 		}
-		for _, g := range order.members[self] {
-			delete(order.holder, g)
+		for _, g := range order.members.get(self) {
+			order.holder.set(g, "")
 		}
-		order.members[self] = nil
+		order.members.set(self, nil)
+		order.isSet[self] = true
 		for _, g := range change.Groups {
 			order.put(id(bulk.Ref{Class: bulk.ClassGroup, Name: g}), self)
 		}
@@ -204,12 +206,12 @@ func (c *checker) order(changes []bulk.Order, relations []bulk.Relations) error 
 		case order.neverStarts(self, blocked):
 			c.report(change.Ref, "it would never start, because groups would wait for each other")
 		case change.Class != bulk.ClassSet:
-		case change.Global && slices.ContainsFunc(order.needs[self], func(p string) bool { return !slices.Contains(order.global, p) }),
-			!change.Global && slices.ContainsFunc(order.global, func(g string) bool { return slices.Contains(order.needs[g], self) }):
+		case change.Global && slices.ContainsFunc(order.needs.get(self), func(p string) bool { return !slices.Contains(order.global, p) }),
+			!change.Global && slices.ContainsFunc(order.global, func(g string) bool { return slices.Contains(order.needs.get(g), self) }):
 			c.report(change.Ref, "a global set may depend only on global sets")
 		}
 	}
-	return err
+	return cmp.Or(err, order.err)
 }
 
 // neverStarts reports whether a group or set is on a cycle or waits for one. known holds the
@@ -219,5 +221,5 @@ func (o *startOrder) neverStarts(id string, known map[string]bool) bool {
 		known[id] = true // the answer if the search returns to id
 		known[id] = slices.ContainsFunc(o.waits(id), func(other string) bool { return o.neverStarts(other, known) })
 	}
-	return known[id]
+	return known[id] || o.err != nil
 }

@@ -21,7 +21,12 @@ import (
 // and members in one transaction, and returns them in the same order. A group must exist or precede
 // its resources. The groups and providers of a set must exist. An error names the refused object.
 func (s *Session) CreateObjects(objects []bulk.Object) ([]Named, error) {
-	s.ask("%s", describeCreation(&bulk.CreateRequest{Objects: objects}))
+	return s.CreateWithNeeds(objects, Needs{})
+}
+
+// CreateWithNeeds is CreateObjects for a group with its resources. The first object gets the needs.
+func (s *Session) CreateWithNeeds(objects []bulk.Object, needs Needs) ([]Named, error) {
+	s.ask("%s", withDetails(describeCreation(&bulk.CreateRequest{Objects: objects}), needs.describe()))
 	if err := s.requireAll(); err != nil {
 		return nil, err
 	}
@@ -37,9 +42,10 @@ func (s *Session) CreateObjects(objects []bulk.Object) ([]Named, error) {
 	if err := s.View(c.validate); err != nil {
 		return nil, err
 	}
-	if _, err := s.create(func(tx *registry.Tx) (Object, error) { return Object{}, c.store(tx) }); err != nil {
+	if _, err := s.create(func(tx *registry.Tx) (Object, error) { return Object{}, c.storeWith(tx, needs) }); err != nil {
 		return nil, err
 	}
+	c.awaitPlacement()
 	created := make([]Named, len(objects))
 	for i, o := range c.objects {
 		created[i] = Named{o.stored, o.Name, o.kind}
@@ -266,7 +272,7 @@ func (c *creation) linkSet(o *newObject) (err error) {
 		if failed != nil {
 			return fmt.Errorf("group %.256q: %w", name, failed)
 		}
-		if c.order.holder[registry.FoldName(g.id)] != "" {
+		if c.order.holder.get(registry.FoldName(g.id)) != "" {
 			return refusef(win32.ErrInvalidState, "group %q is in a set already: remove it from that set first", g.name)
 		}
 		c.order.put(registry.FoldName(g.id), self)
@@ -291,10 +297,30 @@ func (c *creation) linkSet(o *newObject) (err error) {
 			o.needs = append(o.needs, []string{p.id})
 		}
 	}
-	if c.order.needs[self] = foldAll(o.needs.Members()); global {
+	c.order.needs.set(self, foldAll(o.needs.Members()))
+	if global {
 		c.order.global = append(c.order.global, self)
 	}
 	return c.order.mayJoin(foldAll(o.members))
+}
+
+// storeWith is store, and gives the first object its needs.
+func (c *creation) storeWith(tx *registry.Tx, needs Needs) error {
+	if needs == (Needs{}) {
+		return c.store(tx)
+	}
+	if len(c.objects) == 0 || c.objects[0].Class != bulk.ClassGroup {
+		return refusef(win32.ErrInvalidParameter, "only a group can need other groups: list it first")
+	}
+	group := c.objects[0]
+	values, err := c.planNeeds(tx, &entry{id: group.id, name: group.Name}, needs)
+	if err != nil {
+		return err
+	}
+	if err = c.store(tx); err != nil {
+		return err
+	}
+	return writeRelations(tx, group.stored.Key, values)
 }
 
 // store repeats the checks that must still hold at the commit, and writes the objects.
@@ -326,6 +352,7 @@ func (c *creation) write(o *newObject) (err error) {
 	if err != nil {
 		return err
 	}
+	err = c.leaveToPlanner(o)
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		if len(lists[name]) > 0 {
 			err = errors.Join(err, tx.SetStrings(o.stored.Key, name, lists[name]))

@@ -3,6 +3,7 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusd/clusdb/registry"
@@ -35,13 +36,25 @@ func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error)
 			return cerr
 		}}
 	}
-	fresh, err := readCatalog(tx, class, info, s.catalogs[class].Load())
+	before, upgraded := s.catalogs[class].Load(), s.db.AllKnow(registry.SecretsVersion)
+	fresh, err := readCatalog(tx, class, info, before)
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", class.Container(), err)
 	}
+	if before != nil {
+		upgraded = before.upgraded
+	}
+	fresh.upgraded = upgraded
 	s.keep(class, fresh)
 	s.pin(class, fresh)
 	return fresh, nil
+}
+
+// rereadGroups discards the catalog of groups, and reads it again.
+func (s *Session) rereadGroups(tx *registry.Tx) error {
+	s.catalogs[schema.ClassGroup].Store(nil)
+	_, err := s.catalog(tx, schema.ClassGroup)
+	return err
 }
 
 // current returns the cached catalog of a class if it is still valid. Otherwise it returns nil and
@@ -137,10 +150,13 @@ func readCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, befo
 	return cat, nil
 }
 
-// updateCatalog derives the catalog of groups or resources from another version of it, by reading
+// largeClasses are the classes whose catalogs grow with the number of groups.
+var largeClasses = []schema.Class{schema.ClassGroup, schema.ClassResource, schema.ClassGroupSet}
+
+// updateCatalog derives the catalog of a large class from another version of it, by reading
 // only the objects that have changed in between. It returns nil if the changes are not known.
 func updateCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, other *catalog) (*catalog, error) {
-	if other == nil || other.top != top.ID || class != schema.ClassGroup && class != schema.ClassResource {
+	if other == nil || other.top != top.ID || !slices.Contains(largeClasses, class) {
 		return nil, nil
 	}
 	valid := other.validAt.Load() // it is the later index if another session has overtaken tx
@@ -175,11 +191,11 @@ func updateCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, ot
 	return cat, nil
 }
 
-// refreshCatalogs brings the catalogs of groups and resources up to date after an update. The
+// refreshCatalogs brings the catalogs of the large classes up to date after an update. The
 // database keeps changes only briefly, and a later call would have to read all objects.
 func (s *Session) refreshCatalogs() {
 	_ = s.db.Local(func(tx *registry.Tx) error { // after an error, the next call reads the catalog
-		for _, class := range []schema.Class{schema.ClassGroup, schema.ClassResource} {
+		for _, class := range largeClasses {
 			valid, top, err := s.current(tx, class)
 			if err != nil || valid != nil {
 				continue
@@ -239,7 +255,7 @@ func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry,
 func inCatalog(value string) bool {
 	for _, v := range []string{
 		schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups, schema.ValDependsOn,
-		schema.ValNeedsClones, schema.ValFollows,
+		schema.ValDependsOnSet, schema.ValNeedsClones, schema.ValFollows,
 	} {
 		if registry.SameName(v, value) {
 			return true

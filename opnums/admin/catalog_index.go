@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,7 +22,7 @@ type entry struct {
 	kind    string   // the type name of a resource
 	members []string // the resource IDs of a group, or the group IDs of a group set
 
-	providers []string // the groups that a group depends on, and perhaps some that it did earlier
+	providers []string // the groups and the set that a group depends on, and perhaps some that it did earlier
 	clones    []string // the names of the clones that a group needs
 	leaders   []string // the IDs of the groups and roles that a group follows
 
@@ -40,6 +41,10 @@ type catalog struct {
 	top     registry.KeyID
 	changed uint64
 	validAt atomic.Uint64 // a recent index at which it was valid
+
+	// upgraded is set if all nodes had registry.SecretsVersion when its first version was read. Older
+	// nodes make a group depend on a set without invalidating the catalog.
+	upgraded bool
 
 	cloning sync.Mutex // a tree must not be cloned concurrently
 	ordered *btree.BTreeG[*entry]
@@ -64,6 +69,7 @@ const (
 	roleStoredName
 	roleClone
 	roleLeader
+	roleType
 )
 
 func compareEntries(a, b *entry) int { return registry.CompareNames(a.id, b.id) }
@@ -90,7 +96,7 @@ var emptyCatalog = sync.OnceValue(newCatalog)
 func (cat *catalog) clone() *catalog {
 	cat.cloning.Lock()
 	defer cat.cloning.Unlock()
-	return &catalog{ordered: cat.ordered.Clone(), links: cat.links.Clone()}
+	return &catalog{ordered: cat.ordered.Clone(), links: cat.links.Clone(), upgraded: cat.upgraded}
 }
 
 // seal records the container key and the index that a finished catalog shows.
@@ -104,6 +110,9 @@ func (e *entry) links() []link {
 	list := []link{{roleID, registry.FoldName(e.id), e}, {roleName, registry.FoldName(e.name), e}}
 	if e.storedName != "" {
 		list = append(list, link{roleStoredName, registry.FoldName(e.storedName), e})
+	}
+	if e.kind != "" {
+		list = append(list, link{roleType, registry.FoldName(e.kind), e})
 	}
 	for _, id := range e.members {
 		list = append(list, link{roleMember, registry.FoldName(id), e})
@@ -177,8 +186,15 @@ func (cat *catalog) id(id string) (*entry, bool) { return cat.follow(roleID, id)
 // holderOf returns the group of a resource, or the group set of a group.
 func (cat *catalog) holderOf(id string) (*entry, bool) { return cat.follow(roleMember, id) }
 
-// dependents yields at least the groups that depend on the group with the given ID.
+// dependents yields at least the groups that depend on the group or set with the given ID.
 func (cat *catalog) dependents(id string) iter.Seq[*entry] { return cat.linked(roleProvider, id) }
+
+// ofType returns the resources of a type, ordered by ID.
+func (cat *catalog) ofType(name string) []*entry {
+	list := slices.Collect(cat.linked(roleType, name))
+	slices.Reverse(list)
+	return list
+}
 
 // taken reports whether name is the name or ID of an object other than the one with the given ID.
 func (cat *catalog) taken(name, id string) bool {

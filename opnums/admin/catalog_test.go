@@ -9,6 +9,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/opnums/win32"
 )
 
 // describeCatalog returns the entries of a catalog and all links to them as text.
@@ -106,4 +107,44 @@ func TestDeleteProvider(t *testing.T) {
 		}
 		return err
 	}))
+}
+
+// A set stays in use although an older node wrote the dependency, which invalidated no catalog.
+func TestDependencyFromOlderNode(t *testing.T) {
+	c := newCluster(t)
+	s := sessionOf(t, c, administrators)
+	app := newGroup(t, s, "app")
+	set, err := s.CreateGroupSet("set")
+	succeed(t, err)
+	c.catalogs[schema.ClassGroup].Load().upgraded = false
+	succeed(t, s.Update(func(tx *registry.Tx) error { return tx.SetString(app.Key, schema.ValDependsOnSet, set.ID) }))
+	if err = s.DeleteGroupSet(set); !errors.Is(err, win32.ErrDirNotEmpty) {
+		t.Fatalf("deleting a provider: %v", err)
+	}
+	succeed(t, errors.Join(s.RemoveGroupDependencyOnSet(app, set), s.DeleteGroupSet(set)))
+}
+
+// Of concurrent dependencies that form a ring, exactly one is refused.
+func TestConcurrentCycle(t *testing.T) {
+	c := newCluster(t)
+	for round := range 10 {
+		var ring [3]Object
+		for i := range ring {
+			ring[i] = newGroup(t, sessionOf(t, c, administrators), fmt.Sprint(round, "-", i))
+		}
+		results := make(chan error)
+		for i := range ring {
+			s := sessionOf(t, c, administrators)
+			go func() { results <- s.AddGroupDependency(ring[i], ring[(i+1)%len(ring)]) }()
+		}
+		var refused []error
+		for range ring {
+			if err := <-results; err != nil {
+				refused = append(refused, err)
+			}
+		}
+		if len(refused) != 1 || !errors.Is(refused[0], win32.ErrInvalidParameter) {
+			t.Fatalf("refused: %v", refused)
+		}
+	}
 }

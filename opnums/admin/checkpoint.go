@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -117,35 +118,44 @@ func addCheckpoint(key string) controlRow {
 	return controlRow{
 		run: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
-			if err == nil && (name == "" || isFile(name) && len(name) > maxPathLen) {
-				err = refusef(win32.ErrInvalidParameter, "a checkpoint needs a path of 1 to %d bytes", maxPathLen)
+			if err = cmp.Or(err, checkCheckpointLength(name)); err != nil {
+				return nil, err
 			}
-			if err == nil {
-				err = x.checkFileOverlap(name)
-			}
-			return nil, err
+			return nil, x.checkFileOverlap(name)
 		},
 		then: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
-			if err == nil && isFile(name) {
-				name = path.Clean(name)
-				var why []byte
-				if why, err = checkpointObjection(x); err == nil && registry.DecodeSZ(why) != "" {
-					err = refusef(win32.ErrInvalidParameter, "%s", registry.DecodeSZ(why))
-				}
-			}
 			if err != nil {
+				return nil, err
+			}
+			if err = x.checkOnHost(name); err != nil {
 				return nil, err
 			}
 			return nil, x.Update(func(tx *registry.Tx) error {
 				x.tx = tx
-				if err := x.checkFileOverlap(name); err != nil { // another resource may have added it meanwhile
-					return err
-				}
 				return x.listCheckpoint(key, name)
 			})
 		},
 	}
+}
+
+func checkCheckpointLength(name string) error {
+	if name == "" || isFile(name) && len(name) > maxPathLen {
+		return refusef(win32.ErrInvalidParameter, "a checkpoint needs a path of 1 to %d bytes", maxPathLen)
+	}
+	return nil
+}
+
+// checkOnHost refuses a path to which the resource's host objects.
+func (x *controlOp) checkOnHost(name string) error {
+	if !isFile(name) {
+		return nil
+	}
+	why, err := checkpointObjection(&controlOp{Session: x.Session, entry: x.entry, in: registry.EncodeSZ(name)})
+	if err != nil || registry.DecodeSZ(why) == "" {
+		return err
+	}
+	return refusef(win32.ErrInvalidParameter, "%s", registry.DecodeSZ(why))
 }
 
 // checkpointObjection asks the resource's host why a path cannot be a checkpoint. The answer is
@@ -176,6 +186,12 @@ func (x *controlOp) checkFileOverlap(name string) error {
 
 // listCheckpoint adds a checkpoint to the list in a subkey.
 func (x *controlOp) listCheckpoint(in, name string) error {
+	if isFile(name) {
+		name = path.Clean(name)
+	}
+	if err := x.checkFileOverlap(name); err != nil { // another resource may have added it meanwhile
+		return err
+	}
 	list, _, err := x.numbered(in)
 	if err != nil {
 		return err
@@ -211,17 +227,22 @@ func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		list, key, err := x.numbered(in)
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range list {
-			if has := registry.DecodeSZ(v.Data); sameCheckpoint(has, name) {
-				return nil, errors.Join(x.tx.DeleteValue(key, v.Name), x.forgetContents(has))
-			}
-		}
-		return nil, refusef(win32.ErrFileNotFound, "resource %q has no such checkpoint", x.name)
+		return nil, x.unlistCheckpoint(in, name)
 	}
+}
+
+// unlistCheckpoint removes a checkpoint from the list in a subkey, with its contents.
+func (x *controlOp) unlistCheckpoint(in, name string) error {
+	list, key, err := x.numbered(in)
+	if err != nil {
+		return err
+	}
+	for _, v := range list {
+		if has := registry.DecodeSZ(v.Data); sameCheckpoint(has, name) {
+			return errors.Join(x.tx.DeleteValue(key, v.Name), x.forgetContents(has))
+		}
+	}
+	return refusef(win32.ErrFileNotFound, "resource %q has no such checkpoint", x.name)
 }
 
 // forgetContents deletes the stored contents of a checkpoint, so that a later checkpoint with the

@@ -12,8 +12,10 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/agents"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -22,14 +24,18 @@ import (
 // ChangeClone creates, changes, starts, stops or deletes a clone. It does not wait for instances to
 // start or stop. If the change is invalid, the error is a *reason.Error.
 func (s *Session) ChangeClone(change clones.Change) error {
-	s.ask("%s", describeClone(&change))
+	e := &cloneEdit{Session: s, Change: &change}
+	action := describeClone(&change)
+	if change.NeedsClones != nil {
+		action += ", " + describeRelations(e.relations())
+	}
+	s.ask("%s", action)
 	if err := s.requireAll(); err != nil {
 		return err
 	}
 	if !s.db.AllKnow(registry.AffinityVersion) {
 		return refusef(win32.ErrClusterUpgradeIncompatible, "clones need a newer version of clusd on every node")
 	}
-	e := &cloneEdit{Session: s, Change: &change}
 	if change.Verb == clones.Promote {
 		return e.namePrimary()
 	}
@@ -39,18 +45,13 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	if err := s.View(e.validateCheck); err != nil {
 		return err
 	}
-	err := s.Update(func(tx *registry.Tx) error {
-		if failed := e.apply(tx); failed != nil || !change.DryRun {
-			return failed
-		}
-		return errDryRun
-	})
+	if err := e.checkHosts(); err != nil {
+		return err
+	}
+	err := s.commit(e.apply, change.DryRun)
 	//nolint:exhaustive // the other verbs need no request
 	kind := map[clones.Verb]failover.RequestKind{clones.BringOnline: failover.RequestOnlineClone, clones.TakeOffline: failover.RequestOfflineClone}[change.Verb]
-	switch {
-	case errors.Is(err, errDryRun):
-		return nil
-	case err != nil || kind == "":
+	if err != nil || change.DryRun || kind == "" {
 		return err
 	}
 	r := failover.Request{Kind: kind, Object: strings.ToLower(change.Name)}
@@ -78,6 +79,13 @@ type cloneEdit struct {
 	*Session
 	*clones.Change
 	properties [2][]property.Assignment // by scope
+	online     bool                     // a new clone starts at once
+	reserved   []string                 // names of the other objects that the same update creates
+	needs      []registry.Value         // the relations that apply has planned
+
+	// Set by configureDatabase.
+	footprint postgres.SurveyRequest
+	hosts     []schema.Node
 }
 
 // find returns the clone that the change names.
@@ -94,11 +102,14 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 	} else {
 		e.Type = c.Type
 	}
+	if err == nil {
+		err = e.settleDatabase()
+	}
 	if err != nil || len(e.Change.Properties) == 0 {
 		return err
 	}
 	for _, p := range e.Change.Properties {
-		if !p.Private && contains([]string{schema.ValPersistentState, schema.ValType, schema.ValName}, p.Name) {
+		if !p.Private && IsInstanceProperty(p.Name) {
 			return refusef(win32.ErrInvalidParameter, "%s is not a property of a clone", p.Name)
 		}
 	}
@@ -112,11 +123,16 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 	return err
 }
 
+// IsInstanceProperty reports whether a common property of a resource cannot be set on a clone.
+func IsInstanceProperty(name string) bool {
+	return contains([]string{schema.ValPersistentState, schema.ValType, schema.ValName}, name)
+}
+
 func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	if err := clones.CheckName(e.Change.Name); err != nil {
 		return refusef(win32.ErrInvalidName, "%v", err)
 	}
-	if err := e.checkNewOfType(e.Type); err != nil {
+	if err := e.checkAgent(e.Type); err != nil {
 		return err
 	}
 	kind, err := e.lookup(tx, schema.ClassResourceType, e.Type)
@@ -128,19 +144,26 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	}
 	e.Type = kind.id
 	info, unknown := e.engine.FindType(e.Type)
-	isAgent := strings.HasPrefix(e.Type, "ocf:")
+	promotable := info.Promotable || unknown != nil && agents.IsAgent(e.Type) // this node need not have the agent
 	switch {
 	case e.PromotedMax > clones.MaxPromoted:
 		return refusef(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
 	case e.types.of(e.Type).Name != "" && !strings.HasPrefix(e.Type, "Generic ") || registry.SameName(e.Type, clones.RoleType) || strings.HasPrefix(e.Type, "stonith:"):
 		return refusef(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
-	case e.PromotedMax > 0 && (!isAgent || unknown == nil && !info.Promotable):
-		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs an OCF agent with the actions promote and demote", e.Type)
+	case e.PromotedMax > 0 && !promotable:
+		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs the type PostgreSQL, or an OCF agent with the actions promote and demote", e.Type)
 	}
 	return nil
 }
 
-func (e *cloneEdit) apply(tx *registry.Tx) error {
+func (e *cloneEdit) relations() *bulk.Relations {
+	return &bulk.Relations{Ref: bulk.Ref{Class: bulk.ClassClone, Name: e.Change.Name}, NeedsClones: e.NeedsClones}
+}
+
+func (e *cloneEdit) apply(tx *registry.Tx) (err error) {
+	if e.needs, err = (relationEdit{e.Session, e.relations()}).plan(tx, cloneNeedsID(e.Change.Name)); err != nil {
+		return err
+	}
 	if e.Verb == clones.Create {
 		return e.createClone(tx)
 	}
@@ -154,9 +177,9 @@ func (e *cloneEdit) apply(tx *registry.Tx) error {
 	case clones.BringOnline, clones.TakeOffline:
 		if online := e.Verb == clones.BringOnline; online != c.Online {
 			c.Online = online
-			return c.Write(tx)
+			err = c.Write(tx)
 		}
-		return nil
+		return cmp.Or(err, ensureReplicationPassword(tx, c))
 	case clones.Delete:
 		return e.deleteClone(tx, c)
 	}
@@ -170,7 +193,9 @@ func (e *cloneEdit) taken(tx *registry.Tx) (clonestore.Taken, error) {
 		return nil, err
 	}
 	resources, err := e.catalog(tx, schema.ClassResource)
-	return func(name string) bool { return groups.taken(name, "") || resources.taken(name, "") }, err
+	return func(name string) bool {
+		return groups.taken(name, "") || resources.taken(name, "") || contains(e.reserved, name)
+	}, err
 }
 
 func (e *cloneEdit) createClone(tx *registry.Tx) error {
@@ -197,7 +222,7 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	case len(all) >= clones.MaxClones:
 		return refusef(win32.ErrNoSystemResources, "a cluster has at most %d clones", clones.MaxClones)
 	}
-	c := &clonestore.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0}
+	c := &clonestore.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0, Online: e.online}
 	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
 		err = c.AddRole(tx)
 	}
@@ -233,10 +258,15 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
-	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties)); err != nil {
+	if postgres.IsType(c.Type) {
+		if err = e.configureDatabase(tx, c, nodes); err != nil {
+			return err
+		}
+	}
+	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties), ensureReplicationPassword(tx, c)); err != nil {
 		return err
 	}
-	return c.Reconcile(tx, nodes, taken)
+	return cmp.Or(c.Reconcile(tx, nodes, taken), writeRelations(tx, c.Key, e.needs))
 }
 
 // nodeIDs returns the IDs of the named nodes, sorted.
@@ -253,7 +283,7 @@ func nodeIDs(nodes []schema.Node, names []string) (ids []uint32, err error) {
 }
 
 // mayDelete refuses to delete instances that may be running, or that other resources depend on.
-func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []clonestore.Instance) error {
+func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []clonestore.Instance) (refusal error) {
 	for _, i := range instances {
 		for _, id := range []string{i.Resource, i.Role} {
 			r, err := e.lookup(tx, schema.ClassResource, id)
@@ -263,65 +293,80 @@ func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []clonestore.Instance) 
 			if err == nil {
 				_, err = e.deletable(tx, r)
 			}
-			if err != nil {
-				return err
-			}
+			refusal = lastingRefusal(refusal, err)
 		}
 	}
-	return nil
+	return refusal
+}
+
+// lastingRefusal returns the first error that stopping the clone would not resolve, or else the
+// first error. Clients stop a clone whose deletion is refused with ERROR_RESOURCE_ONLINE.
+func lastingRefusal(errs ...error) error {
+	for _, err := range errs {
+		if err != nil && !errors.Is(err, win32.ErrResourceOnline) {
+			return err
+		}
+	}
+	return cmp.Or(errs...)
 }
 
 // deletable checks that a member of a clone may be deleted, and returns its group.
 func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
 	m, err := e.member(tx, Object{LevelAll, schema.ClassResource, r.key, r.id})
-	if err == nil {
-		err = e.mustBeStopped(tx, r)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case errors.Is(err, win32.ErrResourceOnline):
-		return nil, refusef(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
-	case err == nil && len(m.deps.dependents(r.id)) > 0:
+	if len(m.deps.dependents(r.id)) > 0 {
 		return nil, refusef(win32.ErrDependentResourceExists, "a resource of group %q depends on %q: remove the dependency first", m.group.name, r.name)
 	}
+	if err = e.mustBeStopped(tx, r); errors.Is(err, win32.ErrResourceOnline) {
+		return nil, refusef(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
+	}
 	return m.group, err
+}
+
+// planDeletion checks that a clone may be deleted, and returns its instances and roles.
+func (e *cloneEdit) planDeletion(tx *registry.Tx, c *clonestore.Clone) ([]clonestore.Instance, error) {
+	byClone, err := e.rolesByClone(tx)
+	roles := byClone[registry.FoldName(c.Name)]
+	err = lastingRefusal(err, e.notNeeded(tx, c, roles), e.mayDelete(tx, c.Instances), e.setUnused(tx, c))
+	doomed := slices.Clone(c.Instances)
+	for _, r := range roles {
+		g, failed := e.deletable(tx, r)
+		if failed != nil {
+			err = lastingRefusal(err, failed)
+			continue
+		}
+		doomed = append(doomed, clonestore.Instance{Group: g.id, Role: r.id})
+	}
+	return doomed, err
 }
 
 // deleteClone deletes a clone with its instances, its roles, its set, and the groups that then have
 // no resources. It reads all that it needs before it writes, because writes outdate the catalogs.
 func (e *cloneEdit) deleteClone(tx *registry.Tx, c *clonestore.Clone) error {
-	byClone, err := e.rolesByClone(tx)
-	if err = cmp.Or(err, e.notNeeded(tx, c, byClone[registry.FoldName(c.Name)]), e.mayDelete(tx, c.Instances), e.setUnused(tx, c)); err != nil {
+	doomed, err := e.planDeletion(tx, c)
+	if err != nil {
 		return err
-	}
-	doomed := slices.Clone(c.Instances)
-	for _, r := range byClone[registry.FoldName(c.Name)] {
-		g, failed := e.deletable(tx, r)
-		if failed != nil {
-			return failed
-		}
-		doomed = append(doomed, clonestore.Instance{Group: g.id, Role: r.id})
 	}
 	for _, i := range doomed {
 		if err = c.Remove(tx, i); err != nil {
 			return err
 		}
 	}
-	e.deleted = append(e.deleted, c.Name)
+	if !e.DryRun {
+		e.deleted = append(e.deleted, c.Name)
+	}
 	return c.Delete(tx)
 }
 
 // setUnused refuses to delete a clone whose group set is a provider.
 func (e *cloneEdit) setUnused(tx *registry.Tx, c *clonestore.Clone) error {
-	order, err := e.startOrder(tx)
-	if err != nil {
-		return err
+	needed, err := e.setIsProvider(tx, c.Set)
+	if needed {
+		return refusef(win32.ErrDirNotEmpty, "a group or group set depends on clone %q: remove the dependency first", c.Name)
 	}
-	for _, needs := range order.needs {
-		if slices.Contains(needs, registry.FoldName(c.Set)) {
-			return refusef(win32.ErrDirNotEmpty, "a group or group set depends on clone %q: remove the dependency first", c.Name)
-		}
-	}
-	return nil
+	return err
 }
 
 // notOfClone refuses to delete or regroup the instance of a clone, which the cluster would recreate.

@@ -15,7 +15,9 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	"clusd/resmon/types"
 )
 
 // Clones describes all clones, in the order of their names.
@@ -27,6 +29,26 @@ func (s *Session) Clones() (list []clones.Clone, err error) {
 	return list, err
 }
 
+// FindClone describes one clone.
+func (s *Session) FindClone(name string) (found *clones.Clone, err error) {
+	err = s.read(func(tx *registry.Tx) error {
+		c, failed := findClone(tx, name)
+		if failed != nil {
+			return failed
+		}
+		list, failed := s.describeClones(tx, c.Name)
+		found = clones.Find(list, c.Name)
+		return failed
+	})
+	return found, err
+}
+
+// ClonePath returns the path of the registry key that holds the settings of a clone.
+func ClonePath(tx *registry.Tx, name string) (string, error) {
+	_, err := findClone(tx, name)
+	return clonestore.KeyClones + `\` + name, err
+}
+
 // listClones implements control.ListClones.
 func listClones(x *controlOp) ([]byte, error) {
 	list, err := x.describeClones(x.tx)
@@ -36,13 +58,14 @@ func listClones(x *controlOp) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-func (s *Session) describeClones(tx *registry.Tx) ([]clones.Clone, error) {
+// describeClones describes the named clones, or all if none is named.
+func (s *Session) describeClones(tx *registry.Tx, names ...string) ([]clones.Clone, error) {
 	list := []clones.Clone{}
 	stored, err := clonestore.List(tx)
 	if len(stored) == 0 {
 		return list, err
 	}
-	l := &cloneLister{lister: lister{Session: s, tx: tx}, nodes: map[uint32]schema.Node{}}
+	l := &cloneLister{lister: lister{Session: s, tx: tx}, nodes: map[uint32]schema.Node{}, internal: internalAttributes(stored)}
 	nodes, err := s.allNodes(tx)
 	l.ok(err)
 	for _, n := range nodes {
@@ -51,7 +74,9 @@ func (s *Session) describeClones(tx *registry.Tx) ([]clones.Clone, error) {
 	roles, err := s.rolesByClone(tx)
 	l.ok(err)
 	for _, c := range stored {
-		list = append(list, l.clone(c, roles[registry.FoldName(c.Name)]))
+		if len(names) == 0 || contains(names, c.Name) {
+			list = append(list, l.clone(c, roles[registry.FoldName(c.Name)]))
+		}
 	}
 	return list, l.err
 }
@@ -80,7 +105,19 @@ func (s *Session) rolesByClone(tx *registry.Tx) (map[string][]*entry, error) {
 // cloneLister describes clones.
 type cloneLister struct {
 	lister
-	nodes map[uint32]schema.Node
+	nodes    map[uint32]schema.Node
+	internal map[string]bool // see internalAttributes
+}
+
+// internalAttributes returns the names of the attributes that databases write for clusd itself.
+func internalAttributes(list []*clonestore.Clone) map[string]bool {
+	names := map[string]bool{}
+	for _, c := range list {
+		if postgres.IsType(c.Type) {
+			names[postgres.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
+		}
+	}
+	return names
 }
 
 // nodeName returns the name of a node, or its number if it was evicted.
@@ -122,6 +159,11 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 		}
 	}
 	addLineage(&out, c, live, l.nodes)
+	for i := range out.Instances {
+		if instance := &out.Instances[i]; instance.Database != nil {
+			instance.Behind = !instance.Promoted && instance.Database.State != postgres.Primary && !instance.Database.Synchronous
+		}
+	}
 	if out.State = out.Summarize(); live.Transition != nil {
 		out.State = clones.Pending
 	}
@@ -153,8 +195,11 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 	reboot, all, err := engine.NodeAttributes(l.tx, n.ID)
 	if l.ok(err) {
 		maps.Copy(all, reboot)
-		maps.DeleteFunc(all, func(name, _ string) bool { return !strings.Contains(name, strings.ToLower(c.Name)) })
+		maps.DeleteFunc(all, func(name, _ string) bool { return l.internal[name] || !strings.Contains(name, strings.ToLower(c.Name)) })
 		out.Attributes = all
+	}
+	if postgres.IsType(c.Type) && out.State == clones.Online {
+		out.Database = postgres.DecodeReport(reboot[postgres.ReportAttribute(c.Name)])
 	}
 	return out
 }

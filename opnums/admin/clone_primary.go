@@ -37,6 +37,15 @@ func (e *cloneEdit) setPromoteByScore(tx *registry.Tx, c *clonestore.Clone) erro
 
 // namePrimary carries out clones.Promote. The planner checks the state of the instance.
 func (e *cloneEdit) namePrimary() error {
+	r, err := e.promotion()
+	if err != nil || e.DryRun {
+		return err
+	}
+	return e.do(r)
+}
+
+// promotion validates clones.Promote, and returns the request for the engine.
+func (e *cloneEdit) promotion() (failover.Request, error) {
 	r := failover.Request{Kind: failover.RequestNamePrimary, Object: strings.ToLower(e.Change.Name)}
 	err := e.View(func(tx *registry.Tx) error {
 		c, err := e.find(tx)
@@ -51,15 +60,15 @@ func (e *cloneEdit) namePrimary() error {
 			return err
 		}
 		ids, err := nodeIDs(nodes, []string{e.Node})
-		if err == nil {
-			r.Node, err = ids[0], e.requireLineages("naming a primary")
+		if err != nil {
+			return err
 		}
-		return err
+		if r.Node = ids[0]; !c.Wants(r.Node) {
+			return refusef(win32.ErrClusterNodeNotFound, "clone %q has no instance on a node %q", c.Name, e.Node)
+		}
+		return e.requireLineages("naming a primary")
 	})
-	if err != nil || e.DryRun {
-		return err
-	}
-	return e.do(r)
+	return r, err
 }
 
 // addLineage adds to the description of a clone which instances may be promoted.

@@ -13,6 +13,9 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/internal/api/names"
+	"clusd/internal/api/timing"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
@@ -53,6 +56,27 @@ func readOperational(tx *registry.Tx) (v OperationalVersion, err error) {
 	upgrade, err := tx.DWord(registry.Root, schema.ValUpgradeVersion, 0)
 	v.Number = level<<16 | upgrade
 	return v, err
+}
+
+// ShutDown takes all groups offline, and returns when they are. All nodes stop after that.
+func (s *Session) ShutDown() error {
+	return s.request(failover.Request{Kind: failover.RequestShutdown})
+}
+
+// SetTiming sets the heartbeat properties to those of a profile of package timing.
+func (s *Session) SetTiming(profile string) error {
+	if err := s.requireAll(); err != nil {
+		return err
+	}
+	values, err := timing.Profile(profile)
+	if err != nil {
+		return refusef(win32.ErrInvalidParameter, "timing profile %.200s", err.Error())
+	}
+	var list []proplist.Property
+	for _, p := range values.Properties() {
+		list = append(list, proplist.One(p.Name, proplist.SyntaxDWord, registry.EncodeDWord(*p.Value)))
+	}
+	return s.SetProperties(Object{}, property.Common, list)
 }
 
 // SetName renames the cluster. While the cluster name resource is online, only the case of the name

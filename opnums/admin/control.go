@@ -60,7 +60,11 @@ func controlRows(class schema.Class) []controlRow {
 // requiringAll makes a code require LevelAll. Unlike controlRow.all, it audits only refusals.
 func requiringAll(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
-		if err := x.require(clusdb.StateReadOnly, LevelAll, x.target); err != nil {
+		var opened []Object
+		if x.class != 0 { // the cluster has no Object with a level
+			opened = append(opened, x.target)
+		}
+		if err := x.require(clusdb.StateReadOnly, LevelAll, opened...); err != nil {
 			return nil, err
 		}
 		return run(x)

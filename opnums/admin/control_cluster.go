@@ -38,6 +38,13 @@ func clusterControls() []controlRow {
 		{code: control.ChangeTopology, run: none, then: changeTopology},
 		{code: control.ListClones, run: none, then: inTurn(listClones)},
 		{code: control.ChangeClone, run: none, then: changeClone},
+		{code: control.CreatePostgreSQL, run: none, then: createPostgreSQL},
+		{code: control.ListAccountNames, run: none, then: inTurn(listAccountNames)},
+		{code: control.PlanRebalance, run: none, then: planRebalance},
+		{code: control.Rebalance, run: none, then: rebalance},
+		{code: control.ListTokens, run: none, then: listAPITokens},
+		{code: control.CreateToken, run: none, then: changeAPIToken((*Session).CreateAPIToken)},
+		{code: control.RevokeToken, run: none, then: changeAPIToken(revokeAPIToken)},
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},
@@ -247,14 +254,7 @@ func setAccountAccess(x *controlOp) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := sd.SetAccount(d, account, mask, how).Marshal()
-	if err != nil {
-		return nil, err
-	}
-	if err := x.checkNewDescriptor(raw); err != nil {
-		return nil, err
-	}
-	return nil, x.tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, raw)
+	return nil, x.writeSecurity(x.tx, sd.SetAccount(d, account, mask, how))
 }
 
 // accountAccess reads the three properties of CLUSTER_SET_ACCOUNT_ACCESS ([MS-CMRP] 3.1.4.3.7.21).

@@ -21,6 +21,22 @@ type outputReader interface {
 
 var _ outputReader = (*engine.Engine)(nil)
 
+// ReadOutput returns a page of the output that a node keeps for a resource.
+func (s *Session) ReadOutput(resource, node Object, q output.Query) (page output.Page, err error) {
+	if err = s.requireAll(resource); err != nil {
+		return page, err
+	}
+	data, err := json.Marshal(q)
+	if err != nil {
+		return page, err
+	}
+	if data, err = s.Control(ControlRequest{Target: resource, Node: &node, Code: ControlReadOutput, Input: data}); err != nil {
+		return page, err
+	}
+	err = json.Unmarshal(data, &page)
+	return page, err
+}
+
 // readOutput implements control.ReadOutput. Output may hold secrets, so it requires LevelAll.
 func readOutput() controlRow {
 	row := handledByType(anyType).at(control.ReadOutput, "")

@@ -222,6 +222,9 @@ func getProperties(s property.Scope, readOnly bool) func(*controlOp) ([]byte, er
 			return nil, err
 		}
 		list, err := p.Read(s, readOnly)
+		if err == nil && !readOnly {
+			list, err = x.withDerived(p, x.entry, s, list)
+		}
 		if err == nil {
 			list, _, err = x.conceal(p, x.entry, s, list, readOnly)
 		}
@@ -326,6 +329,12 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		return nil, nil, err
 	}
 	list, err := x.checkList(p, s, wanted)
+	if err == nil {
+		list, err = x.withoutDerived(p, x.entry, s, list)
+	}
+	if err == nil && s == property.Private {
+		err = x.checkDatabaseStays(list)
+	}
 	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
 		err = checkNoDeviceDefaults(x.id, list)
 	}

@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,12 +22,17 @@ import (
 // diskTimeout limits the wait for a node's answer about its disks.
 const diskTimeout = 15 * time.Second
 
-// AvailableDisks lists the disks that all nodes see and nothing uses.
-func (s *Session) AvailableDisks() ([]disks.Disk, error) {
+// Disks lists the disks of all nodes, each with the reason if it is not available.
+func (s *Session) Disks() ([]disks.Disk, error) {
 	if err := s.requireRead(); err != nil {
 		return nil, err
 	}
-	list, err := s.surveyDisks()
+	return s.surveyDisks()
+}
+
+// AvailableDisks lists the disks that all nodes see and nothing uses.
+func (s *Session) AvailableDisks() ([]disks.Disk, error) {
+	list, err := s.Disks()
 	return slices.DeleteFunc(list, func(d disks.Disk) bool { return d.Problem != "" }), err
 }
 
@@ -106,24 +111,18 @@ func (s *Session) namedDevices(tx *registry.Tx) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	byResource, err := s.claims.Devices()
+	if err != nil {
+		return nil, err
+	}
 	named := map[string]string{}
-	for r := range cat.entries() {
-		key, err := tx.OpenKey(r.key, schema.KeyParameters)
-		if errors.Is(err, registry.ErrNotFound) {
+	for _, id := range slices.Sorted(maps.Keys(byResource)) {
+		r, exists := cat.id(id)
+		if !exists {
 			continue
-		} else if err != nil {
-			return nil, err
 		}
-		for v, err := range tx.Values(key) {
-			if err != nil {
-				return nil, err
-			}
-			if v.Type != registry.TypeSZ && v.Type != registry.TypeExpandSZ && v.Type != registry.TypeMultiSZ {
-				continue
-			}
-			for _, name := range disks.DeviceNames(strings.Join(registry.DecodeMultiSZ(v.Data), " ")) {
-				named[name] = r.name
-			}
+		for _, name := range byResource[id] {
+			named[name] = r.name
 		}
 	}
 	return named, nil
@@ -186,10 +185,7 @@ func (s *Session) eachDisk(tx *registry.Tx, fn func(r *entry, device string) err
 	if err != nil {
 		return err
 	}
-	for r := range cat.entries() {
-		if !registry.SameName(r.kind, TypePhysicalDisk) {
-			continue
-		}
+	for _, r := range cat.ofType(TypePhysicalDisk) {
 		device, err := deviceOf(tx, r)
 		if err == nil {
 			err = fn(r, device)

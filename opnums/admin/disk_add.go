@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -105,10 +106,13 @@ func (s *Session) groupForDisk(tx *registry.Tx, name string) (Object, error) {
 		o := Object{LevelAll, schema.ClassGroup, g.key, g.id}
 		return o, s.checkGroupForNew(tx, o)
 	}
-	for g := range cat.entries() {
-		kind, err := tx.DWord(g.key, schema.ValGroupType, schema.GroupTypeUnknown)
-		if err != nil || name == "" && kind == schema.GroupTypeStorage {
-			return Object{LevelAll, schema.ClassGroup, g.key, g.id}, err
+	// The usual name comes first, which saves reading all groups.
+	for _, groups := range []iter.Seq[*entry]{cat.linked(roleName, "Available Storage"), cat.entries()} {
+		for g := range groups {
+			kind, err := tx.DWord(g.key, schema.ValGroupType, schema.GroupTypeUnknown)
+			if err != nil || name == "" && kind == schema.GroupTypeStorage {
+				return Object{LevelAll, schema.ClassGroup, g.key, g.id}, err
+			}
 		}
 	}
 	return Object{}, refusef(win32.ErrGroupNotFound, "no group has the name %q", name)

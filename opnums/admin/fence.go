@@ -25,23 +25,57 @@ func fenceControls(class schema.Class) []controlRow {
 	}
 }
 
-// requestFence implements control.Fence.
-func requestFence(x *controlOp) ([]byte, error) {
-	n, err := x.node(x.tx, x.target)
-	votes, errVotes := x.db.Quorum()
-	var refusal string
+// FenceNode asks the cluster to switch a node off and on. Fencing reports the outcome.
+func (s *Session) FenceNode(node Object) error {
+	s.ask("fence %s", s.Label(node))
+	name := s.nameOf(node)
+	return s.change(func(tx *registry.Tx) error {
+		refusal, err := s.startFencing(tx, node)
+		if err != nil || refusal == "" {
+			return err
+		}
+		return refusef(win32.ErrInvalidState, "node %q cannot be fenced: %s", name, refusal)
+	}, node)
+}
+
+// Fencing returns the state of the latest fencing of a node.
+func (s *Session) Fencing(node Object) (status fence.Status, err error) {
+	err = s.read(func(tx *registry.Tx) (failed error) {
+		status, failed = s.fencingOf(tx, node)
+		return failed
+	}, node)
+	return status, err
+}
+
+// startFencing stores the request to fence a node, or returns why it does not.
+func (s *Session) startFencing(tx *registry.Tx, node Object) (refusal string, _ error) {
+	n, err := s.node(tx, node)
+	votes, errVotes := s.db.Quorum()
 	switch err = errors.Join(err, errVotes); {
 	case err != nil:
-	case !x.db.AllKnow(registry.FencingVersion):
-		refusal = "some nodes run a version of clusd without power fencing: upgrade them first"
-	case x.db.NodeUp(n.ID) && !votes.SurvivesDown(n.ID):
-		refusal = "the cluster would lose quorum"
-	default:
-		refusal, err = fencing.Request(x.tx, n.ID)
+		return "", err
+	case !s.db.AllKnow(registry.FencingVersion):
+		return "some nodes run a version of clusd without power fencing: upgrade them first", nil
+	case s.db.NodeUp(n.ID) && !votes.SurvivesDown(n.ID):
+		return "the cluster would lose quorum", nil
 	}
-	if err == nil && refusal == "" {
-		err = x.tx.Asked(x.key) // for the history
+	if refusal, err = fencing.Request(tx, n.ID); err != nil || refusal != "" {
+		return refusal, err
 	}
+	return "", tx.Asked(n.Key) // for the history
+}
+
+func (s *Session) fencingOf(tx *registry.Tx, node Object) (fence.Status, error) {
+	n, err := s.node(tx, node)
+	if err != nil {
+		return fence.Status{}, err
+	}
+	return fencing.ReadStatus(tx, n.ID)
+}
+
+// requestFence implements control.Fence.
+func requestFence(x *controlOp) ([]byte, error) {
+	refusal, err := x.startFencing(x.tx, x.target)
 	if err != nil {
 		return nil, err
 	}
@@ -50,11 +84,7 @@ func requestFence(x *controlOp) ([]byte, error) {
 
 // readFence implements control.ReadFence.
 func readFence(x *controlOp) ([]byte, error) {
-	n, err := x.node(x.tx, x.target)
-	if err != nil {
-		return nil, err
-	}
-	s, err := fencing.ReadStatus(x.tx, n.ID)
+	s, err := x.fencingOf(x.tx, x.target)
 	if err != nil {
 		return nil, err
 	}

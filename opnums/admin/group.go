@@ -104,7 +104,7 @@ func (s *Session) DeleteGroup(group Object, force bool) error {
 		return err
 	}
 	err = s.request(failover.Request{Kind: failover.RequestHoldGroup}, group) // returns when all resources are stopped and held
-	if refused := win32.Status(0); errors.As(err, &refused) {
+	if refused := win32.Status(0); errors.As(err, &refused) || s.rehearsing {
 		return err // another client may be deleting the group; leave its hold alone
 	}
 	if err == nil {
@@ -196,6 +196,9 @@ func (s *Session) forgetGroup(tx *registry.Tx, id string) error {
 			return err
 		}
 		candidates := cat.entries()
+		if from.class == schema.ClassGroupSet {
+			candidates = cat.linked(roleMember, id)
+		}
 		// Older nodes add a dependency without invalidating the catalog.
 		if from.class == schema.ClassGroup && s.db.AllKnow(registry.MaintenanceVersion) {
 			candidates = cat.dependents(id)

@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
-	"slices"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -67,10 +67,8 @@ func (s *Session) DeleteGroupSet(set Object) error {
 			return err
 		}
 		id := registry.FoldName(gs.id)
-		for _, needs := range order.needs {
-			if slices.Contains(needs, id) {
-				return refusef(win32.ErrDirNotEmpty, "a group or another set depends on group set %q: remove that dependency first", gs.name)
-			}
+		if needed, failed := s.setIsProvider(tx, id); needed || failed != nil {
+			return cmp.Or(failed, refusef(win32.ErrDirNotEmpty, "a group or another set depends on group set %q: remove that dependency first", gs.name))
 		}
 		order.global = without(order.global, id)
 		groups := foldAll(gs.members)
@@ -119,7 +117,7 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 		id := registry.FoldName(g.id)
 		order.put(id, registry.FoldName(gs.id))
 		if order.mayJoin([]string{id}) != nil {
-			return cycleError(win32.ErrInvalidState)
+			return cmp.Or(order.err, cycleError(win32.ErrInvalidState))
 		}
 		if domains != nil {
 			if err := errors.Join(tx.SetDWord(g.key, "FaultDomain", domains.Fault), tx.SetDWord(g.key, "UpdateDomain", domains.Update)); err != nil {
@@ -312,7 +310,7 @@ func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
 		if err = order.mayWait(foldAll([]string{g.id}), foldAll([]string{on.id})); err != nil {
 			return err
 		}
-		return tx.SetString(g.key, schema.ValDependsOnSet, on.id)
+		return errors.Join(tx.SetString(g.key, schema.ValDependsOnSet, on.id), schema.Touch(tx, schema.ClassGroup))
 	}, group, set)
 }
 

@@ -118,6 +118,9 @@ func (s *Session) AllProperties(o Object, scope property.Scope) (list []proplist
 			list, failed = p.All(scope)
 		}
 		if failed == nil {
+			list, failed = s.withDerived(p, x.entry, scope, list)
+		}
+		if failed == nil {
 			list, _, failed = s.conceal(p, x.entry, scope, list, false)
 		}
 		return failed

@@ -18,8 +18,16 @@ const (
 //
 // A blocked account has no level. A member of Backup Operators who is not blocked has at least
 // LevelBackup. The backup privilege of Administrators and SYSTEM grants nothing, because removing
-// their entries would otherwise leave them the whole registry.
+// their entries would otherwise leave them the whole registry. A read-only API token has at most
+// LevelRead.
 func LevelOf(d *sd.Descriptor, t *sd.Token) Level {
+	if t.ReadOnly {
+		return min(accountLevel(d, t), LevelRead)
+	}
+	return accountLevel(d, t)
+}
+
+func accountLevel(d *sd.Descriptor, t *sd.Token) Level {
 	byName, byGroup := blocks(d, t)
 	if byName {
 		return LevelNone

@@ -179,6 +179,16 @@ func (s *Session) ResumeNode(node Object) error {
 	return s.request(failover.Request{Kind: failover.RequestResumeNode}, node)
 }
 
+// CancelDrain stops a drain or an eviction. The remaining groups stay on the node.
+func (s *Session) CancelDrain(node Object) error {
+	return s.request(failover.Request{Kind: failover.RequestCancelDrain}, node)
+}
+
+// ClearQuarantine lets a node that failed too often host groups again.
+func (s *Session) ClearQuarantine(node Object) error {
+	return s.request(failover.Request{Kind: failover.RequestClearQuarantine}, node)
+}
+
 // errDryRun aborts an update that only checks whether a change would succeed.
 var errDryRun = errors.New("dry run succeeded")
 
@@ -209,6 +219,10 @@ func (s *Session) EvictNode(node Object) error {
 	if !errors.Is(err, errDryRun) {
 		return err
 	}
+	if s.rehearsing {
+		return errRehearsed
+	}
+	s.condition = nil // it has held, and the drain may change the node
 	err = s.request(failover.Request{Kind: failover.RequestEvictNode}, node)
 	if refused := win32.Status(0); errors.As(err, &refused) {
 		return err

@@ -143,11 +143,15 @@ func (s *Session) setNodeMajority(resource Object) error {
 func clearQuorum(tx *registry.Tx) error {
 	err := clusdb.RemoveWitness(tx)
 	if errors.Is(err, clusdb.ErrQuorum) {
-		return refusef(win32.ErrClusterNoQuorum, "the cluster needs the vote of the witness now: start the nodes that are down first")
+		return witnessNeeded()
 	} else if err != nil {
 		return err
 	}
 	return writeQuorum(tx, storedQuorum{})
+}
+
+func witnessNeeded() error {
+	return refusef(win32.ErrClusterNoQuorum, "the cluster needs the vote of the witness now: start the nodes that are down first")
 }
 
 // writeQuorum stores the quorum configuration, and moves the core flag to the new quorum resource. It

@@ -24,17 +24,7 @@ func (s *Session) SetRelations(change bulk.Relations) error {
 	if err := s.requireAll(); err != nil {
 		return err
 	}
-	e := relationEdit{s, &change}
-	err := s.Update(func(tx *registry.Tx) error {
-		if failed := e.apply(tx); failed != nil || !change.DryRun {
-			return failed
-		}
-		return errDryRun
-	})
-	if errors.Is(err, errDryRun) {
-		return nil
-	}
-	return err
+	return s.commit(relationEdit{s, &change}.apply, change.DryRun)
 }
 
 // setRelations implements control.SetRelations.
@@ -74,7 +64,7 @@ func (s *Session) Relations(group Object) (needsClones, follows []string, err er
 // readRelations reads what a group waits for.
 func (e *entry) readRelations(tx *registry.Tx) error {
 	var errs [3]error
-	e.providers, errs[0] = providers(tx, e)
+	e.providers, errs[0] = allProviders(tx, e)
 	e.clones, errs[1] = tx.Strings(e.key, schema.ValNeedsClones)
 	e.leaders, errs[2] = tx.Strings(e.key, schema.ValFollows)
 	return errors.Join(errs[:]...)
@@ -108,39 +98,79 @@ type relationEdit struct {
 
 // apply reads all that it needs before it writes, because writes outdate the catalogs.
 func (e relationEdit) apply(tx *registry.Tx) error {
-	needs, follows := *cmp.Or(e.change.NeedsClones, new([]string)), *cmp.Or(e.change.Follows, new([]string))
-	adds := len(needs)+len(follows) > 0
-	switch {
-	case max(len(needs), len(follows)) > bulk.MaxRelations:
-		return e.refuse("it can have at most %d clones and as many leaders: name fewer", bulk.MaxRelations)
-	case adds && !e.db.AllKnow(registry.SecretsVersion):
-		return refusef(win32.ErrClusterUpgradeIncompatible, "needsClones and follows need a newer version of clusd on every node: upgrade the nodes first")
-	}
-	key, self, err := e.subject(tx, adds)
+	key, self, err := e.subject(tx)
 	if err != nil {
 		return err
+	}
+	values, err := e.plan(tx, self)
+	if err != nil {
+		return err
+	}
+	return writeRelations(tx, key, values)
+}
+
+// lists returns the clones and the leaders that the change names.
+func (e relationEdit) lists() (needs, follows []string) {
+	return *cmp.Or(e.change.NeedsClones, new([]string)), *cmp.Or(e.change.Follows, new([]string))
+}
+
+// plan validates the change, and returns the values to store. self is the ID of its subject in a
+// startOrder. The subject need not exist yet.
+func (e relationEdit) plan(tx *registry.Tx, self string) (values []registry.Value, err error) {
+	needs, follows := e.lists()
+	adds := len(needs)+len(follows) > 0
+	switch {
+	case e.change.NeedsClones == nil && e.change.Follows == nil:
+		return nil, nil
+	case max(len(needs), len(follows)) > bulk.MaxRelations:
+		return nil, e.refuse("it can have at most %d clones and as many leaders: name fewer", bulk.MaxRelations)
+	case adds && !e.db.AllKnow(registry.SecretsVersion):
+		return nil, refusef(win32.ErrClusterUpgradeIncompatible, "needsClones and follows need a newer version of clusd on every node: upgrade the nodes first")
 	}
 	names, waits, err := neededClones(tx, needs)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ids, groups, err := e.leaders(tx, follows)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if adds {
 		if err = e.mayRelate(tx, self, slices.Concat(waits, groups)); err != nil {
-			return err
+			return nil, err
 		}
 		tx.Requires(registry.SecretsVersion)
 	}
 	if e.change.NeedsClones != nil {
-		err = tx.SetStrings(key, schema.ValNeedsClones, names)
+		values = append(values, listValue(schema.ValNeedsClones, names))
 	}
-	if e.change.Follows != nil && err == nil {
-		err = tx.SetStrings(key, schema.ValFollows, ids)
+	if e.change.Follows != nil {
+		values = append(values, listValue(schema.ValFollows, ids))
 	}
-	return cmp.Or(err, schema.Touch(tx, schema.ClassGroup))
+	return values, nil
+}
+
+func listValue(name string, list []string) registry.Value {
+	return registry.Value{Name: name, Type: registry.TypeMultiSZ, Data: registry.EncodeMultiSZ(list)}
+}
+
+// writeRelations stores planned values in the key of a group or clone. It deletes those without
+// data.
+func writeRelations(tx *registry.Tx, key registry.KeyID, values []registry.Value) (err error) {
+	if len(values) == 0 {
+		return nil
+	}
+	for _, v := range values {
+		if v.Data == nil {
+			err = tx.DeleteValue(key, v.Name)
+		} else {
+			err = tx.SetValue(key, v.Name, v.Type, v.Data)
+		}
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return err
+		}
+	}
+	return schema.Touch(tx, schema.ClassGroup)
 }
 
 func (e relationEdit) refuse(format string, args ...any) error {
@@ -148,7 +178,7 @@ func (e relationEdit) refuse(format string, args ...any) error {
 }
 
 // subject returns the key of the group or clone that changes, and its ID in a startOrder.
-func (e relationEdit) subject(tx *registry.Tx, adds bool) (key registry.KeyID, id string, err error) {
+func (e relationEdit) subject(tx *registry.Tx) (key registry.KeyID, id string, err error) {
 	if e.change.Class == bulk.ClassClone && e.change.Follows == nil {
 		c, missing := findClone(tx, e.change.Name)
 		if missing != nil {
@@ -163,11 +193,19 @@ func (e relationEdit) subject(tx *registry.Tx, adds bool) (key registry.KeyID, i
 	if err != nil {
 		return 0, "", err
 	}
-	clone, err := cloneHolding(tx, g)
-	if clone != "" && adds {
-		err = e.refuse("it holds an instance of clone %q: set needsClones of that clone instead", clone)
+	return g.key, registry.FoldName(g.id), e.notInstance(tx, g)
+}
+
+// notInstance refuses relations for the group of a clone's instance.
+func (e relationEdit) notInstance(tx *registry.Tx, g *entry) error {
+	if needs, follows := e.lists(); len(needs)+len(follows) == 0 {
+		return nil
 	}
-	return g.key, registry.FoldName(g.id), err
+	clone, err := cloneHolding(tx, g)
+	if clone != "" {
+		return e.refuse("it holds an instance of clone %q: set needsClones of that clone instead", clone)
+	}
+	return err
 }
 
 // findClone reads a clone that must exist.
@@ -236,7 +274,8 @@ func (e relationEdit) leaders(tx *registry.Tx, names []string) (ids, holders []s
 func (e relationEdit) mayRelate(tx *registry.Tx, self string, others []string) error {
 	order, err := e.startOrder(tx)
 	if err == nil && order.mayWait([]string{self}, others) != nil {
-		return e.refuse("it would wait for itself, through the clones and leaders that it names: remove one of their relations or dependencies first")
+		return cmp.Or(order.err,
+			e.refuse("it would wait for itself, through the clones and leaders that it names: remove one of their relations or dependencies first"))
 	}
 	return err
 }
@@ -268,7 +307,8 @@ func (s *Session) mayLead(tx *registry.Tx, role, to *entry) error {
 	}
 	order, err := s.startOrder(tx)
 	if err == nil && order.mayWait(followers, []string{registry.FoldName(to.id)}) != nil {
-		return refusef(win32.ErrInvalidParameter, "in group %q, role %q would wait for a group that follows it: remove that relation first", to.name, role.name)
+		return cmp.Or(order.err,
+			refusef(win32.ErrInvalidParameter, "in group %q, role %q would wait for a group that follows it: remove that relation first", to.name, role.name))
 	}
 	return err
 }

@@ -35,26 +35,23 @@ func cloneIDs(names []string) (ids []string) {
 
 // addRelations adds the stored relations.
 func (o *startOrder) addRelations(tx *registry.Tx, groups *catalog) error {
-	o.clones, o.leaders = map[string][]string{}, map[string][]string{}
-	for g := range groups.entries() {
-		if len(g.clones)+len(g.leaders) == 0 {
-			continue
-		}
-		self := registry.FoldName(g.id)
-		o.clones[self] = cloneIDs(g.clones)
+	o.clones = listsOf(func(g *entry) []string { return cloneIDs(g.clones) }, groups)
+	o.leaders = listsOf(func(g *entry) (ids []string) {
 		for _, id := range g.leaders {
 			if holder, isRole := groups.holderOf(id); isRole {
 				id = holder.id
 			}
-			o.leaders[self] = append(o.leaders[self], registry.FoldName(id))
+			ids = append(ids, registry.FoldName(id))
 		}
-	}
+		return ids
+	}, groups)
 	list, err := clonestore.List(tx)
 	for _, c := range list {
 		o.setCloneNeeds(c.Name, c.NeedsClones)
 		for _, i := range c.Instances {
 			g := registry.FoldName(i.Group)
-			o.needs[cloneID(c.Name)], o.clones[g] = append(o.needs[cloneID(c.Name)], g), append(o.clones[g], cloneNeedsID(c.Name))
+			o.needs.set(cloneID(c.Name), append(o.needs.get(cloneID(c.Name)), g))
+			o.clones.set(g, append(o.clones.get(g), cloneNeedsID(c.Name)))
 		}
 	}
 	return err
@@ -62,7 +59,8 @@ func (o *startOrder) addRelations(tx *registry.Tx, groups *catalog) error {
 
 // setCloneNeeds replaces the clones that a clone needs.
 func (o *startOrder) setCloneNeeds(name string, needs []string) {
-	o.clones[cloneID(name)], o.clones[cloneNeedsID(name)] = []string{cloneNeedsID(name)}, cloneIDs(needs)
+	o.clones.set(cloneID(name), []string{cloneNeedsID(name)})
+	o.clones.set(cloneNeedsID(name), cloneIDs(needs))
 }
 
 // relations adds planned relations to a start order, and reports those that could not be set. It
@@ -77,12 +75,12 @@ func (c *checker) relations(order *startOrder, changes []bulk.Relations, id func
 			continue
 		}
 		if subjects[i] = id(change.Ref); change.NeedsClones != nil {
-			order.clones[subjects[i]] = cloneIDs(*change.NeedsClones)
+			order.clones.set(subjects[i], cloneIDs(*change.NeedsClones))
 		}
 		if change.Follows != nil {
-			order.leaders[subjects[i]] = nil
+			order.leaders.set(subjects[i], nil)
 			for _, name := range *change.Follows {
-				order.leaders[subjects[i]] = append(order.leaders[subjects[i]], id(bulk.Ref{Class: bulk.ClassGroup, Name: name}))
+				order.leaders.set(subjects[i], append(order.leaders.get(subjects[i]), id(bulk.Ref{Class: bulk.ClassGroup, Name: name})))
 			}
 		}
 	}

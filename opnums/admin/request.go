@@ -46,6 +46,9 @@ type explainer interface {
 var _ explainer = (*engine.Engine)(nil)
 
 func (s *Session) do(r failover.Request) (err error) {
+	if s.rehearsing {
+		return errRehearsed
+	}
 	code, cause, next := uint32(0), "", reason.Step{}
 	if e, ok := s.engine.(explainer); ok {
 		code, cause, next, err = e.DoExplained(s.ctx, s.whoRequests(&r), r)

@@ -83,10 +83,8 @@ func (s *Session) checkGroupForNew(tx *registry.Tx, group Object) error {
 func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fresh bool) error {
 	traits := s.types.of(kind).Characteristics
 	if fresh && traits&charSingleClusterInstance != 0 {
-		for r := range resources.entries() {
-			if registry.SameName(r.kind, kind) {
-				return refusef(win32.ErrClusterSingletonResource, "a cluster has only one resource of type %q: use resource %q", kind, r.name)
-			}
+		if r, ok := resources.follow(roleType, kind); ok {
+			return refusef(win32.ErrClusterSingletonResource, "a cluster has only one resource of type %q: use resource %q", kind, r.name)
 		}
 	}
 	if traits&charSingleGroupInstance == 0 {

@@ -147,10 +147,8 @@ func (s *Session) DeleteResourceType(name string) error {
 		if err != nil {
 			return err
 		}
-		for r := range resources.entries() {
-			if registry.SameName(r.kind, kind.id) {
-				return refusef(win32.ErrDirNotEmpty, "resource %q has the type %q: delete the resources of this type first", r.name, kind.id)
-			}
+		if r, ok := resources.follow(roleType, kind.id); ok {
+			return refusef(win32.ErrDirNotEmpty, "resource %q has the type %q: delete the resources of this type first", r.name, kind.id)
 		}
 		return s.dropObject(tx, schema.ClassResourceType, kind)
 	})

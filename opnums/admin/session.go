@@ -70,8 +70,9 @@ type Session struct {
 	queued      bool     // the session holds the turn that queueStale gives
 	deleted     []string // names of the objects that the last update deleted
 
-	condition func(tx *registry.Tx) error // set by OnlyIf
-	joined    *registry.Tx                // set inside Atomically
+	condition  func(tx *registry.Tx) error // set by OnlyIf
+	joined     *registry.Tx                // set inside Atomically
+	rehearsing bool                        // set inside Rehearse
 
 	action  string   // of the current operation; see ask
 	actions []string // of all operations so far
@@ -135,6 +136,9 @@ func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 				if failed := s.condition(tx); failed != nil {
 					return failed
 				}
+			}
+			if s.rehearsing {
+				return cmp.Or(fn(tx), errRehearsed)
 			}
 			return fn(tx)
 		})

@@ -30,12 +30,21 @@ func (s *Session) Topology() (c *topology.Config, err error) {
 	return c, err
 }
 
+// StoredTopology is Topology within a transaction, without Rule.Violated. It does not check access.
+func (s *Session) StoredTopology(tx *registry.Tx) (*topology.Config, error) {
+	groups, err := s.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return nil, err
+	}
+	return topologystore.Read(tx, catalogGroups{groups})
+}
+
 func (s *Session) topology(tx *registry.Tx) (*topology.Config, error) {
 	groups, err := s.catalog(tx, schema.ClassGroup)
 	if err != nil {
 		return nil, err
 	}
-	c, err := topologystore.Read(tx, catalogGroups{groups})
+	c, err := s.StoredTopology(tx)
 	if err != nil {
 		return nil, err
 	}

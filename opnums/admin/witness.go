@@ -191,8 +191,18 @@ func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) 
 // commitWitness formats the store, and makes r the quorum resource in the update that gives the store
 // its place in the cluster. prepare runs first in that update.
 func (s *Session) commitWitness(r *entry, l location.Location, budget time.Duration, prepare func(*registry.Tx) error) error {
+	if s.rehearsing {
+		return errRehearsed
+	}
+	condition := s.condition
+	s.condition = nil // later updates only clean up, whether this one succeeds or not
 	store := clusdb.WitnessStore{Name: l.String(), Location: l.Encode(), LatencyBudget: budget, ProbeInterval: l.ProbeInterval()}
 	probes, err := s.db.SetWitness(s.ctx, s.who(), store, func(tx *registry.Tx) error {
+		if condition != nil {
+			if err := condition(tx); err != nil {
+				return err
+			}
+		}
 		if err := prepare(tx); err != nil {
 			return err
 		}
@@ -288,16 +298,23 @@ func (s *Session) removeWitness(former *entry, dry bool) (result quorumsetup.Res
 	if former != nil {
 		result.Resource = former.name
 	}
+	remove := func() error { return s.dropWitness(former, clearQuorum) }
 	if dry {
-		return result, nil
+		return result, s.Rehearse(remove)
 	}
-	if err = s.Update(clearQuorum); err != nil || former == nil {
-		return result, err
+	return result, remove()
+}
+
+// dropWitness commits the update that removes the witness. Then it deletes former, unless that is nil.
+func (s *Session) dropWitness(former *entry, update func(*registry.Tx) error) error {
+	if err := s.Update(update); err != nil || former == nil {
+		return err
 	}
-	if err = s.discard(former); err != nil {
-		err = refusef(win32.ErrResourceOnline, "the cluster has no witness any more, but its resource %q could not be deleted: %v", former.name, err)
+	s.condition = nil // the update has changed what it checks
+	if err := s.discard(former); err != nil {
+		return refusef(win32.ErrResourceOnline, "the cluster has no witness any more, but its resource %q could not be deleted: %v", former.name, err)
 	}
-	return result, err
+	return nil
 }
 
 // discard takes a resource offline and deletes it.
@@ -335,11 +352,13 @@ func clusterWitnessControls() []controlRow {
 }
 
 // witnessState implements control.ReadWitness.
-func witnessState(x *controlOp) ([]byte, error) {
-	w := x.db.WitnessStatus()
-	return json.Marshal(quorumsetup.State{
+func witnessState(x *controlOp) ([]byte, error) { return json.Marshal(x.storeState()) }
+
+func (s *Session) storeState() quorumsetup.State {
+	w := s.db.WitnessStatus()
+	return quorumsetup.State{
 		Store: w.Name, Healthy: w.Healthy, Votes: w.Votes, Problem: w.Problem, Nodes: probesOf(w.Nodes), Expires: w.Expires, Flaws: w.Flaws,
-	})
+	}
 }
 
 // setWitness implements control.SetWitness.

@@ -234,7 +234,11 @@ type NodeLog struct {
 
 // Log returns the last minutes of the connected node's log. If minutes is 0, it returns every line
 // that the node has kept.
-func (c *Client) Log(minutes float64) (*NodeLog, error) {
+func (c *Client) Log(minutes float64) (*NodeLog, error) { return c.LogOf("", minutes) }
+
+// LogOf is Log for any node, whose log the connected node fetches. An earlier release of clusd
+// returns its own log instead.
+func (c *Client) LogOf(node string, minutes float64) (*NodeLog, error) {
 	l := &NodeLog{}
-	return l, c.question(control.LogQuestion{Kind: control.AskLog, Minutes: minutes}, l)
+	return l, c.question(control.LogQuestion{Kind: control.AskLog, Minutes: minutes, Node: node}, l)
 }

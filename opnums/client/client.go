@@ -1,6 +1,6 @@
 // Package client is a Go client for the failover cluster management protocol ([MS-CMRP], also
 // called clusapi). It works with any server that speaks version 3 of the protocol, including
-// Windows. See docs/go-client.md for an introduction.
+// Windows. See docs/reference/go-client.md for an introduction.
 package client
 
 import (
@@ -35,6 +35,11 @@ type Config struct {
 	// Reasons asks clusd for the reason of each refusal. The error then has that reason as its
 	// message and wraps the Status, so test it with errors.Is or errors.As.
 	Reasons bool
+
+	// Local, if set, opens a connection to a node that already knows the caller, such as clusd on its
+	// control socket. The client then uses no credentials and no other node. Nodes holds one name
+	// for messages.
+	Local func(ctx context.Context) (net.Conn, error)
 }
 
 const (
@@ -69,7 +74,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err := c.connect(ctx); err != nil {
 		return c, err
 	}
-	if cfg.Stay {
+	if cfg.Stay && cfg.Local == nil {
 		return c, c.discoverHosts()
 	}
 	return c, nil
@@ -123,6 +128,9 @@ func (c *Client) connect(ctx context.Context) error {
 			context.AfterFunc(ctx, func() { _ = rpc.Close() })
 			return nil
 		}
+		if c.cfg.Local != nil {
+			return err
+		}
 		errs = append(errs, fmt.Errorf("%s: %w", c.Node(), advise(err)))
 		if denied(err) {
 			denials++ // try the next node: this one may have other accounts, an old keytab, a wrong clock or no route to its domain
@@ -161,6 +169,10 @@ var errLate = errors.New("no answer yet")
 func (c *Client) try(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
+	clusapi := msrpc.SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: 3}
+	if c.cfg.Local != nil {
+		return c.tryLocal(ctx, clusapi)
+	}
 	host, mapper := c.Node(), ""
 	if h, p, err := net.SplitHostPort(host); err == nil {
 		host, mapper = h, p
@@ -168,7 +180,6 @@ func (c *Client) try(ctx context.Context, limit time.Duration) error {
 	if mapper == "" {
 		mapper = mapperPort
 	}
-	clusapi := msrpc.SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: 3}
 	mapping, end := context.WithTimeout(ctx, limit)
 	port, err := msrpc.MapEndpoint(mapping, net.JoinHostPort(host, mapper), clusapi)
 	end()
@@ -188,8 +199,23 @@ func (c *Client) try(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
+// tryLocal connects through Config.Local.
+func (c *Client) tryLocal(ctx context.Context, iface msrpc.SyntaxID) error {
+	conn, err := c.cfg.Local(ctx)
+	if err != nil {
+		return err
+	}
+	if err = c.open(ctx, msrpc.NewClient(conn), "", iface); err != nil {
+		_ = conn.Close() // open may have closed it
+	}
+	return err
+}
+
 // initiator returns the authentication mechanism for a host and its RPC authentication type.
 func (c *Client) initiator(host string) (auth.Initiator, uint8, error) {
+	if c.cfg.Local != nil {
+		return nil, auth.TypeNone, nil
+	}
 	if c.cfg.Tickets == nil {
 		return auth.NewNTLMClient(c.cfg.User, c.cfg.Domain, c.cfg.Password), auth.TypeNTLM, nil
 	}
@@ -229,7 +255,7 @@ func (c *Client) open(ctx context.Context, rpc *msrpc.Client, host string, iface
 
 func (c *Client) notAccepted(err error) error {
 	switch {
-	case !denied(err):
+	case !denied(err), c.cfg.Local != nil:
 		return err
 	case c.cfg.Tickets != nil:
 		return fmt.Errorf("the ticket of %s is not accepted, and the node's log gives the reason: %w", c.cfg.Tickets.User(), err)

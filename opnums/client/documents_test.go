@@ -40,7 +40,7 @@ func checkDocument(t *testing.T, name, test, want string) {
 	}
 }
 
-// Every code of package win32 has an explanation, and docs/errors.md lists them all.
+// Every code of package win32 has an explanation, and docs/reference/errors.md lists them all.
 func TestErrorsDocument(t *testing.T) {
 	for _, code := range win32.Known() {
 		if _, ok := explanations[code]; !ok {
@@ -55,10 +55,10 @@ func TestErrorsDocument(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| %d | `%s` | %s | %s |\n", e.Code, e.Name, e.Means, e.Next)
 	}
-	checkDocument(t, "errors.md", "TestErrorsDocument", b.String())
+	checkDocument(t, "reference/errors.md", "TestErrorsDocument", b.String())
 }
 
-// docs/properties.md lists the properties of the server's schema with their descriptions.
+// docs/reference/properties.md lists the properties of the server's schema with their descriptions.
 func TestPropertiesDocument(t *testing.T) {
 	var titles []string
 	sections := map[string][]proptable.Row{}
@@ -93,5 +93,5 @@ func TestPropertiesDocument(t *testing.T) {
 				strings.TrimPrefix(row.Default, proptable.NoDefault), row.Meaning)
 		}
 	}
-	checkDocument(t, "properties.md", "TestPropertiesDocument", strings.TrimPrefix(b.String(), "\n"))
+	checkDocument(t, "reference/properties.md", "TestPropertiesDocument", strings.TrimPrefix(b.String(), "\n"))
 }

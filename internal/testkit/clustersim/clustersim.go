@@ -3,7 +3,7 @@
 // Each node runs the real database with its leases and TLS transport, the real failover engine and
 // the real package admin. The network, the disks' timing, the clocks and the resources are models.
 // So are the resource monitor and the guardian, but their decisions come from package guardrules.
-// docs/testing.md describes the checks and the limits.
+// docs/contributing/testing.md describes the checks and the limits.
 package clustersim
 
 import (

@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -147,10 +148,19 @@ func (w *world) createGroup(s *admin.Session, group int) error {
 	return begun(s.OnlineGroup(g, admin.Action{}))
 }
 
+// cloneNodes returns the nodes that have an instance of the clone.
+func (w *world) cloneNodes() []*machine { return w.nodes()[:cmp.Or(w.instances, w.Nodes)] }
+
 // createClone creates the clone, and gives all resources their restart policy.
 func (w *world) createClone() error {
 	return w.asAdministrator(func(s *admin.Session, _ *process) error {
 		create := clones.Change{Verb: clones.Create, Name: cloneName, Type: typeAgent, PromotedMax: 1}
+		if w.instances > 0 {
+			create.Nodes = new([]string)
+			for _, m := range w.cloneNodes() {
+				*create.Nodes = append(*create.Nodes, m.name)
+			}
+		}
 		for _, p := range w.restartPolicy() {
 			create.Properties = append(create.Properties, bulk.Property{Name: p.Name, Syntax: p.Values[0].Syntax, Data: p.Values[0].Data})
 		}

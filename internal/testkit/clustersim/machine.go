@@ -16,6 +16,7 @@ type machine struct {
 	changed *sync.Cond // signals any change of the machine's part of the model
 	clock   clock
 	disk    disk
+	sent    traffic
 
 	off      bool
 	enabled  bool                // its service should run

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"clusd/clusdb/peer/memnet"
@@ -135,7 +136,7 @@ func (p *process) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, p.own(c)
+	return countedConn{c, &p.m.sent}, p.own(c)
 }
 
 // listen takes the lock and opens the port of the process.
@@ -160,5 +161,19 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, l.p.own(c)
+	return countedConn{c, &l.p.m.sent}, l.p.own(c)
+}
+
+// traffic counts what a machine has sent. A message is one write to a connection.
+type traffic struct{ messages, bytes atomic.Int64 }
+
+type countedConn struct {
+	net.Conn
+	sent *traffic
+}
+
+func (c countedConn) Write(data []byte) (int, error) {
+	c.sent.messages.Add(1)
+	c.sent.bytes.Add(int64(len(data)))
+	return c.Conn.Write(data)
 }

@@ -28,7 +28,7 @@ func (m *machine) startProgram(r resmon.Resource, instance *program) *program {
 		m.w.result.Failovers++
 	}
 	m.w.lastRan[r.ID] = m
-	m.w.checkPrograms()
+	m.checkProgram(p)
 	return p
 }
 
@@ -42,7 +42,7 @@ func (m *machine) freeze(id string, frozen bool) {
 		m.interrupted(p, "is suspended")
 	} else {
 		m.logf("%s resumes", p.Name)
-		m.w.checkPrograms()
+		m.checkProgram(p)
 	}
 	m.changed.Broadcast()
 }
@@ -89,19 +89,23 @@ func (m *machine) interrupted(p *program, how string) {
 	}
 }
 
-// checkPrograms checks the first promise. It is called whenever something begins to run.
-func (w *world) checkPrograms() {
-	runs := map[string]*machine{}
+// checkProgram checks the first promise for a program that begins to run.
+func (m *machine) checkProgram(p *program) {
+	for _, other := range m.w.nodes() {
+		if twin := other.programs[p.ID]; other != m && twin != nil && !twin.frozen && p.instance == nil {
+			m.w.violate(NeverTwice, "%s runs on %s and on %s", p.Name, other.name, m.name)
+		}
+	}
+	if p.promoted || p.instance != nil {
+		m.w.checkPrimaries()
+	}
+}
+
+func (w *world) checkPrimaries() {
 	var primary *machine
 	for _, m := range w.nodes() {
-		for id, p := range m.programs {
-			if p.frozen || p.instance != nil {
-				continue
-			}
-			if other := runs[id]; other != nil {
-				w.violate(NeverTwice, "%s runs on %s and on %s", p.Name, other.name, m.name)
-			}
-			if runs[id] = m; !p.promoted {
+		for _, p := range m.programs {
+			if p.frozen || !p.promoted {
 				continue
 			}
 			if primary != nil {

@@ -131,6 +131,9 @@ func (s *slot) carryOut(c resmon.Command) resmon.Event {
 			blameless := s.blameless || errors.Is(err, errLeaseOver)
 			return resmon.Event{Kind: resmon.OnlineFailed, Reason: err.Error(), Retry: types.RetryAfter(err), Proved: true, Blameless: blameless}
 		}
+		if c.Resource.Type == typeBulk {
+			return resmon.Event{Kind: resmon.Onlined, Host: 1}
+		}
 		return resmon.Event{Kind: resmon.Onlined}
 	case resmon.Offline:
 		s.takeOffline(ctx)
@@ -219,7 +222,11 @@ func (s *slot) bringOnline(ctx context.Context, c resmon.Command) error {
 // runCommand waits while a program starts or stops. A frozen program makes no progress.
 func (s *slot) runCommand(ctx context.Context, p *program) {
 	ended := func() bool { return ctx.Err() != nil || s.m.programs[s.id] != p }
-	s.m.awaitFor(s.m.w.upTo(commandTime), ended)
+	if p.Type == typeBulk { // thousands that wait for the machine would wake each other
+		s.m.w.sleep(commandTime)
+	} else {
+		s.m.awaitFor(s.m.w.upTo(commandTime), ended)
+	}
 	s.mon.awaitActive(func() bool { return ended() || !p.frozen })
 }
 

@@ -13,6 +13,7 @@ const (
 	typeApplication = "Simulated Application" // it can be suspended
 	typeDisk        = "Simulated Disk"        // it cannot
 	typeAgent       = "ocf:simulated:Database"
+	typeBulk        = "Generic Application" // of large estates; it has a status, and needs no first probe
 )
 
 // Types implements engine.TypeSource.
@@ -20,6 +21,7 @@ func (mon *monitor) Types(context.Context) ([]resmon.TypeInfo, error) {
 	return []resmon.TypeInfo{
 		{Name: "Network Name", Suspendable: true},
 		{Name: typeApplication, File: "application", Suspendable: true},
+		{Name: typeBulk, Suspendable: true},
 		{Name: typeDisk, File: "disk"},
 		{Name: typeAgent, File: "agent", Suspendable: mon.m.w.suspendableAgent, Promotable: true, Notifies: true},
 		{Name: types.PromotionType, File: "agents", Suspendable: true, Properties: []types.Property{{Name: types.PromotionOf, Format: types.SZ, Default: ""}}},

@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,9 +70,9 @@ func (w *world) whole(s *admin.Session, _ *process) error {
 		if failed == nil && state.State != failover.ResourceOnline {
 			failed = fmt.Errorf("resource %s has state %d on %s", r.Name, state.State, state.Node)
 		}
-		err, places[r.Name] = errors.Join(err, failed), state.Node
+		err, places[r.Name] = cmp.Or(err, failed), state.Node
 	}
-	for _, m := range w.nodes() {
+	for _, m := range w.cloneNodes() {
 		if name := clones.InstanceName(cloneName, m.name); places[name] != m.name {
 			err = errors.Join(err, fmt.Errorf("%s has no instance of the clone", m.name))
 		}
@@ -82,16 +83,18 @@ func (w *world) whole(s *admin.Session, _ *process) error {
 
 // reallyRun compares the programs with what the cluster says. The caller holds the lock.
 func (w *world) reallyRun(places map[string]string) error {
-	for name, node := range places {
-		if m := w.runner(name); m == nil || m.name != node {
-			return fmt.Errorf("%s does not run on %s", name, node)
-		}
-	}
+	runs := map[string]bool{}
 	for _, m := range w.nodes() {
 		for _, p := range m.programs {
 			if places[p.Name] != m.name || p.instance != nil && m.programs[p.instance.ID] != p.instance {
 				return fmt.Errorf("%s is left on %s", p.Name, m.name)
 			}
+			runs[p.Name] = !p.frozen
+		}
+	}
+	for name, node := range places {
+		if !runs[name] {
+			return fmt.Errorf("%s does not run on %s", name, node)
 		}
 	}
 	return nil

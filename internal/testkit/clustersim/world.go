@@ -28,6 +28,7 @@ type world struct {
 	// Variants of the estate that the vocabulary does not name.
 	diskWitness      bool // the store has room for a copy of the database
 	suspendableAgent bool // the clone's agent has AllowSuspend
+	instances        int  // the clone is limited to so many nodes; 0: it runs on all
 
 	mu        sync.Mutex
 	random    *rand.Rand

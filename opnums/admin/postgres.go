@@ -1,0 +1,186 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"path"
+	"slices"
+	"strconv"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
+	"clusd/internal/cluster/claimindex"
+	"clusd/internal/cluster/clonestore"
+	"clusd/internal/cluster/secrets"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
+)
+
+// This file has the rules for the clones of type PostgreSQL, whichever operation changes them.
+
+// errDatabaseAlone refuses a resource of type PostgreSQL outside a clone.
+var errDatabaseAlone = refusef(win32.ErrInvalidParameter,
+	"a resource of type PostgreSQL runs only as an instance of a clone: use clusctl postgres create, or declare a clone of this type")
+
+// settleDatabase completes and checks the settings of a clone of type PostgreSQL.
+func (e *cloneEdit) settleDatabase() error {
+	why := ""
+	switch {
+	case !postgres.IsType(e.Type):
+		return nil
+	case e.Verb == clones.Create && !e.db.AllKnow(registry.SecretsVersion):
+		return e.requireLineages("the type PostgreSQL")
+	case e.PromotedMax > 1:
+		why = "has exactly one primary, because PostgreSQL writes on one node only: leave promotedMax out"
+	case e.Notify != nil && *e.Notify:
+		why = "takes no notifications, because its instances read the state of the cluster: leave notify out"
+	case e.PromoteByScore != nil && !*e.PromoteByScore:
+		why = "is always promoted by score, because its own record says which instance has the data: leave promoteByScore out"
+	case e.Verb == clones.Create:
+		e.PromotedMax, e.Notify, e.PromoteByScore = 1, new(false), new(true)
+	}
+	if why != "" {
+		return refusef(win32.ErrInvalidParameter, "a clone of type PostgreSQL %s", why)
+	}
+	return nil
+}
+
+// footprintOf returns what a database needs of its nodes after some private properties are stored.
+// key is that of a template or an instance, or 0.
+func footprintOf(tx *registry.Tx, clone string, key registry.KeyID, list []property.Assignment) (f postgres.SurveyRequest, err error) {
+	if key != 0 {
+		key, err = (&property.Object{Tx: tx, Key: key}).Parameters()
+	}
+	text := func(name string) string {
+		var v registry.Value
+		if a := assignmentOf(list, name); a != nil {
+			v.Type, v.Data = a.Type, a.Data
+		} else if key != 0 {
+			var failed error
+			if v, failed = tx.Value(key, name); !errors.Is(failed, registry.ErrNotFound) {
+				err = cmp.Or(err, failed)
+			}
+		}
+		return claimindex.Text(v.Type, v.Data)
+	}
+	port, _ := strconv.ParseUint(text(postgres.PropPort), 10, 32) // 0 if it is unset
+	f = postgres.SurveyRequest{
+		Clone: clone, Port: cmp.Or(uint32(port), postgres.DefaultPort), User: cmp.Or(text(postgres.PropUser), postgres.DefaultUser),
+		DataDirectory: path.Clean(cmp.Or(text(postgres.PropDataDirectory), postgres.DefaultDirectory(clone))),
+		BinDirectory:  text(postgres.PropBinDirectory), Adopt: text(postgres.PropAdopt),
+	}
+	return f, err
+}
+
+// assignmentOf returns the last assignment to a property, or nil.
+func assignmentOf(list []property.Assignment, name string) *property.Assignment {
+	for i := range slices.Backward(list) {
+		if registry.SameName(list[i].Name, name) {
+			return &list[i]
+		}
+	}
+	return nil
+}
+
+// fixedWhileRunning lists the properties that a running database cannot follow.
+var fixedWhileRunning = []string{postgres.PropDataDirectory, postgres.PropAdopt, postgres.PropUser, postgres.PropPort}
+
+// checkDatabaseProperties refuses new private properties that would break an existing database. key
+// is that of its template or of an instance. moves reports a change of fixedWhileRunning.
+func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, key registry.KeyID, list []property.Assignment) (moves bool, err error) {
+	if a := assignmentOf(list, postgres.PropReplicationPassword); a != nil && a.Data == nil {
+		return false, refusef(win32.ErrInvalidParameter, "the standbys of database %q log on with %s: set another value instead of removing it", c.Name, a.Name)
+	}
+	was, errWas := footprintOf(tx, c.Name, key, nil)
+	will, errWill := footprintOf(tx, c.Name, key, list)
+	at := slices.Index([]bool{was.DataDirectory != will.DataDirectory, was.Adopt != will.Adopt, was.User != will.User, was.Port != will.Port}, true)
+	if err = cmp.Or(errWas, errWill); err != nil || at < 0 {
+		return false, err
+	}
+	running := c.Online
+	for _, i := range c.Instances {
+		if err = s.mustBeStopped(tx, &entry{id: i.Resource}); errors.Is(err, win32.ErrResourceOnline) {
+			running = true
+		} else if err != nil {
+			return false, err
+		}
+	}
+	if running {
+		return false, refusef(win32.ErrResourceOnline, "%s cannot change while database %q may be running: take the clone offline first",
+			fixedWhileRunning[at], c.Name)
+	}
+	return true, nil
+}
+
+// checkDatabaseStays applies checkDatabaseProperties to a single instance. It also refuses defaults
+// of the type that would move all databases at once.
+func (x *controlOp) checkDatabaseStays(list []property.Assignment) error {
+	if x.class == schema.ClassResourceType && postgres.IsType(x.id) {
+		for _, a := range list {
+			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, secrets.Fixed(x.id)), a.Name) {
+				return refusef(win32.ErrInvalidParameter, "%s belongs to one database, so the type has no default for it: set it on the clone", a.Name)
+			}
+		}
+	}
+	if x.class != schema.ClassResource || x.key == 0 || !postgres.IsType(x.kind) {
+		return nil
+	}
+	name, errName := x.tx.String(x.key, clonestore.ValClone)
+	c, err := clonestore.Find(x.tx, name)
+	if err = cmp.Or(errName, err); err == nil && c != nil {
+		_, err = x.checkDatabaseProperties(x.tx, c, x.key, list)
+	}
+	return err
+}
+
+// configureDatabase checks the properties and the nodes that a clone of type PostgreSQL is to have.
+func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) error {
+	list, moves := e.properties[property.Private], true
+	template, err := c.Template(tx)
+	if err == nil && e.Verb != clones.Create {
+		moves, err = e.checkDatabaseProperties(tx, c, template, list)
+	}
+	if err != nil || !moves && e.Change.Nodes == nil {
+		return err
+	}
+	if e.footprint, err = footprintOf(tx, c.Name, template, list); err != nil {
+		return err
+	}
+	e.hosts = slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !c.Wants(n.ID) })
+	adopter, _, _ := postgres.ParseAdopt(e.footprint.Adopt) // the type has checked it
+	if e.Verb == clones.Create && adopter != "" && !slices.ContainsFunc(e.hosts, func(n schema.Node) bool { return registry.SameName(n.Name, adopter) }) {
+		return refusef(win32.ErrInvalidParameter, "the directory to adopt is on %q, which is not a node of the database: name one of its nodes", adopter)
+	}
+	// It is judged as a new holder, so that old claims are compared on added nodes too.
+	change := claimindex.Change{Name: c.Name, Type: c.Type, Clone: c.Name, Owners: []string{}, Set: map[string]string{
+		postgres.PropPort:          strconv.FormatUint(uint64(e.footprint.Port), 10),
+		postgres.PropDataDirectory: e.footprint.DataDirectory, postgres.PropAdopt: e.footprint.Adopt,
+	}}
+	for _, n := range e.hosts {
+		change.Owners = append(change.Owners, NodeNumber(n))
+	}
+	return e.takeClaims(tx, change)
+}
+
+// ensureReplicationPassword generates the secret of a database that has none, or has lost it in a
+// restore. It follows the write of the given properties.
+func ensureReplicationPassword(tx *registry.Tx, c *clonestore.Clone) error {
+	if !postgres.IsType(c.Type) {
+		return nil
+	}
+	template, err := c.Template(tx)
+	if err != nil {
+		return err
+	}
+	have, err := secrets.Owner{Key: template, ID: bulk.CloneOwner(c.Name), Type: c.Type}.List(tx)
+	if s := secrets.Find(have, postgres.PropReplicationPassword); err != nil || s != nil && !s.Lost {
+		return err
+	}
+	return writeCloneProperties(tx, c, [2][]property.Assignment{property.Private: {
+		{Name: postgres.PropReplicationPassword, Type: registry.TypeSZ, Data: registry.EncodeSZ(rand.Text()), Secret: true},
+	}})
+}

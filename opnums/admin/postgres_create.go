@@ -1,0 +1,258 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// CreatePostgreSQL creates a replicated database in one transaction: a clone of type PostgreSQL,
+// its secrets, and a group with its primary role and an address. All of them are to be online. It
+// first asks each node whether it can run the database, and does not wait for the start.
+func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.CreateResult, error) {
+	s.ask("%s", describeDatabase(&req))
+	if err := s.requireAll(); err != nil {
+		return nil, err
+	}
+	generated := ""
+	if req.Password == "" && req.Adopt == "" && !req.DryRun && !hasProperty(req.Properties, postgres.PropPassword, postgres.PropAdopt) {
+		generated = rand.Text()
+		req.Password = generated
+	}
+	d := &newDatabase{Session: s, req: &req}
+	if err := s.View(d.plan); err != nil {
+		return nil, err
+	}
+	if err := s.commit(d.store, true); err != nil {
+		return nil, err
+	}
+	found, err := d.clone.survey()
+	if err != nil {
+		return nil, err
+	}
+	result := &postgres.CreateResult{Name: req.Name, Address: d.address.Addr().String(), Port: d.clone.footprint.Port, Unconfirmed: d.judgeLeftovers(found)}
+	if err = refuseUnfit(req.Name, found); err == nil && !req.DryRun {
+		err = s.commit(d.store, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	result.SetPassword(generated)
+	return result, nil
+}
+
+// createPostgreSQL implements control.CreatePostgreSQL.
+func createPostgreSQL(x *controlOp) ([]byte, error) {
+	var req postgres.CreateRequest
+	if !x.decodeJSON(&req) {
+		return nil, win32.ErrInvalidData
+	}
+	result, err := x.CreatePostgreSQL(req)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(result)
+}
+
+// describeDatabase leaves out the password and the properties.
+func describeDatabase(r *postgres.CreateRequest) string {
+	details := []string{"address " + r.Address}
+	if r.Adopt != "" {
+		details = append(details, "adopt "+r.Adopt)
+	}
+	if r.DryRun {
+		details = append(details, "dry run")
+	}
+	return withDetails("create database "+r.Name, details)
+}
+
+func hasProperty(list []bulk.Property, names ...string) bool {
+	return slices.ContainsFunc(list, func(p bulk.Property) bool { return contains(names, p.Name) })
+}
+
+// newDatabase is the state of one CreatePostgreSQL.
+type newDatabase struct {
+	*Session
+	req     *postgres.CreateRequest
+	address netip.Prefix
+	clone   *cloneEdit
+	primary *creation // the group of the primary role
+}
+
+// plan turns the request into a clone and a group, and validates both.
+func (d *newDatabase) plan(tx *registry.Tx) error {
+	subnet, err := d.placeAddress(tx)
+	if err != nil {
+		return err
+	}
+	change := &clones.Change{Verb: clones.Create, Name: d.req.Name, Type: postgres.Type, InstancesOnly: true}
+	if len(d.req.Nodes) > 0 {
+		change.Nodes = &d.req.Nodes
+	}
+	if change.Properties, err = d.cloneProperties(subnet); err != nil {
+		return err
+	}
+	role, address := clones.RoleName(d.req.Name), postgres.AddressName(d.req.Name)
+	d.clone = &cloneEdit{Session: d.Session, Change: change, online: true, reserved: []string{role, address}}
+	if err = d.clone.validate(tx); err != nil {
+		return err
+	}
+	if _, missing := d.clone.find(tx); missing == nil {
+		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", d.req.Name)
+	}
+	kind, length := "IPv6 Address", privateProperty("PrefixLength", proplist.SyntaxDWord, registry.EncodeDWord(uint32(d.address.Bits())))
+	if d.address.Addr().Is4() {
+		kind, length = "IP Address", textProperty("SubnetMask", net.IP(net.CIDRMask(d.address.Bits(), 32)).String())
+	}
+	d.primary = &creation{Session: d.Session}
+	for _, o := range []*bulk.Object{
+		{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: role}},
+		{
+			Ref: bulk.Ref{Class: bulk.ClassResource, Name: role}, Group: role, Type: clones.RoleType,
+			Properties: []bulk.Property{textProperty(clones.RoleProperty, d.req.Name)},
+		},
+		{
+			Ref: bulk.Ref{Class: bulk.ClassResource, Name: address}, Group: role, Type: kind, Dependencies: [][]string{{role}},
+			Properties: []bulk.Property{textProperty("Address", d.address.Addr().String()), length},
+		},
+	} {
+		d.primary.objects = append(d.primary.objects, &newObject{Object: o, id: schema.NewID()})
+	}
+	return d.primary.validate(tx)
+}
+
+// placeAddress parses the address, and returns the subnet of the cluster network that carries it.
+// That subnet supplies a missing prefix length.
+func (d *newDatabase) placeAddress(tx *registry.Tx) (subnet netip.Prefix, err error) {
+	text, _, hasLength := strings.Cut(d.req.Address, "/")
+	address, err := netip.ParseAddr(text)
+	if err == nil && hasLength {
+		d.address, err = netip.ParsePrefix(d.req.Address)
+	}
+	if err != nil {
+		return subnet, refusef(win32.ErrInvalidParameter, "%q is not an address such as 192.0.2.100/24", d.req.Address)
+	}
+	networks, err := schema.Objects(tx, schema.ClassNetwork)
+	var known []string
+	for _, n := range networks {
+		subnets, failed := schema.SubnetsOf(tx, n.Key)
+		err = cmp.Or(err, failed)
+		for _, p := range subnets {
+			if !p.IsValid() || n.Role&^schema.RoleInternal == 0 {
+				continue
+			}
+			if known = append(known, p.String()); p.Contains(address) && p.Bits() > subnet.Bits() {
+				subnet = p
+			}
+		}
+	}
+	if err == nil && !subnet.IsValid() {
+		err = refusef(win32.ErrInvalidParameter, "no network of the cluster that is open to clients holds %s: choose a free address in one of them (%s)",
+			address, cmp.Or(strings.Join(known, ", "), "there is none"))
+	}
+	if !hasLength {
+		d.address = netip.PrefixFrom(address, subnet.Bits())
+	}
+	return subnet, err
+}
+
+func privateProperty(name string, syntax proplist.Syntax, data []byte) bulk.Property {
+	return bulk.Property{Name: name, Private: true, Syntax: syntax, Data: data}
+}
+
+func textProperty(name, text string) bulk.Property {
+	return privateProperty(name, proplist.SyntaxSZ, registry.EncodeSZ(text))
+}
+
+// cloneProperties returns the properties of the clone. subnet is the default of Allow if the
+// address has no network of its own.
+func (d *newDatabase) cloneProperties(subnet netip.Prefix) ([]bulk.Property, error) {
+	r, allow := d.req, d.req.Allow
+	if !d.address.IsSingleIP() {
+		subnet = d.address.Masked()
+	}
+	adopts := r.Adopt != "" || hasProperty(r.Properties, postgres.PropAdopt) // Allow would override its own rules
+	if len(allow) == 0 && !adopts && !hasProperty(r.Properties, postgres.PropAllow) {
+		allow = []string{subnet.String()}
+	}
+	list := slices.Clone(r.Properties)
+	for _, field := range []struct {
+		given bool
+		bulk.Property
+	}{
+		{len(allow) > 0, privateProperty(postgres.PropAllow, proplist.SyntaxMultiSZ, registry.EncodeMultiSZ(allow))},
+		{r.Adopt != "", textProperty(postgres.PropAdopt, r.Adopt)},
+		{r.Port != 0, privateProperty(postgres.PropPort, proplist.SyntaxDWord, registry.EncodeDWord(r.Port))},
+		{r.Durability != "", textProperty(postgres.PropDurability, r.Durability)},
+		{r.Password != "", privateProperty(postgres.PropPassword, proplist.SyntaxSecret, registry.EncodeSZ(r.Password))},
+	} {
+		if field.given && hasProperty(r.Properties, field.Name) {
+			return nil, refusef(win32.ErrInvalidParameter, "%s is given twice: leave the property out", field.Name)
+		}
+		if field.given {
+			list = append(list, field.Property)
+		}
+	}
+	return list, nil
+}
+
+// store writes the clone and the group. It reads the catalogs for both before the first write.
+func (d *newDatabase) store(tx *registry.Tx) error {
+	if err := d.primary.resolve(tx); err != nil {
+		return err
+	}
+	if err := d.claimAll(tx, d.primary.objects); err != nil {
+		return err
+	}
+	if err := d.clone.apply(tx); err != nil {
+		return err
+	}
+	return d.primary.each(func(o *newObject) error {
+		if err := d.primary.write(o); err != nil {
+			return err
+		}
+		return tx.SetDWord(o.stored.Key, schema.ValPersistentState, schema.PersistentOnline)
+	})
+}
+
+// judgeLeftovers handles the directories that have belonged to a clone before. If the one to adopt
+// has, it returns its node. Otherwise each of them is a fault, because the new database would wait.
+func (d *newDatabase) judgeLeftovers(list []nodeSurvey) (unconfirmed string) {
+	if at := slices.IndexFunc(list, func(s nodeSurvey) bool { return s.adopts && s.Managed }); at >= 0 {
+		return list[at].node
+	}
+	for i := range list {
+		if list[i].Managed {
+			list[i].Faults = append(list[i].Faults, fmt.Sprintf("%s holds an earlier database: adopt it, or move it away", d.clone.footprint.DataDirectory))
+		}
+	}
+	return ""
+}
+
+// commit runs an update. In a dry run, it discards the writes.
+func (s *Session) commit(fn func(tx *registry.Tx) error, dryRun bool) error {
+	err := s.Update(func(tx *registry.Tx) error {
+		if failed := fn(tx); failed != nil || !dryRun {
+			return failed
+		}
+		return errDryRun
+	})
+	if errors.Is(err, errDryRun) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"slices"
+
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+)
+
+// SetVote allows or forbids a node to have a vote. The leader moves the votes later, and only in
+// steps that keep the majority.
+func (s *Session) SetVote(node Object, on bool) error {
+	weight := uint32(0)
+	if on {
+		weight = 1
+	}
+	return s.SetProperties(node, property.Common, []proplist.Property{
+		proplist.One(schema.ValNodeWeight, proplist.SyntaxDWord, registry.EncodeDWord(weight)),
+	})
+}
+
+// Votes returns the votes as this node knows them.
+func (s *Session) Votes() (quorum.Quorum, error) {
+	if err := s.requireRead(); err != nil {
+		return quorum.Quorum{}, err
+	}
+	return s.db.Quorum()
+}
+
+// VotesWithout predicts the votes after the removal of a node, or of quorum.WitnessNode.
+func (s *Session) VotesWithout(node uint32) (quorum.Quorum, error) {
+	q, err := s.Votes()
+	return settledVotes(q, node, func(v *quorum.Vote) { v.Leaving = true }), err
+}
+
+// VotesWithWeight predicts the votes after SetVote.
+func (s *Session) VotesWithWeight(node uint32, on bool) (quorum.Quorum, error) {
+	q, err := s.Votes()
+	return settledVotes(q, node, func(v *quorum.Vote) { v.Weight = on }), err
+}
+
+// MayStillVote reports whether a node or witness that was removed may still be part of the majority.
+func (s *Session) MayStillVote(node uint32) bool {
+	q, err := s.db.Quorum()
+	return err != nil || slices.ContainsFunc(q.Votes, func(v quorum.Vote) bool { return v.Node == node && v.Votes })
+}
+
+// settledVotes changes one voter, and returns the votes at which the leader would arrive.
+func settledVotes(now quorum.Quorum, node uint32, change func(*quorum.Vote)) quorum.Quorum {
+	changed := quorum.Quorum{Dynamic: now.Dynamic}
+	for _, v := range now.Votes {
+		if v.Node == node {
+			change(&v)
+		}
+		if !v.Leaving {
+			v.Ready = v.Ready || v.Up // a replica that is up catches up
+			changed.Votes = append(changed.Votes, v)
+		}
+	}
+	wanted := changed.WantedVoters()
+	settled := quorum.Quorum{Dynamic: now.Dynamic}
+	for _, v := range changed.Votes {
+		v.Votes = slices.Contains(wanted, v.Copy)
+		settled.Votes = append(settled.Votes, v)
+	}
+	if !settled.Has() { // the leader takes no vote away that the majority needs
+		return changed
+	}
+	return settled
+}
