@@ -1,27 +1,29 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/api/access"
+	"clusd/internal/api/control"
+	"clusd/internal/cluster/accesslist"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
-
-// accounts gives the names of well-known SIDs.
-var accounts = map[string]string{
-	"S-1-5-32-544": `BUILTIN\Administrators`, "S-1-5-32-545": `BUILTIN\Users`, "S-1-5-18": `NT AUTHORITY\SYSTEM`,
-	"S-1-5-11": `NT AUTHORITY\Authenticated Users`, "S-1-1-0": "Everyone",
-}
 
 func (a *app) accessCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "access",
 		Short: "Show and change which accounts may read or change the cluster",
-		Long: `Show and change which accounts may read or change the cluster. Accounts are given by their security identifiers (S-1-5-...),
-which clusd user list and clusctl cluster access list show.
+		Long: `Show and change which accounts may read or change the cluster. Give an account of the cluster by its
+name, and any other account or group by its security identifier (S-1-5-...).
 
 An account gets the most that any of its entries and groups allows, unless it is blocked. Changes also
 apply to clients that are connected.`,
@@ -30,40 +32,11 @@ apply to clients that are connected.`,
 	}
 	list := &cobra.Command{Use: "list", Short: "List the accounts that are allowed or blocked", Args: noArgs}
 	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) { return accessList(c) }))
-	add := func(use, short string, access client.Access, deny bool) {
-		var yes bool
-		var read bool
-		sub := &cobra.Command{Use: use + " SID", Short: short, Args: takes("SID")}
-		dry := dryRun(sub)
-		if use == "grant" {
-			sub.Flags().BoolVar(&read, "read", false, "grant read-only access")
-		} else {
-			sub.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-		}
-		sub.RunE = func(cmd *cobra.Command, args []string) error {
-			if _, err := sd.ParseSID(args[0]); err != nil {
-				return exit.Usagef("%q is not a security identifier, such as S-1-5-32-544; clusctl cluster access list shows some", args[0])
-			}
-			if *dry {
-				fmt.Fprintf(cmd.OutOrStdout(), "would %s %s\n", use, args[0])
-				return nil
-			}
-			if use != "grant" && !yes {
-				if err := confirm(cmd.Context(), fmt.Sprintf("Revoke the access of %s?", args[0])); err != nil {
-					return err
-				}
-			}
-			access := access
-			if read {
-				access = client.AccessRead
-			}
-			return a.run(cmd.Context(), func(c *client.Client) error { return c.SetAccess(args[0], access, deny) })
-		}
-		cmd.AddCommand(sub)
-	}
-	add("grant", "Grant access to an account", client.AccessFull, false)
-	add("block", "Deny access to an account, regardless of its groups", client.AccessFull, true)
-	add("rm", "Remove an account from the list", client.AccessNone, false)
+	cmd.AddCommand(
+		a.setAccessCommand("grant", "Grant access to an account", client.AccessFull),
+		a.setAccessCommand("block", "Deny access to an account, regardless of its groups", client.AccessFull),
+		a.setAccessCommand("rm", "Remove an account from the list", client.AccessNone),
+	)
 	cmd.AddCommand(a.sddlCommands(&securable{
 		what: "the cluster", rights: sd.ClusterMapping(),
 		open: func(c *client.Client, _ []string) (secured, error) { return c, nil },
@@ -77,26 +50,92 @@ func accessList(c *client.Client) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.DACL == nil {
-		t.add("Everyone", "full", "allowed", "S-1-1-0")
-		return t, nil
-	}
-	d, err = sd.Merge(d, d, sd.DACLInformation, nil, sd.ClusterMapping()) // GENERIC_ALL is full access, too
-	if err != nil {
+	names, err := accountNames(c)
+	if client.Unready(err) { // after another error, such as a missing db.key, SIDs stand in for names
 		return nil, err
 	}
-	for _, ace := range d.DACL.ACEs {
-		name, how, access := ace.SID.String(), "allowed", "full"
-		if known, ok := accounts[name]; ok {
-			name = known
-		}
-		if ace.Type == sd.Deny {
+	entries, err := accesslist.Entries(d, names)
+	for _, e := range entries {
+		how := "allowed"
+		if e.Blocked {
 			how = "blocked"
 		}
-		if ace.Mask&sd.ClusterAll != sd.ClusterAll {
-			access = "read"
-		}
-		t.add(name, access, how, ace.SID.String())
+		t.add(e.Account, accessWord(e.Access), how, e.SID)
 	}
-	return t, nil
+	return t, err
+}
+
+func accessWord(level access.Level) string {
+	if level == access.All {
+		return "full"
+	}
+	return string(level)
+}
+
+func accountNames(c *client.Client) (names []access.Name, err error) {
+	err = ops.CallBulk(c, control.ListAccountNames, struct{}{}, &names)
+	return names, err
+}
+
+func (a *app) setAccessCommand(verb, short string, level client.Access) *cobra.Command {
+	var yes, read bool
+	cmd := &cobra.Command{Use: verb + " ACCOUNT", Short: short, Args: takes("ACCOUNT")}
+	dry := dryRun(cmd)
+	if verb == "grant" {
+		cmd.Flags().BoolVar(&read, "read", false, "grant read-only access")
+	} else {
+		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		sid, err := a.resolveAccount(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		name := printable.String(args[0])
+		if *dry {
+			fmt.Fprintf(cmd.OutOrStdout(), "would %s %s\n", verb, name)
+			return nil
+		}
+		if verb != "grant" && !yes {
+			if err = confirm(cmd.Context(), fmt.Sprintf("Revoke the access of %s?", name)); err != nil {
+				return err
+			}
+		}
+		if read {
+			level = client.AccessRead
+		}
+		return a.run(cmd.Context(), func(c *client.Client) error {
+			if failed := c.SetAccess(sid.String(), level, verb == "block"); failed != nil || level == client.AccessFull {
+				return failed
+			}
+			names, _ := accountNames(c) // the change is made, and the warning is optional
+			if slices.ContainsFunc(names, func(n access.Name) bool { return n.SID == sid.String() && n.Access == access.All }) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "clusctl: warning: %s still has full access through a group\n", name)
+			}
+			return nil
+		})
+	}
+	return cmd
+}
+
+// resolveAccount returns the SID of an account. It asks the cluster only about a name.
+func (a *app) resolveAccount(ctx context.Context, account string) (sid sd.SID, err error) {
+	if sid, err = sd.ParseSID(account); err == nil {
+		return sid, nil
+	}
+	var names []access.Name
+	err = a.run(ctx, func(c *client.Client) (failed error) {
+		names, failed = accountNames(c)
+		return failed
+	})
+	if errors.Is(err, ops.ErrNoBulk) {
+		return "", exit.Usagef("%q is not a security identifier, such as S-1-5-32-544, and this server does not look up names", account)
+	}
+	if err != nil {
+		return "", err
+	}
+	if sid, err = accesslist.Resolve(account, names); err != nil {
+		return "", exit.Usagef("%w", err)
+	}
+	return sid, nil
 }

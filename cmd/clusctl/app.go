@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )
@@ -32,11 +32,14 @@ type app struct {
 	retryTimeout time.Duration // how long apply retries during a leader change or a restart
 	quiet        bool          // never prompt
 	input        io.Reader     // login reads the password from here if there is no terminal
+	nodeConfig   string        // the configuration file of this machine's node
 
 	getenv func(string) string
 }
 
-func newApp() *app { return &app{format: "table", retryTimeout: time.Minute, getenv: os.Getenv} }
+func newApp() *app {
+	return &app{format: "table", retryTimeout: time.Minute, nodeConfig: "/etc/clusd/clusd.yaml", getenv: os.Getenv}
+}
 
 // config builds the client configuration from flags, environment and profile, in that order of
 // precedence.
@@ -54,7 +57,8 @@ func (a *app) config(ctx context.Context) (client.Config, error) {
 	}
 	cfg.Nodes = splitHosts(cfg.Nodes)
 	if len(cfg.Nodes) == 0 {
-		return cfg, exit.Usagef("no cluster named: give --host, set CLUSCTL_HOST, or run clusctl login")
+		err = a.useLocalNode(&cfg, p)
+		return cfg, err
 	}
 	return cfg, a.account(ctx, &cfg, p)
 }
@@ -208,7 +212,9 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client
 	cfg.Stay = stay
 	c, err := client.Dial(ctx, cfg)
 	if err == nil {
-		a.hosts = c.Hosts() // the configured hosts may be down at the next connection
+		if cfg.Local == nil {
+			a.hosts = c.Hosts() // the configured hosts may be down at the next connection
+		}
 		err = c.Do(ctx, func() error { return fn(c) })
 	}
 	if c != nil {
@@ -230,6 +236,9 @@ With --kerberos no password is saved: clusctl uses the tickets from kinit or you
 			cfg, err := a.config(cmd.Context())
 			if err != nil {
 				return err
+			}
+			if cfg.Local != nil {
+				return exit.Usagef("login needs --host and an account; root on this node needs no login")
 			}
 			cfg.Stay = true // save all nodes in the profile
 			c, err := client.Dial(cmd.Context(), cfg)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/oiweiwei/gokrb5.fork/v9/test/testdata"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 

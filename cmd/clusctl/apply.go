@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/manifest"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/manifest"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 
@@ -145,8 +145,8 @@ func (a *app) exportCommand() *cobra.Command {
 	}, "yaml")
 }
 
-// applier returns an Applier whose workers start at different nodes. A new group is placed on the
-// node that its client is connected to, so this spreads the groups.
+// applier returns an Applier whose workers start at different nodes. That spreads new groups on
+// Windows and older versions of clusd, which place a group on the connected node.
 func (a *app) applier(progress io.Writer) *manifest.Applier {
 	return &manifest.Applier{
 		Connect: func(ctx context.Context, worker int, fn func(c *client.Client) error) error {

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/term"
 
 	"clusd/clusdb/archive"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

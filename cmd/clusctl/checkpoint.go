@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

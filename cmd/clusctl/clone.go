@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -176,9 +176,9 @@ func (f *verbFlags) begin(cmd *cobra.Command, question, clone string) error {
 }
 
 func (a *app) cloneStateCommand(verb clones.Verb, cmd *cobra.Command) *cobra.Command {
-	f, goal := cloneFlags(cmd, verb == clones.TakeOffline), cloneStarted
+	f, goal := cloneFlags(cmd, verb == clones.TakeOffline), clones.Started
 	if verb == clones.TakeOffline {
-		goal = cloneStopped
+		goal = clones.Stopped
 	}
 	cmd.Args = takes("NAME")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -216,7 +216,7 @@ func (a *app) cloneRemoveCommand() *cobra.Command {
 			}
 		}
 		if err == nil && running {
-			err = a.awaitClone(cmd.Context(), args[0], f.limit, cloneStopped)
+			err = a.awaitClone(cmd.Context(), args[0], f.limit, clones.Stopped)
 		}
 		if err != nil {
 			return err
@@ -237,10 +237,11 @@ func (a *app) switchoverCommand() *cobra.Command {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var role clones.Member
+		target := strings.Join(args[1:], "")
 		err := a.run(cmd.Context(), func(c *client.Client) error {
 			have, failed := ops.Clone(c, args[0])
 			if failed == nil {
-				role, failed = switchableRole(have, args[1:])
+				role, failed = switchableRole(have, target)
 			}
 			return failed
 		})
@@ -256,88 +257,42 @@ func (a *app) switchoverCommand() *cobra.Command {
 		if err = a.doVerb(cmd, noun{class: client.Groups}, &move, f, append([]string{role.Group}, args[1:]...)); err != nil || !f.wait {
 			return err
 		}
-		return a.awaitClone(cmd.Context(), args[0], f.limit, switchedFrom(role.Node, args[1:]))
+		return a.awaitClone(cmd.Context(), args[0], f.limit, clones.SwitchedFrom(role.Node, target))
 	}
 	return cmd
 }
 
-// switchableRole returns the role of a clone, or the reason why it cannot move to the target, if
-// there is one, or else to any node.
-func switchableRole(c *clones.Clone, target []string) (clones.Member, error) {
-	at := slices.IndexFunc(c.Roles, func(r clones.Member) bool { return r.State == clones.Online })
+// switchableRole adds exit codes and advice to the refusals of Clone.SwitchableRole.
+func switchableRole(c *clones.Clone, target string) (clones.Member, error) {
+	role, err := c.SwitchableRole(target)
 	switch {
-	case c.PromotedMax != 1:
-		return clones.Member{}, exit.Errorf(exit.Failure, "only a promotable clone with one primary can be switched over")
-	case at < 0:
-		return clones.Member{}, exit.Errorf(exit.Failure, "clone %q has no primary: see clusctl clone show %s, or name one with clusctl clone promote", c.Name, c.Name)
+	case errors.Is(err, win32.ErrResourceNotOnline):
+		return role, exit.Errorf(exit.Failure, "%s: see clusctl clone show %s, or name one with clusctl clone promote", err.Error(), c.Name)
+	case errors.Is(err, win32.ErrClusterNodeNotFound):
+		return role, exit.Errorf(exit.NotFound, "%s", err.Error())
+	case err != nil:
+		return role, exit.Errorf(exit.Failure, "%s", err.Error())
 	}
-	var obstacles []string
-	for i := range c.Instances {
-		instance := &c.Instances[i]
-		switch named := len(target) > 0; {
-		case named && !strings.EqualFold(instance.Node, target[0]), !named && instance.Promoted:
-		case instance.Promoted || promotionObstacle(instance) == "":
-			return c.Roles[at], nil
-		default:
-			obstacles = append(obstacles, instance.Node+": "+promotionObstacle(instance))
-		}
-	}
-	if len(target) > 0 && obstacles == nil {
-		return clones.Member{}, exit.Errorf(exit.NotFound, "clone %q has no instance on a node %q", c.Name, target[0])
-	}
-	return clones.Member{}, exit.Errorf(exit.Failure, "no instance can take over from %s (%s)", c.Roles[at].Node, listOr(obstacles, "; ", "there is no other"))
+	return role, nil
 }
 
-func promotionObstacle(i *clones.Instance) string {
-	switch {
-	case i.State != clones.Online:
-		return "it is " + i.State
-	case !i.Available:
-		return "its node is paused"
-	case i.Score == nil:
-		return "it has no promotion score"
-	case *i.Score < 0:
-		return "its promotion score is negative"
+// cloneFailure returns the error for a clone that has missed a goal.
+func cloneFailure(c *clones.Clone, f clones.Failure) error {
+	text := cmp.Or(f.Text, fmt.Sprintf("clone %q is %s", c.Name, c.State))
+	if f.InHistory {
+		text += ": see clusctl history"
 	}
-	return ""
-}
-
-// cloneGoal returns the progress of a clone, and the error to report if that counts as a failure.
-type cloneGoal func(c *clones.Clone) (health.Progress, error)
-
-func cloneStarted(c *clones.Clone) (health.Progress, error) {
-	givenUp := slices.ContainsFunc(c.Members(), func(m clones.Member) bool { return m.State == clones.Failed && !m.Retries })
-	return health.Progress{Goal: health.GoalOnline, State: c.State, Busy: !givenUp},
-		exit.Errorf(exit.Failure, "clone %q is %s%s", c.Name, c.State, cloneTrouble(c))
-}
-
-// cloneStopped never fails, because a member that is Failed may still be stopped.
-func cloneStopped(c *clones.Clone) (health.Progress, error) {
-	return health.Progress{Goal: health.GoalOffline, State: c.State, Busy: true}, nil
-}
-
-// switchedFrom is the goal of a switchover, after the role's group has settled.
-func switchedFrom(node string, target []string) cloneGoal {
-	return func(c *clones.Clone) (health.Progress, error) {
-		switch {
-		case len(c.Promoted) == 0:
-			return health.Progress{State: clones.Failed, Busy: c.State == clones.Pending},
-				exit.Errorf(exit.Failure, "clone %q has no primary%s", c.Name, cloneTrouble(c))
-		case c.Promoted[0] == node && (len(target) == 0 || !strings.EqualFold(node, target[0])):
-			return health.Progress{State: clones.Failed}, exit.Errorf(exit.Failure, "the primary is still on %s: see clusctl history", node)
-		}
-		return health.Progress{Goal: health.GoalSettled, State: c.State}, nil
-	}
+	return exit.Errorf(exit.Failure, "%s%s", text, cloneTrouble(c))
 }
 
 // awaitClone polls a clone and prints each change, until the goal is reached or has failed.
-func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, goal cloneGoal) error {
+func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, goal clones.Goal) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began, since := time.Now(), time.Now()
 	last := &clones.Clone{Name: name, State: "unknown"}
 	var result health.Result
-	var failure error
+	var failure clones.Failure
 	err := a.repeat(limited, pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
 		now, err := ops.Clone(c, name)
 		if err != nil {
@@ -360,7 +315,7 @@ func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, 
 	case result == health.Reached:
 		return nil
 	case result == health.Failed:
-		return failure
+		return cloneFailure(last, failure)
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
 	}

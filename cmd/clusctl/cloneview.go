@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/output"
+	"clusd/internal/api/postgres"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 
@@ -75,13 +75,11 @@ func cloneSummary(c *clones.Clone) string {
 	return text
 }
 
-// cloneTrouble returns a line for each member that has failed or does not start, each after a line
-// break.
+// cloneTrouble returns a line for each member that has failed, does not start or is broken, each
+// after a line break.
 func cloneTrouble(c *clones.Clone) (text string) {
-	for _, m := range c.Members() {
-		if reason, _ := output.Split(m.Reason); reason != "" {
-			text += "\n" + printable.String(fmt.Sprintf("%s is %s: %s", m.Resource, m.State, reason))
-		}
+	for _, line := range c.Troubles() {
+		text += "\n" + printable.String(line)
 	}
 	return text
 }
@@ -96,10 +94,10 @@ func showClone(c *client.Client, args []string) (view, error) {
 		s.sentence("Clone %q of type %s is %s.", clone.Name, clone.Type, clone.State)
 		fmt.Fprintln(s)
 		instanceTable(clone).text(s, wide)
-		if trouble := cloneTrouble(clone); trouble != "" {
+		if trouble := cloneTrouble(clone) + databaseNotes(clone); trouble != "" {
 			fmt.Fprintln(s, trouble)
 		}
-		if note := lineageNote(clone); note != "" {
+		if note := lineageNote(clone); note != "" && !postgres.IsType(clone.Type) { // its table says who is synchronous
 			fmt.Fprintf(s, "\n%s\n", printable.String(note))
 		}
 		if wide && len(result.Properties) > 0 {
@@ -110,12 +108,13 @@ func showClone(c *client.Client, args []string) (view, error) {
 
 func instanceTable(c *clones.Clone) *table {
 	plain := !c.Promotable // it has no use for roles and scores
+	database := postgres.IsType(c.Type)
 	t := &table{columns: []column{
 		{"NODE", "node", false},
 		{"INSTANCE", "resource", false},
 		{"STATE", "state", false},
 		{"ROLE", "role", plain},
-		{"SCORE", "score", plain},
+		{"SCORE", "score", plain || database},
 		{"ATTRIBUTES", "attributes", true},
 	}}
 	for i := range c.Instances {
@@ -129,6 +128,9 @@ func instanceTable(c *clones.Clone) *table {
 			score = strings.Replace(strconv.Itoa(int(*instance.Score)), "1000000", "INFINITY", 1)
 		}
 		t.add(instance.Node, instance.Resource, instance.State, role, score, assignments(instance.Attributes))
+	}
+	if database {
+		addDatabaseColumns(t, c)
 	}
 	return t
 }

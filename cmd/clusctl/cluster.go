@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -24,6 +24,7 @@ func (a *app) clusterCommand() *cobra.Command {
 		a.shows(show, func(c *client.Client, _ []string) (view, error) { return properties(c.Cluster()) }),
 		a.setCommand(client.Clusters, "Set properties of the cluster, all or none"),
 		a.timingCommand(), a.maintenanceCommand(client.Clusters), a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
+		a.createClusterCommand(), a.checkMachinesCommand(), a.updateCommand(), a.rebalanceCommand(),
 	)
 	return cmd
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -40,15 +40,22 @@ nothing uses it. The nodes only read the disks. A cluster of one node has no ava
 
 func diskTable(found []disks.Disk, all bool) *table {
 	t := &table{
-		columns: []column{{"DISK", "disk", false}, {"SIZE", "size", false}, {"FILE SYSTEM", "file_system", false}, {"LABEL", "label", false}, {"ID", "id", true}},
-		empty:   "No disk is available; clusctl disk list --all says why.",
+		columns: []column{
+			{"DISK", "disk", false},
+			{"SIZE", "size", false},
+			{"FILE SYSTEM", "file_system", false},
+			{"LABEL", "label", false},
+			{"ID", "id", true},
+			{"BYTES", "bytes", true},
+		},
+		empty: "No disk is available; clusctl disk list --all says why.",
 	}
 	if all {
 		t.columns = append(t.columns, column{"NOT AVAILABLE BECAUSE", "problem", false})
 		t.empty = "No disk was found. The nodes look in /dev/disk/by-id, and only if they are several machines."
 	}
 	for _, d := range found {
-		row := []string{d.Link, byteSize(int64(d.Size)), "", "", "", d.Problem}
+		row := []string{d.Link, byteSize(int64(d.Size)), "", "", "", strconv.FormatUint(d.Size, 10), d.Problem}
 		if len(d.Volumes) > 0 {
 			row[2], row[3], row[4] = d.Volumes[0].FileSystem, d.Volumes[0].Label, d.ID.String()
 		}
@@ -67,9 +74,7 @@ func (a *app) diskAddCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.MountPoint, "mount-point", "", "where to mount the disk (default "+disks.MountPoint("UUID")+")")
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if req.Disk = args[0]; strings.Contains(req.Disk, "-") && !strings.ContainsAny(req.Disk, "/{") {
-			req.Disk = "/dev/disk/by-id/" + req.Disk
-		}
+		req.Disk = disks.FullName(args[0])
 		if *dry {
 			return a.run(cmd.Context(), func(c *client.Client) error { return wouldAddDisk(c, cmd.OutOrStdout(), req) })
 		}
@@ -85,12 +90,15 @@ func (a *app) diskAddCommand() *cobra.Command {
 				return fmt.Errorf("%s exists already", result.Refusal)
 			case status != 0:
 				return errors.New(result.Refusal)
+			case a.format == "name":
+				fmt.Fprintln(cmd.OutOrStdout(), printable.String(result.Resource))
+				return nil
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "created resource %q; it is offline\n", result.Resource)
 			return nil
 		})
 	}
-	return a.plain(cmd)
+	return a.plain(cmd, "name")
 }
 
 // wouldAddDisk checks that the group exists, that the name is free and that the disk is available.

@@ -51,6 +51,9 @@ clusctl clone create cache --type ocf:heartbeat:redis --promotable port=6380
 clusctl clone online cache --wait
 clusctl clone switchover cache NODE2 --wait
 clusctl clone promote cache NODE3 --wait
+clusctl postgres create shop --address 192.0.2.100/24
+clusctl postgres create shop --address 192.0.2.100/24 --adopt NODE1:/var/lib/postgresql/15/main
+clusctl postgres restart shop
 clusctl affinity create Controllers --type DifferentNode DC1 DC2
 clusctl affinity set Controllers --soft
 clusctl faultdomain create Berlin --type Site
@@ -62,9 +65,17 @@ clusctl node drain NODE1 --wait
 clusctl node resume NODE1 --wait
 clusctl quorum vote NODE3 off
 clusctl cluster set SameSubnetDelay=1000 SameSubnetThreshold=16
+clusctl cluster check node1 node2 node3
+clusctl cluster create CLUS1 --node node1,node2,node3 --address 192.0.2.10
+clusctl node add root@node4=192.0.2.14
+clusctl cluster rebalance --dry-run
+clusctl cluster rebalance --wait
 clusctl cluster timing
 clusctl cluster timing tolerant
+clusctl cluster update --run 'ssh root@$NODE reboot'
 clusctl cluster access grant S-1-5-21-1004336348-1177238915-682003330-1109 --read
+clusctl cluster access grant viewer --read
+clusctl token create deploy --account robot --full --lifetime 90d
 clusctl reg set Parameters/Shop colour blue
 clusctl reg export Groups groups.reg
 clusctl reg export / cluster.hiv --hive

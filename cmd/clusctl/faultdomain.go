@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/topology"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
 	fencing "clusd/internal/api/fence"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -42,17 +42,14 @@ func requestFence() ops.Action {
 
 // fenceState returns how far the fencing of a node is, or an error if it has failed.
 func fenceState(_ *client.Client, o *client.Object) (string, error) {
-	switch s, err := fenceControl(o, control.ReadFence); {
-	case err != nil || s.Running:
+	s, err := fenceControl(o, control.ReadFence)
+	if err != nil || s.Running {
 		return stateFencing, err
-	case s.Device != "" && s.Failure != "":
-		return "", exit.Errorf(exit.Failure, "node %q was switched off, but not on again: %s", o.Name, printable.String(s.Failure))
-	case s.Device != "":
-		return "fenced by " + printable.String(s.Device), nil
-	case s.Failure != "":
-		return "", exit.Errorf(exit.Failure, "node %q was not fenced: %s", o.Name, printable.String(s.Failure))
 	}
-	return "", exit.Errorf(exit.Failure, "the fencing of node %q was interrupted: clusctl log says why", o.Name)
+	if problem := s.Problem(); problem != "" {
+		return "", exit.Errorf(exit.Failure, "node %q %s", o.Name, printable.String(problem))
+	}
+	return "fenced by " + printable.String(s.Device), nil
 }
 
 func fenceControl(o *client.Object, function uint32) (s fencing.Status, _ error) {

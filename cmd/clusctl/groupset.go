@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/bulk"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

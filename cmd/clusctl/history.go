@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
 )

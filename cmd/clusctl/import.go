@@ -10,10 +10,10 @@ import (
 	"clusd/clusdb/archive"
 	"clusd/clusdb/regf"
 	"clusd/clusdb/regfile"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/manifest"
 	"clusd/cmd/clusctl/internal/pacemaker"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/manifest"
+	"clusd/internal/text/printable"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 )
@@ -122,8 +122,11 @@ func loadBackupObjects(r io.Reader) (*manifest.Saved, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, saved, err := objectsOfBackup(b)
-	return saved, err
+	objects, err := manifest.FromBackup(b)
+	if err != nil {
+		return nil, err
+	}
+	return objects.Saved, nil
 }
 
 // parseRegistry reads the text of a registry file.

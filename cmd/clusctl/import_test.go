@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"clusd/clusdb/regf"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/manifest"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/manifest"
 )
 
 // windowsRegistry returns the sample of a Windows cluster as a registry file and as a hive.

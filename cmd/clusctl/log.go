@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
 	"clusd/internal/text/clusterlog"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -88,6 +88,9 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Local != nil {
+		return a.relayedLogs(ctx, errs, minutes, names)
+	}
 	missing := slices.Clone(names)
 	reason := "it does not answer, or is not ready"
 	var logs []*client.NodeLog
@@ -116,6 +119,28 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 		return nil, exit.Classify(ctx, errors.Join(err, errors.New("no node answers")))
 	}
 	return logs, nil
+}
+
+// relayedLogs is gatherLogs for a client without an account. The local node asks the others.
+func (a *app) relayedLogs(ctx context.Context, errs io.Writer, minutes float64, nodes []string) (logs []*client.NodeLog, err error) {
+	err = a.run(ctx, func(c *client.Client) error {
+		logs = nil
+		for _, node := range nodes {
+			switch l, e := c.LogOf(node, minutes); {
+			case e == nil:
+				logs = append(logs, l)
+			case client.Lost(e), client.Refused(e):
+				return e
+			default:
+				fmt.Fprintf(errs, "clusctl: no log of %s: it does not answer, is not a node, or runs an earlier version\n", printable.String(node))
+			}
+		}
+		if len(logs) == 0 {
+			return errors.New("no node answers")
+		}
+		return nil
+	})
+	return logs, err
 }
 
 // logOf fetches the log of the host in cfg. It returns nil if that host is not a wanted node.

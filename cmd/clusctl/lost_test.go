@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusd/clusdb/registry"
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"

@@ -15,8 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/compat"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
 )
 
 // version is set by the Makefile.
@@ -29,10 +28,11 @@ func main() {
 		stop()
 		os.Exit(code)
 	}
-	err := newApp().root().ExecuteContext(ctx)
+	a := newApp()
+	err := a.root().ExecuteContext(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "clusctl:", strings.ReplaceAll(printable.Lines(err.Error()), "\n", "\n  "))
+		a.printFailure(os.Stderr, err)
 	}
 	os.Exit(exit.Code(err))
 }
@@ -45,7 +45,8 @@ func (a *app) root() *cobra.Command {
 
 The cluster and the account come from the first of these that is set: the flags; CLUSCTL_HOST,
 CLUSCTL_USER and CLUSCTL_PASSWORD; the profile that "clusctl login" writes. If none of them names
-an account, clusctl uses your Kerberos tickets.`,
+an account, clusctl uses your Kerberos tickets. If they name neither a cluster nor an account, root
+on a node administers that node's cluster without a password.`,
 		Version:       versionText(),
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -68,9 +69,11 @@ an account, clusctl uses your Kerberos tickets.`,
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
 	)
 	root.AddCommand(a.groupSetCommand(), a.cloneCommand(), a.affinityCommand(), a.faultDomainCommand(), a.checkpointCommand(), a.diskCommand(), a.backupCommand(), a.importCommand(), a.validateCommand())
+	root.AddCommand(a.postgresCommand(), a.tokenCommand())
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
 	}
+	root.AddCommand(a.moduleCommand())
 	addExamples(root)
 	return root
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Every command has a manual page that lists its flags. The main page lists the same exit codes as
-// docs/clusctl.md.
+// docs/reference/clusctl.md.
 func TestMan(t *testing.T) {
 	dir := t.TempDir()
 	root := newApp().root()
@@ -47,7 +47,7 @@ func TestMan(t *testing.T) {
 	if pages < 80 {
 		t.Errorf("only %d pages", pages)
 	}
-	doc, err := os.ReadFile("../../docs/clusctl.md")
+	doc, err := os.ReadFile("../../docs/reference/clusctl.md")
 	if err != nil {
 		t.Fatal(err)
 	}

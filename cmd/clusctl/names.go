@@ -3,7 +3,7 @@ package main
 import (
 	"strconv"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 
@@ -146,7 +146,7 @@ func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	case client.Resources:
 		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.resourceSecretCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Nodes:
-		return []*cobra.Command{a.attributeCommand()}
+		return []*cobra.Command{a.addNodeCommand(), a.attributeCommand()}
 	case client.Types:
 		return []*cobra.Command{a.createTypeCommand(), a.ownersCommand(class)}
 	}

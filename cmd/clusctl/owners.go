@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 )

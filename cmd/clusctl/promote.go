@@ -1,16 +1,13 @@
 package main
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 
@@ -38,42 +35,16 @@ func (a *app) promoteCommand() *cobra.Command {
 		if i == nil {
 			return exit.Errorf(exit.NotFound, "clone %q has no instance on a node %q", have.Name, change.Node)
 		}
-		question := strings.ReplaceAll(promotionRisk(have, i)+" Promote "+i.Node, "%", "%%") + " in clone %q?"
+		question := strings.ReplaceAll(have.PromotionRisk(i)+" Promote "+i.Node, "%", "%%") + " in clone %q?"
 		if err = f.begin(cmd, question, have.Name); err != nil {
 			return err
 		}
 		if err = a.changeClone(cmd, change, f.dry); err != nil || !f.wait {
 			return err
 		}
-		return a.awaitClone(cmd.Context(), have.Name, f.limit, promotedOn(i.Node))
+		return a.awaitClone(cmd.Context(), have.Name, f.limit, clones.PromotedOn(i.Node))
 	}
 	return cmd
-}
-
-// promotionRisk says what the promotion of an instance by hand may lose.
-func promotionRisk(c *clones.Clone, i *clones.Instance) string {
-	var doubts []string
-	switch {
-	case i.Behind && c.LastPrimary != "":
-		doubts = append(doubts, fmt.Sprintf("%s is not known to have the data of the last primary, %s.", i.Node, c.LastPrimary))
-	case i.Behind:
-		doubts = append(doubts, i.Node+" is not known to have the data of the last primary.")
-	}
-	if i.Score == nil || *i.Score < 0 {
-		doubts = append(doubts, "The agent does not consider "+i.Node+" fit to be the primary.")
-	}
-	return strings.Join(append(doubts, "Every write that "+i.Node+" lacks is lost, even if it was acknowledged."), " ")
-}
-
-// promotedOn is the goal of a promotion by hand.
-func promotedOn(node string) cloneGoal {
-	return func(c *clones.Clone) (health.Progress, error) {
-		if slices.Contains(c.Promoted, node) {
-			return health.Progress{Goal: health.GoalSettled, State: c.State}, nil
-		}
-		return health.Progress{State: clones.Failed, Busy: c.State == clones.Pending},
-			exit.Errorf(exit.Failure, "%s was not promoted: see clusctl history%s", node, cloneTrouble(c))
-	}
 }
 
 // lineageNote says which replicas of a clone could not follow its primary, or returns "".

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/archive"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/regfile"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 )

@@ -2,74 +2,36 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"clusd/clusdb/archive"
 	"clusd/clusdb/regf"
 	"clusd/clusdb/regfile"
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/manifest"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/manifest"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 
-// savedCluster is a backup with its registry and the objects in that.
-type savedCluster struct {
-	*manifest.Saved
-	backup *archive.Archive
-	root   *regf.Key
-}
-
-func hiveOfBackup(b *archive.Archive) (*regf.Key, error) {
-	if !b.Manifest.Has(archive.MemberHive) {
-		return nil, fmt.Errorf("the backup has no member %s", archive.MemberHive)
-	}
-	return regf.Read(b.Member(archive.MemberHive))
-}
-
-// objectsOfBackup returns the registry of a backup, and the objects in it with their secrets.
-func objectsOfBackup(b *archive.Archive) (*regf.Key, *manifest.Saved, error) {
-	root, err := hiveOfBackup(b)
-	if err != nil {
-		return nil, nil, err
-	}
-	saved, err := manifest.FromRegistry(root)
-	if err != nil {
-		return nil, nil, err
-	}
-	sealed, err := b.Secrets()
-	saved.AddSecrets(sealed)
-	return root, saved, err
-}
-
 // withBackup reads a backup, checks that it is of the cluster, and calls fn with a connection.
-func (a *app) withBackup(cmd *cobra.Command, file, identity string, fn func(c *client.Client, s *savedCluster) error) (err error) {
-	var s savedCluster
-	if s.backup, _, err = loadBackup(cmd, file, identity); err != nil {
+func (a *app) withBackup(cmd *cobra.Command, file, identity string, fn func(c *client.Client, s *manifest.Backup) error) error {
+	b, _, err := loadBackup(cmd, file, identity)
+	if err != nil {
 		return err
 	}
-	if s.root, s.Saved, err = objectsOfBackup(s.backup); err != nil {
+	s, err := manifest.FromBackup(b)
+	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return a.run(cmd.Context(), func(c *client.Client) error {
-		values, failed := c.ValuesOf("")
-		if failed != nil {
-			return failed
+		if failed := s.CheckCluster(c); failed != nil {
+			return fmt.Errorf("%s: %w", file, failed)
 		}
-		at := slices.IndexFunc(values, func(v client.Value) bool { return strings.EqualFold(v.Name, "ClusterInstanceID") })
-		if at < 0 {
-			return errors.New("the cluster does not report its ID")
-		}
-		if failed = s.backup.Manifest.CheckCluster(values[at].Property().Text()); failed != nil {
-			return fmt.Errorf("%s: %w; to copy its groups to this cluster, use clusctl import", file, failed)
-		}
-		return fn(c, &s)
+		return fn(c, s)
 	})
 }
 
@@ -89,7 +51,7 @@ setting that has changed. The exit code is %d when there is a difference.`, exit
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var list []manifest.Difference
 		var notes []string
-		err := a.withBackup(cmd, args[0], *identity, func(c *client.Client, s *savedCluster) (failed error) {
+		err := a.withBackup(cmd, args[0], *identity, func(c *client.Client, s *manifest.Backup) (failed error) {
 			list, notes, failed = s.Diff(c, args[1:])
 			return failed
 		})
@@ -163,7 +125,7 @@ func printNotes(cmd *cobra.Command, notes []string) {
 func (a *app) restoreObjects(cmd *cobra.Command, file string, f *restoreFlags) error {
 	var steps []manifest.Step
 	var notes []string
-	err := a.withBackup(cmd, file, f.identity, func(c *client.Client, s *savedCluster) (failed error) {
+	err := a.withBackup(cmd, file, f.identity, func(c *client.Client, s *manifest.Backup) (failed error) {
 		steps, notes, failed = s.PlanRestore(c, f.Selection)
 		return failed
 	})
@@ -178,8 +140,8 @@ func (a *app) restoreKey(cmd *cobra.Command, file string, f *restoreFlags) error
 	var d regDiff
 	var notes []string
 	path := keyPath(f.key)
-	err := a.withBackup(cmd, file, f.identity, func(c *client.Client, s *savedCluster) (failed error) {
-		top := s.root.Find(path)
+	err := a.withBackup(cmd, file, f.identity, func(c *client.Client, s *manifest.Backup) (failed error) {
+		top := s.Root.Find(path)
 		if top == nil {
 			return exit.Errorf(exit.NotFound, "the backup has no key %q", path)
 		}

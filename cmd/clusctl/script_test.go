@@ -68,6 +68,8 @@ func TestScripts(t *testing.T) {
 		})
 	}
 	t.Run("fresh", func(t *testing.T) { run(t, "testdata/fresh") })
+	t.Run("rebalance", func(t *testing.T) { run(t, "testdata/rebalance") })
+	t.Run("update", func(t *testing.T) { run(t, "testdata/update") })
 	t.Run("agents", func(t *testing.T) { run(t, "testdata/agents") })
 	t.Run("shared", func(t *testing.T) { run(t, "testdata") })
 	t.Run("paused", func(t *testing.T) { run(t, "testdata/paused") })

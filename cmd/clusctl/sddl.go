@@ -3,13 +3,13 @@ package main
 import (
 	"fmt"
 	"io"
-	"sort"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/cluster/accesslist"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 
@@ -62,9 +62,9 @@ func (a *app) sddlCommands(s *securable) []*cobra.Command {
 	dry := dryRun(set)
 	yes := set.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	set.RunE = func(cmd *cobra.Command, args []string) error {
-		change, err := parseSDDL(args[len(s.args)])
+		change, err := accesslist.ParseSDDL(args[len(s.args)])
 		if err != nil {
-			return err
+			return exit.Usagef("%w, see --help", err)
 		}
 		if !*dry && !*yes {
 			of := strings.Join(append([]string{s.what}, args[:len(s.args)]...), " ")
@@ -102,7 +102,7 @@ func secure(out io.Writer, o secured, change *sd.Descriptor, rights sd.Mapping, 
 	if err != nil {
 		return err
 	}
-	parts := partsOf(change)
+	parts := accesslist.PartsOf(change)
 	d, err := sd.Merge(old, change, parts, nil, rights)
 	if err != nil {
 		return err
@@ -121,44 +121,4 @@ func secure(out io.Writer, o secured, change *sd.Descriptor, rights sd.Mapping, 
 	after, err := d.SDDL()
 	fmt.Fprintf(out, "would set access: %s -> %s\n", before, after)
 	return err
-}
-
-func partsOf(d *sd.Descriptor) (parts sd.Information) {
-	for _, p := range []struct {
-		has  bool
-		part sd.Information
-	}{
-		{d.Owner != "", sd.OwnerInformation},
-		{d.Group != "", sd.GroupInformation},
-		{d.DACL != nil || d.Control&sd.DACLPresent != 0, sd.DACLInformation},
-		{d.SACL != nil || d.Control&sd.SACLPresent != 0, sd.SACLInformation | sd.LabelInformation | sd.ScopeInformation},
-	} {
-		if p.has {
-			parts |= p.part
-		}
-	}
-	return parts
-}
-
-// parseSDDL parses SDDL from the user. The error gives the position of the first invalid character.
-func parseSDDL(text string) (*sd.Descriptor, error) {
-	const allowed = "allowed: O:SID G:SID D:(A or D;;GA or GR;;;SID)... without blanks, see --help"
-	if text == "" {
-		return nil, exit.Usagef("the SDDL is empty; %s", allowed)
-	}
-	if d, err := sd.ParseSDDL(text); err == nil {
-		return d, nil
-	}
-	entries := strings.SplitAfter(text, ")")
-	upTo := func(i int) string { return strings.Join(entries[:i+1], "") }
-	wrong := func(front string) error {
-		_, err := sd.ParseSDDL(front)
-		return err
-	}
-	front := upTo(sort.Search(len(entries)-1, func(i int) bool { return wrong(upTo(i)) != nil }))
-	err := wrong(front)
-	for wrong(front) != nil {
-		front = front[:len(front)-1]
-	}
-	return nil, exit.Usagef("SDDL, from character %d on: %w; %s", len(front)+1, err, allowed)
 }

@@ -17,8 +17,8 @@ import (
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/control"
+	"clusd/internal/frontend/exit"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -429,12 +429,17 @@ var fatal = []struct{ command, calls string }{
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
 	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk)},
+	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL)},
+	{"postgres restart shop --yes", `(?s)ApiRestartResource .*ApiRestartResource .*ApiMoveGroup `},
 }
 
 func TestFatal(t *testing.T) {
 	for _, f := range fatal {
 		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
 		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced, clusterAnswer(`{"resource":"Cluster Disk 1"}`)}}
+		if strings.HasPrefix(f.command, "postgres ") {
+			s = newFakeDatabase().server()
+		}
 		out, err := clusctl(t, s.start(t), strings.Fields(f.command)...)
 		if err != nil || !regexp.MustCompile(f.calls).MatchString(s.calls()) {
 			t.Errorf("clusctl %s: %v\n%s\ncalls:\n%s", f.command, err, out, s.calls())

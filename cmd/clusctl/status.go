@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"sync"
 
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )

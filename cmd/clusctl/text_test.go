@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"

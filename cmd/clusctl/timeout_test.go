@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/timing"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 

@@ -51,6 +51,9 @@ func TestTranscripts(t *testing.T) {
 		}
 		works[cmd.CommandPath()] = true
 	}
+	for _, path := range []string{"cluster create", "cluster check", "node add", "module"} {
+		works["clusctl "+path] = true // conformance/setup and conformance/powershell run them on machines
+	}
 	last := ""
 	for file, line := range transcripts(t) {
 		if m := call.FindStringSubmatch(line); m != nil {
@@ -100,9 +103,12 @@ func TestExamples(t *testing.T) {
 
 // Every command that changes the cluster has --dry-run.
 func TestDryRun(t *testing.T) {
-	looks := regexp.MustCompile(`^clusctl (events|export|log|login|logout|man|top|validate|version|faultdomain export|completion .*|reg (diff|export|get)|resource logs|backup (create|show|verify|diff)|import|(group|resource) wait)$`)
+	looks := regexp.MustCompile(`^clusctl (events|export|log|login|logout|man|top|validate|version|cluster check|faultdomain export|completion .*|reg (diff|export|get)|resource logs|backup (create|show|verify|diff)|import|(group|resource) wait)$`)
 	var check func(cmd *cobra.Command)
 	check = func(cmd *cobra.Command) {
+		if cmd.CommandPath() == "clusctl module" { // only the PowerShell module calls it, and that has -WhatIf
+			return
+		}
 		sets := strings.HasSuffix(cmd.Use, "[NODE...]") // shows without
 		if !cmd.HasSubCommands() && !looks.MatchString(cmd.CommandPath()) && (cmd.Flags().Lookup("watch") == nil || sets) && cmd.Flags().Lookup("dry-run") == nil {
 			t.Errorf("%s has no --dry-run", cmd.CommandPath())

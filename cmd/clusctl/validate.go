@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
 	validation "clusd/internal/api/report"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/internal/api/reason"
+	"clusd/internal/api/restart"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -93,9 +93,7 @@ func groupVerbs() []verb {
 }
 
 // restartGroup restarts the resources of a group. The group's persistent state stays online, so the
-// cluster finishes even if clusctl exits. A resource with a mandatory provider restarts together
-// with that provider. A resource with only alternative providers may stay up, so it is restarted
-// separately, last.
+// cluster finishes even if clusctl exits.
 func restartGroup() ops.Action {
 	asked := map[string]ops.Action{}
 	return func(c *client.Client, o *client.Object, _ []string) error {
@@ -103,23 +101,18 @@ func restartGroup() ops.Action {
 		if err != nil {
 			return err
 		}
-		var first, last []string
+		providers := map[string][][]string{}
 		for _, name := range members {
 			err = c.With(client.Resources, name, func(r *client.Object) error {
 				on, e := r.Dependencies()
-				switch sets := client.Sets(on, members); {
-				case len(sets) == 0:
-					first = append(first, name)
-				case !slices.ContainsFunc(sets, func(set []string) bool { return len(set) == 1 }):
-					last = append(last, name)
-				}
+				providers[name] = client.Sets(on, members)
 				return e
 			})
 			if err != nil {
 				return err
 			}
 		}
-		for _, name := range append(first, last...) {
+		for _, name := range restart.Order(members, providers) {
 			if asked[name] == nil {
 				asked[name] = ops.AtMostOnce((*client.Object).Restart)
 			}

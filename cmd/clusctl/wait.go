@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
 	"clusd/internal/api/health"
 	"clusd/internal/api/reason"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

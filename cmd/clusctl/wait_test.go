@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/control"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/wire"
 )
 

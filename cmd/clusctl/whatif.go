@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/api/control"
 	"clusd/internal/api/output"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/text/printable"
 )
 
 // paragraph writes text after the prefix first. On a terminal it breaks the text at spaces and

@@ -413,10 +413,10 @@ func TestVersionAndCoverage(t *testing.T) {
 
 // The manual lists the exit codes.
 func TestExitCodesDocumented(t *testing.T) {
-	manual := testnode.ReadFile(t, "../../docs/configuration.md")
+	manual := testnode.ReadFile(t, "../../docs/reference/configuration.md")
 	for code, when := range exit.Descriptions {
 		if row := fmt.Sprintf("\n| %d | %s |\n", code, when); !strings.Contains(manual, row) {
-			t.Errorf("docs/configuration.md does not have%s", row)
+			t.Errorf("docs/reference/configuration.md does not have%s", row)
 		}
 	}
 }

@@ -67,6 +67,6 @@ func joinInteractively(cmd *cobra.Command, c *config.Config, host string, j node
 // warnKeyUnlinked warns that the key of the cluster's secrets has been written to the same disk as
 // the database.
 func warnKeyUnlinked(cmd *cobra.Command, c *config.Config) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link and now contains the key itself: to protect against disk theft, move the key off the disk again as docs/security.md describes\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link and now contains the key itself: to protect against disk theft, move the key off the disk again as docs/explanations/security.md describes\n",
 		registry.SecretsFile(c.DatabaseDir()))
 }

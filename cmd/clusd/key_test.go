@@ -14,7 +14,7 @@ import (
 	"clusd/internal/testkit/testnode"
 )
 
-// systemd simulates, below $ROOT, the systemd commands that the recipe in docs/security.md uses.
+// systemd simulates, below $ROOT, the systemd commands that the recipe in docs/explanations/security.md uses.
 // $FAILS names a step that fails.
 const systemd = `
 systemd-creds() {
@@ -38,9 +38,9 @@ systemctl() {
 // key.
 func TestKeyPutAway(t *testing.T) {
 	need.Programs(t, "bash", "cmp", "sed")
-	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/security.md"), -1)
+	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/explanations/security.md"), -1)
 	if len(blocks) != 2 {
-		t.Fatalf("docs/security.md has %d blocks for a TPM", len(blocks))
+		t.Fatalf("docs/explanations/security.md has %d blocks for a TPM", len(blocks))
 	}
 	putAway, putBack := blocks[0][1], blocks[1][1]
 	for _, fails := range []string{"", "encrypt", "decrypt", "restart", "credential"} {

@@ -63,7 +63,7 @@ func rootCommand() *cobra.Command {
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
 		backupCommand(), restoreCommand(),
 		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
-		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand(), witnessStoreCommand())
+		guardianCommand(), resourceHostCommand(), sweepCommand(), describeCommand(), replayCommand(), witnessStoreCommand())
 	return root
 }
 

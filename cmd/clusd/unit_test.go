@@ -94,14 +94,14 @@ func TestUnitFile(t *testing.T) {
 			t.Errorf("SystemCallFilter=%s allows %s", filter, call)
 		}
 	}
-	document := testnode.ReadFile(t, "../../docs/security.md")
+	document := testnode.ReadFile(t, "../../docs/explanations/security.md")
 	for _, c := range strings.Fields(unit["CapabilityBoundingSet"]) {
 		if !strings.Contains(document, "\n| `"+c+"` | ") {
-			t.Errorf("docs/security.md does not say what %s is for", c)
+			t.Errorf("docs/explanations/security.md does not say what %s is for", c)
 		}
 	}
 	if said, set := strings.Count(document, "\n| `CAP_"), len(strings.Fields(unit["CapabilityBoundingSet"])); said != set {
-		t.Errorf("docs/security.md has %d capabilities, the unit %d", said, set)
+		t.Errorf("docs/explanations/security.md has %d capabilities, the unit %d", said, set)
 	}
 }
 

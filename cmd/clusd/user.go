@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/cluster/accounts"
 	"clusd/msrpc/auth"
 )
 
@@ -38,11 +39,19 @@ line of standard input.`,
 func userAdd(f *userFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
-		Short: "Create an account with full rights or with the given groups",
+		Short: "Create an account with full rights, with read access or with the given groups",
 		Args:  oneName,
 	}
 	groups := cmd.Flags().StringSlice("group", []string{auth.SIDAdministrators}, "SIDs of the account's groups")
+	readOnly := cmd.Flags().Bool("read-only", false, "grant the account read access only; the node must be active")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		op := accounts.Add
+		if *readOnly {
+			if f.local || cmd.Flags().Changed("group") {
+				return exit.Errorf(exit.Usage, "--read-only excludes --local and --group")
+			}
+			op, f.cluster, *groups = accounts.AddReader, true, []string{accounts.GroupUsers}
+		}
 		s, err := f.open(cmd, true)
 		if err != nil {
 			return err
@@ -51,7 +60,7 @@ func userAdd(f *userFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		sid, err := s.add(args[0], password, *groups)
+		sid, err := s.add(op, args[0], password, *groups)
 		if err == nil {
 			fmt.Fprintf(cmd.OutOrStdout(), "added %s, %s\n", args[0], sid)
 		}

@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusd/internal/accounts"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/cluster/accounts"
 	"clusd/msrpc/auth"
 )
 
@@ -128,6 +128,9 @@ func (s *userStore) revoke(op accounts.Op, a accounts.Account) error {
 	if err != nil {
 		return err
 	}
+	if len(r.Revoked) > 0 {
+		s.notef("these API tokens of the account are revoked: %s", strings.Join(r.Revoked, ", "))
+	}
 	if len(r.Behind) > 0 {
 		s.notef("the old password may work on these nodes until they rejoin the cluster: %s", strings.Join(r.Behind, ", "))
 	}
@@ -136,8 +139,8 @@ func (s *userStore) revoke(op accounts.Op, a accounts.Account) error {
 }
 
 // add creates an account in the cluster if that is possible, and otherwise in the file.
-func (s *userStore) add(name, password string, groups []string) (sid string, err error) {
-	a, err := auth.NewAccount(name, password, groups)
+func (s *userStore) add(op accounts.Op, name, password string, groups []string) (sid string, err error) {
+	a, err := accounts.New(name, password, groups)
 	if err != nil {
 		return "", err
 	}
@@ -151,7 +154,7 @@ func (s *userStore) add(name, password string, groups []string) (sid string, err
 	case s.inFile(name) && !hidden:
 		return "", s.fileError(fmt.Errorf("user %q: %w", name, auth.ErrUserExists))
 	default:
-		r, failed := s.changeCluster(accounts.Add, accounts.Account(*a))
+		r, failed := s.changeCluster(op, a)
 		if r.Unchanged {
 			s.notef("the cluster had this account already; adding it on one node is enough")
 		}
@@ -163,10 +166,11 @@ func (s *userStore) add(name, password string, groups []string) (sid string, err
 	if hidden {
 		return "", fmt.Errorf("user %q could not log on, because the cluster has or had an account of that name: choose another", name)
 	}
-	if a, err = s.file.Add(name, password, groups); err != nil {
+	added, err := s.file.Add(name, password, groups)
+	if err != nil {
 		return "", s.fileError(err)
 	}
-	return a.SID, s.changedFile(accounts.Add, accounts.Account(*a), nil)
+	return added.SID, s.changedFile(accounts.Add, accounts.Account(*added), nil)
 }
 
 // setPassword changes the password of the account that a logon with this name would use.
@@ -174,11 +178,11 @@ func (s *userStore) setPassword(name, password string) error {
 	if s.local || !s.cluster && !s.shared.Hides(name) {
 		return s.changedFile(accounts.Passwd, accounts.Account{Name: name}, s.file.SetPassword(name, password))
 	}
-	a, err := auth.NewAccount(name, password, nil)
+	a, err := accounts.WithPassword(name, password)
 	if err != nil {
 		return err
 	}
-	return s.revoke(accounts.Passwd, accounts.Account(*a))
+	return s.revoke(accounts.Passwd, a)
 }
 
 // remove deletes the account that a logon with this name would use, or else a hidden one.

@@ -1,6 +1,7 @@
 package cmdlets
 
 import (
+	"cmp"
 	"encoding/csv"
 	"flag"
 	"fmt"
@@ -16,11 +17,11 @@ import (
 	"clusd/opnums/admin"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables in docs/windows.md")
+var update = flag.Bool("update", false, "rewrite the tables in docs/reference/windows-cmdlets.md")
 
 const (
 	root   = "../../../"
-	page   = root + "docs/windows.md"
+	page   = root + "docs/reference/windows-cmdlets.md"
 	script = root + "packaging/windows/Test-Clusd.ps1"
 )
 
@@ -194,17 +195,13 @@ func tables(list []cmdlet) string {
 			}
 			continue
 		}
-		proof := "none"
-		if _, function, ok := strings.Cut(c.test, "."); ok {
-			proof = c.client + " in " + function
-		}
-		fmt.Fprintf(&served, "| %s | %s | %s | %s |\n", name, strings.Join(calls, ", "), proof, c.note)
+		fmt.Fprintf(&served, "| %s | %s | %s | %s |\n", name, strings.Join(calls, ", "), cmp.Or(c.client, "none"), c.note)
 	}
 	for _, reason := range reasons {
 		fmt.Fprintf(&refused, "| %s | %s |\n", strings.Join(names[reason], ", "), reason)
 	}
-	return summary(list) + "\n\n### Served\n\n| cmdlet | calls | independent client | notes |\n|---|---|---|---|\n" + served.String() +
-		"\n### Not served\n\n(2025) marks a cmdlet that is new in Windows Server 2025.\n\n| cmdlets | calls | served | why |\n|---|---|---|---|\n" + refused.String()
+	return summary(list) + "\n\n## Served\n\n| cmdlet | calls | independent client | notes |\n|---|---|---|---|\n" + served.String() +
+		"\n## Not served\n\n(2025) marks a cmdlet that is new in Windows Server 2025.\n\n| cmdlets | calls | served | why |\n|---|---|---|---|\n" + refused.String()
 }
 
 func TestPage(t *testing.T) {
@@ -222,6 +219,6 @@ func TestPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	case text != want:
-		t.Error("docs/windows.md is stale: run go test ./internal/frontend/cmdlets -update")
+		t.Error("docs/reference/windows-cmdlets.md is stale: run go test ./internal/frontend/cmdlets -update")
 	}
 }

@@ -1,6 +1,6 @@
-// Package cmdlets holds the table of PowerShell's FailoverClusters cmdlets, cmdlets.csv. Its tests
-// compare the table with the server, with the tests that it names, with docs/windows.md and with
-// packaging/windows/Test-Clusd.ps1. After a change, update the page with
+// Package cmdlets holds the table of Microsoft's FailoverClusters cmdlets, cmdlets.csv. Its tests
+// compare the table with the server, with the tests that it names, with docs/reference/windows-cmdlets.md and
+// with packaging/windows/Test-Clusd.ps1. After a change, update the page with
 //
 //	go test ./internal/frontend/cmdlets -update
 //

@@ -1,14 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
-	"mime"
-	"net/http"
 	"strconv"
-	"time"
 
-	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
@@ -16,12 +15,14 @@ import (
 // outcome is the schema Outcome.
 type outcome struct {
 	Status string `json:"status"`
+	State  string `json:"state,omitempty"`
+	Node   string `json:"node,omitempty"`
 }
 
 var (
-	done    = outcome{"done"}
-	pending = outcome{"pending"}
-	stored  = outcome{"stored"}
+	done    = outcome{Status: "done"}
+	pending = outcome{Status: "pending"}
+	stored  = outcome{Status: "stored"}
 )
 
 // outcomeOf converts the result of an operation, in which two codes are not failures.
@@ -35,45 +36,115 @@ func outcomeOf(err error) (any, error) {
 	return done, err
 }
 
-// act returns the handler of an operation without arguments.
-func act(do func(*admin.Session, admin.Object, admin.Action) error) objectHandler {
-	return func(c *call, o admin.Named) (any, error) { return outcomeOf(do(c.Session, o.Object, admin.Action{})) }
-}
-
-// target returns the node that the body names, or nil.
-func (c *call) target() (*admin.Object, error) {
-	var in struct{ Node string }
-	if err := c.decode(&in); err != nil || in.Node == "" {
+// conclude answers an action whose request to the engine has returned err.
+func (c *call) conclude(err error, probe func() (admin.Progress, error)) (any, error) {
+	body, err := outcomeOf(err)
+	if err != nil {
 		return nil, err
 	}
-	node, err := c.find(schema.ClassNode, in.Node)
-	return &node.Object, err
+	return c.await(body, probe)
+}
+
+// act returns the handler of an operation without arguments.
+func act(do func(*admin.Session, admin.Object, admin.Action) error, goal health.Goal) objectHandler {
+	return func(c *call, o admin.Named) (any, error) {
+		err := c.whenIdle(o, func() error { return do(c.Session, o.Object, admin.Action{}) })
+		return c.conclude(err, c.follow(o, goal))
+	}
+}
+
+// target returns the node with a name or ID, or nil for "".
+func (c *call) target(name string) (*admin.Named, error) {
+	if name == "" {
+		return nil, nil
+	}
+	node, err := c.find(schema.ClassNode, name)
+	return &node, err
 }
 
 func moveGroup(c *call, group admin.Named) (any, error) {
-	switch to, err := c.target(); {
-	case err != nil:
-		return nil, err
-	case to != nil:
-		return outcomeOf(c.MoveGroupTo(group.Object, *to, admin.Action{}))
+	var in struct {
+		Node                  string
+		Queue, IgnoreAffinity bool
 	}
-	return outcomeOf(c.MoveGroup(group.Object, admin.Action{}))
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	to, err := c.target(in.Node)
+	if err != nil {
+		return nil, err
+	}
+	var how admin.Action
+	if in.Queue {
+		how.Flags |= failover.MoveQueue
+	}
+	if in.IgnoreAffinity {
+		how.Flags |= failover.MoveIgnoreAffinity
+	}
+	var from admin.GroupStatus
+	err = c.whenIdle(group, func() (failed error) {
+		if to != nil {
+			return c.MoveGroupTo(group.Object, to.Object, how)
+		}
+		if from, failed = c.GroupState(group.Object); failed != nil {
+			return failed
+		}
+		return c.MoveGroup(group.Object, how)
+	})
+	settled := c.follow(group, health.GoalSettled)
+	return c.conclude(err, func() (admin.Progress, error) {
+		p, failed := settled()
+		if p.Result == health.Reached && (p.Node == from.Node || to != nil && p.Node != to.Name) {
+			p.Result, p.Cause = health.Failed, "the move was cancelled, or the group did not stay on its target"
+		}
+		return p, failed
+	})
 }
 
-func restartResource(c *call, resource admin.Named) (any, error) {
-	return pending, c.RestartResource(resource.Object)
+func cancelMove(c *call, group admin.Named) (any, error) {
+	return outcomeOf(c.CancelGroupOperation(group.Object))
+}
+
+// restarts returns the handler of an operation that returns when the restart has begun.
+func restarts(do func(*admin.Session, admin.Object) error) objectHandler {
+	return func(c *call, o admin.Named) (any, error) {
+		if err := c.whenIdle(o, func() error { return do(c.Session, o.Object) }); err != nil {
+			return nil, err
+		}
+		return c.await(pending, c.follow(o, health.GoalSettled))
+	}
+}
+
+func failResource(c *call, o admin.Named) (any, error) { return outcomeOf(c.FailResource(o.Object)) }
+
+// awaitOutcome waits for a group or resource without asking anything of it.
+func awaitOutcome(c *call, o admin.Named) (any, error) {
+	goals := map[string]health.Goal{"settled": health.GoalSettled, "online": health.GoalOnline, "offline": health.GoalOffline}
+	goal := cmp.Or(c.r.URL.Query().Get("goal"), "settled")
+	switch {
+	case goals[goal] == 0:
+		return nil, invalid("goal takes settled, online or offline, not %.40q", goal)
+	case c.wait == 0:
+		return nil, invalid("the query needs the parameter wait, as in ?wait=60")
+	}
+	return c.await(done, c.follow(o, goals[goal]))
 }
 
 func pauseNode(c *call, node admin.Named) (any, error) { return outcomeOf(c.PauseNode(node.Object)) }
 
 func drainNode(c *call, node admin.Named) (any, error) {
-	switch to, err := c.target(); {
+	var in struct{ Node string }
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	drained := func() (admin.Progress, error) { return c.ObserveDrain(node) }
+	switch to, err := c.target(in.Node); {
 	case err != nil:
 		return nil, err
 	case to != nil:
-		return outcomeOf(c.DrainNodeTo(node.Object, *to, 0))
+		return c.conclude(c.DrainNodeTo(node.Object, to.Object, 0), drained)
 	}
-	return outcomeOf(c.DrainNode(node.Object, 0))
+	return c.conclude(c.DrainNode(node.Object, 0), drained)
 }
 
 func resumeNode(c *call, node admin.Named) (any, error) {
@@ -103,44 +174,4 @@ func setMaintenance(c *call, o admin.Named) (any, error) {
 	}
 	c.mention("enabled=" + strconv.FormatBool(*in.Enabled))
 	return outcomeOf(c.SetMaintenance(o.Object, *in.Enabled))
-}
-
-func createBackup(c *call) (any, error) {
-	b, err := c.Backup()
-	if err != nil {
-		return nil, err
-	}
-	h := c.w.Header()
-	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Length", strconv.Itoa(len(b.Data)))
-	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": b.Manifest.FileName()}))
-	c.answered = true
-	write(c.w, http.StatusOK, b.Data)
-	return nil, nil
-}
-
-// backupStatus is the schema BackupStatus.
-type backupStatus struct {
-	Last time.Time `json:"last,omitzero"`
-	Age  *float64  `json:"ageSeconds,omitempty"`
-}
-
-// getBackupStatus reports the later of this node's last scheduled backup and the last one that a
-// client requested from any node.
-func getBackupStatus(c *call) (any, error) {
-	const historyLen = 8192 // all of it
-	var status backupStatus
-	if c.s.cfg.LastBackup != nil {
-		status.Last = c.s.cfg.LastBackup()
-	}
-	events, err := c.s.cfg.DB.History(c.ctx, registry.HistoryFilter{Asked: true, Since: status.Last}, historyLen)
-	for i := range events {
-		if e := &events[i]; e.Who.Call == "Backup" && e.Time.After(status.Last) {
-			status.Last = e.Time
-		}
-	}
-	if !status.Last.IsZero() {
-		status.Age = new(max(0, time.Since(status.Last).Seconds()))
-	}
-	return status, err
 }

@@ -24,7 +24,7 @@ var ownExplanations = map[int]string{
 	http.StatusPreconditionFailed:    "the request was not carried out: read the object again, and decide whether to repeat the request with the new ETag",
 	http.StatusRequestEntityTooLarge: "the request is too large: send less at once",
 	http.StatusUnsupportedMediaType:  "the body must be JSON: " + seeReference,
-	http.StatusTooManyRequests:       "too many event streams are open: close one",
+	http.StatusTooManyRequests:       "too many requests are open: end one, or try again later",
 	http.StatusInternalServerError:   "the node has met an internal error: read its log",
 	http.StatusGatewayTimeout:        "the outcome is unknown: read the object before you repeat the request",
 }
@@ -48,8 +48,9 @@ var nextSteps = map[win32.Status]string{ //nolint:exhaustive // the others come 
 	win32.ErrClusterNodeNotReady:         "try another node, and start the others if most are down",
 }
 
-// requests holds the request for each action that the API offers. OBJECT is the object's path.
-var requests = map[reason.Action]string{ //nolint:exhaustive // the other actions need a command
+// requests holds the request for each action that the API offers. OBJECT is the object's path, and
+// NAME is its name.
+var requests = map[reason.Action]string{ //nolint:exhaustive // only a command can start a node
 	reason.Online:       "POST OBJECT/online",
 	reason.Offline:      "POST OBJECT/offline",
 	reason.Move:         "POST OBJECT/move",
@@ -61,6 +62,9 @@ var requests = map[reason.Action]string{ //nolint:exhaustive // the other action
 	reason.Properties:   "GET OBJECT/properties lists types and ranges",
 	reason.Resume:       "POST OBJECT/resume",
 	reason.Timing:       "GET OBJECT/timing lists the profiles",
+	reason.CancelDrain:  "POST OBJECT/cancel-drain",
+	reason.Grant:        "PUT " + prefix + `/access/NAME with {"access":"all"}`,
+	reason.Witness:      "PUT " + prefix + "/quorum/witness",
 }
 
 // requestFor words a step as a request, or as a command if the API lacks the operation.
@@ -76,5 +80,5 @@ func requestFor(step reason.Step) string {
 	case "type":
 		path = "/resource-types/" + url.PathEscape(step.Name)
 	}
-	return strings.Replace(request, "OBJECT", prefix+path, 1)
+	return strings.NewReplacer("OBJECT", prefix+path, "NAME", url.PathEscape(step.Name)).Replace(request)
 }

@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"sync"
 	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
-	"clusd/clusdb/sd"
+	"clusd/internal/cluster/accounts"
 	"clusd/internal/cluster/audit"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -29,22 +30,34 @@ type call struct {
 	w              http.ResponseWriter
 	r              *http.Request
 	ctx            context.Context
+	cancel         context.CancelFunc
+	endTurn        func() // may be called repeatedly
+	uncount        func() // nil unless the request counts against a quota
 
-	logon    logon
-	caller   admin.Caller
-	ifMatch  *ifMatch // nil without the header
-	names    []string // the objects and arguments, for the audit log
-	answered bool     // the handler has written the response
+	wait     time.Duration // the parameter wait, or 0
+	deadline time.Time     // of the wait
+
+	logon     logon
+	caller    admin.Caller
+	ifMatch   *ifMatch // nil without the header
+	names     []string // the objects and arguments, for the audit log
+	answered  bool     // the handler has written the response
+	rehearsal bool     // a dry run: only its denial is audited
+	audited   bool
 }
 
 // serve runs one request.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
-	c := &call{s: s, route: rt, w: w, r: r, ctx: r.Context()}
-	if !rt.stream {
-		var cancel context.CancelFunc
-		c.ctx, cancel = context.WithTimeout(c.ctx, requestTimeout)
-		defer cancel()
+	c := &call{s: s, route: rt, w: w, r: r, endTurn: func() {}}
+	switch {
+	case rt.stream:
+		c.ctx, c.cancel = context.WithCancel(r.Context())
+	case r.URL.Query().Has("wait"):
+		c.ctx, c.cancel = context.WithTimeout(r.Context(), requestTimeout+maxWait)
+	default:
+		c.ctx, c.cancel = context.WithTimeout(r.Context(), requestTimeout)
 	}
+	defer c.release()
 	err := c.checkOrigin()
 	if err == nil && rt.need != admin.LevelNone {
 		err = c.authenticate()
@@ -52,7 +65,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
 	if err == nil && c.logon.identity != nil && !rt.stream {
 		var release func()
 		if release, err = s.http.TakeTurn(c.ctx, c.logon.identity); err == nil {
-			defer release()
+			c.endTurn = sync.OnceFunc(release)
 		}
 	}
 	var body any
@@ -70,6 +83,15 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
 	}
 }
 
+// release frees all that the request holds.
+func (c *call) release() {
+	c.cancel()
+	c.endTurn()
+	if c.uncount != nil {
+		c.uncount()
+	}
+}
+
 // run checks the caller's access and the request, and runs the handler.
 func (c *call) run() (body any, err error) {
 	if c.route.need != admin.LevelNone {
@@ -79,6 +101,10 @@ func (c *call) run() (body any, err error) {
 		}
 	}
 	if err = c.checkInput(); err != nil {
+		c.mention(c.r.PathValue("id"))
+		return nil, err
+	}
+	if err = c.readWait(); err != nil {
 		c.mention(c.r.PathValue("id"))
 		return nil, err
 	}
@@ -109,7 +135,7 @@ func (c *call) admit(need admin.Level) error {
 	c.caller.Who = audit.Caller(id, nil, c.route.name)
 	c.caller.Who.Remote = c.r.RemoteAddr
 	var err error
-	if c.caller.Token, err = sd.NewToken(id.SID, id.Groups...); err != nil || id.Anonymous {
+	if c.caller.Token, err = accounts.AccessToken(id); err != nil || id.Anonymous {
 		return win32.ErrAccessDenied
 	}
 	c.Session = c.s.cfg.Cluster.Session(c.ctx, c.caller)
@@ -134,13 +160,14 @@ func (c *call) mention(name string) {
 	}
 }
 
-// audit logs a request that attempted a change or was denied.
+// audit logs a request that attempted a change or was denied. Only its first call counts.
 func (c *call) audit(failure *apiError) {
-	if c.caller.Who.SID == "" { // package httpauth records refused logons
+	if c.caller.Who.SID == "" || c.audited { // package httpauth records refused logons
 		return
 	}
+	c.audited = true
 	r := audit.Record{Who: c.caller.Who, Names: c.names}
-	changes := c.route.need > admin.LevelRead && !c.route.unaudited
+	changes := c.route.need > admin.LevelRead && !c.route.unaudited && !c.rehearsal
 	r.Outcome = audit.OutcomeOf(changes, failure != nil, failure != nil && failure.status == http.StatusForbidden)
 	if failure != nil {
 		r.Code = failure.Code

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -70,16 +71,47 @@ func (c *call) readPreconditions() error {
 	return nil
 }
 
-// requireMatch checks If-Match against an object, now and in each transaction of the request. A
-// request to the engine has only the first check, because the leader commits its effects later.
+// tagFunc returns the entity tag of the settings that a request is about.
+type tagFunc func(c *call, tx *registry.Tx) (string, error)
+
+func objectTag(o admin.Named) tagFunc {
+	return func(_ *call, tx *registry.Tx) (string, error) { return state.Tag(tx, cmp.Or(o.Key, registry.Root)) }
+}
+
+// tagged makes a route that is not about one object honour If-Match. A GET answers with the ETag.
+func (r route) tagged(tag tagFunc) route {
+	handle, isGet := r.handle, strings.HasPrefix(r.pattern, http.MethodGet)
+	r.conditional = true
+	r.handle = func(c *call) (any, error) {
+		if err := c.requireTag(tag, fmt.Sprintf("%.256q", c.r.URL.Path)); err != nil {
+			return nil, err
+		}
+		if isGet {
+			return c.readWithTag(tag, handle)
+		}
+		return handle(c)
+	}
+	return r
+}
+
+// requireMatch applies If-Match to an object.
 func (c *call) requireMatch(o admin.Named) error {
+	if o.Class == 0 {
+		return c.requireTag(objectTag(o), "the cluster")
+	}
+	return c.requireTag(objectTag(o), fmt.Sprintf("%s %q", classes[o.Class].Noun, o.Name))
+}
+
+// requireTag checks If-Match, now and in each transaction of the request. A request to the engine
+// has only the first check, because the leader commits its effects later.
+func (c *call) requireTag(current tagFunc, subject string) error {
 	if c.ifMatch == nil || c.ifMatch.any {
 		return nil
 	}
 	check := func(tx *registry.Tx) error {
-		tag, err := state.Tag(tx, cmp.Or(o.Key, registry.Root))
+		tag, err := current(c, tx)
 		if errors.Is(err, registry.ErrKeyDeleted) || err == nil && !slices.Contains(c.ifMatch.strong, tag) {
-			return changedSince(o)
+			return newError(http.StatusPreconditionFailed, win32.ErrTransactionalConflict, "%s: If-Match does not have its current ETag", subject)
 		}
 		return err
 	}
@@ -87,30 +119,27 @@ func (c *call) requireMatch(o admin.Named) error {
 	return c.View(check)
 }
 
-func changedSince(o admin.Named) error {
-	stale := newError(http.StatusPreconditionFailed, win32.ErrTransactionalConflict, "If-Match does not have its current ETag")
-	if o.Class == 0 {
-		return about(stale, "the cluster")
-	}
-	return about(stale, "%s %q", classes[o.Class].Noun, o.Name)
-}
-
-// withTag returns a handler that adds the object's ETag to the answer of read. It takes the tag
-// first, so that a tag never covers a change that the client has not seen.
+// withTag returns a handler that adds the object's ETag to the answer of read.
 func withTag(read objectHandler) objectHandler {
 	return func(c *call, o admin.Named) (any, error) {
-		var tag string
-		err := c.View(func(tx *registry.Tx) (failed error) {
-			tag, failed = state.Tag(tx, cmp.Or(o.Key, registry.Root))
-			return failed
-		})
-		if err != nil && !errors.Is(err, registry.ErrKeyDeleted) { // read reports a deleted object
-			return nil, err
-		}
-		body, err := read(c, o)
-		if err == nil {
-			c.w.Header().Set("ETag", tag)
-		}
-		return body, err
+		return c.readWithTag(objectTag(o), func(c *call) (any, error) { return read(c, o) })
 	}
+}
+
+// readWithTag adds an ETag to the answer of read. It takes the tag first, so that a tag never covers
+// a change that the client has not seen.
+func (c *call) readWithTag(current tagFunc, read handler) (any, error) {
+	var tag string
+	err := c.View(func(tx *registry.Tx) (failed error) {
+		tag, failed = current(c, tx)
+		return failed
+	})
+	if err != nil && !errors.Is(err, registry.ErrKeyDeleted) { // read reports a deleted object
+		return nil, err
+	}
+	body, err := read(c)
+	if err == nil {
+		c.w.Header().Set("ETag", tag)
+	}
+	return body, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/health"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -26,10 +27,11 @@ type newResource struct {
 // newGroup is the schema NewGroup.
 type newGroup struct {
 	Name            string
-	Common          values
+	Common, Private values
 	PreferredOwners []string
 	Resources       []newResource
 	Online          bool
+	admin.Needs
 }
 
 func createGroup(c *call) (any, error) {
@@ -40,14 +42,17 @@ func createGroup(c *call) (any, error) {
 	if c.mention(in.Name); len(in.Resources) > maxNewResources {
 		return nil, invalid("a new group can have at most %d resources: add the others one by one", maxNewResources)
 	}
+	if c.wait > 0 && !in.Online {
+		return nil, invalid("there is nothing to wait for: set the field online, or leave out wait")
+	}
 	if _, err := c.findNodes(in.PreferredOwners); err != nil {
 		return nil, err
 	}
-	properties, err := c.plannedProperties(admin.Named{Object: admin.Object{Class: schema.ClassGroup}}, in.Common, nil)
+	properties, err := c.plannedProperties(admin.Named{Object: admin.Object{Class: schema.ClassGroup}}, in.Common, in.Private)
 	if err != nil {
 		return nil, err
 	}
-	objects := []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: in.Name}, Owners: in.PreferredOwners, Properties: properties}}
+	objects := []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: in.Name}, Owners: in.PreferredOwners, Properties: properties, Spread: true}}
 	for _, r := range in.Resources {
 		if r.Group = cmp.Or(r.Group, in.Name); r.Group != in.Name {
 			return nil, invalid("resource %.256q names another group", r.Name)
@@ -56,7 +61,7 @@ func createGroup(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	created, err := c.CreateObjects(objects)
+	created, err := c.CreateWithNeeds(objects, in.Needs)
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +70,9 @@ func createGroup(c *call) (any, error) {
 		if err = c.OnlineGroup(created[0].Object, admin.Action{}); err != nil && !errors.Is(err, win32.ErrIOPending) {
 			c.mention(fmt.Sprint("not online: ", err))
 		}
+	}
+	if _, err = c.await(nil, c.follow(created[0], health.GoalOnline)); err != nil {
+		return nil, err
 	}
 	return showGroup(c, created[0])
 }
@@ -104,13 +112,20 @@ func (c *call) appendResource(objects []bulk.Object, in *newResource) ([]bulk.Ob
 
 // plannedProperties converts the values for an object that does not exist yet. o has only a class and
 // a type.
-func (c *call) plannedProperties(o admin.Named, common, private values) (planned []bulk.Property, err error) {
+func (c *call) plannedProperties(o admin.Named, common, private values) ([]bulk.Property, error) {
+	return typedProperties(common, private, func(scope property.Scope) []propertyInfo {
+		return describe(classes[o.Class], scope, nil, c.definitions(o, scope))
+	})
+}
+
+// typedProperties converts values to the types of the known properties.
+func typedProperties(common, private values, known func(property.Scope) []propertyInfo) (planned []bulk.Property, err error) {
 	for i, in := range []values{property.Common: common, property.Private: private} {
 		if len(in) == 0 {
 			continue
 		}
 		scope := property.Scope(i)
-		list, failed := in.typed(scope, describe(classes[o.Class], scope, nil, c.definitions(o, scope)))
+		list, failed := in.typed(scope, known(scope))
 		if failed != nil {
 			return nil, failed
 		}
@@ -154,13 +169,13 @@ func (c *call) findNodes(names []string) ([]string, error) {
 	return ids, nil
 }
 
-// setOwners passes the named nodes to set. It does nothing if names is nil.
-func (c *call) setOwners(set func(admin.Object, []string) error, o admin.Named, names []string) error {
+// setPossibleOwners does nothing if names is nil.
+func (c *call) setPossibleOwners(r admin.Named, names []string) error {
 	ids, err := c.findNodes(names)
 	if err != nil || names == nil {
 		return err
 	}
-	return set(o.Object, ids)
+	return c.SetPossibleOwners(r.Object, ids)
 }
 
 // rename does nothing if name is nil.
@@ -190,18 +205,25 @@ func (c *call) edit(o admin.Named, name *string, change func() error) (admin.Nam
 }
 
 func updateGroup(c *call, group admin.Named) (any, error) {
-	var in struct {
-		Name            *string
-		PreferredOwners []string
-	}
+	var in admin.GroupChange
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
-	edited, err := c.edit(group, in.Name, func() error { return c.setOwners(c.SetPreferredOwners, group, in.PreferredOwners) })
-	if err != nil {
+	if in.PreferredOwners != nil {
+		ids, err := c.findNodes(*in.PreferredOwners)
+		if err != nil {
+			return nil, err
+		}
+		in.PreferredOwners = &ids
+	}
+	if in.Name != nil && *in.Name != group.Name {
+		group.Name = *in.Name
+		c.mention(group.Name)
+	}
+	if err := c.ChangeGroup(group.Object, in); err != nil {
 		return nil, err
 	}
-	return showGroup(c, edited)
+	return showGroup(c, group)
 }
 
 func updateResource(c *call, r admin.Named) (any, error) {
@@ -219,7 +241,7 @@ func updateResource(c *call, r admin.Named) (any, error) {
 				return err
 			}
 		}
-		return c.setOwners(c.SetPossibleOwners, r, in.PossibleOwners)
+		return c.setPossibleOwners(r, in.PossibleOwners)
 	})
 	if err != nil {
 		return nil, err
@@ -227,12 +249,44 @@ func updateResource(c *call, r admin.Named) (any, error) {
 	return showResource(c, edited)
 }
 
+func regroupResource(c *call, r admin.Named) (any, error) {
+	var in struct{ Group string }
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	if in.Group == "" {
+		return nil, invalid("the body needs the field group")
+	}
+	group, err := c.find(schema.ClassGroup, in.Group)
+	if err != nil {
+		return nil, err
+	}
+	return outcomeOf(c.MoveResource(r.Object, group.Object))
+}
+
+func updateNetwork(c *call, network admin.Named) (any, error) {
+	var in struct{ Name *string }
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	edited, err := c.edit(network, in.Name, func() error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return showStored(c, edited, shows((*state.Reader).Network))
+}
+
 // showStored answers a change that is stored with the object as it is now. If that cannot be read, the
 // answer has no body: an error would tell the client that nothing has changed.
 func showStored(c *call, o admin.Named, show objectHandler) (any, error) {
-	body, err := withTag(show)(c, o)
+	return c.showChanged(objectTag(o), func(c *call) (any, error) { return show(c, o) })
+}
+
+// showChanged is showStored for settings that are not an object.
+func (c *call) showChanged(tag tagFunc, show handler) (any, error) {
+	body, err := c.readWithTag(tag, show)
 	if err != nil {
-		c.s.log.Warn().Err(err).Str("method", c.route.name).Str("object", o.ID).Msg("failed to read an object after its change")
+		c.s.log.Warn().Err(err).Str("method", c.route.name).Strs("names", c.names).Msg("failed to read an object after its change")
 		return nil, nil
 	}
 	return body, nil

@@ -28,6 +28,9 @@ type apiError struct {
 	Next        reason.Step `json:"next,omitzero"`
 	NoQuorum    bool        `json:"noQuorum,omitempty"`
 	Unreachable []string    `json:"unreachable,omitempty"`
+	Wait        string      `json:"wait,omitempty"`
+	State       string      `json:"state,omitempty"`
+	Node        string      `json:"node,omitempty"`
 
 	status int
 }

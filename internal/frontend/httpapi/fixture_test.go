@@ -13,6 +13,7 @@ import (
 	"net/http/cookiejar"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -31,6 +32,7 @@ import (
 	"clusd/failover/engine/fakemon"
 	"clusd/internal/api/health"
 	"clusd/internal/api/output"
+	"clusd/internal/frontend/httpapi/openapi"
 	"clusd/internal/host/tlscert"
 	"clusd/internal/winproto/httpauth"
 	"clusd/msrpc"
@@ -49,7 +51,11 @@ const (
 // document is openapi.yaml as an independent library reads it. Its objects are closed, so that a
 // field that the document lacks is an error.
 var document = sync.OnceValues(func() (*openapi3.T, error) {
-	doc, err := openapi3.NewLoader().LoadFromData(openAPI)
+	text, err := openapi.Document()
+	if err != nil {
+		return nil, err
+	}
+	doc, err := openapi3.NewLoader().LoadFromData(text)
 	if err != nil {
 		return nil, err
 	}
@@ -111,14 +117,32 @@ type fixture struct {
 	served   map[string]bool // the operations that have succeeded
 }
 
-func newFixture(tb testing.TB) *fixture {
+// fixtureConfig lets a test change the parts of a fixture before they start.
+type fixtureConfig struct {
+	engine func(nodeEngine) admin.Engine
+	admin  func(*admin.Config)
+	server func(*Config)
+}
+
+func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
 	tb.Helper()
 	f := &fixture{TB: tb, served: map[string]bool{}}
+	tb.Cleanup(func() {
+		for name := range f.served {
+			succeeded.Store(name, true)
+		}
+	})
+	change := fixtureConfig{func(e nodeEngine) admin.Engine { return e }, func(*admin.Config) {}, func(*Config) {}}
+	for _, option := range options {
+		option(&change)
+	}
 	var err error
 	f.doc, err = document()
 	f.ok(err)
-	eng := f.startNode()
-	cluster, err := admin.New(admin.Config{DB: f.db, Engine: eng, NodeName: "N1"})
+	eng := change.engine(f.startNode())
+	node := admin.Config{DB: f.db, Engine: eng, NodeName: "N1"}
+	change.admin(&node)
+	cluster, err := admin.New(node)
 	f.ok(err)
 	token, err := sd.NewToken("S-1-5-21-1-2-3-500", auth.SIDAdministrators)
 	f.ok(err)
@@ -132,13 +156,15 @@ func newFixture(tb testing.TB) *fixture {
 	}
 	rpc, err := msrpc.NewServer(msrpc.Config{})
 	f.ok(err)
-	f.server = NewServer(Config{
+	cfg := Config{
 		Cluster: cluster, DB: f.db, Engine: eng, Accounts: f.users, Console: http.NotFoundHandler(),
 		HTTP: httpauth.Config{
 			Mechanisms: map[uint8]auth.Mechanism{auth.TypeNTLM: auth.NewNTLM(f.users, auth.Target{NetBIOSName: "N1"})},
 			Throttle:   rpc.Throttle(), Logger: zerolog.New(zerolog.NewTestWriter(tb)).Level(zerolog.InfoLevel), Audit: zerolog.New(&f.auditLog),
 		},
-	})
+	}
+	change.server(&cfg)
+	f.server = NewServer(cfg)
 	f.mux = f.server.newMux()
 	f.listen()
 	return f
@@ -241,6 +267,8 @@ func (u *user) open(request, body string) *http.Response {
 	return response
 }
 
+var wildcard = regexp.MustCompile(`\{\w+\}`)
+
 // do sends a request such as "GET /groups", and checks the exchange against the document.
 func (u *user) do(request, body string) (*http.Response, string) {
 	u.Helper()
@@ -258,8 +286,11 @@ func (u *user) do(request, body string) (*http.Response, string) {
 	item := u.doc.Paths.Value(path)
 	route := &routers.Route{Spec: u.doc, Path: path, PathItem: item, Method: method, Operation: item.GetOperation(method)}
 	in := &openapi3filter.RequestValidationInput{
-		Request: r, Route: route, PathParams: map[string]string{"id": "any"},
+		Request: r, Route: route, PathParams: map[string]string{},
 		Options: &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+	}
+	for _, name := range wildcard.FindAllString(path, -1) {
+		in.PathParams[strings.Trim(name, "{}")] = "any"
 	}
 	if response.StatusCode < 300 {
 		u.served[route.Operation.OperationID] = true
@@ -271,7 +302,7 @@ func (u *user) do(request, body string) (*http.Response, string) {
 		}
 	}
 	out := &openapi3filter.ResponseValidationInput{RequestValidationInput: in, Status: response.StatusCode, Header: response.Header}
-	if path != "/openapi.yaml" { // the library would parse it
+	if response.Header.Get("Content-Type") != "application/yaml" { // the library would parse it
 		u.ok(about(openapi3filter.ValidateResponse(u.Context(), out.SetBodyBytes(data)), "%s", request))
 	}
 	return response, string(data)

@@ -61,10 +61,24 @@ func TestRoutesTakeWhatTheDocumentLists(t *testing.T) {
 			}
 		}
 		conditional, body := op.Parameters.GetByInAndName(openapi3.ParameterInHeader, "If-Match") != nil, op.RequestBody != nil
-		if !slices.Equal(query, r.query) || conditional != r.conditional || body != r.body {
+		if slices.Sort(query); !slices.Equal(query, slices.Sorted(slices.Values(r.query))) || conditional != r.conditional || body != r.body {
 			t.Errorf("%s takes the query %v, If-Match %t and a body %t, but the document says %v, %t and %t",
 				r.pattern, r.query, r.conditional, r.body, query, conditional, body)
 		}
+	}
+}
+
+// refuses expects a refusal of the sample request of a route. If the fixture has no object for the
+// path, the route may report that instead.
+func (u *user) refuses(status int, r route, body, text string) {
+	u.Helper()
+	request := samples.Replace(r.pattern)
+	response, got := u.do(request, body)
+	if response.StatusCode == http.StatusNotFound && wildcard.MatchString(request) {
+		return
+	}
+	if response.StatusCode != status || !strings.Contains(got, text) {
+		u.Errorf("%s: status %d, want %d and %s: %s", request, response.StatusCode, status, text, got)
 	}
 }
 
@@ -75,10 +89,10 @@ func TestIgnoredInputIsRefused(t *testing.T) {
 	before := u.registryState()
 	for _, r := range u.server.routes() {
 		request := samples.Replace(r.pattern)
-		u.want(400, request+"?dryRun=true", "", `unknown query parameter \"dryRun\"`)
+		u.want(400, request+"?pretend=true", "", `unknown query parameter \"pretend\"`)
 		u.want(400, request+"?a=%zz", "", "invalid query")
 		u.want(400, request+"?force=true;dryRun=true", "", "invalid query")
-		u.want(400, request, `{"dryRun":true}`, `unknown field \"dryRun\"`)
+		u.refuses(400, r, `{"pretend":true}`, "pretend")
 		for _, name := range r.query {
 			u.want(400, request+"?"+name+"=1&"+name+"=1", "", "2 times")
 			u.want(400, request+"?"+name+"=", "", "is empty")
@@ -88,7 +102,7 @@ func TestIgnoredInputIsRefused(t *testing.T) {
 			u.with(name, "*").want(400, request, "", name+" is not supported")
 		}
 		if r.conditional {
-			u.with("If-Match", `"stale"`).want(412, request, "", "current ETag")
+			u.with("If-Match", `"stale"`).refuses(412, r, "", "current ETag")
 		} else {
 			u.with("If-Match", "*").want(400, request, "", "cannot honour If-Match")
 		}

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"net/http"
 
-	"clusd/clusdb/sd"
 	"clusd/internal/api/health"
+	"clusd/internal/cluster/accounts"
 	"clusd/opnums/admin"
 )
 
@@ -22,7 +22,7 @@ func (c *call) nameLostQuorum(e *apiError) *apiError {
 	if id == nil || id.Anonymous {
 		return e
 	}
-	token, err := sd.NewToken(id.SID, id.Groups...)
+	token, err := accounts.AccessToken(id)
 	if err != nil {
 		return e
 	}

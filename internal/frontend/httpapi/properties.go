@@ -23,6 +23,7 @@ const maxValues = 256
 var classes = map[schema.Class]*client.Class{ //nolint:exhaustive // the other classes have no route
 	0: client.Clusters, schema.ClassNode: client.Nodes, schema.ClassGroup: client.Groups, schema.ClassResource: client.Resources,
 	schema.ClassResourceType: client.Types, schema.ClassNetwork: client.Networks, schema.ClassNetInterface: client.Interfaces,
+	schema.ClassGroupSet: client.GroupSets,
 }
 
 // typeNames maps the formats of properties to the types of the schema Property. All others are binary.
@@ -178,25 +179,33 @@ func setProperties(c *call, o admin.Named) (any, error) {
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
-	scope, list := property.Common, in.Common
-	switch {
-	case (len(in.Common) > 0) == (len(in.Private) > 0):
-		return nil, invalid("the body needs either common or private properties")
-	case len(in.Private) > 0:
-		scope, list = property.Private, in.Private
+	if len(in.Common)+len(in.Private) == 0 {
+		return nil, invalid("the body needs common or private properties")
 	}
-	for _, name := range slices.Sorted(maps.Keys(list)) { // not the values, which may be secret
+	common, err := c.propertyList(o, property.Common, in.Common)
+	if err != nil {
+		return nil, err
+	}
+	private, err := c.propertyList(o, property.Private, in.Private)
+	if err != nil {
+		return nil, err
+	}
+	return outcomeOf(c.ChangeProperties(o.Object, common, private))
+}
+
+// propertyList converts values to properties of an object.
+func (c *call) propertyList(o admin.Named, scope property.Scope, in values) ([]proplist.Property, error) {
+	if len(in) == 0 {
+		return nil, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(in)) { // not the values, which may be secret
 		c.mention(name)
 	}
 	known, err := c.properties(o, scope)
 	if err != nil {
 		return nil, err
 	}
-	typed, err := list.typed(scope, known)
-	if err != nil {
-		return nil, err
-	}
-	return outcomeOf(c.SetProperties(o.Object, scope, typed))
+	return in.typed(scope, known)
 }
 
 // typed converts the values to the types of the known properties.

@@ -2,13 +2,12 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
-	"math"
+	"errors"
 	"slices"
 	"strconv"
 	"time"
 
+	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/query"
 	"clusd/internal/api/control"
@@ -17,27 +16,11 @@ import (
 	"clusd/internal/frontend/wording"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
 // historySize is the number of decisions that a cluster keeps.
 const historySize = 1024
-
-// control sends a control code whose input and output are JSON.
-func (c *call) control(r admin.ControlRequest, in, out any) (err error) {
-	if r.Input, err = json.Marshal(in); err != nil {
-		return err
-	}
-	data, err := c.Control(r)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(data, out)
-}
-
-// ask sends a question to the failover engine.
-func (c *call) ask(question, answer any) error {
-	return c.control(admin.ControlRequest{Code: admin.ControlAsk}, question, answer)
-}
 
 // nodeNamer returns a function that names a node. former holds the names of evicted nodes.
 func nodeNamer(now *state.Snapshot, former map[uint32]string) func(uint32) string {
@@ -55,7 +38,7 @@ func nodeNamer(now *state.Snapshot, former map[uint32]string) func(uint32) strin
 
 func (c *call) explain(now *state.Snapshot, groupID, group string) (*wording.Explanation, error) {
 	var answer client.Answer
-	if err := c.ask(query.Question{Kind: control.AskWhy, Group: groupID}, &answer); err != nil {
+	if err := c.Ask(query.Question{Kind: control.AskWhy, Group: groupID}, &answer); err != nil {
 		return nil, err
 	}
 	return wording.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil)), nil
@@ -137,35 +120,69 @@ func getHistory(c *call) (any, error) {
 		return nil, err
 	}
 	q := query.Question{Kind: control.AskHistory, Limit: limit}
-	if onlyMoves {
-		q.Limit = historySize
-	}
-	if name := c.r.URL.Query().Get("group"); name != "" {
-		group, failed := c.find(schema.ClassGroup, name)
-		if failed != nil {
-			return nil, failed
-		}
-		q.Group = group.ID
-	}
 	if name := c.r.URL.Query().Get("node"); name != "" {
 		if q.Node, err = c.nodeNumber(name); err != nil {
 			return nil, err
 		}
 	}
+	var gone error // the history may still know a deleted group by its name
+	name := c.r.URL.Query().Get("group")
+	if name != "" {
+		var group admin.Named
+		if group, gone = c.find(schema.ClassGroup, name); gone != nil && !errors.Is(gone, win32.ErrGroupNotFound) {
+			return nil, gone
+		}
+		q.Group = group.ID
+	}
+	if onlyMoves || gone != nil {
+		q.Limit = historySize
+	}
+	entries, err := c.history(q)
+	if err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, func(e historyEntry) bool {
+		return onlyMoves && e.Move == nil || gone != nil && !registry.SameName(e.Group, name)
+	})
+	if len(entries) == 0 && gone != nil {
+		return nil, gone
+	}
+	return entries[:min(len(entries), limit)], nil
+}
+
+func (c *call) history(q query.Question) ([]historyEntry, error) {
 	var answer struct{ History []client.HistoryEntry }
-	if err = c.ask(q, &answer); err != nil {
+	if err := c.Ask(q, &answer); err != nil {
 		return nil, err
 	}
 	now, err := c.s.state.Current(c.Session)
 	if err != nil {
 		return nil, err
 	}
-	past := slices.DeleteFunc(answer.History, func(e client.HistoryEntry) bool { return onlyMoves && e.Action.Move == nil })
-	entries := make([]historyEntry, min(len(past), limit))
+	entries := make([]historyEntry, len(answer.History))
 	for i := range entries {
-		entries[i] = newHistoryEntry(now, &past[i])
+		entries[i] = newHistoryEntry(now, &answer.History[i])
 	}
 	return entries, nil
+}
+
+// nodeExplanation is the schema NodeExplanation.
+type nodeExplanation struct {
+	Node   state.Node     `json:"node"`
+	Events []historyEntry `json:"events"`
+}
+
+func explainNode(c *call, o admin.Named) (any, error) {
+	node, err := readObject(c, o, (*state.Reader).Node)
+	if err != nil {
+		return nil, err
+	}
+	number, err := c.nodeNumber(o.ID)
+	if err != nil {
+		return nil, err
+	}
+	past, err := c.history(query.Question{Kind: control.AskHistory, Node: number, Limit: historySize})
+	return nodeExplanation{node, past}, err
 }
 
 // newHistoryEntry uses the current names, and the recorded ones for deleted objects.
@@ -194,43 +211,4 @@ func newHistoryEntry(now *state.Snapshot, e *client.HistoryEntry) historyEntry {
 	h.Cause, h.Output = output.Split(a.Reason.Cause)
 	h.Considered, _ = output.Split(a.Reason.Considered)
 	return h
-}
-
-// outputPage is the schema Output.
-type outputPage struct {
-	Node    string        `json:"node"`
-	Lines   []output.Line `json:"lines"`
-	Next    string        `json:"next"`
-	More    bool          `json:"more"`
-	Problem string        `json:"problem,omitempty"`
-}
-
-const cursorFormat = "%d.%d"
-
-func getOutput(c *call, resource admin.Named) (any, error) {
-	tail, err := c.number("tail", 200, 0, math.MaxInt32)
-	if err != nil {
-		return nil, err
-	}
-	q := output.Query{Tail: &tail}
-	if from := c.r.URL.Query().Get("from"); from != "" {
-		q.Tail = nil
-		if _, err = fmt.Sscanf(from, cursorFormat+"\n", &q.From.Segment, &q.From.Offset); err != nil {
-			return nil, invalid("from takes the field next of an earlier page, not %.40q", from)
-		}
-	}
-	now, err := c.ResourceState(resource.Object)
-	if err != nil {
-		return nil, err
-	}
-	node, err := c.find(schema.ClassNode, cmp.Or(c.r.URL.Query().Get("node"), now.Node))
-	if err != nil {
-		return nil, err
-	}
-	var page output.Page
-	err = c.control(admin.ControlRequest{Target: resource.Object, Node: &node.Object, Code: admin.ControlReadOutput}, q, &page)
-	return outputPage{
-		Node: node.Name, Lines: append([]output.Line{}, page.Lines...), More: page.More, Problem: page.Problem,
-		Next: fmt.Sprintf(cursorFormat, page.Next.Segment, page.Next.Offset),
-	}, err
 }

@@ -17,7 +17,7 @@ func (u *user) refused(status int, request, body, message, explanation string) r
 	if !strings.Contains(e.Message, message) || !strings.HasSuffix(e.Explanation, explanation) {
 		u.Errorf("%s: got %q and %q, want %q and %q", request, e.Message, e.Explanation, message, explanation)
 	}
-	if all := e.Message + e.Explanation; e.Next.Action != reason.Grant && strings.Contains(all, "clusctl") || strings.Contains(all, "ERROR_") {
+	if all := e.Message + e.Explanation; strings.Contains(all, "clusctl") || strings.Contains(all, "ERROR_") {
 		u.Errorf("%s: %q is not in the words of the API", request, all)
 	}
 	return e.Next
@@ -58,7 +58,7 @@ func TestDenialSaysHowToGetAccess(t *testing.T) {
 	u := f.as("")
 	u.header.Set(scriptHeader, "test")
 	next := u.refused(403, "POST /session", `{"user":"nobody","password":"`+password+`"}`, `account "nobody" has no access to the cluster`, "")
-	if !strings.HasPrefix(requestFor(next), "clusctl cluster access grant S-1-5-21-") {
+	if !strings.HasPrefix(requestFor(next), "PUT /api/v1/access/S-1-5-21-") {
 		t.Errorf("the next step is %+v", next)
 	}
 	f.as("reader").refused(403, "POST /groups", `{"name":"G"}`, `account "reader" may read the cluster, and this needs more`, "")
@@ -74,7 +74,7 @@ func TestAdviceIsInTheWordsOfTheAPI(t *testing.T) {
 	}
 	routes := map[string]bool{}
 	for _, r := range new(Server).routes() {
-		routes[r.pattern] = true
+		routes[wildcard.ReplaceAllString(r.pattern, "{id}")] = true
 	}
 	for action := range requests {
 		exists := false

@@ -1,11 +1,12 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 
 	"clusd/clusdb/schema"
+	"clusd/internal/api/health"
+	"clusd/internal/frontend/httpapi/openapi"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/admin"
 )
@@ -63,8 +64,31 @@ func changesObject(class schema.Class, pattern, name string, h objectHandler) ro
 }
 
 func (r route) withQuery(names ...string) route {
-	r.query = names
+	r.query = slices.Concat(r.query, names)
 	return r
+}
+
+// waiting adds the parameter wait. The handler must end with await.
+func (r route) waiting() route { return r.withQuery("wait") }
+
+// rehearsable adds the parameter dryRun to a route whose handler makes its change in one update. A
+// dry run that finds no objection has no body.
+func (r route) rehearsable() route {
+	handle := r.handle
+	r.handle = func(c *call) (body any, err error) {
+		if c.rehearsal, err = c.flag("dryRun"); err != nil {
+			return nil, err
+		}
+		if !c.rehearsal {
+			return handle(c)
+		}
+		err = c.Rehearse(func() error {
+			_, failed := handle(c)
+			return failed
+		})
+		return nil, err
+	}
+	return r.withQuery("dryRun")
 }
 
 func (r route) withBody() route {
@@ -78,35 +102,38 @@ func (r route) within(slots chan struct{}) route {
 }
 
 func (s *Server) routes() []route {
-	return slices.Concat(s.clusterRoutes(), s.groupRoutes(), s.resourceRoutes(), nodeRoutes(), s.cloneRoutes(),
-		objectRoutes("/resource-types", "ResourceType", schema.ClassResourceType, (*state.Reader).ResourceType,
-			func(s *state.Snapshot) json.RawMessage { return s.ResourceTypes.JSON() }),
+	return slices.Concat(s.clusterRoutes(), s.groupRoutes(), s.resourceRoutes(), s.nodeRoutes(), s.cloneRoutes(),
+		s.accessRoutes(), s.membershipRoutes(), s.backupRoutes(),
+		resourceTypeRoutes(), networkRoutes(),
+	)
+}
+
+func networkRoutes() []route {
+	return slices.Concat(
 		objectRoutes("/networks", "Network", schema.ClassNetwork, (*state.Reader).Network,
-			func(s *state.Snapshot) json.RawMessage { return s.Networks.JSON() }),
+			func(s *state.Snapshot) *state.Table[state.Network] { return s.Networks }),
+		[]route{changesObject(schema.ClassNetwork, "PATCH /networks/{id}", "updateNetwork", updateNetwork).withBody().rehearsable()},
 		objectRoutes("/interfaces", "Interface", schema.ClassNetInterface, (*state.Reader).Interface,
-			func(s *state.Snapshot) json.RawMessage { return s.Interfaces.JSON() }),
+			func(s *state.Snapshot) *state.Table[state.Interface] { return s.Interfaces }, interfaceFilters...),
 	)
 }
 
 func (s *Server) clusterRoutes() []route {
 	return []route{
 		{pattern: "GET /openapi.yaml", name: "getOpenAPI", handle: getOpenAPI},
-		{pattern: "POST /session", name: "login", handle: login, body: true},
-		{pattern: "DELETE /session", name: "logout", handle: logout},
-		reads("GET /session", "getSession", getSession),
 		reads("GET /overview", "getOverview", getOverview),
-		reads("GET /state", "getState", list((*state.Snapshot).JSON)),
+		reads("GET /state", "getState", getState),
 		{pattern: "GET /events", name: "streamEvents", need: admin.LevelRead, handle: streamEvents, stream: true},
 		readsObject(0, "GET /cluster", "getCluster", getCluster),
 		readsObject(0, "GET /cluster/properties", "getClusterProperties", getProperties),
-		changesObject(0, "PATCH /cluster/properties", "setClusterProperties", setProperties).withBody(),
+		changesObject(0, "PATCH /cluster/properties", "setClusterProperties", setProperties).withBody().rehearsable(),
 		changesObject(0, "PUT /cluster/maintenance", "setClusterMaintenance", setMaintenance).withBody(),
-		reads("GET /cluster/timing", "getTiming", getTiming),
-		reads("GET /quorum", "getQuorum", getQuorum),
+		reads("GET /cluster/rebalance", "planRebalance", planRebalance).within(s.questions),
+		changes("POST /cluster/rebalance", "rebalance", rebalance).waiting(),
 		reads("GET /history", "getHistory", getHistory).withQuery("group", "node", "limit", "moves").within(s.questions),
 		reads("POST /whatif", "whatIf", whatIf).withBody(),
-		reads("GET /backup", "getBackupStatus", getBackupStatus).within(s.questions),
-		{pattern: "POST /backup", name: "createBackup", need: admin.LevelBackup, handle: createBackup, slots: s.backups},
+		reads("POST /whatif/groups", "whatIfGroups", whatIfGroups).withBody(),
+		reads("GET /addresses", "listAddresses", listAddresses),
 		changes("POST /validation", "validate", validate),
 	}
 }
@@ -114,13 +141,17 @@ func (s *Server) clusterRoutes() []route {
 func (s *Server) groupRoutes() []route {
 	const class = schema.ClassGroup
 	return append(
-		objectRoutes("/groups", "Group", class, (*state.Reader).Group, func(s *state.Snapshot) json.RawMessage { return s.Groups.JSON() }),
-		creates("POST /groups", "createGroup", createGroup),
-		changesObject(class, "PATCH /groups/{id}", "updateGroup", updateGroup).withBody(),
-		changesObject(class, "DELETE /groups/{id}", "deleteGroup", deleteGroup).withQuery("force"),
-		changesObject(class, "POST /groups/{id}/online", "onlineGroup", act((*admin.Session).OnlineGroup)),
-		changesObject(class, "POST /groups/{id}/offline", "offlineGroup", act((*admin.Session).OfflineGroup)),
-		changesObject(class, "POST /groups/{id}/move", "moveGroup", moveGroup).withBody(),
+		objectRoutes("/groups", "Group", class, (*state.Reader).Group,
+			func(s *state.Snapshot) *state.Table[state.Group] { return s.Groups }, groupFilters...),
+		creates("POST /groups", "createGroup", createGroup).rehearsable().waiting(),
+		changesObject(class, "PATCH /groups/{id}", "updateGroup", updateGroup).withBody().rehearsable(),
+		changesObject(class, "DELETE /groups/{id}", "deleteGroup", deleteGroup).withQuery("force").rehearsable(),
+		changesObject(class, "POST /groups/{id}/online", "onlineGroup", act((*admin.Session).OnlineGroup, health.GoalOnline)).waiting(),
+		changesObject(class, "POST /groups/{id}/offline", "offlineGroup", act((*admin.Session).OfflineGroup, health.GoalOffline)).waiting(),
+		changesObject(class, "POST /groups/{id}/move", "moveGroup", moveGroup).withBody().waiting(),
+		changesObject(class, "POST /groups/{id}/cancel", "cancelMove", cancelMove),
+		changesObject(class, "POST /groups/{id}/restart", "restartGroup", restarts((*admin.Session).RestartGroup)).waiting(),
+		reads("GET /groups/{id}/outcome", "awaitGroup", on(class, awaitOutcome)).withQuery("goal").waiting(),
 		changesObject(class, "PUT /groups/{id}/maintenance", "setGroupMaintenance", setMaintenance).withBody(),
 		reads("GET /groups/{id}/why", "explainGroup", on(class, explainGroup)).within(s.questions),
 	)
@@ -129,40 +160,50 @@ func (s *Server) groupRoutes() []route {
 func (s *Server) resourceRoutes() []route {
 	const class = schema.ClassResource
 	return append(
-		objectRoutes("/resources", "Resource", class, (*state.Reader).Resource, func(s *state.Snapshot) json.RawMessage { return s.Resources.JSON() }),
-		creates("POST /resources", "createResource", createResource),
-		changesObject(class, "PATCH /resources/{id}", "updateResource", updateResource).withBody(),
-		changesObject(class, "DELETE /resources/{id}", "deleteResource", deleteResource),
-		changesObject(class, "POST /resources/{id}/online", "onlineResource", act((*admin.Session).OnlineResource)),
-		changesObject(class, "POST /resources/{id}/offline", "offlineResource", act((*admin.Session).OfflineResource)),
-		changesObject(class, "POST /resources/{id}/restart", "restartResource", restartResource),
+		objectRoutes("/resources", "Resource", class, (*state.Reader).Resource,
+			func(s *state.Snapshot) *state.Table[state.Resource] { return s.Resources }, resourceFilters...),
+		creates("POST /resources", "createResource", createResource).rehearsable(),
+		changesObject(class, "PATCH /resources/{id}", "updateResource", updateResource).withBody().rehearsable(),
+		changesObject(class, "DELETE /resources/{id}", "deleteResource", deleteResource).rehearsable(),
+		changesObject(class, "POST /resources/{id}/online", "onlineResource", act((*admin.Session).OnlineResource, health.GoalOnline)).waiting(),
+		changesObject(class, "POST /resources/{id}/offline", "offlineResource", act((*admin.Session).OfflineResource, health.GoalOffline)).waiting(),
+		changesObject(class, "POST /resources/{id}/restart", "restartResource", restarts((*admin.Session).RestartResource)).waiting(),
 		changesObject(class, "PUT /resources/{id}/maintenance", "setResourceMaintenance", setMaintenance).withBody(),
 		reads("GET /resources/{id}/why", "explainResource", on(class, explainResource)).within(s.questions),
 		route{pattern: "GET /resources/{id}/output", name: "getOutput", need: admin.LevelAll, handle: on(class, getOutput), unaudited: true}.
 			withQuery("node", "tail", "from"),
-		reads("GET /resource-types/{id}/parameters", "getParameters", on(schema.ClassResourceType, getParameters)),
+		route{pattern: "GET /resources/{id}/merged-output", name: "getMergedOutput", need: admin.LevelAll, handle: on(class, getMergedOutput), unaudited: true}.
+			withQuery("tail", "from"),
+		changesObject(class, "POST /resources/{id}/fail", "failResource", failResource),
+		changesObject(class, "POST /resources/{id}/regroup", "regroupResource", regroupResource).withBody().rehearsable(),
+		reads("GET /resources/{id}/outcome", "awaitResource", on(class, awaitOutcome)).withQuery("goal").waiting(),
+		readsObject(class, "GET /resources/{id}/secrets", "listResourceSecrets", listResourceSecrets),
+		changesObject(class, "PUT /resources/{id}/secrets/{name}", "setResourceSecret", setResourceSecret).withBody().rehearsable(),
+		changesObject(class, "DELETE /resources/{id}/secrets/{name}", "deleteResourceSecret", deleteResourceSecret).rehearsable(),
 	)
 }
 
-func nodeRoutes() []route {
+func (s *Server) nodeRoutes() []route {
 	const class = schema.ClassNode
 	return append(
-		objectRoutes("/nodes", "Node", class, (*state.Reader).Node, func(s *state.Snapshot) json.RawMessage { return s.Nodes.JSON() }),
+		objectRoutes("/nodes", "Node", class, (*state.Reader).Node, func(s *state.Snapshot) *state.Table[state.Node] { return s.Nodes }),
 		changesObject(class, "POST /nodes/{id}/pause", "pauseNode", pauseNode),
-		changesObject(class, "POST /nodes/{id}/drain", "drainNode", drainNode).withBody(),
+		changesObject(class, "POST /nodes/{id}/drain", "drainNode", drainNode).withBody().waiting(),
 		changesObject(class, "POST /nodes/{id}/resume", "resumeNode", resumeNode).withBody(),
+		reads("GET /nodes/{id}/why", "explainNode", on(class, explainNode)).within(s.questions),
 	)
 }
 
 // objectRoutes returns the operations that every class has.
 func objectRoutes[T any](
-	path, name string, class schema.Class, one func(*state.Reader, admin.Named) T, all func(*state.Snapshot) json.RawMessage,
+	path, name string, class schema.Class, one func(*state.Reader, admin.Named) T,
+	all func(*state.Snapshot) *state.Table[T], filters ...filter[T],
 ) []route {
 	return []route{
-		reads("GET "+path, "list"+name+"s", list(all)),
+		listRoute("GET "+path, "list"+name+"s", all, filters),
 		readsObject(class, "GET "+path+"/{id}", "get"+name, shows(one)),
 		readsObject(class, "GET "+path+"/{id}/properties", "get"+name+"Properties", getProperties),
-		changesObject(class, "PATCH "+path+"/{id}/properties", "set"+name+"Properties", setProperties).withBody(),
+		changesObject(class, "PATCH "+path+"/{id}/properties", "set"+name+"Properties", setProperties).withBody().rehearsable(),
 	}
 }
 
@@ -184,15 +225,12 @@ func on(class schema.Class, h objectHandler) handler {
 	}
 }
 
-// list returns a handler that answers with a part of the current snapshot.
-func list(part func(*state.Snapshot) json.RawMessage) handler {
-	return func(c *call) (any, error) {
-		now, err := c.s.state.Current(c.Session)
-		if err != nil {
-			return nil, err
-		}
-		return part(now), nil
+func getState(c *call) (any, error) {
+	now, err := c.s.state.Current(c.Session)
+	if err != nil {
+		return nil, err
 	}
+	return now.JSON(), nil
 }
 
 func readObject[T any](c *call, o admin.Named, read func(*state.Reader, admin.Named) T) (v T, err error) {
@@ -210,8 +248,12 @@ func getCluster(c *call, cluster admin.Named) (any, error) {
 }
 
 func getOpenAPI(c *call) (any, error) {
+	document, err := openapi.Document()
+	if err != nil {
+		return nil, err
+	}
 	c.w.Header().Set("Content-Type", "application/yaml")
 	c.answered = true
-	write(c.w, http.StatusOK, openAPI)
+	write(c.w, http.StatusOK, document)
 	return nil, nil
 }

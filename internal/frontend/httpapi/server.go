@@ -1,14 +1,13 @@
-// Package httpapi serves the HTTP API of a cluster, which openapi.yaml describes, and the console.
-// Package httpauth logs clients on, and package admin checks their access and does the work.
+// Package httpapi serves the HTTP API of a cluster, which package openapi describes, and the
+// console. Package httpauth logs clients on, and package admin checks their access and does the work.
 //
-// Each operation is a row of routes.go. call.go takes a request through logon, access check, handler
-// and audit log.
+// Each operation is a route, and routes.go collects them. call.go takes a request through logon,
+// access check, handler and audit log.
 package httpapi
 
 import (
 	"context"
 	"crypto/tls"
-	_ "embed"
 	"net"
 	"net/http"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"clusd/internal/frontend/httpapi/cookie"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/internal/winproto/httpauth"
+	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -27,9 +27,6 @@ import (
 
 // prefix begins the path of every operation.
 const prefix = "/api/v1"
-
-//go:embed openapi.yaml
-var openAPI []byte
 
 // Config holds the dependencies of a Server.
 type Config struct {
@@ -39,6 +36,8 @@ type Config struct {
 	Accounts auth.Directory  // the local accounts, whose changes end sessions
 	HTTP     httpauth.Config // its Logger, Audit and Refused serve the whole API
 
+	// ClusAPI is this node's RPC server. Manifests reach the cluster through it.
+	ClusAPI *msrpc.Server
 	// Console serves all paths outside of /api/, without a logon. It may be nil.
 	Console http.Handler
 	// LastBackup returns the time of this node's newest scheduled backup. It may be nil.
@@ -57,6 +56,7 @@ type Server struct {
 
 	// Semaphores for questions to the engine and for backups.
 	questions, backups chan struct{}
+	plans              planSlots
 
 	stopping context.Context // ends the event streams
 	stop     context.CancelFunc
@@ -68,6 +68,7 @@ func NewServer(cfg Config) *Server {
 		cfg: cfg, log: cfg.HTTP.Logger, state: state.NewCache(cfg.DB, cfg.Engine),
 		sessions:  &cookie.Store{DB: cfg.DB, Accounts: cfg.Accounts, Now: time.Now},
 		questions: make(chan struct{}, maxQuestions), backups: make(chan struct{}, maxBackups),
+		plans: newPlanSlots(),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.http = httpauth.NewServer(cfg.HTTP, withSecurityHeaders(s.newMux()))

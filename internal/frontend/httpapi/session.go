@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/internal/cluster/accounts"
 	"clusd/internal/frontend/httpapi/cookie"
 	"clusd/internal/winproto/httpauth"
 	"clusd/msrpc/auth"
@@ -43,6 +44,9 @@ func (c *call) checkOrigin() error {
 
 // authenticate finds out who the client is.
 func (c *call) authenticate() error {
+	if httpauth.HasBearer(c.r) {
+		return c.useAPIToken()
+	}
 	if c.r.Header.Get("Authorization") != "" {
 		return c.useScheme()
 	}
@@ -67,6 +71,28 @@ func (c *call) useCookie(token string) error {
 	return err
 }
 
+func (c *call) useAPIToken() error {
+	session, err := c.s.http.Bearer(c.r, func(secret string) (*auth.Identity, error) {
+		return accounts.TokenLogon(c.ctx, c.s.cfg.DB, secret)
+	})
+	if err != nil {
+		return c.tokenError(err)
+	}
+	c.logon = logon{identity: session.Identity, scheme: session}
+	return nil
+}
+
+// tokenError converts the refusal of an API token to 401. Other errors, such as a lack of quorum,
+// say nothing about the token and are returned as they are.
+func (c *call) tokenError(err error) error {
+	refused, ok := errors.AsType[*auth.LogonError](err)
+	if !ok {
+		return err
+	}
+	c.w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+	return unauthorized(string(refused.Reason))
+}
+
 // useScheme logs the client on by Basic or Negotiate.
 func (c *call) useScheme() error {
 	c.w.Header().Set("Content-Type", "application/json")
@@ -82,13 +108,17 @@ func (c *call) useScheme() error {
 }
 
 // readmit checks during a long request that the logon and the access are still valid.
-func (c *call) readmit() error {
-	if c.logon.scheme == nil {
-		if err := c.useCookie(c.logon.token); err != nil {
-			return err
-		}
-	} else if !c.s.http.Valid(c.logon.scheme) {
-		return cookie.ErrEnded
+func (c *call) readmit() (err error) {
+	switch {
+	case c.logon.scheme == nil:
+		err = c.useCookie(c.logon.token)
+	case c.logon.identity.APIToken != "":
+		err = c.tokenError(c.logon.identity.Ended())
+	case !c.s.http.Valid(c.logon.scheme):
+		err = cookie.ErrEnded
+	}
+	if err != nil {
+		return err
 	}
 	return c.admit(c.route.need)
 }
@@ -97,6 +127,7 @@ func (c *call) readmit() error {
 type sessionInfo struct {
 	User      string    `json:"user"`
 	Domain    string    `json:"domain,omitempty"`
+	Token     string    `json:"token,omitempty"`
 	Access    string    `json:"access"`
 	MayChange bool      `json:"mayChange"`
 	MayBackup bool      `json:"mayBackup"`
@@ -107,7 +138,7 @@ type sessionInfo struct {
 
 func getSession(c *call) (any, error) {
 	id := c.logon.identity
-	info := sessionInfo{User: id.User, Domain: id.Domain, Access: "read", Node: c.NodeName(), Expires: c.logon.expires}
+	info := sessionInfo{User: id.User, Domain: id.Domain, Token: id.APIToken, Access: "read", Node: c.NodeName(), Expires: c.logon.expires}
 	var err error
 	if info.Cluster, err = c.Name(); err != nil {
 		return nil, err
@@ -129,6 +160,8 @@ func login(c *call) (any, error) {
 	err := c.decodeAtMost(&in, maxSmallBody)
 	switch {
 	case err != nil:
+	case httpauth.HasBearer(c.r):
+		err = unauthorized("an API token cannot open a session: send it with each request")
 	case in.User == "" && in.Password == "":
 		err = c.useScheme()
 	default:

@@ -7,51 +7,17 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"clusd/clusdb"
 	"clusd/internal/frontend/httpapi/state"
-	"clusd/opnums/win32"
 )
 
 const (
-	maxStreams           = 128
-	maxStreamsPerAccount = 16
-
 	pingInterval     = 2 * time.Second
 	changeInterval   = 25 * time.Millisecond  // the least time between two change events
 	overviewInterval = 150 * time.Millisecond // and between two overview events
 )
-
-// streamCount counts the open event streams.
-type streamCount struct {
-	mu        sync.Mutex // guards the following
-	total     int
-	byAccount map[string]int
-}
-
-// open counts a stream until closed is called. It returns nil if there are too many.
-func (s *streamCount) open(account string) (closed func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.total >= maxStreams || s.byAccount[account] >= maxStreamsPerAccount {
-		return nil
-	}
-	if s.byAccount == nil {
-		s.byAccount = map[string]int{}
-	}
-	s.total++
-	s.byAccount[account]++
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.total--
-		if s.byAccount[account]--; s.byAccount[account] == 0 {
-			delete(s.byAccount, account)
-		}
-	}
-}
 
 // stream sends server-sent events. It has no queue: each event is the difference between the last
 // snapshot that was sent and the current one, so a slow client only gets fewer events.
@@ -65,19 +31,10 @@ type stream struct {
 }
 
 func streamEvents(c *call) (any, error) {
-	closed := c.s.streams.open(c.logon.identity.Account())
-	if closed == nil {
-		if refused := c.s.cfg.HTTP.Refused; refused != nil {
-			refused("streams")
-		}
-		return nil, newError(http.StatusTooManyRequests, win32.ErrBusy,
-			"too many event streams: an account may have %d on a node, and all together %d", maxStreamsPerAccount, maxStreams)
+	if err := c.count(streamQuota); err != nil {
+		return nil, err
 	}
-	defer closed()
-	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithCancel(c.ctx)
-	defer cancel()
-	defer context.AfterFunc(c.s.stopping, cancel)()
+	defer context.AfterFunc(c.s.stopping, c.cancel)()
 
 	c.w.Header().Set("Content-Type", "text/event-stream")
 	c.w.Header().Set("X-Accel-Buffering", "no") // for proxies

@@ -120,7 +120,7 @@ func TestStreamEvents(t *testing.T) {
 	u.want(200, "PATCH /cluster/properties", `{"common":{"Security Descriptor":""}}`) // the default has no readers
 	stream.until("error", "ERROR_ACCESS_DENIED")
 
-	for range maxStreamsPerAccount {
+	for range streamQuota.perAccount {
 		stream = u.events()
 	}
 	u.want(http.StatusTooManyRequests, "GET /events", "")

@@ -6,6 +6,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/timing"
+	"clusd/opnums/admin"
 )
 
 // clusterTiming is the schema Timing.
@@ -30,7 +31,7 @@ func newTimingChoice(v timing.Values, cross bool) (timingChoice, error) {
 }
 
 // getTiming reports the heartbeat settings, and what each profile would mean for this cluster.
-func getTiming(c *call) (any, error) {
+func getTiming(c *call, _ admin.Named) (any, error) {
 	var stored schema.Heartbeat
 	var cross bool
 	err := c.View(func(tx *registry.Tx) (failed error) {
@@ -55,4 +56,12 @@ func getTiming(c *call) (any, error) {
 		out.Profiles = append(out.Profiles, choice)
 	}
 	return out, nil
+}
+
+func setTiming(c *call, _ admin.Named) (any, error) {
+	var in struct{ Profile string }
+	if err := c.decode(&in); err != nil {
+		return nil, err
+	}
+	return outcomeOf(c.SetTiming(in.Profile))
 }

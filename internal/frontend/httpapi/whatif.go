@@ -2,15 +2,20 @@ package httpapi
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 
+	"clusd/clusdb/quorum"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/failover/engine"
-	"clusd/internal/api/control"
+	"clusd/failover/query"
+	"clusd/internal/api/attribute"
+	"clusd/internal/api/reason"
 	"clusd/internal/frontend/httpapi/state"
+	"clusd/opnums/admin"
 	"clusd/opnums/client"
+	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
 
@@ -18,7 +23,11 @@ import (
 const supposedRequest = "whatif"
 
 // supposition is the schema WhatIf.
-type supposition struct{ Event, Node, Group, Resource string }
+type supposition struct {
+	Event, Node, Group, Resource, Type string
+	Common                             values
+	Attributes                         map[string]string
+}
 
 // forecast is the schema Forecast.
 type forecast struct {
@@ -43,12 +52,41 @@ func whatIf(c *call) (any, error) {
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
+	switch {
+	case in.Event != "set" && (in.Common != nil || in.Type != ""), in.Event != "attribute" && in.Attributes != nil:
+		return nil, invalid("only the event set takes common and type, and only the event attribute takes attributes")
+	case in.Event == "set":
+		return c.predictProperties(&in)
+	case in.Event == "attribute":
+		return c.predictAttributes(&in)
+	case in.Event == "witness-down":
+		return c.predictWitnessDown()
+	}
 	event, err := c.suppose(in)
 	if err != nil {
 		return nil, err
 	}
-	var answer engine.Answer
-	err = c.holding(c.s.questions, func() error { return c.ask(map[string]any{"kind": control.AskWhatIf, "event": event}, &answer) })
+	f, err := c.predict(nil, event)
+	if err != nil {
+		return nil, err
+	}
+	votes, err := c.s.cfg.DB.Quorum()
+	switch in.Event {
+	case "node-down":
+		f.KeepsQuorum = votes.SurvivesDown(event.Node)
+	case "evict":
+		f.KeepsQuorum = votes.SurvivesEvict(event.Request.Node)
+	}
+	return f, err
+}
+
+// predict asks the planner, which assumes that the cluster keeps quorum.
+func (c *call) predict(set []query.Setting, event *failover.Event) (*forecast, error) {
+	var answer *failover.Forecast
+	err := c.holding(c.s.questions, func() (failed error) {
+		answer, failed = c.Forecast(set, event)
+		return failed
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -56,10 +94,65 @@ func whatIf(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := newForecast(now, cmp.Or(answer.Forecast, &failover.Forecast{}))
+	return newForecast(now, answer), nil
+}
+
+func (c *call) predictProperties(in *supposition) (*forecast, error) {
+	given := map[schema.Class]string{ //nolint:exhaustive // the other classes do not affect placement
+		schema.ClassNode: in.Node, schema.ClassGroup: in.Group, schema.ClassResource: in.Resource, schema.ClassResourceType: in.Type,
+	}
+	maps.DeleteFunc(given, func(_ schema.Class, name string) bool { return name == "" })
+	if len(given) > 1 || len(in.Common) == 0 {
+		return nil, invalid("the event set needs the field common, and at most one of node, group, resource and type")
+	}
+	var o admin.Named // the cluster
+	var err error
+	for class, name := range given {
+		if o, err = c.find(class, name); err != nil {
+			return nil, err
+		}
+	}
+	list, err := c.propertyList(o, property.Common, in.Common)
+	if err != nil {
+		return nil, err
+	}
+	set, err := c.Suppose(o.Object, list)
+	if err != nil {
+		return nil, err
+	}
+	if len(set) == 0 { // each value is the one that the cluster derives anyway
+		return &forecast{Groups: []effect{}, KeepsQuorum: true}, nil
+	}
+	return c.predict(set, nil)
+}
+
+func (c *call) predictAttributes(in *supposition) (*forecast, error) {
+	if in.Node == "" || len(in.Attributes) == 0 || len(in.Attributes) > maxValues {
+		return nil, invalid("the event attribute needs the field node, and 1 to %d attributes", maxValues)
+	}
+	node, err := c.find(schema.ClassNode, in.Node)
+	if err != nil {
+		return nil, err
+	}
+	var set []query.Setting
+	for name, value := range in.Attributes {
+		if err = attribute.ValidateName(name); err != nil {
+			return nil, invalid("%.300s", err.Error())
+		}
+		set = append(set, query.Setting{Object: query.NodeAttribute, ID: node.ID, Name: name, Data: []byte(value)})
+	}
+	return c.predict(set, nil)
+}
+
+func (c *call) predictWitnessDown() (*forecast, error) {
 	votes, err := c.s.cfg.DB.Quorum()
-	f.KeepsQuorum = event.Kind != failover.EventNodeDown || votes.SurvivesDown(event.Node)
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(votes.Votes, func(v quorum.Vote) bool { return v.Witness }) {
+		return nil, reason.Witness.Cluster().Errorf(win32.ErrResourceNotFound, "the cluster has no witness")
+	}
+	return &forecast{Groups: []effect{}, KeepsQuorum: votes.SurvivesDown(quorum.WitnessNode)}, nil
 }
 
 // suppose converts a supposition to an event of the planner.
@@ -85,6 +178,8 @@ func (c *call) suppose(in supposition) (*failover.Event, error) {
 		event = &failover.Event{Kind: failover.EventNodeDown, Node: node()}
 	case "drain":
 		r.Kind, r.Node, r.Drain = failover.RequestPauseNode, node(), true
+	case "evict":
+		r.Kind, r.Node = failover.RequestEvictNode, node()
 	case "move":
 		if r.Kind, r.Object = failover.RequestMoveGroup, id(schema.ClassGroup, in.Group); in.Node != "" {
 			r.Kind, r.Node = failover.RequestMoveGroupTo, node()
@@ -93,14 +188,17 @@ func (c *call) suppose(in supposition) (*failover.Event, error) {
 		r.Kind, r.Object = failover.RequestOfflineGroup, id(schema.ClassGroup, in.Group)
 	case "resource-offline":
 		r.Kind, r.Object = failover.RequestOfflineResource, id(schema.ClassResource, in.Resource)
+	case "resource-fail":
+		r.Kind, r.Object = failover.RequestFailResource, id(schema.ClassResource, in.Resource)
 	default:
-		return nil, invalid("event takes node-down, drain, move, group-offline or resource-offline, not %.40q", in.Event)
+		return nil, invalid("event takes node-down, witness-down, drain, evict, move, group-offline, "+
+			"resource-offline, resource-fail, set or attribute, not %.40q", in.Event)
 	}
 	return event, err
 }
 
 func newForecast(now *state.Snapshot, from *failover.Forecast) *forecast {
-	f, node := &forecast{Groups: []effect{}}, nodeNamer(now, nil)
+	f, node := &forecast{Groups: []effect{}, KeepsQuorum: true}, nodeNamer(now, nil)
 	for i := range from.Actions {
 		a := &from.Actions[i]
 		if code := win32.Status(a.Code); a.Request == supposedRequest && code != 0 && code != win32.ErrIOPending {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

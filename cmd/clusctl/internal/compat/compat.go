@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 

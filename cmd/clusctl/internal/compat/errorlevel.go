@@ -7,7 +7,7 @@ import (
 	"os"
 	"runtime"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

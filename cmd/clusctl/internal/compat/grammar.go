@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 

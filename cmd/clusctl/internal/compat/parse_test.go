@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 

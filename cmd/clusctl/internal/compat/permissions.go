@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 

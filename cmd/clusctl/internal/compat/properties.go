@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

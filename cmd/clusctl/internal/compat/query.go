@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"clusd/cmd/clusctl/internal/ops"
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 

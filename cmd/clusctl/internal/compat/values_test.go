@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"clusd/cmd/clusctl/internal/exit"
-	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )

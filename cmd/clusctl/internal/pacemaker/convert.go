@@ -1,4 +1,4 @@
-// Package pacemaker converts Pacemaker's configuration, the CIB, to a manifest. docs/pacemaker.md
+// Package pacemaker converts Pacemaker's configuration, the CIB, to a manifest. docs/guides/pacemaker.md
 // says what corresponds to what.
 //
 // Each part of the CIB keeps its behaviour or gets a note. An element records which of its parts

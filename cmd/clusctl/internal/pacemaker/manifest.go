@@ -10,7 +10,7 @@ import (
 	"clusd/internal/api/names"
 )
 
-// Manifest has the keys of docs/manifest.md that a conversion writes.
+// Manifest has the keys of docs/reference/manifest.md that a conversion writes.
 type Manifest struct {
 	Nodes  []Node  `json:"nodes,omitempty"`
 	Groups []Group `json:"groups"`

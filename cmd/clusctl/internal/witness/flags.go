@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/location"
+	"clusd/internal/api/quorumsetup"
 	"clusd/internal/text/usertext"
 )
 
@@ -67,15 +68,7 @@ func (f Flags) Location(from Sources) (l location.Location, err error) {
 	if err != nil {
 		return l, err
 	}
-	if l.Kind != location.SMB { // only a password can begin or end with a space
-		secret = strings.TrimSpace(secret)
-	}
-	if l.Kind == location.Azure && strings.Contains(secret, "&") { // base64 has no such character
-		l.Token = location.Secret(secret)
-	} else {
-		l.Key = location.Secret(secret)
-	}
-	return l, l.Check()
+	return quorumsetup.WithCredentials(l, f.Account, secret)
 }
 
 // secret reads the file, or else the environment, or else asks.

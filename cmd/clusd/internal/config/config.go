@@ -19,6 +19,7 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/cluster/netmon"
+	"clusd/internal/host/controlsock"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
@@ -240,7 +241,7 @@ func (c *Config) Network() netmon.Config {
 // JSON on a Unix socket that only the owner of the node's directory can open.
 
 // ControlFile returns the path of the control socket.
-func (c *Config) ControlFile() string { return filepath.Join(c.Dir, "control.sock") }
+func (c *Config) ControlFile() string { return filepath.Join(c.Dir, controlsock.Name) }
 
 // MachineName returns the name of this node's machine account, without the $.
 func (c *Config) MachineName() string {

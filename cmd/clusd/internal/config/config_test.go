@@ -33,7 +33,7 @@ func TestConfigExample(t *testing.T) {
 	if c.NodeName != "NODE1" || c.EPMPort != 135 {
 		t.Errorf("got %+v", c)
 	}
-	example, manual := testnode.ReadFile(t, "../../../../docs/clusd.yaml"), testnode.ReadFile(t, "../../../../docs/configuration.md")
+	example, manual := testnode.ReadFile(t, "../../../../docs/clusd.yaml"), testnode.ReadFile(t, "../../../../docs/reference/configuration.md")
 	for _, k := range allKeys() {
 		last := k.name[strings.LastIndexByte(k.name, '.')+1:]
 		if !strings.Contains(example, last) {
@@ -44,7 +44,7 @@ func TestConfigExample(t *testing.T) {
 			name = "log.levels.SUBSYSTEM"
 		}
 		if !strings.Contains(manual, "| `"+name+"` |") {
-			t.Errorf("docs/configuration.md has no row for %s", k.name)
+			t.Errorf("docs/reference/configuration.md has no row for %s", k.name)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/internal/api/names"
+	"clusd/internal/host/controlsock"
 	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
@@ -81,7 +82,7 @@ type key struct {
 // allKeys lists every key that the configuration file may have.
 func allKeys() []key {
 	keys := []key{
-		{"dir", "/var/lib/clusd", false, "an absolute path", func(c *Config, v string) bool {
+		{"dir", controlsock.DefaultDir, false, "an absolute path", func(c *Config, v string) bool {
 			c.Dir = filepath.Clean(v)
 			return filepath.IsAbs(v)
 		}},

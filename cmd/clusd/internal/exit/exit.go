@@ -21,7 +21,7 @@ const (
 	Inactive // from clusd status --active
 )
 
-// Descriptions explains each exit code. The manual page and docs/configuration.md use these texts.
+// Descriptions explains each exit code. The manual page and docs/reference/configuration.md use these texts.
 var Descriptions = [...]string{
 	OK:       "success, or stopped by SIGTERM or SIGINT",
 	Failure:  "any other error, including a full or unreadable disk",

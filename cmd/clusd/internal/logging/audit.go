@@ -34,12 +34,7 @@ const (
 )
 
 // AuditEntry is one change, request or refusal.
-type AuditEntry struct {
-	Time    time.Time
-	Who     registry.Who
-	Outcome string // changed, denied, refused or asked (`clusctl why` shows the result)
-	What    string
-}
+type AuditEntry = audit.Entry
 
 // PrintAudit prints audit entries as a table.
 func PrintAudit(out io.Writer, list []AuditEntry) error {
@@ -91,39 +86,15 @@ func (l *Loggers) QueryAudit(ctx context.Context, db *clusdb.DB, q *AuditQuery) 
 	return list[:min(len(list), q.Limit)], nil
 }
 
-// mergeEntries adds the entries of a file to a list. A deletion is both in the history and in a file.
-// The entry of the file replaces the other, because it also names what was deleted with the object.
+// mergeEntries adds the entries of a file to a list, in place of their twins from the history.
 func mergeEntries(list, ofFile []AuditEntry) []AuditEntry {
-	type change struct{ remote, call, action string }
-	changeOf := func(e AuditEntry) change {
-		action, _, _ := strings.Cut(e.What, " (")
-		return change{e.Who.Remote, e.Who.Call, action}
-	}
-	twins := map[change]int{}
-	for _, e := range ofFile {
-		if e.Outcome == outcomeChanged && e.Who.Remote != "" {
-			twins[changeOf(e)]++
-		}
-	}
-	return append(slices.DeleteFunc(list, func(e AuditEntry) bool {
-		if e.Outcome != outcomeChanged || twins[changeOf(e)] == 0 {
-			return false
-		}
-		twins[changeOf(e)]--
-		return true
-	}), ofFile...)
+	return append(audit.WithoutTwins(list, ofFile), ofFile...)
 }
 
 // AuditAccountChange records that user has changed a local account with the given command.
 func (l *Loggers) AuditAccountChange(user, command, change string) {
 	log := l.Audit.Output(l.accounts)
 	audit.Write(&log, &audit.Record{Who: registry.Who{User: user, Call: command}, Outcome: audit.Changed, What: change, Names: []string{change}})
-}
-
-// AccountChangeBy returns the caller under which the history records a change of an account of the
-// cluster. The accounts have no registry path, so the call carries the description.
-func AccountChangeBy(user, command, change string) registry.Who {
-	return registry.Who{User: user, Call: command}.WithAction(change)
 }
 
 // readHistory reads the history of the database.
@@ -249,7 +220,7 @@ func parseAuditLines(lines []json.RawMessage, q *AuditQuery) (list []AuditEntry)
 			what += fmt.Sprintf(" (and others: %d denied in that minute)", line.Times)
 		}
 		if (q.Who == "" || who.Is(q.Who)) && (!q.Refused || line.Outcome != outcomeChanged) {
-			list = append(list, AuditEntry{line.Time, who, cmp.Or(line.Outcome, "refused"), what})
+			list = append(list, AuditEntry{Time: line.Time, Who: who, Outcome: cmp.Or(line.Outcome, "refused"), What: what})
 		}
 	}
 	return list

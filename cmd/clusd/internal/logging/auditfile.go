@@ -113,6 +113,12 @@ func (l *auditFile) rateLimit(line []byte, call auditLine) []byte {
 
 // since returns the lines logged at or after t, oldest first.
 func (l *auditFile) since(t time.Time) ([]json.RawMessage, error) {
+	lines, err := l.all()
+	return linesSince(lines, t), err
+}
+
+// all returns the lines, oldest first.
+func (l *auditFile) all() ([]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var lines []string
@@ -123,5 +129,5 @@ func (l *auditFile) since(t time.Time) ([]json.RawMessage, error) {
 		}
 		lines = slices.AppendSeq(lines, strings.Lines(string(text)))
 	}
-	return linesSince(lines, t), nil
+	return lines, nil
 }

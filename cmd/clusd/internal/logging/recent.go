@@ -31,11 +31,13 @@ func (r *Recent) Write(line []byte) (int, error) {
 }
 
 // Since returns the lines logged at or after t, oldest first.
-func (r *Recent) Since(t time.Time) []json.RawMessage {
+func (r *Recent) Since(t time.Time) []json.RawMessage { return linesSince(r.all(), t) }
+
+// all returns the lines, oldest first. The caller must not change them.
+func (r *Recent) all() []string {
 	r.mu.Lock()
-	lines := r.lines[:len(r.lines):len(r.lines)]
-	r.mu.Unlock()
-	return linesSince(lines, t)
+	defer r.mu.Unlock()
+	return r.lines[:len(r.lines):len(r.lines)]
 }
 
 // linesSince returns the JSON log lines whose time is t or later.

@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"errors"
+
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/clonestore"
@@ -20,12 +22,9 @@ func cloneMetrics(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
 		return err
 	}
 	for _, c := range list {
-		state, err := engine.DescribeClone(tx, c, nodes)
-		if err != nil {
-			return err
-		}
-		live, err := engine.ViewClone(tx, c.Name)
-		if err != nil {
+		state, stateErr := engine.DescribeClone(tx, c, nodes)
+		live, liveErr := engine.ViewClone(tx, c.Name)
+		if err = errors.Join(stateErr, liveErr); err != nil {
 			return err
 		}
 		primaries := 0.0
@@ -47,5 +46,9 @@ func cloneMetrics(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
 			g.set(metricPrimaries, primaries, c.Name)
 		}
 	}
-	return nil
+	databases, err := engine.Databases(tx)
+	if err == nil {
+		databaseMetrics(g, databases)
+	}
+	return err
 }

@@ -73,7 +73,7 @@ type metric struct {
 
 func (m *metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.name, m.help, m.labels, nil) }
 
-// The metric families. The table in docs/metrics.md is generated from them.
+// The metric families. The table in docs/reference/metrics.md is generated from them.
 var (
 	metricInfo          = metric{"clusd_build_info", "Always 1. The labels give the version of clusd and the names of the cluster and this node.", []string{"version", "cluster", "node"}}
 	metricServing       = metric{"clusd_serving", "1 if this node serves clients.", nil}
@@ -120,6 +120,7 @@ func metricFamilies() []metric {
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricWitnessExpiry, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
+		metricDatabaseState, metricSynchronous, metricLag, metricAlone,
 		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,

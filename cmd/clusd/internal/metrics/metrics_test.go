@@ -34,9 +34,9 @@ import (
 
 var update = flag.Bool("update", false, "write the files that tests compare with")
 
-const metricsDocument = "../../../../docs/metrics.md"
+const metricsDocument = "../../../../docs/reference/metrics.md"
 
-// docs/metrics.md lists exactly the existing metrics. -update regenerates its table.
+// docs/reference/metrics.md lists exactly the existing metrics. -update regenerates its table.
 func TestMetricsDocument(t *testing.T) {
 	text, err := os.ReadFile(metricsDocument)
 	if err != nil {

@@ -95,7 +95,7 @@ func TestQueriesNameExportedMetrics(t *testing.T) {
 	}
 	states := map[string][]string{
 		metricNode.name: nodeStates, metricGroup.name: groupStates, metricResource.name: resourceStates,
-		metricInterface.name: interfaceStates, metricNetwork.name: networkStates,
+		metricInterface.name: interfaceStates, metricNetwork.name: networkStates, metricDatabaseState.name: databaseStates,
 	}
 	selector, matcher := regexp.MustCompile(`\b((?:clusd|process|go)_\w+)(\{[^}]*\})?`), regexp.MustCompile(`(\w+)[=!~]+"([^"]*)"`)
 	for _, q := range queries {

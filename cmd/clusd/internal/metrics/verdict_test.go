@@ -9,6 +9,28 @@ import (
 	"clusd/internal/api/health"
 )
 
+// gathered returns the values of gauges by their names and the values of their labels.
+func gathered(t *testing.T, send func(gauges)) map[string]float64 {
+	t.Helper()
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { send(gauges{ch}) }))
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	series := map[string]float64{}
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			name := f.GetName()
+			for _, l := range m.GetLabel() {
+				name += " " + l.GetValue()
+			}
+			series[name] = m.GetGauge().GetValue()
+		}
+	}
+	return series
+}
+
 // A clone that lacks its primary because a node is down has its own series, although the node is the
 // only problem. Failed groups add no series.
 func TestVerdictMetrics(t *testing.T) {
@@ -18,23 +40,7 @@ func TestVerdictMetrics(t *testing.T) {
 		Losses: []health.Loss{{Node: "N1", Groups: []health.Casualty{{Group: "A"}, {Group: "B"}, {Group: "C", Chosen: true}}}},
 	}
 	scrape := func() map[string]float64 {
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { verdictMetrics(gauges{ch}, new(health.Assess(s))) }))
-		families, err := registry.Gather()
-		if err != nil {
-			t.Fatal(err)
-		}
-		series := map[string]float64{}
-		for _, f := range families {
-			for _, m := range f.GetMetric() {
-				name := f.GetName()
-				for _, l := range m.GetLabel() {
-					name += " " + l.GetValue()
-				}
-				series[name] = m.GetGauge().GetValue()
-			}
-		}
-		return series
+		return gathered(t, func(g gauges) { verdictMetrics(g, new(health.Assess(s))) })
 	}
 	few := len(scrape())
 	for i := range 100 {

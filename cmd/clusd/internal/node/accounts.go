@@ -7,13 +7,12 @@ import (
 	"net/http"
 
 	"clusd/clusdb"
-	"clusd/cmd/clusd/internal/accounts"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
+	"clusd/internal/cluster/accounts"
 )
 
-// handleAccounts serves the cluster's accounts on the control socket, which is the only way to
-// change them.
+// handleAccounts serves the cluster's accounts on the control socket, for clusd user.
 func handleAccounts(mux *http.ServeMux, db *clusdb.DB, logs *logging.Loggers) {
 	mux.HandleFunc("GET /accounts", func(w http.ResponseWriter, r *http.Request) {
 		list, err := accounts.List(r.Context(), db)

@@ -24,9 +24,13 @@ func (s *Service) attachCIM(c *config.Config, db *clusdb.DB, objects *admin.Clus
 	server, err := mscluster.New(mscluster.Config{Cluster: objects, DB: db, Logger: log, Audit: logs.Audit, Refusals: s.refusals})
 	if err != nil {
 		log.Error().Err(err).Msg("failed to load the CIM classes: WMI and WS-Management are unavailable")
+		return func() {}
 	}
 	s.cim.Store(server)
-	return func() { s.cim.Store(nil) }
+	return func() {
+		s.cim.Store(nil)
+		server.Close()
+	}
 }
 
 // openNamespace opens a CIM namespace for a client of WMI or WS-Management.

@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/controlsock"
 )
 
 // requestTimeout limits a request on the control socket. A write may have to wait for a leader.
@@ -72,16 +73,10 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 	if err != nil {
 		return nil, err
 	}
-	var d net.Dialer
 	client := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			dir, short, e := shortPath(c.ControlFile())
-			if e != nil {
-				return nil, e
-			}
-			defer func() { _ = dir.Close() }() // opened only to shorten the path
-			return d.DialContext(ctx, "unix", short)
+			return controlsock.Dial(ctx, c.ControlFile())
 		},
 	}}
 	resp, err := client.Do(req)

@@ -4,12 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
 	"clusd/clusdb"
@@ -21,6 +19,7 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/health"
 	"clusd/internal/cluster/netmon"
+	"clusd/internal/host/controlsock"
 )
 
 // tokenRequest asks for a join token.
@@ -41,22 +40,12 @@ type controlServer struct {
 	profiler *profiler
 }
 
-// shortPath returns an alias of path that fits the 107-byte limit of bind and connect. The alias is
-// valid while dir is open.
-func shortPath(path string) (dir *os.File, short string, err error) {
-	dir, err = os.Open(filepath.Dir(path))
-	if err != nil {
-		return nil, "", err
-	}
-	return dir, fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), nil
-}
-
 // startControl opens the control socket. The status includes the remarks of the node's listeners.
 func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers, listeners ...func() []health.Problem) (*controlServer, error) {
 	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
 	}
-	dir, short, err := shortPath(c.ControlFile())
+	dir, short, err := controlsock.ShortPath(c.ControlFile())
 	if err != nil {
 		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
 	}
@@ -74,6 +63,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		eng = node.engine
 		handleAccounts(mux, db, logs)
 		handleBackup(mux, db, logs)
+		mux.Handle(controlsock.Route, &node.local)
 	}
 	handleFreeze(mux, db, eng, logs.For("failover"))
 	mux.HandleFunc("POST /reload", func(w http.ResponseWriter, r *http.Request) { reply(w, nil, node.reload(r.Context(), c)) })

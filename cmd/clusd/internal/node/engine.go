@@ -50,6 +50,8 @@ type nodeEngine struct {
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
 	checkpoints sync.WaitGroup // ends after the monitor has stopped
+
+	local localClients
 }
 
 // startFailover starts the guardian and the engine. The guardian stops resources left by an earlier

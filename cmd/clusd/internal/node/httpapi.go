@@ -42,7 +42,7 @@ func (s *Service) startAPI(ctx context.Context, c *config.Config, cfg httpapi.Co
 		return nil
 	}
 	log := logs.For("opnums")
-	cfg.Accounts, cfg.Console = s.accounts, console.Handler()
+	cfg.Accounts, cfg.Console, cfg.ClusAPI = s.accounts, console.Handler(), rpc.server
 	cfg.HTTP = httpauth.Config{
 		Mechanisms: s.mechanisms, Throttle: rpc.server.Throttle(), Realm: "clusd",
 		Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, IgnoreChannelBindings: !c.HTTPChannelBinding,

@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/controlsock"
 )
 
 // setAside renames the database of a stopped node that is no longer part of its cluster. why
@@ -66,7 +67,7 @@ func (s *Service) linger(ctx context.Context, c *config.Config, log zerolog.Logg
 		return
 	}
 	_ = os.Remove(lingerSocket(c)) // left by a process that was killed
-	dir, short, err := shortPath(lingerSocket(c))
+	dir, short, err := controlsock.ShortPath(lingerSocket(c))
 	var l net.Listener
 	if err == nil {
 		defer dir.Close() //nolint:errcheck // nothing is buffered
@@ -88,7 +89,7 @@ func (s *Service) linger(ctx context.Context, c *config.Config, log zerolog.Logg
 // endLinger ends a lingering process and waits for its exit. It must be called before a new database
 // is created: the service would otherwise count as running, so that starting it had no effect.
 func endLinger(c *config.Config) error {
-	dir, short, err := shortPath(lingerSocket(c))
+	dir, short, err := controlsock.ShortPath(lingerSocket(c))
 	if err != nil {
 		return nil //nolint:nilerr // without the directory no process lingers
 	}

@@ -18,13 +18,13 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/cmd/clusd/internal/accounts"
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/metrics"
+	"clusd/internal/cluster/accounts"
 	"clusd/internal/cluster/netmon"
 	"clusd/msrpc"
 	"clusd/opnums"
@@ -92,7 +92,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
 	defer startEvents(ctx, c, db, logs.For("failover"))()
-	node.answerQuestions(c, backups.Stats)
+	node.answerQuestions(c, backups.Stats, logs)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs, svc.smb.remarks)
 	if err != nil {
@@ -145,6 +145,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	udp, stopUDP := startDatagrams(c, svc, rpc, interfaces, log)
 	defer stopUDP()
 	defer rpc.stop()
+	defer node.local.attach(rpc.server, db, self.Name, logs.Audit)()
 	defer register(&svc.endpoints, rpc.port, interfaces)()
 	epm := svc.epm
 	defer svc.smb.attach(db, self, cluster)()
@@ -172,7 +173,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 
 // newInterfaces creates the RPC interfaces of the cluster, and returns the objects that they serve.
 func newInterfaces(c *config.Config, db *clusdb.DB, node *nodeEngine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
-	ask := &queryEngine{node.engine, self.Name, logs.Recent, os.Getpid(), time.Now}
+	ask := newQueryEngine(node, self.Name, logs.Recent)
 	cfg := opnums.Config{
 		DB: db, Engine: validatingEngine{ask, node.validator}, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
 		Version2: c.Version2, BackupDir: c.BackupDir(), Unsupported: lacks.clusAPI,

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
 	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/logon"
 	"clusd/failover/engine"
 	"clusd/internal/api/health"
@@ -19,9 +21,9 @@ import (
 	"clusd/opnums/win32"
 )
 
-// answerQuestions lets other nodes ask this one for validation facts and for the output of resources.
-func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats) {
-	started := time.Now()
+// answerQuestions lets other nodes ask this one for validation facts, its logs and resource output.
+func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats, logs *logging.Loggers) {
+	queries, source := newQueryEngine(n, c.NodeName, logs.Recent), logs.Source(n.db, c.NodeName, buildinfo.Version)
 	n.validator = probe.NewAgent(probe.Config{
 		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType, UnreservedDisks: engine.UnreservedDisks,
 		Kerberos: func(ctx context.Context, cluster string) validate.Kerberos {
@@ -30,7 +32,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 		Basics: func() validate.Basics {
 			guardian, schedule := n.monitor.Status(), backups()
 			b := validate.Basics{
-				Version: buildinfo.Version, Uptime: time.Since(started),
+				Version: buildinfo.Version, Uptime: time.Since(source.Started),
 				Address: c.NodeAddress, PeerPort: c.NodePort, GossipPort: c.Network().GossipPort, ClientPorts: clientPorts(c),
 				Unfenced: guardian.Unfenced, NoWatchdog: !guardian.Watchdog, NoCgroups: !guardian.Cgroups, BackupEvery: schedule.Every,
 			}
@@ -40,7 +42,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 			return b
 		},
 	})
-	n.db.OnAsked(n.validator.Handler(engine.OutputServer(n.monitor.Output)))
+	n.db.OnAsked(n.validator.Handler(source.Handler(queries.logServer(engine.OutputServer(n.monitor.Output)))))
 }
 
 // clientPorts lists the fixed TCP ports on which this node serves clients.
@@ -65,4 +67,10 @@ func (e validatingEngine) ValidateCluster(ctx context.Context, now *health.Snaps
 		err = fmt.Errorf("%w: %w", err, win32.ErrBusy)
 	}
 	return r, err
+}
+
+// JoinAddress returns the address at which this node admits other machines.
+func (e validatingEngine) JoinAddress() netip.AddrPort {
+	b := e.agent.Basics()
+	return netip.AddrPortFrom(b.Address, b.PeerPort)
 }

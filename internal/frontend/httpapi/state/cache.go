@@ -61,11 +61,17 @@ func (c *Cache) Current(s *admin.Session) (*Snapshot, error) {
 
 // stale names the groups and resources that must be read again.
 type stale struct {
-	all bool
-	ids map[string]bool // folded
+	all   bool
+	names bool            // an object was renamed or deleted
+	ids   map[string]bool // folded
 }
 
 func (s *stale) has(id string) bool { return s.all || len(s.ids) > 0 && s.ids[registry.FoldName(id)] }
+
+// hasGroup is has for a group, which also holds the names of its providers and leaders.
+func (s *stale) hasGroup(g *Group) bool {
+	return s.has(g.ID) || s.names && (len(g.DependsOn)+len(g.Follows) > 0 || g.DependsOnSet != "")
+}
 
 // changes returns what has changed since the snapshot, and the index up to which it has looked.
 func (c *Cache) changes() (*stale, uint64) {
@@ -102,6 +108,7 @@ func (s *stale) add(op *registry.ChangeOp) {
 			}
 		}
 	default:
+		s.names = s.names || op.Kind == registry.KeyDeleted || registry.SameName(op.Value.Name, schema.ValName)
 		class, rest, _ := strings.Cut(op.Path, `\`)
 		if id, _, _ := strings.Cut(rest, `\`); registry.SameName(class, schema.KeyGroups) || registry.SameName(class, schema.KeyResources) {
 			s.ids[registry.FoldName(id)] = true
@@ -122,7 +129,7 @@ func (s *Snapshot) reread(r *Reader, changed *stale) Snapshot {
 	members := slices.EqualFunc(s.Nodes.items, next.Nodes.items, func(a, b *item[Node]) bool { return a.id == b.id && a.value.Name == b.value.Name })
 	states := slices.EqualFunc(s.Nodes.items, next.Nodes.items, func(a, b *item[Node]) bool { return a.value.State == b.value.State })
 	next.Groups = s.Groups.reread(r, schema.ClassGroup, func(o admin.Named, old *Group) *Group {
-		if old != nil && members && states && !changed.has(o.ID) {
+		if old != nil && members && states && !changed.hasGroup(old) {
 			return nil
 		}
 		return new(r.Group(o))

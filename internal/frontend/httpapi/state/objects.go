@@ -22,6 +22,8 @@ type Group struct {
 	Wanted            bool     `json:"wanted"`
 	Maintenance       bool     `json:"maintenance"`
 	PreferredOwners   []string `json:"preferredOwners"`
+	DependsOn         []string `json:"dependsOn,omitempty"`
+	DependsOnSet      string   `json:"dependsOnSet,omitempty"`
 	NeedsClones       []string `json:"needsClones,omitempty"`
 	Follows           []string `json:"follows,omitempty"`
 	NeedsAttributes   []string `json:"needsAttributes,omitempty"`
@@ -50,11 +52,12 @@ type Resource struct {
 
 // ResourceType is a resource type.
 type ResourceType struct {
-	ID          string `json:"id"`
-	Name        string `json:"name"`
-	DisplayName string `json:"displayName"`
-	Description string `json:"description"`
-	Available   bool   `json:"available"`
+	ID          string   `json:"id"`
+	Name        string   `json:"name"`
+	DisplayName string   `json:"displayName"`
+	Description string   `json:"description"`
+	Available   bool     `json:"available"`
+	Nodes       []string `json:"nodes,omitempty"`
 }
 
 // Node is a node.

@@ -138,6 +138,8 @@ func (r *Reader) Group(o admin.Named) Group {
 	r.check(err)
 	needs, follows, err := r.session.Relations(o.Object)
 	r.check(err)
+	providers, set, err := r.session.ProviderNames(o.Object)
+	r.check(err)
 	return Group{
 		ID: o.ID, Name: o.Name, Description: r.text(o.Key, schema.ValDescription),
 		State: client.Groups.StateName(now.State), Owner: now.Node,
@@ -146,6 +148,8 @@ func (r *Reader) Group(o admin.Named) Group {
 		Wanted:            r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
 		Maintenance:       r.number(o.Key, failover.ValueMaintenance, 0) != 0,
 		PreferredOwners:   r.nodeNames(r.texts(o.Key, schema.ValPreferredOwners)),
+		DependsOn:         providers,
+		DependsOnSet:      set,
 		NeedsClones:       needs,
 		Follows:           follows,
 		NeedsAttributes:   r.conditions(o.Key, attribute.NeedsProperty),
@@ -195,9 +199,13 @@ func (r *Reader) ResourceType(o admin.Named) ResourceType {
 	r.check(err)
 	shown, err := schema.ObjectName(r.tx, o.Key, o.ID)
 	r.check(err)
+	var nodes []string
+	for _, n := range hosts.Items {
+		nodes = append(nodes, n.Name)
+	}
 	return ResourceType{
-		Available: len(hosts.Items) > 0,
-		ID:        o.ID, Name: o.ID, DisplayName: cmp.Or(shown, o.ID), Description: r.text(o.Key, schema.ValDescription),
+		Available: len(nodes) > 0, Nodes: nodes,
+		ID: o.ID, Name: o.ID, DisplayName: cmp.Or(shown, o.ID), Description: r.text(o.Key, schema.ValDescription),
 	}
 }
 

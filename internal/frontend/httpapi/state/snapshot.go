@@ -43,8 +43,10 @@ func (t *Table[T]) Get(id string) *T {
 	return nil
 }
 
-// JSON returns the objects as an array.
-func (t *Table[T]) JSON() json.RawMessage { return appendItems(nil, t.items) }
+// JSON returns the objects for which keep returns true, as an array.
+func (t *Table[T]) JSON(keep func(*T) bool) json.RawMessage {
+	return appendItems(nil, slices.DeleteFunc(slices.Clone(t.items), func(it *item[T]) bool { return !keep(&it.value) }))
+}
 
 func appendItems[T any](b []byte, items []*item[T]) []byte {
 	b = append(b, '[')

@@ -2,6 +2,7 @@ package state
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -16,6 +17,41 @@ func Tag(tx *registry.Tx, key registry.KeyID) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return keysTag(tx, keys)
+}
+
+// TreeTag returns an entity tag that covers the keys at some paths and all keys below them. A path
+// need not exist.
+func TreeTag(tx *registry.Tx, paths ...string) (string, error) {
+	var keys []registry.KeyID
+	for _, path := range paths {
+		switch key, err := tx.OpenKey(registry.Root, path); {
+		case errors.Is(err, registry.ErrNotFound):
+		case err != nil:
+			return "", err
+		default:
+			keys = append(keys, key)
+		}
+	}
+	for i := 0; i < len(keys); i++ {
+		for sub, err := range tx.SubKeys(keys[i]) {
+			if err != nil {
+				return "", err
+			}
+			keys = append(keys, sub.ID)
+		}
+	}
+	return keysTag(tx, keys)
+}
+
+// ValueTag returns an entity tag for the JSON encoding of v. v must hold no secret, because a client
+// could test guesses against the tag.
+func ValueTag(v any) (string, error) {
+	encoded, err := json.Marshal(v)
+	return digest(encoded), err
+}
+
+func keysTag(tx *registry.Tx, keys []registry.KeyID) (string, error) {
 	var versions []byte
 	for _, id := range keys {
 		info, failed := tx.Key(id)
@@ -25,8 +61,12 @@ func Tag(tx *registry.Tx, key registry.KeyID) (string, error) {
 		// The time tells two writes apart that have the same index because of a restore.
 		versions = fmt.Appendln(versions, id, info.Changed, info.LastWrite.UnixNano())
 	}
-	sum := sha256.Sum256(versions)
-	return fmt.Sprintf(`"%x"`, sum[:12]), nil
+	return digest(versions), nil
+}
+
+func digest(data []byte) string {
+	sum := sha256.Sum256(data)
+	return fmt.Sprintf(`"%x"`, sum[:12])
 }
 
 // settingsKeys returns the keys that hold the settings of an object. Of the root's sub-keys only

@@ -405,6 +405,104 @@ tests:
       - alertname: CloneHasNoReplica
         eval_time: 15m
         exp_alerts: []
+  - name: PostgreSQLCommitsWait fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="commits-wait"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLCommitsWait
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: pg, severity: critical}
+            exp_annotations:
+              summary: Commits of pg wait for a standby.
+              description: clusctl status names the cause, and how to accept commits without a standby.
+  - name: PostgreSQLCommitsWait is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="commits-wait"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLCommitsWait
+        eval_time: 15m
+        exp_alerts: []
+  - name: PostgreSQLPrimaryAlone fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="primary-alone"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLPrimaryAlone
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: pg, severity: warning}
+            exp_annotations:
+              summary: New commits of pg exist on one node only.
+              description: clusctl status names the cause.
+  - name: PostgreSQLPrimaryAlone is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="primary-alone"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLPrimaryAlone
+        eval_time: 15m
+        exp_alerts: []
+  - name: PostgreSQLInstanceBroken fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_postgresql_state{job="c",instance="a",clone="pg",node="N2",state="broken"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLInstanceBroken
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, clone: pg, node: N2, severity: warning}
+            exp_annotations:
+              summary: The instance of pg on N2 is broken.
+              description: clusctl clone show names the cause.
+  - name: PostgreSQLInstanceBroken is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_postgresql_state{job="c",instance="a",clone="pg",node="N2",state="broken"}', values: 0x15}
+    alert_rule_test:
+      - alertname: PostgreSQLInstanceBroken
+        eval_time: 15m
+        exp_alerts: []
+  - name: PostgreSQLStandbyLags fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_postgresql_lag_bytes{job="c",instance="a",clone="pg",node="N2"}', values: 2000000000x15}
+    alert_rule_test:
+      - alertname: PostgreSQLStandbyLags
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, clone: pg, node: N2, severity: warning}
+            exp_annotations:
+              summary: The standby of pg on N2 is more than 1 GiB behind.
+              description: A failover to it would be slow. Check the node's disk, and long queries on the standby.
+  - name: PostgreSQLStandbyLags is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_postgresql_lag_bytes{job="c",instance="a",clone="pg",node="N2"}', values: 1000000x15}
+    alert_rule_test:
+      - alertname: PostgreSQLStandbyLags
+        eval_time: 15m
+        exp_alerts: []
+  - name: CloneHasNoReplica leaves a lone PostgreSQL primary to its own alert
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="no-replica"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="primary-alone"}', values: 1x15}
+    alert_rule_test:
+      - alertname: CloneHasNoReplica
+        eval_time: 15m
+        exp_alerts: []
   - name: DatabaseDiskStalled fires
     interval: 1m
     input_series:

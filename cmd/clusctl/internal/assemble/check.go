@@ -1,0 +1,282 @@
+package assemble
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"clusd/internal/api/names"
+	"clusd/internal/api/report"
+)
+
+// The IDs of the checks.
+const (
+	checkAccess     = "access"
+	checkProgram    = "versions"
+	checkMembership = "membership"
+	checkNames      = "names"
+	checkAddresses  = "addresses"
+	checkClocks     = "clocks"
+)
+
+var checks = []report.Check{
+	{ID: checkAccess, Title: "Commands run as root"},
+	{ID: checkProgram, Title: "The same version of clusd is installed"},
+	{ID: checkMembership, Title: "No machine belongs to another cluster"},
+	{ID: checkNames, Title: "The names are valid and differ"},
+	{ID: checkAddresses, Title: "Each machine has its own address"},
+	{ID: checkClocks, Title: "The clocks agree"},
+}
+
+// maxClockOffset is the difference at which a join is refused.
+const maxClockOffset = 5 * time.Minute
+
+// fault is a reason why a machine cannot become a node.
+type fault struct {
+	report.Finding
+	check string
+}
+
+func (m *Machine) faultf(check, advice, format string, args ...any) *fault {
+	message := m.Target.String() + ": " + fmt.Sprintf(format, args...)
+	return &fault{report.Finding{Status: report.Error, Node: m.Target.Host, Message: message, Advice: advice}, check}
+}
+
+// survey compares machines with each other, and with the cluster that they are to belong to.
+type survey struct {
+	cluster  string       // its name; empty if any will do
+	address  netip.Prefix // of a new cluster; may be invalid
+	machines []*Machine   // those whose facts are known
+	anchor   *Machine     // a member of the cluster; nil if that does not exist yet
+	faults   []*fault
+}
+
+// run finds all faults, and chooses the addresses of the nodes.
+func (s *survey) run(all []*Machine) {
+	for _, m := range all {
+		if s.add(m.fault); m.fault == nil {
+			s.machines = append(s.machines, m)
+		}
+	}
+	if len(s.machines) == 0 {
+		return
+	}
+	s.findAnchor()
+	first := cmp.Or(s.anchor, s.machines[0])
+	for i, m := range s.machines {
+		if m.version != first.version {
+			s.add(m.faultf(checkProgram, "install the same version on all machines", "has %s, but %s has %s", m.version, first.Target, first.version))
+		}
+		if offset := (m.clock - first.clock).Abs(); offset > maxClockOffset {
+			s.add(m.faultf(checkClocks, "synchronize the clocks with NTP", "its clock is %s from that of %s", offset.Round(time.Second), first.Target))
+		}
+		s.add(s.chooseAddress(m))
+		s.add(s.checkName(m, s.machines[:i]))
+		s.add(s.checkAddress(m, s.machines[:i]))
+		s.add(s.checkMembership(m))
+	}
+	if s.anchor == nil && s.address.IsValid() {
+		s.add(s.completeAddress(first))
+	}
+}
+
+func (s *survey) add(f *fault) {
+	if f != nil {
+		s.faults = append(s.faults, f)
+	}
+}
+
+// findAnchor looks for a machine that an earlier run has made a member. It prefers an active one.
+func (s *survey) findAnchor() {
+	for _, m := range s.machines {
+		ours := s.cluster == "" || strings.EqualFold(s.cluster, cmp.Or(m.Facts.Cluster, m.Facts.Forming))
+		if m.member() && ours && (s.anchor == nil || !s.anchor.Facts.Active && m.Facts.Active) {
+			s.anchor = m
+		}
+	}
+}
+
+// listed returns the entry of the cluster that has the machine's name, or nil.
+func (s *survey) listed(m *Machine) *report.Member {
+	if s.anchor != nil {
+		for i, known := range s.anchor.Facts.Members {
+			if strings.EqualFold(known.Name, m.Name) {
+				return &s.anchor.Facts.Members[i]
+			}
+		}
+	}
+	return nil
+}
+
+// lostJoin reports whether the cluster has admitted this very machine, which lost the answer.
+func (s *survey) lostJoin(m *Machine) bool {
+	known := s.listed(m)
+	return known != nil && m.Facts.Joining && slices.Contains(known.Addresses, netip.AddrPortFrom(m.Address, m.Facts.PeerPort).String())
+}
+
+// evicted reports whether the machine has a database of the cluster, which no longer lists it.
+func (s *survey) evicted(m *Machine) bool {
+	return s.anchor != nil && s.anchor.Facts.Active && m.Facts.ClusterID == s.anchor.Facts.ClusterID && s.listed(m) == nil
+}
+
+func (s *survey) checkMembership(m *Machine) *fault {
+	const leave = "leave the machine out, or run clusd leave there"
+	switch {
+	case !m.member():
+		if s.listed(m) != nil && !s.lostJoin(m) {
+			return m.faultf(checkNames, "rename the machine, or evict that node if it is gone for good", "the cluster has a node %s already", m.Name)
+		}
+	case s.anchor != nil && m.Facts.ClusterID == s.anchor.Facts.ClusterID:
+		if s.evicted(m) {
+			return m.faultf(checkMembership, "stop clusd there, and remove db/ from its directory", "was evicted, and still has its database")
+		}
+	case m.Facts.Cluster != "":
+		return m.faultf(checkMembership, leave, "is a member of another cluster, %s", m.Facts.Cluster)
+	case s.anchor != nil:
+		return m.faultf(checkMembership, leave, "is a member of another cluster")
+	default:
+		return m.faultf(checkMembership, "start clusd there if that is the cluster you mean; otherwise "+leave, "is a member of a cluster, and clusd does not run")
+	}
+	return nil
+}
+
+func (s *survey) checkName(m *Machine, earlier []*Machine) *fault {
+	const rename = "change the host name, or set node.name in " + configFile
+	if err := names.CheckHost(m.Name, names.MaxNetBIOS); err != nil {
+		return m.faultf(checkNames, rename, "%q cannot be the name of a node: %v", m.Name, err)
+	}
+	if strings.EqualFold(m.Name, s.cluster) {
+		return m.faultf(checkNames, "give the cluster a name of its own", "has the name of the cluster")
+	}
+	for _, o := range earlier {
+		if strings.EqualFold(o.Name, m.Name) {
+			return m.faultf(checkNames, "name each machine once; if they are two, "+rename, "has the name %s, as %s has", m.Name, o.Target)
+		}
+	}
+	return nil
+}
+
+func (m *Machine) has(a netip.Addr) bool {
+	return slices.ContainsFunc(m.Facts.Addresses, func(p netip.Prefix) bool { return p.Addr() == a })
+}
+
+// chooseAddress takes the first of these: the address in the configuration, the one that the user
+// gave, the one that ssh reached, and the only one that fits.
+func (s *survey) chooseAddress(m *Machine) *fault {
+	given, configured := m.Target.Address, m.Facts.Address
+	m.Address = cmp.Or(configured, given)
+	switch {
+	case given.IsValid() && given != m.Address:
+		return m.faultf(checkAddresses, "correct one of them", "%s is not node.address of %s, %s", given, configFile, configured)
+	case m.Address.IsValid() && !m.has(m.Address):
+		return m.faultf(checkAddresses, "name one of its own, after the equals sign or in "+configFile, "does not have the address %s", m.Address)
+	case m.Address.IsValid():
+		return nil
+	case m.dialed.IsGlobalUnicast() && m.has(m.dialed):
+		m.Address = m.dialed
+		return nil
+	}
+	near := s.address.Addr()
+	if s.anchor != nil {
+		near = s.anchor.Facts.Address
+	}
+	for _, o := range s.machines {
+		near = cmp.Or(near, o.Target.Address, o.Facts.Address, o.dialed)
+	}
+	for _, fits := range []func(netip.Prefix) bool{
+		func(p netip.Prefix) bool { return p.Contains(near) },
+		func(p netip.Prefix) bool { return p.Addr().Is4() },
+	} {
+		found := slices.DeleteFunc(slices.Clone(m.Facts.Addresses), func(p netip.Prefix) bool { return !p.Addr().IsGlobalUnicast() || !fits(p) })
+		if len(found) == 1 {
+			m.Address = found[0].Addr()
+			return nil
+		}
+	}
+	return m.faultf(checkAddresses, fmt.Sprintf("name it as %s=ADDRESS", m.Target), "it is not clear which of its addresses the node is to use")
+}
+
+func (s *survey) checkAddress(m *Machine, earlier []*Machine) *fault {
+	if s.address.IsValid() && (m.Address == s.address.Addr() || s.anchor == nil && m.has(s.address.Addr())) {
+		return m.faultf(checkAddresses, "give the cluster a free address", "has the cluster's address, %s", s.address.Addr())
+	}
+	if m.Address.IsLoopback() && (len(s.machines) > 1 || s.anchor != nil && !m.member()) {
+		return m.faultf(checkAddresses, "set node.address in "+configFile, "other machines cannot reach its address, %s", m.Address)
+	}
+	for _, o := range earlier {
+		if m.Address.IsValid() && o.Address == m.Address {
+			return m.faultf(checkAddresses, "name each machine once, with an address of its own", "has the address %s, as %s has", m.Address, o.Target)
+		}
+	}
+	return nil
+}
+
+// completeAddress checks that the first node has the network of the cluster's address. An address
+// without a prefix length gets that of the network.
+func (s *survey) completeAddress(first *Machine) *fault {
+	for _, p := range first.Facts.Addresses {
+		if p.Contains(s.address.Addr()) {
+			if s.address.IsSingleIP() {
+				s.address = netip.PrefixFrom(s.address.Addr(), p.Bits())
+			}
+			return nil
+		}
+	}
+	return first.faultf(checkAddresses, "give the cluster a free address in a network of the nodes", "is in no network with the cluster's address, %s", s.address.Addr())
+}
+
+// err returns an error that lists all faults, or nil.
+func (s *survey) err() error {
+	if len(s.faults) == 0 {
+		return nil
+	}
+	var lines strings.Builder
+	for _, f := range s.faults {
+		fmt.Fprintf(&lines, "\n%s; %s", f.Message, f.Advice)
+	}
+	return fmt.Errorf("nothing was changed, because the machines are not ready:%s", lines.String())
+}
+
+// Check reports whether the machines can be the nodes of one cluster. Some may be its nodes
+// already.
+func Check(ctx context.Context, targets []Target) *report.Report {
+	r := &report.Report{Time: time.Now(), Status: report.Pass, Checks: slices.Clone(checks)}
+	var s survey
+	s.run(Inspect(ctx, targets))
+	r.Node, _ = os.Hostname() // it is only shown
+	r.Seconds = time.Since(r.Time).Seconds()
+	if s.anchor != nil {
+		r.Cluster = s.anchor.Facts.Cluster
+		note := s.anchor.faultf(checkMembership, "add the others with clusctl node add, or leave it out of a new cluster", "is a member of a cluster already")
+		note.Status = report.Warning
+		s.add(note)
+	}
+	for i := range r.Checks {
+		c := &r.Checks[i]
+		c.Status, c.Findings = report.Pass, []report.Finding{}
+		c.Summary = fmt.Sprintf("%d of %d machines checked", len(s.machines), len(targets))
+		if len(s.machines) == 0 {
+			c.Status = report.Skipped
+		}
+		for _, f := range s.faults {
+			if f.check == c.ID {
+				c.Findings = append(c.Findings, f.Finding)
+				c.Status, r.Status = worse(c.Status, f.Status), worse(r.Status, f.Status)
+				c.Summary = fmt.Sprintf("findings: %d", len(c.Findings))
+			}
+		}
+	}
+	return r
+}
+
+func worse(a, b report.Status) report.Status {
+	if b.Rank() > a.Rank() {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,29 @@
+//go:build !windows
+
+package update
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestShellEnvironment(t *testing.T) {
+	t.Setenv("CLUSCTL_PASSWORD", "secret")
+	t.Setenv("CLUSCTL_WITNESS_SECRET", "secret")
+	t.Setenv("NODE", "stale")
+	t.Setenv("OTHER", "kept")
+	var out strings.Builder
+	err := Shell(`echo "$NODE,$CLUSCTL_PASSWORD$CLUSCTL_WITNESS_SECRET,$OTHER"`, nil, &out, &out)(t.Context(), "$(echo A)")
+	if want := "$(echo A),,kept\n"; err != nil || out.String() != want {
+		t.Errorf("got %q, %v; want %q", &out, err, want)
+	}
+}
+
+func TestShellExitCodes(t *testing.T) {
+	for line, want := range map[string]bool{"exit 1": false, "exit 255": true} {
+		if err := Shell(line, nil, nil, nil)(t.Context(), "A"); err == nil || errors.Is(err, errDisconnected) != want {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}

@@ -1,0 +1,283 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
+	"clusd/internal/api/health"
+	"clusd/internal/api/postgres"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+const postgresHelp = `Create and restart replicated PostgreSQL databases.
+
+A database is a clone of the type PostgreSQL. The commands of clusctl clone show, switch over, stop and delete it.`
+
+const postgresCreateHelp = `Create a replicated database with an address that follows its primary, and print how to connect.
+
+Each node is checked before anything changes. The command waits until every standby can take over. ` +
+	`It prints the generated password only once, also if the wait fails.`
+
+// databaseWaitTimeout is the default limit of the waits for a database, which may have to be
+// copied.
+const databaseWaitTimeout = 30 * time.Minute
+
+func (a *app) postgresCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "postgres", Aliases: []string{"postgresql"}, Short: "Create and restart replicated PostgreSQL databases", Long: postgresHelp,
+		Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand())
+	return cmd
+}
+
+// databaseFlags adds the flags of a command that always waits for a database.
+func databaseFlags(cmd *cobra.Command) *verbFlags {
+	f := &verbFlags{}
+	cmd.Flags().DurationVar(&f.limit, "wait-timeout", databaseWaitTimeout, "maximum time to wait")
+	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	return f
+}
+
+func (a *app) postgresCreateCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "create NAME --address ADDRESS/PREFIX [PROPERTY=VALUE...]", Short: "Create a replicated database, and print how to connect",
+		Long: postgresCreateHelp, Args: takesName, ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	var req postgres.CreateRequest
+	flags, f := cmd.Flags(), databaseFlags(cmd)
+	flags.StringVar(&req.Address, "address", "", "the address of the primary, such as 192.0.2.100/24")
+	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: that of the address, or none with --adopt)")
+	flags.StringVar(&req.Adopt, "adopt", "", "take over the data directory of a stopped server, as NODE:DIRECTORY")
+	flags.StringSliceVar(&req.Nodes, "nodes", nil, "the nodes that run an instance, separated by commas (default: all)")
+	flags.Uint32Var(&req.Port, "port", 0, "the TCP port (default 5432)")
+	flags.StringVar(&req.Durability, "durability", "", "without a standby, commits go on (available, the default) or wait (strict)")
+	passwordFile := flags.String("password-file", "", "file with the password of the role postgres; - is standard input")
+	a.completeFlag(cmd, "nodes", client.Nodes)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if req.Name = args[0]; req.Address == "" {
+			return exit.Usagef("postgres create takes --address, such as 192.0.2.100/24; see clusctl network list")
+		}
+		if *passwordFile != "" {
+			if req.Password, err = secretValue(cmd, *passwordFile, postgres.PropPassword); err != nil {
+				return exit.With(exit.Usage, err)
+			}
+		}
+		planned, err := a.planDatabase(cmd.Context(), &req, args[1:])
+		switch {
+		case err != nil:
+			return err
+		case f.dry:
+			fmt.Fprintln(cmd.OutOrStdout(), "would create database", printable.String(req.Name))
+			return nil
+		case planned.Unconfirmed != "" && !f.yes:
+			err = confirm(cmd.Context(), fmt.Sprintf("The directory has belonged to a replicated database, and another node may have newer data. "+
+				"Every write that %[1]s lacks is left out. Make %[1]s the primary?", printable.String(planned.Unconfirmed)))
+		}
+		if err != nil {
+			return err
+		}
+		return a.createDatabase(cmd, req, planned, f.limit)
+	}
+	return cmd
+}
+
+// planDatabase adds PROPERTY=VALUE arguments to a request, and has the server check it.
+func (a *app) planDatabase(ctx context.Context, req *postgres.CreateRequest, args []string) (planned *postgres.CreateResult, err error) {
+	err = a.run(ctx, func(c *client.Client) (failed error) {
+		if change := (clones.Change{Verb: clones.Create, Type: postgres.Type}); len(args) > 0 {
+			if failed = addCloneProperties(c, &change, args); failed != nil {
+				return failed
+			}
+			req.Properties = change.Properties
+		}
+		trial := *req
+		trial.DryRun = true
+		planned, failed = sendDatabase(c, &trial)
+		return failed
+	})
+	return planned, err
+}
+
+func sendDatabase(c *client.Client, req *postgres.CreateRequest) (*postgres.CreateResult, error) {
+	const bufferSize = 16 << 10 // a buffer that is too small would repeat the request
+	in, err := json.Marshal(req)
+	if err != nil {
+		return nil, err
+	}
+	out, err := c.Cluster().ControlSized(control.CreatePostgreSQL, in, bufferSize)
+	switch {
+	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(out) == 0:
+		return nil, errors.New("the server lacks the type PostgreSQL: it needs a newer version of clusd")
+	case errors.Is(err, win32.ErrInvalidParameter), errors.Is(err, win32.ErrInvalidName):
+		return nil, exit.With(exit.Usage, err)
+	case err != nil:
+		return nil, err
+	}
+	result := &postgres.CreateResult{}
+	if err = json.Unmarshal(out, result); err != nil {
+		return nil, fmt.Errorf("decode the server's answer: %w", err)
+	}
+	return result, nil
+}
+
+// createDatabase sends a checked request, waits for the database and prints the result. It
+// generates the password itself, so that a lost response does not lose it.
+func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, result *postgres.CreateResult, limit time.Duration) error {
+	if req.Password == "" && req.Adopt == "" && !slices.ContainsFunc(req.Properties, func(p bulk.Property) bool {
+		return strings.EqualFold(p.Name, postgres.PropPassword) || strings.EqualFold(p.Name, postgres.PropAdopt)
+	}) {
+		req.Password = rand.Text()
+		result.SetPassword(req.Password)
+	}
+	lost := false
+	err := a.run(cmd.Context(), func(c *client.Client) error {
+		_, failed := sendDatabase(c, &req)
+		if lost && errors.Is(failed, win32.ErrObjectAlreadyExists) {
+			return nil
+		}
+		lost = lost || client.Lost(failed)
+		return failed
+	})
+	if err != nil && !lost && cmd.Context().Err() == nil {
+		return err
+	}
+	w := a.databaseWait(cmd, req.Name, limit)
+	if err == nil && result.Unconfirmed != "" {
+		err = w.namePrimary(cmd.Context(), result.Unconfirmed)
+	}
+	if err == nil {
+		result.Unconfirmed = ""
+		err = w.untilReady(cmd.Context())
+	}
+	line := &document{result, result.Name, func(s *screen, _ bool) { fmt.Fprintln(s, printable.String(result.Command)) }}
+	return errors.Join(err, line.print(a.screen(cmd), a.format))
+}
+
+// databaseWait polls a database and prints its progress. All its waits share one deadline.
+type databaseWait struct {
+	*app
+	name            string
+	progress        io.Writer
+	began, deadline time.Time
+	shown           string
+	last            *clones.Clone
+}
+
+func (a *app) databaseWait(cmd *cobra.Command, name string, limit time.Duration) *databaseWait {
+	now := time.Now()
+	return &databaseWait{app: a, name: name, progress: cmd.ErrOrStderr(), began: now, deadline: now.Add(limit), last: &clones.Clone{}}
+}
+
+// until polls until reached returns true.
+func (w *databaseWait) until(ctx context.Context, reached func(c *client.Client, db *clones.Clone) (bool, error)) error {
+	limited, cancel := context.WithDeadline(ctx, w.deadline)
+	defer cancel()
+	done, hopeful := false, time.Now()
+	err := w.repeat(limited, pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
+		db, err := ops.Clone(c, w.name)
+		if err == nil {
+			w.show(db)
+			done, err = reached(c, db)
+		}
+		switch {
+		case err != nil:
+			return !client.Unready(err) && !client.Lost(err), err
+		case done || !db.Stuck():
+			hopeful = time.Now()
+		case time.Since(hopeful) > clones.GiveUpTime:
+			return true, exit.Errorf(exit.Failure, "database %q is %s%s", db.Name, db.State, databaseTrouble(db))
+		}
+		return done, nil
+	})
+	switch {
+	case done || err != nil && limited.Err() == nil:
+		return err
+	case ctx.Err() != nil:
+		return exit.Classify(ctx, ctx.Err())
+	}
+	return exit.Errorf(exit.Timeout, "timed out: database %q is not ready yet; the cluster goes on, see clusctl clone show %s%s",
+		w.name, w.name, databaseTrouble(w.last))
+}
+
+// show prints the state of the instances if it has changed.
+func (w *databaseWait) show(db *clones.Clone) {
+	var parts []string
+	for i := range db.Instances {
+		instance := &db.Instances[i]
+		text := strings.ToLower(instance.State)
+		if r := instance.Database; r != nil {
+			if text = string(r.State); r.Detail != "" {
+				text += " (" + r.Detail + ")"
+			}
+		}
+		parts = append(parts, instance.Node+" "+text)
+	}
+	if line := strings.Join(parts, ", "); line != w.shown {
+		w.shown = line
+		fmt.Fprintf(w.progress, "%6.1fs  %s\n", time.Since(w.began).Seconds(), printable.String(line))
+	}
+	w.last = db
+}
+
+// databaseTrouble is cloneTrouble with a line for each instance that neither leads nor can take
+// over.
+func databaseTrouble(db *clones.Clone) string {
+	text := cloneTrouble(db)
+	for i := range db.Instances {
+		instance := &db.Instances[i]
+		if r := instance.Database; r != nil && !instance.InService() && !instance.Broken() {
+			text += "\n" + printable.String(instance.Resource+" is "+r.Summary())
+		}
+	}
+	return text
+}
+
+// untilReady waits until every standby can take over, and the group of the primary is online.
+func (w *databaseWait) untilReady(ctx context.Context) error {
+	hopeful := time.Now()
+	return w.until(ctx, func(c *client.Client, db *clones.Clone) (bool, error) {
+		if !db.Replicated() {
+			hopeful = time.Now()
+			return false, nil
+		}
+		group, state := db.Roles[0].Group, ""
+		err := c.With(client.Groups, group, func(o *client.Object) (failed error) {
+			state, _, failed = o.State()
+			return failed
+		})
+		if err == nil && state != clones.Online && health.Steady(state) && time.Since(hopeful) > clones.GiveUpTime {
+			err = exit.Errorf(exit.Failure, "database %q runs, but the group with its address is %s: see clusctl why %s", db.Name, state, group)
+		}
+		return state == clones.Online, err
+	})
+}
+
+// namePrimary promotes the instance on a node as soon as it is online.
+func (w *databaseWait) namePrimary(ctx context.Context, node string) error {
+	err := w.until(ctx, func(_ *client.Client, db *clones.Clone) (bool, error) {
+		i := db.InstanceOn(node)
+		return i != nil && i.State == clones.Online && i.Database != nil && i.Database.State != postgres.Starting, nil
+	})
+	if err != nil {
+		return err
+	}
+	return w.run(ctx, ops.CloneChanger(clones.Change{Verb: clones.Promote, Name: w.name, Node: node}))
+}
