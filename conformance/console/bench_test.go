@@ -40,4 +40,9 @@ func BenchmarkConsole(b *testing.B) {
 	})
 	// From sending a request that changes a group until the list of groups is painted with it.
 	b.Run("Change", func(b *testing.B) { measure(b, "timeChange", "Group 1") })
+	// From a click in the navigation until the list is painted.
+	b.Run("Groups", func(b *testing.B) { measure(b, "timeList", "groups", "Group 1") })
+	b.Run("Resources", func(b *testing.B) { measure(b, "timeList", "resources", "Group 1") })
+	// From a click on Move, with all groups selected, until the forecast is painted.
+	b.Run("ForecastAll", func(b *testing.B) { measure(b, "timeForecast") })
 }

@@ -4,10 +4,12 @@ package console
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -25,18 +27,26 @@ type browser struct {
 	answers  *json.Decoder
 }
 
-// buildDriver compiles the driver and returns its path.
+// buildDriver compiles the driver with all files of the directory browser, and returns its path.
 func buildDriver(tb testing.TB) string {
 	tb.Helper()
 	need.Programs(tb, "chromium", "node")
 	if _, err := os.Stat(modules); err != nil {
 		tb.Fatalf("needs the npm packages that make console-deps installs: %v", err)
 	}
-	driver := filepath.Join(tb.TempDir(), "driver.cjs")
-	err := nodes.Command("", modules+"/.bin/esbuild", "browser/driver.ts", "--bundle", "--platform=node",
-		"--packages=external", "--sourcemap=inline", "--outfile="+driver)
+	files, err := filepath.Glob("browser/*.ts")
 	if err != nil {
 		tb.Fatal(err)
+	}
+	for i, file := range files {
+		files[i] = fmt.Sprintf("require(%q)", "./"+file)
+	}
+	driver := filepath.Join(tb.TempDir(), "driver.cjs")
+	cmd := exec.CommandContext(tb.Context(), modules+"/.bin/esbuild", "--bundle", "--platform=node",
+		"--packages=external", "--sourcemap=inline", "--outfile="+driver)
+	cmd.Stdin = strings.NewReader(`require("./browser/driver").drive([` + strings.Join(files, ",") + "])")
+	if out, failed := cmd.CombinedOutput(); failed != nil {
+		tb.Fatalf("compile the driver: %v\n%s", failed, out)
 	}
 	return driver
 }
@@ -54,7 +64,10 @@ func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser 
 	modulePath, err := filepath.Abs(modules)
 	must(err)
 	cmd := exec.CommandContext(tb.Context(), "node", "--enable-source-maps", driver, chromium, url)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + tb.TempDir(), "NODE_PATH=" + modulePath}
+	cmd.Env = []string{"HOME=" + tb.TempDir(), "NODE_PATH=" + modulePath}
+	for _, name := range []string{"PATH", "CONSOLE_SHOTS", "CONSOLE_TIMEOUT_MS"} {
+		cmd.Env = append(cmd.Env, name+"="+os.Getenv(name))
+	}
 	cmd.Stderr = os.Stderr
 	// Playwright closes the browser on SIGINT.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }

@@ -40,6 +40,7 @@ func TestConsole(t *testing.T) {
 		{"clone", s.clone},
 		{"lose quorum", s.loseQuorum},
 		{"timing", s.timing},
+		{"create a database", s.database},
 		{"delete and log out", s.finish},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -176,12 +177,18 @@ func (s *session) drain(t *testing.T) {
 	s.b.do(t, "seeReconnected", s.c.WaitOnline(t, coreGroup, nil).Name)
 }
 
+func (s *session) database(t *testing.T) {
+	s.b.do(t, "createDatabase", "orders", nodes.Free(0, 109).String())
+	s.c.WaitOnline(t, clones.RoleName("orders"), nil)
+}
+
 func (s *session) clone(t *testing.T) {
 	createClone(t, s.c, "store")
 	s.b.do(t, "startClone", "store")
 	to := s.c.Next(s.c.WaitOnline(t, clones.RoleName("store"), nil))
 	s.b.do(t, "switchOver", clones.InstanceName("store", to.Name))
 	s.c.WaitOnline(t, clones.RoleName("store"), to)
+	s.b.do(t, "searchFor", "store", "Clone store")
 	s.b.do(t, "instanceStays", clones.InstanceName("store", to.Name))
 }
 

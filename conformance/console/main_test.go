@@ -32,12 +32,13 @@ const (
 func start(tb testing.TB) (*nodes.Cluster, *browser) {
 	tb.Helper()
 	const administrators, users = "S-1-5-32-544", "S-1-5-32-545"
+	need.Programs(tb, "/usr/lib/postgresql/15/bin/initdb")
 	driver := buildDriver(tb)
 	address := nodes.Free(0, 100)
 	c := nodes.Start(tb, nodes.Options{
 		Config:    fmt.Sprintf("http:\n  port: %d\nresources:\n  ocf_dir: %s\n", port, agentDir(tb)),
 		OwnMounts: true,
-		Furnish:   "mount -t tmpfs -o mode=755 run /run", // the agent keeps its state there
+		Furnish:   "mount -t tmpfs -o mode=755 run /run && mount -t tmpfs -o mode=755 data /var/lib/postgresql", // each node has its own state
 		Form:      []string{"--ip", address.String()},
 	})
 	for user, group := range map[string]string{admin: administrators, reader: users} {
@@ -78,9 +79,9 @@ func createClone(tb testing.TB, c *nodes.Cluster, name string) {
 }
 
 // application returns a resource that runs a command.
-func application(name, command string, dependsOn ...string) nodes.Resource {
+func application(name, command string) nodes.Resource {
 	return nodes.Resource{
-		Name: name, Type: "Generic Application", DependsOn: dependsOn,
+		Name: name, Type: "Generic Application",
 		Properties: []string{"CommandLine=" + command, "CurrentDirectory=/"},
 	}
 }

@@ -105,7 +105,7 @@ export async function fitPhone(page: Page, ...paths: string[]) {
 
 /** Checks that the pages have only controls that read, also in their menus. */
 export async function offerNoChanges(page: Page, ...paths: string[]) {
-  const harmless = /^(What if it fails\?|Show .*)$/;
+  const harmless = /^(What if it fails\?|Scan again|Show .*)$/;
   const main = page.getByRole("main");
   for (const path of paths) {
     await visit(page, path);
@@ -119,7 +119,7 @@ export async function offerNoChanges(page: Page, ...paths: string[]) {
     for (const label of labels)
       assert.match(label.trim(), harmless, `page "${path}" offers ${label}`);
     assert.equal(
-      await main.locator("form :is(input, select, textarea), [role=alert]").count(),
+      await main.locator(":is(form, table) :is(input, select, textarea), [role=alert]").count(),
       0,
       path,
     );

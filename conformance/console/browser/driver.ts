@@ -3,21 +3,18 @@
 
 import { createInterface } from "node:readline";
 import { chromium, type Page } from "playwright-core";
-import * as access from "./access";
-import * as operate from "./operate";
-import * as timing from "./timing";
-import { takeErrors, watchErrors, expectOutage, open } from "./errors";
+import { takeErrors, watchErrors } from "./errors";
 
 type Step = (page: Page, ...args: string[]) => Promise<number | void>;
 
-const steps: Record<string, Step> = { ...access, ...operate, ...timing, expectOutage, open };
+const steps = new Map<string, Step>();
 
 /** The timeout for anything that must happen. It is long because a busy machine is slow. */
-const patienceMs = 60_000;
+const patienceMs = Number(process.env.CONSOLE_TIMEOUT_MS) || 60_000;
 
 async function perform(page: Page, name: string, args: string[]) {
   try {
-    const step = steps[name];
+    const step = steps.get(name);
     if (!step) throw new Error("there is no such step");
     const result = await step(page, ...args);
     return { result, error: takeErrors() };
@@ -49,4 +46,11 @@ async function main(executablePath?: string, url = "") {
   await browser.close();
 }
 
-void main(...process.argv.slice(2));
+/** Starts the driver. Each export of each module is a step. */
+export function drive(modules: Record<string, Step>[]) {
+  for (const [name, step] of modules.flatMap((m) => Object.entries(m))) {
+    if (steps.has(name)) throw new Error(`two files export ${name}`);
+    steps.set(name, step);
+  }
+  void main(...process.argv.slice(2));
+}

@@ -3,6 +3,7 @@
 import type { Page } from "playwright-core";
 
 const errors: string[] = [];
+const refusals: { status: number; url: RegExp }[] = [];
 let outage = false;
 let origin: string | undefined;
 
@@ -22,16 +23,27 @@ export function endOutage() {
   outage = false;
 }
 
-/** Returns the errors since the last call, one on each line. */
-export const takeErrors = () => errors.splice(0).join("\n");
+/** Tolerates answers with a status from some URLs, until the end of the step. */
+export function expectRefusal(status: number, url: RegExp) {
+  refusals.push({ status, url });
+}
+
+/** Ends a step, and returns its errors, one on each line. */
+export function takeErrors() {
+  refusals.length = 0;
+  return errors.splice(0).join("\n");
+}
 
 /** Reports whether Chromium's message about a failed request is part of normal operation. */
 function expected(text: string, url: string) {
   if (!text.startsWith("Failed to load resource")) return false;
+  if (refusals.some((r) => text.includes(String(r.status)) && r.url.test(url))) return true;
   // The first request finds out whether there is a session, and a logout ends the event stream.
   if (text.includes("401")) return /\/(session|events)$/.test(url);
+  // The form for a new database shows the refusal.
+  if (text.includes("400")) return url.endsWith("/postgresql");
   // A page asks about its object once more when that has just been deleted.
-  if (text.includes("404")) return /\/(why|whatif)$/.test(url);
+  if (text.includes("404")) return /\/(why|whatif|relations)$/.test(url);
   // Chromium fails its requests when a link of the test's network changes.
   return text.includes("ERR_NETWORK_CHANGED") || (outage && /net::|50[34]/.test(text));
 }

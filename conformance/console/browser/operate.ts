@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { endOutage } from "./errors";
-import { button, dialog, shows, taskEnds, visit } from "./page";
+import { inspect } from "./inspect";
+import { button, dialog, downloaded, shows, taskEnds, visit } from "./page";
 
 export async function see(page: Page, path: string, ...texts: string[]) {
   await visit(page, path);
@@ -99,6 +100,10 @@ export async function validate(page: Page) {
   await visit(page, "validation");
   await button(page, "Run validation").click();
   await shows(page.getByRole("main"), "Validation found", "Passed", "Clocks");
+  await page.reload();
+  await page.getByRole("heading", { name: /warnings in \d+ checks?$/ }).waitFor();
+  await inspect(page, "validation");
+  assert.match(await downloaded(page, "Download report"), /"title": "Clocks"/);
 }
 
 export async function move(page: Page, group: string, node: string) {
@@ -173,19 +178,34 @@ export async function deleteGroup(page: Page, group: string) {
 export async function startClone(page: Page, clone: string) {
   await visit(page, "clones");
   await button(page.getByRole("region", { name: clone }), "Bring online").click();
-  await page.getByRole("row").getByText("Primary").waitFor();
+  await page.getByRole("row").getByText("Primary", { exact: true }).waitFor();
+}
+
+/** Creates a database, after an attempt with an address that the cluster cannot carry. */
+export async function createDatabase(page: Page, name: string, address: string) {
+  await visit(page, "clones");
+  await button(page, "New database").click();
+  await dialog(page).getByLabel("Name").fill(name);
+  await dialog(page).getByLabel("IP address").fill("203.0.113.7/24");
+  await button(dialog(page), "Create database").click();
+  await shows(dialog(page), "no network of the cluster");
+  await dialog(page).getByLabel("IP address").fill(address);
+  await button(dialog(page), "Create database").click();
+  await shows(dialog(page), "PGPASSWORD=", `psql -h ${address.split("/")[0]} -U postgres`);
+  await button(dialog(page), "Close").click();
 }
 
 export async function switchOver(page: Page, instance: string) {
-  await button(page, `Actions for ${instance}`).click();
-  await page.getByRole("menuitem", { name: "Make it the primary" }).click();
+  const row = page.getByRole("row", { name: instance });
+  await button(row, "Make primary").click();
   await button(dialog(page), "Switch over").click();
-  await shows(page.getByRole("row", { name: instance }), "Primary");
+  await row.getByText("Primary", { exact: true }).waitFor();
 }
 
 /** Checks that the group of a clone's instance offers nothing that the cluster would refuse. */
 export async function instanceStays(page: Page, instance: string) {
   await visit(page, "groups");
+  await shows(page.getByRole("row", { name: instance }), "Instance of");
   await button(page, `Actions for ${instance}`).click();
   await page.getByRole("menuitem", { name: "Rename" }).waitFor();
   const offered = await page.getByRole("menuitem", { name: /^(Move|Delete)/ }).allTextContents();

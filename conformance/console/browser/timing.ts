@@ -1,7 +1,7 @@
 // The measurements of the benchmark. Times are milliseconds by the page's own clock.
 
 import type { Page } from "playwright-core";
-import { shows, visit } from "./page";
+import { button, finishDialog, shows, visit } from "./page";
 
 /** Runs in the page. Returns the time of the first paint after an element with the text exists. */
 async function painted([selector, text]: readonly [string, string]) {
@@ -54,4 +54,24 @@ export async function timeChange(page: Page, group: string) {
     [group, text],
   );
   return (await seen) - sent;
+}
+
+export async function timeList(page: Page, path: string, row: string) {
+  await visit(page, "rules");
+  const seen = page.evaluate(painted, ["td", row] as const);
+  const start = await page.evaluate((hash) => {
+    location.hash = hash;
+    return performance.now();
+  }, `#/${path}`);
+  return (await seen) - start;
+}
+
+export async function timeForecast(page: Page) {
+  await visit(page, "groups");
+  await page.getByLabel("Select all").check();
+  const start = await page.evaluate(() => performance.now());
+  await button(page, "Move").click();
+  const end = await page.evaluate(painted, [".forecast td", "Group"] as const);
+  await finishDialog(page, "Cancel");
+  return end - start;
 }

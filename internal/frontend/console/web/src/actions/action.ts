@@ -11,7 +11,7 @@ export interface Action {
   danger?: boolean;
   /** It changes nothing, so read access is enough. */
   reads?: boolean;
-  /** Why it cannot be used now. A menu shows it disabled, with this reason. */
+  /** Why it cannot be used now. It is shown disabled, with this reason. */
   disabled?: string;
 }
 

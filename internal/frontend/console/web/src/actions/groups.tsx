@@ -1,5 +1,6 @@
 import { ArrowRightLeft, ListOrdered, Pencil, Play, Plus, Square, Trash2 } from "lucide-preact";
-import { api, byId, call } from "../api/client";
+import { api, byId, call, callTagged, ifMatch } from "../api/client";
+import { checkAndWrite, stillAs } from "../api/edit";
 import type { Group } from "../api/types";
 import { AddResourceDialog } from "../dialogs/AddResourceDialog";
 import { CreateRoleDialog } from "../dialogs/CreateRoleDialog";
@@ -8,6 +9,7 @@ import { ForecastDialog } from "../dialogs/ForecastDialog";
 import { MoveDialog } from "../dialogs/MoveDialog";
 import { OwnersDialog } from "../dialogs/OwnersDialog";
 import { RenameDialog } from "../dialogs/RenameDialog";
+import { Dependents } from "../parts/Dependents";
 import { nodes, resources } from "../state/cluster";
 import { openDialog } from "../state/dialog";
 import { href } from "../state/route";
@@ -65,17 +67,26 @@ function confirmOffline(g: Group) {
     >
       <p>The group stays offline until an administrator brings it online.</p>
       {g.core && <p>This console may become unreachable at the cluster's address.</p>}
+      <Dependents of={[g]} />
     </ForecastDialog>,
   );
 }
 
+/** Writes to a group, unless another client has changed the given fields. */
+const change = (g: Group, fields: Partial<Group>, write: (etag?: string) => Promise<unknown>) =>
+  checkAndWrite(callTagged(api.GET("/groups/{id}", byId(g.id))), stillAs(g, fields), write);
+
 function confirmDelete(g: Group) {
-  const params = { path: { id: g.id }, query: { force: true } };
+  const remove = (etag?: string) => {
+    const params = { path: { id: g.id }, query: { force: true } };
+    return call(api.DELETE("/groups/{id}", { params, ...ifMatch(etag) }));
+  };
   openDialog(
     <DeleteDialog
       name={g.name}
       then={href("groups")}
-      request={() => call(api.DELETE("/groups/{id}", { params }))}
+      request={() => change(g, { resources: g.resources }, remove)}
+      effects={<Dependents of={[g]} />}
       disruptive={g.resources.length > 0 ? { event: "group-offline", group: g.id } : undefined}
     >
       This deletes the group
@@ -88,7 +99,7 @@ function confirmDelete(g: Group) {
 
 export function groupActions(g: Group) {
   const update = (body: { name?: string; preferredOwners?: string[] }) =>
-    call(api.PATCH("/groups/{id}", { ...byId(g.id), body }));
+    change(g, body, (etag) => call(api.PATCH("/groups/{id}", { ...byId(g.id, etag), body })));
   const editOwners = () =>
     openDialog(
       <OwnersDialog

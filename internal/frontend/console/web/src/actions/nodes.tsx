@@ -1,13 +1,21 @@
-import { FlaskConical, LogOut, Pause, Play } from "lucide-preact";
+import { FlaskConical, LogOut, Pause, Play, Plus, Trash2 } from "lucide-preact";
 import { api, byId, call } from "../api/client";
 import type { Node } from "../api/types";
 import { DrainDialog } from "../dialogs/DrainDialog";
+import { EvictDialog } from "../dialogs/EvictDialog";
 import { ForecastDialog } from "../dialogs/ForecastDialog";
+import { JoinDialog } from "../dialogs/JoinDialog";
 import { ResumeDialog } from "../dialogs/ResumeDialog";
 import { groupsOn } from "../state/cluster";
 import { openDialog } from "../state/dialog";
 import { runTask } from "../state/tasks";
 import { allowed, type Action } from "./action";
+
+export const addNode: Action = {
+  label: "Add node",
+  icon: Plus,
+  run: () => openDialog(<JoinDialog />),
+};
 
 export const resumeNode = (n: Node): Action => ({
   label: "Resume",
@@ -46,5 +54,6 @@ export function nodeActions(n: Node) {
     },
     (n.state === "Up" || n.state === "Paused") && simulateFailure(n.name),
     n.state === "Up" && { label: "Pause without moving groups", icon: Pause, run: pause },
+    { label: "Evict", icon: Trash2, danger: true, run: () => openDialog(<EvictDialog node={n} />) },
   ]);
 }

@@ -1,5 +1,6 @@
 import { Pencil, Play, RotateCw, Server, Square, Trash2, Workflow } from "lucide-preact";
-import { api, byId, call } from "../api/client";
+import { api, byId, call, callTagged } from "../api/client";
+import { checkAndWrite, stillAs } from "../api/edit";
 import type { Resource } from "../api/types";
 import { DeleteDialog } from "../dialogs/DeleteDialog";
 import { DependenciesDialog } from "../dialogs/DependenciesDialog";
@@ -52,11 +53,19 @@ function confirmStop(r: Resource, verb: "offline" | "restart") {
 }
 
 function confirmDelete(r: Resource) {
+  const others = dependentsOf(r).map((d) => d.name);
   openDialog(
     <DeleteDialog
       name={r.name}
       then={href("groups", r.groupId)}
       request={() => call(api.DELETE("/resources/{id}", byId(r.id)))}
+      effects={
+        <p>
+          {others.length > 0
+            ? `These resources depend on it: ${others.join(", ")}.`
+            : "It does not run and no resource depends on it, so nothing stops."}
+        </p>
+      }
     >
       This deletes the resource and its properties.
     </DeleteDialog>,
@@ -65,7 +74,9 @@ function confirmDelete(r: Resource) {
 
 export function resourceActions(r: Resource) {
   const update = (body: Partial<Pick<Resource, "name" | "possibleOwners" | "dependencies">>) =>
-    call(api.PATCH("/resources/{id}", { ...byId(r.id), body }));
+    checkAndWrite(callTagged(api.GET("/resources/{id}", byId(r.id))), stillAs(r, body), (etag) =>
+      call(api.PATCH("/resources/{id}", { ...byId(r.id, etag), body })),
+    );
   const editOwners = () =>
     openDialog(
       <OwnersDialog

@@ -36,6 +36,11 @@ export class RequestError extends Error {
     return this.status === 0 || this.status === 504;
   }
 
+  /** Whether the object has changed since the ETag of the request was read. */
+  get conflict() {
+    return this.status === 412;
+  }
+
   /** Whether the same request may succeed when a node serves again. */
   get temporary() {
     return this.interrupted || this.status === 503;
@@ -49,12 +54,12 @@ interface Answer<T> {
 }
 
 /** Returns the message of an error. It adds the explanation where only that says what to do. */
-export const describe = ({ message, explanation, noQuorum }: ErrorBody, status: number) =>
-  (status === 403 || noQuorum) && !message.includes(explanation)
-    ? explanation.includes(message)
-      ? explanation
-      : `${message}. ${capitalize(explanation)}`
-    : message;
+export function describe({ message, explanation, noQuorum, next }: ErrorBody, status: number) {
+  if (next?.action === "grant")
+    return `${message}. An administrator can grant access on the Access page.`;
+  if ((status !== 403 && !noQuorum) || message.includes(explanation)) return message;
+  return explanation.includes(message) ? explanation : `${message}. ${capitalize(explanation)}`;
+}
 
 /** Returns the body of a successful answer, or throws a RequestError. */
 export async function call<T>(request: Promise<Answer<T>>): Promise<T> {
@@ -70,8 +75,17 @@ export async function call<T>(request: Promise<Answer<T>>): Promise<T> {
   return data as T;
 }
 
+/** Is like call, and also returns the answer's ETag. */
+export async function callTagged<T>(request: Promise<Answer<T>>) {
+  const data = await call(request);
+  return { data, etag: (await request).response.headers.get("ETag") ?? undefined };
+}
+
+/** Returns the request options that make a change conditional, if there is an ETag. */
+export const ifMatch = (etag?: string) => ({ headers: etag ? { "If-Match": etag } : {} });
+
 /** Returns the request options that name an object in the path. */
-export const byId = (id: string) => ({ params: { path: { id } } });
+export const byId = (id: string, etag?: string) => ({ params: { path: { id } }, ...ifMatch(etag) });
 
 export const messageOf = (error: unknown) =>
   error instanceof Error ? error.message : String(error);

@@ -1,4 +1,4 @@
-import { api, byId, call } from "./client";
+import { api, byId, call, callTagged, ifMatch } from "./client";
 import type { Values } from "./types";
 
 /** An object that has properties. */
@@ -8,12 +8,16 @@ export type Subject =
 
 export function getProperties(subject: Subject) {
   return subject.class === "cluster"
-    ? call(api.GET("/cluster/properties"))
-    : call(api.GET(`/${subject.class}/{id}/properties`, byId(subject.id)));
+    ? callTagged(api.GET("/cluster/properties"))
+    : callTagged(api.GET(`/${subject.class}/{id}/properties`, byId(subject.id)));
 }
 
-export function setProperties(subject: Subject, body: { common?: Values; private?: Values }) {
+export function setProperties(
+  subject: Subject,
+  body: { common?: Values; private?: Values },
+  etag?: string,
+) {
   return subject.class === "cluster"
-    ? call(api.PATCH("/cluster/properties", { body }))
-    : call(api.PATCH(`/${subject.class}/{id}/properties`, { ...byId(subject.id), body }));
+    ? call(api.PATCH("/cluster/properties", { ...ifMatch(etag), body }))
+    : call(api.PATCH(`/${subject.class}/{id}/properties`, { ...byId(subject.id, etag), body }));
 }

@@ -2,11 +2,15 @@
 
 import type { components } from "./schema";
 
-type Schemas = components["schemas"];
+export type Schemas = components["schemas"];
 
+export type AccessEntry = Schemas["AccessEntry"];
+export type Account = Schemas["Account"];
+export type APIToken = Schemas["APIToken"];
 export type Change = Schemas["Change"];
 export type Check = Schemas["Validation"]["checks"][number];
 export type Clone = Schemas["Clone"];
+export type CloneInstance = Schemas["CloneInstance"];
 export type Cluster = Schemas["Cluster"];
 export type ErrorBody = Schemas["Error"];
 export type Explanation = Schemas["Explanation"];
@@ -20,6 +24,7 @@ export type Network = Schemas["Network"];
 export type NewResource = Schemas["NewResource"];
 export type Node = Schemas["Node"];
 export type Overview = Schemas["Overview"];
+export type Plan = Schemas["Plan"];
 export type Problem = Schemas["Problem"];
 export type Property = Schemas["Property"];
 export type Quorum = Schemas["Quorum"];

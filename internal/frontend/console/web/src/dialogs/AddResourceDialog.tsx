@@ -35,7 +35,12 @@ export function AddResourceDialog({ group }: { group: Group }) {
         onChange={(values) => setResource({ type, values })}
       />
       {others.length > 0 && (
-        <NamePicker label="Depends on" names={others} chosen={providers} onChange={setProviders} />
+        <NamePicker
+          label="Depends on all of"
+          names={others}
+          chosen={providers}
+          onChange={setProviders}
+        />
       )}
     </FormDialog>
   );

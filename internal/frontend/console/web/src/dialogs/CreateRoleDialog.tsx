@@ -47,10 +47,8 @@ export function CreateRoleDialog() {
 
   return (
     <FormDialog title="Create a role" confirm="Create role" onSubmit={create}>
-      <div class="pair">
-        <TextField label="Name" value={name} required />
-        <TypeField type={type} optional onChange={(type) => setMain({ type, values: {} })} />
-      </div>
+      <TextField label="Name" value={name} required />
+      <TypeField type={type} forRole onChange={(type) => setMain({ type, values: {} })} />
       {type && (
         <ParameterFields
           key={type}
@@ -61,8 +59,7 @@ export function CreateRoleDialog() {
       )}
       <TextField
         label="IP address"
-        help="Optional. An unused address for clients, which moves with the role."
-        placeholder="ADDRESS/PREFIX"
+        help="Optional. An unused address for clients, which moves with the role. The prefix length defaults to that of its network."
         value={address}
       />
       <details>

@@ -13,10 +13,24 @@ interface Props {
   then: string;
   /** The event that the deletion starts with. If it is set, the user must type a word to confirm. */
   disruptive?: WhatIf;
+  /** What the deletion means for other objects. */
+  effects?: ComponentChildren;
   children: ComponentChildren;
 }
 
-export function DeleteDialog({ name, request, then, disruptive, children }: Props) {
+/**
+ * Confirms a deletion. It makes no dry run: during an upgrade the page can reach an older node, which
+ * ignores that parameter and deletes the object.
+ */
+export function DeleteDialog({
+  name,
+  request,
+  then,
+  disruptive,
+
+  effects,
+  children,
+}: Props) {
   const typed = useSignal("");
   async function remove() {
     await request();
@@ -31,6 +45,7 @@ export function DeleteDialog({ name, request, then, disruptive, children }: Prop
       onSubmit={remove}
     >
       <p>{children} You cannot undo this.</p>
+      {effects}
       {disruptive && <Prediction event={disruptive} />}
       {disruptive && <TextField label='Type "delete" to confirm' value={typed} autofocus />}
     </FormDialog>

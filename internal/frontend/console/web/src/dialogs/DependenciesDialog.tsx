@@ -14,8 +14,9 @@ interface Props {
 
 export function DependenciesDialog({ resource, save }: Props) {
   const current = resource.dependencies.map((ids) => resources.each(ids).map((r) => r.name));
-  const [clauses, setClauses] = useState(current.length > 0 ? current : [[]]);
-  const filled = clauses.filter((names) => names.length > 0);
+  const [needed, setNeeded] = useState(current.filter((names) => names.length === 1).flat());
+  const [alternatives, setAlternatives] = useState(current.filter((names) => names.length > 1));
+  const filled = [...needed.map((name) => [name]), ...alternatives.filter((a) => a.length > 0)];
   // A dependency on one of these would form a cycle.
   const excluded = new Set([resource, ...dependentsOf(resource)].map((r) => r.id));
   const candidates = resources
@@ -32,18 +33,24 @@ export function DependenciesDialog({ resource, save }: Props) {
         <p>The group has no other resource that this one could depend on.</p>
       ) : (
         <>
-          {clauses.map((names, i) => (
+          <NamePicker
+            label="Depends on all of"
+            names={candidates}
+            chosen={needed}
+            onChange={setNeeded}
+          />
+          {alternatives.map((names, i) => (
             <NamePicker
               key={i}
-              label={i === 0 ? "Needs one of" : "And one of"}
+              label="And on at least one of"
               names={candidates}
               chosen={names}
-              onChange={(next) => setClauses(clauses.with(i, next))}
+              onChange={(next) => setAlternatives(alternatives.with(i, next))}
             />
           ))}
           <div>
-            <button type="button" onClick={() => setClauses([...clauses, []])}>
-              <Plus /> Add requirement
+            <button type="button" onClick={() => setAlternatives([...alternatives, []])}>
+              <Plus /> Add alternatives
             </button>
           </div>
           <p class="muted">Starts after: {describeDependencies(filled) || "nothing"}</p>

@@ -1,18 +1,12 @@
 import { useState } from "preact/hooks";
 import { moveGroup } from "../actions/groups";
 import type { Forecast, Group } from "../api/types";
-import { groupsOn, nodes } from "../state/cluster";
-import { Field } from "../ui/Field";
-import { Select } from "../ui/Select";
-import { count } from "../ui/text";
+import { DestinationField } from "../parts/DestinationField";
 import { ForecastDialog } from "./ForecastDialog";
 
 export function MoveDialog({ group }: { group: Group }) {
   const { id, name, owner } = group;
   const [target, setTarget] = useState("");
-  const options = nodes.all
-    .filter((n) => n.state === "Up" && n.name !== owner)
-    .map((n) => [n.name, `${n.name} (${count(groupsOn(n.name).length, "group")})`] as const);
 
   // The request names the predicted node, so that the user gets what the dialog showed.
   const move = (forecast?: Forecast) =>
@@ -25,16 +19,7 @@ export function MoveDialog({ group }: { group: Group }) {
       event={{ event: "move", group: id, node: target || undefined }}
       onConfirm={move}
     >
-      <Field label="Destination" help="The group is stopped first, so its clients are interrupted.">
-        {(control) => (
-          <Select
-            {...control}
-            value={target}
-            options={[["", "Best available node"], ...options]}
-            onChange={setTarget}
-          />
-        )}
-      </Field>
+      <DestinationField value={target} except={owner} onChange={setTarget} />
     </ForecastDialog>
   );
 }

@@ -1,4 +1,6 @@
+import ipaddr from "ipaddr.js";
 import type { NewResource, Values } from "../api/types";
+import { networks } from "../state/cluster";
 
 /** The input of the dialog that creates a role. Empty fields leave their resource out. */
 export interface Role {
@@ -32,15 +34,29 @@ export function roleResources(role: Role): NewResource[] {
   return [...providers, main];
 }
 
-/** Returns the type and properties for an address with a prefix length. */
+/** Returns the prefix length of the narrowest network for clients that holds an address. */
+function prefixOf(ip: ipaddr.IPv4 | ipaddr.IPv6) {
+  const subnets = networks.all.filter((n) => n.role.includes("Client")).flatMap((n) => n.subnets);
+  const lengths = subnets
+    .filter((subnet) => ipaddr.isValidCIDR(subnet))
+    .map((subnet) => ipaddr.parseCIDR(subnet))
+    .filter(([base, bits]) => base.kind() === ip.kind() && ip.match(base, bits))
+    .map(([, bits]) => bits);
+  if (lengths.length > 0) return Math.max(...lengths);
+  const advice = subnets.length > 0 ? ` Choose a free address in: ${subnets.join(", ")}.` : "";
+  throw new Error(`No network of the cluster that is open to clients holds ${ip}.${advice}`);
+}
+
+/** Returns the type and properties for an address, which may have a prefix length. */
 function address(text: string): Pick<NewResource, "type" | "private"> {
-  const [, Address = "", length] = /^([0-9a-f.:]+)\/(\d{1,3})$/i.exec(text) ?? [];
-  const [bits, v6] = [Number(length), Address.includes(":")];
-  if (!(bits >= 1 && bits <= (v6 ? 128 : 32))) {
-    throw new Error(`"${text}" is not an address with a prefix length, such as 192.0.2.80/24.`);
+  const [, Address = "", length] = /^([0-9a-f.:]+)(?:\/([1-9]\d*))?$/i.exec(text) ?? [];
+  const v6 = ipaddr.IPv6.isValid(Address);
+  if (!(v6 || ipaddr.IPv4.isValidFourPartDecimal(Address)) || Number(length) > (v6 ? 128 : 32)) {
+    throw new Error(`"${text}" is not an address, such as 192.0.2.80 or 192.0.2.80/24.`);
   }
+  const usual = prefixOf(ipaddr.parse(Address));
+  const bits = Number(length ?? usual);
   if (v6) return { type: "IPv6 Address", private: { Address, PrefixLength: bits } };
-  const mask = -1 << (32 - bits);
-  const SubnetMask = [24, 16, 8, 0].map((shift) => (mask >>> shift) & 255).join(".");
+  const SubnetMask = ipaddr.IPv4.subnetMaskFromPrefixLength(bits).toString();
   return { type: "IP Address", private: { Address, SubnetMask } };
 }

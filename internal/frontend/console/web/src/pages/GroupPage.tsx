@@ -8,6 +8,7 @@ import { GroupTags } from "../parts/GroupTags";
 import { NodeLink } from "../parts/NodeLink";
 import { Obstacles } from "../parts/Obstacles";
 import { Properties } from "../parts/Properties";
+import { RelationCards } from "../parts/RelationCards";
 import { ResourceTable } from "../parts/ResourceTable";
 import { TimelineCard } from "../parts/TimelineCard";
 import { resources } from "../state/cluster";
@@ -40,7 +41,7 @@ function membersOf(group: Group) {
   const alternatives = members.some((r) => r.dependencies.some((ids) => ids.length > 1));
   const legend = `Arrows show the start order.${alternatives ? " One of the dashed ones is enough." : ""}`;
   return (
-    <Card title="Dependencies" flush aside={<small>{legend}</small>}>
+    <Card title="Resources" flush aside={<small>{legend}</small>}>
       <DependencyGraph members={members} />
       <ResourceTable members={members} />
     </Card>
@@ -101,6 +102,7 @@ export function GroupPage({ group }: { group: Group }) {
             <>
               {why && <Obstacles why={why} />}
               {membersOf(group)}
+              <RelationCards group={group} />
               {placement(group, why)}
             </>
           ),

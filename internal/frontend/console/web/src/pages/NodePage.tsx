@@ -7,6 +7,7 @@ import { InterfaceTable } from "../parts/InterfaceTable";
 import { Losses } from "../parts/Losses";
 import { NodeTags } from "../parts/NodeTags";
 import { ProblemList } from "../parts/ProblemList";
+import { ProcessCard } from "../parts/ProcessCard";
 import { Properties } from "../parts/Properties";
 import { TimelineCard } from "../parts/TimelineCard";
 import { groupsOn, interfaces, overview } from "../state/cluster";
@@ -53,6 +54,7 @@ export function NodePage({ node }: { node: Node }) {
                   <ProblemList problems={problems} />
                 </Card>
               )}
+              {node.state !== "Down" && <ProcessCard node={node.name} />}
               {survival && (
                 <Card title="If this node is lost">
                   <Losses of={survival} />

@@ -3,6 +3,7 @@ import { api, call } from "../api/client";
 import type { Quorum } from "../api/types";
 import { NodeLink } from "../parts/NodeLink";
 import { Verdict } from "../parts/Verdict";
+import { WitnessCard } from "../parts/WitnessCard";
 import { useLoad } from "../state/useLoad";
 import { ActionButton } from "../ui/ActionButton";
 import { Await } from "../ui/Await";
@@ -23,7 +24,7 @@ const columns: Column<Row>[] = [
       <>
         <strong>{v.kind === "node" ? <NodeLink name={v.name} /> : v.name}</strong>{" "}
         {v.kind !== "node" && <Tag>{capitalize(v.kind)}</Tag>}
-        {v.store && <small>{v.store}</small>}
+        {v.store && v.store !== v.name && <small>{v.store}</small>}
       </>
     ),
   },
@@ -69,9 +70,6 @@ function describe({ voters, votes, needed, nextFailure, survives }: Quorum) {
       <Card title="Voters" flush>
         <Table label="Voters" columns={columns} rows={rows} rowKey={(v) => v.kind + v.name} />
       </Card>
-      {!safe && voters.length === 2 && (
-        <p class="muted">A witness gives two nodes a third vote, so that either node can fail.</p>
-      )}
     </>
   );
 }
@@ -84,6 +82,7 @@ export function QuorumPage() {
       subtitle="Only a majority of the votes may run groups, so nothing runs twice."
     >
       <Await loaded={loaded}>{describe}</Await>
+      <WitnessCard />
     </Page>
   );
 }

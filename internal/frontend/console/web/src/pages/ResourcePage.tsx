@@ -65,7 +65,7 @@ export function ResourcePage({ resource: r }: { resource: Resource }) {
                 <Facts items={facts} />
               </Card>
               {mayChange.value ? (
-                <OutputCard id={id} owner={owner} />
+                <OutputCard resource={r} owner={owner} />
               ) : (
                 <p class="muted">Reading the resource's output needs full access.</p>
               )}

@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import { ClipboardCheck, Play } from "lucide-preact";
+import { ClipboardCheck, Download, Play } from "lucide-preact";
 import { api, call, messageOf } from "../api/client";
 import type { Validation } from "../api/types";
 import { CheckResult } from "../parts/CheckResult";
@@ -7,6 +7,7 @@ import { Verdict } from "../parts/Verdict";
 import { mayChange } from "../state/session";
 import { ActionButton } from "../ui/ActionButton";
 import { Card } from "../ui/Card";
+import { download } from "../ui/download";
 import { Empty } from "../ui/Empty";
 import { Notice } from "../ui/Notice";
 import { Page } from "../ui/Page";
@@ -14,20 +15,36 @@ import { count } from "../ui/text";
 import { duration, moment } from "../ui/time";
 import { toneOf } from "../ui/tone";
 
-/** The last run. It is kept while the user visits other pages to follow its advice. */
-const run = signal<{ busy?: boolean; report?: Validation; error?: string }>({});
+const storageKey = "validation";
+
+function storedReport(): Validation | undefined {
+  try {
+    return JSON.parse(sessionStorage.getItem(storageKey) ?? "");
+  } catch {
+    return undefined; // there is none, or the browser allows no storage
+  }
+}
+
+/** The last run. The browser's tab keeps its report until the user logs out. */
+const run = signal<{ busy?: boolean; report?: Validation; error?: string }>({
+  report: storedReport(),
+});
 
 async function validate() {
-  run.value = { busy: true };
-  run.value = await call(api.POST("/validation")).then(
-    (report) => ({ report }),
-    (error) => ({ error: messageOf(error) }),
-  );
+  run.value = { busy: true, report: run.value.report };
+  try {
+    run.value = { report: await call(api.POST("/validation")) };
+    sessionStorage.setItem(storageKey, JSON.stringify(run.value.report));
+  } catch (error) {
+    run.value = { report: run.value.report, error: messageOf(error) };
+  }
 }
 
 function describe({ status, checks, time, seconds }: Validation) {
   const having = (wanted: string) => checks.filter((c) => c.status === wanted).length;
-  const found = ["error", "warning"].filter(having).map((kind) => count(having(kind), kind));
+  const found = ["error", "warning"]
+    .filter(having)
+    .map((kind) => `${kind}s in ${count(having(kind), "check")}`);
   return (
     <>
       <Verdict
@@ -49,7 +66,9 @@ function describe({ status, checks, time, seconds }: Validation) {
 }
 
 export function ValidationPage() {
-  const { busy, report, error } = run.value;
+  const { busy, error } = run.value;
+  const report = mayChange.value && !busy && run.value.report;
+  const save = () => download("validation.json", new Blob([JSON.stringify(report, null, 2)]));
   const button = mayChange.value && !busy && (
     <ActionButton primary action={{ label: "Run validation", icon: Play, run: validate }} />
   );
@@ -57,7 +76,16 @@ export function ValidationPage() {
     <Page
       title="Validation"
       subtitle="Finds what would make a failover go wrong. It disturbs nothing that runs."
-      actions={button}
+      actions={
+        <>
+          {report && (
+            <button type="button" onClick={save}>
+              <Download /> Download report
+            </button>
+          )}
+          {button}
+        </>
+      }
     >
       {error && <Notice tone="bad">{error}</Notice>}
       {busy && (

@@ -3,12 +3,13 @@ import { problemsOf } from "../actions/problems";
 import type { Clone } from "../api/types";
 import { href } from "../state/route";
 import { ActionBar } from "../ui/ActionBar";
+import { ActionButton } from "../ui/ActionButton";
 import { Card } from "../ui/Card";
 import { Facts } from "../ui/Facts";
-import { Menu } from "../ui/Menu";
 import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
+import { DatabaseState, lagOf } from "./DatabaseState";
 import { NodeLink } from "./NodeLink";
 import { ProblemList } from "./ProblemList";
 
@@ -18,6 +19,21 @@ function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
     class: "wide",
     cell: (i) => (i.score === undefined ? "None" : i.score < 0 ? "Cannot be promoted" : i.score),
   };
+  const database: Column<Clone["instances"][number]>[] = [
+    { title: "Database", cell: (i) => <DatabaseState instance={i} /> },
+    { title: "Lag", cell: lagOf },
+  ];
+  const attributes: Column<Clone["instances"][number]> = {
+    title: "Node attributes",
+    class: "wide",
+    cell: (i) =>
+      Object.entries(i.attributes ?? {}).map(([name, value]) => (
+        <small key={name}>
+          {name} = {value}
+        </small>
+      )),
+  };
+  const scored = clone.instances.some((i) => i.attributes) ? [score, attributes] : [score];
   return [
     {
       title: "Instance",
@@ -33,13 +49,17 @@ function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
     },
     { title: "State", cell: (i) => <Status state={i.state} /> },
     { title: "Node", cell: (i) => <NodeLink name={i.node} /> },
-    ...(clone.promotable ? [score] : []),
+    ...(clone.instances.some((i) => i.database) ? database : clone.promotable ? scored : []),
     {
       title: "Actions",
       class: "end",
-      cell: (i) => (
-        <Menu label={`Actions for ${i.resource}`} actions={switchoverActions(clone, i)} />
-      ),
+      cell: (i) =>
+        switchoverActions(clone, i).map((action, n) => (
+          <div key={n}>
+            <ActionButton action={action} />
+            <small>{action.disabled}</small>
+          </div>
+        )),
     },
   ];
 }
@@ -55,6 +75,8 @@ export function CloneCard({ clone }: { clone: Clone }) {
   const facts = {
     State: <Status state={clone.state} />,
     Type: clone.type,
+    "Only on": clone.nodes.join(", "),
+    Needs: [...(clone.needsClones ?? []), ...(clone.needsAttributes ?? [])].join(", "),
     "Primary role": roles.length > 0 && roles,
   };
   const problems = problemsOf("clone", clone.name);

@@ -36,7 +36,7 @@ function describe({ groups, keepsQuorum, refused }: Forecast) {
         {down > 0
           ? `${count(down, "group")} would not be online afterwards.`
           : online > 0
-            ? `${count(online, "group")} would be online again afterwards.`
+            ? `${count(online, "group")} would be online afterwards.`
             : "No service would be lost."}
       </Notice>
       <div class="framed">

@@ -1,10 +1,15 @@
+import { useState } from "preact/hooks";
+import { batchActions } from "../actions/batch";
 import { groupActions } from "../actions/groups";
 import type { Group } from "../api/types";
 import { resources } from "../state/cluster";
 import { href } from "../state/route";
+import { mayChange } from "../state/session";
+import { ActionBar } from "../ui/ActionBar";
 import { Menu } from "../ui/Menu";
 import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
+import { count } from "../ui/text";
 import { urgency } from "../ui/tone";
 import { GroupTags } from "./GroupTags";
 import { NodeLink } from "./NodeLink";
@@ -48,6 +53,29 @@ const columns: Column<Group>[] = [
   },
 ];
 
+/** A list of groups. A selected group that a filter hides is not acted on. */
 export function GroupTable({ groups }: { groups: Group[] }) {
-  return <Table label="Groups" columns={columns} rows={groups} rowKey={(g) => g.id} />;
+  const [keys, onChange] = useState<ReadonlySet<string>>(new Set());
+  const selection = mayChange.value ? { keys, onChange, nameOf: (g: Group) => g.name } : undefined;
+  const selected = groups.filter((g) => keys.has(g.id));
+  return (
+    <>
+      <Table
+        label="Groups"
+        columns={columns}
+        rows={groups}
+        rowKey={(g) => g.id}
+        selection={selection}
+      />
+      {selected.length > 0 && (
+        <section class="row card floating selection" aria-label="Selection">
+          <strong aria-live="polite">{count(selected.length, "group")} selected</strong>
+          <button type="button" class="link" onClick={() => onChange(new Set())}>
+            Clear
+          </button>
+          <ActionBar actions={batchActions(selected)} />
+        </section>
+      )}
+    </>
+  );
 }

@@ -7,7 +7,7 @@ import { Checkbox } from "../ui/Checkbox";
 import { FilterBox } from "../ui/FilterBox";
 import { matches } from "../ui/text";
 import { PropertyForm } from "./PropertyForm";
-import { essentials, isUseful } from "./propertyRules";
+import { sectionsOf, type Section } from "./propertySections";
 
 interface Props {
   subject: Subject;
@@ -16,19 +16,17 @@ interface Props {
   onSaved?: () => void;
 }
 
-/** The properties of an object as forms. */
+/** The properties of an object as a form. */
 export function Properties({ subject, type, onSaved }: Props) {
   const loaded = useLoad(JSON.stringify(subject), () => getProperties(subject));
   const [filter, setFilter] = useState("");
   const [all, setAll] = useState(false);
-  const essential = (p: Property) => p.private && essentials[type ?? ""]?.includes(p.name);
-  const visible = (p: Property) =>
-    filter ? matches(filter, p.name, p.help) : all || essential(p) || isUseful(p);
+  const visible = (p: Property, section: Section) =>
+    filter ? matches(filter, p.name, p.help, section.title) : all || !section.rare;
   function saved() {
     loaded.reload();
     onSaved?.();
   }
-  const shared = { subject, visible, onSaved: saved };
   return (
     <>
       <div class="row">
@@ -38,21 +36,13 @@ export function Properties({ subject, type, onSaved }: Props) {
         </Checkbox>
       </div>
       <Await loaded={loaded}>
-        {(list) => (
-          <>
-            <PropertyForm
-              {...shared}
-              title={type ? `Properties of ${type}` : "Private properties"}
-              scope="private"
-              properties={list.filter((p) => p.private)}
-            />
-            <PropertyForm
-              {...shared}
-              title="Common properties"
-              scope="common"
-              properties={list.filter((p) => !p.private)}
-            />
-          </>
+        {({ data }) => (
+          <PropertyForm
+            subject={subject}
+            sections={sectionsOf(subject, data, type)}
+            visible={visible}
+            onSaved={saved}
+          />
         )}
       </Await>
     </>

@@ -2,10 +2,10 @@ import type { Group } from "../api/types";
 import { stateLabel } from "../ui/Status";
 import { toneOf, urgency } from "../ui/tone";
 
-/** Returns pairs of a state and the number of groups that have it, starting with Online. */
-export function tally(groups: Group[]) {
+/** Returns pairs of a state and the number of objects that have it, starting with Online. */
+export function tally(objects: { state: string }[]) {
   const counts = new Map<string, number>();
-  for (const { state } of groups) counts.set(state, (counts.get(state) ?? 0) + 1);
+  for (const { state } of objects) counts.set(state, (counts.get(state) ?? 0) + 1);
   return [...counts].sort(([a], [b]) => urgency(b) - urgency(a));
 }
 

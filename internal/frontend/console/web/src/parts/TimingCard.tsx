@@ -1,5 +1,5 @@
-import { setProperties } from "../api/properties";
-import type { Timing, TimingChoice } from "../api/types";
+import { api, call } from "../api/client";
+import type { Schemas, Timing, TimingChoice } from "../api/types";
 import { openDialog } from "../state/dialog";
 import { mayChange } from "../state/session";
 import { live } from "../state/stream";
@@ -22,7 +22,8 @@ const effectOf = (c: TimingChoice) =>
 
 function confirmProfile(to: TimingChoice, from: TimingChoice | undefined, onSaved: () => void) {
   async function save() {
-    await setProperties({ class: "cluster" }, { common: to.properties });
+    const profile = to.profile as Schemas["TimingChange"]["profile"];
+    await call(api.PUT("/cluster/timing", { body: { profile } }));
     onSaved();
   }
   openDialog(

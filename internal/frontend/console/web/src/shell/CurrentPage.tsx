@@ -1,9 +1,13 @@
 import { useErrorBoundary } from "preact/hooks";
 import { messageOf } from "../api/client";
+import { AccessPage } from "../pages/AccessPage";
 import { ClonesPage } from "../pages/ClonesPage";
 import { ClusterPage } from "../pages/ClusterPage";
+import { DisksPage } from "../pages/DisksPage";
 import { GroupPage } from "../pages/GroupPage";
 import { GroupsPage } from "../pages/GroupsPage";
+import { LogsPage } from "../pages/LogsPage";
+import { ManifestPage } from "../pages/ManifestPage";
 import { MissingPage } from "../pages/MissingPage";
 import { NetworkPropertiesPage } from "../pages/NetworkPropertiesPage";
 import { NetworksPage } from "../pages/NetworksPage";
@@ -12,6 +16,8 @@ import { NodesPage } from "../pages/NodesPage";
 import { OverviewPage } from "../pages/OverviewPage";
 import { QuorumPage } from "../pages/QuorumPage";
 import { ResourcePage } from "../pages/ResourcePage";
+import { ResourcesPage } from "../pages/ResourcesPage";
+import { RulesPage } from "../pages/RulesPage";
 import { TimelinePage } from "../pages/TimelinePage";
 import { ValidationPage } from "../pages/ValidationPage";
 import { cluster, groups, interfaces, networks, nodes, resources } from "../state/cluster";
@@ -23,6 +29,12 @@ function sectionPage(page: string) {
       return <OverviewPage />;
     case "groups":
       return <GroupsPage />;
+    case "resources":
+      return <ResourcesPage />;
+    case "disks":
+      return <DisksPage />;
+    case "rules":
+      return <RulesPage />;
     case "clones":
       return <ClonesPage />;
     case "nodes":
@@ -35,6 +47,12 @@ function sectionPage(page: string) {
       return <TimelinePage />;
     case "validation":
       return <ValidationPage />;
+    case "logs":
+      return <LogsPage />;
+    case "manifest":
+      return <ManifestPage />;
+    case "access":
+      return <AccessPage />;
     case "cluster":
       return cluster.value && <ClusterPage cluster={cluster.value} />;
   }
@@ -51,6 +69,10 @@ function objectPage(page: string, id: string) {
       const resource = resources.find(id);
       return resource && <ResourcePage resource={resource} />;
     }
+    case "clones":
+      return <ClonesPage name={id} />;
+    case "logs":
+      return id === "audit" ? <LogsPage audit /> : undefined;
     case "nodes": {
       const node = nodes.find(id);
       return node && <NodePage node={node} />;

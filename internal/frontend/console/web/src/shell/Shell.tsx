@@ -5,6 +5,7 @@ import { route } from "../state/route";
 import { follow, live, outage } from "../state/stream";
 import { Banners } from "./Banners";
 import { CurrentPage } from "./CurrentPage";
+import { askBeforeLeaving } from "./LeaveDialog";
 import { listenForShortcuts } from "./shortcuts";
 import { Sidebar } from "./Sidebar";
 import { Splash } from "./Splash";
@@ -21,6 +22,7 @@ export function Shell() {
     return () => stop.abort();
   }, []);
   useLayoutEffect(listenForShortcuts, []);
+  useLayoutEffect(askBeforeLeaving, []);
   useLayoutEffect(() => {
     closeDialog();
     scrollTo(0, 0);

@@ -1,6 +1,7 @@
 import { LogOut, Menu, Moon, Search, Sun } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
 import { problemTone } from "../actions/problems";
+import { accessNames } from "../parts/accessNames";
 import { cluster, overview } from "../state/cluster";
 import { href, route } from "../state/route";
 import { logOut, session } from "../state/session";
@@ -10,8 +11,6 @@ import { isDark, toggleTheme } from "../state/theme";
 import { Tag } from "../ui/Tag";
 import { sectionOf, sections } from "./sections";
 import { openSearch } from "./shortcuts";
-
-const accessNames = { all: "Full access", backup: "Read and back up", read: "Read-only" };
 
 /** The navigation. On a phone it is a bar at the top, which unfolds. */
 export function Sidebar() {

@@ -1,6 +1,7 @@
 // The address of a page is in the fragment: #/groups/ID/TAB?QUERY.
 
 import { signal } from "@preact/signals";
+import { hasUnsaved } from "./unsaved";
 
 function parse() {
   const [path = "", query] = location.hash.replace(/^#\/?/, "").split("?");
@@ -17,7 +18,23 @@ function decode(segment: string) {
 }
 
 export const route = signal(parse());
-addEventListener("hashchange", () => (route.value = parse()));
+
+/** Leaves the page. It is set while the user is asked whether to discard unsaved edits. */
+export const leaving = signal<() => void>();
+
+addEventListener("hashchange", ({ oldURL, newURL }) => {
+  const [from, to] = [route.value, parse()];
+  if (!hasUnsaved() || (from.page === to.page && from.id === to.id && from.tab === to.tab)) {
+    route.value = to;
+    return;
+  }
+  // The event cannot be cancelled, so the old address returns until the user has answered.
+  history.replaceState(null, "", oldURL);
+  leaving.value = () => {
+    history.replaceState(null, "", newURL);
+    route.value = to;
+  };
+});
 
 /** Returns the link to a page. */
 export const href = (...segments: string[]) =>

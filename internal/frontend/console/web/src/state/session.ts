@@ -36,6 +36,7 @@ export async function logIn(body: { user: string; password: string }) {
 export async function logOut() {
   await call(api.DELETE("/session"));
   location.reload(); // leaves nothing of the cluster in the page
+  sessionStorage.clear();
 }
 
 export function endSession(notice: string) {

@@ -16,9 +16,10 @@ const refreshMs = 10_000;
 
 /**
  * Loads data that the event stream does not carry, and loads it again when the cluster changes.
- * A new key discards the data. One request is in progress at a time.
+ * A new key discards the data. One request is in progress at a time. With once, only reload loads
+ * it again.
  */
-export function useLoad<T>(key: string, load: () => Promise<T>): Loaded<T> {
+export function useLoad<T>(key: string, load: () => Promise<T>, { once = false } = {}): Loaded<T> {
   const [result, setResult] = useState<{ key: string; data?: T; error?: string }>();
   const reload = useRef(() => {});
 
@@ -39,6 +40,10 @@ export function useLoad<T>(key: string, load: () => Promise<T>): Loaded<T> {
       }
       busy = false;
     };
+    if (once) {
+      reload.current();
+      return () => void (active = false);
+    }
     const unsubscribe = revision.subscribe(() => reload.current());
     const timer = setInterval(() => document.hidden || reload.current(), refreshMs);
     return () => {

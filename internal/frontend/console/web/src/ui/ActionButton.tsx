@@ -6,7 +6,8 @@ export function ActionButton({ action, primary }: { action: Action; primary?: bo
     <button
       type="button"
       class={primary ? "primary" : undefined}
-      disabled={!live.value}
+      disabled={!live.value || Boolean(action.disabled)}
+      title={action.disabled}
       onClick={action.run}
     >
       <action.icon />

@@ -2,8 +2,15 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { closeDialog } from "../state/dialog";
 
+interface Props {
+  label: string;
+  /** It can keep the dialog open by preventing the event's default. */
+  onEscape?: (event: Event) => void;
+  children: ComponentChildren;
+}
+
 /** A modal dialog. The browser keeps the focus inside it, and closes it on Escape. */
-export function Modal({ label, children }: { label: string; children: ComponentChildren }) {
+export function Modal({ label, onEscape, children }: Props) {
   const ref = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const [element, opener] = [ref.current, document.activeElement];
@@ -16,7 +23,7 @@ export function Modal({ label, children }: { label: string; children: ComponentC
     };
   }, []);
   return (
-    <dialog ref={ref} aria-label={label}>
+    <dialog ref={ref} aria-label={label} onCancel={onEscape}>
       {children}
     </dialog>
   );

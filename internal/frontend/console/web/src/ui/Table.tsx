@@ -1,6 +1,7 @@
 import { ArrowDown, ArrowUp } from "lucide-preact";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { Checkbox } from "./Checkbox";
 import { compareText } from "./text";
 
 export interface Column<T> {
@@ -12,11 +13,19 @@ export interface Column<T> {
   class?: "wide" | "end";
 }
 
+/** The selected rows, by their keys. */
+export interface Selection<T> {
+  keys: ReadonlySet<string>;
+  nameOf: (row: T) => string;
+  onChange: (keys: ReadonlySet<string>) => void;
+}
+
 interface Props<T> {
   label: string;
   columns: Column<T>[];
   rows: T[];
   rowKey: (row: T) => string;
+  selection?: Selection<T>;
 }
 
 /** Limits the rows in the page, so that its cost does not grow with the cluster. */
@@ -25,7 +34,7 @@ const pageSize = 50;
 const compare = (a: string | number, b: string | number) =>
   typeof a === "number" && typeof b === "number" ? a - b : compareText(String(a), String(b));
 
-export function Table<T>({ label, columns, rows, rowKey }: Props<T>) {
+export function Table<T>({ label, columns, rows, rowKey, selection }: Props<T>) {
   const [order, setOrder] = useState({ title: "", sign: 1 });
   const [wanted, setPage] = useState(0);
   const by = columns.find((c) => c.title === order.title)?.sort;
@@ -34,6 +43,17 @@ export function Table<T>({ label, columns, rows, rowKey }: Props<T>) {
   const page = Math.max(0, Math.min(wanted, pages - 1));
   const first = page * pageSize;
   const shown = sorted.slice(first, first + pageSize);
+
+  function selector({ keys, onChange }: Selection<T>, name: string, covered: T[]) {
+    const own = new Set(covered.map(rowKey));
+    const toggle = (on: boolean) =>
+      onChange(new Set(on ? [...keys, ...own] : [...keys].filter((key) => !own.has(key))));
+    return (
+      <Checkbox checked={[...own].every((key) => keys.has(key))} onChange={toggle}>
+        <span class="unseen">Select {name}</span>
+      </Checkbox>
+    );
+  }
 
   function heading({ title, sort, class: kind }: Column<T>) {
     const sign = order.title === title ? order.sign : 0;
@@ -60,11 +80,21 @@ export function Table<T>({ label, columns, rows, rowKey }: Props<T>) {
     <div class="table">
       <table aria-label={label}>
         <thead>
-          <tr>{columns.map(heading)}</tr>
+          <tr>
+            {selection && (
+              <th scope="col" class="select">
+                {selector(selection, "all", rows)}
+              </th>
+            )}
+            {columns.map(heading)}
+          </tr>
         </thead>
         <tbody>
           {shown.map((row) => (
             <tr key={rowKey(row)}>
+              {selection && (
+                <td class="select">{selector(selection, selection.nameOf(row), [row])}</td>
+              )}
               {columns.map((c) => (
                 <td key={c.title} class={c.class}>
                   {c.cell(row)}

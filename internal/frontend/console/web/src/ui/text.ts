@@ -5,6 +5,14 @@ export const compareText = new Intl.Collator("en", { numeric: true }).compare;
 export const count = (n: number, noun: string) =>
   `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 
+/** Joins names with commas. Beyond the first 20 it gives only their number. */
+export function listNames(names: string[], max = 20) {
+  const rest = names.length - max;
+  return (
+    names.slice(0, max).join(", ") + (rest > 0 ? ` and ${rest.toLocaleString("en")} more` : "")
+  );
+}
+
 export const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Turns an identifier such as "PartialOnline" into "Partial online". */

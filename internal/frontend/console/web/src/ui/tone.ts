@@ -4,7 +4,14 @@ export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
 const tones: Record<string, Tone> = {
   Online: "good",
   Up: "good",
+  Met: "good",
   pass: "good",
+  primary: "good",
+  streaming: "good",
+  "catching up": "busy",
+  starting: "busy",
+  copying: "busy",
+  rewinding: "busy",
   Pending: "busy",
   OnlinePending: "busy",
   OfflinePending: "busy",
@@ -14,10 +21,12 @@ const tones: Record<string, Tone> = {
   Paused: "warn",
   Partitioned: "warn",
   Unreachable: "warn",
+  Violated: "warn",
   warning: "warn",
   Failed: "bad",
   Down: "bad",
   error: "bad",
+  broken: "bad",
 };
 
 /** Returns the tone of the state of any object, or of the result of a check. */

@@ -17,5 +17,5 @@ export function useSubmit(action: () => unknown) {
     }
     setBusy(false);
   }
-  return { submit, busy, error };
+  return { submit, busy, error, clearError: () => setError("") };
 }

@@ -1,0 +1,81 @@
+import { useSignal } from "@preact/signals";
+import { Plus } from "lucide-preact";
+import type { Action } from "../actions/action";
+import { api, call } from "../api/client";
+import type { components } from "../api/schema";
+import { openDialog } from "../state/dialog";
+import { Checkbox } from "../ui/Checkbox";
+import { FormDialog } from "../ui/FormDialog";
+import { Notice } from "../ui/Notice";
+import { TextField } from "../ui/TextField";
+
+export const createDatabase: Action = {
+  label: "New database",
+  icon: Plus,
+  run: () => openDialog(<CreateDatabaseDialog />),
+};
+
+function Created({ database }: { database: components["schemas"]["CreatedDatabase"] }) {
+  const { name, command, password, unconfirmed } = database;
+  return (
+    <FormDialog title={`${name} is starting`}>
+      <p>Once it has a primary, connect with:</p>
+      <pre class="excerpt" tabIndex={0}>
+        {command}
+      </pre>
+      {password && <Notice tone="warn">Save the password. It is shown only here.</Notice>}
+      {unconfirmed && (
+        <Notice tone="warn">
+          The directory has belonged to a replicated database, and another node may have newer data.
+          To make it the primary anyway, run{" "}
+          <code>{`clusctl clone promote ${name} ${unconfirmed}`}</code>.
+        </Notice>
+      )}
+    </FormDialog>
+  );
+}
+
+function CreateDatabaseDialog() {
+  const [name, address] = [useSignal(""), useSignal("")];
+  const [allow, adopt] = [useSignal(""), useSignal("")];
+  const strict = useSignal(false);
+
+  async function create() {
+    const body = {
+      name: name.value.trim(),
+      address: address.value.trim(),
+      allow: allow.value.split(/[\s,]+/).filter(Boolean),
+      adopt: adopt.value.trim(),
+      durability: strict.value ? ("strict" as const) : undefined,
+    };
+    openDialog(<Created database={await call(api.POST("/postgresql", { body }))} />);
+  }
+
+  return (
+    <FormDialog title="Create a PostgreSQL database" confirm="Create database" onSubmit={create}>
+      <TextField label="Name" help="It runs on all nodes." value={name} required />
+      <TextField
+        label="IP address"
+        help="An unused address for clients, which follows the primary."
+        placeholder="ADDRESS/PREFIX"
+        value={address}
+        required
+      />
+      <TextField
+        label="Allowed networks"
+        help="Optional. Where clients may log on from. A new database admits the network of the address."
+        placeholder="192.0.2.0/24, 198.51.100.0/24"
+        value={allow}
+      />
+      <TextField
+        label="Adopt"
+        help="Optional. The data directory of a stopped server, which becomes the database."
+        placeholder="NODE:DIRECTORY"
+        value={adopt}
+      />
+      <Checkbox checked={strict.value} onChange={(on) => (strict.value = on)}>
+        Strict durability: commits wait while no standby is left
+      </Checkbox>
+    </FormDialog>
+  );
+}

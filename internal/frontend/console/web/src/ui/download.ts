@@ -1,0 +1,11 @@
+/** Lets the browser start reading the file before its address is revoked. */
+const keepFileMs = 60_000;
+
+/** Makes the browser save a file. */
+export function download(name: string, content: Blob) {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), keepFileMs);
+}
