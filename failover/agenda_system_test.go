@@ -3,8 +3,10 @@
 package failover
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"testing"
@@ -51,6 +53,69 @@ func TestPartialEqualsFull(t *testing.T) {
 	}
 }
 
+// The same holds for the histories of clones, relations and attributes, while clients change,
+// delete and create the clones.
+func TestPartialClonesEqualFull(t *testing.T) {
+	partials := 0
+	for round := range soak.Rounds(t, 6, 2000) {
+		seed := uint64(round)
+		clone, record, needs, attributes := newCloneWorld(seed), newRecordWorld(seed), newNeedsWorld(seed, nil), newAttributeWorld(seed, nil)
+		if err := errors.Join(clone.run(), record.run(), needs.run(), attributes.run()); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		for world, trace := range [][]Event{clone.trace, record.trace, needs.trace, attributes.trace} {
+			p, r := &twins{full: &State{}, partial: &State{}, anyOrder: true}, rand.New(rand.NewPCG(seed, 4))
+			for i, e := range trace {
+				err := p.step(e)
+				if was := p.full.Config.clone(); err == nil && len(was.Clones) > 0 && r.IntN(20) == 0 {
+					err = errors.Join(p.step(Event{Kind: EventConfig, At: e.At, Config: editClone(r, &was)}), p.step(Event{Kind: EventConfig, At: e.At, Config: &was}))
+				}
+				if err != nil {
+					t.Fatalf("seed %d, world %d, event %d, %s: %v", seed, world, i, e.Kind, err)
+				}
+			}
+			partials += p.partials
+		}
+	}
+	if partials < 200 {
+		t.Errorf("only %d events were partial", partials)
+	}
+}
+
+// editClone returns a configuration in which a clone was changed or deleted.
+func editClone(r *rand.Rand, from *Config) *Config {
+	c := from.clone()
+	name := pick(r, sortedKeys(c.Clones)...)
+	clone := c.Clones[name]
+	pick(r,
+		func() { delete(c.Clones, name) },
+		func() { clone.Notify = !clone.Notify },
+		func() { clone.PromotedMax = r.IntN(3) },
+		func() { clone.PromoteByScore = !clone.PromoteByScore },
+		func() { delete(clone.Instances, 1+r.Uint32N(3)) },
+		func() { clone.Check = pick(r, nil, &CheckConfig{Attribute: "ready", Dampening: 500}) },
+	)()
+	if len(c.Clones) == 0 {
+		c.Clones = nil
+	}
+	return &c
+}
+
+// An expired timer of one resource does not make the step visit the other groups.
+func TestTimerTouchesItsGroup(t *testing.T) {
+	s := threeNodes(100, 1)
+	g := s.index.groups[7]
+	r := s.members(g)[0]
+	Step(s, Event{Kind: EventRequest, At: s.Now, Request: &Request{Kind: RequestFailResource, Object: r}})
+	for e, ok := goodResult(s); ok; e, ok = goodResult(s) {
+		Step(s, e)
+	}
+	at, ok := s.Next()
+	if actions := Step(s, Event{Kind: EventTick, At: at}); !ok || len(actions) == 0 || s.all || !slices.Equal(s.candidates(), []string{g}) {
+		t.Errorf("the tick at %v gave %d actions, and visited %d groups", at, len(actions), len(s.candidates()))
+	}
+}
+
 // The record of a group that waits for higher-priority groups is not rewritten each time one of
 // them comes online.
 func TestWaitingRecords(t *testing.T) {
@@ -67,30 +132,63 @@ func TestWaitingRecords(t *testing.T) {
 }
 
 // twins feeds the same history to two states. full gets whole configurations and derives its index
-// and agenda again before each step. partial gets only the changed groups and keeps both.
+// and agenda again before each step, and an expired timer makes it visit all groups. partial gets
+// only the changed objects and keeps both.
 type twins struct {
 	full, partial *State
 	partials      int // configuration events that were partial
+
+	// A partial step reaches the end of a chain of relations in a later pass, so independent actions
+	// may come in another order.
+	anyOrder bool
+}
+
+// unordered describes actions without their numbers, sorted.
+func unordered(actions []Action) (list []string) {
+	for _, a := range actions {
+		list = append(list, fmt.Sprint(a.Kind, a.Place, a.Resource, a.Group, a.Node, len(a.After), a.Reason.Rule))
+	}
+	slices.Sort(list)
+	return list
 }
 
 func (p *twins) step(e Event) error {
 	p.full.index, p.full.agenda = nil, nil
 	short := e
-	if e.Kind == EventConfig && p.partial.Config.Groups != nil {
+	if e.Kind == EventConfig && !e.Partial() && p.partial.Config.Groups != nil {
 		short.Only, short.Config = changedGroups(&p.partial.Config, e.Config)
 		if short.Shared = changedShared(&p.partial.Config, e.Config, short.Config); !short.Partial() {
 			return nil
 		}
+		short.Config.Attributes = e.Config.Attributes
 		p.partials++
 	}
+	if at, ok := p.full.Next(); ok && at <= e.At {
+		p.full.Live.Cluster.Unfinished = true // the step visits all groups
+		e.Backlog, short.Backlog = false, false
+	}
 	want, got := Step(p.full, e), Step(p.partial, short)
+	if p.anyOrder && !reflect.DeepEqual(got, want) && slices.Equal(unordered(got), unordered(want)) {
+		p.partial = p.full.Clone() // the numbers of the actions differ
+		return nil
+	}
+	for _, s := range []*State{p.full, p.partial} { // an empty record of a clone equals none
+		maps.DeleteFunc(s.Live.Clones, func(_ string, l *CloneLive) bool { return reflect.DeepEqual(l, &CloneLive{}) })
+		if len(s.Live.Clones) == 0 {
+			s.Live.Clones = nil
+		}
+	}
 	wantAt, _ := p.full.Next()
 	gotAt, _ := p.partial.Next()
 	switch {
 	case !reflect.DeepEqual(got, want):
 		return fmt.Errorf("actions:\n%+v, want\n%+v", got, want)
 	case !reflect.DeepEqual(p.partial.Live, p.full.Live):
-		return fmt.Errorf("records:\n%v, want\n%v", encodeRecords(p.partial), encodeRecords(p.full))
+		all, records := encodeRecords(p.partial), encodeRecords(p.full)
+		differing := maps.Clone(all)
+		maps.DeleteFunc(differing, func(name, record string) bool { return records[name] == record })
+		maps.DeleteFunc(records, func(name, record string) bool { return all[name] == record })
+		return fmt.Errorf("records:\n%v, want\n%v", differing, records)
 	case !reflect.DeepEqual(p.partial.Config, p.full.Config):
 		return fmt.Errorf("the configurations differ after a change of %v", short.Only)
 	case !slices.Equal(p.partial.index.groups, p.full.index.groups) || !reflect.DeepEqual(p.partial.index.members, p.full.index.members) ||
@@ -182,9 +280,10 @@ func changedShared(was, now, part *Config) *Shared {
 	shared := &Shared{Cluster: was.Cluster != now.Cluster || !reflect.DeepEqual(was.Nodes, now.Nodes)}
 	shared.Sets, part.Sets = changedIn(was.Sets, now.Sets)
 	shared.Rules, part.Rules = changedIn(was.Rules, now.Rules)
+	shared.Clones, part.Clones = changedIn(was.Clones, now.Clones)
 	if shared.Cluster {
 		part.Cluster, part.Nodes = now.Cluster, now.Nodes
-	} else if len(shared.Sets)+len(shared.Rules) == 0 {
+	} else if len(shared.Sets)+len(shared.Rules)+len(shared.Clones) == 0 {
 		return nil
 	}
 	return shared
@@ -193,7 +292,8 @@ func changedShared(was, now, part *Config) *Shared {
 // changedIn returns the keys whose values differ, and their new values.
 func changedIn[V any](was, now map[string]*V) ([]string, map[string]*V) {
 	same := func(id string, _ *V) bool { return reflect.DeepEqual(was[id], now[id]) }
-	both, part := maps.Clone(was), maps.Clone(now)
+	both, part := map[string]*V{}, maps.Clone(now)
+	maps.Copy(both, was)
 	maps.Copy(both, now)
 	maps.DeleteFunc(both, same)
 	maps.DeleteFunc(part, same)
@@ -227,6 +327,7 @@ func (w *world) editShared(from *Config) *Config {
 		},
 		func() { c.Cluster.EnforcedAntiAffinity = on },
 		func() { c.Cluster.UnfencedDiskTakeover = on },
+		func() { c.Cluster.QuorumResource = pick(r, append(sortedKeys(c.Resources), "")...) },
 		func() { node.Site = site },
 		func() { node.FaultDomain = site },
 		func() { node.Paused = on && number == 0 },

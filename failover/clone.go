@@ -208,6 +208,9 @@ func (s *State) concernClones() []string {
 			if c := s.Config.Resources[r]; c != nil {
 				s.concern(c.Group)
 				addGroup(c.Group)
+				if c.Role { // its instances decide whether a follower can expect it
+					s.concernNeighbours(c.Group)
+				}
 			}
 		}
 	}
@@ -215,8 +218,8 @@ func (s *State) concernClones() []string {
 	for name := range s.Changed.Clones {
 		addClone(name)
 	}
-	if s.all {
-		for name := range s.Live.Clones {
+	for name := range s.Live.Clones {
+		if s.all || s.reviewedClones[name] {
 			addClone(name)
 		}
 	}

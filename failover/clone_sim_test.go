@@ -18,6 +18,7 @@ import (
 type cloneWorld struct {
 	rng    *rand.Rand
 	s      *State
+	trace  []Event
 	now    time.Duration
 	queue  []cloneEvent // sorted by time
 	nodes  map[uint32]*cloneNode
@@ -53,6 +54,14 @@ type cloneNode struct {
 const cloneNodes = 4
 
 var errPrimaries = errors.New("too many primaries")
+
+// frozen returns an event that later changes of its configuration do not affect.
+func frozen(e Event) Event {
+	if e.Config != nil {
+		e.Config = new(e.Config.clone())
+	}
+	return e
+}
 
 func instanceID(n uint32) string { return "i" + itoa(n) }
 
@@ -152,6 +161,7 @@ func (w *cloneWorld) step(e Event) {
 		w.s = mustReload(w.s)
 		before.records = encodeRecords(w.s)
 	}
+	w.trace = append(w.trace, frozen(e))
 	actions := Step(w.s, e)
 	w.log = append(w.log, fmt.Sprintf("%v %s", w.now, w.s.cause))
 	if checked {

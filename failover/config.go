@@ -41,7 +41,6 @@ func (s *State) onPartialConfig(groups []string, shared *Shared, c *Config) {
 	part, deadline := c.clone(), s.lastOwnerDeadline()
 	part.dropInvalidDependencies()
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
-	s.reconfigured = map[string]bool{}
 	s.onAttributes(part.Attributes)
 	var former []string // the members so far
 	classes := map[string]bool{}
@@ -63,6 +62,7 @@ func (s *State) onPartialConfig(groups []string, shared *Shared, c *Config) {
 	for _, name := range shared.Rules {
 		s.replaceRule(name, part.Rules[name])
 	}
+	s.replaceClones(shared.Clones, part.Clones)
 	if shared.Cluster && !s.replaceCluster(&part) {
 		whole := s.Config
 		whole.Cluster, whole.Nodes = part.Cluster, part.Nodes

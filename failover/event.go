@@ -62,12 +62,13 @@ type Event struct {
 	Shared *Shared `json:"shared,omitempty"`
 }
 
-// Shared names the objects other than groups that a partial EventConfig replaces. The sets and
-// rules that its Config lacks were deleted.
+// Shared names the objects other than groups that a partial EventConfig replaces. The sets,
+// rules and clones that its Config lacks were deleted.
 type Shared struct {
 	Cluster bool     `json:"cluster,omitempty"` // Config.Cluster and all of Config.Nodes
 	Sets    []string `json:"sets,omitempty"`
 	Rules   []string `json:"rules,omitempty"`
+	Clones  []string `json:"clones,omitempty"`
 }
 
 // Partial reports whether an EventConfig holds only a part of the configuration.

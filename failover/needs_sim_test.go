@@ -18,6 +18,7 @@ import (
 type needsWorld struct {
 	rng    *rand.Rand
 	s      *State
+	trace  []Event
 	truth  *Config // no mutant changes it
 	now    time.Duration
 	runs   map[string]*needsRun
@@ -110,6 +111,7 @@ func (w *needsWorld) step(e Event) {
 		w.s = mustReload(w.s)
 		before.records = encodeRecords(w.s)
 	}
+	w.trace = append(w.trace, frozen(e))
 	actions := Step(w.s, e)
 	w.log = append(w.log, fmt.Sprintf("%v %s", w.now, w.s.cause))
 	if checked {

@@ -5,25 +5,30 @@ import "time"
 // Next returns the cluster time, later than s.Now, at which Step needs an EventTick. ok is false if
 // no timer is pending.
 func (s *State) Next() (at time.Duration, ok bool) {
-	add := func(t time.Duration) {
-		if t > s.Now && (!ok || t < at) {
-			at, ok = t, true
-		}
-	}
 	s.derive()
 	if s.Live.Cluster.Unfinished {
 		return s.Now + 1, true
 	}
+	s.eachTimer(func(t time.Duration, _ timerOwner) {
+		if !ok || t < at {
+			at, ok = t, true
+		}
+	})
+	return at, ok
+}
+
+// timerOwner names what a timer belongs to. It is zero for a node or the cluster.
+type timerOwner struct{ group, clone string }
+
+// eachTimer calls f for each timer that is later than s.Now.
+func (s *State) eachTimer(f func(at time.Duration, of timerOwner)) {
+	var of timerOwner
+	add := func(t time.Duration) {
+		if t > s.Now {
+			f(t, of)
+		}
+	}
 	add(s.lastOwnerDeadline())
-	for r := range s.agenda.timers {
-		nextOfResource(s.Live.Resources[r], add)
-	}
-	for g := range s.agenda.groups {
-		s.nextOfGroup(g, s.Live.Groups[g], add)
-	}
-	for name := range s.agenda.clones {
-		nextOfClone(s.Live.Clones[name], add)
-	}
 	for _, l := range s.Live.Nodes {
 		add(l.Quarantine)
 		if l.Unchecked {
@@ -36,7 +41,39 @@ func (s *State) Next() (at time.Duration, ok bool) {
 	if d := s.Live.Cluster.Shutdown; d != nil && !d.Done {
 		add(s.shutdownDeadline())
 	}
-	return at, ok
+	for r := range s.agenda.timers {
+		if of = (timerOwner{}); s.Config.Resources[r] != nil { // a deleted resource is in no group
+			of.group = s.Config.Resources[r].Group
+		}
+		nextOfResource(s.Live.Resources[r], add)
+	}
+	for g := range s.agenda.groups {
+		of = timerOwner{group: g}
+		s.nextOfGroup(g, s.Live.Groups[g], add)
+	}
+	for name := range s.agenda.clones {
+		of = timerOwner{clone: name}
+		nextOfClone(s.Live.Clones[name], add)
+	}
+}
+
+// concernDue extends the step to the owners of the timers that expire by a time, and reports whether
+// there are any. Every event does that, because Next will not request their tick again.
+func (s *State) concernDue(now time.Duration) (due bool) {
+	s.eachTimer(func(at time.Duration, of timerOwner) {
+		if at > now {
+			return
+		}
+		switch due = true; {
+		case of.group != "":
+			s.reconfigured[of.group] = true
+		case of.clone != "":
+			s.reviewedClones[of.clone] = true
+		default:
+			s.all = true
+		}
+	})
+	return due
 }
 
 // nextOfResource calls add with each timer of a resource. The timers must depend only on its record,

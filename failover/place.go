@@ -333,10 +333,11 @@ func (s *State) occupies(g string, n uint32) bool {
 }
 
 // claims reports whether a node runs a member of a group, or will once the group has arrived and
-// may start.
+// may start. A group that waits on a paused node claims nothing, or two such groups would keep each
+// other out of that node's fault domain.
 func (s *State) claims(g string, n uint32) bool {
 	return s.occupies(g, n) || s.belongs(g, n) && slices.ContainsFunc(s.members(g), func(r string) bool {
-		return s.wanted(r) && s.fits(r, n) && (s.Live.Groups[g].Move != nil || !s.hopeless(r))
+		return s.wanted(r) && s.fits(r, n) && !s.pausedFor(r, n) && (s.Live.Groups[g].Move != nil || !s.hopeless(r))
 	})
 }
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// This file applies changes of what groups share: the cluster's settings, nodes, sets, rules and
-// anti-affinity classes. Each change extends the step to the settled groups that it touches. Groups
-// that wait for something are on the agenda, and every step visits them.
+// This file applies changes of what groups share: the cluster's settings, nodes, sets, rules,
+// clones and anti-affinity classes. Each change extends the step to the settled groups that it
+// touches. Groups that wait for something are on the agenda, and every step visits them.
 
 // replaceCluster applies new settings of the cluster and its nodes. If they apply to every group, it
 // changes nothing and returns false.
@@ -22,15 +22,28 @@ func (s *State) replaceCluster(c *Config) bool {
 			s.reconfigured[g] = true
 		}
 	}
+	if was, now := s.Config.Cluster.QuorumResource, c.Cluster.QuorumResource; was != now {
+		s.reconfigureGroupsOf(was, now)
+	}
 	s.Config.Cluster, s.Config.Nodes = c.Cluster, c.Nodes
 	return true
 }
 
+// reconfigureGroupsOf extends the step to the groups of those resources that exist.
+func (s *State) reconfigureGroupsOf(resources ...string) {
+	for _, r := range resources {
+		if c := s.Config.Resources[r]; c != nil {
+			s.reconfigured[c.Group] = true
+		}
+	}
+}
+
 // standing returns the settings that can change the plan of any settled group. The others are read
-// only at an event of a node, for a group that waits, or to rank the targets of a move.
+// only at an event of a node, for a group that waits, for one resource, or to rank the targets of a
+// move.
 func (c ClusterConfig) standing() ClusterConfig {
 	c.QuarantineThreshold, c.QuarantineDuration, c.GroupDependencyTimeout, c.GroupWaitDelay, c.ShutdownTimeout = 0, 0, 0, 0, 0
-	c.IgnorePersistentState, c.DrainOnShutdown, c.PreferredSite = false, false, ""
+	c.IgnorePersistentState, c.DrainOnShutdown, c.PreferredSite, c.QuorumResource = false, false, "", ""
 	return c
 }
 
@@ -81,6 +94,41 @@ func (s *State) replaceRule(name string, c *RuleConfig) {
 	s.Config.Rules[name] = c
 	s.index.addRule(name, *c)
 	for _, g := range c.Groups {
+		s.reconfigured[g] = true
+	}
+}
+
+// replaceClones replaces the named clones, and deletes those that configs lacks. A clone touches the
+// groups of its members, the groups that need it, and those that read its connectivity check.
+func (s *State) replaceClones(names []string, configs map[string]*CloneConfig) {
+	if len(names) == 0 {
+		return
+	}
+	if s.Config.Clones == nil {
+		s.Config.Clones = map[string]*CloneConfig{}
+	}
+	readers := map[string]bool{}
+	for _, name := range names {
+		for _, c := range []*CloneConfig{s.Config.Clones[name], configs[name]} {
+			if c != nil && c.Check != nil {
+				maps.Copy(readers, s.index.readers[c.Check.Attribute])
+			}
+		}
+		if delete(s.Config.Clones, name); configs[name] != nil {
+			s.Config.Clones[name] = configs[name]
+		}
+		s.reviewedClones[name] = true
+		s.reconfigureGroupsOf(s.index.cloned[name]...)
+		for _, g := range s.index.needers[name] {
+			s.reconfigured[g] = true
+		}
+	}
+	if len(s.Config.Clones) == 0 {
+		s.Config.Clones = nil
+	}
+	s.index.checks = newAttributeIndex(&s.Config).checks
+	for g := range readers {
+		s.index.addConditions(g, s.Config.Groups[g])
 		s.reconfigured[g] = true
 	}
 }

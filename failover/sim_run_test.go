@@ -96,3 +96,11 @@ func shrink(events []Event) []Event {
 	}
 	return events
 }
+
+// In this history, a node loss strands two groups of an enforced rule on a paused node. Another
+// node of the same fault domain must take one of them.
+func TestStrandedPartners(t *testing.T) {
+	if err := newWorld(978).run(1); err != nil {
+		t.Error(err)
+	}
+}

@@ -22,12 +22,11 @@ func Step(s *State, e Event) []Action {
 
 func (s *State) begin(e Event) {
 	s.derive()
-	s.out, s.edits, s.all, s.rest, s.reconfigured = nil, 0, s.Live.Cluster.Unfinished, false, nil
-	s.partners, s.asks = nil, nil
+	s.out, s.edits, s.all, s.rest = nil, 0, s.Live.Cluster.Unfinished, false
+	s.partners, s.asks, s.reconfigured, s.reviewedClones = nil, nil, map[string]bool{}, map[string]bool{}
 	s.Changed = Changed{Groups: map[string]bool{}, Resources: map[string]bool{}, Nodes: map[uint32]bool{}}
-	if e.At > s.Now {
-		at, ok := s.Next()
-		s.all = s.all || ok && at <= e.At // a tick was due, and Next will not request it again
+	if due := e.At > s.Now && s.concernDue(e.At); !due && e.Kind == EventTick {
+		s.all = true // no timer says what the tick is for
 	}
 	s.Now, s.Local = max(s.Now, e.At), e.Local
 	s.cause, s.who = s.describe(e), e.Who
@@ -72,8 +71,7 @@ func (s *State) applyEvent(e Event) {
 		s.onNotified(e)
 	case EventFenced:
 		s.onFenced(Place{e.Node, e.Incarnation})
-	case EventTick:
-		s.all = true
+	case EventTick: // begin has found the timers
 	}
 }
 

@@ -37,8 +37,10 @@ type State struct {
 	brief bool     // the step plans only for the group of its result
 
 	agenda       *agenda         // derived from Live; nil until it is built
-	reconfigured map[string]bool // groups whose configuration the current step has replaced
+	reconfigured map[string]bool // groups with a new configuration or an expired timer in the current step
 	partners     map[string]bool // groups that the current step concerns through an affinity rule or a clone
+
+	reviewedClones map[string]bool // like reconfigured, for clones
 
 	asks map[string]map[Operation][]string // by clone: the members that wait for a notice in this pass
 }

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
 	"clusd/internal/api/topology"
 	"clusd/opnums/admin"
@@ -147,6 +148,24 @@ func sharedChanges(tb testing.TB, c *client, groups []wire.HGroup, phase func(ki
 		set(groups[i], ofGroup|common, "AntiAffinityClassNames", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{name}))
 	})
 	phase("delete-rule", func(_ int, name string) { editRule(topology.RuleEdit{Verb: topology.Delete, Name: name}) })
+	changeClone := func(change clones.Change) {
+		in, err := json.Marshal(change)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		c.ask(tb, cluster, control.ChangeClone, in)
+	}
+	phase("clone", func(i int, _ string) {
+		name := fmt.Sprint("clone", i)
+		changeClone(clones.Change{Verb: clones.Create, Name: name, Type: "Generic Application"})
+		changeClone(clones.Change{Verb: clones.Update, Name: name, NeedsAttributes: &[]string{"ready"}})
+		changeClone(clones.Change{Verb: clones.Delete, Name: name})
+	})
+	phase("checkpoint", func(i int, name string) {
+		const addRegistryCheckpoint = ofResource | 0x4000a2
+		keeper := c.makeResource(tb, groups[i], name+" keeper", "Generic Application")
+		c.ask(tb, keeper, addRegistryCheckpoint, registry.EncodeSZ(fmt.Sprint("/srv/growth/", i)))
+	})
 	phase("disk", func(i int, name string) {
 		disk := c.makeResource(tb, groups[i], name+" disk", admin.TypePhysicalDisk)
 		set(disk, ofResource|private, "Device", proplist.SyntaxSZ, registry.EncodeSZ(fmt.Sprint("/dev/disk/by-id/growth-", i)))

@@ -10,7 +10,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/api/agents"
 	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
@@ -29,25 +28,6 @@ func cloneKey(name string) string { return strings.ToLower(short(name)) }
 
 func isRole(typeName string) bool { return registry.SameName(typeName, types.PromotionType) }
 
-// loadClones reads the clones of a configuration. It returns nil if there are none.
-func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err error) {
-	list, err := clonestore.List(tx)
-	if len(list) > 0 {
-		configs = map[string]*failover.CloneConfig{}
-	}
-	for _, c := range list {
-		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
-		config.ReplicasStopFirst, config.RepairsPrimary = agents.ReplicasStopFirst(c.Type), agents.CrashProneServer(c.Type) != nil
-		config.ComparesReplicas, config.KeepsRecord = agents.ComparesReplicas(c.Type), c.KeepsRecord()
-		for _, i := range c.Instances {
-			config.Instances[i.Node] = i.Resource
-		}
-		configs[cloneKey(c.Name)] = config
-		err = errors.Join(err, loadLineage(tx, c, config))
-	}
-	return configs, err
-}
-
 // noteClones prepares for the clones of a new configuration. supported is false while an older node
 // may lead; the configuration then has none.
 func (p *planner) noteClones(e failover.Event, supported bool) {
@@ -57,14 +37,24 @@ func (p *planner) noteClones(e failover.Event, supported bool) {
 	for _, c := range e.Config.Clones {
 		c.NoLineage = !p.lineages && c.Lineage.Primary == ""
 	}
-	if !e.Partial() {
-		p.hasClones = len(e.Config.Clones) > 0
+	if !e.Partial() || e.Shared != nil && len(e.Shared.Clones) > 0 {
+		p.hasClones = len(e.Config.Clones) > 0 || e.Partial() && keepsClones(p.state.Config.Clones, e.Shared.Clones)
 		p.clonesStale = p.hasClones
 		p.forgetScores()
 	}
 	if e.Shared != nil && len(e.Shared.Sets) > 0 { // the set of a clone may have lost an instance
 		p.clonesStale = p.hasClones
 	}
+}
+
+// keepsClones reports whether any clone is not among the replaced ones.
+func keepsClones(clones map[string]*failover.CloneConfig, replaced []string) bool {
+	for name := range clones {
+		if !slices.Contains(replaced, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // reconcileCall names the commands that create and delete the instances of nodes.

@@ -232,6 +232,7 @@ func (b *batch) json(name string, v any) error {
 func (b *batch) take(e failover.Event, actions []failover.Action) error {
 	p := b.p
 	c := p.state.Changed
+	p.weighing.note(p.state, e)
 	b.needsCommit = b.needsCommit || len(actions) > 0 || c.Cluster
 	errs := []error{
 		records(b, groupsAt, c.Groups, p.state.Live.Groups),

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,25 +12,10 @@ import (
 	"clusd/failover"
 	"clusd/failover/query"
 	"clusd/internal/api/attribute"
-	"clusd/internal/cluster/clonestore"
 )
 
 // This file gives the planner the conditions of clones, and the node attributes that conditions
 // read. A configuration comes with the values for its conditions, so none is judged without them.
-
-// loadCloneConditions caches the conditions of clones, and adds the connectivity checks to c.
-func (l *loader) loadCloneConditions(tx *registry.Tx, c *failover.Config) error {
-	list, err := clonestore.List(tx)
-	l.cloneConditions = map[string][]string{}
-	for _, clone := range list {
-		l.cloneConditions[cloneKey(clone.Name)] = clone.NeedsAttributes
-		check, failed := clone.Check(tx)
-		if err = errors.Join(err, failed); check != nil {
-			c.Clones[cloneKey(clone.Name)].Check = &failover.CheckConfig{Attribute: check.Attribute, Dampening: check.Dampening}
-		}
-	}
-	return err
-}
 
 // addAttributes gives the groups of instances the conditions of their clones, and reads the values.
 func (l *loader) addAttributes(tx *registry.Tx, c *failover.Config) (err error) {

@@ -49,7 +49,8 @@ type executor struct {
 	// These two index runs. They may name resources that have stopped since.
 	failed     map[string]bool            // resources whose failure was reported
 	dependents map[string]map[string]bool // by provider
-	ofType     byType
+	ofType     byName
+	ofClone    byName
 
 	started claims.Table // the claims with which each resource last started here
 	skipped bool         // skipClaimed has ended a probe, and afterSkips has not run since
@@ -307,6 +308,7 @@ func (x *executor) forget(id string) {
 	delete(x.failed, id)
 	delete(x.dependents, id)
 	x.ofType.remove(id)
+	x.ofClone.remove(id)
 	x.started.Remove(id)
 	if !x.out { // deleting a resource is a way out for one that cannot be stopped
 		x.dismiss(id)

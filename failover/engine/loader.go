@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/cluster/clonestore"
 )
 
 // loader reads the configuration and caches its objects. After config, the planner passes every
@@ -31,6 +32,7 @@ type loader struct {
 	index   uint64              // of the snapshot that was read last
 	dirty   map[objectID]string // objects that have changed since, with their key names
 	cluster bool                // a value of the cluster has changed
+	clones  map[string]bool     // the clones that have changed, by cloneKey
 	stale   bool                // the whole configuration must be read
 }
 
@@ -41,6 +43,9 @@ type objectID struct {
 }
 
 func idOf(class schema.Class, id string) objectID { return objectID{class, registry.FoldName(id)} }
+
+// classClone is the class of a reference to a clone. The registry has no such class.
+const classClone schema.Class = 0
 
 // loadedClasses are the classes of the objects that the loader caches.
 var loadedClasses = []schema.Class{
@@ -53,6 +58,7 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 		seen: make(map[registry.KeyID]*read), objects: map[objectID]*read{}, holders: map[string][]string{},
 		keys: map[string]registry.KeyID{}, known: make(map[registry.KeyID]uint64), dirty: map[objectID]string{},
 		referrers: map[objectID]map[*read]bool{}, nodes: map[objectID]*read{},
+		cloneNeeds: map[string][]string{}, cloneConditions: map[string][]string{}, clones: map[string]bool{},
 		private: l.private, instead: l.instead, index: tx.Index(),
 	}
 	for _, class := range loadedClasses {
@@ -77,19 +83,18 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 			next.put(idOf(class, k.Name), o)
 		}
 	}
-	var err error
-	if next.cloneNeeds, err = loadCloneNeeds(tx); err != nil {
+	list, err := clonestore.List(tx)
+	if err != nil {
+		return nil, err
+	}
+	clones, err := next.loadClones(tx, list)
+	if err != nil {
 		return nil, err
 	}
 	*l = next
 	c := l.assemble(l.objects)
+	c.Clones = clones
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
-		return nil, err
-	}
-	if c.Clones, err = loadClones(tx); err != nil {
-		return nil, err
-	}
-	if err = l.loadCloneConditions(tx, c); err != nil {
 		return nil, err
 	}
 	return c, l.addPrivate(tx, c)
@@ -162,6 +167,7 @@ func (o *read) references() (list []objectID) {
 		add(schema.ClassGroupSet, o.group.DependsOnSet)
 	case o.resource != nil:
 		add(schema.ClassResourceType, o.resource.Type)
+		add(classClone, o.resource.Clone)
 	case o.set != nil:
 		add(schema.ClassGroup, o.set.Groups...)
 		add(schema.ClassGroupSet, o.set.DependsOn...)

@@ -3,10 +3,12 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +17,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/attribute"
+	"clusd/internal/cluster/clonestore"
 )
 
 // randomEdit makes one change of the kind that a client can make in the registry, valid or not.
@@ -89,6 +93,19 @@ func randomEdit(r *rand.Rand, tx *registry.Tx) error {
 			func() error { return tx.SetDWord(registry.Root, "ClusterGroupWaitDelay", r.Uint32N(3)) },
 		}
 	}
+	if clone := clonestore.KeyClones + `\` + name("c", 2); r.IntN(4) == 0 {
+		edits = []func() error{
+			func() error { return number(clone, "PromotedMax", 3) },
+			func() error { return text(clone, schema.ValType, kind) },
+			func() error { return list(clone, schema.ValNeedsClones, names("c", 2, 1)) },
+			func() error { return list(clone, attribute.NeedsProperty, names("defined a", 1, 1)) },
+			func() error { return text(resource, clonestore.ValClone, name("c", 2)) },
+			func() error { return tx.DeleteTree(registry.Root, clone) },
+			// These change the time in which the loss of a primary is detected.
+			func() error { return number(schema.KeyResourceTypes+`\`+kind, schema.ValLooksAlive, 9000) },
+			func() error { return tx.SetDWord(registry.Root, "SameSubnetThreshold", 20+r.Uint32N(20)) },
+		}
+	}
 	return edits[r.IntN(len(edits))]()
 }
 
@@ -137,6 +154,8 @@ func TestLoaderFollowsChanges(t *testing.T) {
 				if wanted := failover.Step(&want, whole); !reflect.DeepEqual(actions, wanted) {
 					t.Fatalf("seed %d, round %d: actions %s, want %s", seed, round, describe(actions), describe(wanted))
 				}
+				forgetUnused(&got)
+				forgetUnused(&want)
 				if a, b := describe(got), describe(want); a != b {
 					t.Fatalf("seed %d, round %d, after a change of %v:\n%s, want\n%s", seed, round, e.Only, a, b)
 				}
@@ -146,6 +165,13 @@ func TestLoaderFollowsChanges(t *testing.T) {
 			}
 		}
 	})
+}
+
+// forgetUnused removes what only a partial event leaves in a state: empty records of clones, and
+// attributes that no condition reads.
+func forgetUnused(s *failover.State) {
+	maps.DeleteFunc(s.Live.Clones, func(_ string, l *failover.CloneLive) bool { return reflect.DeepEqual(l, &failover.CloneLive{}) })
+	maps.DeleteFunc(s.Config.Attributes, func(name string, _ map[uint32]string) bool { return !slices.Contains(s.AttributeNames(), name) })
 }
 
 // A client changes a new group again before the plan that places it is committed. That plan starts

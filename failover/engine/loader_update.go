@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/cluster/clonestore"
 )
 
 // This file turns changes of the registry into an event that holds only the objects that they touch.
@@ -20,8 +21,12 @@ func (l *loader) reset() { l.stale, l.private = true, nil }
 
 // note records the change of a key at an index, and reports whether update has work because of it.
 func (l *loader) note(index uint64, o *registry.ChangeOp) bool {
-	if index <= l.index || o.Key == 0 || o.Kind == registry.SecuritySet || !l.invalidate(o) && !affectsFailover(o.Path) {
+	if index <= l.index || o.Key == 0 || o.Kind == registry.SecuritySet {
 		return false
+	}
+	clones := changesDetectionTime(o) && l.noteAllClones()
+	if !l.invalidate(o) && !affectsFailover(o.Path) {
+		return clones
 	}
 	top, rest, _ := strings.Cut(o.Path, `\`)
 	id, below, _ := strings.Cut(rest, `\`)
@@ -32,6 +37,8 @@ func (l *loader) note(index uint64, o *registry.ChangeOp) bool {
 		l.cluster = true
 	case id == "" && o.Kind != registry.KeyDeleted:
 		return false // a container has no configuration; see schema.Touch
+	case id != "" && strings.EqualFold(top, clonestore.KeyClones):
+		l.clones[cloneKey(id)] = true
 	case id == "" || at < 0:
 		l.stale = true
 	case loadedClasses[at] == schema.ClassResourceType && (below != "" || o.Kind == registry.KeyDeleted):
@@ -70,10 +77,17 @@ func (l *loader) update(tx *registry.Tx, noted uint64) (e failover.Event, err er
 		e.Config, err = l.config(tx)
 		return e, err
 	}
-	e = l.nameTouched(touched)
-	l.index, l.dirty, l.cluster = tx.Index(), map[objectID]string{}, false
-	if e.Partial() {
-		e.Config, err = l.part(tx, e)
+	clones, instances, err := l.readDirtyClones(tx)
+	if err != nil {
+		return e, err
+	}
+	e = l.nameTouched(append(touched, instances...))
+	l.index, l.dirty, l.clones, l.cluster = tx.Index(), map[objectID]string{}, map[string]bool{}, false
+	if !e.Partial() {
+		return e, nil
+	}
+	if e.Config, err = l.part(tx, e); err == nil {
+		e.Config.Clones = clones
 	}
 	return e, err
 }
@@ -108,7 +122,7 @@ func (l *loader) readDirty(tx *registry.Tx) (touched []*read, err error) {
 
 // nameTouched returns an event without Config that names objects. A resource is named by its group.
 func (l *loader) nameTouched(touched []*read) failover.Event {
-	e, shared := failover.Event{Kind: failover.EventConfig}, &failover.Shared{Cluster: l.cluster}
+	e, shared := failover.Event{Kind: failover.EventConfig}, &failover.Shared{Cluster: l.cluster, Clones: slices.Sorted(maps.Keys(l.clones))}
 	var resources []string
 	for _, o := range touched {
 		switch {
@@ -134,7 +148,7 @@ func (l *loader) nameTouched(touched []*read) failover.Event {
 		slices.Sort(*ids)
 		*ids = slices.Compact(*ids)
 	}
-	if shared.Cluster || len(shared.Sets)+len(shared.Rules) > 0 {
+	if shared.Cluster || len(shared.Sets)+len(shared.Rules)+len(shared.Clones) > 0 {
 		e.Shared = shared
 	}
 	return e

@@ -215,7 +215,7 @@ func (p *planner) read(tx *registry.Tx) error {
 	}}
 	p.orders, p.seen = map[string]bool{}, map[uint32]seen{}
 	p.cleanup = map[uint64]map[string]bool{}
-	p.index = tx.Index()
+	p.index, p.weighing.tally = tx.Index(), nil
 	for v, err := range tx.Volatiles(prefix) {
 		if err != nil {
 			return err

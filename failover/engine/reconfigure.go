@@ -11,6 +11,9 @@ import (
 	"clusd/failover"
 	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
+	"clusd/resmon/types"
+	"clusd/resmon/types/address"
+	"clusd/resmon/types/ocf"
 )
 
 // This file passes changed properties to the resources that run on this node.
@@ -19,11 +22,13 @@ import (
 type edits struct {
 	resources map[string]bool // by id
 	types     map[string]bool // by folded name
+	clones    map[string]bool // by folded name; "" stands for all
 	networks  bool
-	clones    bool
 }
 
-func newEdits() *edits { return &edits{resources: map[string]bool{}, types: map[string]bool{}} }
+func newEdits() *edits {
+	return &edits{resources: map[string]bool{}, types: map[string]bool{}, clones: map[string]bool{}}
+}
 
 // add records the change of a key.
 func (e *edits) add(o *registry.ChangeOp) {
@@ -39,7 +44,9 @@ func (e *edits) add(o *registry.ChangeOp) {
 	case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
 		e.networks = true
 	case strings.EqualFold(top, clonestore.KeyClones):
-		e.clones = true
+		if id != "" || o.Kind == registry.KeyDeleted {
+			e.clones[registry.FoldName(id)] = true
+		}
 	}
 }
 
@@ -49,28 +56,27 @@ func isTypeDefault(name string) bool {
 		func(v string) bool { return registry.SameName(v, name) })
 }
 
-// byType holds, by folded type name, the resources that have run with the defaults of that type.
-type byType map[string]map[string]bool
+// byName holds the resources that have run with the settings of a type or clone, by its folded name.
+type byName map[string]map[string]bool
 
-func (b *byType) add(typeName, id string) {
+func (b *byName) add(name, id string) {
 	if *b == nil {
-		*b = byType{}
+		*b = byName{}
 	}
-	name := registry.FoldName(typeName)
+	name = registry.FoldName(name)
 	if (*b)[name] == nil {
 		(*b)[name] = map[string]bool{}
 	}
 	(*b)[name][id] = true
 }
 
-func (b *byType) remove(id string) {
+func (b *byName) remove(id string) {
 	for _, ids := range *b {
 		delete(ids, id)
 	}
 }
 
-// reconfigure configures the running resources that the edits affect. Only a change of a network or
-// a clone makes it visit all of them.
+// reconfigure configures the running resources that the edits affect.
 func (x *executor) reconfigure(e *edits) {
 	affected := maps.Clone(e.resources)
 	for provider := range e.resources { // a name follows its addresses
@@ -82,21 +88,22 @@ func (x *executor) reconfigure(e *edits) {
 			}
 		}
 	}
-	if e.networks || e.clones {
-		for id, r := range x.runs {
-			switch {
-			case e.networks: // a distributed name follows the networks
-				affected[id] = true
-			case !affected[id] && r.as.Clone != nil:
-				x.configureIfChanged(id)
-			}
+	suspects := map[string]bool{} // they are configured only if something differs
+	for name, ids := range x.ofType {
+		if e.networks && readsNetworks(name) {
+			maps.Copy(affected, ids)
+		} else if e.types[name] {
+			maps.Copy(suspects, ids)
 		}
 	}
-	for name := range e.types {
-		for id := range x.ofType[name] {
-			if x.runs[id] != nil && !affected[id] {
-				x.configureIfChanged(id)
-			}
+	for name, ids := range x.ofClone {
+		if e.clones[name] || e.clones[""] {
+			maps.Copy(suspects, ids)
+		}
+	}
+	for id := range suspects {
+		if x.runs[id] != nil && !affected[id] {
+			x.configureIfChanged(id)
 		}
 	}
 	for id := range affected {
@@ -104,6 +111,15 @@ func (x *executor) reconfigure(e *edits) {
 			x.configure(id)
 		}
 	}
+}
+
+// readsNetworks reports whether the resources of a type may use the node's networks. Addresses and
+// names do, and a plugin may.
+func readsNetworks(typeName string) bool {
+	if _, known := builtIn(typeName); !known {
+		return !strings.HasPrefix(strings.ToLower(typeName), ocf.Prefix)
+	}
+	return slices.ContainsFunc(address.Kinds(), func(k types.Kind) bool { return registry.SameName(k.Name, typeName) })
 }
 
 // configureIfChanged configures a running resource unless the monitor has its current
@@ -135,6 +151,9 @@ func (x *executor) setConfiguration(r resmon.Resource) {
 	x.ofType.add(r.Type, r.ID)
 	for _, p := range r.Providers {
 		x.ofType.add(p.Type, r.ID)
+	}
+	if r.Clone != nil {
+		x.ofClone.add(r.Clone.Name, r.ID)
 	}
 	if r.Clone != nil && r.Clone.Instance != nil {
 		x.ofType.add(r.Clone.Instance.Type, r.ID)

@@ -3,9 +3,7 @@ package engine
 import (
 	"cmp"
 
-	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/cluster/clonestore"
 )
 
 // This file reads what groups and clones need on their own node.
@@ -16,16 +14,6 @@ func cloneKeys(names []string) (keys []string) {
 		keys = append(keys, cloneKey(name))
 	}
 	return keys
-}
-
-// loadCloneNeeds returns the clones that the instances of each clone need.
-func loadCloneNeeds(tx *registry.Tx) (map[string][]string, error) {
-	list, err := clonestore.List(tx)
-	needs := map[string][]string{}
-	for _, c := range list {
-		needs[cloneKey(c.Name)] = cloneKeys(c.NeedsClones)
-	}
-	return needs, err
 }
 
 // leaders maps the references of a follower to the ids of groups and roles, ignoring case. It keeps

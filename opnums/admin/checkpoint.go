@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover/engine"
 	"clusd/internal/api/control"
+	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/win32"
 )
 
@@ -90,25 +91,54 @@ func (f fileCheckpoints) overlap(name string) (fileCheckpoint, bool) {
 	return c, found
 }
 
-// fileCheckpoints returns the file checkpoints of all resources, except the given clean paths.
-func (s *Session) fileCheckpoints(tx *registry.Tx, except map[string]bool) (fileCheckpoints, error) {
+// fileCheckpoints returns the file checkpoints of all resources, except the given clean paths. own
+// names the resources to which tx itself may have added some.
+func (s *Session) fileCheckpoints(tx *registry.Tx, except map[string]bool, own ...string) (fileCheckpoints, error) {
 	f := fileCheckpoints{map[string]fileCheckpoint{}, map[string]fileCheckpoint{}}
-	all, err := s.catalog(tx, schema.ClassResource)
+	ids, err := s.mayHaveCheckpoints(tx)
 	if err != nil {
 		return f, err
 	}
-	for r := range all.entries() {
-		paths, _, err := schema.Checkpoints(tx, r.id)
+	for _, id := range append(ids, own...) {
+		paths, _, err := schema.Checkpoints(tx, id)
+		if err != nil {
+			return f, err
+		}
+		if len(paths) == 0 {
+			continue
+		}
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
+		if err != nil {
+			return f, err
+		}
+		name, err := schema.ObjectName(tx, key, id)
 		if err != nil {
 			return f, err
 		}
 		for _, p := range paths {
 			if !except[path.Clean(p)] {
-				f.add(fileCheckpoint{p, r.name})
+				f.add(fileCheckpoint{p, name})
 			}
 		}
 	}
 	return f, nil
+}
+
+// mayHaveCheckpoints returns at least the IDs of the resources with checkpoints. An older node adds
+// one without the guard, so until all are upgraded an update must read every resource to conflict
+// with it.
+func (s *Session) mayHaveCheckpoints(tx *registry.Tx) (ids []string, err error) {
+	if s.db.AllKnow(registry.LargeClusterVersion) {
+		return s.claims.WithCheckpoints()
+	}
+	all, err := s.catalog(tx, schema.ClassResource)
+	if err != nil {
+		return nil, err
+	}
+	for r := range all.entries() {
+		ids = append(ids, r.id)
+	}
+	return ids, nil
 }
 
 // addCheckpoint implements RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory is then
@@ -174,7 +204,7 @@ func (x *controlOp) checkFileOverlap(name string) error {
 	if !isFile(name) {
 		return nil
 	}
-	taken, err := x.fileCheckpoints(x.tx, nil)
+	taken, err := x.fileCheckpoints(x.tx, nil, x.id)
 	if err != nil {
 		return err
 	}
@@ -207,7 +237,7 @@ func (x *controlOp) listCheckpoint(in, name string) error {
 	if err != nil {
 		return err
 	}
-	return x.tx.SetString(key, freeNumber(taken), name)
+	return errors.Join(claimindex.GuardCheckpoints(x.tx), x.tx.SetString(key, freeNumber(taken), name))
 }
 
 // freeNumber returns the first eight-digit name that is not taken.

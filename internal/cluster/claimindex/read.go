@@ -40,7 +40,8 @@ type content struct {
 	groupOf map[string]string // by resource
 	typeOf  map[string]string // by resource, if its type has claims
 
-	devices map[string][]string // see Index.Devices; nil until that is called
+	devices      map[string][]string // see Index.Devices; nil until that is called
+	checkpointed map[string]bool     // likewise for Index.WithCheckpoints
 }
 
 // reader reads values, and keeps the first error.
@@ -175,6 +176,7 @@ func (c *content) readResource(r *reader, id string) {
 	delete(c.keptRun, id)
 	delete(c.typeOf, id)
 	c.readDevices(r, id)
+	c.readCheckpointed(r, id)
 	key := r.key(schema.KeyResources, id)
 	if key == 0 {
 		delete(c.groupOf, id)
