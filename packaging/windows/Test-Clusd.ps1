@@ -7,7 +7,8 @@ Use it only on a cluster that you can throw away. It drains and stops nodes, sto
 cluster, and raises the cluster's functional level. The objects that it creates have names that
 start with CT and a random number, and it removes them at the end.
 
-It needs Windows PowerShell 5.1, the FailoverClusters module and a cluster of at least three nodes.
+It needs PowerShell 5.1 or later, a FailoverClusters module and a cluster of at least three nodes.
+The module may be Microsoft's or clusd's. The script skips the cmdlets that the module lacks.
 The exit code is 1 if a cmdlet failed, and 2 if the script refused to run.
 
 .PARAMETER Cluster
@@ -64,6 +65,7 @@ if ($ConfirmThrowAway -ne $Cluster) {
     exit 2
 }
 Import-Module FailoverClusters
+$module = Get-Module FailoverClusters
 Set-Content -LiteralPath $Path -Value '' # fails now if the table cannot be written
 
 $prefix = 'CT' + (Get-Random -Minimum 100000 -Maximum 999999)
@@ -78,7 +80,9 @@ $set, $set2, $rule, $site, $type = "$prefix-S1", "$prefix-S2", "$prefix-Rule", "
 function Step([string] $Cmdlet, [scriptblock] $Test, [hashtable] $Needs = @{}) {
     $result, $detail = 'pass', ''
     $missing = @($Needs.Keys | Where-Object { -not $Needs[$_] } | Sort-Object)
-    if ($missing.Count -gt 0) {
+    if (-not $module.ExportedCommands.ContainsKey($Cmdlet)) {
+        $result, $detail = 'skip', 'is not in the module'
+    } elseif ($missing.Count -gt 0) {
         $result, $detail = 'skip', ('needs ' + ($missing -join ' and '))
     } else {
         try {
@@ -102,9 +106,16 @@ function Expect([scriptblock] $Condition, [int] $Seconds = 30) {
     throw "the cmdlet returned, but this is not true: $($Condition.ToString().Trim())$cause"
 }
 
-# Tidy runs one part of the cleanup. A failure does not stop the others.
+# Tidy runs one part of the cleanup. A failure does not stop the others. A cmdlet that the module
+# lacks is no failure, because its step was skipped.
 function Tidy([scriptblock] $Action) {
-    try { $null = & $Action } catch { Write-Warning "Cleanup failed: $($_.Exception.Message)" }
+    try {
+        $null = & $Action
+    } catch [System.Management.Automation.CommandNotFoundException] {
+        Write-Verbose $_.Exception.Message
+    } catch {
+        Write-Warning "Cleanup failed: $($_.Exception.Message)"
+    }
 }
 
 function Test-Reading {
@@ -294,7 +305,6 @@ function Remove-TestObjects {
 }
 
 function Write-Table {
-    $module = Get-Module FailoverClusters
     $lines = @(
         "PowerShell $($PSVersionTable.PSVersion), FailoverClusters $($module.Version), $([Environment]::OSVersion.VersionString)", '',
         '| cmdlet | result | detail |', '|---|---|---|'
