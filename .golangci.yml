@@ -29,7 +29,7 @@ linters:
     - usetesting
   settings:
     depguard:
-      rules: # the import order of docs/architecture.md
+      rules: # the import order of docs/contributing/architecture.md
         layer-text:
           files: ["**/internal/text/**", "!**/cmd/**", "!$test"]
           list-mode: lax

@@ -13,10 +13,9 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Fewer garbage collections save 20% of the compiler's time.
 GO := GOGC=300 go
 
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+VERSION := $(file < VERSION)
 LDFLAGS := -X main.version=$(VERSION)
-# The version of the packages, from the last tag. Without a tag it is 0.0.0 plus the commit.
-DEB_VERSION ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null | sed 's/^v//; s/-/+/' | grep . || echo 0.0.0+$$(git rev-list --count HEAD).$$(git rev-parse --short HEAD))
+DEB_VERSION ?= $(VERSION)
 PREFIX ?= /usr/local
 ARCH := amd64 arm64
 FORMATS := deb rpm
@@ -47,7 +46,7 @@ COMPILE = $(GO) list -tags $(TIER) -test -deps -export > /dev/null
 # All packages outside conformance.
 PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -tags $(TIER) ./...))
 # The directories of conformance that have a target of their own.
-SUITES := backup clients compat databases faults management realms resources rpcfuzz sequences witness
+SUITES := backup clients compat databases faults management postgresql powershell realms resources rpcfuzz sequences setup witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
 SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
@@ -61,7 +60,7 @@ build: ## compile the programs into bin/
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 run: build ## start a temporary cluster and print how to connect (ARGS="--cluster DEMO")
 	bin/clusd dev $(ARGS)
-install: generated ## install the programs, the systemd unit, documentation and shell completion (PREFIX, DESTDIR)
+install: generated ## install the programs, the systemd unit, the PowerShell module, documentation and shell completion (PREFIX, DESTDIR)
 	packaging/install '$(DESTDIR)' '$(PREFIX)'
 package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb rpm")
 	mkdir -p dist
@@ -77,10 +76,13 @@ generated: build # the manual pages and shell completions
 	rm -rf packaging/build && mkdir -p packaging/build/completion
 	bin/clusctl man packaging/build/man && bin/clusd man | go run github.com/cpuguy83/go-md2man/v2 > packaging/build/man/clusd.1
 	for shell in bash zsh fish; do bin/clusctl completion $$shell > packaging/build/completion/$$shell; done
-cross: ## build clusctl for Windows and macOS in dist/
+cross: ## put clusctl and the PowerShell module for Windows and macOS into dist/
 	for target in windows/amd64 darwin/amd64 darwin/arm64; do \
 		GOOS=$${target%/*} GOARCH=$${target#*/} go build -ldflags '$(LDFLAGS)' -o dist/$${target/\//-}/ ./cmd/clusctl; \
+		modules=dist/$${target/\//-}/Modules; rm -rf $$modules; mkdir $$modules; cp -R powershell/Clusd $$modules; \
 	done
+	# On Windows, this module would hide Microsoft's.
+	for modules in dist/darwin-*/Modules; do cp -R powershell/FailoverClusters $$modules; done
 
 ##@ Test with Go alone
 
@@ -106,17 +108,19 @@ safety: build deps ## test on real nodes that no resource runs twice and no ackn
 	$(MAKE) -k -j2 --output-sync faults sequences safety-cases
 safety-cases: build deps
 	$(SUITE_TEST) -p 1 -run '$(SAFETY)' ./conformance/resources ./conformance/witness
-test-system: build deps witness-tools console-deps releases ## the system tier of conformance, except the tests of make safety
+test-system: build deps witness-tools pwsh console-deps releases ## the system tier of conformance, except the tests of make safety
 	$(COMPILE) ./conformance/...
 	$(SUITE_TEST) -p 2 -skip '$(SAFETY)' ./conformance/resources $(OTHER_SUITES) # the slowest first
 test-long: TAGS := long
-test-long: build deps witness-tools console-deps releases ## all three tiers of PKG; without PKG also the race detector, cross builds, vuln and fuzz
+test-long: build deps witness-tools newest-postgresql pwsh console-deps releases ## all three tiers of PKG; without PKG also the race detector, cross builds, vuln and fuzz
 	MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3h -skip '^TestGuests$$' $(PKG)
 	$(if $(filter ./...,$(PKG)),$(MAKE) -k race-packages race-clients other-systems vuln fuzz)
 $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...
 compat: releases
+powershell: pwsh
 management witness: witness-tools
+postgresql: $(if $(filter long,$(TAGS)),newest-postgresql)
 console-test: build deps console-deps ## drive the web console with headless Chromium on three nodes (Node.js)
 	$(SUITE_TEST) ./conformance/console
 race: race-core race-simulation ## the race detector on the most concurrent packages and on the simulation
@@ -133,15 +137,15 @@ race-compile: deps
 	CGO_ENABLED=1 $(GO) build -race -o .cache/race/clusd ./cmd/clusd
 smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and NDR64, and count the passes
 	SMBTORTURE=all $(SUITE_TEST) -v -run '^TestSmbtortureClusAPI$$' ./conformance/clients | grep -E 'passed,|FAIL|^ok'
-conformance: build deps ## list the methods, run the conformance suite and regenerate docs/conformance.md
+conformance: build deps ## list the methods, run the conformance suite and regenerate docs/reference/conformance.md
 	bin/clusd coverage
 	UPDATE=1 $(SUITE_TEST) -v -run 'TestSuite$$|TestNodes$$' ./conformance/clients | grep -v -e ' INF ' -e ' WRN '
-mutants fuzz-rpc soak test-vm bench bench-failover bench-console: TAGS := long
+mutants fuzz-rpc soak test-vm bench bench-failover bench-postgresql bench-console: TAGS := long
 mutants: build deps ## inject bugs into the server, and list the conformance case that detects each
 	MUTANTS=all $(SUITE_TEST) -v -run '^TestMutants$$' ./conformance/clients
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m)
 	RPC_FUZZ=$(if $(filter file,$(origin TIME)),30m,$(TIME)) $(SUITE_TEST) -timeout 12h -run '^TestFuzzRPCLong$$' ./conformance/rpcfuzz
-soak: build deps witness-tools console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
+soak: build deps witness-tools newest-postgresql pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
 	SOAK=$(or $(FOR),1) $(SUITE_TEST) -v -p 1 -parallel 2 -timeout 24h -skip '^TestGuests$$' $(PKG) 2>&1 | tee .cache/soak.log | \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
 test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM and NFS in QEMU guests (CASE=regexp)
@@ -158,11 +162,13 @@ counts: deps witness-tools test
 
 ##@ Measure (root)
 
-bench: build ## run all benchmarks (BENCH=regexp) and the load generator
+bench: build pwsh ## run all benchmarks (BENCH=regexp) and the load generator
 	$(SUITE_TEST) -run '^$$' -bench '$(BENCH)' -benchmem -timeout 1h ./...
 	nice -n -10 go run ./conformance/loadgen -bin bin/clusd # at clusd's priority, or clusd would starve it
 bench-failover: build ## measure how long a group is down when its node is killed, cut off or drained
 	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x ./conformance/bench
+bench-postgresql: build deps ## measure the type PostgreSQL beside Patroni (ROUNDS=3)
+	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkBesidePatroni$$' -benchtime 1x ./conformance/postgresql
 bench-console: build console-deps ## measure the console's first page and updates with 1,000 groups (Node.js)
 	$(SUITE_TEST) -run '^$$' -bench . -benchtime 20x ./conformance/console
 
@@ -186,6 +192,16 @@ deps: ## install the Debian packages in .ci/packages.txt; without root, list the
 	.ci/install-packages $(DEBS)
 witness-tools: ## install Azurite (npm) and SeaweedFS (micromamba) in .cache, for the tests of cloud witnesses
 	.ci/install-witness-tools
+newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micromamba) in .cache, for the long tier
+.cache/postgresql-%:
+	rm -rf .cache/postgresql .cache/postgresql-*
+	micromamba create -q -y -p $(CURDIR)/.cache/postgresql --override-channels -c conda-forge postgresql=$*
+	touch $@
+pwsh: .cache/powershell-7.6.6 ## install PowerShell (micromamba) in .cache, for the tests of the module
+.cache/powershell-%:
+	rm -rf .cache/powershell .cache/powershell-*
+	micromamba create -q -y -p $(CURDIR)/.cache/powershell --override-channels -c conda-forge powershell=$*
+	touch $@
 releases:
 	conformance/compat/build-releases
 console-deps: $(WEB)/node_modules/.package-lock.json
@@ -200,6 +216,6 @@ help: ## print this list
 	awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
-.PHONY: $(SUITES) apidiff bench bench-console bench-failover build conformance console console-check console-deps console-test counts cover cross deps \
-	fix fuzz fuzz-rpc generated help install lint mutants other-systems package package-test portable race race-clients race-compile race-core \
+.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross deps \
+	fix fuzz fuzz-rpc generated help install lint mutants newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
 	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm unit vet vuln witness-tools

@@ -1,6 +1,6 @@
 # Settings that a node needs before it opens its database. Everything else is in the cluster
 # database. The values shown are the defaults, except for the two required keys and the commented
-# examples. docs/configuration.md explains each key.
+# examples. docs/reference/configuration.md explains each key.
 
 # Directory of the database (db/), the accounts (users.json) and the process ID (clusd.pid).
 dir: /var/lib/clusd

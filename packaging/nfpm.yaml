@@ -38,6 +38,8 @@ contents:
   - {src: packaging/fsfreeze-hook, dst: /etc/qemu/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: deb}
   - {src: packaging/fsfreeze-hook, dst: /etc/qemu-ga/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: rpm}
   - {src: packaging/windows/Test-Clusd.ps1, dst: /usr/share/clusd/windows/Test-Clusd.ps1, file_info: {mode: 0644}}
+  - {src: powershell/Clusd/, dst: /usr/share/powershell/Modules/Clusd/, type: tree}
+  - {src: powershell/FailoverClusters/, dst: /usr/share/powershell/Modules/FailoverClusters/, type: tree}
   - {src: packaging/monitoring/*, dst: /usr/share/clusd/monitoring/, file_info: {mode: 0644}}
   - {dst: /etc/clusd, type: dir, file_info: {mode: 0755}}
   - {dst: /var/lib/clusd, type: dir, file_info: {mode: 0700}}

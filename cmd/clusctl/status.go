@@ -57,6 +57,7 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster's health, its problems and how to fix them",
 		Long: fmt.Sprintf("Show the cluster's health, its problems, how to fix them, and which node failures it would survive. "+
+			"For an emergency it names a page of the manual, which the packages install in /usr/share/doc/clusd. "+
 			"The exit code is %d if there is a problem.", exit.Unhealthy),
 		Args: noArgs,
 	}
@@ -177,6 +178,9 @@ func (r *report) text(s *screen, wide bool) {
 		}
 		s.paragraph("  ! ", "    ", p)
 		s.quote("    ", r.Findings[i].Output)
+	}
+	for _, page := range health.Guides(r.Findings[:len(r.Problems)]) {
+		fmt.Fprintf(s, "  %s\n", page.Hint())
 	}
 	s.paragraph("  ", "    ", r.NextFailure)
 	if r.Timing != nil {

@@ -71,20 +71,6 @@ func benchmarkFailover(b *testing.B, profile string) {
 		b.Errorf("shortest gap %s: %v", gap, err)
 	}
 	b.Logf("shortest gap of %d runs: %s", runs, gap)
-	if profile == "fast" { // this profile wakes idle nodes most often
-		b.Run("idle", func(b *testing.B) { benchmarkIdle(b, c) })
-	}
-}
-
-// benchmarkIdle logs the memory and CPU use of each node of an idle cluster.
-func benchmarkIdle(b *testing.B, c *nodes.Cluster) {
-	b.Helper()
-	b.ReportMetric(0, "ns/op")
-	nodes.Sleep(b.Context(), 70*time.Second) // lets the processes release the memory of earlier work
-	for _, n := range c.Nodes {
-		peak, cpu := idleUsage(b, n, 10*time.Second)
-		b.Logf("%s: %d KiB resident in all daemons, %.2f %% of a core while idle", n.Name, peak.resident>>10, cpu)
-	}
 }
 
 // measure reports the median and the worst.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"clusd/conformance/internal/rawrpc"
@@ -26,48 +27,63 @@ type usage struct {
 	proportional int // PSS in bytes; a shared page counts once
 	anonymous    int // the part of the PSS that no file backs
 	cpuTime      time.Duration
+	wakeUps      int // how often one of their threads began to run
+	daemons      int // processes that run the binary
 	others       int // child processes that run another binary
 }
 
 func usageOf(pid int) (u usage, err error) {
+	children, err := childrenByParent()
+	if err != nil {
+		return u, err
+	}
 	program, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
-	for next := []string{strconv.Itoa(pid)}; len(next) > 0 && err == nil; next = next[1:] {
-		proc := "/proc/" + next[0]
-		if is, _ := os.Readlink(proc + "/exe"); is != program {
+	for next := []int{pid}; len(next) > 0 && err == nil; next = next[1:] {
+		if is, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", next[0])); is != program {
 			u.others++
 			continue
 		}
-		threads, _ := filepath.Glob(proc + "/task/*/children") // only a bad pattern is an error
-		for _, t := range threads {
-			children, _ := os.ReadFile(t) // the thread may have exited
-			next = append(next, strings.Fields(string(children))...)
-		}
-		err = u.add(proc)
+		u.daemons++
+		next = append(next, children[next[0]]...)
+		err = errors.Join(u.addMemory(next[0]), u.addWork(next[0]))
 	}
 	return u, err
 }
 
-// add adds the usage of the process with the given /proc directory.
-func (u *usage) add(proc string) error {
-	memory, err := os.ReadFile(proc + "/smaps_rollup")
-	stat, serr := os.ReadFile(proc + "/stat")
-	if err = errors.Join(err, serr); err != nil {
-		return err
+// childrenByParent reads the parent of every process, because not every kernel lists children.
+func childrenByParent() (map[int][]int, error) {
+	all, err := procfs.AllProcs()
+	children := map[int][]int{}
+	for _, p := range all {
+		if stat, gone := p.Stat(); gone == nil {
+			children[stat.PPID] = append(children[stat.PPID], p.PID)
+		}
 	}
-	number := func(text string) int {
-		n, bad := strconv.Atoi(text)
-		err = errors.Join(err, bad)
-		return n
-	}
+	return children, err
+}
+
+func (u *usage) addMemory(pid int) error {
+	memory, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	sums := map[string]*int{"Rss:": &u.resident, "Pss:": &u.proportional, "Pss_Anon:": &u.anonymous}
 	for line := range strings.Lines(string(memory)) {
 		if f := strings.Fields(line); sums[f[0]] != nil {
-			*sums[f[0]] += number(f[1]) << 10
+			n, bad := strconv.Atoi(f[1])
+			err = errors.Join(err, bad)
+			*sums[f[0]] += n << 10
 		}
 	}
-	const user, system, tick = 11, 12, 10 * time.Millisecond // fields after the name; USER_HZ
-	f := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	u.cpuTime += time.Duration(number(f[user])+number(f[system])) * tick
+	return err
+}
+
+// addWork reads the scheduler's counters. Those in /proc/PID/stat are too coarse for an idle node.
+func (u *usage) addWork(pid int) error {
+	threads, err := procfs.AllThreads(pid)
+	for _, t := range threads {
+		stat, bad := t.Schedstat()
+		err = errors.Join(err, bad)
+		u.cpuTime += time.Duration(stat.RunningNanoseconds)
+		u.wakeUps += int(stat.RunTimeslices)
+	}
 	return err
 }
 

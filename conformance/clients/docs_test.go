@@ -21,7 +21,7 @@ import (
 // The commands in the documentation behave as documented. Blocks that name no machine run in order
 // against the shared cluster.
 func TestDocuments(t *testing.T) {
-	files, err := filepath.Glob("../../docs/*.md")
+	files, err := documents.Pages("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestDocuments(t *testing.T) {
 	t.Setenv("DIR3", filepath.Dir(startMembers(t)[0].dir))
 	demo.settled(t)
 	checked := 0
-	for _, file := range append(files, "../../README.md") {
+	for _, file := range files {
 		var steps []documents.Step
 		if steps, err = documents.Read(file); err != nil {
 			t.Fatal(err)

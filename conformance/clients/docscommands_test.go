@@ -9,18 +9,20 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"clusd/conformance/documents"
 )
 
 // Every command and flag that the documentation mentions exists, whether or not a test runs it. The
 // test runs each command with --help. It also passes the YAML examples to clusctl apply or clusd.
 func TestDocumentedCommands(t *testing.T) {
-	files, err := filepath.Glob("../../docs/*.md")
+	files, err := documents.Pages("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := documentsDir(t)
 	checked := map[string]bool{}
-	for _, file := range append(files, "../../README.md") {
+	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 var lowAccounts = map[string]string{"nobody": "S-1-5-11", "reader": "S-1-5-32-551"}
 
 // TestSuite runs the conformance suite against the single-node cluster, and compares the report
-// with docs/conformance.md.
+// with docs/reference/conformance.md.
 func TestSuite(t *testing.T) {
 	demo.settled(t)
 	report := runSuite(t, demo.address, filepath.Join(demo.dir, "node1", "clusd.yaml"), nil)
@@ -25,7 +25,7 @@ func TestSuite(t *testing.T) {
 	if err := report.WriteMarkdown(&now); err != nil {
 		t.Fatal(err)
 	}
-	const file, begin = "../../docs/conformance.md", "<!-- made by a run: make conformance -->\n"
+	const file, begin = "../../docs/reference/conformance.md", "<!-- made by a run: make conformance -->\n"
 	have, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

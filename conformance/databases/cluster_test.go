@@ -165,3 +165,6 @@ func (g guide) block(info string) string {
 	}
 	return m[1]
 }
+
+// on returns the shell commands that the page shows for a machine.
+func (g guide) on(machine string) string { return g.block("sh " + machine) }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -30,7 +31,7 @@ type service interface {
 	setUp() error
 	// watch records each time that the node's server says it is a primary, until ctx ends. The value
 	// is the node's index, unless the service has several primaries.
-	watch(ctx context.Context, n *nodes.Node, primaries *history)
+	watch(ctx context.Context, n *nodes.Node, primaries *seen.History)
 	// standbys returns the nodes that can take over. It fails unless replication is healthy.
 	standbys(clones.Clone) ([]*nodes.Node, error)
 	// bringBack does what an administrator must do for an old primary. clean says that it was demoted.
@@ -59,13 +60,13 @@ func (s stateful) setUp() error {
 	return s.apply("clones: [{name: st, type: 'ocf:heartbeat:Stateful', promotable: true, state: online}]\n")
 }
 
-func (stateful) watch(ctx context.Context, n *nodes.Node, primaries *history) {
+func (stateful) watch(ctx context.Context, n *nodes.Node, primaries *seen.History) {
 	for ; ctx.Err() == nil; nodes.Sleep(ctx, watchPause) {
 		begin := time.Now()
 		pids, _ := os.ReadFile(n.Host.Group + "/cgroup.procs") // none while the node is off
 		pid, _, _ := strings.Cut(string(pids), "\n")
 		if role, _ := os.ReadFile("/proc/" + pid + "/root/run/resource-agents/Stateful-st.state"); string(role) == "master\n" {
-			primaries.add(n.Index, begin)
+			primaries.Add(n.Index, begin)
 		}
 	}
 }
@@ -95,8 +96,8 @@ func instanceOn(clone clones.Clone, n *nodes.Node) clones.Instance {
 type subject struct {
 	service
 	c            *cluster
-	primaries    history
-	acknowledged history
+	primaries    seen.History
+	acknowledged seen.History
 
 	primary  *nodes.Node
 	standbys []*nodes.Node
@@ -117,15 +118,15 @@ func (s *subject) startClients(ctx context.Context, clients *sync.WaitGroup) {
 
 // overlaps returns the second primaries since a time.
 func (s *subject) overlaps(since time.Time) []error {
-	return overlaps(s.primaries.since(since), s.members)
+	return seen.Overlaps(s.primaries.Since(since), s.members)
 }
 
 // members returns the nodes that a value in s.primaries stands for.
-func (s *subject) members(value int) nodeSet {
+func (s *subject) members(value int) seen.NodeSet {
 	if _, several := s.service.(galera); several {
-		return component(value)
+		return seen.Component(value)
 	}
-	return single(value)
+	return seen.Single(value)
 }
 
 // settle waits until all instances run and replicate.
@@ -157,10 +158,10 @@ func (s *subject) replicates(clone clones.Clone) (err error) {
 // given time, when the old one still did.
 func (s *subject) takeOver(tb testing.TB, began time.Time) error {
 	tb.Helper()
-	var successor event
+	var successor seen.Event
 	err := poll(func() error {
-		answers := s.primaries.since(began)
-		at := slices.IndexFunc(answers, func(e event) bool { return e.value != s.primary.Index })
+		answers := s.primaries.Since(began)
+		at := slices.IndexFunc(answers, func(e seen.Event) bool { return e.Value != s.primary.Index })
 		if at < 0 {
 			state, _ := s.c.shell(s.c.Next(s.primary), "clusctl clone show "+s.name()+"; clusctl why "+s.group())
 			return fmt.Errorf("no node has taken over from %s:\n%s", s.primary, state)
@@ -171,10 +172,10 @@ func (s *subject) takeOver(tb testing.TB, began time.Time) error {
 	if err != nil {
 		return err
 	}
-	s.primary = s.c.Nodes[successor.value]
-	tb.Logf("%s: %s is the primary after %.1f s", s.name(), s.primary, successor.end.Sub(began).Seconds())
+	s.primary = s.c.Nodes[successor.Value]
+	tb.Logf("%s: %s is the primary after %.1f s", s.name(), s.primary, successor.End.Sub(began).Seconds())
 	if _, ok := s.service.(database); ok {
-		_, err = awaitWrite(&s.acknowledged, successor.end)
+		_, err = awaitWrite(&s.acknowledged, successor.End)
 	}
 	return err
 }
@@ -187,20 +188,20 @@ func (s *subject) checkWrites(tb testing.TB, safe time.Time) error {
 	if !ok {
 		return nil
 	}
-	writes := s.acknowledged.since(s.checked)
+	writes := s.acknowledged.Since(s.checked)
 	if len(writes) == 0 {
 		return errors.New("no write was acknowledged")
 	}
-	s.checked = writes[len(writes)-1].end
+	s.checked = writes[len(writes)-1].End
 	have, err := numbersOn(db, s.primary)
 	if err != nil {
 		return err
 	}
 	for _, w := range writes {
-		if have[fmt.Sprint(w.value)] || !db.losesWrites() || w.end.Before(safe) {
-			s.kept = append(s.kept, w.value)
+		if have[fmt.Sprint(w.Value)] || !db.losesWrites() || w.End.Before(safe) {
+			s.kept = append(s.kept, w.Value)
 		} else {
-			tb.Logf("%s: lost the write %d, as it may", s.name(), w.value)
+			tb.Logf("%s: lost the write %d, as it may", s.name(), w.Value)
 		}
 	}
 	return nodes.Each(s.c.Nodes, func(n *nodes.Node) error {
@@ -236,7 +237,7 @@ func (s *subject) recover(tb testing.TB, old *nodes.Node, clean bool, began time
 	if s.primary != successor {
 		return fmt.Errorf("the primary has moved on from %s to %s", successor, s.primary)
 	}
-	return errors.Join(onePrimary(s.primaries.since(began)), s.checkWrites(tb, safe))
+	return errors.Join(seen.OnePrimary(s.primaries.Since(began)), s.checkWrites(tb, safe))
 }
 
 // switchOver moves the primary to a standby.
@@ -296,7 +297,7 @@ func serve(tb testing.TB, c *cluster, services ...service) (all []*subject) {
 // Three clones share the nodes. Each fault hits all their primaries at once, under writing clients.
 func TestFailover(t *testing.T) {
 	c := start(t, nodes.Options{})
-	all := serve(t, c, postgres{c, readGuide(t, "postgresql.md")}, redis{c, readGuide(t, "redis.md")}, stateful{c})
+	all := serve(t, c, postgres{c, readGuide(t, "guides/postgresql-pgsql.md")}, redis{c, readGuide(t, "guides/redis.md")}, stateful{c})
 	pg := all[0]
 	lose := func(fail, repair func(*nodes.Node) error) func(*testing.T) {
 		return func(t *testing.T) { //nolint:thelper // a subtest
@@ -335,7 +336,7 @@ func BenchmarkPostgreSQLFailover(b *testing.B) {
 	for _, profile := range []string{"standard", "fast"} {
 		b.Run(profile, func(b *testing.B) {
 			c := start(b, nodes.Options{Timing: profile})
-			all := serve(b, c, postgres{c, readGuide(b, "postgresql.md")})
+			all := serve(b, c, postgres{c, readGuide(b, "guides/postgresql-pgsql.md")})
 			pg, total := all[0], time.Duration(0)
 			for b.Loop() {
 				old, began := pg.primary, time.Now()
@@ -346,8 +347,8 @@ func BenchmarkPostgreSQLFailover(b *testing.B) {
 				if err = errors.Join(err, pg.takeOver(b, began), old.Restart()); err != nil {
 					b.Fatal(err)
 				}
-				b.Logf("%s crashed, and the next commit came after %.2f s", old, commit.end.Sub(began).Seconds())
-				total += commit.end.Sub(began)
+				b.Logf("%s crashed, and the next commit came after %.2f s", old, commit.End.Sub(began).Seconds())
+				total += commit.End.Sub(began)
 				c.WaitActive(b)
 				each(b, all, func(s *subject) error { return s.recover(b, old, false, began) })
 			}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -24,7 +25,7 @@ type galera struct {
 
 func newGalera(tb testing.TB, c *cluster) galera {
 	tb.Helper()
-	page := readGuide(tb, "galera.md")
+	page := readGuide(tb, "guides/galera.md")
 	page.text = strings.Replace(page.text, "pc.recovery=false", "pc.recovery=false;gcache.size=8M", 1)
 	return galera{c, page}
 }
@@ -68,7 +69,7 @@ func (g galera) setUp() error {
 		return g.run(n, fmt.Sprintf("cp -a /proc/%d/root/etc/mysql /etc; cp -a /proc/%[1]d/root/var/lib/mysql /var/lib", first.Process()))
 	})
 	if err == nil {
-		err = nodes.Each(g.Nodes, func(n *nodes.Node) error { return g.run(n, g.guide.block("sh # on every node")) })
+		err = nodes.Each(g.Nodes, func(n *nodes.Node) error { return g.run(n, g.guide.on("EVERY")) })
 	}
 	if err != nil {
 		return err
@@ -95,18 +96,18 @@ const members = `SELECT group_concat(variable_value) FROM information_schema.glo
 WHERE variable_name IN ('wsrep_incoming_addresses', 'wsrep_cluster_status');`
 
 // watch commits a change, and records the members of the primary component as a nodeSet.
-func (g galera) watch(ctx context.Context, n *nodes.Node, primaries *history) {
+func (g galera) watch(ctx context.Context, n *nodes.Node, primaries *seen.History) {
 	repeat(ctx, 2*watchPause, func() (*session, error) { return g.connect(n.Host.Namespace, "127.0.0.1") }, func(s *session) error {
 		begin := time.Now()
 		reply, err := s.ask(fmt.Sprintf("REPLACE INTO beats VALUES (%d, now(6)); %s", n.Index, members), watchTimeout)
 		if err == nil && slices.Contains(strings.Split(reply, ","), "Primary") {
-			set := single(n.Index)
+			set := seen.Single(n.Index)
 			for _, other := range g.Nodes {
 				if strings.Contains(reply, other.Address()+":") {
-					set |= single(other.Index)
+					set |= seen.Single(other.Index)
 				}
 			}
-			primaries.add(int(set), begin)
+			primaries.Add(int(set), begin)
 		}
 		return err
 	})

@@ -29,7 +29,7 @@ func TestLeaseEndsDuringAction(t *testing.T) {
 	if err := nodes.Each(c.Nodes, func(n *nodes.Node) error { return c.run(n, heldControl) }); err != nil {
 		t.Fatal(err)
 	}
-	page := readGuide(t, "postgresql.md")
+	page := readGuide(t, "guides/postgresql-pgsql.md")
 	page.text = strings.Replace(page.text, "pgctl: /usr/lib/postgresql/15/bin/pg_ctl", "pgctl: /var/lib/postgresql/pg_ctl", 1)
 	pg := serve(t, c, postgres{c, page})[0]
 

@@ -39,10 +39,10 @@ func (s *subject) resumesOn(tb testing.TB, n *nodes.Node, began time.Time) error
 	if err = errors.Join(err, s.settle()); err != nil {
 		return err
 	}
-	tb.Logf("%s: the next commit came after %.1f s", s.name(), write.end.Sub(began).Seconds())
-	for _, e := range s.primaries.since(began) {
-		if e.value != n.Index {
-			return fmt.Errorf("%s was the primary in place of %s", s.c.Nodes[e.value], n)
+	tb.Logf("%s: the next commit came after %.1f s", s.name(), write.End.Sub(began).Seconds())
+	for _, e := range s.primaries.Since(began) {
+		if e.Value != n.Index {
+			return fmt.Errorf("%s was the primary in place of %s", s.c.Nodes[e.Value], n)
 		}
 	}
 	return s.checkWrites(tb, began)

@@ -17,7 +17,7 @@ type paf struct{ postgres }
 
 func newPAF(tb testing.TB, c *cluster) paf {
 	tb.Helper()
-	return paf{postgres{c, readGuide(tb, "postgresql-paf.md")}}
+	return paf{postgres{c, readGuide(tb, "guides/postgresql-paf.md")}}
 }
 
 func (paf) name() string { return "paf" }
@@ -48,5 +48,5 @@ func (p paf) bringBack(old, _ *nodes.Node, clean bool) error {
 
 // rebuild gives a node a new copy of the primary's data.
 func (p postgres) rebuild(n *nodes.Node) error {
-	return p.run(n, strings.ReplaceAll(p.guide.block("sh # on the node to rebuild, here NODE1"), "NODE1", n.Name))
+	return p.run(n, strings.ReplaceAll(p.guide.on("REBUILT"), "NODE1", n.Name))
 }

@@ -31,7 +31,7 @@ func newAway(t *testing.T) *away {
 	x := &away{t: t}
 	x.arena = newArena(t, rig.Parse(t, "nodes=3 timing=standard:").Shape, func(tb testing.TB, c *cluster) tenant {
 		tb.Helper()
-		x.pg = postgres{c, readGuide(tb, "postgresql.md")}.withLittleWAL()
+		x.pg = postgres{c, readGuide(tb, "guides/postgresql-pgsql.md")}.withLittleWAL()
 		x.pg.guide.text = strings.Replace(x.pg.guide.text, "wal_sender_timeout = 5s\n", "", 1)
 		return x.pg
 	}, &tally{})
@@ -99,13 +99,13 @@ func (x *away) finish(since time.Time) {
 	}
 	state, _ := x.pg.shell(x.primary, "clusctl clone show -o wide pg; clusctl status")
 	x.t.Log(state)
-	x.must(x.pg.run(x.primary, x.pg.guide.block("sh # on the last primary")))
+	x.must(x.pg.run(x.primary, x.pg.guide.on("LAST")))
 	x.do(sequence.Start, x.sync)
 	helped, err := x.awaitWhole(x.t.Context())
 	x.must(err)
-	for _, answer := range x.s.primaries.since(since) {
-		if answer.value != x.primary.Index {
-			x.t.Fatalf("%s was promoted", x.s.c.Nodes[answer.value])
+	for _, answer := range x.s.primaries.Since(since) {
+		if answer.Value != x.primary.Index {
+			x.t.Fatalf("%s was promoted", x.s.c.Nodes[answer.Value])
 		}
 	}
 	x.must(errors.Join(x.checkPrimaries(), x.checkWrites()))

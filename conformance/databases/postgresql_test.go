@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -46,10 +47,10 @@ cat /run/hba >/etc/postgresql/15/main/pg_hba.conf`)
 		script string
 	}{
 		{others, fmt.Sprintf("cp -a %s/own/etc/postgresql /etc; install -d -o postgres /var/lib/postgresql/15{,/main}", first.Dir)},
-		{p.Nodes, p.guide.block("sh # on every node")},
-		{p.Nodes[:1], p.guide.block("sh # on NODE1") + createTable},
-		{others, strings.ReplaceAll(p.guide.block("sh # on NODE2 and NODE3"), "10.79.0.11", "10.79.0.1")},
-		{p.Nodes[:1], p.guide.block("sh # on NODE1, after the copies")},
+		{p.Nodes, p.guide.on("EVERY")},
+		{p.Nodes[:1], p.guide.on("FIRST") + createTable},
+		{others, strings.ReplaceAll(p.guide.on("OTHERS"), "10.79.0.11", "10.79.0.1")},
+		{p.Nodes[:1], p.guide.on("COPIED")},
 	} {
 		if err := nodes.Each(step.on, func(n *nodes.Node) error { return p.run(n, step.script) }); err != nil {
 			return err
@@ -75,12 +76,12 @@ func (postgres) write(s *session, n int) error {
 	return err
 }
 
-func (p postgres) watch(ctx context.Context, n *nodes.Node, primaries *history) {
+func (p postgres) watch(ctx context.Context, n *nodes.Node, primaries *seen.History) {
 	repeat(ctx, watchPause, func() (*session, error) { return p.connectAs("postgres", n.Host.Namespace, "127.0.0.1") }, func(s *session) error {
 		begin := time.Now()
 		reply, err := s.ask("SELECT pg_is_in_recovery();", watchTimeout)
 		if reply == "f" {
-			primaries.add(n.Index, begin)
+			primaries.Add(n.Index, begin)
 		}
 		return err
 	})
@@ -121,7 +122,7 @@ func (p postgres) bringBack(old, primary *nodes.Node, clean bool) error {
 		return err
 	}
 	if clean {
-		return p.run(old, p.guide.block("sh # on the former primary"))
+		return p.run(old, p.guide.on("FORMER"))
 	}
 	rebuild := []*nodes.Node{old}
 	third := p.Nodes[3-old.Index-primary.Index]

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -29,7 +30,7 @@ func (redis) group() string       { return "Redis" }
 func (redis) addresses() []string { return []string{"10.79.0.101"} }
 
 func (r redis) setUp() error {
-	if err := nodes.Each(r.Nodes, func(n *nodes.Node) error { return r.run(n, r.guide.block("sh # on every node")) }); err != nil {
+	if err := nodes.Each(r.Nodes, func(n *nodes.Node) error { return r.run(n, r.guide.on("EVERY")) }); err != nil {
 		return err
 	}
 	return r.apply(r.guide.block("yaml"))
@@ -57,12 +58,12 @@ func (redis) write(s *session, n int) error {
 }
 
 // watch sends a write that changes nothing. A replica refuses it.
-func (r redis) watch(ctx context.Context, n *nodes.Node, primaries *history) {
+func (r redis) watch(ctx context.Context, n *nodes.Node, primaries *seen.History) {
 	repeat(ctx, watchPause, func() (*session, error) { return r.connect(n.Host.Namespace, "127.0.0.1") }, func(s *session) error {
 		begin := time.Now()
 		reply, err := s.ask("DEL nothing", watchTimeout)
 		if reply == ":0" {
-			primaries.add(n.Index, begin)
+			primaries.Add(n.Index, begin)
 		}
 		return err
 	})

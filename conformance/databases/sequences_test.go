@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/conformance/internal/rig"
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/timing"
@@ -137,12 +138,12 @@ func (a *arena) relax() error {
 
 // Find returns the leader, or the first node of those that have last answered as primaries.
 func (a *arena) Find(role sequence.Target) int {
-	answers := a.s.primaries.since(a.checked)
+	answers := a.s.primaries.Since(a.checked)
 	if role == sequence.Leader || len(answers) == 0 {
 		return a.Leader()
 	}
-	set := a.s.members(answers[len(answers)-1].value)
-	return 1 + slices.IndexFunc(a.Members, func(m *rig.Member) bool { return set&single(m.Index) != 0 })
+	set := a.s.members(answers[len(answers)-1].Value)
+	return 1 + slices.IndexFunc(a.Members, func(m *rig.Member) bool { return set&seen.Single(m.Index) != 0 })
 }
 
 // Do carries out an action.
@@ -202,22 +203,22 @@ func (a *arena) checkPrimaries() error {
 
 // checkWrites checks that each node has every write that was ever acknowledged.
 func (a *arena) checkWrites() error {
-	writes := a.s.acknowledged.since(time.Time{})
+	writes := a.s.acknowledged.Since(time.Time{})
 	a.total.writes += len(writes) - len(a.s.kept)
 	for _, w := range writes[len(a.s.kept):] {
-		a.s.kept = append(a.s.kept, w.value)
+		a.s.kept = append(a.s.kept, w.Value)
 	}
 	const lag = 10 * time.Second // of a standby
-	var lost []event
+	var lost []seen.Event
 	err := nodes.Poll(context.Background(), lag, func() error {
 		for _, n := range a.s.c.Nodes {
 			have, err := numbersOn(a.db, n)
 			if err != nil {
 				return err
 			}
-			if lost = slices.DeleteFunc(slices.Clone(writes), func(w event) bool { return have[fmt.Sprint(w.value)] }); len(lost) > 0 {
+			if lost = slices.DeleteFunc(slices.Clone(writes), func(w seen.Event) bool { return have[fmt.Sprint(w.Value)] }); len(lost) > 0 {
 				return fmt.Errorf("%s lacks %d acknowledged writes, from %s to %s", n, len(lost),
-					lost[0].end.Format(rig.ClockFormat), lost[len(lost)-1].end.Format(rig.ClockFormat))
+					lost[0].End.Format(rig.ClockFormat), lost[len(lost)-1].End.Format(rig.ClockFormat))
 			}
 		}
 		return nil
@@ -268,7 +269,7 @@ func (a *arena) checkWhole() (clone clones.Clone, err error) {
 	if err == nil {
 		err = a.Run(rig.CheckTimeout, "", "status")
 	}
-	if err == nil && len(a.s.acknowledged.since(began)) == 0 {
+	if err == nil && len(a.s.acknowledged.Since(began)) == 0 {
 		err = errors.New("no write is acknowledged")
 	}
 	return clone, err

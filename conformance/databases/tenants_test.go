@@ -23,11 +23,11 @@ var tenants = map[string]func(testing.TB, *cluster) tenant{
 	},
 	"pgsql": func(tb testing.TB, c *cluster) tenant {
 		tb.Helper()
-		return postgres{c, readGuide(tb, "postgresql.md")}.withLittleWAL()
+		return postgres{c, readGuide(tb, "guides/postgresql-pgsql.md")}.withLittleWAL()
 	},
 	"redis": func(tb testing.TB, c *cluster) tenant {
 		tb.Helper()
-		return confirmedRedis{redis{c, readGuide(tb, "redis.md")}}
+		return confirmedRedis{redis{c, readGuide(tb, "guides/redis.md")}}
 	},
 	"galera": func(tb testing.TB, c *cluster) tenant {
 		tb.Helper()
@@ -121,7 +121,7 @@ func (p postgres) help(clone clones.Clone, waited time.Duration) (string, error)
 		return "", nil
 	}
 	if waited > election && p.run(last, "test -e /var/lib/postgresql/tmp/PGSQL.lock") == nil {
-		return "unlocked " + last.Name, p.run(last, p.guide.block("sh # on the last primary"))
+		return "unlocked " + last.Name, p.run(last, p.guide.on("LAST"))
 	}
 	return "", nil
 }

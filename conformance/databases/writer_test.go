@@ -11,13 +11,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 )
 
@@ -107,34 +107,9 @@ func repeat(ctx context.Context, pause time.Duration, connect func() (*session, 
 	}
 }
 
-// event is an operation of a client that has succeeded.
-type event struct {
-	value      int
-	begin, end time.Time
-}
-
-// history collects events. It is safe for concurrent use.
-type history struct {
-	mu     sync.Mutex
-	events []event
-}
-
-func (h *history) add(value int, begin time.Time) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.events = append(h.events, event{value, begin, time.Now()})
-}
-
-// since returns the events that began after a time.
-func (h *history) since(t time.Time) []event {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(h.events), func(e event) bool { return e.begin.Before(t) })
-}
-
 // write writes the numbers from 1 to the database's addresses, and records those that it
 // acknowledges.
-func write(ctx context.Context, c *cluster, db database, acknowledged *history) {
+func write(ctx context.Context, c *cluster, db database, acknowledged *seen.History) {
 	var last atomic.Int64
 	var writers sync.WaitGroup
 	for _, address := range db.addresses() {
@@ -143,7 +118,7 @@ func write(ctx context.Context, c *cluster, db database, acknowledged *history) 
 				n, begin := int(last.Add(1)), time.Now()
 				err := db.write(s, n)
 				if err == nil {
-					acknowledged.add(n, begin)
+					acknowledged.Add(n, begin)
 				}
 				return err
 			})
@@ -153,9 +128,9 @@ func write(ctx context.Context, c *cluster, db database, acknowledged *history) 
 }
 
 // awaitWrite returns the first acknowledged write that began after a time.
-func awaitWrite(acknowledged *history, after time.Time) (first event, err error) {
+func awaitWrite(acknowledged *seen.History, after time.Time) (first seen.Event, err error) {
 	err = poll(func() error {
-		list := acknowledged.since(after)
+		list := acknowledged.Since(after)
 		if len(list) == 0 {
 			return fmt.Errorf("no write has been acknowledged for %v", time.Since(after))
 		}

@@ -3,7 +3,9 @@ package documents
 
 import (
 	"cmp"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -31,6 +33,18 @@ type Step struct {
 
 // parts matches a code block with steps, or a heading of level 2.
 var parts = regexp.MustCompile("(?ms)^```(console|sh \\w+)(?: (\\w+))?\n(?:# on [^\n]*\n)?(.*?)^```$|^## ([^\n]+)")
+
+// Pages returns the paths of all pages below docs/ in a source tree, and then that of README.md.
+func Pages(root string) ([]string, error) {
+	var pages []string
+	err := filepath.WalkDir(filepath.Join(root, "docs"), func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
+	return append(pages, filepath.Join(root, "README.md")), err
+}
 
 // Read returns the steps of a page in order.
 func Read(page string) ([]Step, error) {

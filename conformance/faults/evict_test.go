@@ -97,13 +97,13 @@ func TestEvictDown(t *testing.T) {
 // The documented command removes its node from the cluster, and the node can join again at once.
 func TestLeave(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
-	text, err := os.ReadFile("../../docs/cluster.md")
+	text, err := os.ReadFile("../../docs/guides/cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	documented := regexp.MustCompile("`(clusd leave[^`]*)`").FindSubmatch(text)
 	if documented == nil {
-		t.Fatal("docs/cluster.md does not say how a node leaves")
+		t.Fatal("docs/guides/cluster.md does not say how a node leaves")
 	}
 	stays, leaver := c.Nodes[0], c.Nodes[2]
 	c.WaitVoters(t, stays)

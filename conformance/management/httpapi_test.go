@@ -117,6 +117,25 @@ func awaitEvent(t *testing.T, file string, want sentEvent) {
 
 // TestHTTPAPI manages a cluster through its address, while the node that has the address and leads
 // is lost. The session and the certificate stay valid, and each event is sent once.
+// beginWait makes a request wait for a move that cannot begin. end cancels the move, and checks that
+// the request has lasted until then.
+func beginWait(t *testing.T, a httpAPI) (end func()) {
+	t.Helper()
+	a.must(t, `"name":"Locked"`, "POST /groups", "--json", `{"name":"Locked","common":{"LockedFromMoving":1}}`)
+	answered := make(chan error, 1)
+	go func() {
+		answered <- a.try(t, "the move was cancelled", "POST /groups/Locked/move?wait=60", "-m", "70", "--json", `{"queue":true}`)
+	}()
+	a.await(t, `"state":"Pending"`, "GET /groups/Locked")
+	return func() {
+		a.must(t, `"done"`, "POST /groups/Locked/cancel")
+		if err := <-answered; err != nil {
+			t.Error(err)
+		}
+		a.must(t, "", "DELETE /groups/Locked")
+	}
+}
+
 func TestHTTPAPI(t *testing.T) {
 	need.Programs(t, "curl")
 	dir := t.TempDir()
@@ -129,14 +148,15 @@ func TestHTTPAPI(t *testing.T) {
 	other := c.Next(lost)
 	basic := httpAPI{c, other.Address(), sharedCertificate(t, c), []string{"-u", nodes.User + ":" + nodes.Password}}
 	basic.must(t, `"name":"Web"`, "POST /groups", "--json",
-		`{"name":"Web","online":true,"resources":[{"name":"app","type":"Generic Application","private":{"CommandLine":"/bin/sh -c \"echo hello; sleep 1000\""}}]}`)
+		`{"name":"Web","online":true,"preferredOwners":["`+other.Name+`"],`+
+			`"resources":[{"name":"app","type":"Generic Application","private":{"CommandLine":"/bin/sh -c \"echo hello; sleep 1000\""}}]}`)
 	basic.await(t, `"text":"hello"`, "GET /resources/app/output")
 	basic.must(t, `"checks":[`, "POST /validation")
 	basic.must(t, "ERROR_ACCESS_DENIED", "POST /groups/Web/offline", "-u", reader+":"+nodes.Password)
 	for _, group := range []string{"Web", "Cluster Group"} {
 		if c.WaitOnline(t, group, nil) != lost {
-			basic.must(t, `"status"`, "POST /groups/"+strings.ReplaceAll(group, " ", "%20")+"/move", "--json", `{"node":"`+lost.Name+`"}`)
-			c.WaitOnline(t, group, lost)
+			basic.must(t, `"status":"done","state":"Online","node":"`+lost.Name+`"`,
+				"POST /groups/"+strings.ReplaceAll(group, " ", "%20")+"/move?wait=25", "--json", `{"node":"`+lost.Name+`"}`)
 		}
 	}
 	awaitEvent(t, events, sentEvent{Kind: "group-moved", Group: "Web", From: other.Name, Node: lost.Name})
@@ -148,12 +168,17 @@ func TestHTTPAPI(t *testing.T) {
 	console := httpAPI{c, clusterAddress.Addr().String(), basic.certificate, []string{"-b", jar, "-c", jar, "-H", "X-Requested-With: test"}}
 	console.await(t, `"node":"`+lost.Name+`"`, "POST /session", "--json", `{"user":"operator","password":"`+nodes.Password+`"}`)
 	console.await(t, "survives the loss of any one node", "GET /overview")
+	console.must(t, `"group":"Web","from":"`+lost.Name+`"`, "POST /whatif", "--json", `{"event":"evict","node":"`+lost.Name+`"}`)
 	console.must(t, `"group":"Web","from":"`+lost.Name+`"`, "POST /whatif", "--json", `{"event":"node-down","node":"`+lost.Name+`"}`)
+	endWait := beginWait(t, basic)
 	if err := lost.Crash(); err != nil {
 		t.Fatal(err)
 	}
 	owner := c.WaitElsewhere(t, "Web", lost)
+	endWait()
 	console.await(t, `node \"`+lost.Name+`\" is Down`, "GET /overview")
+	console.await(t, `"node":"`+owner.Name+`","time"`, "GET /resources/app/merged-output")
+	console.must(t, `"problems":{"`+lost.Name+`"`, "GET /resources/app/merged-output")
 	console.must(t, `"kind":"node-loss"`, "GET /history?group=Web&limit=1&moves=true")
 	awaitEvent(t, events, sentEvent{Kind: "node-down", Node: lost.Name})
 	awaitEvent(t, events, sentEvent{Kind: "group-moved", Group: "Web", From: lost.Name, Node: owner.Name})
@@ -162,7 +187,11 @@ func TestHTTPAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.WaitActive(t)
-	basic.must(t, `"status"`, "POST /nodes/"+owner.Name+"/drain", "--json", `{"node":"`+lost.Name+`"}`)
-	console.await(t, `"drain":"Completed"`, "GET /nodes/"+owner.Name)
+	basic.must(t, `"status":"done"`, "POST /nodes/"+owner.Name+"/drain?wait=25", "--json", `{"node":"`+lost.Name+`"}`)
+	basic.must(t, `"drain":"Completed"`, "GET /nodes/"+owner.Name) // the cluster's address may be moving
 	awaitEvent(t, events, sentEvent{Kind: "group-moved", Group: "Web", From: owner.Name, Node: lost.Name})
+
+	// A program that exits at once is online for a moment, again and again.
+	basic.must(t, `"wait":"failed"`, "POST /groups?wait=25", "--json",
+		`{"name":"Bad","online":true,"resources":[{"name":"bad","type":"Generic Application","private":{"CommandLine":"/bin/false"}}]}`)
 }

@@ -117,22 +117,30 @@ func (w *wmiClient) release(pointers ...*dcom.InterfacePointer) {
 	w.check(err)
 }
 
-// smartQuery runs a query and returns the ObjectArray of each page.
-func (w *wmiClient) smartQuery(text string, flags int32, pageSize uint32) (pages [][]byte) {
+// smartEnum returns the smart enumerator of a plain one, and the references to release. The last
+// of them is the smart enumerator's.
+func (w *wmiClient) smartEnum(plain *dcom.InterfacePointer) (iwbemwcosmartenum.WCOSmartEnumClient, []*dcom.InterfacePointer) {
 	w.tb.Helper()
-	found, err := w.execQuery(text, flags)
-	w.check(err)
 	asked, err := w.unknown.RemoteQueryInterface2(w.ctx, &iremunknown2.RemoteQueryInterface2Request{
-		This: w.this, IPID: found.Enum.InterfacePointer().IPID().GUID(), IIDs: []*dcom.IID{iwbemfetchsmartenum.FetchSmartEnumIID},
+		This: w.this, IPID: plain.IPID().GUID(), IIDs: []*dcom.IID{iwbemfetchsmartenum.FetchSmartEnumIID},
 	})
 	w.check(err)
 	fetcher, err := iwbemfetchsmartenum.NewFetchSmartEnumClient(w.ctx, w.conn, dcom.WithIPID(asked.Interface[0].IPID()))
 	w.check(err)
 	fetched, err := fetcher.GetSmartEnum(w.ctx, &iwbemfetchsmartenum.GetSmartEnumRequest{This: w.this})
 	w.check(err)
-	defer w.release(found.Enum.InterfacePointer(), asked.Interface[0], fetched.SmartEnum.InterfacePointer())
 	enum, err := iwbemwcosmartenum.NewWCOSmartEnumClient(w.ctx, w.conn, dcom.WithIPID(fetched.SmartEnum.InterfacePointer().IPID()))
 	w.check(err)
+	return enum, []*dcom.InterfacePointer{plain, asked.Interface[0], fetched.SmartEnum.InterfacePointer()}
+}
+
+// smartQuery runs a query and returns the ObjectArray of each page.
+func (w *wmiClient) smartQuery(text string, flags int32, pageSize uint32) (pages [][]byte) {
+	w.tb.Helper()
+	found, err := w.execQuery(text, flags)
+	w.check(err)
+	enum, held := w.smartEnum(found.Enum.InterfacePointer())
+	defer w.release(held...)
 	for {
 		page, failed := enum.Next(w.ctx, &iwbemwcosmartenum.NextRequest{This: w.this, Timeout: -1, Count: pageSize})
 		if page == nil || page.Return != wbemFalse {

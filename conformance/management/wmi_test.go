@@ -43,6 +43,8 @@ func TestWMI(t *testing.T) {
 		// impacket adds a presentation context at each change of interface. A connection holds 64.
 		testImpacketWMI(t, c, nodes.User, 65, "put: 0\ncreate set: (0, 'Front', ['Shop'])\nremove set: [0]", "set by "+nodes.User)
 	})
+	t.Run("events", func(t *testing.T) { testWMIEvents(t, c) })
+	t.Run("smart events", func(t *testing.T) { testSmartEvents(t, c, dialWMI(t, n, reader)) })
 	t.Run("refusals", func(t *testing.T) {
 		nodes.Wait(t, func() error {
 			report, err := n.Clusd("", "windows-report")
@@ -81,7 +83,7 @@ skip, clone, reset: (1, 1, 2)
 reset forward only: 0x80041016
 invalid query: 0x80041017
 invalid flags: 0x80041008
-events: 0x8004100c
+events: 0x80041017
 delete: 0x8004100c
 queries: %d
 %s

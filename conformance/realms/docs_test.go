@@ -13,7 +13,7 @@ import (
 // the test's Samba configuration is mounted at Debian's default path.
 func (w *world) typeIn(machine string) {
 	w.t.Helper()
-	steps, err := documents.Read("../../docs/active-directory.md")
+	steps, err := documents.Read("../../docs/guides/active-directory.md")
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -9,9 +9,10 @@ import (
 	"testing"
 )
 
-// TestSecurityDocument checks that every test named in the threat model exists.
+// TestSecurityDocument checks that every test named for the threat model exists.
 func TestSecurityDocument(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/security.md")
+	const page = "docs/contributing/security-tests.md"
+	doc, err := os.ReadFile("../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +37,7 @@ func TestSecurityDocument(t *testing.T) {
 	}
 	for _, m := range named {
 		if !there[string(m[1])] {
-			t.Errorf("docs/security.md names %s, which does not exist", m[1])
+			t.Errorf("%s names %s, which does not exist", page, m[1])
 		}
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -165,22 +167,35 @@ var (
 	token       = regexp.MustCompile(`(?m)^\S{40,}$`)
 )
 
-// followPage runs the commands of a documentation page on the machines.
-func followPage(t *testing.T, all map[string]*machine, page string) {
+// confirmed answers the questions of clusctl, which asks only on a terminal. The emergency pages
+// leave --yes out, so that a reader sees the question.
+var confirmed = strings.NewReplacer("clusctl clone promote ", "clusctl clone promote --yes ", "clusctl backup restore ", "clusctl backup restore --yes ")
+
+// followPage runs the commands of a documentation page on the machines. If sections are named, it
+// runs only their commands. It skips the commands for other machines.
+func followPage(t *testing.T, all map[string]*machine, page string, sections ...string) {
 	t.Helper()
 	steps, err := documents.Read("../../docs/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
+	steps = slices.DeleteFunc(steps, func(s documents.Step) bool {
+		return all[s.Machine] == nil || sections != nil && !slices.Contains(sections, s.Section)
+	})
+	if len(steps) == 0 {
+		t.Fatalf("%s has no commands for %q in the sections %q", page, slices.Sorted(maps.Keys(all)), sections)
+	}
+	for _, title := range sections {
+		if !slices.ContainsFunc(steps, func(s documents.Step) bool { return s.Section == title }) {
+			t.Fatalf("%s has no commands in the section %q", page, title)
+		}
+	}
 	given := "TOKEN"
 	for _, s := range steps {
 		m := all[s.Machine]
-		if m == nil {
-			continue
-		}
 		var out string
 		nodes.Wait(t, func() error {
-			line := strings.ReplaceAll(s.Command, "TOKEN", given)
+			line := strings.ReplaceAll(confirmed.Replace(s.Command), "TOKEN", given)
 			if s.Endless {
 				out, err = m.watch(line, func(out string) bool { return s.Wrong(out, nil) == "" })
 			} else {
@@ -190,7 +205,7 @@ func followPage(t *testing.T, all map[string]*machine, page string) {
 			switch {
 			case wrong == "":
 				return nil
-			case s.Looks():
+			case s.Looks(), strings.Contains(s.Command, "clusctl clone show "):
 				return errors.New(wrong)
 			}
 			t.Fatal(s.Machine, ": ", wrong)
@@ -212,7 +227,7 @@ func singleNode(t *testing.T, more string) map[string]*machine {
 	t.Helper()
 	all := machines(t, "NODE1")
 	all["NODE1"].must(t, `ln -s "${UNIT%/cmd/*}/docs" .`)
-	followPage(t, all, "configuration.md")
+	followPage(t, all, "reference/configuration.md")
 	all["NODE1"].must(t, more)
 	all["NODE1"].must(t, "clusctl login --host 192.0.2.11 --user admin")
 	return all
@@ -221,12 +236,12 @@ func singleNode(t *testing.T, more string) map[string]*machine {
 // The examples for programs, services and OCF agents work.
 func TestProgramDocuments(t *testing.T) {
 	all := singleNode(t, "rm -rf /run/systemd") // services then use init scripts on any machine
-	followPage(t, all, "types-generic.md")
+	followPage(t, all, "reference/types-generic.md")
 	nodes.Wait(t, func() error { // agents are read in the background
 		_, err := all["NODE1"].run("clusctl type list -o name | grep -qx ocf:heartbeat:nginx")
 		return err
 	})
-	followPage(t, all, "types-ocf.md")
+	followPage(t, all, "reference/types-ocf.md")
 }
 
 // The examples for storage bring real resources online.
@@ -239,11 +254,11 @@ truncate -s 128M /dev/disk/by-id/wwn-0x5000c500a1b2c3d{1..4}`)
 	node.must(t, `printf '[engine]\nruntime = "runc"\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\n' >/etc/containers/containers.conf
 printf '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/containers"\nrunroot = "/run/containers"\n' >/etc/containers/storage.conf
 tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'CMD ["/bin/sleep","7777"]' - docker.io/library/nginx`)
-	followPage(t, all, "types-storage.md")
+	followPage(t, all, "reference/types-storage.md")
 	t.Run("LVM", func(t *testing.T) {
 		_, err := os.Stat("/dev/mapper/control")
 		need.Kernel(t, "the device mapper", err)
-		followPage(t, map[string]*machine{"LVM": node}, "types-storage.md")
+		followPage(t, map[string]*machine{"LVM": node}, "reference/types-storage.md")
 	})
 	node.must(t, "systemctl stop clusd") // releases the loop devices
 }

@@ -54,7 +54,7 @@ func TestWindowsDisksAndRoles(t *testing.T) {
 	l.show("other", "wwn-other", "NODE1")
 	l.show("local1", "virtio-data", "NODE1")
 	l.show("local2", "virtio-data", "NODE2")
-	c := nodes.Start(t, nodes.Options{Nodes: 2, OwnMounts: true, Furnish: l.furnish() + furnishService(t, dir), Config: "windows:\n  management: true\n  smb: off\n"})
+	c := nodes.Start(t, nodes.Options{Nodes: 2, OwnMounts: true, Furnish: l.furnish() + furnishService(t, dir), Config: "windows:\n  management: true\n  smb: off\n" + nodes.HTTPConfig})
 	defer l.detach() // before the nodes are checked for leftovers
 	//nolint:thelper // the functions are subtests
 	for _, step := range []struct {
@@ -64,6 +64,7 @@ func TestWindowsDisksAndRoles(t *testing.T) {
 		{"disks that are not available", func(t *testing.T) { unavailableDisks(t, c, l) }},
 		{"Get-ClusterAvailableDisk", func(t *testing.T) { getAvailableDisks(t, c, l) }},
 		{"Add-ClusterDisk", func(t *testing.T) { addDisks(t, c) }},
+		{"POST /disks", func(t *testing.T) { addDiskOverHTTP(t, c.Nodes[0]) }},
 		{"clusctl disk add", func(t *testing.T) { addDiskWithClusctl(t, c) }},
 		{"Suspend-ClusterResource Resume-ClusterResource", func(t *testing.T) { maintainDisk(t, c) }},
 		{"Add-ClusterGenericApplicationRole", func(t *testing.T) { addApplicationRole(t, c) }},
@@ -234,5 +235,24 @@ func addDiskWithClusctl(t *testing.T, c *nodes.Cluster) {
 	c.Online(t, "Cluster Disk 3")
 	if owner := c.WaitOnline(t, "Available Storage", nil); !mountedOn(owner, "/srv/plain") {
 		t.Errorf("%s has not mounted the disk", owner)
+	}
+}
+
+// addDiskOverHTTP leaves the disk available.
+func addDiskOverHTTP(t *testing.T, n *nodes.Node) {
+	t.Helper()
+	nodes.Wait(t, func() error { return n.CallHTTP("GET /cluster", "", "") })
+	const disk = `{"disk":"wwn-plain","name":"Plain","mountPoint":"/srv/plain"}`
+	for _, step := range [][3]string{
+		{"POST /disks?dryRun=true", disk, ""},
+		{"GET /disks", "", `"label":"plain","nodes":["NODE1","NODE2"],"available":true`},
+		{"POST /disks", disk, `"group":"Available Storage"`},
+		{"GET /resources/Plain/properties", "", "/srv/plain"},
+		{"GET /disks", "", `resource \"Plain\" uses it`},
+		{"DELETE /resources/Plain", "", ""},
+	} {
+		if err := n.CallHTTP(step[0], step[1], step[2]); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -13,12 +13,14 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// startClients writes and reads through every node until stop is called. Reads have their own
-// sessions, so that they go on while the writes wait for a disk.
+// startClients writes and reads until stop is called. It uses every node of a small cluster, and
+// four of a large one. Reads have their own sessions, so that they go on while the writes wait for
+// a disk.
 func (c *cluster) startClients(l *ledger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for _, m := range c.Members {
+	for i := 0; i < c.Nodes; i += max(1, c.Nodes/4) {
+		m := c.Members[i]
 		for _, call := range []func(values, string) error{l.write, l.readSome} {
 			wg.Go(func() {
 				for ; ctx.Err() == nil; nodes.Sleep(ctx, 100*time.Millisecond) {

@@ -76,7 +76,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	return e.Encode(doc)
 }
 
-// WriteMarkdown writes the tables of docs/conformance.md. The output is the same on every run.
+// WriteMarkdown writes the tables of docs/reference/conformance.md. The output is the same on every run.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s.\n", r.summary())

@@ -109,7 +109,7 @@ func bootCluster(t *testing.T) *cluster {
 	return c
 }
 
-// form follows docs/getting-started.md and docs/quorum.md.
+// form follows docs/guides/cluster.md and docs/guides/quorum.md.
 func (c *cluster) form(t *testing.T) {
 	t.Helper()
 	const start = "printf '%%s\\n' " + password + " " + password + " | clusd user add admin; " +

@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Cluster {{ $labels.job }} has no quorum.'
-          description: Start the nodes that are down. clusd status on a node shows the votes.
+          description: Start the nodes that are down. clusd status on a node shows the votes. See docs/guides/quorum-lost.md.
       - alert: NodeNotScraped
         expr: up == 0 and on (job, instance) present_over_time(clusd_serving[1d])
         for: 2m
@@ -23,7 +23,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Node {{ $labels.node }} is down.'
-          description: Start clusd on it, or evict it if it will not return.
+          description: Start clusd on it, or evict it if it will not return. See docs/guides/node-lost.md.
       - alert: OneMoreLossStopsTheCluster
         expr: min by (job) (clusd_node_loss_keeps_quorum and on (job, instance) clusd_quorum == 1) == 0
         for: 10m
@@ -50,21 +50,49 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Group {{ $labels.group }} has failed.'
-          description: clusctl why shows the cause.
+          description: clusctl why shows the cause. See docs/guides/group-stuck.md.
       - alert: CloneHasNoPrimary
         expr: max by (job, name) (clusd_problem{kind="no-primary"} and on (job, instance) clusd_quorum == 1) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'Clone {{ $labels.name }} lacks its primary.'
-          description: clusctl status names the cause.
+          description: clusctl status names the cause. See docs/guides/no-primary.md.
       - alert: CloneHasNoReplica
-        expr: max by (job, name) (clusd_problem{kind="no-replica"} and on (job, instance) clusd_quorum == 1) == 1
+        expr: max by (job, name) ((clusd_problem{kind="no-replica"} unless ignoring (kind) clusd_problem{kind=~"primary-alone|commits-wait"}) and on (job, instance) clusd_quorum == 1) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Clone {{ $labels.name }} has no replica that could take over.'
           description: clusctl status names the cause.
+      - alert: PostgreSQLCommitsWait
+        expr: max by (job, name) (clusd_problem{kind="commits-wait"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Commits of {{ $labels.name }} wait for a standby.'
+          description: clusctl status names the cause, and how to accept commits without a standby.
+      - alert: PostgreSQLPrimaryAlone
+        expr: max by (job, name) (clusd_problem{kind="primary-alone"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'New commits of {{ $labels.name }} exist on one node only.'
+          description: clusctl status names the cause.
+      - alert: PostgreSQLInstanceBroken
+        expr: max by (job, clone, node) (clusd_postgresql_state{state="broken"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The instance of {{ $labels.clone }} on {{ $labels.node }} is broken.'
+          description: clusctl clone show names the cause.
+      - alert: PostgreSQLStandbyLags
+        expr: max by (job, clone, node) (clusd_postgresql_lag_bytes and on (job, instance) clusd_quorum == 1) > 2^30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby of {{ $labels.clone }} on {{ $labels.node }} is more than 1 GiB behind.'
+          description: A failover to it would be slow. Check the node's disk, and long queries on the standby.
       - alert: DatabaseDiskStalled
         expr: max by (job, name) (clusd_problem{kind="disk-stalled"}) == 1
         for: 1m
@@ -77,7 +105,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A fencing device of cluster {{ $labels.job }} has failed to switch a node off.'
-          description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause.
+          description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause. See docs/guides/node-lost.md.
       - alert: NodeLossStopsGroups
         expr: max by (job, node) (clusd_node_loss_groups{chosen="false"} and on (job, instance) clusd_quorum == 1) > 0
         for: 10m
@@ -86,7 +114,7 @@ groups:
           summary: 'Some groups would stay down without node {{ $labels.node }}.'
           description: clusctl status names them and the cause.
       - alert: ClusterHasProblem
-        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica"} and on (job, instance) clusd_quorum == 1) > 0
+        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica|primary-alone|commits-wait|instance-broken"} and on (job, instance) clusd_quorum == 1) > 0
         for: 5m
         annotations:
           summary: 'Cluster {{ $labels.job }} has a problem of the kind {{ $labels.kind }}.'
@@ -97,14 +125,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Group {{ $labels.group }} has been starting, stopping or moving for 10 minutes.'
-          description: clusctl why shows what it waits for.
+          description: clusctl why shows what it waits for. See docs/guides/group-stuck.md.
       - alert: ResourceFailed
         expr: max by (job, group, resource) (clusd_resource_state{state="Failed"} and on (job, instance) clusd_quorum == 1) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Resource {{ $labels.resource }} has failed.'
-          description: clusctl why shows the cause, and clusctl resource logs its output.
+          description: clusctl why shows the cause, and clusctl resource logs its output. See docs/guides/group-stuck.md.
       - alert: GroupMovesOften
         expr: max by (job, group) (sum without (reason) (increase(clusd_group_moves_total{reason=~"failover|node-loss"}[1h]))) > 3
         labels: {severity: warning}
@@ -136,7 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The store of {{ $labels.instance }} is damaged, or was repaired.'
-          description: clusd status on the node shows the cause. Check the node's disk and memory.
+          description: clusd status on the node shows the cause. Check the node's disk and memory. If it is the only node, see docs/guides/restore.md.
       - alert: BackupTooOld
         expr: clusd_backup_interval_seconds > 0 and time() - clusd_backup_last_success_timestamp_seconds > 2 * clusd_backup_interval_seconds
         for: 1h

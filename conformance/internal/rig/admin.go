@@ -32,12 +32,18 @@ func (m *Member) Endpoint() string { return fmt.Sprint(m.Address(), ":", nodes.E
 
 // Run runs clusctl at the nodes that may answer, and kills it after the timeout.
 func (c *Rig) Run(timeout time.Duration, input string, args ...string) error {
+	_, err := c.Output(timeout, input, args...)
+	return err
+}
+
+// Output is like Run, but also returns the standard output. An error has all that clusctl printed.
+func (c *Rig) Output(timeout time.Duration, input string, args ...string) (string, error) {
 	var hosts []string
 	for _, m := range c.answering() {
 		hosts = append(hosts, m.Endpoint())
 	}
 	if len(hosts) == 0 {
-		return errors.New("no node runs")
+		return "", errors.New("no node runs")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -47,15 +53,17 @@ func (c *Rig) Run(timeout time.Duration, input string, args ...string) error {
 		"CLUSCTL_HOST=" + strings.Join(hosts, ","), "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,
 		"CLUSCTL_PROFILE=" + filepath.Join(nodes.Dir(), "no-profile"),
 	}
-	return c.Cluster.Network.Do(func() error {
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("clusctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
-		}
-		return nil
-	})
+	var out, complaints strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &complaints
+	err := c.Cluster.Network.Do(cmd.Run)
+	if err != nil {
+		err = fmt.Errorf("clusctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(out.String()+complaints.String()))
+	}
+	return out.String(), err
 }
 
-func exitCode(err error) int {
+// ExitCode returns that of a command that has failed, or -1.
+func ExitCode(err error) int {
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		return exit.ExitCode()
 	}
@@ -64,7 +72,7 @@ func exitCode(err error) int {
 
 // refusal wraps the failure of a command in sequence.ErrRefused, unless the test has misused it.
 func refusal(err error) error {
-	if err == nil || exitCode(err) == exitUsage {
+	if err == nil || ExitCode(err) == exitUsage {
 		return err
 	}
 	return fmt.Errorf("%w: %w", sequence.ErrRefused, err)
@@ -126,7 +134,7 @@ func (c *Rig) setRule(kind string) error {
 }
 
 func (c *Rig) dropRule() error {
-	if err := c.Ask("affinity", "rm", rule, "--yes"); exitCode(err) != exitNotFound {
+	if err := c.Ask("affinity", "rm", rule, "--yes"); ExitCode(err) != exitNotFound {
 		return err
 	}
 	return nil

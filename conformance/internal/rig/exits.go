@@ -25,7 +25,7 @@ func (c *Rig) CheckExits(evictions bool) (diskFull bool, err error) {
 			switch {
 			case e.State.Success() && evictions:
 			case slices.ContainsFunc(m.full, func(p period) bool { return p.covers(e.At) }):
-				// docs/cluster.md says of a full disk that the node "exits and starts again when there is space".
+				// docs/guides/cluster.md says of a full disk that the node "exits and starts again when there is space".
 				diskFull = true
 			default:
 				err = errors.Join(err, fmt.Errorf("clusd on %s ended at %s with %s", m.Name, e.At.Format(ClockFormat), e.State))

@@ -43,38 +43,38 @@ type Member struct {
 }
 
 // Start forms a cluster. Of the options, the suite sets only Config and Furnish.
-func Start(t *testing.T, shape sequence.Shape, names Names, o nodes.FaultOptions) *Rig {
-	t.Helper()
-	need.Programs(t, "ip", "nft", "mkfs.ext4")
+func Start(tb testing.TB, shape sequence.Shape, names Names, o nodes.FaultOptions) *Rig {
+	tb.Helper()
+	need.Programs(tb, "ip", "nft", "mkfs.ext4")
 	c := &Rig{Shape: shape, names: names}
 	var err error
 	if c.clusctl, err = nodes.Clusctl(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	o.Nodes, o.Timing, o.Services, o.Witness = shape.Nodes, shape.Timing, true, shape.Witness == sequence.MachineWitness
 	if shape.Witness == sequence.StoreWitness {
 		o.Servers = 1
 	}
-	c.Cluster = nodes.StartForFaults(t, o)
+	c.Cluster = nodes.StartForFaults(tb, o)
 	for _, n := range append(slices.Clone(c.Cluster.Nodes), c.Cluster.Witness) {
 		if n != nil {
-			c.machines = append(c.machines, &Member{Node: n, Service: nodes.Supervise(t, n)})
+			c.machines = append(c.machines, &Member{Node: n, Service: nodes.Supervise(tb, n)})
 		}
 	}
 	c.Members = c.machines[:shape.Nodes]
 	if shape.Witness == sequence.StoreWitness {
-		c.addShare(t)
+		c.addShare(tb)
 	}
 	return c
 }
 
 // addShare makes a Samba share the witness. Its host follows those of the nodes, as that of a
 // witness machine would.
-func (c *Rig) addShare(t *testing.T) {
-	t.Helper()
+func (c *Rig) addShare(tb testing.TB) {
+	tb.Helper()
 	host := c.Cluster.Network.Hosts[c.Nodes]
-	share := storetest.Samba(t, storetest.Host{IP: host.Address(0).Addr(), Do: host.Do}).Location
-	nodes.Wait(t, func() error { // on a busy machine the store may seem too slow at first
+	share := storetest.Samba(tb, storetest.Host{IP: host.Address(0).Addr(), Do: host.Do}).Location
+	nodes.Wait(tb, func() error { // on a busy machine the store may seem too slow at first
 		return c.Run(nodes.Patience, string(share.Key)+"\n", "quorum", "witness", "--share", share.Address, "--account", share.User, "--secret-file", "-")
 	})
 }

@@ -29,6 +29,8 @@ func (a *assessment) judgeQuorum() {
 	if suspended != "" {
 		p.Detail = join("; ", p.Detail, "suspended now: "+suspended)
 	}
+	// Without quorum there is no status report, so the advice itself names the page.
+	p.Advice.Text += "; " + GuideQuorumLost.Hint()
 }
 
 // nodeFaults words the conditions of a node's disk and store.

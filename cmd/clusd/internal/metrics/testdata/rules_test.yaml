@@ -14,7 +14,7 @@ tests:
           - exp_labels: {job: c, severity: critical}
             exp_annotations:
               summary: Cluster c has no quorum.
-              description: Start the nodes that are down. clusd status on a node shows the votes.
+              description: Start the nodes that are down. clusd status on a node shows the votes. See docs/guides/quorum-lost.md.
   - name: ClusterHasNoQuorum is silent
     interval: 1m
     input_series:
@@ -59,7 +59,7 @@ tests:
           - exp_labels: {job: c, node: N2, severity: warning}
             exp_annotations:
               summary: Node N2 is down.
-              description: Start clusd on it, or evict it if it will not return.
+              description: Start clusd on it, or evict it if it will not return. See docs/guides/node-lost.md.
   - name: NodeDown is silent
     interval: 1m
     input_series:
@@ -149,7 +149,7 @@ tests:
           - exp_labels: {job: c, group: Shop, severity: critical}
             exp_annotations:
               summary: Group Shop has failed.
-              description: clusctl why shows the cause.
+              description: clusctl why shows the cause. See docs/guides/group-stuck.md.
   - name: GroupFailed is silent
     interval: 1m
     input_series:
@@ -173,7 +173,7 @@ tests:
           - exp_labels: {job: c, group: Shop, severity: warning}
             exp_annotations:
               summary: Group Shop has been starting, stopping or moving for 10 minutes.
-              description: clusctl why shows what it waits for.
+              description: clusctl why shows what it waits for. See docs/guides/group-stuck.md.
   - name: GroupPendingTooLong is silent
     interval: 1m
     input_series:
@@ -197,7 +197,7 @@ tests:
           - exp_labels: {job: c, group: Shop, resource: db, severity: warning}
             exp_annotations:
               summary: Resource db has failed.
-              description: clusctl why shows the cause, and clusctl resource logs its output.
+              description: clusctl why shows the cause, and clusctl resource logs its output. See docs/guides/group-stuck.md.
   - name: ResourceFailed is silent
     interval: 1m
     input_series:
@@ -307,7 +307,7 @@ tests:
           - exp_labels: {job: c, instance: a, severity: warning}
             exp_annotations:
               summary: The store of a is damaged, or was repaired.
-              description: clusd status on the node shows the cause. Check the node's disk and memory.
+              description: clusd status on the node shows the cause. Check the node's disk and memory. If it is the only node, see docs/guides/restore.md.
   - name: StoreDamaged is silent
     interval: 1m
     input_series:
@@ -373,7 +373,7 @@ tests:
           - exp_labels: {job: c, name: pg, severity: critical}
             exp_annotations:
               summary: Clone pg lacks its primary.
-              description: clusctl status names the cause.
+              description: clusctl status names the cause. See docs/guides/no-primary.md.
   - name: CloneHasNoPrimary is silent
     interval: 1m
     input_series:
@@ -537,7 +537,7 @@ tests:
           - exp_labels: {job: c, severity: critical}
             exp_annotations:
               summary: A fencing device of cluster c has failed to switch a node off.
-              description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause.
+              description: Groups may wait for that node. clusctl status names them, and the log of the leader has the cause. See docs/guides/node-lost.md.
   - name: FencingFailed is silent
     interval: 1m
     input_series:

@@ -1,0 +1,100 @@
+//go:build long
+
+package postgresql
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusd/internal/api/clones"
+	"clusd/internal/api/postgres"
+)
+
+// A standby cannot start with a lower limit than its primary has, so that takes two restarts.
+func TestLowerLimit(t *testing.T) {
+	c := start(t, options{})
+	c.must("clone", "set", name, parameters("max_connections=30"))
+	for range 2 {
+		c.must("postgres", "restart", name, "--yes")
+		c.verify()
+	}
+	c.everywhere("current_setting('max_connections')", "30")
+}
+
+// Slips of the hand cost no commit, and need no repair.
+func TestSlips(t *testing.T) {
+	c := start(t, options{})
+	primary, standbys := c.roles()
+
+	c.must("clone", "set", name, parameters("work_men=9MB", "work_mem=7MB"))
+	c.everywhere("current_setting('work_mem')", "7MB")
+	c.awaitInstance(primary, func(i clones.Instance) bool { return strings.Contains(i.Database.Detail, "work_men") })
+
+	c.check(c.query(floating, "ALTER SYSTEM SET synchronous_standby_names = ''"), c.query(floating, "SELECT pg_reload_conf()"))
+	c.await(func() error {
+		return c.expect(floating, "pg_read_file('postgresql.auto.conf') ~ '# clusd sets this: synchronous_standby_names'", "true")
+	})
+	c.verify()
+
+	c.check(c.Run(patience(), "a new: password\\\n", "clone", "secret", "set", name, postgres.PropReplicationPassword))
+	c.check(c.query(standbys[1].Address(), "SELECT pg_wal_replay_pause()"))
+	c.verify()
+
+	// The server acknowledges commits of its own until the instance notices, so the clients' record
+	// of two primaries does not count here.
+	c.check(c.query(standbys[0].Address(), "SELECT pg_promote(false)"))
+	c.awaitInstance(standbys[0], func(i clones.Instance) bool { return i.Database.Kept != "" && i.InService() })
+	c.check(c.awaitWhole())
+	_, err := c.checkRows()
+	c.check(err)
+}
+
+// A primary that is frozen on a healthy node is reported, and then loses the role.
+func TestHungPrimary(t *testing.T) {
+	c := start(t, options{})
+	primary, _ := c.roles()
+	list, err := processes(primary, func(title string) bool { return isPostmaster(title) || strings.HasPrefix(title, "postgres: ") })
+	c.check(err)
+	for _, pid := range list {
+		_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have exited
+	}
+	frozen := time.Now()
+	c.awaitInstance(primary, func(i clones.Instance) bool { return i.Promoted && i.Database.Detail == "the server does not answer" })
+	c.awaitProblem()
+	time.Sleep(time.Until(frozen.Add(30 * time.Second))) // the patience of the instance
+	c.verify()
+	if next, _ := c.roles(); next == primary {
+		t.Errorf("%s is still the primary", primary.Name)
+	}
+}
+
+// After an orderly stop, any standby has all commits, so the database starts without its last
+// primary.
+func TestStartWithoutLastPrimary(t *testing.T) {
+	c := start(t, options{})
+	primary, _ := c.roles()
+	c.must("clone", "offline", name, "--yes", "--wait")
+	c.check(primary.Service.PowerOff())
+	c.await(func() error { return c.ask("clone", "online", name) })
+	c.commit()
+	c.check(primary.Service.Start())
+	c.verify()
+}
+
+// A primary whose configuration is broken leaves the role to a standby when it crashes.
+func TestPrimaryCannotRestart(t *testing.T) {
+	c := start(t, options{})
+	primary, _ := c.roles()
+	file := postgres.DefaultDirectory(name) + "/postgresql.conf"
+	c.run(primary, fmt.Sprint("echo 'work_men = 1' >>", file))
+	c.check(killProcess(primary, isPostmaster))
+	c.commit()
+	if next, _ := c.roles(); next == primary {
+		t.Errorf("%s is still the primary", primary.Name)
+	}
+	c.run(primary, fmt.Sprint("sed -i /work_men/d ", file))
+	c.verify()
+}
