@@ -155,11 +155,16 @@ func sharedChanges(tb testing.TB, c *client, groups []wire.HGroup, phase func(ki
 		}
 		c.ask(tb, cluster, control.ChangeClone, in)
 	}
-	phase("clone", func(i int, _ string) {
-		name := fmt.Sprint("clone", i)
-		changeClone(clones.Change{Verb: clones.Create, Name: name, Type: "Generic Application"})
-		changeClone(clones.Change{Verb: clones.Update, Name: name, NeedsAttributes: &[]string{"ready"}})
-		changeClone(clones.Change{Verb: clones.Delete, Name: name})
+	// Each verb has its own phase. A change that overtakes the plan of the same object makes the
+	// planner reload its state.
+	phase("create-clone", func(i int, _ string) {
+		changeClone(clones.Change{Verb: clones.Create, Name: fmt.Sprint("clone", i), Type: "Generic Application"})
+	})
+	phase("update-clone", func(i int, _ string) {
+		changeClone(clones.Change{Verb: clones.Update, Name: fmt.Sprint("clone", i), NeedsAttributes: &[]string{"ready"}})
+	})
+	phase("delete-clone", func(i int, _ string) {
+		changeClone(clones.Change{Verb: clones.Delete, Name: fmt.Sprint("clone", i)})
 	})
 	phase("checkpoint", func(i int, name string) {
 		const addRegistryCheckpoint = ofResource | 0x4000a2
