@@ -9,9 +9,8 @@ import (
 )
 
 // The work for one change does not grow with the number of groups. It is counted in allocations of
-// the whole server, which do not depend on the speed of the machine. Work for each group would
-// show in every round, so the large cluster's cheapest round counts. The others may include a
-// compaction, or a reload of the planner after a conflict. BenchmarkGrowth has the times.
+// the whole server, which do not depend on the speed of the machine. The median leaves out
+// compactions. BenchmarkGrowth has the times.
 func TestGrowth(t *testing.T) {
 	allocations := func() float64 {
 		var m runtime.MemStats
@@ -20,7 +19,7 @@ func TestGrowth(t *testing.T) {
 	}
 	measure := func(groups int) map[string][]float64 {
 		c, all := newLargeCluster(t, groups), map[string][]float64{}
-		for range 7 {
+		for range 5 {
 			lifeCycle(t, c, 4, allocations, func(kind string, each float64) { all[kind] = append(all[kind], each) })
 		}
 		return all
@@ -29,7 +28,7 @@ func TestGrowth(t *testing.T) {
 	const few, many = 20, 2000
 	small, large := measure(few), measure(many)
 	for kind := range small {
-		a, b := median(small[kind]), slices.Min(large[kind])
+		a, b := median(small[kind]), median(large[kind])
 		if t.Logf("%s: %.0f and %.0f", kind, a, b); b > a+many/2 {
 			t.Errorf("%s: %.0f allocations among %d groups, %.0f among %d", kind, a, few, b, many)
 		}
