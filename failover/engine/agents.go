@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -33,11 +34,16 @@ func passing(err error) bool {
 }
 
 // whileLeased repeats fn after passing errors. Agents take a failed read for a missing attribute,
-// so an election must not fail one. It returns errNoLease once this node has no run lease.
+// so neither an election nor a reload must fail one. It returns errNoLease once this node has no
+// run lease.
 func (v agentView) whileLeased(ctx context.Context, fn func(context.Context) error) error {
 	for {
 		incarnation, left := v.e.db.RunLeaseLeft()
-		if incarnation == 0 || left == 0 {
+		switch {
+		case v.runsOnFormerLease() && ctx.Err() == nil:
+			wait(ctx, retryPause)
+			continue
+		case incarnation == 0 || left == 0:
 			return errNoLease
 		}
 		limited, cancel := context.WithTimeout(ctx, left)
@@ -47,6 +53,13 @@ func (v agentView) whileLeased(ctx context.Context, fn func(context.Context) err
 		}
 		wait(ctx, retryPause)
 	}
+}
+
+// runsOnFormerLease reports whether this process has had no lease since a reload, while the lease
+// of the previous process may still last.
+func (v agentView) runsOnFormerLease() bool {
+	incarnation, until := v.e.db.RunLease()
+	return incarnation != 0 && until == 0 && time.Since(v.e.reloadedAt) < v.e.db.Constants().Length
 }
 
 // read runs fn on a linearizable snapshot, or on the local replica if the node has no run lease.
@@ -128,10 +141,11 @@ func (v agentView) SetAttribute(ctx context.Context, _ string, a types.Attribute
 		}
 		return v.e.db.Settled(ctx)
 	})
-	if !errors.Is(err, errNoLease) || a.Lifetime != types.Reboot {
+	// An incarnation can get its lease back, so a write is dropped only once it has been revoked.
+	if incarnation, _ := v.e.db.RunLease(); !errors.Is(err, errNoLease) || a.Lifetime != types.Reboot || incarnation != 0 {
 		return err
 	}
-	return v.e.db.Local(func(tx *registry.Tx) error { // the attribute ends with the incarnation anyway
+	return v.e.db.Local(func(tx *registry.Tx) error {
 		if node, failed := v.ownerOf(tx, a); node != v.e.node {
 			return cmp.Or(failed, errNoLease)
 		}

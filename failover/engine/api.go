@@ -83,6 +83,7 @@ type Engine struct {
 	stopped       chan struct{}   // closed by halted
 	stop          sync.Once       // closes stopped
 	ended         <-chan struct{} // closed when Run's context ends
+	reloadedAt    time.Time       // zero after a normal start
 
 	claims   *claimindex.Index // use Claims
 	indexing sync.Once         // creates claims
@@ -104,11 +105,12 @@ func New(c Config) (*Engine, error) {
 	e.trace, e.mirrors = &trace{dir: c.Trace}, newMirrorPool()
 	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
+	if c.Former != nil {
+		e.reloadedAt = time.Now()
+		e.executor.succeed(c.Former)
+	}
 	if user, ok := c.Monitor.(types.ClusterUser); ok {
 		user.UseCluster(agentView{e})
-	}
-	if c.Former != nil {
-		e.executor.succeed(c.Former)
 	}
 	return e, nil
 }

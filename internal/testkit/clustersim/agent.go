@@ -14,6 +14,12 @@ import (
 // rolePoll is the interval at which a role checks its instance.
 const rolePoll = 5 * time.Second
 
+// crm_attribute repeats a failed call of an action that starts or promotes.
+const (
+	commandRetryTime  = 10 * time.Second
+	commandRetryPause = 100 * time.Millisecond
+)
+
 // instanceToPromote returns the instance of a role, or nil for any other resource.
 func (s *slot) instanceToPromote(r resmon.Resource) (*program, error) {
 	if r.Type != types.PromotionType {
@@ -38,7 +44,18 @@ func (s *slot) setScore(ctx context.Context, p *program, starts bool) {
 		score = new("5")
 	}
 	cluster, attribute := s.mon.cluster, types.Attribute{Lifetime: types.Reboot, Name: types.ScorePrefix + p.Clone.Name}
-	s.m.w.unlocked(func() { _ = cluster.SetAttribute(ctx, s.id, attribute, score) }) // agents ignore the result
+	ended := func() bool { return ctx.Err() != nil || s.m.programs[s.id] != p }
+	for began := time.Now(); ; {
+		var err error
+		s.m.w.unlocked(func() { err = cluster.SetAttribute(ctx, s.id, attribute, score) })
+		if err == nil || !starts || time.Since(began) > commandRetryTime {
+			return // agents ignore the result
+		}
+		s.m.w.sleep(commandRetryPause)
+		if !s.mon.awaitActive(func() bool { return ended() || !p.frozen }) || ended() {
+			return
+		}
+	}
 }
 
 // demote ends a role in the ordinary way, which leaves its instance running.
