@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
+import { expectRefusal } from "./errors";
 import { button, dialog, shows, taskEnds, visit } from "./page";
 
 async function submitLogin(page: Page, user: string, password: string) {
@@ -21,6 +22,7 @@ export async function logIn(page: Page, user: string, password: string) {
 }
 
 export async function logOut(page: Page) {
+  expectRefusal(401, /\/api\//); // requests that are under way when the session ends
   await Promise.all([page.waitForEvent("load"), button(page, "Log out").click()]);
   await button(page, "Log in").waitFor();
 }
