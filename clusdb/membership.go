@@ -35,6 +35,9 @@ type voteSettings struct {
 	names    map[uint32]string
 }
 
+// changesVoteSettings reports whether an operation can change what readVoteSettings returns.
+func changesVoteSettings(o *registry.ChangeOp) bool { return o.Within("", schema.KeyNodes) }
+
 func readVoteSettings(tx *registry.Tx) (*voteSettings, error) {
 	f := &voteSettings{noWeight: map[uint32]bool{}, names: map[uint32]string{}}
 	dynamic, err := tx.DWord(registry.Root, schema.ValDynamicQuorum, 1)
@@ -329,7 +332,7 @@ func (ms *membership) quorumLoop() error {
 		conf  *raftpb.ConfState
 	}
 	var done view // the last view that needed no work
-	var looked uint64
+	var looked, settingsAt uint64
 	for n := 0; ; n++ {
 		if applied := ms.db.applied(); applied != looked || n%4 == 0 { // check less often while nothing is written
 			ms.db.space.low(ms.db)
@@ -341,12 +344,14 @@ func (ms *membership) quorumLoop() error {
 			if now == done {
 				return nil
 			}
-			f, err := readVoteSettings(tx)
-			if err != nil {
-				return err
+			if tx.Touched(settingsAt, changesVoteSettings) {
+				f, err := readVoteSettings(tx)
+				if err != nil {
+					return err
+				}
+				ms.settings.Store(f)
 			}
-			ms.settings.Store(f)
-			if !now.leads {
+			if settingsAt = now.index; !now.leads {
 				done = now
 				return nil
 			}

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -250,6 +251,7 @@ func (m *monitor) detectorSyncer() func(context.Context) error {
 func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 	var peers []detect.Peer
 	var keys detect.Keys
+	newPeers := false
 	err = m.db.Local(func(tx *registry.Tx) (err error) {
 		if index = tx.Index(); index == seen {
 			return nil
@@ -257,13 +259,17 @@ func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 		if keys, err = readKeys(tx); err != nil {
 			return err
 		}
-		peers, err = m.peers(tx)
+		if newPeers = tx.Touched(seen, changesPeers); newPeers {
+			peers, err = m.peers(tx)
+		}
 		return err
 	})
 	if err != nil || index == seen {
 		return index, err
 	}
-	m.detector.SetPeers(peers)
+	if newPeers {
+		m.detector.SetPeers(peers)
+	}
 	status, err := m.db.Status()
 	if err != nil {
 		return index, err
@@ -285,6 +291,15 @@ func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 	m.mu.Unlock()
 	m.changed()
 	return index, nil
+}
+
+// changesPeers reports whether an operation can change what peers returns.
+func changesPeers(o *registry.ChangeOp) bool {
+	if o.Kind == registry.VolatileSet || o.Kind == registry.VolatileDeleted {
+		return strings.HasPrefix(o.Value.Name, detect.RecordsAt)
+	}
+	return o.Kind == registry.NodeUp || o.Kind == registry.NodeDown || o.Kind == registry.VolatilesCleared ||
+		o.Within(schema.KeyNodes, schema.KeyNetworks, schema.KeyNetworkInterfaces)
 }
 
 // peers lists the other nodes, each with a link for every network that it shares with this one.
