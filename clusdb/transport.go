@@ -78,6 +78,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 		OnNewEpoch: func(epoch uint64) { l.db.Load().onNewEpoch(epoch) },
 		OnRefused:  l.refused,
 		RareProbes: func() bool { return l.db.Load().AllKnow(registry.SecretsVersion) },
+		MaxSilence: func() time.Duration { return l.db.Load().pos.Load().State.Constants.Length / 4 },
 	})
 	if err != nil {
 		return nil, err

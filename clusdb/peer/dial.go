@@ -27,7 +27,7 @@ func (t *Transport) connect(ctx context.Context, l *local, lane pb.Lane, to ID, 
 	if len(addrs) == 0 {
 		return nil, Hello{}, ErrUnknown
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*t.cfg.DialTimeout+time.Duration(len(addrs)-1)*t.cfg.DialStagger)
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout+t.handshakeTime()+time.Duration(len(addrs)-1)*t.cfg.DialStagger)
 	defer cancel()
 	results := make(chan dialled)
 	tried, running, limit := 0, 0, len(addrs)
@@ -50,8 +50,10 @@ func (t *Transport) connect(ctx context.Context, l *local, lane pb.Lane, to ID, 
 		case <-stagger.C:
 			next()
 		case <-again:
-			limit = tried + len(addrs)
-			next()
+			if t.patience() == 1 { // a large cluster cannot afford to repeat handshakes
+				limit = tried + len(addrs)
+				next()
+			}
 		case d := <-results:
 			running--
 			var h Hello
@@ -70,12 +72,9 @@ func (t *Transport) connect(ctx context.Context, l *local, lane pb.Lane, to ID, 
 
 // try connects to one address. It owns the connection until connect takes it.
 func (t *Transport) try(ctx context.Context, results chan<- dialled, lane pb.Lane, to ID, addr string) {
-	tryCtx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
+	tryCtx, cancel := context.WithTimeout(ctx, t.handshakeTime())
 	defer cancel()
 	c, err := t.handshake(tryCtx, lane, to, addr)
-	if err != nil && tryCtx.Err() != nil {
-		err = fmt.Errorf("%w within %v", errNoAnswer, t.cfg.DialTimeout)
-	}
 	select {
 	case results <- dialled{c: c, addr: addr, err: err}:
 	case <-ctx.Done():
@@ -107,7 +106,12 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 		return nil, errOwnAddr
 	}
 	proto := protoOf(lane)
-	nc, err := t.dial(ctx, lane, to, addr)
+	dialCtx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
+	defer cancel()
+	nc, err := t.dial(dialCtx, lane, to, addr)
+	if err != nil && dialCtx.Err() != nil {
+		return nil, fmt.Errorf("%w within %v", errNoAnswer, t.cfg.DialTimeout)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +120,9 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 	if err = tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		t.onRefused(Refusal{Peer: to, Addr: addr, ByUs: true, Err: err})
+		if ctx.Err() != nil {
+			err = fmt.Errorf("%w within %v: %w", errNoAnswer, t.handshakeTime(), errSlowHandshake)
+		}
 		return nil, err
 	}
 	c := newConn(raw, tc, addr)

@@ -31,6 +31,7 @@ type lane struct {
 	queue  chan []byte
 	kick   chan struct{} // capacity 1; requests an immediate attempt
 	probe  chan struct{} // capacity 1; requests an early probe of the idle connection
+	used   chan struct{} // capacity 1; full if the owner has had a frame recently
 
 	queuedBytes atomic.Int64 // queued bytes
 	down        atomic.Bool  // the last round of attempts failed; nothing is queued
@@ -49,7 +50,7 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 		frames = min(frames, maxUrgentQueue)
 	}
 	l := &lane{t: t, to: to, kind: kind, addrs: slices.Clone(addrs), kick: make(chan struct{}, 1), queue: make(chan []byte, frames)}
-	l.probe = make(chan struct{}, 1)
+	l.probe, l.used = make(chan struct{}, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
 	t.wg.Go(l.run)
 	return l
@@ -57,6 +58,7 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 
 // push queues a frame, and returns false if it is dropped.
 func (l *lane) push(frame []byte) bool {
+	l.markUsed()
 	n := int64(len(frame))
 	if l.queuedBytes.Add(n) <= int64(l.t.cfg.QueueOctets) && !l.down.Load() {
 		select {
@@ -88,7 +90,9 @@ func (l *lane) run() {
 			if err = l.use(own, c, h); errors.Is(err, ErrSilent) {
 				l.t.silent(l.to, c.addr)
 			}
-			l.t.probeAll()
+			if l.inHurry() {
+				l.t.probeAll()
+			}
 			lost = c.addr
 			if time.Since(began) > 2*l.t.cfg.BackoffMax {
 				delay = 0
@@ -98,28 +102,34 @@ func (l *lane) run() {
 			if delay = max(delay, l.t.cfg.BackoffMin); l.eager() && unanswered(err) {
 				delay = min(delay, redialEvery)
 			}
+			l.markUnused()
 		}
 		if l.ctx.Err() == nil && l.t.cfg.OnUnreachable != nil {
 			l.t.cfg.OnUnreachable(l.to, err)
 		}
-		l.pause(delay)
+		if l.pause(delay) {
+			l.giveWay(err)
+		}
 		delay = min(max(2*delay, l.t.cfg.BackoffMin), l.t.cfg.BackoffMax)
 	}
 	l.giveUp()
 }
 
-// pause waits for a random time between d/2 and d, or until the peer connects to us.
-func (l *lane) pause(d time.Duration) {
+// pause waits for a random time between d/2 and d, or until the peer connects to us. It
+// reports whether it waited the whole time.
+func (l *lane) pause(d time.Duration) bool {
 	if d == 0 {
-		return
+		return true
 	}
 	timer := time.NewTimer(d/2 + rand.N(d/2+1)) //nolint:gosec // spreads load
 	defer timer.Stop()
 	select {
 	case <-timer.C:
+		return true
 	case <-l.kick:
 	case <-l.ctx.Done():
 	}
+	return false
 }
 
 // from records the source address of the peer's connection to us, or "" when it ends.
@@ -213,9 +223,10 @@ func (l *lane) write(c *conn) error {
 	idle, heard := false, c.raw.got.Load()
 	var probe <-chan struct{} // nil unless idle, so that a request waits until then
 	var idleSince time.Time
+	lenient := false // an unused lane of a large cluster waits for the answer to its probe
 	rest := func(now bool) error {
-		every, silence := quiet, l.t.cfg.DeadAfter+c.way
-		probe = nil
+		every, silence := quiet, l.deadAfter()+c.way
+		probe, lenient = nil, !now && !l.inHurry()
 		if now {
 			every, silence = l.t.probeInterval(), 0
 			probe, idleSince = l.probe, time.Now()
@@ -224,13 +235,16 @@ func (l *lane) write(c *conn) error {
 		tick.Reset(every)
 		return c.raw.expect(silence)
 	}
+	if err := rest(false); err != nil {
+		return err
+	}
 	for {
 		var err error
 		select {
 		case <-c.ended:
 			return c.cause
 		case f := <-l.queue:
-			if idle {
+			if idle || lenient {
 				err = rest(false)
 			}
 			heard = c.raw.got.Load()
@@ -246,6 +260,7 @@ func (l *lane) write(c *conn) error {
 				break
 			}
 			if idle {
+				l.markUnused()
 				err = rest(false)
 			}
 			heard = c.raw.got.Load()

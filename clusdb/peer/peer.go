@@ -63,6 +63,10 @@ type Config struct {
 	// An idle connection is then probed once per PingIdle times the number of peers.
 	RareProbes func() bool
 
+	// MaxSilence returns how long the owner can wait for a dead connection to be noticed. A large
+	// cluster extends DeadAfter up to this time. It may be nil.
+	MaxSilence func() time.Duration
+
 	OnReachable   func(id ID, h Hello)   // the urgent lane to id has connected; resend important frames
 	OnUnreachable func(id ID, err error) // a connection was lost or failed; sent frames may be lost
 	OnNewEpoch    func(epoch uint64)     // a member that is not revoked is in a later epoch

@@ -18,11 +18,11 @@ const (
 	redialFor   = 2 * time.Minute
 )
 
-// eager reports whether this is an urgent lane that lost its connection recently.
+// eager reports whether this is an urgent lane in a hurry that lost its connection recently.
 func (l *lane) eager() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.kind == pb.Lane_LANE_URGENT && time.Since(l.lostAt) < redialFor
+	return l.kind == pb.Lane_LANE_URGENT && time.Since(l.lostAt) < redialFor && l.inHurry()
 }
 
 // unanswered reports whether a round of tries failed because of the network. A peer that refuses

@@ -1,0 +1,105 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// newLargePair returns two connected nodes that have 30 further peers without an address.
+func newLargePair(t *testing.T, change func(ID, *Config)) (m *memCluster, a, b *node) {
+	t.Helper()
+	m = newMemCluster(t, 2, 1, change)
+	for id := ID(3); id <= 32; id++ {
+		m.peers[id] = nil
+	}
+	for _, n := range m.nodes {
+		n.SetPeers(m.peers)
+	}
+	time.Sleep(10 * time.Second)
+	return m, m.nodes[1], m.nodes[2]
+}
+
+func (l *lane) connection() *conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.c
+}
+
+// A large cluster keeps a used connection through a stall, but only as long as the owner can wait.
+func TestMaxSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = time.Second
+		m, a, _ := newLargePair(t, func(_ ID, c *Config) { c.MaxSilence = func() time.Duration { return limit } })
+		l := a.to(2).urgent
+		before := l.connection()
+		m.cut(0, 2, true)
+		a.SendUrgent(2, []byte("renew"))
+		if time.Sleep(limit - 100*time.Millisecond); before == nil || l.connection() != before {
+			t.Fatal("the connection ended before the limit")
+		}
+		if time.Sleep(200 * time.Millisecond); l.connection() != nil {
+			t.Fatal("the connection outlasted the limit")
+		}
+	})
+}
+
+// A frame for an unused lane that gives way is sent at once.
+func TestFrameEndsGivingWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, b := newLargePair(t, nil)
+		for range 10 {
+			a.to(2).normal.drop(errors.New("test"))
+			synctest.Wait()
+			began := time.Now()
+			if !a.Send(2, []byte("vote")) {
+				t.Fatal("the frame was dropped")
+			}
+			if receive(t, b.frames, "1:vote"); time.Since(began) > 30*memDelay {
+				t.Fatalf("the frame took %v", time.Since(began))
+			}
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+// A peer that is too slow for handshakes gets few of them, although frames are waiting. Both lanes
+// return when it has recovered.
+func TestSlowHandshakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Bool
+		var attempts atomic.Int32
+		m, a, _ := newLargePair(t, func(id ID, c *Config) {
+			dial := c.Dial
+			c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if !slow.Load() {
+					return dial(ctx, addr)
+				}
+				if id == 1 {
+					attempts.Add(1)
+				}
+				unread, _ := net.Pipe()
+				return unread, nil
+			}
+		})
+		slow.Store(true)
+		m.breakAll()
+		for range 1200 {
+			a.Send(2, []byte("append"))
+			a.SendUrgent(2, []byte("vote"))
+			time.Sleep(100 * time.Millisecond)
+		}
+		// In two minutes, each lane makes an attempt of 3 s and then pauses for about 2 s.
+		if n := attempts.Load(); n < 30 || n > 70 {
+			t.Errorf("%d attempts, want about 50", n)
+		}
+		slow.Store(false)
+		if time.Sleep(7 * time.Second); a.to(2).urgent.addr() == "" || a.to(2).normal.addr() == "" {
+			t.Error("the lanes are not back")
+		}
+	})
+}
