@@ -34,7 +34,7 @@ func openData(t *testing.T, r release, end func(*nodes.Node) error) {
 	check(t, end(n))
 	w.stop()
 
-	check(t, install(n, nodes.Clusd()))
+	check(t, n.Install(nodes.Clusd()))
 	// The second start reads what the first one wrote on top of the old data.
 	for start := range 2 {
 		if start > 0 {

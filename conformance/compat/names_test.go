@@ -40,7 +40,7 @@ func TestInvalidNamesOfARelease(t *testing.T) {
 	config, err := os.ReadFile(n.Config())
 	check(t, err)
 	check(t, os.WriteFile(n.Config(), append(config, "windows:\n  management: true\n"...), 0o600))
-	check(t, install(n, nodes.Clusd()))
+	check(t, n.Install(nodes.Clusd()))
 	check(t, n.Restart())
 	c.WaitActive(t)
 	for _, group := range groups {

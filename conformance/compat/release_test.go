@@ -5,9 +5,7 @@ package compat
 import (
 	_ "embed"
 	"encoding/json"
-	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -42,19 +40,12 @@ func (r release) start(t *testing.T, size int) *nodes.Cluster {
 	o := nodes.Options{
 		Nodes:     size,
 		Threshold: 120, // a lease of 30 s, which a reload on a busy machine does not outlast
-		Before:    func(n *nodes.Node) error { return install(n, "../../.cache/bin/clusd-"+string(r)) },
+		Before:    func(n *nodes.Node) error { return n.Install("../../.cache/bin/clusd-" + string(r)) },
 	}
 	if r == firstRelease {
 		o.Timing = nodes.NoTiming
 	}
 	return nodes.Start(t, o)
-}
-
-// install replaces the node's binary as a package manager does, without touching its processes.
-func install(n *nodes.Node, binary string) error {
-	n.Program = filepath.Join(n.Dir, "clusd.bin")
-	partial := n.Program + ".new"
-	return errors.Join(nodes.Command("", "cp", binary, partial), os.Rename(partial, n.Program))
 }
 
 // status is the part of `clusd status --output json` that the tests use.

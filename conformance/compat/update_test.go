@@ -29,7 +29,7 @@ func TestUpgradeByClusterUpdate(t *testing.T) {
 		if state, owner, failed := c.Owner(group); failed != nil || owner == n || state != "Online" {
 			t.Fatalf("at the turn of %s, the application is %s on %s: %v", n, state, owner, failed)
 		}
-		check(t, install(n, nodes.Clusd()))
+		check(t, n.Install(nodes.Clusd()))
 		check(t, n.Stop())
 		check(t, n.Start())
 		r.wantRunning(t, n, false)

@@ -63,7 +63,7 @@ func upgradeCluster(t *testing.T, r release, leaderFirst bool, upgrade func(*app
 		t.Logf("upgrading %s; the leader is %s", n, leader)
 
 		r.wantRunning(t, n, true)
-		check(t, install(n, nodes.Clusd()))
+		check(t, n.Install(nodes.Clusd()))
 		upgrade(app, n)
 		c.WaitActive(t)
 		r.wantRunning(t, n, false)

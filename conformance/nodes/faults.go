@@ -24,6 +24,7 @@ type FaultOptions struct {
 	Furnish  string // with Services: shell commands to run before clusd, as in Options
 	Config   string // extra lines for the configuration files
 	Servers  int    // further hosts for the test's own servers; they are the last of Network.Hosts
+	Program  string // a binary to install on the nodes; the default is Clusd()
 }
 
 // StartForFaults forms a cluster and returns when all nodes serve clients. It differs from Start in
@@ -72,8 +73,12 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 
 func (c *Cluster) formForFaults(ctx context.Context, o FaultOptions) error {
 	ports := fmt.Sprintf("rpc:\n  port: %d\n  endpoint_mapper_port: %d\n", RPCPort, EndpointMapperPort)
+	each := Options{Config: ports + o.Config, Timing: o.Timing}
+	if o.Program != "" {
+		each.Before = func(n *Node) error { return n.Install(o.Program) }
+	}
 	for _, n := range c.Nodes {
-		if err := c.add(n, Options{Config: ports + o.Config, Timing: o.Timing}); err != nil {
+		if err := c.add(n, each); err != nil {
 			return err
 		}
 		if err := n.Ready(ctx); err != nil {

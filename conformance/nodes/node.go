@@ -65,6 +65,13 @@ func (n *Node) Address() string {
 
 func (n *Node) program() string { return cmp.Or(n.Program, Clusd()) }
 
+// Install replaces the node's binary as a package manager does, without touching its processes.
+func (n *Node) Install(binary string) error {
+	n.Program = filepath.Join(n.Dir, "clusd.bin")
+	partial := n.Program + ".new"
+	return errors.Join(Command("", "cp", binary, partial), os.Rename(partial, n.Program))
+}
+
 func (n *Node) writeConfig(more string) error {
 	if !strings.Contains(more, "resources:") {
 		more += "resources:\n  ocf_dir: \"\"\n" // skips loading about a hundred OCF agents

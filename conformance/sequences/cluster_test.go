@@ -27,9 +27,15 @@ type cluster struct {
 // form starts a cluster, and returns when it is whole.
 func form(t *testing.T, shape sequence.Shape) *cluster {
 	t.Helper()
-	c := &cluster{estate: newEstate(t), bound: recoveryBound(shape)}
+	return formWith(t, shape, "")
+}
+
+// formWith is form with another binary of clusd.
+func formWith(t *testing.T, shape sequence.Shape, program string) *cluster {
+	t.Helper()
+	c := &cluster{estate: newEstate(t, beatInterval(shape.Nodes)), bound: recoveryBound(shape)}
 	c.Rig = rig.Start(t, shape, rig.Names{Group: groupName, Clone: instance},
-		nodes.FaultOptions{Config: fmt.Sprintf("resources:\n  ocf_dir: %s\n", c.estate.ocfDir())})
+		nodes.FaultOptions{Program: program, Config: fmt.Sprintf("resources:\n  ocf_dir: %s\n", c.estate.ocfDir())})
 	for _, m := range c.Members {
 		inode, err := m.Host.Inode()
 		if err != nil {

@@ -32,8 +32,14 @@ const (
 	instance = "instance" // the clone
 )
 
-// beatInterval is the shortest overlap that is certain to be seen.
-const beatInterval = 10 * time.Millisecond
+// beatInterval returns the shortest overlap that is certain to be seen. At the quick pace, each
+// instance of the clone takes 2% of a core.
+func beatInterval(nodeCount int) time.Duration {
+	if nodeCount > 8 {
+		return 250 * time.Millisecond
+	}
+	return 10 * time.Millisecond
+}
 
 func groupName(number int) string { return fmt.Sprint("g", number) }
 
@@ -43,22 +49,23 @@ func singles() []string { return []string{groupName(1), groupName(2), groupName(
 // estate is the directory that holds the agents, the manifest and the beats.
 type estate struct {
 	dir   string
+	every time.Duration    // see beatInterval
 	nodes map[int64]string // names by the inode of the network namespace
 	zero  int64            // the start of the sequence; see beats.BootTime
 }
 
-func newEstate(t *testing.T) *estate {
+func newEstate(t *testing.T, every time.Duration) *estate {
 	t.Helper()
 	program, err := beats.Program()
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &estate{nodes: map[int64]string{}}
+	e := &estate{every: every, nodes: map[int64]string{}}
 	if e.dir, err = os.MkdirTemp(nodes.Dir(), "estate"); err != nil { //nolint:usetesting // it must outlive the nodes
 		t.Fatal(err)
 	}
 	write := func(path, text, application string) error {
-		text = strings.NewReplacer("@BEAT@", program, "@DIR@", e.dir, "@EVERY@", beatInterval.String(),
+		text = strings.NewReplacer("@BEAT@", program, "@DIR@", e.dir, "@EVERY@", every.String(),
 			"@BEATS@", e.file(application), "@PRIMARY@", e.file(primary)).Replace(text)
 		// A file that this process has open for writing when it forks cannot be executed.
 		return nodes.Command(text, "install", "-D", "/dev/stdin", path)
@@ -86,7 +93,7 @@ func (e *estate) begin() (err error) {
 	for _, name := range append(singles(), instance) {
 		err = errors.Join(err, os.Truncate(e.file(name), 0))
 	}
-	time.Sleep(2 * beatInterval) // a sequence may kill the applications at once
+	time.Sleep(2 * e.every) // a sequence may kill the applications at once
 	e.zero = beats.BootTime()
 	return err
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	groupsPerNode = 8
-	slowBeat      = 500 * time.Millisecond // hundreds of applications share the machine
+	slowBeat      = 2 * time.Second // hundreds of applications share the machine
 	largePatience = 3 * time.Minute
 )
 

@@ -103,7 +103,7 @@ func (c *cluster) checkGroups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	nodes.Sleep(ctx, 5*beatInterval)
+	nodes.Sleep(ctx, 5*c.estate.every)
 	running := func(application, group string) error {
 		if owners[group] == "" {
 			return fmt.Errorf("group %s is not online", group)

@@ -42,7 +42,7 @@ type Member struct {
 	logRead int      // the length of the part of its log that was checked
 }
 
-// Start forms a cluster. Of the options, the suite sets only Config and Furnish.
+// Start forms a cluster. Of the options, the suite sets only Config, Furnish and Program.
 func Start(tb testing.TB, shape sequence.Shape, names Names, o nodes.FaultOptions) *Rig {
 	tb.Helper()
 	need.Programs(tb, "ip", "nft", "mkfs.ext4")
