@@ -118,6 +118,7 @@ test-long: build deps witness-tools newest-postgresql pwsh console-deps releases
 $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...
 compat: releases
+sequences: $(if $(filter long,$(TAGS)),releases)
 powershell: pwsh
 management witness: witness-tools
 postgresql: $(if $(filter long,$(TAGS)),newest-postgresql)
@@ -148,11 +149,11 @@ fuzz-rpc: build ## call every method on three nodes with random arguments for TI
 soak: build deps witness-tools newest-postgresql pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
 	SOAK=$(or $(FOR),1) $(SUITE_TEST) -v -p 1 -parallel 2 -timeout 24h -skip '^TestGuests$$' $(PKG) 2>&1 | tee .cache/soak.log | \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
-test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM and NFS in QEMU guests (CASE=regexp)
+test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS and the tutorial in QEMU guests (CASE=Tutorial, CASE=Cluster/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
-	$(MAKE) package ARCH=amd64 FORMATS=deb DEB_VERSION=0.0.0+vm
-	conformance/vm/build-image .cache/vm dist/clusd_0.0.0+vm_amd64.deb
-	VM_IMAGE=$(CURDIR)/.cache/vm $(SUITE_TEST) -v -timeout 2h -run 'TestGuests/($(CASE))' ./conformance/vm
+	$(MAKE) package ARCH=amd64 FORMATS=deb
+	conformance/vm/build-image .cache/vm dist/clusd_$(DEB_VERSION)_amd64.deb
+	VM_IMAGE=$(CURDIR)/.cache/vm $(SUITE_TEST) -v -timeout 2h -run 'TestGuests/$(CASE)' ./conformance/vm
 package-test: ## install, start, upgrade and purge the package in a fresh Debian root (debootstrap)
 	for version in 0.1.0 0.2.0; do $(MAKE) package ARCH=$$(go env GOARCH) FORMATS=deb DEB_VERSION=$$version; done
 	packaging/test dist/clusd_0.{1,2}.0_$$(go env GOARCH).deb

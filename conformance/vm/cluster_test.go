@@ -4,7 +4,6 @@ package vm
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,6 +20,8 @@ const (
 
 	// lease is measured by the guests' clocks. It is long because emulated guests stall for seconds.
 	lease = 12 * time.Second
+
+	slowdown = 3 // see hardware
 )
 
 // Serial numbers of the shared disks. Each case has its own disk, so a failed case spoils no other.
@@ -54,8 +55,13 @@ type cluster struct {
 	logs                string
 }
 
-// TestGuests boots the cluster once and runs all cases on it.
 func TestGuests(t *testing.T) {
+	t.Run("Tutorial", testTutorial)
+	t.Run("Cluster", testCluster)
+}
+
+// testCluster boots the cluster once and runs all cases on it.
+func testCluster(t *testing.T) {
 	c := bootCluster(t)
 	for _, test := range []struct {
 		name string
@@ -82,19 +88,7 @@ func TestGuests(t *testing.T) {
 
 func bootCluster(t *testing.T) *cluster {
 	t.Helper()
-	image := os.Getenv("VM_IMAGE")
-	if image == "" {
-		t.Fatal("needs the image of the guests: run make test-vm, which builds it and sets VM_IMAGE")
-	}
-	dir := t.TempDir()
-	h := hardware{
-		image: image, dir: dir, logs: filepath.Join(image, "logs"),
-		network: &network{ports: map[[6]byte]*port{}},
-	}
-	host(t, "rm", "-rf", h.logs)
-	host(t, "mkdir", h.logs)
-	t.Logf("logs are in %s; root shells are at the sockets %s/*.shell", h.logs, dir)
-
+	h := newHardware(t, "root.img", slowdown)
 	begun := time.Now()
 	c := &cluster{node1: h.boot(t, "node1", 11), node2: h.boot(t, "node2", 12), store: h.boot(t, "store", 13), logs: h.logs}
 	t.Cleanup(c.saveJournals)
@@ -168,13 +162,7 @@ func (c *cluster) restore(t *testing.T) {
 		if grep -qx Test <<<"$groups"; then clusctl group offline Test --yes --wait; clusctl group rm Test --resources --yes; fi`)
 }
 
-func (c *cluster) saveJournals() {
-	for _, g := range c.guests() {
-		if out, err := g.try("journalctl --merge --no-pager -o short-precise"); err == nil {
-			os.WriteFile(filepath.Join(c.logs, g.name+".journal"), []byte(out), 0o644)
-		}
-	}
-}
+func (c *cluster) saveJournals() { saveJournals(c.logs, c.guests()) }
 
 // signalClusd returns a script that signals every process of clusd in a guest: the node, the
 // guardian and the resource hosts. The applications are not among them.

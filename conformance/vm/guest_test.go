@@ -22,11 +22,6 @@ import (
 // timeout limits each wait. Emulation on a busy machine is very slow.
 const timeout = 6 * time.Minute
 
-// slowdown is how many times slower than the host's clock the clocks of all guests run, their
-// watchdogs included. To itself an emulated guest then looks that many times faster, so it meets the
-// fixed timeouts of clusd and systemd on a busy host too.
-const slowdown = 3
-
 // libfaketime slows down the clocks that QEMU reads.
 const libfaketime = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 
@@ -71,13 +66,44 @@ type hardware struct {
 	dir     string // for sockets and disks
 	logs    string
 	network *network
+
+	disk string // root.img or fresh.img
+	// slowdown is how many times slower than the host's clock the clocks of all guests run, their
+	// watchdogs included. To itself an emulated guest then looks that many times faster, so it meets
+	// the fixed timeouts of clusd and systemd on a busy host too.
+	slowdown float64
+}
+
+func newHardware(t *testing.T, disk string, slowdown float64) hardware {
+	t.Helper()
+	image := os.Getenv("VM_IMAGE")
+	if image == "" {
+		t.Fatal("needs the image of the guests: run make test-vm, which builds it and sets VM_IMAGE")
+	}
+	h := hardware{
+		image: image, dir: t.TempDir(), logs: filepath.Join(image, "logs", filepath.Base(t.Name())),
+		network: &network{ports: map[[6]byte]*port{}}, disk: disk, slowdown: slowdown,
+	}
+	host(t, "rm", "-rf", h.logs)
+	host(t, "mkdir", "-p", h.logs)
+	t.Logf("logs are in %s; root shells are at the sockets %s/*.shell", h.logs, h.dir)
+	return h
+}
+
+// saveJournals copies the journal of each guest that answers into the directory logs.
+func saveJournals(logs string, guests []*guest) {
+	for _, g := range guests {
+		if out, err := g.try("journalctl --merge --no-pager -o short-precise"); err == nil {
+			os.WriteFile(filepath.Join(logs, g.name+".journal"), []byte(out), 0o644)
+		}
+	}
 }
 
 // boot starts a guest with the address 192.0.2.number. The guest is destroyed when the test ends.
 func (h hardware) boot(t *testing.T, name string, number byte) *guest {
 	t.Helper()
 	file := func(kind string) string { return filepath.Join(h.dir, name+"."+kind) }
-	host(t, "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", filepath.Join(h.image, "root.img"), file("disk"))
+	host(t, "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", filepath.Join(h.image, h.disk), file("disk"))
 	listeners := map[string]*net.UnixListener{}
 	for _, kind := range []string{"agent", "monitor", "network"} {
 		l, err := net.ListenUnix("unix", &net.UnixAddr{Name: file(kind)})
@@ -103,7 +129,7 @@ func (h hardware) boot(t *testing.T, name string, number byte) *guest {
 		"-netdev", "stream,id=lan,server=off,addr.type=unix,addr.path="+file("network"),
 		"-device", "virtio-net,netdev=lan,romfile=,mac="+net.HardwareAddr(mac[:]).String(),
 		"-device", "virtio-rng", "-device", "i6300esb", "-action", "watchdog=reset")
-	qemu.Env = append(os.Environ(), "LD_PRELOAD="+libfaketime, fmt.Sprintf("FAKETIME=+0 x%f", 1.0/slowdown),
+	qemu.Env = append(os.Environ(), "LD_PRELOAD="+libfaketime, fmt.Sprintf("FAKETIME=+0 x%f", 1/h.slowdown),
 		"FAKETIME_DONT_FAKE_MONOTONIC=0", "FAKETIME_CACHE_DURATION=86400")
 	qemu.Stderr = os.Stderr
 	// Linux shares the CPUs between sessions, so a busy guest does not starve the other two.
