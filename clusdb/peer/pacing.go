@@ -20,20 +20,20 @@ const (
 var errSlowHandshake = errors.New("no TLS handshake")
 
 // patience returns the factor by which this node stretches its waits. It is 1 with up to 8 nodes.
-func (t *Transport) patience() time.Duration {
-	return time.Duration(min(max(len(*t.peers.Load())/peersPerStep, 1), maxPatience))
+func (t *Transport) patience() int {
+	return min(max(len(*t.peers.Load())/peersPerStep, 1), maxPatience)
 }
 
 // handshakeTime returns how long an attempt may take once its TCP connection is open. The acceptor
 // waits no longer than HandshakeTimeout.
 func (t *Transport) handshakeTime() time.Duration {
-	return max(t.cfg.DialTimeout, min(t.cfg.DialTimeout*t.patience(), t.cfg.HandshakeTimeout))
+	return max(t.cfg.DialTimeout, min(t.cfg.DialTimeout*time.Duration(t.patience()), t.cfg.HandshakeTimeout))
 }
 
 // deadAfter returns how long the lane waits for an acknowledgement, without the round-trip time.
 func (l *lane) deadAfter() time.Duration {
 	cfg := &l.t.cfg
-	stretched := cfg.DeadAfter * l.t.patience()
+	stretched := cfg.DeadAfter * time.Duration(l.t.patience())
 	switch {
 	case stretched == cfg.DeadAfter || !l.inHurry():
 		return stretched
@@ -65,7 +65,7 @@ func (l *lane) inHurry() bool { return len(l.used) > 0 || l.t.patience() == 1 }
 // giveWay extends the pause of a lane in a large cluster by a random time. The wait ends when the
 // peer connects to us. A frame ends it too, unless err is a sign of overload.
 func (l *lane) giveWay(err error) {
-	spread := (l.t.patience() - 1) * l.t.cfg.BackoffMax
+	spread := time.Duration(l.t.patience()-1) * l.t.cfg.BackoffMax
 	if spread == 0 {
 		return
 	}
