@@ -180,7 +180,8 @@ func (n *claimRecord) restore(ctx context.Context, s *Session) error {
 	})
 }
 
-// networks returns the names of the networks by ID.
+// networks returns the names of the networks by ID. It leaves out a network that the server fails to
+// identify. That is for a case to report, and must not keep all others from running.
 func (t *T) networks() map[string]string {
 	all, err := enumerate(t.Session, 0x10)
 	if err != nil {
@@ -188,8 +189,13 @@ func (t *T) networks() map[string]string {
 	}
 	byID := map[string]string{}
 	for _, name := range all {
-		h := ask[wire.OpenNetworkOut](t, &wire.OpenNetworkIn{NetworkName: name}).Network
-		byID[ask[wire.GetNetworkIDOut](t, &wire.GetNetworkIDIn{Network: h}).ID] = name
+		opened, err := t.call(&wire.OpenNetworkIn{NetworkName: name})
+		if err != nil {
+			continue
+		}
+		if out, err := t.call(&wire.GetNetworkIDIn{Network: opened.(*wire.OpenNetworkOut).Network}); err == nil {
+			byID[out.(*wire.GetNetworkIDOut).ID] = name
+		}
 	}
 	return byID
 }
