@@ -142,7 +142,7 @@ func (s *State) couldHost(g string, n uint32) bool {
 type Standby struct {
 	Node  uint32
 	Group string
-	Unfit string // why the role could not move there now; empty if it could
+	Unfit string // why it could not take over if the primary were lost now; empty if it could
 }
 
 // Standbys returns the instances that are meant to take over the role of a group.
@@ -155,7 +155,11 @@ func (x *Inspector) Standbys(g string) (list []Standby) {
 	for _, n := range s.index.nodes {
 		instance := s.instanceOn(clone, n)
 		if s.couldHost(g, n) && !s.online(s.roleOn(clone, instance)) {
-			list = append(list, Standby{n, s.Config.Resources[instance].Group, s.excluded(choice{group: g, run: true}, n)})
+			unfit := s.excluded(choice{group: g, run: true}, n)
+			if unfit == "" && s.ruledOut(clone, instance) && !s.named(role, n) {
+				unfit = "has only just started"
+			}
+			list = append(list, Standby{n, s.Config.Resources[instance].Group, unfit})
 		}
 	}
 	return list

@@ -92,14 +92,19 @@ func (x Succession) Allows(instance string) bool {
 	return x.Primary == "" || x.Primary == instance || slices.Contains(x.Heirs, instance) || x.Replicas[instance].Current
 }
 
+// ruledOut reports whether the lineage would rule an instance out if the primary were lost now.
+func (s *State) ruledOut(name, instance string) bool {
+	return !s.succession(name).Allows(instance) && !s.Config.Clones[name].PromoteByScore
+}
+
 // behind reports whether the instance on a node may lack data of the last primary. A new replica
 // may be the target of a switchover, because the demotion will show that the primary was alive.
 func (s *State) behind(name string, n uint32) bool {
-	x, instance := s.succession(name), s.instanceOn(name, n)
-	if x.Allows(instance) || s.Config.Clones[name].PromoteByScore {
+	instance := s.instanceOn(name, n)
+	if !s.ruledOut(name, instance) {
 		return false
 	}
-	_, beside := x.Replicas[instance]
+	_, beside := s.succession(name).Replicas[instance]
 	return !beside || len(s.cloneLive(name).Roles) == 0
 }
 

@@ -101,6 +101,20 @@ var lineageCases = map[string]func(c *cloneCase){
 		c.down(2)
 		c.wantPrimary(1)
 	},
+	"a new replica is not reported as able to take over": func(c *cloneCase) {
+		unfit := func() string {
+			x := NewInspector(&c.s.Config)
+			x.Look(c.s.Live, c.s.Now)
+			return x.Standbys("primary")[1].Unfit
+		}
+		c.down(3)
+		c.up(3)
+		early := unfit()
+		c.wait(detection)
+		if late := unfit(); early != "has only just started" || late != "" {
+			c.t.Errorf("n3 is unfit: at first %q, later %q", early, late)
+		}
+	},
 	"a new replica may be the target of a switchover": func(c *cloneCase) {
 		c.down(3)
 		c.up(3)
