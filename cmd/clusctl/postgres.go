@@ -64,7 +64,7 @@ func (a *app) postgresCreateCommand() *cobra.Command {
 	var req postgres.CreateRequest
 	flags, f := cmd.Flags(), databaseFlags(cmd)
 	flags.StringVar(&req.Address, "address", "", "the address of the primary, such as 192.0.2.100/24")
-	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: that of the address, or none with --adopt)")
+	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: that of the address; --adopt keeps the old rules)")
 	flags.StringVar(&req.Adopt, "adopt", "", "take over the data directory of a stopped server, as NODE:DIRECTORY")
 	flags.StringSliceVar(&req.Nodes, "nodes", nil, "the nodes that run an instance, separated by commas (default: all)")
 	flags.Uint32Var(&req.Port, "port", 0, "the TCP port (default 5432)")

@@ -44,6 +44,9 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	if err != nil {
 		return nil, err
 	}
+	if err = d.keepClients(found); err != nil {
+		return nil, err
+	}
 	result := &postgres.CreateResult{Name: req.Name, Address: d.address.Addr().String(), Port: d.clone.footprint.Port, Unconfirmed: d.judgeLeftovers(found)}
 	if err = refuseUnfit(req.Name, found); err == nil && !req.DryRun {
 		err = s.commit(d.store, false)
@@ -227,6 +230,17 @@ func (d *newDatabase) store(tx *registry.Tx) error {
 		}
 		return tx.SetDWord(o.stored.Key, schema.ValPersistentState, schema.PersistentOnline)
 	})
+}
+
+// keepClients plans again with the networks that an earlier clone admitted to the adopted directory,
+// unless the request names others. The new clone replaces that clone's rules.
+func (d *newDatabase) keepClients(list []nodeSurvey) error {
+	at := slices.IndexFunc(list, func(s nodeSurvey) bool { return s.adopts && len(s.Allow) > 0 })
+	if at < 0 || len(d.req.Allow) > 0 || hasProperty(d.req.Properties, postgres.PropAllow) {
+		return nil
+	}
+	d.req.Allow = list[at].Allow
+	return d.View(d.plan)
 }
 
 // judgeLeftovers handles the directories that have belonged to a clone before. If the one to adopt

@@ -172,6 +172,34 @@ func TestSurveyPrecedesDatabase(t *testing.T) {
 	wantNoRecords(t, s)
 }
 
+func TestAdoptionKeepsClients(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		earlier, given []string
+		want           string
+	}{
+		{nil, nil, ""},
+		{[]string{"10.0.0.0/8", "192.0.2.0/24"}, nil, "10.0.0.0/8 192.0.2.0/24"},
+		{[]string{"10.0.0.0/8"}, []string{"192.0.2.0/25"}, "192.0.2.0/25"},
+	} {
+		s, e := newDatabaseCluster(t)
+		e.survey = postgres.Survey{Major: 15, Managed: true, Allow: c.earlier}
+		_, err := s.CreatePostgreSQL(postgres.CreateRequest{Name: "shop", Address: "192.0.2.100/24", Adopt: "NODE1:/srv/shop", Allow: c.given})
+		succeed(t, err)
+		list, err := s.Clones()
+		succeed(t, err)
+		got := ""
+		for _, p := range list[0].Stored {
+			if p.Name == postgres.PropAllow {
+				got = strings.Join(registry.DecodeMultiSZ(p.Data), " ")
+			}
+		}
+		if got != c.want {
+			t.Errorf("earlier %q, given %q: Allow is %q", c.earlier, c.given, got)
+		}
+	}
+}
+
 func TestCompareMajors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -25,7 +25,7 @@ type SurveyRequest struct {
 type CreateRequest struct {
 	Name       string   `json:"name"`
 	Address    string   `json:"address"`         // ADDRESS/PREFIX
-	Allow      []string `json:"allow,omitempty"` // by default the network of Address, or none with Adopt
+	Allow      []string `json:"allow,omitempty"` // by default the network of Address, or with Adopt those of an earlier clone
 	Adopt      string   `json:"adopt,omitempty"` // NODE:DIRECTORY
 	Nodes      []string `json:"nodes,omitempty"` // by default all
 	Port       uint32   `json:"port,omitempty"`

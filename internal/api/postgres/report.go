@@ -108,5 +108,6 @@ func (r Report) Lag() string {
 type Survey struct {
 	Major   int      `json:"major,omitempty"`   // of the programs that it would use
 	Managed bool     `json:"managed,omitempty"` // the directory to adopt has belonged to a clone before
+	Allow   []string `json:"allow,omitempty"`   // the networks that an earlier clone admitted to that directory
 	Faults  []string `json:"faults,omitempty"`  // clauses that say why the node cannot run the database
 }

@@ -152,6 +152,18 @@ func accessRules(peers []types.PeerView, allow []netip.Prefix) string {
 	return b.String()
 }
 
+var clientRule = regexp.MustCompile(`(?m)^host all all (\S+) scram-sha-256\r?$`)
+
+// allowedNetworks returns the networks that accessRules has admitted in the block of a pg_hba.conf.
+func allowedNetworks(text string) (networks []string) {
+	for _, rule := range clientRule.FindAllStringSubmatch(oldBlock.FindString(text), -1) {
+		if network, err := netip.ParsePrefix(rule[1]); err == nil {
+			networks = append(networks, network.String())
+		}
+	}
+	return networks
+}
+
 // configure brings the files up to date, and has a running server reload them if they changed. The
 // files that administrators edit are read only if thorough is set, or if something has changed.
 func (s *supervisor) configure(thorough bool) error {

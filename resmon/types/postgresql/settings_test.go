@@ -42,6 +42,17 @@ func TestEditsKeepTheAdministratorsLines(t *testing.T) {
 	}
 }
 
+func TestAllowedNetworksComeFromTheBlock(t *testing.T) {
+	allow := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")}
+	block := accessRules([]types.PeerView{{Addresses: []string{"198.51.100.1"}}}, allow)
+	text := withBlock(block)("host all all 203.0.113.0/24 scram-sha-256\n")
+	for _, saved := range []string{text, strings.ReplaceAll(text, "\n", "\r\n")} {
+		if got := strings.Join(allowedNetworks(saved), " "); got != "192.0.2.0/24 2001:db8::/64" {
+			t.Errorf("got %q from %q", got, saved)
+		}
+	}
+}
+
 func FuzzEdits(f *testing.F) {
 	f.Add("port = 1\n" + blockBegin + "x\n" + blockEnd + includeLine)
 	f.Fuzz(func(t *testing.T, text string) {
@@ -50,6 +61,9 @@ func FuzzEdits(f *testing.F) {
 		}
 		if !strings.HasPrefix(withBlock("rule\n")(text), blockBegin+"rule\n"+blockEnd) {
 			t.Error("the block is not first")
+		}
+		if got := allowedNetworks(withBlock(accessRules(nil, nil))(text)); got != nil {
+			t.Errorf("an empty block admits %q", got)
 		}
 		if once := without(postgres.Reserved)(text); without(postgres.Reserved)(once) != once {
 			t.Errorf("a reserved setting is left in %q", once)

@@ -51,5 +51,10 @@ func Survey(clone, node string, p types.Properties) (s postgres.Survey) {
 	default:
 		s.Faults = append(s.Faults, adoptionFaults(d, found)...)
 	}
+	if c.adopts() && s.Faults == nil {
+		rules, failed := d.read("pg_hba.conf")
+		note(ignoreMissing(failed)) // Debian keeps the file elsewhere
+		s.Allow = allowedNetworks(rules)
+	}
 	return s
 }
