@@ -304,6 +304,22 @@ func (b *bench) consistent(id KeyID) error {
 	return nil
 }
 
+// A key with the ID 0 would look absent, so its name could be created twice.
+func TestKeyIDZero(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	create := func(id uint64) []byte {
+		return encoded(t, &pb.Command{Ops: []*pb.Op{{Kind: pb.OpKind_OP_CREATE_KEY, Key: uint64(Root), Id: id, Name: []byte("k")}}})
+	}
+	outs, _, err := b.apply(create(0), create(2))
+	if err != nil || outs[0].Result.Code != pb.Code_CODE_INVALID || outs[1].Result.Code != pb.Code_CODE_OK {
+		t.Errorf("outcomes %+v: %v", outs, err)
+	}
+	if err = b.consistent(Root); err != nil {
+		t.Error(err)
+	}
+}
+
 // FuzzCommand applies arbitrary bytes. The applier must not panic, must apply all or nothing, and
 // must keep the tree consistent.
 func FuzzCommand(f *testing.F) {

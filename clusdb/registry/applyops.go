@@ -174,7 +174,7 @@ func (w *writer) createKey(o *pb.Op) (pb.Code, error) {
 		return pb.Code_CODE_KEY_DELETED, err
 	}
 	folded, units, err := foldKeyName(string(o.Name))
-	if err != nil || len(o.Data) > MaxSecurity {
+	if err != nil || len(o.Data) > MaxSecurity || o.Id == 0 { // 0 means "no key" in lookups
 		return pb.Code_CODE_INVALID, nil
 	}
 	if int(parent.depth) >= MaxDepth {
