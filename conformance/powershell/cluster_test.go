@@ -34,7 +34,8 @@ const spy = "#!/bin/sh\nprintf '%%s\\n' \"$*\" >> \"$0.log\"\nexec '%s' \"$@\"\n
 
 func newLab(t *testing.T) *lab {
 	t.Helper()
-	l := &lab{machines: nodes.StartMachines(t, 3), dir: t.TempDir()}
+	l := &lab{machines: nodes.StartMachines(t, 3)}
+	l.dir = l.machines.Shared()
 	var err error
 	l.clusctl, err = nodes.Clusctl()
 	must(t, err)

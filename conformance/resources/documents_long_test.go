@@ -3,9 +3,6 @@
 package resources
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -118,9 +115,8 @@ func (m *machine) checkResticSnapshot(t *testing.T) {
 // directory is kept.
 func (m *machine) replace(t *testing.T) {
 	t.Helper()
-	m.lose(t)
-	_ = m.holder.Wait() // it was killed
-	if err := errors.Join(os.RemoveAll(filepath.Join(m.dir, "lib")), m.boot()); err != nil {
+	if err := m.Reinstall(); err != nil {
 		t.Fatal(err)
 	}
+	m.furnish(t)
 }

@@ -73,7 +73,7 @@ END`
 func newServer(t *testing.T) *machine {
 	t.Helper()
 	node := machines(t, "NODE1")["NODE1"]
-	node.must(t, "mount -t tmpfs own /usr/local/bin && "+server)
+	node.must(t, server)
 	node.form(t)
 	node.must(t, `set -e
 clusctl group create Web
@@ -136,7 +136,7 @@ func (m *machine) await(t *testing.T, command, pattern string) {
 // lose kills all processes of the machine at once.
 func (m *machine) lose(t *testing.T) {
 	t.Helper()
-	if err := m.host.KillAll(); err != nil {
+	if err := m.CutPower(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -145,11 +145,10 @@ func (m *machine) lose(t *testing.T) {
 // does not start.
 func (m *machine) cutPower(t *testing.T) {
 	t.Helper()
-	m.must(t, "cp /etc/clusd/clusd.yaml .") // /etc is in memory
+	m.must(t, "systemctl disable --no-reload clusd")
 	m.lose(t)
-	_ = m.holder.Wait() // it was killed
-	if err := m.boot(); err != nil {
+	if err := m.Boot(); err != nil {
 		t.Fatal(err)
 	}
-	m.must(t, "cp clusd.yaml /etc/clusd")
+	m.furnish(t)
 }

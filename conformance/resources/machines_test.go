@@ -3,7 +3,6 @@
 package resources
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -22,119 +21,64 @@ import (
 	"clusd/internal/testkit/need"
 )
 
-// machine simulates one of the computers in the documentation. It has the documented address,
-// private directories, and disks that all machines share. The scripts in testdata/bin replace
-// programs such as apt and systemctl.
+// machine is one of the computers in the documentation, with the documented address.
 type machine struct {
-	name, dir string
-	address   string
-	first     string // process ID of its init process
-	host      *nodes.Host
-	holder    *exec.Cmd // owns the namespaces; its exit kills all their processes
+	*nodes.Machine
+	name    string
+	address string
+	shared  string
 }
 
-// machines creates machines with the addresses 192.0.2.11, 192.0.2.12 and so on.
+// machines boots machines with the addresses 192.0.2.11, 192.0.2.12 and so on.
 func machines(t *testing.T, names ...string) map[string]*machine {
 	t.Helper()
-	network := nodes.NewNetwork(t, len(names), 1)
+	booted := nodes.StartNamedMachines(t, strings.Fields(strings.ToLower(strings.Join(names, " ")))...)
 	list := make(map[string]*machine)
-	for i, h := range network.Hosts {
-		m := &machine{name: names[i], address: fmt.Sprintf("192.0.2.%d/24", 11+i), host: h}
-		m.dir = filepath.Join(nodes.Dir(), m.name)
-		list[m.name] = m
-		t.Cleanup(func() { m.end(t) })
-		if err := m.boot(); err != nil {
-			t.Fatal(err)
-		}
+	for i, name := range names {
+		list[name] = &machine{Machine: booted.Hosts[i], name: name, address: fmt.Sprintf("192.0.2.%d/24", 11+i), shared: booted.Shared()}
+		list[name].furnish(t)
 	}
 	return list
 }
 
-// boot sets up the machine's address, directories and namespaces. Overlays keep its writes to /etc
-// and similar directories private. The empty directory /dev/disk stays on the real machine, because
-// another run may use it as a mount point.
-func (m *machine) boot() error {
-	if err := nodes.Command("addr flush dev eth0\naddr add "+m.address+" dev eth0\n", "ip", "-n", m.host.Namespace, "-batch", "-"); err != nil {
-		return err
-	}
-	script := fmt.Sprintf(`set -e
-mkdir -p /dev/disk %[1]s/{bin,home,lib,own} %[5]s
-cp testdata/bin/* %[1]s/bin
-cp %[2]s %[3]s %[1]s/bin
-ln -sf clusctl %[1]s/bin/cluster.exe
-mount -t tmpfs own %[1]s/own
-for d in /etc /mnt /run /srv /var/lib; do
-	mkdir -p %[1]s/own$d/{new,work}
-	mount -t overlay -o lowerdir=$d,upperdir=%[1]s/own$d/new,workdir=%[1]s/own$d/work own $d
-done
-mkdir -p /etc/clusd /var/lib/clusd
-mount --bind %[1]s/lib /var/lib/clusd
-mount --bind %[5]s /dev/disk
-hostname %[4]s
-echo ready
-sleep infinity & wait`, m.dir, nodes.Clusd(), clusctl(), strings.ToLower(m.name), filepath.Join(nodes.Dir(), "disk"))
-	m.holder = exec.Command("unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", script)
-	m.holder.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	m.holder.Stderr = os.Stderr
-	out, err := m.holder.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err = m.host.Do(m.holder.Start); err != nil {
-		return err
-	}
-	if _, err = bufio.NewReader(out).ReadString('\n'); err != nil {
-		return err
-	}
-	pid := m.holder.Process.Pid
-	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
-	m.first = strings.TrimSpace(string(children))
-	return err
+// apt stands in for "apt install ./clusd_NEW_amd64.deb". It replaces the binary with a copy.
+const apt = `#!/bin/sh
+test "$1" = install && cd /usr/local/bin && cp clusd new && mv new clusd
+`
+
+// furnish gives a machine that has just booted its address, the disks that all machines share, and
+// the directories of the package.
+func (m *machine) furnish(t *testing.T) {
+	t.Helper()
+	m.WriteFile(t, "/usr/local/bin/apt", apt)
+	m.Must(t, fmt.Sprintf(`ip addr flush dev eth0
+ip addr add %s dev eth0
+printf '127.0.0.1 localhost\n127.0.1.1 %s\n' >/etc/hosts
+echo 'Defaults env_keep += "RESTIC_*"' >>/etc/sudoers
+mkdir -p /etc/clusd /var/lib/clusd /dev/disk %s/disk
+mount --bind %[3]s/disk /dev/disk`, m.address, m.Name, m.shared))
 }
 
 // clusctl returns the path of clusctl, which `make build` puts beside clusd.
 func clusctl() string { return filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl") }
 
-// end kills the machine's processes, and prints its log if the test has failed.
-func (m *machine) end(t *testing.T) {
-	t.Helper()
-	if err := m.host.KillAll(); err != nil {
-		t.Error(err)
-	}
-	_ = m.holder.Wait() // it was killed
-	if log, err := os.ReadFile(filepath.Join(m.dir, "log")); t.Failed() {
-		t.Logf("%s: %v\n%s", m.name, err, log[max(0, len(log)-3000):])
-	}
-	if err := os.RemoveAll(m.dir); err != nil {
-		t.Error(err)
-	}
-}
-
 // command prepares a bash command with a clean environment and the password on standard input.
 func (m *machine) command(line string) *exec.Cmd {
-	cmd := exec.Command("nsenter", "--target", m.first, "--mount", "--uts", "--pid", "--wdns="+m.dir+"/home", "bash", "-c", line)
-	cmd.Env = []string{
-		"PATH=" + m.dir + "/bin:" + os.Getenv("PATH"), "HOME=" + m.dir + "/home", "LC_ALL=C.UTF-8", "MACHINE=" + m.dir,
-		"CLUSD=" + nodes.Clusd(), "UNIT=" + unitFile, "GROUP=" + m.host.Group,
-		"RESTIC_REPOSITORY=" + m.dir + "/home/restic", "RESTIC_PASSWORD=" + nodes.Password,
-	}
+	cmd := m.Command("bash", "-c", line)
+	cmd.Env = append(cmd.Env, "RESTIC_REPOSITORY=/root/restic", "RESTIC_PASSWORD="+nodes.Password)
 	cmd.Stdin = strings.NewReader(nodes.Password + "\n")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // watch sends SIGINT to the group
 	return cmd
 }
 
 func (m *machine) run(line string) (string, error) {
-	var out []byte
-	err := m.host.Do(func() (err error) {
-		out, err = m.command(line).CombinedOutput()
-		return err
-	})
+	out, err := m.command(line).CombinedOutput()
 	return string(out), err
 }
 
 // watch runs a command until printed accepts its output, and then sends SIGINT as Ctrl-C would.
 func (m *machine) watch(line string, printed func(string) bool) (string, error) {
-	path := filepath.Join(m.dir, "printed")
+	path := filepath.Join(m.shared, "printed")
 	file, err := os.Create(path)
 	if err != nil {
 		return "", err
@@ -142,7 +86,7 @@ func (m *machine) watch(line string, printed func(string) bool) (string, error) 
 	defer file.Close() // the command has its own descriptor
 	cmd := m.command(line)
 	cmd.Stdout, cmd.Stderr = file, file
-	if err = m.host.Do(cmd.Start); err != nil {
+	if err = cmd.Start(); err != nil {
 		return "", err
 	}
 	var out []byte
@@ -163,8 +107,8 @@ func (m *machine) watch(line string, printed func(string) bool) (string, error) 
 }
 
 var (
-	unitFile, _ = filepath.Abs("../../cmd/clusd/clusd.service")
-	token       = regexp.MustCompile(`(?m)^\S{40,}$`)
+	docs, _ = filepath.Abs("../../docs")
+	token   = regexp.MustCompile(`(?m)^\S{40,}$`)
 )
 
 // confirmed answers the questions of clusctl, which asks only on a terminal. The emergency pages
@@ -226,7 +170,7 @@ func followPage(t *testing.T, all map[string]*machine, page string, sections ...
 func singleNode(t *testing.T, more string) map[string]*machine {
 	t.Helper()
 	all := machines(t, "NODE1")
-	all["NODE1"].must(t, `ln -s "${UNIT%/cmd/*}/docs" .`)
+	all["NODE1"].must(t, "ln -s '"+docs+"' .")
 	followPage(t, all, "reference/configuration.md")
 	all["NODE1"].must(t, more)
 	all["NODE1"].must(t, "clusctl login --host 192.0.2.11 --user admin")
@@ -235,7 +179,7 @@ func singleNode(t *testing.T, more string) map[string]*machine {
 
 // The examples for programs, services and OCF agents work.
 func TestProgramDocuments(t *testing.T) {
-	all := singleNode(t, "rm -rf /run/systemd") // services then use init scripts on any machine
+	all := singleNode(t, "")
 	followPage(t, all, "reference/types-generic.md")
 	nodes.Wait(t, func() error { // agents are read in the background
 		_, err := all["NODE1"].run("clusctl type list -o name | grep -qx ocf:heartbeat:nginx")
@@ -251,9 +195,7 @@ mount -t tmpfs nfs /proc/fs && mkdir /proc/fs/nfsd && echo 8 >/proc/fs/nfsd/thre
 touch /etc/ssl/private/shop.key
 truncate -s 128M /dev/disk/by-id/wwn-0x5000c500a1b2c3d{1..4}`)
 	node := all["NODE1"]
-	node.must(t, `printf '[engine]\nruntime = "runc"\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\n' >/etc/containers/containers.conf
-printf '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/containers"\nrunroot = "/run/containers"\n' >/etc/containers/storage.conf
-tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'CMD ["/bin/sleep","7777"]' - docker.io/library/nginx`)
+	node.must(t, `tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'CMD ["/bin/sleep","7777"]' - docker.io/library/nginx`)
 	followPage(t, all, "reference/types-storage.md")
 	t.Run("LVM", func(t *testing.T) {
 		_, err := os.Stat("/dev/mapper/control")

@@ -35,7 +35,7 @@ func TestFaults(t *testing.T) {
 	expect(t, m.Command("clusctl", "cluster", "create", "C", "--node", "node1,node2", "--dry-run"), 0, "would join NODE2 through NODE1")
 	expect(t, m.Command("clusctl", "cluster", "create", "C", "--node=-oProxyCommand=true"), 2, "is not a machine")
 
-	expect(t, m.Hosts[1].Command("rm", "/run/bin/clusd"), 0)
+	expect(t, m.Hosts[1].Command("rm", "/usr/local/bin/clusd"), 0)
 	expect(t, m.Hosts[2].Command("clusd", "form", "--name", "OTHER", "--node", "NODE3", "--addr", "10.79.0.3"), 0)
 	list := []string{"node1", "10.79.0.1", nodes.Guest + "@node1", "node2", "node3", "10.79.0.254"}
 	faults := []string{
@@ -54,11 +54,11 @@ func TestBuild(t *testing.T) {
 		return m.Command("clusctl", "cluster", "create", "built", "--node", "node1,"+nodes.Operator+"@node2", "--address", "10.79.0.100", "--timing", "tolerant")
 	}
 	for _, h := range m.Hosts {
-		expect(t, h.Command("touch", "/run/masked"), 0)
+		expect(t, h.Command("systemctl", "mask", "clusd"), 0)
 	}
 	for _, h := range m.Hosts[:2] {
-		expect(t, create(), 1, "start clusd on "+strings.ToUpper(h.Name)+": Unit clusd.service is masked", "run the same command again")
-		expect(t, h.Command("rm", "/run/masked"), 0)
+		expect(t, create(), 1, "start clusd on "+strings.ToUpper(h.Name)+": ", "clusd.service is masked", "run the same command again")
+		expect(t, h.Command("systemctl", "unmask", "clusd"), 0)
 	}
 	expect(t, create(), 0, "NODE2 is an active node of cluster BUILT; console: https://10.79.0.2:3347/")
 	expect(t, m.Command("clusctl", "node", "list"), 0, "NODE1", "NODE2")
@@ -73,7 +73,7 @@ func TestBuild(t *testing.T) {
 	// admitted by the cluster, with nothing but a key.
 	third := m.Hosts[2]
 	expect(t, third.Command("clusctl", "node", "add", "localhost", "--via", "node2"), 1, "is masked")
-	expect(t, third.Command("sh", "-ec", "rm -r /run/masked /var/lib/clusd/db/*"), 0)
+	expect(t, third.Command("sh", "-ec", "systemctl unmask clusd; rm -r /var/lib/clusd/db/*"), 0)
 	expect(t, m.Command("clusctl", "node", "add", "node3"), 1, "the cluster has a node NODE3 already")
 	expect(t, third.Command("sh", "-ec", "umask 077; openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 >/var/lib/clusd/db/join.key"), 0)
 	expect(t, m.Command("clusctl", "node", "add", "node3"), 0, "NODE3 is an active node of cluster BUILT; console: https://10.79.0.3:3347/")

@@ -4,6 +4,7 @@ package setup
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -15,21 +16,15 @@ import (
 	"clusd/internal/testkit/need"
 )
 
-// installed stands in for apt and for the unit of Debian's PostgreSQL. The machines have the
-// programs already, but lack the directories of PostgreSQL's package.
-const installed = `sudo() {
-	case "$*" in
-	"apt install ./clusd_$VERSION"_*.deb" postgresql") install -d -o postgres -g postgres /var/lib/postgresql /run/postgresql; mkdir -p /etc/postgresql/15/main ;;
-	"systemctl disable --now postgresql") ;;
-	*) "$@" ;;
-	esac
-}
+// apt stands in for apt, because the machines have the programs already. It starts Debian's own
+// PostgreSQL server, as that package does. `make test-vm` installs the real packages.
+const apt = `#!/bin/sh
+test "$*" = "install ./clusd_%s_amd64.deb postgresql" && systemctl enable --now postgresql
 `
 
 // reader follows the tutorial.
 type reader struct {
 	*nodes.Machines
-	version  string
 	exported string // the workstation's export command
 	password string // of the database
 }
@@ -47,10 +42,10 @@ func (r *reader) follow(t *testing.T, step documents.Step) error {
 	case "WORKSTATION":
 		commands = append(commands, r.Command("bash", "-c", r.exported+line))
 	case "NODE1":
-		commands = append(commands, r.Hosts[0].Command("bash", "-c", installed+line))
+		commands = append(commands, r.Hosts[0].Command("bash", "-c", line))
 	case "EACH":
 		for _, m := range r.Hosts {
-			commands = append(commands, m.Command("env", "VERSION="+r.version, "bash", "-c", installed+line))
+			commands = append(commands, m.Command("bash", "-c", line))
 		}
 	default:
 		t.Fatalf("there is no machine %q", step.Machine)
@@ -68,7 +63,7 @@ func (r *reader) follow(t *testing.T, step documents.Step) error {
 	return nil
 }
 
-// The tutorial works as it is displayed, on machines that a real sshd serves.
+// The tutorial works as it is displayed, on machines with systemd and sshd.
 func TestTutorial(t *testing.T) {
 	need.Programs(t, "psql")
 	steps, err := documents.Read("../../docs/tutorial/getting-started.md")
@@ -76,7 +71,10 @@ func TestTutorial(t *testing.T) {
 	if err = errors.Join(err, unread); err != nil || len(steps) < 9 {
 		t.Fatalf("%d steps, %v", len(steps), err)
 	}
-	r := &reader{Machines: nodes.StartMachines(t, 3), version: strings.TrimSpace(string(version))}
+	r := &reader{Machines: nodes.StartMachines(t, 3)}
+	for _, m := range r.Hosts {
+		m.WriteFile(t, "/usr/local/bin/apt", fmt.Sprintf(apt, strings.TrimSpace(string(version))))
+	}
 	for _, step := range steps {
 		if step.Section == "See it fail over" && strings.Contains(step.Command, " stop ") {
 			expect(t, r.Command("sh", "-c", "clusctl clone show shop | grep -w primary"), 0, "NODE1")

@@ -1,0 +1,223 @@
+package nodes
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Machine is a host that boots systemd in namespaces of its own. Its root is an overlay of the real
+// one, so it has all installed packages, but only D-Bus, journald and sshd are enabled. clusd and
+// its unit are where `make install` puts them. The workstation and the other machines can log on as
+// root, as Operator and as Guest.
+type Machine struct {
+	Name string // node1 and so on
+	Host *Host
+
+	disk    string        // a tmpfs with all that the machine has written
+	env     []string      // for bootScript
+	systemd *exec.Cmd     // the last one started
+	off     chan struct{} // closed when systemd has exited
+}
+
+// The accounts of a Machine besides root.
+const (
+	Operator = "clusdop"    // may use sudo without a password
+	Guest    = "clusdguest" // may not
+)
+
+const (
+	systemPath  = "/usr/sbin:/usr/bin:/sbin:/bin"
+	machinePath = "/usr/local/bin:" + systemPath
+	// forbidden lists the capabilities by which a machine would change the host.
+	forbidden = "-sys_boot,-sys_module,-sys_time,-sys_rawio,-syslog,-audit_control"
+	// commandGroup is the cgroup, inside the machine's, in which Command runs programs.
+	commandGroup = "commands"
+)
+
+var (
+	//go:embed boot.sh
+	bootScript string
+	//go:embed install.sh
+	installScript string
+)
+
+// Boot switches the machine on, and returns when systemd has reached multi-user.target.
+func (m *Machine) Boot() error {
+	if err := m.powerOn(); err != nil {
+		return fmt.Errorf("boot %s: %w", m.Name, err)
+	}
+	err := Poll(context.Background(), Patience, func() error {
+		if !m.Running() {
+			return nil
+		}
+		// Before this, a command could still see the host's root.
+		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", m.systemd.Process.Pid)); string(name) != "systemd\n" {
+			return errors.New("systemd has not started")
+		}
+		_, err := m.Run("systemctl is-active multi-user.target")
+		return err
+	})
+	if err != nil || !m.Running() {
+		console, _ := os.ReadFile(filepath.Join(m.disk, "console"))
+		return errors.Join(fmt.Errorf("%s did not boot: %s", m.Name, console), err)
+	}
+	return nil
+}
+
+func (m *Machine) powerOn() error {
+	if err := errors.Join(m.Host.Plug(), os.MkdirAll(filepath.Join(m.Host.Group, commandGroup), 0o755)); err != nil {
+		return err
+	}
+	console, err := os.Create(filepath.Join(m.disk, "console"))
+	if err != nil {
+		return err
+	}
+	defer console.Close() //nolint:errcheck // the process has its own descriptor
+	group, err := os.Open(m.Host.Group)
+	if err != nil {
+		return err
+	}
+	defer group.Close() //nolint:errcheck // nothing is written
+	cmd := exec.Command("sh", "-c", bootScript)
+	cmd.Env, cmd.Stdout, cmd.Stderr = m.env, console, console
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Pdeathsig: syscall.SIGKILL, Setsid: true, UseCgroupFD: true, CgroupFD: int(group.Fd()),
+		Cloneflags: unix.CLONE_NEWPID,
+		// Go also makes the mounts private.
+		Unshareflags: unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWCGROUP,
+	}
+	if err := m.Host.Do(cmd.Start); err != nil {
+		return err
+	}
+	off := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // it is killed, or has shut down
+		close(off)
+	}()
+	m.systemd, m.off = cmd, off
+	return nil
+}
+
+// Running reports whether the machine is on.
+func (m *Machine) Running() bool {
+	select {
+	case <-m.off:
+		return false
+	default:
+		return m.systemd != nil
+	}
+}
+
+// CutPower takes the machine off the network and kills all its processes. Its files stay, including
+// those that were not synced.
+func (m *Machine) CutPower() error {
+	if err := errors.Join(m.Host.unplug(), removeGroup(m.Host.Group)); err != nil || m.systemd == nil {
+		return err
+	}
+	select {
+	case <-m.off:
+		return nil
+	case <-time.After(Patience):
+		return fmt.Errorf("%s still runs after a loss of power", m.Name)
+	}
+}
+
+// Reinstall cuts the power, and boots a fresh machine. It keeps only root's home directory.
+func (m *Machine) Reinstall() error {
+	if err := m.CutPower(); err != nil {
+		return err
+	}
+	for _, dir := range []string{"changes", "work", "installed", "own/usr", "own/var/lib"} {
+		if err := os.RemoveAll(filepath.Join(m.disk, dir)); err != nil {
+			return err
+		}
+	}
+	return m.Boot()
+}
+
+// end removes the machine. If the test has failed, it saves the journal and shows its end.
+func (m *Machine) end(tb testing.TB) {
+	tb.Helper()
+	err := m.CutPower()
+	if tb.Failed() {
+		// The machine may never have booted.
+		journal, _ := Output("", "journalctl", "--merge", "--output=short-precise", "--directory", filepath.Join(m.disk, "own/var/log/journal"))
+		file := filepath.Join(Kept(tb), m.Name+".log")
+		err = errors.Join(err, os.MkdirAll(Kept(tb), 0o755), os.WriteFile(file, []byte(journal), 0o644))
+		const tail = 3000
+		tb.Logf("end of %s:\n%s", file, journal[max(0, len(journal)-tail):])
+	}
+	if err = errors.Join(err, unix.Unmount(m.disk, unix.MNT_DETACH)); err != nil {
+		tb.Error(err)
+	}
+}
+
+// Command returns a command that runs as root on the machine, in root's home directory.
+func (m *Machine) Command(name string, args ...string) *exec.Cmd {
+	enter := []string{
+		"-ec", `echo 0 >"$0"; exec "$@"`, filepath.Join(m.Host.Group, commandGroup, "cgroup.procs"),
+		"nsenter", "--target", strconv.Itoa(m.systemd.Process.Pid), "--net", "--mount", "--uts", "--ipc", "--pid", "--cgroup", "--wdns=/root",
+		"setpriv", "--bounding-set", forbidden, name,
+	}
+	cmd := exec.Command("sh", append(enter, args...)...)
+	cmd.Env = []string{"PATH=" + machinePath, "HOME=/root", "LC_ALL=C.UTF-8"}
+	return cmd
+}
+
+// Run runs a bash script on the machine, until its first failure. The error includes the output.
+func (m *Machine) Run(script string) (string, error) {
+	out, err := m.Command("bash", "-ec", script).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s$ %s: %w\n%s", m.Name, script, err, out)
+	}
+	return string(out), err
+}
+
+// Must is like Run, but fails the test on an error.
+func (m *Machine) Must(tb testing.TB, script string) string {
+	tb.Helper()
+	out, err := m.Run(script)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return out
+}
+
+// Await repeats a harmless script until its output matches a regular expression.
+func (m *Machine) Await(tb testing.TB, script, pattern string) {
+	tb.Helper()
+	want := regexp.MustCompile(pattern)
+	Wait(tb, func() error {
+		if out, _ := m.Run(script); !want.MatchString(out) { // only the output counts
+			return fmt.Errorf("%s$ %s: no %q in\n%s", m.Name, script, pattern, out)
+		}
+		return nil
+	})
+}
+
+// WriteFile creates a file on the machine, and its directory. A script is made executable.
+func (m *Machine) WriteFile(tb testing.TB, path, text string) {
+	tb.Helper()
+	mode := "644"
+	if strings.HasPrefix(text, "#!") {
+		mode = "755"
+	}
+	cmd := m.Command("install", "-D", "-m", mode, "/dev/stdin", path)
+	cmd.Stdin = strings.NewReader(text)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		tb.Fatalf("write %s on %s: %v: %s", path, m.Name, err, out)
+	}
+}
