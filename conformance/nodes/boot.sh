@@ -21,12 +21,15 @@ done
 mkdir -p "$root$SOURCE" "$root$SHARED"
 mount --bind -o ro "$SOURCE" "$root$SOURCE"
 mount --bind "$SHARED" "$root$SHARED"
+# Without this cache each machine would ask some hundred OCF agents to describe themselves.
+mkdir -p /var/cache/clusd "$root/var/cache/clusd"
+mount --bind /var/cache/clusd "$root/var/cache/clusd"
 cd "$root"
 mount -t tmpfs -o mode=755 run run
 
 # The host's disks and watchdog are left out. No udev creates the nodes of new loop devices.
 mount -t tmpfs -o mode=755 dev dev
-for device in null zero full random urandom tty fd stdin stdout stderr fuse loop-control net/tun mapper/control; do
+for device in null zero full random urandom tty fd stdin stdout stderr fuse btrfs-control loop-control net/tun mapper/control; do
 	if [ -e /dev/$device ]; then cp -a --parents /dev/$device .; fi
 done
 for minor in $(seq 0 31); do mknod "dev/loop$minor" b 7 "$minor"; done

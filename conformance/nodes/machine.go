@@ -157,7 +157,7 @@ func (m *Machine) end(tb testing.TB) {
 		journal, _ := Output("", "journalctl", "--merge", "--output=short-precise", "--directory", filepath.Join(m.disk, "own/var/log/journal"))
 		file := filepath.Join(Kept(tb), m.Name+".log")
 		err = errors.Join(err, os.MkdirAll(Kept(tb), 0o755), os.WriteFile(file, []byte(journal), 0o644))
-		const tail = 3000
+		const tail = 1500
 		tb.Logf("end of %s:\n%s", file, journal[max(0, len(journal)-tail):])
 	}
 	if err = errors.Join(err, unix.Unmount(m.disk, unix.MNT_DETACH)); err != nil {

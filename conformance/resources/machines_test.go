@@ -73,7 +73,7 @@ func (m *machine) command(line string) *exec.Cmd {
 
 func (m *machine) run(line string) (string, error) {
 	out, err := m.command(line).CombinedOutput()
-	return string(out), err
+	return unitLinks.ReplaceAllString(string(out), ""), err
 }
 
 // watch runs a command until printed accepts its output, and then sends SIGINT as Ctrl-C would.
@@ -109,6 +109,8 @@ func (m *machine) watch(line string, printed func(string) bool) (string, error) 
 var (
 	docs, _ = filepath.Abs("../../docs")
 	token   = regexp.MustCompile(`(?m)^\S{40,}$`)
+	// unitLinks matches what systemctl enable and disable print. The pages leave that out.
+	unitLinks = regexp.MustCompile(`(?m)^(Created symlink|Removed) ["']?/etc/systemd/.*\n`)
 )
 
 // confirmed answers the questions of clusctl, which asks only on a terminal. The emergency pages
