@@ -1,9 +1,15 @@
 package checkpoint
 
 import (
-	"os/user"
-	"strconv"
+	"context"
+	"time"
+
+	"clusd/internal/host/accounts"
 )
+
+// lookupTimeout limits the wait for a directory service for one path, because a stop must not wait
+// long. An owner that is not found in time keeps its number.
+const lookupTimeout = 500 * time.Millisecond
 
 // owners maps the user and group IDs on the node that stored the files to account names. IDs can
 // differ between nodes, because those of system accounts depend on the order of installation.
@@ -13,17 +19,19 @@ type owners struct {
 
 // ownersOf looks up the names of the files' owners on this node.
 func ownersOf(files []file) owners {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
 	o := owners{map[int]string{}, map[int]string{}}
 	for _, f := range files {
 		if _, ok := o.Users[f.UID]; !ok {
 			o.Users[f.UID] = ""
-			if u, err := user.LookupId(strconv.Itoa(f.UID)); err == nil {
-				o.Users[f.UID] = u.Username
+			if u, err := accounts.UserByID(ctx, uint32(f.UID)); err == nil {
+				o.Users[f.UID] = u.Name
 			}
 		}
 		if _, ok := o.Groups[f.GID]; !ok {
 			o.Groups[f.GID] = ""
-			if g, err := user.LookupGroupId(strconv.Itoa(f.GID)); err == nil {
+			if g, err := accounts.GroupByID(ctx, uint32(f.GID)); err == nil {
 				o.Groups[f.GID] = g.Name
 			}
 		}
@@ -34,17 +42,19 @@ func ownersOf(files []file) owners {
 // here translates the files' owners to this node's IDs. An ID whose name is empty or unknown here
 // stays unchanged.
 func (o owners) here(files []file) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
 	users, groups := map[int]int{}, map[int]int{}
 	for id, name := range o.Users {
 		users[id] = id
-		if u, err := user.Lookup(name); err == nil {
-			users[id], _ = strconv.Atoi(u.Uid) // always numeric on Unix
+		if u, err := accounts.UserByName(ctx, name); err == nil {
+			users[id] = int(u.UID)
 		}
 	}
 	for id, name := range o.Groups {
 		groups[id] = id
-		if g, err := user.LookupGroup(name); err == nil {
-			groups[id], _ = strconv.Atoi(g.Gid)
+		if g, err := accounts.GroupByName(ctx, name); err == nil {
+			groups[id] = int(g.GID)
 		}
 	}
 	for i := range files {

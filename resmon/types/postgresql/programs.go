@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/host/accounts"
 )
 
 // account is the Linux account that runs PostgreSQL.
@@ -27,26 +27,23 @@ func findAccount(name string) (*account, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("clusd must run as root to run PostgreSQL")
 	}
-	u, err := user.Lookup(name)
-	if err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
+	defer cancel()
+	u, err := accounts.UserByName(ctx, name)
+	if errors.Is(err, accounts.ErrUnknown) {
 		return nil, fmt.Errorf("there is no account %q: install PostgreSQL, or set the property %s", name, postgres.PropUser)
 	}
-	groups, err := u.GroupIds()
+	if err != nil {
+		return nil, fmt.Errorf("find the account %s: %w", name, err)
+	}
+	groups, err := u.Groups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("find the groups of %s: %w", name, err)
 	}
-	var ids []uint32
-	for _, text := range append([]string{u.Uid, u.Gid}, groups...) {
-		id, err := strconv.ParseUint(text, 10, 32)
-		if err != nil {
-			return nil, fmt.Errorf("account %s: %w", name, err)
-		}
-		ids = append(ids, uint32(id))
-	}
-	if ids[0] == 0 {
+	if u.UID == 0 {
 		return nil, fmt.Errorf("PostgreSQL does not run as root: set the property %s to another account", postgres.PropUser)
 	}
-	return &account{syscall.Credential{Uid: ids[0], Gid: ids[1], Groups: ids[2:]}, name, u.HomeDir}, nil
+	return &account{syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: groups}, name, u.Home}, nil
 }
 
 // queryTime limits a program that only prints something.
