@@ -421,7 +421,7 @@ func (m *Monitor) compare(ctx context.Context, id string, here contents, is stam
 	}
 	here.was, here.mark = has.files, mark{is.contentHash, has.version, is.mounts}
 	switch {
-	case here.mark == has.mark:
+	case here.mark == has.mark && !relabelled(here.files, has.files):
 	case reflect.DeepEqual(here.files, has.files):
 		here.files = nil // the database has them
 		c.list = append(c.list, here)

@@ -32,6 +32,7 @@ type file struct {
 	Mode     fs.FileMode
 	UID, GID int
 	Data     []byte
+	label    string // of SELinux; stored apart, because most files share one
 }
 
 // stamp summarizes a checkpoint path, to detect changes.
@@ -115,6 +116,9 @@ func scan(at string, whole bool) (list []file, is stamp, err error) {
 		name := "." + strings.TrimPrefix(found.Name(), at)
 		fmt.Fprintln(metaHash, name, s.Ino, s.Size, s.Ctim)
 		f := file{Name: name, Mode: info.Mode(), UID: int(s.Uid), GID: int(s.Gid)}
+		if whole {
+			f.label = labelOf(found)
+		}
 		size += len(name)
 		if !info.IsDir() {
 			size += int(min(s.Size, maxBytes+1))
@@ -269,6 +273,7 @@ func restore(ctx context.Context, at string, want []file) error {
 	if err = p.RemoveAll(temporary(at)); err != nil { // left by a restore that was killed
 		return err
 	}
+	want = withLocalLabels(want, have)
 	wrong := others(want, have)
 	if bad == nil && len(wrong) == 0 && len(have) == len(want) {
 		return nil
@@ -477,8 +482,9 @@ func put(at string, f file) error {
 	return nil
 }
 
-// own sets the owner and mode of an open file or directory, and removes inherited ACLs.
+// own sets the owner, mode and label of an open file or directory, and removes inherited ACLs.
 func (f *file) own(w *os.File) error {
+	f.setLabel(w)
 	err := w.Chown(f.UID, f.GID)
 	for _, name := range aclsOf(w) {
 		err = errors.Join(err, unix.Fremovexattr(int(w.Fd()), name))

@@ -48,6 +48,7 @@ type mark struct {
 type stored struct {
 	Files  []file
 	Owners owners
+	Labels labels
 }
 
 // read runs fn on the local replica, and waits while a snapshot is being installed. Failing instead
@@ -132,6 +133,7 @@ func (c *contents) decode(seal cipher.AEAD, id string, value []byte) error {
 	}
 	var is stored
 	err = gob.NewDecoder(bytes.NewReader(plain)).Decode(&is)
+	is.Labels.assign(is.Files)
 	c.files, c.owners = is.Files, is.Owners
 	return err
 }
@@ -243,7 +245,7 @@ func write(tx *registry.Tx, id string, node uint32, list []contents, holder uint
 func (c *contents) write(tx *registry.Tx, key registry.KeyID, seal cipher.AEAD, id string, node uint32) error {
 	if c.files != nil {
 		var plain bytes.Buffer
-		if err := gob.NewEncoder(&plain).Encode(stored{c.files, c.owners}); err != nil {
+		if err := gob.NewEncoder(&plain).Encode(stored{c.files, c.owners, labelsOf(c.files)}); err != nil {
 			return err
 		}
 		data := seal.Seal(nil, nil, plain.Bytes(), []byte(id+c.path))
