@@ -72,7 +72,7 @@ clusctl cluster rebalance --dry-run
 clusctl cluster rebalance --wait
 clusctl cluster timing
 clusctl cluster timing tolerant
-clusctl cluster update --run 'ssh root@$NODE reboot'
+clusctl cluster update --run 'ssh root@$NODE_HOST reboot'
 clusctl cluster access grant S-1-5-21-1004336348-1177238915-682003330-1109 --read
 clusctl cluster access grant viewer --read
 clusctl token create deploy --account robot --full --lifetime 90d

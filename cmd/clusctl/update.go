@@ -19,7 +19,7 @@ import (
 const updateHelp = `Patch one node at a time: check that the cluster can spare it, drain it, run the command, ` +
 	`wait until the node has restarted, resume it, and wait until the cluster is well.
 
-The command runs in the shell of this machine, with the node's name in the variable NODE. ` +
+The command runs in the shell of this machine, with the node's name in the variable NODE, and in lower case, as ssh needs it, in NODE_HOST. ` +
 	`The update stops at the first failure. The cluster keeps the progress, so --continue works from any machine.`
 
 // updateCallTimeout replaces the default of --timeout, because the connected node may be switched off.
@@ -58,7 +58,7 @@ func (f *updateFlags) check(nodesGiven bool) error {
 	case f.abandon && (f.Continue || f.run != "" || nodesGiven):
 		return exit.Usagef("--abandon cannot be combined with --continue, --run or --node")
 	case !f.abandon && strings.TrimSpace(f.run) == "":
-		return exit.Usagef("give the command, as in --run 'ssh root@$NODE reboot'")
+		return exit.Usagef("give the command, as in --run 'ssh root@$NODE_HOST reboot'")
 	case f.Force && !f.Continue && !f.abandon:
 		return exit.Usagef("--force needs --continue or --abandon; it skips no check")
 	case nodesGiven && f.Continue:

@@ -25,11 +25,12 @@ const killDelay = 5 * time.Second
 var plainName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.-]*$`)
 
 // Shell returns an Update.Command that runs a line in the system's shell. The environment has the
-// node's name in NODE, and lacks clusctl's secrets.
+// node's name in NODE, and lacks clusctl's secrets. NODE_HOST has the name in lower case, because
+// the Host patterns of ssh are case-sensitive.
 func Shell(line string, stdin io.Reader, stdout, stderr io.Writer) func(context.Context, string) error {
 	return func(ctx context.Context, node string) error {
 		cmd := shellCommand(ctx, line)
-		cmd.Env = append(slices.DeleteFunc(os.Environ(), isSecret), "NODE="+node)
+		cmd.Env = append(slices.DeleteFunc(os.Environ(), isSecret), "NODE="+node, "NODE_HOST="+strings.ToLower(node))
 		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdin, stdout, stderr, killDelay
 		err := cmd.Run()
 		if err != nil && ctx.Err() != nil { // an interrupted ssh exits with sshFailure too

@@ -14,8 +14,8 @@ func TestShellEnvironment(t *testing.T) {
 	t.Setenv("NODE", "stale")
 	t.Setenv("OTHER", "kept")
 	var out strings.Builder
-	err := Shell(`echo "$NODE,$CLUSCTL_PASSWORD$CLUSCTL_WITNESS_SECRET,$OTHER"`, nil, &out, &out)(t.Context(), "$(echo A)")
-	if want := "$(echo A),,kept\n"; err != nil || out.String() != want {
+	err := Shell(`echo "$NODE,$NODE_HOST,$CLUSCTL_PASSWORD$CLUSCTL_WITNESS_SECRET,$OTHER"`, nil, &out, &out)(t.Context(), "$(echo A)")
+	if want := "$(echo A),$(echo a),,kept\n"; err != nil || out.String() != want {
 		t.Errorf("got %q, %v; want %q", &out, err, want)
 	}
 }
