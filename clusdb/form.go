@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
+	"clusd/internal/api/routed"
 )
 
 // FormOptions describe a new cluster of one node.
@@ -304,21 +306,22 @@ func (s *seeder) accessPoint(name, id, depends string) error {
 	)
 }
 
-// networkOf returns the ID of the network whose subnet contains p.
+// networkOf returns the ID of the network whose subnet contains p, or else of a routed network.
 func (s *seeder) networkOf(p netip.Prefix) (string, error) {
 	list, err := schema.NetworkInterfaces(s.tx)
 	if err != nil {
 		return "", err
 	}
-	for _, i := range s.Interfaces {
-		for _, own := range i.Prefixes {
-			if !own.Contains(p.Addr()) {
-				continue
-			}
-			for _, n := range list {
-				if n.Adapter == i.Name {
-					return n.Network, nil
-				}
+	candidates := slices.DeleteFunc(slices.Clone(s.Interfaces), func(i schema.Interface) bool {
+		return !slices.ContainsFunc(i.Prefixes, func(own netip.Prefix) bool { return own.Contains(p.Addr()) })
+	})
+	if i, ok := routed.Choose(s.Interfaces, func(i schema.Interface) netip.Addr { return i.Router }, p.Addr()); ok {
+		candidates = append(candidates, i)
+	}
+	for _, i := range candidates {
+		for _, n := range list {
+			if n.Adapter == i.Name {
+				return n.Network, nil
 			}
 		}
 	}

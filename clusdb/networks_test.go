@@ -20,9 +20,10 @@ import (
 // TestSetInterfaces checks networks and interfaces as adapters are added, removed and changed. Each
 // command of the scripts prints the resulting state.
 //
-// "node" sets a node's adapters, each with prefixes and the options gateway, dhcp, down or a speed
-// in Mbit/s. "set" sets values of a network. "keys" creates a client's key below each network and
-// interface. "addresses" prints a node's addresses. "later" lets a day pass for removed networks.
+// "node" sets a node's adapters, each with prefixes and the options gateway, routed, dhcp, down or a
+// speed in Mbit/s. "set" sets values of a network. "keys" creates a client's key below each network
+// and interface. "addresses" prints a node's addresses. "later" lets a day pass for removed
+// networks.
 func TestSetInterfaces(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "networks"), func(t *testing.T, path string) {
@@ -65,6 +66,8 @@ func setAdapters(t *testing.T, tx *registry.Tx, d *datadriven.TestData, adapters
 			switch v {
 			case "gateway":
 				i.Gateway = true
+			case "routed":
+				i.Router = netip.MustParseAddr("10.128.0.1")
 			case "dhcp":
 				i.DHCP = true
 			case "down":

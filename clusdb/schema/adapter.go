@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"clusd/internal/api/routed"
 )
 
 // Interface is one adapter of a node.
@@ -18,6 +20,10 @@ type Interface struct {
 	Speed    uint32 // Mbit/s; 0: not known
 	DHCP     bool
 	Down     bool // has no link, so no network is created for it
+
+	// Router is set if the IPv4 addresses are all /32, and reach their neighbours through it.
+	// Adapters with the same Router are on one network.
+	Router netip.Addr `json:",omitzero"`
 }
 
 // MachineInterfaces lists the adapters that are up and have an address. It includes the loopback
@@ -83,6 +89,9 @@ func (i *Interface) on(subnet netip.Prefix) bool {
 
 // subnets returns the adapter's IPv4 subnets, or its IPv6 subnets if it has none.
 func (i *Interface) subnets() []netip.Prefix {
+	if i.Router.Is4() {
+		return []netip.Prefix{routed.Subnet(i.Router)}
+	}
 	var v4, v6 []netip.Prefix
 	for _, p := range i.Prefixes {
 		if p.Addr().Is4() {
@@ -121,6 +130,9 @@ func (i *Interface) byFamily() (addrs, nets, bits [2][]string) {
 		addrs[v] = append(addrs[v], p.Addr().String())
 		nets[v] = append(nets[v], p.Masked().Addr().String())
 		bits[v] = append(bits[v], strconv.Itoa(p.Bits()))
+	}
+	if i.Router.Is4() {
+		nets[0], bits[0] = []string{i.Router.String()}, []string{"32"}
 	}
 	return addrs, nets, bits
 }

@@ -152,6 +152,7 @@ type netRecord struct {
 
 type ifaceRecord struct {
 	id, name, adapter, network string
+	address                    string // its first IPv4 address
 	node                       uint32
 	key                        registry.KeyID
 	used, kept                 bool // its adapter has an address; or may get it back
@@ -163,6 +164,7 @@ type claim struct {
 	subnet  netip.Prefix
 	network *netRecord   // nil: new
 	iface   *ifaceRecord // nil: new
+	lone    *netRecord   // the network that the adapter had to itself until its router was known
 }
 
 func (s *netSync) load() error {
@@ -191,11 +193,12 @@ func (s *netSync) load() error {
 		node, err1 := s.tx.String(o.Key, ValNode)
 		adapter, err2 := s.tx.String(o.Key, ValAdapter)
 		network, err3 := s.tx.String(o.Key, ValNetwork)
-		if err = errors.Join(err1, err2, err3); err != nil {
+		address, err4 := s.tx.String(o.Key, ValAddress)
+		if err = errors.Join(err1, err2, err3, err4); err != nil {
 			return err
 		}
 		id, _ := strconv.ParseUint(node, 10, 32)
-		i.node, i.adapter, i.network = uint32(id), adapter, network
+		i.node, i.adapter, i.network, i.address = uint32(id), adapter, network, address
 		s.interfaces = append(s.interfaces, i)
 	}
 	return nil
@@ -229,6 +232,7 @@ func (s *netSync) place(list []Interface) {
 			}
 			continue
 		}
+		a.Router = cmp.Or(a.Router, s.lastRouter(&a, known))
 		subnet, n := s.find(&a, list)
 		if slices.ContainsFunc(s.claims, func(c claim) bool { return c.network == n && (n != nil || c.subnet == subnet) }) {
 			continue
@@ -237,7 +241,7 @@ func (s *netSync) place(list []Interface) {
 			known.used = true
 		}
 		a.Prefixes = subnetFirst(a.Prefixes, subnet)
-		s.claims = append(s.claims, claim{a, subnet, n, known})
+		s.claims = append(s.claims, claim{a, subnet, n, known, s.loneNetwork(&a, known)})
 	}
 	for i := range s.claims { // take over the interface of an adapter that is gone or lost its address, as a bridge port does
 		c := &s.claims[i]
@@ -305,12 +309,9 @@ func (s *netSync) own(is func(*ifaceRecord) bool) *ifaceRecord {
 
 // write updates an interface and its network to match a claim.
 func (s *netSync) write(c claim) error {
-	n := c.network
-	if n == nil {
-		var err error
-		if n, err = s.newNetwork(c); err != nil {
-			return err
-		}
+	n, failed := s.networkFor(c)
+	if failed != nil {
+		return failed
 	}
 	i := c.iface
 	if i == nil {
@@ -346,6 +347,20 @@ func (s *netSync) write(c claim) error {
 	}
 	return s.set(i.key, ValNetwork, n.id, ValAdapter, c.adapter.Name, ValAddress, address,
 		ValIPv4Addresses, addrs[0], ValIPv6Addresses, addrs[1], ValDHCPEnabled, dhcp)
+}
+
+// networkFor returns the network of a claim, which it creates if necessary. The first lone network
+// of a router becomes the routed one, with its name and settings. The others are merged into it.
+func (s *netSync) networkFor(c claim) (*netRecord, error) {
+	switch {
+	case c.network == nil && c.lone == nil:
+		return s.newNetwork(c)
+	case c.network == nil:
+		return c.lone, s.set(c.lone.key, c.subnetValues()...)
+	case c.lone != nil && c.lone != c.network:
+		return c.network, s.moveResources(c.lone, c.network)
+	}
+	return c.network, nil
 }
 
 // within reports whether a network lies inside a wider subnet. It is then widened as soon as one

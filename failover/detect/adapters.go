@@ -16,6 +16,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/api/routed"
 )
 
 // Adapter is a network adapter of this machine.
@@ -27,6 +29,9 @@ type Adapter struct {
 	Speed    uint32 // Mbit/s; 0 if unknown
 	Prefixes []netip.Prefix
 	MAC      string
+
+	// Router is set if the IPv4 addresses are all /32, and reach their neighbours through it.
+	Router netip.Addr `json:",omitzero"`
 }
 
 // Adapters lists the machine's adapters that can belong to a cluster network. It omits the loopback
@@ -70,6 +75,7 @@ func adapters() ([]Adapter, error) {
 		for _, addr := range addrs {
 			n.add(addr, own)
 		}
+		n.Router = routerOf(n.Prefixes, own)
 		list = append(list, n)
 	}
 	return list, nil
@@ -108,6 +114,24 @@ func onLink(ip netip.Addr, routes []netlink.Route) netip.Prefix {
 		bits = ip.BitLen()
 	}
 	return netip.PrefixFrom(ip, bits)
+}
+
+// routerOf returns the router of an adapter on a routed network: the gateway of the most specific
+// route that covers one of the adapter's addresses. The result is invalid for other adapters.
+func routerOf(addresses []netip.Prefix, routes []netlink.Route) (router netip.Addr) {
+	if !routed.Applies(addresses) {
+		return netip.Addr{}
+	}
+	longest := -1
+	for _, r := range routes {
+		gateway, ok := netip.AddrFromSlice(r.Gw.To4())
+		bits := lengthOf(r)
+		covers := bits == 0 || slices.ContainsFunc(addresses, func(p netip.Prefix) bool { return r.Dst.Contains(p.Addr().AsSlice()) })
+		if ok && covers && bits > longest {
+			router, longest = gateway, bits
+		}
+	}
+	return router
 }
 
 // lengthOf returns the prefix length of a route's destination, or 0 for a default route.
@@ -160,6 +184,11 @@ func WatchAdapters(ctx context.Context, changed func([]Adapter)) error {
 		return fmt.Errorf("watch adapters: %w", err)
 	}
 	readers.Go(func() { signalUpdates(addrs, events) })
+	routes := make(chan netlink.RouteUpdate) // they may appear long after the address
+	if err = netlink.RouteSubscribeWithOptions(routes, ctx.Done(), netlink.RouteSubscribeOptions{ErrorCallback: onError}); err != nil {
+		return fmt.Errorf("watch routes: %w", err)
+	}
+	readers.Go(func() { signalUpdates(routes, events) })
 	var last []Adapter
 	return checkAfterEvents(ctx, events, failed, func() error {
 		now, err := Adapters()
@@ -211,5 +240,6 @@ func signalUpdates[T any](updates <-chan T, events chan<- struct{}) {
 func equalAdapters(a, b Adapter) bool {
 	prefixes := slices.Equal(a.Prefixes, b.Prefixes)
 	a.Prefixes, b.Prefixes = nil, nil
-	return prefixes && a.Name == b.Name && a.Up == b.Up && a.Gateway == b.Gateway && a.DHCP == b.DHCP && a.Speed == b.Speed && a.MAC == b.MAC
+	return prefixes && a.Name == b.Name && a.Up == b.Up && a.Gateway == b.Gateway && a.DHCP == b.DHCP && a.Speed == b.Speed && a.MAC == b.MAC &&
+		a.Router == b.Router
 }

@@ -90,3 +90,34 @@ func watchAdapters(t *testing.T, there string) {
 		t.Errorf("after %d calls %s was not reported: %v", calls, want, err)
 	}
 }
+
+// TestWatchRouter checks that a route is noticed which appears after the address.
+func TestWatchRouter(t *testing.T) {
+	need.Root(t, "to create a network namespace")
+	need.Programs(t, "ip")
+	runtime.LockOSThread() // never unlocked, as in watchAdapters
+	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		t.Fatal(err)
+	}
+	sh := func(script string) {
+		if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	// Without a carrier, no event of the link or of IPv6 follows.
+	sh("ip link add eth0 type veth peer name far0; ip link set eth0 up; ip addr add 10.0.0.5/32 dev eth0")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	reported := false
+	err := WatchAdapters(ctx, func(list []Adapter) {
+		reported = slices.ContainsFunc(list, func(a Adapter) bool { return a.Router.String() == "10.0.0.1" })
+		if reported {
+			cancel()
+		} else {
+			sh("ip route replace default via 10.0.0.1 dev eth0 onlink")
+		}
+	})
+	if err != nil || !reported {
+		t.Errorf("the router was not reported: %v", err)
+	}
+}

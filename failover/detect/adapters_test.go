@@ -3,6 +3,8 @@ package detect
 import (
 	"context"
 	"net"
+	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,6 +60,29 @@ func TestAdapterSubnet(t *testing.T) {
 		var a Adapter
 		if a.add(*addr, routes); len(a.Prefixes) != 1 || a.Prefixes[0].String() != want {
 			t.Errorf("%s is on %v, want %s", address, a.Prefixes, want)
+		}
+	}
+}
+
+func TestRouterOf(t *testing.T) {
+	via := func(gateway, to string) netlink.Route {
+		_, dst, _ := net.ParseCIDR(to)
+		return netlink.Route{Dst: dst, Gw: net.ParseIP(gateway)}
+	}
+	routes := []netlink.Route{via("fe80::1", "::/0"), via("10.0.0.1", "0.0.0.0/0"), via("10.1.0.1", "10.1.0.0/16"), via("", "10.0.0.1/32")}
+	for addresses, router := range map[string]string{
+		"10.0.0.5/32 fd00::5/64":  "10.0.0.1",
+		"10.1.0.5/32":             "10.1.0.1",
+		"10.0.0.5/32 10.2.0.5/24": "",
+		"fd00::5/128":             "",
+	} {
+		var list []netip.Prefix
+		for text := range strings.FieldsSeq(addresses) {
+			list = append(list, netip.MustParsePrefix(text))
+		}
+		want, _ := netip.ParseAddr(router)
+		if got := routerOf(list, routes); got != want {
+			t.Errorf("the router of %s is %s, want %s", addresses, got, want)
 		}
 	}
 }

@@ -18,6 +18,7 @@ type Report struct {
 	Incompatible []uint32  // nodes that use a different gossip format
 	Unfenced     bool      // neither a watchdog nor SelfFence would stop it if the whole machine hung
 	NoCgroups    bool      `json:",omitempty"` // its resources run without cgroup v2
+	KnowsRouters bool      `json:",omitempty"` // its version knows Adapter.Router
 }
 
 // Status holds flags that supplement a node's Up or Down state.

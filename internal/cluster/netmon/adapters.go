@@ -34,7 +34,7 @@ func ToInterfaces(list []detect.Adapter, label string) []schema.Interface {
 	out := make([]schema.Interface, len(list))
 	for i, a := range list {
 		out[i] = schema.Interface{
-			Name: a.Name, Label: label, Prefixes: a.Prefixes, Gateway: a.Gateway, Speed: a.Speed, DHCP: a.DHCP, Down: !a.Up,
+			Name: a.Name, Label: label, Prefixes: a.Prefixes, Gateway: a.Gateway, Speed: a.Speed, DHCP: a.DHCP, Down: !a.Up, Router: a.Router,
 		}
 		if label == "" {
 			out[i].Label = a.Name

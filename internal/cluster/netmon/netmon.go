@@ -377,7 +377,7 @@ func addressPair(from, to []netip.Addr) (a, b netip.Addr, ok bool) {
 // report returns this node's current report.
 func (m *monitor) report() (r detect.Report) {
 	m.mu.Lock()
-	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters}
+	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters, KnowsRouters: true}
 	m.mu.Unlock()
 	resources := m.resources.Status()
 	r.Unfenced, r.NoCgroups = resources.Unfenced, resources.Guardian != 0 && !resources.Cgroups

@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/detect"
+	"clusd/internal/api/routed"
 )
 
 // networkUpdate is one reconciliation pass of the leader, in one transaction.
@@ -35,6 +36,9 @@ func (u *networkUpdate) run() (err error) {
 			adapters[n.ID] = ToInterfaces(r.Adapters, r.Label)
 			nodes = append(nodes, schema.Adapters{Node: n.ID, Name: n.Name, List: adapters[n.ID]})
 		}
+	}
+	if err = u.holdBackRouters(nodes); err != nil {
+		return err
 	}
 	changed, err := schema.SetInterfaces(u.tx, nodes...)
 	if err != nil {
@@ -65,6 +69,34 @@ func (u *networkUpdate) run() (err error) {
 		return err
 	}
 	return u.advanceKeys()
+}
+
+// holdBackRouters prevents new routed networks until every node has reported that it knows them. A
+// leader of release 0.3.0 would split such a network again, although resources refer to it.
+func (u *networkUpdate) holdBackRouters(nodes []schema.Adapters) error {
+	if !slices.ContainsFunc(u.Nodes, func(n schema.Node) bool { return !u.Reports[n.ID].KnowsRouters }) {
+		return nil
+	}
+	networks, err := schema.Objects(u.tx, schema.ClassNetwork)
+	if err != nil {
+		return err
+	}
+	exists := map[netip.Prefix]bool{}
+	for _, n := range networks {
+		subnets, err := schema.SubnetsOf(u.tx, n.Key)
+		if err != nil {
+			return err
+		}
+		exists[subnets[0]] = true
+	}
+	for _, n := range nodes {
+		for i, a := range n.List {
+			if !exists[routed.Subnet(a.Router)] {
+				n.List[i].Router = netip.Addr{}
+			}
+		}
+	}
+	return nil
 }
 
 // orderByMetric sorts a node's addresses by network metric, which is the order in which peers try

@@ -20,6 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/api/routed"
 	"clusd/internal/api/timing"
 	"clusd/internal/cluster/netmon"
 	"clusd/msrpc/auth"
@@ -88,7 +89,9 @@ func parseAccessPoint(c *config.Config, text string, cards []schema.Interface) (
 		return netip.Prefix{}, nil
 	}
 	p, err := netip.ParsePrefix(text)
-	if err != nil || p.Addr().IsUnspecified() || p.Addr().IsMulticast() || p == p.Masked() {
+	_, isRouted := routed.Choose(cards, func(i schema.Interface) netip.Addr { return i.Router }, p.Addr())
+	isSubnet := p == p.Masked() && (!isRouted || !p.IsSingleIP())
+	if err != nil || p.Addr().IsUnspecified() || p.Addr().IsMulticast() || isSubnet {
 		return p, exit.Errorf(exit.Usage, "--ip: %q is not allowed; allowed: an address with the length of its prefix, such as 192.0.2.10/24", text)
 	}
 	if c.NodeAddress.IsLoopback() {
@@ -105,6 +108,9 @@ func parseAccessPoint(c *config.Config, text string, cards []schema.Interface) (
 			}
 			networks = append(networks, own.Masked().String())
 		}
+	}
+	if isRouted && p.Addr().IsGlobalUnicast() {
+		return p, nil
 	}
 	return p, exit.Errorf(exit.Usage, "--ip: %s is in no network of this node: it has %s", p.Addr(), strings.Join(networks, ", "))
 }
