@@ -13,11 +13,14 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/routed"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
+	"clusd/resmon/types"
 )
 
 // CreatePostgreSQL creates a replicated database in one transaction: a clone of type PostgreSQL,
@@ -139,7 +142,7 @@ func (d *newDatabase) plan(tx *registry.Tx) error {
 }
 
 // placeAddress parses the address, and returns the subnet of the cluster network that carries it.
-// That subnet supplies a missing prefix length.
+// That subnet supplies a missing prefix length. On a routed network it is the address alone.
 func (d *newDatabase) placeAddress(tx *registry.Tx) (subnet netip.Prefix, err error) {
 	text, _, hasLength := strings.Cut(d.req.Address, "/")
 	address, err := netip.ParseAddr(text)
@@ -149,28 +152,37 @@ func (d *newDatabase) placeAddress(tx *registry.Tx) (subnet netip.Prefix, err er
 	if err != nil {
 		return subnet, refusef(win32.ErrInvalidParameter, "%q is not an address such as 192.0.2.100/24", d.req.Address)
 	}
-	networks, err := schema.Objects(tx, schema.ClassNetwork)
+	networks, err := engine.Networks(tx)
+	if err != nil {
+		return subnet, err
+	}
+	chosen := engine.DerivedAddress(types.Properties{"Address": text}, networks).Text("Network")
 	var known []string
 	for _, n := range networks {
-		subnets, failed := schema.SubnetsOf(tx, n.Key)
-		err = cmp.Or(err, failed)
-		for _, p := range subnets {
-			if !p.IsValid() || n.Role&^schema.RoleInternal == 0 {
+		for _, prefix := range []string{n.Prefix, n.IPv6Prefix} {
+			p, none := netip.ParsePrefix(prefix)
+			if none != nil || n.Role&^schema.RoleInternal == 0 {
 				continue
 			}
-			if known = append(known, p.String()); p.Contains(address) && p.Bits() > subnet.Bits() {
+			known = append(known, prefix)
+			switch router := routed.Router(p, n.Nodes...); {
+			case router == address:
+				return subnet, refusef(win32.ErrInvalidParameter, "%s is the router of network %q: choose a free address", address, n.Name)
+			case router.IsValid() && address.Is4() && n.Name == chosen:
+				subnet = netip.PrefixFrom(address, address.BitLen())
+			case p.Contains(address) && p.Bits() > subnet.Bits():
 				subnet = p
 			}
 		}
 	}
-	if err == nil && !subnet.IsValid() {
-		err = refusef(win32.ErrInvalidParameter, "no network of the cluster that is open to clients holds %s: choose a free address in one of them (%s)",
+	if !subnet.IsValid() {
+		return subnet, refusef(win32.ErrInvalidParameter, "no network of the cluster that is open to clients holds %s: choose a free address in one of them (%s)",
 			address, cmp.Or(strings.Join(known, ", "), "there is none"))
 	}
 	if !hasLength {
 		d.address = netip.PrefixFrom(address, subnet.Bits())
 	}
-	return subnet, err
+	return subnet, nil
 }
 
 func privateProperty(name string, syntax proplist.Syntax, data []byte) bulk.Property {
@@ -190,6 +202,10 @@ func (d *newDatabase) cloneProperties(subnet netip.Prefix) ([]bulk.Property, err
 	}
 	adopts := r.Adopt != "" || hasProperty(r.Properties, postgres.PropAdopt) // Allow would override its own rules
 	if len(allow) == 0 && !adopts && !hasProperty(r.Properties, postgres.PropAllow) {
+		if subnet.IsSingleIP() {
+			return nil, refusef(win32.ErrInvalidParameter,
+				"the nodes do not know the size of their subnet: add its prefix length, as in %s/24, or name the networks to allow", subnet.Addr())
+		}
 		allow = []string{subnet.String()}
 	}
 	list := slices.Clone(r.Properties)

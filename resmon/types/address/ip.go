@@ -69,6 +69,12 @@ func (i *instance) Online(ctx context.Context) error {
 	if w, err = l.narrowPrefix(w); err != nil {
 		return err
 	}
+	if i.resource.Properties.Number("ProbePort") != 0 && w.addr().Is4() {
+		if err = i.outwaitFormerOwner(ctx, l, w); err != nil {
+			return err
+		}
+		w.ignoreARP = true
+	}
 	if err = registerAddress(i.env, w); err != nil {
 		return err
 	}
@@ -104,6 +110,24 @@ func registerAddress(env types.Env, w wanted) error {
 	}
 	if err := env.Register("address", w.thing()); err != nil {
 		return fmt.Errorf("register %s with the guardian: %w", w.prefix, err)
+	}
+	return nil
+}
+
+// outwaitFormerOwner returns when no ARP probe is answered, or when the address has expired on a
+// former owner whose processes were all killed. Any later answer is not from a node.
+func (i *instance) outwaitFormerOwner(ctx context.Context, l *link, w wanted) error {
+	for expired := time.Now().Add(lifetime); time.Now().Before(expired); {
+		mac, err := l.probe(ctx, w.addr())
+		if err != nil || mac == nil {
+			return err
+		}
+		i.env.Progress(fmt.Sprintf("%s answers for %s; waiting until no other node can have the address", mac, w.addr()))
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(duplicatePause):
+		}
 	}
 	return nil
 }

@@ -246,7 +246,7 @@ func (l *link) promote() error {
 // claim adds an address unless another machine has it. In that case, holder names the machine, or
 // is " " if it is unknown.
 func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
-	if w.addr().Is4() {
+	if w.addr().Is4() && !w.ignoreARP {
 		mac, perr := l.probe(ctx, w.addr())
 		if perr != nil {
 			return "", perr
@@ -254,6 +254,8 @@ func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
 		if mac != nil {
 			return " (" + mac.String() + ")", nil
 		}
+	}
+	if w.addr().Is4() {
 		if err = l.promote(); err != nil {
 			return "", err
 		}

@@ -200,7 +200,11 @@ func inUse(r types.Resource) []string {
 	}
 	var ids []string
 	for _, n := range clientNetworks(r) {
-		if slices.ContainsFunc(addrs, func(a netip.Addr) bool { return subnetFor(n, a).Contains(a) }) {
+		holds := func(a netip.Addr) bool {
+			on, none := NetworkOf(types.Resource{Networks: r.Networks, Properties: types.Properties{"Address": a.String()}})
+			return subnetFor(n, a).Contains(a) || none == nil && on.ID == n.ID
+		}
+		if slices.ContainsFunc(addrs, holds) {
 			ids = append(ids, n.ID)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"clusd/internal/api/routed"
 	"clusd/resmon/types"
 )
 
@@ -17,6 +18,10 @@ type wanted struct {
 	adapter string       // this node's interface: "eth0"
 	network string       // name of the cluster's network
 	label   string       // kernel label; "" uses the interface name
+
+	// ignoreARP means that an answer to an ARP probe does not prove a duplicate. It is set behind a
+	// load balancer, because a cloud's network may answer for every address.
+	ignoreARP bool
 }
 
 func (w wanted) addr() netip.Addr { return w.prefix.Addr() }
@@ -50,6 +55,12 @@ func want(r types.Resource) (wanted, error) {
 	}
 	if byDHCP(r.Properties) {
 		return wanted{adapter: n.Adapter, network: n.Name, label: labelOf(r.ID)}, nil
+	}
+	switch router := routerOf(n); {
+	case router == addr:
+		return wanted{}, fmt.Errorf("property Address: %s is the router of network %q", addr, n.Name)
+	case router.IsValid() && addr.Is4(): // a wider mask would add a route that bypasses the router
+		return wanted{prefix: netip.PrefixFrom(addr, addr.BitLen()), adapter: n.Adapter, network: n.Name}, nil
 	}
 	subnet := subnetFor(n, addr)
 	bits := cmp.Or(prefixLength(r.Properties), defaultLength(n, addr))
@@ -139,11 +150,17 @@ func subnetFor(n types.Network, addr netip.Addr) netip.Prefix {
 	return netip.Prefix{}
 }
 
+// routerOf returns the router of a routed network. The result is invalid for other networks.
+func routerOf(n types.Network) netip.Addr {
+	return routed.Router(subnetFor(n, netip.IPv4Unspecified()), n.Nodes...)
+}
+
 // NetworkOf returns the network of a resource's address. That is the network that the Network
 // property names, by name or ID. Otherwise it is the network that contains the address, because a
 // removed network may have returned under another name. If several contain it, the longest prefix
 // wins, as in routing: an interface with too wide a mask covers other networks' addresses. With
-// OverrideAddressMatch, the address cannot stand in for a named network that is missing.
+// OverrideAddressMatch, the address cannot stand in for a named network that is missing. If no
+// network is named and none contains the address, a routed network takes it.
 func NetworkOf(r types.Resource) (types.Network, error) {
 	addr, _ := netip.ParseAddr(r.Properties.Text("Address")) // there may be none yet
 	name := r.Properties.Text("Network")
@@ -161,6 +178,9 @@ func NetworkOf(r types.Resource) (types.Network, error) {
 	}
 	if narrowest >= 0 && (name == "" || r.Properties.Number("OverrideAddressMatch") == 0) {
 		return holds, nil
+	}
+	if n, ok := routed.Choose(r.Networks, routerOf, addr); ok && name == "" {
+		return n, nil
 	}
 	if name == "" && !addr.IsValid() {
 		return types.Network{}, fmt.Errorf("property Network is not set: one of %s", strings.Join(known, ", "))
