@@ -21,6 +21,9 @@ type Facts struct {
 
 	Claims Claims
 
+	Addresses []Address
+	Servers   []Server
+
 	Health  health.Snapshot
 	verdict health.Report // on Health; set by Judge
 	Witness *Witness      // nil if there is none
@@ -101,6 +104,7 @@ type Basics struct {
 	Version             string
 	Uptime              time.Duration // of clusd
 	Address             netip.Addr    // node.address
+	Held                []netip.Addr  // all its addresses, with those of resources; nil in release 0.3.0
 	PeerPort            uint16
 	GossipPort          uint16
 	ClientPorts         []Port
@@ -132,12 +136,16 @@ type Target struct {
 	To      netip.AddrPort
 	Cluster bool // the nodes need it, and not only the clients
 	Size    bool // also send a packet of the largest size
+
+	Purpose  Purpose `json:",omitempty"`
+	Resource string  `json:",omitempty"` // the name of the resource, if there is a Purpose
 }
 
 // Path is the outcome of connecting to a Target.
 type Path struct {
 	Target
 	Err       string // why no connection was made
+	Refused   bool   // the machine answered, but nothing listens or its firewall rejects
 	Untested  bool   // time ran out
 	RoundTrip time.Duration
 	Packet    int  // size of the large packet in bytes; 0 if the test had no result

@@ -173,7 +173,7 @@ func checkPorts(f *Facts, out *findings) string {
 			switch p := &(*paths)[i]; {
 			case p.Untested:
 				untested++
-			case p.Err == "":
+			case p.reached():
 				open++
 			case byAddress[p.To] == nil:
 				byAddress[p.To] = &closed{p, []string{n.Name}}
@@ -190,13 +190,7 @@ func checkPorts(f *Facts, out *findings) string {
 		}
 	}
 	for _, c := range list {
-		message := fmt.Sprintf("TCP port %d (%s) of %s at %s is not reachable from %s: %s.",
-			c.To.Port(), c.Key, c.destination(), c.To.Addr(), strings.Join(c.from, ", "), c.Err)
-		if c.Cluster {
-			out.fail(c.Node, "Allow the port between all nodes in the firewalls.", "%s", message)
-		} else {
-			out.warn(c.Node, "Allow the port in the firewalls, unless only other machines may administer the cluster.", "%s", message)
-		}
+		c.reportClosed(c.from, out)
 	}
 	return plural(total, "connection") + " made"
 }

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -211,5 +212,11 @@ func (a *Agent) basics() (validate.Basics, error) {
 	for _, i := range adapters {
 		b.MTUs[i.Name] = i.MTU
 	}
-	return b, err
+	addresses, unlisted := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if p, invalid := netip.ParsePrefix(address.String()); invalid == nil {
+			b.Held = append(b.Held, p.Addr())
+		}
+	}
+	return b, errors.Join(err, unlisted)
 }

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/health"
 	"clusd/internal/cluster/fencing"
 	"clusd/internal/cluster/netmon"
 	"clusd/internal/cluster/validate"
@@ -19,7 +20,7 @@ import (
 const firstVersion = 8
 
 // load reads the facts that are in the database.
-func (r *run) load(ctx context.Context, config Config) error {
+func (r *run) load(ctx context.Context, config Config, now *health.Snapshot) error {
 	db := config.DB
 	s, err := db.Status()
 	if err != nil {
@@ -27,6 +28,7 @@ func (r *run) load(ctx context.Context, config Config) error {
 	}
 	r.facts = &validate.Facts{
 		Cluster:  s.Cluster,
+		Health:   *now,
 		Lease:    validate.Lease{Length: s.Constants.Length, Election: s.Constants.Election, Handover: s.Constants.Handover},
 		NewEpoch: clusdb.EpochGeneration(s.Epoch) > 1,
 	}
@@ -37,7 +39,8 @@ func (r *run) load(ctx context.Context, config Config) error {
 		r.facts.UnreservedDisks, disksErr = config.UnreservedDisks(tx)
 		takeover, takeoverErr := tx.DWord(registry.Root, "UnfencedDiskTakeover", 0)
 		r.facts.UnfencedDiskTakeover = takeover != 0
-		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts), loadClaims(tx, r.facts), loadDevices(tx, r.facts))
+		return errors.Join(failed, disksErr, takeoverErr, loadRegistry(tx, r.facts), loadClaims(tx, r.facts), loadDevices(tx, r.facts),
+			loadReach(tx, r.facts))
 	})
 	if err != nil {
 		return err

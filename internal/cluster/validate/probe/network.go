@@ -76,7 +76,7 @@ func tryPath(ctx context.Context, t validate.Target) validate.Path {
 	var errno syscall.Errno
 	switch {
 	case errors.As(err, &errno):
-		p.Err = errno.Error()
+		p.Err, p.Refused = errno.Error(), errno == syscall.ECONNREFUSED
 	case err != nil:
 		p.Err = "no answer"
 	default:

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"clusd/clusdb/registry"
@@ -13,7 +14,7 @@ type resource struct {
 	id, name, kind string
 	group          string           // its name
 	owners         []string         // IDs of the possible owners; empty means all nodes
-	properties     types.Properties // the private properties that are strings
+	properties     types.Properties // the private properties that are strings or DWORDs
 	checkpoints    []string
 }
 
@@ -71,6 +72,9 @@ func (r *resource) load(tx *registry.Tx) error {
 		}
 		if v.Type == registry.TypeSZ || v.Type == registry.TypeExpandSZ {
 			r.properties[v.Name] = registry.DecodeSZ(v.Data)
+		}
+		if v.Type == registry.TypeDWord && len(v.Data) == 4 {
+			r.properties[v.Name] = binary.LittleEndian.Uint32(v.Data)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +36,7 @@ func (a *Agent) Validate(ctx context.Context, now *health.Snapshot) (*report.Rep
 	limited, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	r := &run{id: rand.Text(), askNode: a.DB.AskNode}
-	if err := r.load(limited, a.Config); err != nil {
+	if err := r.load(limited, a.Config, now); err != nil {
 		return nil, err
 	}
 	release, err := r.reserve(limited)
@@ -47,7 +48,7 @@ func (a *Agent) Validate(ctx context.Context, now *health.Snapshot) (*report.Rep
 	if err = ctx.Err(); err != nil {
 		return nil, err
 	}
-	r.facts.Time, r.facts.Health = start, *now
+	r.facts.Time = start
 	result := validate.Judge(r.facts)
 	result.Seconds = time.Since(start).Round(time.Millisecond).Seconds()
 	return result, nil
@@ -104,6 +105,7 @@ func (r *run) collect(ctx context.Context) {
 		})
 	}
 	wg.Go(func() { r.askDevices(ctx, nodes) })
+	resources := r.facts.ResourceTargets(nodes)
 	var paths errgroup.Group
 	paths.SetLimit(probingNodes)
 	for _, n := range nodes {
@@ -113,7 +115,7 @@ func (r *run) collect(ctx context.Context) {
 				q.Targets = append(q.Targets, validate.Targets(n, other)...)
 			}
 		}
-		q.Targets = append(q.Targets, r.witness...)
+		q.Targets = slices.Concat(q.Targets, r.witness, resources[n])
 		paths.Go(func() error { n.Paths = ask[[]validate.Path](ctx, r, n, q); return nil })
 	}
 	_ = paths.Wait() // failures are in the results
