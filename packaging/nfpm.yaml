@@ -17,6 +17,9 @@ license: Apache-2.0
 overrides:
   deb: {recommends: [chrony | time-daemon], suggests: [resource-agents, samba, libnss-wrapper]}
   rpm: {recommends: [chrony], suggests: [resource-agents, samba, nss_wrapper]}
+rpm:
+  signature:
+    key_file: ${SIGNING_KEY} # unsigned if empty; NFPM_PASSPHRASE unlocks the key
 contents:
   - {src: packaging/build/bin/clusd, dst: /usr/bin/clusd, file_info: {mode: 0755}}
   - {src: packaging/build/bin/clusctl, dst: /usr/bin/clusctl, file_info: {mode: 0755}}
@@ -34,15 +37,26 @@ contents:
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/clusd/CONTRIBUTING.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/clusd/copyright, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/clusd/CHANGELOG.md, file_info: {mode: 0644}}
-  - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/clusd.conf, type: config, file_info: {mode: 0644}}
-  - {src: packaging/fsfreeze-hook, dst: /etc/qemu/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: deb}
-  - {src: packaging/fsfreeze-hook, dst: /etc/qemu-ga/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: rpm}
+  - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/clusd.conf, type: config|noreplace, file_info: {mode: 0644}}
+  - {src: packaging/fsfreeze-hook, dst: /etc/qemu/fsfreeze-hook.d/clusd, type: config|noreplace, file_info: {mode: 0755}, packager: deb}
+  - {src: packaging/fsfreeze-hook, dst: /etc/qemu-ga/fsfreeze-hook.d/clusd, type: config|noreplace, file_info: {mode: 0755}, packager: rpm}
   - {src: packaging/windows/Test-Clusd.ps1, dst: /usr/share/clusd/windows/Test-Clusd.ps1, file_info: {mode: 0644}}
   - {src: powershell/Clusd/, dst: /usr/share/powershell/Modules/Clusd/, type: tree}
   - {src: powershell/FailoverClusters/, dst: /usr/share/powershell/Modules/FailoverClusters/, type: tree}
   - {src: packaging/monitoring/*, dst: /usr/share/clusd/monitoring/, file_info: {mode: 0644}}
+  - {src: packaging/firewalld.xml, dst: /usr/lib/firewalld/services/clusd.xml, file_info: {mode: 0644}}
   - {dst: /etc/clusd, type: dir, file_info: {mode: 0755}}
   - {dst: /var/lib/clusd, type: dir, file_info: {mode: 0700}}
+  # rpm removes only the directories that a package owns.
+  - {dst: /usr/share/clusd, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/clusd/monitoring, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/clusd/windows, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/powershell, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/powershell/Modules, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /etc/needrestart, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /etc/needrestart/conf.d, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /etc/qemu-ga, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /etc/qemu-ga/fsfreeze-hook.d, type: dir, file_info: {mode: 0755}, packager: rpm}
 scripts:
   postinstall: packaging/postinst
   preremove: packaging/prerm
