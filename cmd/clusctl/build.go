@@ -28,8 +28,8 @@ import (
 
 const machinesHelp = `A machine is [USER@]HOST[=ADDRESS]. It must have clusd installed. ssh must log on there without a
 question, as root or as a user who may use sudo without a password. This machine needs no ssh. The
-node gets the machine's host name, and ADDRESS or else the address that ssh reached. A machine that
-has /etc/clusd/clusd.yaml keeps that file as it is.`
+node gets the machine's host name, and ADDRESS or else the IPv4 address that ssh reached. A machine
+that has /etc/clusd/clusd.yaml keeps that file as it is.`
 
 const repeatHelp = `All machines are checked before anything changes. After a failure, run the same command again.`
 
@@ -65,10 +65,11 @@ terminal, a random one is made and saved in the profile.`,
 		if err = errors.Join(err, f.complete(args[0]), checkFormat(a.format)); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		plan, err := assemble.Create(f.Cluster, assemble.Inspect(cmd.Context(), targets))
+		plan, err := assemble.Create(cmd.Context(), f.Cluster, assemble.Inspect(cmd.Context(), targets))
 		if err != nil {
 			return err
 		}
+		printPlanWarnings(cmd, plan)
 		if !*dry {
 			if err = a.buildCluster(cmd, &f, plan); err != nil {
 				return err
@@ -209,6 +210,12 @@ func (a *app) runPlan(cmd *cobra.Command, plan *assemble.Plan) error {
 	return plan.Run(cmd.Context(), func(step string) { fmt.Fprintln(a.progress(cmd), "+", printable.String(step)) })
 }
 
+func printPlanWarnings(cmd *cobra.Command, plan *assemble.Plan) {
+	for _, w := range plan.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", printable.String(w))
+	}
+}
+
 // printPlan prints the steps of a dry run, or the nodes that the plan has made.
 func (a *app) printPlan(cmd *cobra.Command, cluster string, plan *assemble.Plan, dry bool) error {
 	var nodes, addresses, lines []string
@@ -259,11 +266,14 @@ func (a *app) addNodeCommand() *cobra.Command {
 			return err
 		}
 		plan, err := assemble.Add(cmd.Context(), member, assemble.Inspect(cmd.Context(), targets))
-		if err == nil && !*dry {
-			err = a.runPlan(cmd, plan)
-		}
 		if err != nil {
 			return err
+		}
+		printPlanWarnings(cmd, plan)
+		if !*dry {
+			if err = a.runPlan(cmd, plan); err != nil {
+				return err
+			}
 		}
 		return a.printPlan(cmd, member.Facts.Cluster, plan, *dry)
 	}

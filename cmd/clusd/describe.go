@@ -19,6 +19,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/node"
 	"clusd/cmd/clusd/internal/status"
+	"clusd/failover/detect"
 	"clusd/internal/api/report"
 )
 
@@ -26,6 +27,7 @@ import (
 func describeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe", Hidden: true, Args: noArgs}
 	path := configFlag(cmd.Flags())
+	cmd.AddCommand(portsCommand())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var m report.Machine
 		if err := errors.Join(describeHost(&m), describeNode(cmd.Context(), *path, &m)); err != nil {
@@ -47,7 +49,16 @@ func describeHost(m *report.Machine) (err error) {
 			m.Addresses = append(m.Addresses, p)
 		}
 	}
-	return err
+	adapters, unlisted := detect.Adapters()
+	for _, a := range adapters {
+		for _, p := range a.Prefixes {
+			m.Subnets = append(m.Subnets, p.Masked())
+		}
+		if a.Router.IsValid() {
+			m.Routers = append(m.Routers, a.Router)
+		}
+	}
+	return errors.Join(err, unlisted)
 }
 
 func describeNode(ctx context.Context, path string, m *report.Machine) error {
@@ -60,6 +71,7 @@ func describeNode(ctx context.Context, path string, m *report.Machine) error {
 		return err
 	}
 	m.PeerPort, m.MapperPort, m.ConsolePort, m.Watchdog = c.NodePort, c.EPMPort, c.HTTPPort, c.Watchdog != ""
+	m.GossipPort, m.RPCPort = c.Network().GossipPort, c.RPCPort
 	if !node.HasDatabase(c) {
 		files, _ := os.ReadDir(c.DatabaseDir()) // it may not exist
 		m.Joining = len(files) > 0

@@ -14,12 +14,16 @@ const FormingSuffix = ".forming"
 type Machine struct {
 	Hostname  string         `json:"hostname"`
 	Time      time.Time      `json:"time"`
-	Addresses []netip.Prefix `json:"addresses"` // of all adapters
+	Addresses []netip.Prefix `json:"addresses"`         // of all adapters
+	Subnets   []netip.Prefix `json:"subnets,omitempty"` // of its networks; routes may supply them
+	Routers   []netip.Addr   `json:"routers,omitempty"` // of its routed networks
 
 	// From the configuration file. Name is empty if there is none.
 	Name        string     `json:"name"`
 	Address     netip.Addr `json:"address"`
 	PeerPort    uint16     `json:"peerPort"`
+	GossipPort  uint16     `json:"gossipPort"` // 0 in release 0.3.0, which cannot test ports
+	RPCPort     uint16     `json:"rpcPort"`
 	MapperPort  uint16     `json:"mapperPort"`
 	ConsolePort uint16     `json:"consolePort"` // 0: off
 	Watchdog    bool       `json:"watchdog"`

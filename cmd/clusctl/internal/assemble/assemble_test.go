@@ -39,6 +39,12 @@ func fresh(n string) *Machine {
 	}
 }
 
+// dialIPv6 gives m an IPv6 address, at which ssh has reached it.
+func dialIPv6(m *Machine) {
+	m.dialed = netip.MustParseAddr("fd00::" + strings.TrimPrefix(m.Name, "NODE"))
+	m.Facts.Addresses = append(m.Facts.Addresses, netip.PrefixFrom(m.dialed, 64))
+}
+
 // makeMember makes m a stopped member of a cluster.
 func makeMember(m *Machine, id string) {
 	m.Facts.ClusterID, m.Facts.Name, m.Facts.Address = id, m.Name, m.dialed
@@ -65,6 +71,15 @@ func TestCreate(t *testing.T) {
 		"foreign address": {
 			func(_, b *Machine) { b.Target.Address = netip.MustParseAddr("192.0.2.9") }, "node2: does not have the address 192.0.2.9",
 		},
+		"ssh over IPv6": {func(a, b *Machine) { dialIPv6(a); dialIPv6(b) }, "on NODE2, with the address 192.0.2.2"},
+		"only IPv6":     {func(_, b *Machine) { b.Facts.Addresses = nil; dialIPv6(b) }, "node2: has no IPv4 address"},
+		"given IPv6":    {func(_, b *Machine) { dialIPv6(b); b.Target.Address = b.dialed }, "node2: fd00::2 cannot be the address of a node"},
+		"routed network": {
+			func(a, _ *Machine) {
+				a.Facts.Addresses = []netip.Prefix{netip.PrefixFrom(a.dialed, 32)}
+				a.Facts.Routers = []netip.Addr{netip.MustParseAddr("192.0.2.254")}
+			}, "form cluster C at 192.0.2.100/32 on NODE1",
+		},
 		"stopped stranger": {func(a, _ *Machine) { makeMember(a, "x") }, "node1: is a member of a cluster, and clusd does not run"},
 		"namesake": {
 			func(a, b *Machine) { makeActive(a); makeMember(b, "x"); b.Facts.Cluster = "C" }, "node2: is a member of another cluster",
@@ -80,7 +95,7 @@ func TestCreate(t *testing.T) {
 		a, b := fresh("1"), fresh("2")
 		c.change(a, b)
 		got := "^"
-		p, err := Create(Cluster{Name: "c", Address: netip.MustParsePrefix("192.0.2.100/32")}, []*Machine{a, b})
+		p, err := Create(t.Context(), Cluster{Name: "c", Address: netip.MustParsePrefix("192.0.2.100/32")}, []*Machine{a, b})
 		if err != nil {
 			got, p = err.Error(), &Plan{}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/names"
 	"clusd/internal/api/report"
+	"clusd/internal/api/routed"
 )
 
 // The IDs of the checks.
@@ -22,6 +23,7 @@ const (
 	checkNames      = "names"
 	checkAddresses  = "addresses"
 	checkClocks     = "clocks"
+	checkPorts      = "ports"
 )
 
 var checks = []report.Check{
@@ -31,6 +33,7 @@ var checks = []report.Check{
 	{ID: checkNames, Title: "The names are valid and differ"},
 	{ID: checkAddresses, Title: "Each machine has its own address"},
 	{ID: checkClocks, Title: "The clocks agree"},
+	{ID: checkPorts, Title: "The firewalls admit the cluster's ports"},
 }
 
 // maxClockOffset is the difference at which a join is refused.
@@ -39,12 +42,13 @@ const maxClockOffset = 5 * time.Minute
 // fault is a reason why a machine cannot become a node.
 type fault struct {
 	report.Finding
-	check string
+	check   string
+	machine *Machine
 }
 
 func (m *Machine) faultf(check, advice, format string, args ...any) *fault {
 	message := m.Target.String() + ": " + fmt.Sprintf(format, args...)
-	return &fault{report.Finding{Status: report.Error, Node: m.Target.Host, Message: message, Advice: advice}, check}
+	return &fault{report.Finding{Status: report.Error, Node: m.Target.Host, Message: message, Advice: advice}, check, m}
 }
 
 // survey compares machines with each other, and with the cluster that they are to belong to.
@@ -53,11 +57,15 @@ type survey struct {
 	address  netip.Prefix // of a new cluster; may be invalid
 	machines []*Machine   // those whose facts are known
 	anchor   *Machine     // a member of the cluster; nil if that does not exist yet
-	faults   []*fault
+	console  uint16       // the console's port on a machine without a configuration
+
+	faults      []*fault
+	warnings    []*fault // they stop nothing
+	portsTested int      // machines
 }
 
 // run finds all faults, and chooses the addresses of the nodes.
-func (s *survey) run(all []*Machine) {
+func (s *survey) run(ctx context.Context, all []*Machine) {
 	for _, m := range all {
 		if s.add(m.fault); m.fault == nil {
 			s.machines = append(s.machines, m)
@@ -83,12 +91,26 @@ func (s *survey) run(all []*Machine) {
 	if s.anchor == nil && s.address.IsValid() {
 		s.add(s.completeAddress(first))
 	}
+	s.testPorts(ctx)
 }
 
 func (s *survey) add(f *fault) {
 	if f != nil {
 		s.faults = append(s.faults, f)
 	}
+}
+
+func (s *survey) warn(f *fault) {
+	f.Status = report.Warning
+	s.warnings = append(s.warnings, f)
+}
+
+// describe returns a line for each fault.
+func describe(faults []*fault) (lines []string) {
+	for _, f := range faults {
+		lines = append(lines, f.Message+"; "+f.Advice)
+	}
+	return lines
 }
 
 // findAnchor looks for a machine that an earlier run has made a member. It prefers an active one.
@@ -166,39 +188,48 @@ func (m *Machine) has(a netip.Addr) bool {
 }
 
 // chooseAddress takes the first of these: the address in the configuration, the one that the user
-// gave, the one that ssh reached, and the only one that fits.
+// gave, the one that ssh reached, and the only one that fits. A node's address must be IPv4.
 func (s *survey) chooseAddress(m *Machine) *fault {
 	given, configured := m.Target.Address, m.Facts.Address
 	m.Address = cmp.Or(configured, given)
 	switch {
+	case given.Is6():
+		return m.faultf(checkAddresses, "name an IPv4 address after the equals sign", "%s cannot be the address of a node", given)
 	case given.IsValid() && given != m.Address:
 		return m.faultf(checkAddresses, "correct one of them", "%s is not node.address of %s, %s", given, configFile, configured)
 	case m.Address.IsValid() && !m.has(m.Address):
 		return m.faultf(checkAddresses, "name one of its own, after the equals sign or in "+configFile, "does not have the address %s", m.Address)
 	case m.Address.IsValid():
 		return nil
-	case m.dialed.IsGlobalUnicast() && m.has(m.dialed):
+	case m.dialed.Is4() && m.dialed.IsGlobalUnicast() && m.has(m.dialed):
 		m.Address = m.dialed
 		return nil
 	}
-	near := s.address.Addr()
-	if s.anchor != nil {
-		near = s.anchor.Facts.Address
+	usable := slices.DeleteFunc(slices.Clone(m.Facts.Addresses), func(p netip.Prefix) bool { return !p.Addr().Is4() || !p.Addr().IsGlobalUnicast() })
+	if len(usable) == 0 {
+		return m.faultf(checkAddresses, "give it one", "has no IPv4 address, which a node needs")
 	}
-	for _, o := range s.machines {
-		near = cmp.Or(near, o.Target.Address, o.Facts.Address, o.dialed)
-	}
-	for _, fits := range []func(netip.Prefix) bool{
-		func(p netip.Prefix) bool { return p.Contains(near) },
-		func(p netip.Prefix) bool { return p.Addr().Is4() },
-	} {
-		found := slices.DeleteFunc(slices.Clone(m.Facts.Addresses), func(p netip.Prefix) bool { return !p.Addr().IsGlobalUnicast() || !fits(p) })
+	hint := s.networkHint()
+	near := slices.DeleteFunc(slices.Clone(usable), func(p netip.Prefix) bool { return !p.Contains(hint) })
+	for _, found := range [][]netip.Prefix{near, usable} {
 		if len(found) == 1 {
 			m.Address = found[0].Addr()
 			return nil
 		}
 	}
 	return m.faultf(checkAddresses, fmt.Sprintf("name it as %s=ADDRESS", m.Target), "it is not clear which of its addresses the node is to use")
+}
+
+// networkHint returns an IPv4 address in the network that the nodes are to use, if one is known.
+func (s *survey) networkHint() netip.Addr {
+	hints := []netip.Addr{s.address.Addr()}
+	if s.anchor != nil {
+		hints[0] = s.anchor.Facts.Address
+	}
+	for _, m := range s.machines {
+		hints = append(hints, m.Target.Address, m.Facts.Address, m.dialed)
+	}
+	return cmp.Or(slices.DeleteFunc(hints, netip.Addr.Is6)...)
 }
 
 func (s *survey) checkAddress(m *Machine, earlier []*Machine) *fault {
@@ -219,13 +250,16 @@ func (s *survey) checkAddress(m *Machine, earlier []*Machine) *fault {
 // completeAddress checks that the first node has the network of the cluster's address. An address
 // without a prefix length gets that of the network.
 func (s *survey) completeAddress(first *Machine) *fault {
-	for _, p := range first.Facts.Addresses {
+	for _, p := range slices.Concat(first.Facts.Addresses, first.Facts.Subnets) {
 		if p.Contains(s.address.Addr()) {
 			if s.address.IsSingleIP() {
 				s.address = netip.PrefixFrom(s.address.Addr(), p.Bits())
 			}
 			return nil
 		}
+	}
+	if _, ok := routed.Choose(first.Facts.Routers, netip.Addr.Unmap, s.address.Addr()); ok && s.address.Addr().IsGlobalUnicast() {
+		return nil
 	}
 	return first.faultf(checkAddresses, "give the cluster a free address in a network of the nodes", "is in no network with the cluster's address, %s", s.address.Addr())
 }
@@ -235,35 +269,34 @@ func (s *survey) err() error {
 	if len(s.faults) == 0 {
 		return nil
 	}
-	var lines strings.Builder
-	for _, f := range s.faults {
-		fmt.Fprintf(&lines, "\n%s; %s", f.Message, f.Advice)
-	}
-	return fmt.Errorf("nothing was changed, because the machines are not ready:%s", lines.String())
+	lines := describe(slices.Concat(s.faults, s.warnings))
+	return fmt.Errorf("nothing was changed, because the machines are not ready:\n%s", strings.Join(lines, "\n"))
 }
 
 // Check reports whether the machines can be the nodes of one cluster. Some may be its nodes
 // already.
 func Check(ctx context.Context, targets []Target) *report.Report {
 	r := &report.Report{Time: time.Now(), Status: report.Pass, Checks: slices.Clone(checks)}
-	var s survey
-	s.run(Inspect(ctx, targets))
+	s := survey{console: ConsolePort}
+	s.run(ctx, Inspect(ctx, targets))
 	r.Node, _ = os.Hostname() // it is only shown
 	r.Seconds = time.Since(r.Time).Seconds()
 	if s.anchor != nil {
 		r.Cluster = s.anchor.Facts.Cluster
-		note := s.anchor.faultf(checkMembership, "add the others with clusctl node add, or leave it out of a new cluster", "is a member of a cluster already")
-		note.Status = report.Warning
-		s.add(note)
+		s.warn(s.anchor.faultf(checkMembership, "add the others with clusctl node add, or leave it out of a new cluster", "is a member of a cluster already"))
 	}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Status, c.Findings = report.Pass, []report.Finding{}
-		c.Summary = fmt.Sprintf("%d of %d machines checked", len(s.machines), len(targets))
-		if len(s.machines) == 0 {
+		checked := len(s.machines)
+		if c.ID == checkPorts {
+			checked = s.portsTested
+		}
+		c.Summary = fmt.Sprintf("%d of %d machines checked", checked, len(targets))
+		if checked == 0 {
 			c.Status = report.Skipped
 		}
-		for _, f := range s.faults {
+		for _, f := range slices.Concat(s.faults, s.warnings) {
 			if f.check == c.ID {
 				c.Findings = append(c.Findings, f.Finding)
 				c.Status, r.Status = worse(c.Status, f.Status), worse(r.Status, f.Status)

@@ -28,10 +28,12 @@ type Machine struct {
 	fault   *fault        // why the facts are unknown
 }
 
+// parallelLogons stays below the ten at which sshd drops logons, which matters on a jump host.
+const parallelLogons = 8
+
 // Inspect reads the state of the machines, and changes nothing.
 func Inspect(ctx context.Context, targets []Target) []*Machine {
-	const parallel = 8 // sshd drops logons beyond ten, which matters on a jump host
-	turns := make(chan struct{}, parallel)
+	turns := make(chan struct{}, parallelLogons)
 	machines := make([]*Machine, len(targets))
 	var wg sync.WaitGroup
 	for i, t := range targets {

@@ -40,6 +40,7 @@ type Step struct {
 type Plan struct {
 	Steps    []Step
 	Machines []*Machine
+	Warnings []string
 	Existed  bool   // an earlier run has formed the cluster
 	Password string // of the account; the caller sets it before Run
 }
@@ -49,12 +50,12 @@ func (p *Plan) add(do func(ctx context.Context) error, format string, args ...an
 }
 
 // Create plans a cluster of the machines. The error lists all faults.
-func Create(c Cluster, machines []*Machine) (*Plan, error) {
-	s := &survey{cluster: c.Name, address: c.Address}
-	if s.run(machines); s.err() != nil {
+func Create(ctx context.Context, c Cluster, machines []*Machine) (*Plan, error) {
+	s := &survey{cluster: c.Name, address: c.Address, console: c.ConsolePort}
+	if s.run(ctx, machines); s.err() != nil {
 		return nil, s.err()
 	}
-	p := &Plan{Machines: machines, Existed: s.anchor != nil}
+	p := &Plan{Machines: machines, Existed: s.anchor != nil, Warnings: describe(s.warnings)}
 	anchor := s.anchor
 	if anchor == nil {
 		anchor, c.Address = machines[0], s.address
@@ -77,7 +78,7 @@ func Create(c Cluster, machines []*Machine) (*Plan, error) {
 
 // Add plans to add the machines to the cluster of an active member. The error lists all faults.
 func Add(ctx context.Context, member *Machine, machines []*Machine) (*Plan, error) {
-	s := &survey{cluster: member.Facts.Cluster, anchor: member}
+	s := &survey{cluster: member.Facts.Cluster, anchor: member, console: member.Facts.ConsolePort}
 	// An evicted node renames its database once it has learned of the eviction and has stopped.
 	const retireTimeout = 30 * time.Second
 	_ = repeat(ctx, retireTimeout, func() (again bool, _ error) { // run reports those that remain
@@ -88,10 +89,10 @@ func Add(ctx context.Context, member *Machine, machines []*Machine) (*Plan, erro
 		}
 		return again && ctx.Err() == nil, nil
 	})
-	if s.run(machines); s.err() != nil {
+	if s.run(ctx, machines); s.err() != nil {
 		return nil, s.err()
 	}
-	p := &Plan{Machines: machines, Existed: true}
+	p := &Plan{Machines: machines, Existed: true, Warnings: describe(s.warnings)}
 	p.startMembers(s, member)
 	p.joinOthers(s, member, member.Facts.ConsolePort)
 	return p, nil

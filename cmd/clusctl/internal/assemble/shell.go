@@ -101,20 +101,26 @@ func quote(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
+// command returns a command that runs a constant script with arguments on the target.
+func (t Target) command(ctx context.Context, script string, args ...string) *exec.Cmd {
+	argv := append([]string{"sh", "-c", `PATH=$PATH:/usr/local/bin; ` + script, "sh"}, args...)
+	if !t.local() {
+		argv = []string{"ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10", "--", t.String(), quote(argv)}
+	}
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.WaitDelay = time.Second // a shared connection of ssh keeps the pipes open
+	cmd.Env = withoutPassword(os.Environ())
+	return cmd
+}
+
 // script runs a constant script with arguments. It returns the last line of the output, because a
 // login script may print others first.
 func (t Target) script(ctx context.Context, input, script string, args ...string) (string, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("no answer within %s", commandTimeout))
 	defer cancel()
-	argv := append([]string{"sh", "-c", `PATH=$PATH:/usr/local/bin; ` + script, "sh"}, args...)
-	if !t.local() {
-		argv = []string{"ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10", "--", t.String(), quote(argv)}
-	}
 	var out, messages bytes.Buffer
-	cmd := exec.CommandContext(limited, argv[0], argv[1:]...)
+	cmd := t.command(limited, script, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &messages
-	cmd.WaitDelay = time.Second // a shared connection of ssh keeps the pipes open
-	cmd.Env = withoutPassword(os.Environ())
 	err := cmd.Run()
 	var failed *exec.ExitError
 	switch {
@@ -139,11 +145,13 @@ func withoutPassword(env []string) (rest []string) {
 	return rest
 }
 
-// asRoot runs a program as root. It looks the program up first, because sudo has its own PATH.
+// rootScript runs a program as root. It looks the program up first, because sudo has its own PATH.
+const rootScript = `p=$(command -v "$1") || exit 127; shift; [ "$(id -u)" = 0 ] && exec "$p" "$@"; ` +
+	`command -v sudo >/dev/null || { echo "the user is not root, and sudo is not installed" >&2; exit 1; }; exec sudo -n -- "$p" "$@"`
+
+// asRoot runs a program as root.
 func (t Target) asRoot(ctx context.Context, input string, argv ...string) (string, error) {
-	const script = `p=$(command -v "$1") || exit 127; shift; [ "$(id -u)" = 0 ] && exec "$p" "$@"; ` +
-		`command -v sudo >/dev/null || { echo "the user is not root, and sudo is not installed" >&2; exit 1; }; exec sudo -n -- "$p" "$@"`
-	return t.script(ctx, input, script, argv...)
+	return t.script(ctx, input, rootScript, argv...)
 }
 
 // writeFile writes a file that all may read. A lost connection leaves no part of it.
