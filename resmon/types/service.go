@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
-	"golang.org/x/sys/unix"
 )
 
 // service implements Generic Service: a systemd unit, or a script in /etc/init.d on systems without
@@ -34,7 +32,7 @@ func (service) Open(env Env, r Resource) (Instance, error) {
 		if filepath.Ext(name) != ".service" {
 			name += ".service"
 		}
-		return &unit{env: env, resource: r, name: name}, nil
+		return &unit{env: env, resource: r, name: name, completing: make(chan struct{}, 1)}, nil
 	}
 	return &initScript{env: env, resource: r, path: filepath.Join(initScripts, name)}, nil
 }
@@ -45,6 +43,8 @@ type unit struct {
 	resource Resource
 	name     string
 	ran      atomic.Bool // seen running since Online
+
+	completing chan struct{} // held by completeStop
 
 	mu   sync.Mutex // guards what follows
 	away time.Time  // start of an external restart, or zero
@@ -138,8 +138,7 @@ func stop(conn *dbus.Conn) enqueue {
 	}
 }
 
-// related returns the units listed in a property of a unit. For example, TriggeredBy lists the
-// units that start it automatically, as a socket does on its next connection.
+// related returns the units listed in a property of a unit.
 func related(ctx context.Context, conn *dbus.Conn, name, property string) ([]string, error) {
 	p, err := conn.GetUnitPropertyContext(ctx, name, property)
 	if err != nil {
@@ -149,47 +148,43 @@ func related(ctx context.Context, conn *dbus.Conn, name, property string) ([]str
 	return names, nil
 }
 
-// follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
-// every unit that starts after multi-user.target.
-func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
-	for names, i := []string{name}, 0; i < len(names); i++ {
-		after, err := related(ctx, conn, names[i], "After")
-		if err != nil || slices.Contains(after, ownUnit) {
-			return err == nil, err
-		}
-		for _, a := range after {
-			if !slices.Contains(names, a) {
-				names = append(names, a)
-			}
-		}
+// refusal returns why the cluster could not watch or stop a unit with these properties, or "".
+func (p unitProperties) refusal() string {
+	start, upholders := p.commands("ExecStart"), property[[]string](p, "UpheldBy")
+	parts := slices.DeleteFunc(property[[]string](p, "ConsistsOf"), func(name string) bool { return filepath.Ext(name) != ".service" })
+	works := func(c unitCommand) bool { return filepath.Base(c.path) != "true" }
+	escapes := func(c unitCommand) bool { return c.usesContainer() && !strings.Contains(c.String(), "--cgroups=split") }
+	switch {
+	// A unit such as Debian's postgresql.service stays active when its parts fail, and is inactive
+	// while they are still stopping. nfs-server.service also has parts, but runs more than true(1).
+	case p.is("Type", "oneshot") && len(parts) > 0 && !slices.ContainsFunc(start, works):
+		return "runs nothing itself and does not reflect the state of the units that it starts: use " + strings.Join(parts, " or ")
+	case slices.ContainsFunc(start, escapes) && len(p.stopCommands()) == 0:
+		return "starts a container, which would survive a kill of the unit: add an ExecStop= that removes it, or use the type Container"
+	case len(upholders) > 0:
+		return "cannot stay stopped: remove it from Upholds= of " + strings.Join(upholders, " and ")
 	}
-	return false, nil
+	return ""
 }
 
-// refuseUmbrella rejects a unit that runs nothing and only groups other units, such as Debian's
-// postgresql.service. Such a unit stays active when its parts fail, and is inactive while they are
-// still stopping. nfs-server.service also has parts, but is accepted because it runs more than
-// true(1).
-func (u *unit) refuseUmbrella(ctx context.Context, conn *dbus.Conn) error {
-	kind, err := conn.GetServicePropertyContext(ctx, u.name, "Type")
-	if err != nil || kind.Value.Value() != "oneshot" {
-		return err
+// prepare checks and configures the unit for a start, and returns its triggers.
+func (u *unit) prepare(ctx context.Context, conn *dbus.Conn) (triggers []string, err error) {
+	if err = u.configure(ctx, conn, false); err != nil {
+		return nil, err
 	}
-	start, err := conn.GetServicePropertyContext(ctx, u.name, "ExecStart")
+	p, err := readUnit(ctx, conn, u.name)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	commands, _ := start.Value.Value().([][]any) // each starts with the path of its executable
-	if slices.ContainsFunc(commands, func(c []any) bool { return filepath.Base(fmt.Sprint(c[0])) != "true" }) {
-		return nil
+	if why := p.refusal(); why != "" {
+		return nil, &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s %s", u.name, why)}
 	}
-	parts, err := related(ctx, conn, u.name, "ConsistsOf")
-	parts = slices.DeleteFunc(parts, func(name string) bool { return filepath.Ext(name) != ".service" })
-	if err != nil || len(parts) == 0 {
-		return err
+	// The cluster limits the restarts, so systemd's count of starts must not refuse this one.
+	_ = conn.ResetFailedUnitContext(ctx, u.name) // it may not be loaded
+	if len(p.stopCommands()) > 0 {               // nothing of an earlier stop may count for the next
+		err = errors.Join(removeCleanup(ctx, conn, cleanupUnit(p)), os.RemoveAll(stopRecordFile(p)))
 	}
-	return &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s runs nothing itself and does not reflect the state of the units that it starts: use %s",
-		u.name, strings.Join(parts, " or "))}
+	return property[[]string](p, "TriggeredBy"), errors.Join(err, u.disableRestart(ctx, conn, p))
 }
 
 // state returns the unit's status from systemd.
@@ -210,13 +205,7 @@ func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, err
 
 func (u *unit) Online(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
-		if err := u.configure(ctx, conn, false); err != nil {
-			return err
-		}
-		if err := u.refuseUmbrella(ctx, conn); err != nil {
-			return err
-		}
-		triggers, err := related(ctx, conn, u.name, "TriggeredBy")
+		triggers, err := u.prepare(ctx, conn)
 		if err != nil {
 			return err
 		}
@@ -249,111 +238,6 @@ func (u *unit) Online(ctx context.Context) error {
 		u.env.Status(strings.Join(warnings, "; "), 0)
 		return nil
 	})
-}
-
-// configure writes a drop-in for the unit, which lasts until the next reboot. The drop-in passes
-// StartupParameters as an environment variable. It also orders the unit before clusd, so that at
-// shutdown clusd stops the group in dependency order first. A start does not wait for a systemd
-// reload just for the ordering; a later poll adds it. A unit that is ordered after clusd keeps its
-// order, because systemd breaks a cycle by dropping a job, which may be clusd's stop.
-func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
-	dir := filepath.Join(runsSystemd, u.name+".d")
-	file := filepath.Join(dir, "50-clusd.conf")
-	order, environment := "[Unit]\nBefore="+ownUnit+"\n", ""
-	if p := u.resource.Properties.Text("StartupParameters"); p != "" {
-		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(p)
-		environment = "[Service]\nEnvironment=\"CLUSD_SERVICE_PARAMETERS=" + quoted + "\"\n"
-	}
-	old, _ := os.ReadFile(file)
-	if string(old) == order+environment || !started && !strings.Contains(string(old)+environment, "Environment=") {
-		return nil
-	}
-	cycle, err := follows(ctx, conn, u.name)
-	if cycle {
-		order = ""
-	}
-	if err != nil || string(old) == order+environment {
-		return err
-	}
-	if err = errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, []byte(order+environment), 0o644)); err != nil {
-		return err
-	}
-	if err = conn.ReloadContext(ctx); err != nil {
-		// Systemd still has the old content, so the next call retries.
-		return errors.Join(err, os.WriteFile(file, old, 0o644))
-	}
-	return nil
-}
-
-// Offline stops the unit's triggers and then the unit.
-func (u *unit) Offline(ctx context.Context) error {
-	return u.with(ctx, func(conn *dbus.Conn) error {
-		triggers, err := related(ctx, conn, u.name, "TriggeredBy")
-		for _, name := range append(triggers, u.name) {
-			err = errors.Join(err, job(ctx, conn, "stop", name, stop(conn)))
-		}
-		return err
-	})
-}
-
-// Terminate kills the unit's processes, and stops the unit and its triggers.
-func (u *unit) Terminate(ctx context.Context) error {
-	return u.with(ctx, func(conn *dbus.Conn) error {
-		for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
-			if active, err := u.runs(ctx, conn); err != nil || !active {
-				return err
-			}
-			triggers, err := related(ctx, conn, u.name, "TriggeredBy")
-			if err = errors.Join(err, u.killFrozen(ctx, conn)); err != nil {
-				return err
-			}
-			for _, name := range triggers {
-				_, _ = stop(conn)(ctx, name, "replace", nil) // the next iteration checks the result
-			}
-			result := make(chan string, 1)
-			if _, err := stop(conn)(ctx, u.name, "replace", result); err != nil {
-				return fmt.Errorf("stop %s: %w", u.name, err)
-			}
-			_ = conn.KillUnitWithTarget(ctx, u.name, dbus.All, int32(unix.SIGKILL))
-			select {
-			case <-result:
-			case <-time.After(wait):
-			case <-ctx.Done():
-				return fmt.Errorf("stop %s: %w", u.name, ctx.Err())
-			}
-		}
-	})
-}
-
-// runs reports whether a process of the unit exists, may exist, or may be started by a trigger.
-// Processes can remain in an inactive unit that has KillMode=process or failed to stop. A unit that
-// systemd does not know has none.
-func (u *unit) runs(ctx context.Context, conn *dbus.Conn) (active bool, err error) {
-	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
-	if err != nil || len(units) == 0 { // systemd omits invalid unit names
-		return false, err
-	}
-	triggers, err := related(ctx, conn, u.name, "TriggeredBy")
-	if err == nil && len(triggers) > 0 {
-		var more []dbus.UnitStatus
-		more, err = conn.ListUnitsByNamesContext(ctx, triggers)
-		units = append(units, more...)
-	}
-	for _, s := range units {
-		active = active || s.ActiveState != "inactive" && s.ActiveState != "failed"
-	}
-	if err != nil || active {
-		return active, err
-	}
-	group, err := u.cgroup(ctx, conn)
-	if err != nil || group == "" {
-		return false, err
-	}
-	b, err := os.ReadFile(filepath.Join(string(group), "cgroup.events")) // covers child cgroups too
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) {
-		return false, nil
-	}
-	return strings.Contains(string(b), "populated 1"), err
 }
 
 // alive returns an error if the unit has failed. It also detects the exit of a daemon started by a
@@ -397,9 +281,22 @@ func (u *unit) restarting(s dbus.UnitStatus) bool {
 	return time.Since(u.away) < cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout)
 }
 
-func (u *unit) LooksAlive(ctx context.Context) error { return u.IsAlive(ctx) }
-
+// IsAlive also turns off a Restart= that the unit has got since its start, as from a new package.
 func (u *unit) IsAlive(ctx context.Context) error {
+	if err := u.LooksAlive(ctx); err != nil {
+		return err
+	}
+	_ = u.with(ctx, func(conn *dbus.Conn) error { // the next poll retries
+		p, err := readUnit(ctx, conn, u.name)
+		if err != nil {
+			return err
+		}
+		return u.disableRestart(ctx, conn, p)
+	})
+	return nil
+}
+
+func (u *unit) LooksAlive(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
 		s, err := u.state(ctx, conn)
 		if err != nil || u.restarting(s) {
@@ -411,17 +308,6 @@ func (u *unit) IsAlive(ctx context.Context) error {
 		return err
 	})
 }
-
-// Active reports whether a process of the unit may be running, whoever started it.
-func (u *unit) Active(ctx context.Context) (active bool, err error) {
-	err = u.with(ctx, func(conn *dbus.Conn) error {
-		active, err = u.runs(ctx, conn)
-		return err
-	})
-	return active, err
-}
-
-func (u *unit) Close() error { return nil }
 
 func orDefault(d, fallback time.Duration) time.Duration {
 	if d == 0 {

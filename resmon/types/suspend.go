@@ -10,15 +10,19 @@ import (
 // are frozen: it has no mount, address or other active state in the kernel.
 const AllowSuspend = "AllowSuspend"
 
+// suspendIfSafe is the default of AllowSuspend for a type whose Suspend finds out whether that holds.
+const suspendIfSafe uint32 = 2
+
 // Suspends reports whether a resource of this type with these properties may be suspended, rather
 // than stopped, when its node's run lease ends.
 func (i Info) Suspends(properties Properties) bool {
 	for _, p := range i.Properties {
 		if strings.EqualFold(p.Name, AllowSuspend) {
-			if v := properties.Get(AllowSuspend); v != nil {
-				return v == uint32(1)
+			v := properties.Get(AllowSuspend)
+			if v == nil {
+				v = p.Default
 			}
-			return p.Default == uint32(1)
+			return v == uint32(1) || v == suspendIfSafe && i.Name == genericService
 		}
 	}
 	return i.Suspendable

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
-	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"golang.org/x/sys/unix"
@@ -21,14 +18,14 @@ import (
 var _ Suspender = (*unit)(nil)
 
 // Suspend freezes the processes of the unit. It refuses a unit that systemd could start again by
-// itself, because that would run without a lease.
+// itself, or whose work may go on outside of its control group.
 func (u *unit) Suspend(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
-		properties, err := conn.GetAllPropertiesContext(ctx, u.name)
+		properties, err := readUnit(ctx, conn, u.name)
 		if err != nil {
-			return fmt.Errorf("read the properties of %s: %w", u.name, err)
+			return err
 		}
-		if why := unfreezable(properties); why != "" {
+		if why := u.unfreezable(properties); why != "" {
 			return fmt.Errorf("%s cannot be suspended: %s", u.name, why)
 		}
 		group := unitCgroup(properties["ControlGroup"])
@@ -39,15 +36,26 @@ func (u *unit) Suspend(ctx context.Context) error {
 	})
 }
 
+// declaredContained reports whether the administrator asserts that the unit does all its work in
+// its own processes.
+func (u *unit) declaredContained() bool { return u.resource.Properties.Number(AllowSuspend) == 1 }
+
 // unfreezable returns why a unit with these properties cannot be suspended, or "".
-func unfreezable(p map[string]any) string {
+func (u *unit) unfreezable(p unitProperties) string {
+	running := p.processes()
 	unlimited := func(name string) bool { return p[name] == uint64(0) || p[name] == uint64(math.MaxUint64) }
 	triggers, _ := p["TriggeredBy"].([]string)
 	upholders, _ := p["UpheldBy"].([]string)
 	switch {
 	case p["SubState"] != "running" || unitCgroup(p["ControlGroup"]) == "":
 		return "it has no running process"
-	case p["Restart"] != "no":
+	case p.hasJob():
+		return "systemd has a job for it"
+	case p.usesContainers(running), len(running.outside) > 0:
+		return "it has a container or a session outside of its control group"
+	case len(p.stopCommands()) > 0 && !u.declaredContained():
+		return "it has stop commands, and AllowSuspend is not 1"
+	case p.restartsItself():
 		return "it sets Restart="
 	case !unlimited("WatchdogUSec"), !unlimited("RuntimeMaxUSec"):
 		return "it sets WatchdogSec= or RuntimeMaxSec="
@@ -70,10 +78,9 @@ func (u *unit) Resume(ctx context.Context) error {
 
 // killFrozen kills a frozen unit's processes before they can run again. It then thaws the control
 // group, in which systemd runs the unit's stop commands.
-func (u *unit) killFrozen(ctx context.Context, conn *dbus.Conn) error {
-	group, err := u.cgroup(ctx, conn)
-	if err != nil || !group.has("cgroup.freeze", "1") {
-		return err
+func (u *unit) killFrozen(ctx context.Context, conn *dbus.Conn, group cgroup) (err error) {
+	if !group.has("cgroup.freeze", "1") {
+		return nil
 	}
 	if group.write("cgroup.kill", "1") != nil { // before Linux 5.14
 		if err = conn.KillUnitWithTarget(ctx, u.name, dbus.All, int32(unix.SIGKILL)); err != nil {
@@ -84,47 +91,4 @@ func (u *unit) killFrozen(ctx context.Context, conn *dbus.Conn) error {
 		return nil // systemd has removed the empty control group
 	}
 	return err
-}
-
-// cgroup is the directory of a unit's control group, or "" if it has none.
-type cgroup string
-
-func unitCgroup(controlGroup any) cgroup {
-	if path, _ := controlGroup.(string); path != "" {
-		return cgroup(filepath.Join("/sys/fs/cgroup", path))
-	}
-	return ""
-}
-
-func (u *unit) cgroup(ctx context.Context, conn *dbus.Conn) (cgroup, error) {
-	p, err := conn.GetServicePropertyContext(ctx, u.name, "ControlGroup")
-	if err != nil {
-		return "", fmt.Errorf("find the control group of %s: %w", u.name, err)
-	}
-	return unitCgroup(p.Value.Value()), nil
-}
-
-func (c cgroup) has(file, text string) bool {
-	b, _ := os.ReadFile(filepath.Join(string(c), file))
-	return c != "" && strings.Contains(string(b), text)
-}
-
-func (c cgroup) write(file, text string) error {
-	f, err := os.OpenFile(filepath.Join(string(c), file), os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	return errors.Join(err, f.Close())
-}
-
-func (c cgroup) await(ctx context.Context, event string) error {
-	for began := time.Now(); !c.has("cgroup.events", event); {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for %q in %s: %w", event, c, ctx.Err())
-		case <-time.After(Pause(time.Since(began))):
-		}
-	}
-	return nil
 }

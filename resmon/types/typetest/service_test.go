@@ -172,6 +172,7 @@ func stopped(t *testing.T, unit string) {
 type quiet struct{ types.Env }
 
 func (quiet) Status(string, uint64) {}
+func (quiet) Progress(string)       {}
 
 // opened returns an instance in this process, so that the test can call it concurrently.
 func opened(t *testing.T, reg *types.Registry, r types.Resource) types.Instance {
@@ -279,14 +280,15 @@ func ordered(t *testing.T, reg *types.Registry, r types.Resource, want bool) {
 }
 
 // suspended tests that a unit is frozen and resumed, and then killed while it is frozen. A unit
-// that systemd would restart is stopped instead.
-func suspended(t *testing.T, n *typetest.Node, writer, restarting types.Resource) {
+// with a stop command is stopped instead, unless AllowSuspend is 1.
+func suspended(t *testing.T, n *typetest.Node, writer, other types.Resource) {
 	t.Helper()
 	const budget = 4 * time.Second // for a busy machine
 	writes := func() int { b, _ := os.ReadFile("/run/writes"); return len(b) }
-	writer.Group, restarting.Group = "a", "b"
+	writer.Properties[types.AllowSuspend] = uint32(1)
+	writer.Group, other.Group = "a", "b"
 	n.Run(resmon.Online, writer, resmon.Onlined)
-	n.Run(resmon.Online, restarting, resmon.Onlined)
+	n.Run(resmon.Online, other, resmon.Onlined)
 	n.StopBudget(budget)
 	lapse := func(incarnation uint64) int {
 		n.Lease(incarnation, guard.Now()+int64(budget))
@@ -296,8 +298,8 @@ func suspended(t *testing.T, n *typetest.Node, writer, restarting types.Resource
 		return writes()
 	}
 	frozen := lapse(3)
-	n.Failure(restarting)
-	stopped(t, restarting.Name)
+	n.Failure(other)
+	stopped(t, other.Name)
 	if writes() != frozen {
 		t.Error("a suspended unit has written")
 	}
@@ -421,7 +423,7 @@ func serviceAsUnit(t *testing.T) {
 	n.Failure(box)
 	stopped(t, "box")
 	n.Lease(2, 1<<62)
-	suspended(t, n, service("writer"), stubborn)
+	suspended(t, n, service("writer"), service("slow"))
 
 	if e := n.Run(resmon.Online, service("broken"), resmon.OnlineFailed); !e.Proved || !strings.Contains(e.Reason, `"failed"`) {
 		t.Errorf("a unit that cannot be started: %+v", e)

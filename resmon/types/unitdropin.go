@@ -1,0 +1,105 @@
+package types
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+)
+
+// configure writes a drop-in for the unit, which lasts until the next reboot. The drop-in passes
+// StartupParameters as an environment variable. It also orders the unit before clusd, so that at
+// shutdown clusd stops the group in dependency order first. A start does not wait for a systemd
+// reload just for the ordering; a later poll adds it. A unit that is ordered after clusd keeps its
+// order, because systemd breaks a cycle by dropping a job, which may be clusd's stop.
+func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
+	dir := filepath.Join(runsSystemd, u.name+".d")
+	file := filepath.Join(dir, "50-clusd.conf")
+	order, environment := "[Unit]\nBefore="+ownUnit+"\n", ""
+	if p := u.resource.Properties.Text("StartupParameters"); p != "" {
+		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(p)
+		environment = "[Service]\nEnvironment=\"CLUSD_SERVICE_PARAMETERS=" + quoted + "\"\n"
+	}
+	old, _ := os.ReadFile(file)
+	if string(old) == order+environment || !started && !strings.Contains(string(old)+environment, "Environment=") {
+		return nil
+	}
+	cycle, err := follows(ctx, conn, u.name)
+	if cycle {
+		order = ""
+	}
+	if err != nil || string(old) == order+environment {
+		return err
+	}
+	if err = errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, []byte(order+environment), 0o644)); err != nil {
+		return err
+	}
+	if err = conn.ReloadContext(ctx); err != nil {
+		// Systemd still has the old content, so the next call retries.
+		return errors.Join(err, os.WriteFile(file, old, 0o644))
+	}
+	return nil
+}
+
+// follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
+// every unit that starts after multi-user.target.
+func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
+	for names, i := []string{name}, 0; i < len(names); i++ {
+		after, err := related(ctx, conn, names[i], "After")
+		if err != nil || slices.Contains(after, ownUnit) {
+			return err == nil, err
+		}
+		for _, a := range after {
+			if !slices.Contains(names, a) {
+				names = append(names, a)
+			}
+		}
+	}
+	return false, nil
+}
+
+// noRestartFile is the drop-in that turns Restart= off. The last file by name wins, and
+// `systemctl edit` creates override.conf.
+func (u *unit) noRestartFile() string {
+	return filepath.Join(runsSystemd, u.name+".d", "zzz-clusd-restart.conf")
+}
+
+// disableRestart keeps systemd from restarting the unit. Such restarts would hide failures from the
+// cluster, and could happen without a lease.
+func (u *unit) disableRestart(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
+	if !p.restartsItself() {
+		return nil
+	}
+	const text = "# The cluster restarts this service.\n[Service]\nRestart=no\nRestartForceExitStatus=\n"
+	file := u.noRestartFile()
+	if !slices.Contains(property[[]string](p, "DropInPaths"), file) {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644), conn.ReloadContext(ctx)); err != nil {
+			return fmt.Errorf("turn off Restart= of %s: %w", u.name, err)
+		}
+	}
+	p, err := readUnit(ctx, conn, u.name)
+	if err != nil || !p.restartsItself() {
+		return err
+	}
+	return &Failure{Retry: RetryElsewhere, Err: fmt.Errorf("a drop-in of %s overrides %s: remove Restart= from it", u.name, file)}
+}
+
+// Close gives a stopped unit its own Restart= back, because the resource may have been deleted.
+func (u *unit) Close() error {
+	if _, err := os.Stat(u.noRestartFile()); err != nil {
+		return nil //nolint:nilerr // there is nothing to undo
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), reexecTime)
+	defer cancel()
+	return u.with(ctx, func(conn *dbus.Conn) error {
+		if p, err := readUnit(ctx, conn, u.name); err != nil || !p.idle() {
+			return err
+		}
+		return errors.Join(os.RemoveAll(u.noRestartFile()), conn.ReloadContext(ctx))
+	})
+}

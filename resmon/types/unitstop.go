@@ -1,0 +1,178 @@
+package types
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	"golang.org/x/sys/unix"
+)
+
+// A unit has stopped when systemd has no work for it or its triggers, its processes are gone, and
+// its stop commands have run. "Units of systemd" in ../DESIGN.md has the reasons.
+
+// maxStopGrace limits how long a forced stop keeps a unit's processes for its stop commands.
+const maxStopGrace = 5 * time.Second
+
+// Offline stops the unit's triggers and then the unit.
+func (u *unit) Offline(ctx context.Context) error {
+	return u.stopBy(ctx, func(conn *dbus.Conn, p unitProperties, _ *stopRecord) error {
+		var err error
+		for _, name := range u.withTriggers(p) {
+			err = errors.Join(err, job(ctx, conn, "stop", name, stop(conn)))
+		}
+		return err
+	})
+}
+
+// Terminate kills the unit's processes, and stops the unit and its triggers. It kills no stop
+// command.
+func (u *unit) Terminate(ctx context.Context) error {
+	var endProgress func()
+	defer func() {
+		if endProgress != nil {
+			endProgress()
+		}
+	}()
+	return u.stopBy(ctx, func(conn *dbus.Conn, p unitProperties, record *stopRecord) error {
+		var grace time.Duration
+		if record != nil && endProgress == nil {
+			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, orDefault(u.resource.PendingTimeout, DefaultPendingTimeout))
+		}
+		if record != nil && record.MustSucceed {
+			grace = maxStopGrace
+			if end, ok := ctx.Deadline(); ok {
+				grace = min(grace, time.Until(end)/2)
+			}
+		}
+		if err := u.killFrozen(ctx, conn, unitCgroup(p["ControlGroup"])); err != nil {
+			return err
+		}
+		return u.force(ctx, conn, p, grace)
+	})
+}
+
+// stopBy calls halt to have systemd stop the unit, and then runs the stop commands that systemd has
+// not completed. The record is nil if no stop command is due.
+func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties, *stopRecord) error) error {
+	return u.with(ctx, func(conn *dbus.Conn) error {
+		p, known, err := u.find(ctx, conn)
+		if err != nil || !known {
+			return err
+		}
+		record := u.beginStop(p)
+		if err = halt(conn, p, record); err != nil || record == nil {
+			return err
+		}
+		return u.completeStop(ctx, conn, record)
+	})
+}
+
+// force stops the unit without regard to the order of units, and kills its processes until none is
+// left. For the time grace, it spares processes that ExecStop may want to talk to.
+func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, grace time.Duration) (err error) {
+	var outside []int // remembered, because nothing leads to them once their parents are dead
+	for began := time.Now(); ; {
+		running := p.processes()
+		outside = slices.DeleteFunc(append(outside, running.outside...), exited)
+		slices.Sort(outside)
+		outside = slices.Compact(outside)
+		running.outside = outside
+		if p, err = readUnit(ctx, conn, u.name); err != nil {
+			return err
+		}
+		if active, err := unitRuns(ctx, conn, p); err != nil || !active && len(outside) == 0 {
+			return err
+		}
+		if time.Since(began) >= grace || !p.is("SubState", "running", "exited", "stop") {
+			running.kill(p)
+		}
+		if len(p.stopCommands()) == 0 { // systemd also catches processes that fork fast
+			_ = conn.KillUnitWithTarget(ctx, u.name, dbus.All, int32(unix.SIGKILL))
+		}
+		for _, name := range u.withTriggers(p) {
+			if err := stopAtOnce(ctx, conn, name); err != nil && name == u.name && p.is("LoadState", "loaded") {
+				running.kill(p)
+				return err
+			}
+		}
+		if err := pauseForSystemd(ctx, began); err != nil {
+			return fmt.Errorf("%s is still %s (%s): %w", u.name, p["ActiveState"], p["SubState"], err)
+		}
+	}
+}
+
+// stopAtOnce queues the stop of a unit and of those that require it, which cancels a queued start.
+// It then frees the unit's own job from its ordering.
+func stopAtOnce(ctx context.Context, conn *dbus.Conn, name string) error {
+	_, _ = conn.StopUnitContext(ctx, name, "replace", nil) // the stop of the unit alone is what counts
+	if _, err := conn.StopUnitContext(ctx, name, "ignore-dependencies", nil); err != nil {
+		return fmt.Errorf("stop %s: %w", name, err)
+	}
+	return nil
+}
+
+// pauseForSystemd waits between two queries. They are costly, so a long wait makes few of them.
+func pauseForSystemd(ctx context.Context, began time.Time) error {
+	select {
+	case <-time.After(min(max(time.Since(began)/8, 5*time.Millisecond), 250*time.Millisecond)):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// withTriggers returns the units that start this one automatically, as a socket does on its next
+// connection, and then the unit itself.
+func (u *unit) withTriggers(p unitProperties) []string {
+	return append(property[[]string](p, "TriggeredBy"), u.name)
+}
+
+// find reads the unit. It is unknown only if systemd does not accept its name.
+func (u *unit) find(ctx context.Context, conn *dbus.Conn) (p unitProperties, known bool, err error) {
+	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
+	if err != nil || len(units) == 0 {
+		return nil, false, err
+	}
+	p, err = readUnit(ctx, conn, u.name)
+	return p, true, err
+}
+
+// unitRuns reports whether a process of the unit exists, or systemd may start one. Processes can
+// remain in an inactive unit that has KillMode=process or failed to stop.
+func unitRuns(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, error) {
+	if !p.idle() {
+		return true, nil
+	}
+	for _, name := range slices.Concat(property[[]string](p, "TriggeredBy"), property[[]string](p, "UpheldBy")) {
+		if starter, err := readUnit(ctx, conn, name); err != nil || !starter.idle() {
+			return true, err
+		}
+	}
+	return unitCgroup(p["ControlGroup"]).populated()
+}
+
+// Active reports whether any work of the unit may be running or is queued, whoever started it.
+func (u *unit) Active(ctx context.Context) (active bool, err error) {
+	err = u.with(ctx, func(conn *dbus.Conn) error {
+		p, known, err := u.find(ctx, conn)
+		if err != nil || !known {
+			return err
+		}
+		if active, err = unitRuns(ctx, conn, p); err != nil || active {
+			return err
+		}
+		_, missing := os.Stat(stopRecordFile(p))
+		active = missing == nil
+		if record := u.newStopRecord(p); record != nil && record.MustSucceed { // it has failed
+			record.note(p.stopCommands())
+			active = active || len(record.due(p)) > 0
+		}
+		return nil
+	})
+	return active, err
+}
