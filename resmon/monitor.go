@@ -429,6 +429,19 @@ func (m *Monitor) Status() Status {
 	return s
 }
 
+// Busy reports whether a resource is starting or stopping, which its own timeouts limit. Further
+// attempts after a failed stop do not count.
+func (m *Monitor) Busy() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range m.slots {
+		if s.working && s.dirty && !s.stuck {
+			return true
+		}
+	}
+	return false
+}
+
 // Detach leaves the resources running, for as long as the last lease allows, so that a later Start
 // with Adopt can take them over. It neither waits for running commands nor reports their results.
 func (m *Monitor) Detach(ctx context.Context) error {

@@ -26,14 +26,10 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// Limits on finding leftover resources at startup, on moving groups off (with and without a
-// leader), and on stopping the remaining resources by force. A virtual machine or a database may
-// need minutes to shut down, and systemd allows the service five minutes.
+// Limits on finding leftover resources at startup, and on stopping the remaining resources by force.
 const (
-	guardTimeout   = 60 * time.Second
-	leaveTimeout   = 210 * time.Second
-	noLeaseTimeout = 10 * time.Second
-	haltTimeout    = guard.LastStop + 10*time.Second
+	guardTimeout = 60 * time.Second
+	haltTimeout  = guard.LastStop + 10*time.Second
 )
 
 // nodeEngine combines this node's resource monitor with the failover engine that drives it.
@@ -123,45 +119,6 @@ func MonitorOptions(c *config.Config) (resmon.Options, error) {
 			"--" + OCFFlag + "=" + c.ResourceDirs.OCF, "--" + TypesFlag + "=" + c.ResourceDirs.Plugin, "--" + FenceFlag + "=" + c.ResourceDirs.Fence,
 		},
 	}, err
-}
-
-// leave moves this node's groups to other nodes. It does nothing if the whole cluster was stopped,
-// because no groups run and no leader may remain. It also does nothing if the database has stopped,
-// as after an eviction.
-func (n *nodeEngine) leave() {
-	select {
-	case <-n.engine.Halted():
-		return
-	case <-n.db.Done():
-		return
-	default:
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
-	defer cancel()
-	go func() {
-		defer cancel()
-		n.awaitLeaseLoss(ctx)
-	}()
-	if err := n.engine.Leave(ctx); err != nil {
-		n.log.Warn().Err(err).Msg("groups could not be moved off, they are stopped")
-	}
-}
-
-// awaitLeaseLoss returns when this node has had no run lease for noLeaseTimeout, which means that
-// no leader can move its groups.
-func (n *nodeEngine) awaitLeaseLoss(ctx context.Context) {
-	look := time.NewTicker(time.Second)
-	defer look.Stop()
-	for led := time.Now(); time.Since(led) < noLeaseTimeout; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-look.C:
-		}
-		if _, left := n.db.RunLeaseLeft(); left > 0 {
-			led = time.Now()
-		}
-	}
 }
 
 // stop stops the remaining resources and reports that to the cluster, so that they can start

@@ -37,7 +37,8 @@ const (
 	closeTimeout = 20 * time.Second
 )
 
-// MaxStopTime is the longest that a node takes to stop, if every step runs into its timeout.
+// MaxStopTime is the longest that a node takes to stop, if every step runs into its timeout. The
+// time that its resources take within their own timeouts comes on top.
 const MaxStopTime = stopTimeout + leaveTimeout + haltTimeout + closeTimeout
 
 // runNode starts all parts of a node and serves until ctx is done or a part fails.
