@@ -18,12 +18,18 @@ and the database. If DIR already holds a cluster, that cluster is started again.
 Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			d.IdentityGiven = cmd.Flags().Changed("cluster") || cmd.Flags().Changed("persona")
 			return d.Run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
+	devFlags(cmd, d, 1)
+	return cmd
+}
+
+// devFlags adds the flags that describe a temporary cluster. nodes is the default of --nodes.
+func devFlags(cmd *cobra.Command, d *devcluster.Cluster, nodes int) {
 	f := cmd.Flags()
-	f.IntVar(&d.Nodes, "nodes", 1, "number of nodes (1 to 9), on consecutive addresses; if DIR holds more, all are started")
+	cmd.PreRun = func(*cobra.Command, []string) { d.IdentityGiven = f.Changed("cluster") || f.Changed("persona") }
+	f.IntVar(&d.Nodes, "nodes", nodes, "number of nodes (1 to 9), on consecutive addresses; if DIR holds more, all are started")
 	f.StringVar(&d.Dir, "dir", "", "directory for the state (default: a temporary one, removed at the end)")
 	f.StringVar(&d.Addr, "addr", devcluster.DefaultAddress, "loopback address of the first node")
 	f.StringVar(&d.Name, "cluster", "DEMO", "name of the cluster")
@@ -35,5 +41,4 @@ Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 	f.StringVar(&d.TypesDir, "types-dir", "", "directory of third-party resource types (default: that of clusd run)")
 	f.StringVar(&d.OCFDir, "ocf-dir", "", "directory of OCF agents, as PROVIDER/NAME (default: that of clusd run)")
 	f.StringVar(&d.FenceDir, "fence-dir", "", "directory of fence agents (default: that of clusd run)")
-	return cmd
 }

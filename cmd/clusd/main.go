@@ -59,7 +59,7 @@ func rootCommand() *cobra.Command {
 	root.SetVersionTemplate(versionLine())
 	root.Flags().Bool("version", false, "print the version and exit")
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
+	root.AddCommand(demoCommand(), devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
 		backupCommand(), restoreCommand(),
 		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),

@@ -53,7 +53,7 @@ func TestDocumentedRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := regexp.MustCompile("(?ms)^```text clusd dev\n(.*?)^```$").FindSubmatch(readme)
+	block := regexp.MustCompile("(?ms)^```text clusd demo\n(.*?)^```$").FindSubmatch(readme)
 	if block == nil {
 		t.Fatal("README.md does not show what make run prints")
 	}
@@ -77,7 +77,9 @@ func TestDocumentedRun(t *testing.T) {
 	for lines := bufio.NewScanner(out); !strings.Contains(said, "\nREADY ") && lines.Scan(); {
 		said += lines.Text() + "\n"
 	}
-	if want := strings.ReplaceAll(string(block[1]), "127.0.0.1", address); !documents.Shown("…"+want, said) {
+	want := strings.ReplaceAll(string(block[1]), "127.0.0.1", address)
+	want = regexp.MustCompile(`clusd demo \w+`).ReplaceAllString(want, "$0 --addr "+address)
+	if !documents.Shown("…"+want, said) {
 		t.Errorf("make run prints\n%s\nbut README.md says\n%s", said, want)
 	}
 	first := regexp.MustCompile(`(?m)^  export CLUSCTL_.*\n.*`).FindString(said)

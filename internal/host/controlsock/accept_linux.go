@@ -41,6 +41,12 @@ func Accept(w http.ResponseWriter) (conn net.Conn, caller string, err error) {
 	return conn, caller, nil
 }
 
+// Trusted reports whether the other end of a Unix socket is root or the account of this process.
+func Trusted(conn net.Conn) bool {
+	peer, err := peerOf(conn)
+	return err == nil && admits(peer.Uid)
+}
+
 func admits(uid uint32) bool { return uid == 0 || int(uid) == os.Geteuid() }
 
 func peerOf(conn net.Conn) (peer *unix.Ucred, err error) {

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -64,20 +62,21 @@ dir: %q
 node:
   name: NODE%d
   address: %s
-rpc:
-  endpoint_mapper_port: %d
+%srpc:
+%s  endpoint_mapper_port: %d
   version2: %t
 windows:
   management: true
   smb: %s
   udp_networks: [%s]
 http:
-  port: 3347
+  port: %d
 metrics:
-  listen: %s:3345
+  listen: %s:%d
 log:
   format: console
-`, dir, i, addr, mapperPort(addr), d.Version2, smb, udp, addr)
+`, dir, i, addr, d.portLine("port", peerPort)+d.portLine("gossip_port", gossipPort), d.portLine("port", rpcPort),
+		d.mapperPort(addr), d.Version2, smb, udp, d.port(consolePort), addr, d.port(metricsPort))
 	if d.TypesDir != "" || d.OCFDir != "" || d.FenceDir != "" {
 		text += "resources:\n"
 	}
@@ -91,16 +90,4 @@ log:
 		text += fmt.Sprintf("  fence_dir: %q\n", d.FenceDir)
 	}
 	return text
-}
-
-// mapperPort is 135, or 0 (any) when this process may not bind that.
-func mapperPort(addr netip.Addr) int {
-	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 135).String())
-	if errors.Is(err, syscall.EACCES) {
-		return 0
-	}
-	if err == nil {
-		_ = l.Close()
-	}
-	return 135
 }

@@ -1,4 +1,5 @@
-// Package devcluster runs the temporary cluster of `clusd dev`, with one child process per node.
+// Package devcluster runs the temporary clusters of `clusd dev` and `clusd demo`, with one child
+// process per node.
 package devcluster
 
 import (
@@ -42,6 +43,9 @@ type Cluster struct {
 	IdentityGiven bool // --cluster or --persona was given
 	temporary     bool // remove Dir on exit
 
+	moved         map[uint16]uint16 // replacements for standard ports that are in use
+	forgetProfile func()            // removes the user's default profile
+
 	notes   []string // printed before the help
 	running []*process
 	ready   []map[string]string // readiness variables of each running node
@@ -53,11 +57,27 @@ const maxNodes = 9
 const DefaultAddress = "127.0.0.1"
 
 // Run creates the cluster, runs it until ctx is done or all nodes have exited, and cleans up.
-func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
+func (d *Cluster) Run(ctx context.Context, out io.Writer) error {
 	addr, err := d.check()
 	if err != nil {
 		return err
 	}
+	return d.run(ctx, out, addr, func() error {
+		d.printHelp(out, addr)
+		d.printReady(out, addr)
+		for _, n := range d.running {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-n.done: // the other nodes keep running
+			}
+		}
+		return nil
+	})
+}
+
+// run creates the cluster, calls use once clients can connect, and cleans up.
+func (d *Cluster) run(ctx context.Context, out io.Writer, addr netip.Addr, use func() error) (err error) {
 	if err = d.makeDir(); err != nil {
 		return err
 	}
@@ -66,27 +86,23 @@ func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
 			err = errors.Join(err, os.RemoveAll(d.Dir))
 		}
 	}()
-	defer func() { err = errors.Join(err, d.stop()) }()
-	if err = d.start(ctx, addr); err != nil || ctx.Err() != nil {
-		return err
+	err = d.start(ctx, addr)
+	if ctx.Err() != nil {
+		_ = d.stop() // a node that is still starting fails because of the signal
+		return nil
 	}
-	forget, err := d.writeProfiles(addr)
+	defer func() { err = errors.Join(err, d.stop()) }()
 	if err != nil {
 		return err
 	}
-	defer forget()
+	if err = d.renewProfiles(addr); err != nil {
+		return err
+	}
+	defer func() { d.forgetProfile() }()
 	for _, note := range d.notes {
 		fmt.Fprintln(out, note)
 	}
-	d.printHelp(out, addr)
-	for _, n := range d.running {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-n.done: // the other nodes keep running
-		}
-	}
-	return nil
+	return use()
 }
 
 // start starts all nodes. Existing members start together, because they need a majority to become
@@ -167,12 +183,12 @@ func (d *Cluster) stop() error {
 
 // check validates the flags and returns the address of the first node.
 func (d *Cluster) check() (netip.Addr, error) {
-	addr, err := netip.ParseAddr(d.Addr)
+	addr, err := parseAddr(d.Addr)
 	switch {
 	case d.Nodes < 1 || d.Nodes > maxNodes:
 		return addr, exit.Errorf(exit.Usage, "--nodes: %d is not allowed; allowed: 1 to %d", d.Nodes, maxNodes)
-	case err != nil || !addr.Is4() || !addr.IsLoopback():
-		return addr, exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: a loopback address, 127.0.0.1 to 127.255.255.254", d.Addr)
+	case err != nil:
+		return addr, err
 	case d.User == "":
 		return addr, exit.Errorf(exit.Usage, "--user: an empty name is not allowed")
 	}
@@ -189,6 +205,15 @@ func (d *Cluster) check() (netip.Addr, error) {
 	}
 	if d.Password == "" {
 		d.Password = rand.Text()[:16]
+	}
+	return addr, nil
+}
+
+// parseAddr parses the value of --addr.
+func parseAddr(text string) (netip.Addr, error) {
+	addr, err := netip.ParseAddr(text)
+	if err != nil || !addr.Is4() || !addr.IsLoopback() {
+		return addr, exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: a loopback address, 127.0.0.1 to 127.255.255.254", text)
 	}
 	return addr, nil
 }
@@ -252,31 +277,37 @@ func (d *Cluster) setAccount(c *config.Config) error {
 	return nil
 }
 
-// printHelp prints example commands and, last, the READY line. The export command keeps clusctl
-// from using another cluster that the user has logged in to.
+// printHelp prints the account and example commands.
 func (d *Cluster) printHelp(out io.Writer, addr netip.Addr) {
 	ready := d.ready[0]
-	fmt.Fprintf(out, "Cluster %s runs on %s, with its state in %s.\nUser %s, password %s. End it with Ctrl-C.\n",
-		ready[node.NotifyCluster], addr, d.Dir, d.User, d.Password)
+	d.printAccount(out, addr)
 	login := strings.ReplaceAll(d.User+"%"+d.Password, "'", `'\''`)
 	if ready[node.NotifyEPM] == "135" {
 		fmt.Fprintf(out, `To try, in another terminal:
 
-  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%[3]s
-  %[4]s status
+%[3]s
   rpcclient 'ncacn_ip_tcp:%[1]s[seal,ntlm]' -U '%[2]s' -c clusapi_get_cluster_name
   rpcclient 'ncacn_ip_tcp:%[1]s[seal,spnego]' -U '%[2]s' -c clusapi_get_cluster_version2
   smbtorture 'ncacn_ip_tcp:%[1]s[seal]' -U '%[2]s' rpc.clusapi.cluster.GetClusterName
-`, addr, login, d.profile(), clusctlPath())
+`, addr, login, d.clusctlExample())
 	} else {
 		fmt.Fprintf(out, `Port 135 requires root or CAP_NET_BIND_SERVICE, so the endpoint mapper is on port %[3]s, where rpcclient
 and Windows do not look for it. To try, in another terminal, with clients that accept another port:
 
-  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%[5]s
-  %[6]s status
+%[5]s
   smbtorture 'ncacn_ip_tcp:%[1]s[%[4]s,seal]' -U '%[2]s' rpc.clusapi.cluster.GetClusterName
-`, addr, login, ready[node.NotifyEPM], ready[node.NotifyRPC], d.profile(), clusctlPath())
+`, addr, login, ready[node.NotifyEPM], ready[node.NotifyRPC], d.clusctlExample())
 	}
+}
+
+func (d *Cluster) printAccount(out io.Writer, addr netip.Addr) {
+	fmt.Fprintf(out, "Cluster %s runs on %s, with its state in %s.\nUser %s, password %s. End it with Ctrl-C.\n",
+		d.ready[0][node.NotifyCluster], addr, d.Dir, d.User, d.Password)
+}
+
+// printReady prints a line for each node. The last is the READY line.
+func (d *Cluster) printReady(out io.Writer, addr netip.Addr) {
+	ready := d.ready[0]
 	fmt.Fprintln(out)
 	for i, r := range d.ready[1:] {
 		a := addr

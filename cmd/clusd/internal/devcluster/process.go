@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -45,7 +46,7 @@ func startProcess(configPath string) (*process, error) {
 		return nil, fmt.Errorf("listen to the node: %w", err)
 	}
 	n.cmd = exec.Command(self, "run", "--config", configPath)
-	n.cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket)
+	n.cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket, nodeVariable+"="+n.name())
 	n.cmd.Stdout, n.cmd.Stderr = log, log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setpgid:   true, // Ctrl-C is for this process, which passes it on
@@ -62,6 +63,22 @@ func startProcess(configPath string) (*process, error) {
 		close(n.done)
 	}()
 	return n, nil
+}
+
+func (n *process) name() string { return strings.ToUpper(filepath.Base(n.dir)) }
+
+func (n *process) ended() bool {
+	select {
+	case <-n.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// killed reports whether SIGKILL has ended the process.
+func (n *process) killed() bool {
+	return n.ended() && n.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
 }
 
 func (n *process) logFile() string { return filepath.Join(n.dir, "clusd.log") }

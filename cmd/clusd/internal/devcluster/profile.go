@@ -3,6 +3,7 @@ package devcluster
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/api/reason"
 	"clusd/internal/text/yamltext"
 )
 
@@ -21,6 +23,15 @@ const profileMarker = "# made by clusd dev\n"
 
 // profile returns the path of the cluster's own clusctl profile.
 func (d *Cluster) profile() string { return filepath.Join(d.Dir, "clusctl.yaml") }
+
+// renewProfiles writes the profiles with the nodes' current ports, and sets forgetProfile.
+func (d *Cluster) renewProfiles(addr netip.Addr) error {
+	forget, err := d.writeProfiles(addr)
+	if err == nil {
+		d.forgetProfile = forget
+	}
+	return err
+}
 
 // writeProfiles writes a clusctl profile into the cluster's directory. On DefaultAddress it also
 // writes the user's default profile, unless one exists that clusd dev did not write. forget removes
@@ -66,16 +77,22 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 	}, nil
 }
 
-// clusctlPath returns the command that runs the clusctl next to this binary, or "clusctl" if there
-// is none.
-func clusctlPath() string {
+// clusctlExample returns two indented commands. The first keeps clusctl from using another cluster
+// that the user has logged in to.
+func (d *Cluster) clusctlExample() string {
+	return fmt.Sprintf("  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%s\n  %s status",
+		reason.ShellQuote(d.profile()), reason.ShellQuote(programPath("clusctl")))
+}
+
+// programPath returns the path of a program next to this binary, or its name if there is none.
+func programPath(name string) string {
 	self, err := os.Executable()
 	if err != nil {
-		return "clusctl"
+		return name
 	}
-	path := filepath.Join(filepath.Dir(self), "clusctl")
+	path := filepath.Join(filepath.Dir(self), name)
 	if _, err := os.Stat(path); err != nil {
-		return "clusctl"
+		return name
 	}
 	if here, err := os.Getwd(); err == nil {
 		if short, ok := strings.CutPrefix(path, here+"/"); ok && strings.Contains(short, "/") {

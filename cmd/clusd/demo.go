@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusd/internal/devcluster"
+)
+
+func demoCommand() *cobra.Command {
+	d := &devcluster.Demo{}
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Run a temporary cluster with a small service, and show its failovers",
+		Long: `Run the cluster of clusd dev with three nodes and a small service, which answers
+with the name of its node. Print each change of the nodes and the service until
+SIGINT or SIGTERM. Use the commands ask, kill and revive in another terminal.`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			d.AddrGiven = cmd.Flags().Changed("addr")
+			d.NodesGiven = cmd.Flags().Changed("nodes")
+			ctx := cmd.Context()
+			if !signal.Ignored(syscall.SIGHUP) { // clean up when the terminal closes, except under nohup
+				var stop context.CancelFunc
+				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+				defer stop()
+			}
+			return d.Run(ctx, cmd.OutOrStdout())
+		},
+	}
+	devFlags(cmd, &d.Cluster, devcluster.SafeNodes)
+	cmd.AddCommand(
+		demoStepCommand(devcluster.Ask, "Print the answer of the service of a running clusd demo"),
+		demoStepCommand(devcluster.Kill, "Kill the node that runs the demo's service"),
+		demoStepCommand(devcluster.Revive, "Start the demo's nodes that have ended"),
+		&cobra.Command{
+			Use: "serve ADDRESS:PORT", Hidden: true, Args: cobra.ExactArgs(1), // the cluster starts it
+			RunE: func(cmd *cobra.Command, args []string) error { return devcluster.ServeHello(cmd.Context(), args[0]) },
+		})
+	return cmd
+}
+
+func demoStepCommand(step devcluster.Step, short string) *cobra.Command {
+	cmd := &cobra.Command{Use: string(step), Short: short, Args: noArgs}
+	addr := cmd.Flags().String("addr", devcluster.DefaultAddress, "address of the demo's first node")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		text, err := step.Send(cmd.Context(), *addr)
+		if err == nil {
+			fmt.Fprintln(cmd.OutOrStdout(), text)
+		}
+		return err
+	}
+	return cmd
+}
