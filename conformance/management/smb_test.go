@@ -114,6 +114,9 @@ func (s smbCluster) share(t *testing.T) {
 	s.refused(t, s.modern, smbLogin(nodes.User), "No compatible protocol", smb1...)
 	s.refused(t, s.modern, "%", "NT_STATUS_LOGON_FAILURE")
 	s.refused(t, s.modern, smbLogin("u1"), "NT_STATUS_LOGON_FAILURE") // the name that smbd uses for an account
+	for _, login := range []string{smbLogin("stranger"), "other%", "nobody%", "root%"} {
+		s.refused(t, s.old, login, "NT_STATUS_LOGON_FAILURE")
+	}
 	s.refused(t, s.modern, smbLogin(reader), "NT_STATUS_", "--option=client ntlmv2 auth=no")
 	s.refused(t, s.modern, reader+"%wrong", "NT_STATUS_LOGON_FAILURE")
 	waitLogged(t, s.modern, "authentication refused", "wrong password", reader)
@@ -250,6 +253,10 @@ func (s smbCluster) accounts(t *testing.T) {
 	access := func(a client.Access) {
 		t.Helper()
 		s.Must(t, func(cl *client.Client) error { return cl.SetAccess(group, a, false) })
+	}
+	for _, unix := range []string{"root", "nobody"} { // smbd has Unix users with these names
+		user(nodes.Password+"\n", "add", unix, "--group", "S-1-5-32-544")
+		s.mustFetch(t, s.modern, smbLogin(unix))
 	}
 	user(nodes.Password+"\n", "add", name, "--group", group)
 	s.refused(t, s.modern, smbLogin(name), "NT_STATUS_ACCESS_DENIED")

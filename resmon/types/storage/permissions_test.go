@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -33,6 +34,7 @@ func published(n *typetest.Node, r *types.Resource) {
 // Permissions that were set from Windows still apply when the server and the share come online on a
 // node without that state.
 func TestPermissions(t *testing.T) {
+	need.Programs(t, "tdbtool")
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
 	shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir, dir)
@@ -112,7 +114,7 @@ printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nloc
 	n.Run(resmon.Offline, share, resmon.Stopped)
 	published(n, &share)
 	n.Run(resmon.Online, share, resmon.Onlined)
-	if got := shell(t, "sharesec data --viewsddl"); got != "D:(A;;0x001f01ff;;;BA)" {
+	if got := shell(t, "sharesec data --viewsddl"); got != "D:(A;;0x001f01ff;;;BA)" && got != "D:(A;;FA;;;BA)" { // Samba 4.22 names the mask
 		t.Errorf("permissions %s", got)
 	}
 	other := resource(2, "File Share", types.Properties{"ShareName": "DATA", "Path": os.TempDir()})

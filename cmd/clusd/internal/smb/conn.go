@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/host/samba"
 	"clusd/msrpc/auth"
 )
 
@@ -108,7 +109,7 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	switch {
 	case !exited || how == nil:
 	case !c.answered:
-		return fmt.Errorf("smbd ended at once (%w): %s", how, c.smbd.lastLine())
+		return samba.Explain(fmt.Errorf("smbd ended at once (%w): %s", how, c.smbd.lastLine()))
 	default:
 		c.log.Warn().Err(how).Stringer("remote", c.client.RemoteAddr()).Msg("smbd ended; the client's next connection starts a new one")
 	}

@@ -2,6 +2,7 @@ package smb
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,10 +110,21 @@ func (c *conn) configure(dir string) error {
 // smbd is the process that serves one connection. It exits when conn closes, and so also when clusd
 // is killed.
 type smbd struct {
-	cmd   *exec.Cmd
-	dir   string
-	conn  *net.TCPConn
-	audit *os.File // the read end of its audit log
+	cmd    *exec.Cmd
+	dir    string
+	conn   *net.TCPConn
+	audit  *os.File   // the read end of its audit log
+	stderr outputTail // used until smbd has opened its log; read it only after stop
+}
+
+// outputTail keeps the end of a program's output.
+type outputTail []byte
+
+func (t *outputTail) Write(p []byte) (int, error) {
+	const maxLen = 4 << 10
+	all := append(*t, p...)
+	*t = all[max(0, len(all)-maxLen):]
+	return len(p), nil
 }
 
 // startSmbd starts an smbd with the configuration in dir.
@@ -132,9 +144,11 @@ func startSmbd(dir string) (_ *smbd, err error) {
 		Path: smbdPath(), Args: []string{"smbd", "--configfile", dir + "/smb.conf", "--log-basename", dir}, Dir: "/",
 		Env: []string{
 			"LD_PRELOAD=" + wrapperPath(), "NSS_WRAPPER_PASSWD=" + dir + "/passwd", "NSS_WRAPPER_GROUP=" + dir + "/group",
-			"_NO_WINBINDD=1", // the node's winbindd belongs to another Samba
+			// The node's winbindd belongs to another Samba, so smbd gets a directory without a socket.
+			// With _NO_WINBINDD instead, Samba 4.22 would not look up Unix users either.
+			"SELFTEST_WINBINDD_SOCKET_DIR=" + dir + "/no-winbindd",
 		},
-		Stdin: socket, ExtraFiles: []*os.File{audit},
+		Stdin: socket, Stderr: &p.stderr, WaitDelay: time.Second, ExtraFiles: []*os.File{audit},
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}, // an exiting smbd signals its whole process group
 	}
 	if err = startOrdinary(p.cmd); err != nil {
@@ -216,10 +230,10 @@ func (p *smbd) stop(grace time.Duration) error {
 	return err
 }
 
-// logText returns smbd's own log.
+// logText returns smbd's own log, or its standard error if the log is empty.
 func (p *smbd) logText() string {
 	text, _ := os.ReadFile(filepath.Join(p.dir, "log.smbd")) // smbd may not have got that far
-	return strings.TrimSpace(string(text))
+	return strings.TrimSpace(cmp.Or(string(text), string(p.stderr)))
 }
 
 // lastLine returns the last line of smbd's own log, safe to print.
