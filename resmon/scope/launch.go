@@ -57,13 +57,22 @@ type process struct {
 	reaped bool
 }
 
-// Signal sends a signal to the process group.
+// Signal sends a signal to the process group. SIGKILL also reaches the program's other descendants.
+// Under su, sudo or timeout they are in another process group, and possibly in another cgroup, where
+// they would finish the work of the killed program.
 func (p *process) Signal(sig unix.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.reaped {
-		_ = unix.Kill(-p.pid, sig) // the group may be gone
+	if p.reaped {
+		return
 	}
+	if sig == unix.SIGKILL {
+		_, _ = killFound(func() ([]int, error) { // without /proc, the group is still killed
+			all, err := processes()
+			return family(all, func(q proc) bool { return q.pid == p.pid }), err
+		})
+	}
+	_ = unix.Kill(-p.pid, sig) // the group may be gone
 }
 
 // ID returns the process ID.

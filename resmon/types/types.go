@@ -281,7 +281,7 @@ type Scope interface {
 
 // Process is a running program. Its methods do nothing after the program has exited.
 type Process interface {
-	// Signal sends a signal to the program's process group.
+	// Signal sends a signal to the program's process group, and SIGKILL to all its descendants.
 	Signal(unix.Signal)
 	// Left reports whether the program has left its scope, as su and sudo do when they open a
 	// session.
