@@ -238,3 +238,18 @@ terminate) ;;`)
 		t.Errorf("%+v after %s", e, n.verbs())
 	}
 }
+
+// A workload outside the scope cannot be frozen, even if the scope has the process of a poll.
+func TestExternalWorkloadIsNotSuspended(t *testing.T) {
+	t.Parallel()
+	n := newLapsingNode(t, nil)
+	r := n.script(`online) echo >on;; isalive) test -e on;; looksalive) echo >polled; sleep 1000;; terminate) rm -f on;;`)
+	r.Group, r.Properties["AllowSuspend"], r.LooksAlive = "a", uint32(1), 50*time.Millisecond
+	n.run(Online, r, Onlined)
+	until(t, "a poll runs", func() (string, bool) { return "", n.read("polled") != "" })
+	n.lapse()
+	e := n.wait("the end of the lease", func(e Event) bool { return e.Kind == Suspended || e.Kind == Failed })
+	if e.Kind != Failed || n.read("on") != "" {
+		t.Errorf("the workload runs without a lease: %+v", e)
+	}
+}

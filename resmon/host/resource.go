@@ -65,6 +65,7 @@ type resource struct {
 	schedule     uint64 // incremented to replace the scheduled poll; a running one still counts
 
 	suspended bool
+	external  bool   // the last Online succeeded and left no process that a suspension could freeze
 	lastHold  uint64 // the highest number of a suspension or resumption
 }
 
@@ -164,8 +165,10 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 		empty, unknown := r.scope.Empty()
 		idle = empty && unknown == nil
 	}
+	external := err == nil && r.runsExternally()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.external = external
 	r.cancel = nil
 	switch {
 	case err == nil && r.reason != "":

@@ -51,7 +51,7 @@ func (r *resource) suspend(ctx context.Context, number uint64) (barred bool, err
 	r.mu.Lock()
 	busy := r.phase == pb.Phase_PENDING || r.phase == pb.Phase_FAILED
 	_, actsInHost := r.instance.(types.Suspender)
-	barred = busy && (!actsInHost || r.isRole())
+	barred = busy && !r.external && (!actsInHost || r.isRole())
 	r.suspended = r.suspended || barred
 	r.mu.Unlock()
 	r.starts.Unlock()
@@ -73,6 +73,7 @@ func (r *resource) suspendOnline(ctx context.Context, number uint64) error {
 	r.suspended = true
 	r.round++ // a poll in progress no longer counts
 	able, ok := r.instance.(types.Suspender)
+	external := r.external
 	r.mu.Unlock()
 	r.starts.Unlock()
 	if ok {
@@ -80,10 +81,24 @@ func (r *resource) suspendOnline(ctx context.Context, number uint64) error {
 		return able.Suspend(ctx)
 	}
 	empty, err := r.scope.Empty()
-	if err == nil && empty {
+	if err == nil && (empty || external) {
 		err = errors.New("it has no process in its scope, so it runs where it cannot be frozen")
 	}
 	return err
+}
+
+// runsExternally reports whether the suspension of a resource relies on a scope that is empty. Call
+// it before the polls begin, because their programs are in the scope too.
+func (r *resource) runsExternally() bool {
+	r.mu.Lock()
+	_, actsInHost := r.instance.(types.Suspender)
+	relies := !actsInHost && !r.info.Contained && r.info.Suspends(r.spec.Properties)
+	r.mu.Unlock()
+	if !relies {
+		return false
+	}
+	empty, err := r.scope.Empty()
+	return empty || err != nil
 }
 
 // resume undoes suspend after the guardian has thawed the scope. A resource that cannot resume fails.
