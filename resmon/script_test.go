@@ -208,3 +208,50 @@ isalive) grep -qs "^State:.[^Z]" /proc/$(cat pid)/status;;`)
 		t.Error("its process was alive when a fresh host began")
 	}
 }
+
+// The request of a killed start may wait in another program's queue, where isalive does not see it.
+// Only a stop that succeeds has cancelled it.
+func TestScriptStartQueued(t *testing.T) {
+	for name, c := range map[string]struct {
+		verbs  string
+		proved bool
+	}{
+		"killed start, failed offline":   {`online) kill -9 $$;; offline) exit 1;;`, false},
+		"killed start, failed terminate": {`online) kill -9 $$;; terminate) exit 1;;`, false},
+		"late start, failed stop":        {`online) sleep 1000;; offline) exit 1;;`, false},
+		"failed start, killed stop":      {`online) exit 1;; offline) kill -9 $$;;`, false},
+		"never alive, killed stop":       {`online) ;; offline) kill -9 $$;;`, false},
+		"failed start, failed stop":      {`online) exit 1;; offline) exit 1;;`, true},
+		"killed start, no stop":          {`online) kill -9 $$;;`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newNode(t, nil)
+			r := n.script(c.verbs + ` isalive) exit 1;;`)
+			r.PendingTimeout = 2 * time.Second
+			if e := n.run(Online, r, OnlineFailed); e.Proved != c.proved {
+				t.Fatalf("%+v", e)
+			}
+			if !c.proved {
+				n.run(Check, r, Active)
+			}
+			n.script(`offline) ;; isalive) exit 1;;`)
+			n.run(Terminate, r, Stopped)
+		})
+	}
+}
+
+// A command of an interrupted start does not go on in another session and cgroup, as under su.
+func TestScriptStartInOtherSession(t *testing.T) {
+	n := newLapsingNode(t, nil)
+	r := n.script(`online) top=$(findmnt -nfo TARGET -t cgroup2)
+	setsid env -i sh -c "echo 0 >$top/cgroup.procs"' && echo $$ >pid && exec sleep 200';;
+isalive) exit 1;;`)
+	n.do(Online, r)
+	until(t, "the command runs", func() (string, bool) { return "", n.read("pid") != "" })
+	n.run(Terminate, r, Stopped)
+	until(t, "the command has ended", func() (string, bool) {
+		_, err := os.Readlink("/proc/" + strings.TrimSpace(n.read("pid")) + "/cwd")
+		return "", err != nil
+	})
+}

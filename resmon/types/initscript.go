@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 )
 
 // initScript is a service on a system without systemd. Processes that the script leaves running are
-// in the resource's scope, so they can be killed even if the script fails to stop them.
+// in the resource's scope, so they can be killed even if the script fails to stop them. The
+// type workload covers what the script starts elsewhere, such as in the kernel.
 type initScript struct {
 	env      Env
 	resource Resource
@@ -22,41 +24,84 @@ func (s *initScript) run(ctx context.Context, verb string) error {
 	return runVerb(ctx, s.env, s.path, verb, env, -1)
 }
 
+func (s *initScript) workload() workload { return newWorkload(s.env, s.resource, s.path) }
+
 func (s *initScript) Online(ctx context.Context) error {
-	if err := s.run(ctx, "start"); err != nil {
-		return err
+	return s.workload().start(func() error { return s.run(ctx, "start") }, func() error { return s.awaitStatus(ctx) })
+}
+
+// How long and how often status is repeated after the start.
+const (
+	pidFileTimeout  = 10 * time.Second
+	pidFileInterval = 100 * time.Millisecond
+)
+
+// awaitStatus repeats status while the script's daemon lives, because start-stop-daemon may return
+// before the daemon has written its PID file.
+func (s *initScript) awaitStatus(ctx context.Context) error {
+	for begun := time.Now(); ; {
+		err := s.IsAlive(ctx)
+		if empty, _ := s.env.Scope().Empty(); err == nil || empty || time.Since(begun) > pidFileTimeout {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(pidFileInterval):
+		}
 	}
-	return s.IsAlive(ctx)
 }
 
 func (s *initScript) Offline(ctx context.Context) error {
 	if err := s.run(ctx, "stop"); err != nil {
 		return err
 	}
-	return end(ctx, s.env.Scope(), nil) // the script may not have waited
+	if err := end(ctx, s.env.Scope(), nil); err != nil { // the script may not have waited
+		return err
+	}
+	return s.workload().forget()
 }
 
+// Terminate runs stop and kills the remaining processes. If that proves nothing, it runs stop again,
+// which then has no daemon to wait for.
 func (s *initScript) Terminate(ctx context.Context) error {
-	if _, err := os.Stat(s.path); err == nil {
-		_ = s.run(ctx, "stop") // Active checks the result
+	stop := func(within context.Context) error {
+		result := s.run(within, "stop")
+		if err := s.env.Scope().Kill(ctx); err != nil {
+			return err
+		}
+		return s.workload().stopped("stop", result)
 	}
-	return s.env.Scope().Kill(ctx)
+	if s.workload().outside() { // there is no daemon to kill, so the script gets all the time
+		return stop(ctx)
+	}
+	half, cancel := halfOfRest(ctx)
+	defer cancel()
+	if stop(half) == nil {
+		return nil
+	}
+	return stop(ctx)
 }
 
 func (s *initScript) LooksAlive(ctx context.Context) error { return s.IsAlive(ctx) }
-func (s *initScript) IsAlive(ctx context.Context) error    { return s.run(ctx, "status") }
 
-// Active runs the status verb: 0 means running, 1 to 3 dead or not running, and 4 unknown.
+func (s *initScript) IsAlive(ctx context.Context) error {
+	return s.workload().check(func() error { return s.run(ctx, "status") })
+}
+
+// Active runs the status verb: 0 means running, 1 to 3 dead or not running, and 4 unknown. A
+// recorded workload is active until it has been stopped.
 func (s *initScript) Active(ctx context.Context) (bool, error) {
-	if _, err := os.Stat(s.path); err != nil {
+	recorded := s.workload().state() != workloadNone
+	if _, err := os.Stat(s.path); err != nil && !recorded {
 		return false, nil
 	}
-	err := s.run(ctx, "status")
+	err := s.IsAlive(ctx)
 	exit := (*Exit)(nil)
 	switch {
 	case err == nil:
 		return true, nil
-	case errors.As(err, &exit) && exit.Signal == 0 && exit.Status <= 3:
+	case !recorded && errors.As(err, &exit) && exit.Signal == 0 && exit.Status <= 3:
 		return false, nil
 	}
 	return false, fmt.Errorf("cannot tell whether it is active: %w", err)

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,22 +18,22 @@ import (
 // other line is the reason for a failure. Processes that the script leaves running belong to the
 // resource.
 //
-// A script may also start an external workload, such as a systemd unit or a container. This is
-// detected when isalive succeeds while the scope is empty. From then on, neither an empty scope nor
-// a failing isalive proves that the resource has stopped: terminate or offline must succeed.
+// A script may also start an external workload, such as a systemd unit or a container. The type
+// workload says when terminate or offline must then succeed.
 type script struct{}
 
 // scriptInstance is one resource.
 type scriptInstance struct {
 	env      Env
 	resource Resource
+	workload workload
 }
 
 // unknownVerb is the exit status of a script that does not implement a verb.
 const unknownVerb = 3
 
 func (script) Open(env Env, r Resource) (Instance, error) {
-	s := &scriptInstance{env, r}
+	s := &scriptInstance{env, r, newWorkload(env, r, r.Properties.Text("ScriptFilepath"))}
 	if r.Properties.Text("ScriptFilepath") == "" || checkScript(r.Properties) != nil {
 		return s, nil // Online reports what is missing
 	}
@@ -52,6 +49,17 @@ func (script) Open(env Env, r Resource) (Instance, error) {
 }
 
 var errUnknownVerb = errors.New("the script does not implement this verb")
+
+// cutShortError is the reason for which runVerb has killed a script.
+type cutShortError struct{ error }
+
+func (e cutShortError) Unwrap() error { return e.error }
+
+// wasKilled reports whether an error of runVerb means that the script ran, but not to its end.
+func wasKilled(err error) bool {
+	exit := (*Exit)(nil)
+	return errors.As(err, &cutShortError{}) || errors.As(err, &exit) && exit.Signal != 0
+}
 
 // run runs the script with a verb.
 func (s *scriptInstance) run(ctx context.Context, verb string) error {
@@ -96,7 +104,7 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 	case how = <-ended:
 	case <-ctx.Done():
 		process.Signal(unix.SIGKILL)
-		return why(context.Cause(ctx))
+		return why(cutShortError{context.Cause(ctx)})
 	}
 	exit := (*Exit)(nil)
 	switch {
@@ -111,32 +119,31 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 // Online runs isalive at once if the script has left no process. That detects an external workload,
 // which may hang before the first poll. A failure of this isalive counts like any other.
 func (s *scriptInstance) Online(ctx context.Context) error {
-	if err := s.run(ctx, "online"); err != nil {
-		return err
-	}
-	if empty, err := s.env.Scope().Empty(); err != nil || !empty {
-		return err
-	}
-	return s.IsAlive(ctx)
+	return s.workload.start(func() error { return s.run(ctx, "online") }, func() error {
+		if empty, err := s.env.Scope().Empty(); err != nil || !empty {
+			return err
+		}
+		return s.IsAlive(ctx)
+	})
 }
 
 func (s *scriptInstance) Offline(ctx context.Context) error {
-	if err := s.run(ctx, "offline"); err != nil && (!errors.Is(err, errUnknownVerb) || s.outside()) {
+	if err := s.run(ctx, "offline"); err != nil && (!errors.Is(err, errUnknownVerb) || s.workload.outside()) {
 		return err
 	}
 	if err := end(ctx, s.env.Scope(), nil); err != nil { // the script may not have waited
 		return err
 	}
-	return s.forget()
+	return s.workload.forget()
 }
 
 // Terminate runs the terminate verb and then kills the remaining processes, whatever the result. If
 // the verb failed, offline gets half of the remaining time, because the script may have started an
-// external workload that was never alive and so never detected. A failure of both is an error only
-// if an external workload is known; otherwise Active decides.
+// external workload that was never alive and so never detected. The workload decides whether a
+// failure of both is an error.
 func (s *scriptInstance) Terminate(ctx context.Context) error {
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
-	outside, there := s.outside(), err == nil
+	there := err == nil
 	run := func(ctx context.Context, verb string) error {
 		defer KeepOn(ctx, s.env, "waiting for the script to stop the resource", orDefault(s.resource.PendingTimeout, DefaultPendingTimeout))()
 		return s.run(ctx, verb)
@@ -148,42 +155,17 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 		return left
 	}
 	if there && err != nil {
-		within, cancel := ctx, func() {}
-		if deadline, ok := ctx.Deadline(); ok {
-			within, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		within, cancel := halfOfRest(ctx)
+		if last := run(within, "offline"); !errors.Is(last, errUnknownVerb) {
+			err = last
 		}
-		err = run(within, "offline")
 		cancel()
 		if left := s.env.Scope().Kill(ctx); left != nil {
 			return left
 		}
 	}
-	if outside && err != nil {
-		return fmt.Errorf("the script started a workload outside its own processes, so terminate or offline must succeed; if you stopped the workload by hand, remove %s: %w",
-			s.markerPath(), err)
-	}
-	return s.forget()
+	return s.workload.stopped("terminate or offline", err)
 }
-
-// markerDir holds a marker file for each resource that has an external workload on this node, so
-// that later resource hosts know about it.
-const markerDir = "/run/clusd-scripts"
-
-// markerPath returns the path of the marker file. It includes the node name, because several nodes may
-// share a machine.
-func (s *scriptInstance) markerPath() string {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(s.resource.Node + "\x00" + s.resource.Properties.Text("ScriptFilepath"))) // never fails
-	return filepath.Join(markerDir, fmt.Sprintf("%s-%x", s.resource.ID, h.Sum64()))
-}
-
-func (s *scriptInstance) outside() bool {
-	_, err := os.Stat(s.markerPath())
-	return err == nil
-}
-
-// forget removes the marker file.
-func (s *scriptInstance) forget() error { return os.RemoveAll(s.markerPath()) }
 
 // LooksAlive turns its polls off if the script does not implement the verb.
 func (s *scriptInstance) LooksAlive(ctx context.Context) error {
@@ -197,28 +179,15 @@ func (s *scriptInstance) LooksAlive(ctx context.Context) error {
 
 // IsAlive also records an external workload.
 func (s *scriptInstance) IsAlive(ctx context.Context) error {
-	// Checked first: afterwards, the last process may have just exited.
-	empty, unknown := s.env.Scope().Empty()
-	err := s.run(ctx, "isalive")
-	if err != nil || unknown != nil || !empty || s.outside() {
-		return err
-	}
-	if err = os.MkdirAll(markerDir, 0o755); err == nil {
-		err = os.WriteFile(s.markerPath(), nil, 0o600)
-	}
-	// Only root can write the marker, or start system units and containers.
-	if err != nil && os.Geteuid() == 0 {
-		return fmt.Errorf("failed to record that a workload runs outside the scope: %w", err)
-	}
-	return nil
+	return s.workload.check(func() error { return s.run(ctx, "isalive") })
 }
 
 // Active runs isalive. If the script is missing, only processes in the scope can be running. A
-// known external workload may merely hang, so it does not count as inactive until it has been
-// stopped.
+// recorded workload may merely hang or be queued, so it does not count as inactive until it has
+// been stopped.
 func (s *scriptInstance) Active(ctx context.Context) (bool, error) {
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
-	if err != nil && !s.outside() {
+	if err != nil && s.workload.state() == workloadNone {
 		return false, nil
 	}
 	if err == nil {
@@ -228,7 +197,7 @@ func (s *scriptInstance) Active(ctx context.Context) (bool, error) {
 	switch {
 	case err == nil:
 		return true, nil
-	case s.outside():
+	case s.workload.state() != workloadNone:
 	case errors.Is(err, errUnknownVerb), errors.As(err, &exit) && exit.Signal == 0:
 		return false, nil
 	}

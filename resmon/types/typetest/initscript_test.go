@@ -23,30 +23,11 @@ import (
 // Without systemd, a service is a script with the verbs of the Linux Standard Base. The tests have
 // an empty /run, so clusd sees no systemd even if the machine runs one.
 func TestInitScript(t *testing.T) {
-	if err := unix.Mount("tmpfs", "/etc/init.d", "tmpfs", 0, ""); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = unix.Unmount("/etc/init.d", unix.MNT_DETACH) })
-	reg, err := registry()
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := typetest.Start(t, reg)
-	const name = "clusd-test"
-	pidFile := filepath.Join(n.Dir, "pid")
-	text := `#!/bin/sh
-pid=$(cat ` + pidFile + ` 2>/dev/null)
-case $1 in
-start) setsid sleep 1000 >/dev/null 2>&1 & pid=$!; echo $pid >` + pidFile + `
-	until test "$(cat /proc/$pid/comm)" = sleep; do :; done; echo "$CLUSD_SERVICE_PARAMETERS" >` + n.Dir + `/parameters;;
-stop) test -e ` + n.Dir + `/stubborn || kill $pid; rm -f ` + pidFile + `;;
-status) test -n "$pid" && test "$(cat /proc/$pid/comm 2>/dev/null)" = sleep || exit 3;;
-esac
-`
-	if err = os.WriteFile("/etc/init.d/"+name, []byte(text), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	r := types.Resource{ID: "svc", Name: "svc", Type: "Generic Service", Properties: types.Properties{"ServiceName": name, "StartupParameters": "a b"}}
+	n, r := initService(t, `start) setsid sleep 1000 >/dev/null 2>&1 & echo $! >pid
+	until test "$(cat /proc/$!/comm)" = sleep; do :; done; echo "$CLUSD_SERVICE_PARAMETERS" >parameters;;
+stop) test -e stubborn || kill $(cat pid); rm -f pid;;
+status) test -e pid && test "$(cat /proc/$(cat pid)/comm)" = sleep || exit 3;;`)
+	r.Properties["StartupParameters"] = "a b"
 	n.Run(resmon.Check, r, resmon.Stopped)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if b, _ := os.ReadFile(filepath.Join(n.Dir, "parameters")); strings.TrimSpace(string(b)) != "a b" {
@@ -57,7 +38,7 @@ esac
 		t.Errorf("%+v", e)
 	}
 	// Processes that the script does not stop are killed through the scope.
-	if err = os.WriteFile(filepath.Join(n.Dir, "stubborn"), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(n.Dir, "stubborn"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n.Run(resmon.Online, r, resmon.Onlined)
@@ -72,8 +53,48 @@ esac
 		_ = unix.Kill(pid, unix.SIGKILL)
 	}
 	n.Failure(r)
-	r.Properties["ServiceName"] = name + "-not-there"
+	r.Properties["ServiceName"] = "not-there"
 	n.Run(resmon.Online, r, resmon.OnlineFailed)
+}
+
+// initService returns a node, and a service whose script has the given cases and runs in n.Dir.
+func initService(t *testing.T, cases string) (*typetest.Node, types.Resource) {
+	t.Helper()
+	if err := unix.Mount("tmpfs", "/etc/init.d", "tmpfs", 0, ""); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount("/etc/init.d", unix.MNT_DETACH) })
+	reg, err := registry()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := typetest.Start(t, reg)
+	if err = os.WriteFile("/etc/init.d/svc", []byte("#!/bin/sh\ncd "+n.Dir+"\ncase $1 in\n"+cases+"\nesac\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return n, types.Resource{ID: "svc", Name: "svc", Type: "Generic Service", Properties: types.Properties{"ServiceName": "svc"}}
+}
+
+// A stop that fails halfway does not prove a service outside the scope stopped, whatever status says.
+func TestInitScriptStopFails(t *testing.T) {
+	n, r := initService(t, `start) touch lock;; stop) rm -f lock; test -e repaired;; status) test -e lock || exit 3;;`)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	n.Run(resmon.Terminate, r, resmon.NotStopped)
+	n.Run(resmon.Check, r, resmon.Active)
+	if err := os.WriteFile(filepath.Join(n.Dir, "repaired"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+}
+
+// A daemon may write its PID file after start-stop-daemon has returned.
+func TestInitScriptLatePIDFile(t *testing.T) {
+	n, r := initService(t, `start) /sbin/start-stop-daemon --start --background --chdir . --pidfile $PWD/pid --startas /bin/sh -- \
+	-c 'until test -e asked; do sleep 0.01; done; echo $$ >pid; exec sleep 1000';;
+stop) /sbin/start-stop-daemon --stop --oknodo --remove-pidfile --pidfile $PWD/pid;;
+status) /sbin/start-stop-daemon --status --pidfile $PWD/pid || { touch asked; exit 3; };;`)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	n.Run(resmon.Offline, r, resmon.Stopped)
 }
 
 // inScope returns the processes in the scope of a resource.

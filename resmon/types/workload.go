@@ -1,0 +1,133 @@
+package types
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// workload records what a script may have started outside its scope, such as a systemd unit or a
+// container. A failing check does not prove such a workload stopped, because it may hang or wait in
+// a queue. The record is a file, so that later resource hosts know it.
+type workload struct {
+	env  Env
+	path string
+}
+
+// markerDir holds the records of workloads.
+const markerDir = "/run/clusd-scripts"
+
+// workloadState says which results of the stop action leave a resource unproved.
+type workloadState string
+
+const (
+	// None: the resource was not started, or runs in its scope. It has no record.
+	workloadNone workloadState = "none"
+	// A killed stop: the start has ended, but the resource has not come up. Many scripts fail to
+	// stop what they have failed to start, and that must not prevent a failover.
+	workloadUnconfirmed workloadState = "unconfirmed"
+	// A killed or failed stop: the start is running or was killed, so its request may be queued.
+	workloadStarting workloadState = "starting"
+	// Any result but success: the resource was alive while its scope was empty.
+	workloadOutside workloadState = ""
+)
+
+// newWorkload returns the record of a resource. Its path depends on the node's name, because several
+// nodes may share a machine.
+func newWorkload(env Env, r Resource, script string) workload {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(r.Node + "\x00" + script)) // never fails
+	return workload{env, filepath.Join(markerDir, fmt.Sprintf("%s-%x", r.ID, h.Sum64()))}
+}
+
+func (w workload) state() workloadState {
+	b, err := os.ReadFile(w.path)
+	if _, missing := os.Stat(w.path); err != nil && missing != nil {
+		return workloadNone
+	}
+	return workloadState(b)
+}
+
+func (w workload) outside() bool { return w.state() == workloadOutside }
+
+// record changes the state. Only a stop ends workloadOutside.
+func (w workload) record(state workloadState) error {
+	if w.outside() {
+		return nil
+	}
+	if state == workloadNone {
+		return w.forget()
+	}
+	err := errors.Join(os.MkdirAll(markerDir, 0o755), os.WriteFile(w.path+".new", []byte(state), 0o600))
+	if err == nil {
+		err = os.Rename(w.path+".new", w.path)
+	}
+	// Only root can write the record, or start system units and containers.
+	if err != nil && os.Geteuid() == 0 {
+		return fmt.Errorf("failed to record that a workload may run outside the scope: %w", err)
+	}
+	return nil
+}
+
+func (w workload) forget() error {
+	if w.state() == workloadNone {
+		return nil
+	}
+	return os.RemoveAll(w.path)
+}
+
+// start runs the start action, and then confirm.
+func (w workload) start(action, confirm func() error) error {
+	if err := w.record(workloadStarting); err != nil {
+		return err
+	}
+	err := action()
+	if wasKilled(err) {
+		return err
+	}
+	if err = errors.Join(err, w.record(workloadUnconfirmed)); err != nil {
+		return err
+	}
+	if err = confirm(); err != nil {
+		return err
+	}
+	return w.record(workloadNone)
+}
+
+// check runs a health check, and records a workload that is alive while the scope is empty.
+func (w workload) check(action func() error) error {
+	// Checked first: afterwards, the last process may have just exited.
+	empty, unknown := w.env.Scope().Empty()
+	if err := action(); err != nil || unknown != nil || !empty {
+		return err
+	}
+	return w.record(workloadOutside)
+}
+
+// stopped takes the result of the stop action, which verbs names, once the scope is empty. It
+// removes the record, or says why the workload may still be running.
+func (w workload) stopped(verbs string, result error) error {
+	var why string
+	switch state := w.state(); {
+	case state == workloadOutside && result != nil:
+		why = "the script started a workload outside its own processes"
+	case state == workloadStarting && result != nil && !errors.Is(result, errUnknownVerb),
+		state == workloadUnconfirmed && wasKilled(result):
+		why = "another program may still complete the script's start"
+	default:
+		return w.forget()
+	}
+	return fmt.Errorf("%s, so %s must succeed; if you stopped the workload by hand, remove %s: %w", why, verbs, w.path, result)
+}
+
+// halfOfRest returns a context that ends after half of the time that ctx has left.
+func halfOfRest(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
+	}
+	return context.WithCancel(ctx)
+}
