@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ func newContainer(env types.Env, r types.Resource) *steps {
 		name, _, _ := strings.Cut(variable, "=")
 		c.secrets = append(c.secrets, "--env", name)
 	}
-	return &steps{env: env, tool: c.tool, start: c.start, stop: c.stop, active: c.active}
+	return &steps{env: env, tool: c.tool, start: c.start, stop: c.stop, active: c.active, healthy: c.healthy, kill: c.kill}
 }
 
 // list returns the states of the matching containers by ID.
@@ -75,15 +76,63 @@ func containerStates(out string) map[string]string {
 	return states
 }
 
-// active also counts paused and stopping containers, because they have processes.
-func (c *container) active(ctx context.Context) (bool, error) {
-	own, err := c.list(ctx, c.own)
-	for _, state := range own {
-		if !slices.Contains([]string{"created", "configured", "stopped", "exited"}, state) {
-			return err == nil, err
-		}
+// known returns the IDs of the given containers, and those in the tool's marker.
+func (c *container) known(listed map[string]string) []string {
+	b, _ := os.ReadFile(c.tool.file()) // there is none before the start
+	all := containerStates(string(b))
+	maps.Copy(all, listed)
+	return slices.Sorted(maps.Keys(all))
+}
+
+// remember adds containers to the marker, so that their processes can be found while podman hangs,
+// and after it has removed them from its records.
+func (c *container) remember(listed map[string]string) error {
+	ids := c.known(listed)
+	if slices.Equal(ids, c.known(nil)) {
+		return nil
 	}
-	return false, err
+	return errors.Join(os.MkdirAll(started, 0o755), os.WriteFile(c.tool.file(), []byte(strings.Join(ids, "\n")), 0o600))
+}
+
+// look reports whether podman lists a container of the resource as running, and whether one has a
+// process. States such as initialized, paused and stopping count as running.
+func (c *container) look(ctx context.Context) (listed, populated bool, err error) {
+	own, err := c.list(ctx, c.own)
+	if err != nil {
+		return false, false, err
+	}
+	for _, state := range own {
+		listed = listed || !slices.Contains([]string{"created", "configured", "stopped", "exited"}, state)
+	}
+	pids, err := containerProcesses(c.known(own))
+	return listed, len(pids) > 0, err
+}
+
+func (c *container) active(ctx context.Context) (bool, error) {
+	listed, populated, err := c.look(ctx)
+	return listed || populated, err
+}
+
+// healthy also asks the kernel, because podman misses the exit of a container whose conmon is dead.
+func (c *container) healthy(ctx context.Context) error {
+	listed, populated, err := c.look(ctx)
+	switch {
+	case listed && populated:
+		return nil
+	case err != nil:
+		return err
+	}
+	return errGone
+}
+
+// options returns the user's options for podman run. A restart by podman would hide the failure from
+// the cluster, and could follow a stop. So an unhealthy container is killed instead.
+func (c *container) options() []string {
+	options := slices.Clone(c.properties.Texts("Options"))
+	if slices.Contains(options, "--health-on-failure=restart") {
+		options = append(options, "--health-on-failure=kill") // the last one counts
+	}
+	return options
 }
 
 func (c *container) start(ctx context.Context) error {
@@ -104,13 +153,17 @@ func (c *container) start(ctx context.Context) error {
 	if _, err = run(ctx, c.env, "podman", "image", "exists", image); err != nil {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
 	}
-	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.properties.Texts("Options")...)
+	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.options()...)
 	out, err := run(ctx, c.env, "podman", slices.Concat(args, c.secrets, []string{image}, c.properties.Texts("Command"))...)
 	if err != nil {
 		return err
 	}
+	created := containerStates(out) // podman prints the ID
+	if err = c.remember(created); err != nil {
+		return err
+	}
 	warning := ""
-	for id := range containerStates(out) { // podman prints the ID
+	for id := range created {
 		if err = types.StopAfterClusd(ctx, c.tool.resource, "libpod-"+id+".scope", "libpod-conmon-"+id+".scope"); err != nil {
 			warning = "at shutdown, systemd may stop the container before the resources that depend on it: " + err.Error()
 		}
@@ -119,10 +172,34 @@ func (c *container) start(ctx context.Context) error {
 	return nil
 }
 
+// kill kills the processes of the remembered containers.
+func (c *container) kill() {
+	pids, _ := containerProcesses(c.known(nil)) // stop reports the error
+	killAll(pids)
+}
+
+// stop has podman remove the containers, and kills the processes that podman has lost track of, as
+// it does when it is killed during a start.
 func (c *container) stop(ctx context.Context, force bool) error {
 	own, err := c.list(ctx, c.own)
-	if err != nil || len(own) == 0 {
+	if err != nil {
 		return err
+	}
+	ids := c.known(own)
+	_ = c.remember(own) // a full /run must not prevent the stop
+	if force {
+		c.kill() // before a paused container can run again
+	}
+	if err = c.remove(ctx, own, force); err != nil {
+		return err
+	}
+	return killUntilGone(ctx, func() ([]int, error) { return containerProcesses(ids) })
+}
+
+// remove has podman stop and remove containers, which are given with their states.
+func (c *container) remove(ctx context.Context, own map[string]string, force bool) error {
+	if len(own) == 0 {
+		return nil
 	}
 	ids := slices.Collect(maps.Keys(own))
 	for id, state := range own {

@@ -64,9 +64,8 @@ func newExport(env types.Env, r types.Resource) *steps {
 	if e.options == "" {
 		e.options = exportOptions
 	}
-	return &steps{env: env, start: e.start, stop: e.stop, healthy: e.healthy, active: func(ctx context.Context) (bool, error) {
-		_, own, _, err := e.own(ctx)
-		return len(own) > 0, err
+	return &steps{env: env, start: e.start, stop: e.stop, healthy: e.healthy, active: func(context.Context) (bool, error) {
+		return exists(e.claim), nil // the kernel may serve an export that has left the table
 	}}
 }
 
@@ -128,8 +127,14 @@ func addresses(ctx context.Context, clients []string) ([]string, error) {
 
 func (e *export) stop(ctx context.Context, _ bool) error {
 	path, own, _, err := e.own(ctx)
-	if err == nil {
+	switch {
+	case err != nil:
+	case len(own) > 0:
 		err = e.each(ctx, path, own, "-u")
+	case path != "" && threads() > 0:
+		// exportfs writes its table before it flushes the kernel's cache. If it was killed in between,
+		// the kernel serves the export for up to 30 minutes more.
+		_, err = run(ctx, e.env, exporter, "-f")
 	}
 	if err != nil {
 		return err

@@ -46,6 +46,10 @@ const guestPollInterval = 250 * time.Millisecond
 // applies if that is shorter.
 const forceOffTimeout = 30 * time.Second
 
+// destroyTimeout is how long a forced stop waits for libvirt before it kills QEMU itself. libvirt
+// lets QEMU flush its caches, and kills it after 10 s.
+const destroyTimeout = 15 * time.Second
+
 // restartTime is how long libvirtd may be unreachable, for example during a restart. Its guests
 // keep running meanwhile.
 const restartTime = 30 * time.Second
@@ -93,7 +97,18 @@ func machine(env types.Env, r types.Resource) *steps {
 		g.uri = "qemu:///system"
 	}
 	g.tool = tool{"virsh", r.ID, g.mayRun}
-	return &steps{env: env, tool: g.tool, start: g.start, stop: g.stop, active: g.active, healthy: g.healthy}
+	return &steps{
+		env: env, tool: g.tool, start: g.start, stop: g.stop, active: g.present, healthy: g.healthy,
+		kill: func() { killAll(g.processes()) }, killAfter: destroyTimeout,
+	}
+}
+
+// processes returns the guest's QEMU. It finds nothing for other hypervisors.
+func (g *guest) processes() []int {
+	if !strings.HasPrefix(g.uri, "qemu") || !strings.Contains(g.uri, ":///system") {
+		return nil
+	}
+	return qemuProcesses(g.domain)
 }
 
 // setOnline records in the tool's marker file that the guest is running here, so that a fresh host
@@ -114,12 +129,22 @@ func (g *guest) virsh(ctx context.Context, args ...string) (string, error) {
 // autostarts some guests when it returns. For other hypervisors it always returns true.
 func (g *guest) mayRun() bool {
 	_, err := os.Lstat("/etc/libvirt/qemu/autostart/" + g.domain + ".xml")
-	name := "\x00guest=" + strings.ReplaceAll(g.domain, ",", ",,")
-	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || anyCommandLineHas(name+",", name+"\x00")
+	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || anyCommandLineHas(qemuNames(g.domain)...)
 }
 
-func (g *guest) active(ctx context.Context) (bool, error) {
-	out, err := g.virsh(ctx, "list", "--name") // running guests only
+// present is like active, but includes a queued start and a QEMU that libvirt has lost track of.
+func (g *guest) present(ctx context.Context) (bool, error) {
+	if g.startPending() || len(g.processes()) > 0 {
+		return true, nil
+	}
+	return g.active(ctx)
+}
+
+// active reports whether libvirt has the guest in any state but "shut off".
+func (g *guest) active(ctx context.Context) (bool, error) { return g.listed(ctx) }
+
+func (g *guest) listed(ctx context.Context, filter ...string) (bool, error) {
+	out, err := g.virsh(ctx, append([]string{"list", "--name"}, filter...)...)
 	return err == nil && slices.Contains(strings.Fields(out), g.domain), err
 }
 
@@ -193,6 +218,9 @@ func (g *guest) showPaused(paused bool) {
 }
 
 func (g *guest) start(ctx context.Context) error {
+	if err := g.discardLateStart(ctx); err != nil {
+		return err
+	}
 	running, err := g.active(ctx)
 	if from := g.properties.Text(migratedFrom); err == nil && !running && from != "" {
 		err = &types.Failure{Retry: types.RetryElsewhere, Err: fmt.Errorf("the guest was migrated from %s, not by the cluster, and does not run on this node: "+
@@ -215,7 +243,7 @@ func (g *guest) start(ctx context.Context) error {
 }
 
 // keep makes a transient guest persistent, such as one that arrived by migration, so that libvirt
-// remembers how it ends.
+// remembers how it ends. Like boot, it disables autostart.
 func (g *guest) keep(ctx context.Context) {
 	text, err := g.virsh(ctx, "dumpxml", "--inactive", "--security-info", g.domain)
 	if err == nil {
@@ -223,7 +251,9 @@ func (g *guest) keep(ctx context.Context) {
 	}
 	if err != nil {
 		g.env.Status("libvirt may forget the guest when it ends: "+err.Error(), 0)
+		return
 	}
+	g.env.Status(g.disableAutostart(ctx), 0)
 }
 
 func (g *guest) boot(ctx context.Context) error {
@@ -236,23 +266,33 @@ func (g *guest) boot(ctx context.Context) error {
 			return err
 		}
 	}
-	warning := "" // hypervisors without autostart reject this
-	if _, err := g.virsh(ctx, "autostart", "--disable", g.domain); err != nil {
-		warning = "make sure that libvirt does not start a second instance of the guest when this node boots: " + err.Error()
+	warning := g.disableAutostart(ctx)
+	if err := g.launch(ctx); err != nil {
+		return err
 	}
-	// Discard memory saved on this node: the disks are newer.
-	_, err := g.virsh(ctx, "start", "--force-boot", g.domain)
-	if err == nil {
-		g.env.Status(warning, 0)
+	g.env.Status(warning, 0)
+	return nil
+}
+
+// disableAutostart returns a warning if libvirt may still start the guest by itself.
+func (g *guest) disableAutostart(ctx context.Context) string {
+	if _, err := g.virsh(ctx, "autostart", "--disable", g.domain); err != nil { // some hypervisors lack it
+		return "make sure that libvirt does not start a second instance of the guest when this node boots: " + err.Error()
 	}
-	return err
+	return ""
 }
 
 func (g *guest) stop(ctx context.Context, force bool) error {
+	if err := g.awaitStart(ctx); err != nil {
+		return err
+	}
 	running, err := retryLibvirt(ctx, g.active)
 	asked := false
 	if err == nil && running {
 		asked, err = g.end(ctx, force)
+	}
+	if err == nil && force { // libvirt may have lost track of QEMU
+		err = killUntilGone(ctx, func() ([]int, error) { return g.processes(), nil })
 	}
 	// It may have been migrated since the last poll, or during the shutdown.
 	if err == nil && g.wasOnline() {

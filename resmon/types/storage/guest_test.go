@@ -28,6 +28,8 @@ func libvirt(t *testing.T) (uri, log string) {
 unix_sock_dir = "%[1]s"
 auth_unix_rw = "none"
 auth_unix_ro = "none"
+min_workers = 1
+max_workers = 1
 log_filters = "1:libvirt.domain"
 log_outputs = "1:file:%[2]s"
 .`, dir, log)
@@ -69,7 +71,7 @@ log_outputs = "1:file:%[2]s"
 func replace(t *testing.T, path, by string) {
 	t.Helper()
 	shell(t, "mount --bind %s %s", by, path)
-	t.Cleanup(func() { shell(t, "umount %s", path) })
+	t.Cleanup(func() { shell(t, "umount -l %s", path) })
 }
 
 // deafLibvirt makes the next calls of virsh fail, as during a libvirtd restart. The returned file
@@ -394,8 +396,9 @@ func TestContainerStates(t *testing.T) {
 	}
 }
 
-// A container of a real podman runs while its resource is online, and is gone afterwards.
-func TestContainer(t *testing.T) {
+// sleeperContainer gives the test a podman of its own, and returns a Container that sleeps.
+func sleeperContainer(t *testing.T) types.Resource {
+	t.Helper()
 	dir := t.TempDir()
 	conf := `[engine]
 runtime = "runc"
@@ -413,10 +416,15 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 		t.Setenv(name, file)
 	}
 	shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import - clusd-test")
-	n := start(t)
-	r := resource(1, "Container", types.Properties{
+	return resource(1, "Container", types.Properties{
 		"Name": "sleeper", "Image": "clusd-test", "Command": []string{"/bin/sleep", "7777"}, "Options": []string{"--network=none"}, "StopTimeout": uint32(1),
 	})
+}
+
+// A container of a real podman runs while its resource is online, and is gone afterwards.
+func TestContainer(t *testing.T) {
+	r := sleeperContainer(t)
+	n := start(t)
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
 	there := func() string { return shell(t, "podman ps --all --format '{{.Names}}'") }
 	n.Run(resmon.Check, r, resmon.Stopped)

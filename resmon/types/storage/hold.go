@@ -227,9 +227,7 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 		users := holders(busy, others...)
 		who := describe(users, others...) // before ctx ends, after which they may be killed
 		if kill || len(now) == 0 && time.Since(begun) > elsewhereWait {
-			for _, pid := range users {
-				_ = unix.Kill(pid, unix.SIGKILL) // it may have ended
-			}
+			killAll(users)
 		}
 		select {
 		case <-ctx.Done():
@@ -350,21 +348,41 @@ func holders(devices []string, others ...mounted) []int {
 		ours[blockdev.Number(d)] = true
 	}
 	var pids []int
+	copies := mountTables{}
 	for i, dir := range dirs {
 		pid, err := strconv.Atoi(filepath.Base(dir))
 		if err != nil || pid == os.Getpid() || pid == os.Getppid() || pid == 1 {
 			continue
 		}
 		holds := slices.ContainsFunc(places[i], func(p string) bool { return ours[p] })
-		if !holds && len(here) == 0 {
-			theirs, _ := mountsOf(filepath.Base(dir), devices) // it may have exited
-			holds = len(theirs) > 0
+		if !holds {
+			// A copy of a mount in another namespace, as with PrivateTmp=, has an ID of its own.
+			holds = slices.ContainsFunc(copies.of(dir, devices), func(m mounted) bool {
+				return len(here) == 0 || slices.Contains(places[i], m.id)
+			})
 		}
 		if holds {
 			pids = append(pids, pid)
 		}
 	}
 	return pids
+}
+
+// mountTables caches the mounts of some devices by mount namespace and root directory.
+type mountTables map[[2]string][]mounted
+
+// of returns the mounts of the devices as the process with the given directory in /proc sees them.
+func (t mountTables) of(dir string, devices []string) []mounted {
+	namespace, unknown := os.Readlink(filepath.Join(dir, "ns/mnt"))
+	root, _ := os.Readlink(filepath.Join(dir, "root")) // it may have exited
+	if found, ok := t[[2]string{namespace, root}]; ok {
+		return found
+	}
+	found, err := mountsOf(filepath.Base(dir), devices)
+	if err == nil && unknown == nil {
+		t[[2]string{namespace, root}] = found
+	}
+	return found
 }
 
 // opened returns entries for holders that match the device nodes themselves. An open device node,

@@ -43,10 +43,10 @@ func Kinds() []types.Kind {
 		{Code: stepsType(newExport), Info: types.Info{Name: "NFS Share", Check: checkExport, Properties: []types.Property{
 			types.Must("Path"), types.List("Clients"), {Name: "Options", Format: types.SZ, Default: exportOptions},
 		}}},
-		{Code: stepsType(witness), Info: types.Info{Name: "File Share Witness", Suspendable: true, Check: checkWitness, Properties: []types.Property{
+		{Code: witnessType(witness), Info: types.Info{Name: "File Share Witness", Suspendable: true, Check: checkWitness, Properties: []types.Property{
 			types.Must("SharePath"), types.Text("UserName"), types.Text("Password"),
 		}}},
-		{Code: stepsType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
+		{Code: witnessType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
 			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
 		{Code: stepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: lacks("virsh"), Check: checkMachine, Properties: []types.Property{

@@ -162,9 +162,7 @@ func (g *group) stop(ctx context.Context, force bool) error {
 			continue
 		}
 		if force {
-			for _, pid := range users {
-				_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
-			}
+			killAll(users)
 			h := hold{resource: g.resource}
 			if err = errors.Join(h.claim(volumes...), h.release(ctx, true), os.RemoveAll(h.file())); err != nil {
 				return err

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"clusd/resmon/types"
@@ -193,45 +191,6 @@ func (s *share) present(ctx context.Context) (bool, error) {
 	return ours, err
 }
 
-// disconnectTimeout limits how long Offline waits for Samba to disconnect the share's clients.
-const disconnectTimeout = 5 * time.Second
-
-// Offline also waits until Samba has disconnected the clients. A Samba process that hangs on a dead
-// disk does not keep the share from counting as stopped; the disk's own stop deals with it.
-func (s *share) Offline(ctx context.Context) error {
-	if err := s.Terminate(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
-	defer cancel()
-	connection := regexp.MustCompile(`(?im)^` + regexp.QuoteMeta(s.name()) + ` +\d+ `) // the share and a PID
-	for begun := time.Now(); ; time.Sleep(types.Pause(time.Since(begun))) {
-		if out, err := run(ctx, s.env, "smbstatus", "-s", s.config(), "--shares"); err != nil || !connection.MatchString(out) {
-			return nil //nolint:nilerr // the server has ended, or the timeout has expired
-		}
-	}
-}
-
-// Terminate removes the share, and has Samba disconnect its clients and close their files.
-func (s *share) Terminate(ctx context.Context) error {
-	if err := s.env.Scope().Kill(ctx); err != nil {
-		return err
-	}
-	there, err := s.present(ctx)
-	if err != nil || !there {
-		return err
-	}
-	s.publishPermissions(ctx, true)
-	if _, err = s.net(ctx, "delshare", s.name()); err != nil { // and its permissions
-		return err
-	}
-	// The process of a connected client remembers the share until it reloads while not using it.
-	for _, message := range [][]string{{"close-share", s.name()}, {"reload-config"}} {
-		_, _ = run(ctx, s.env, "smbcontrol", append([]string{"-s", s.config(), "smbd"}, message...)...) // it fails if no server runs
-	}
-	return nil
-}
-
 func (s *share) LooksAlive(ctx context.Context) error {
 	s.publishPermissions(ctx, false)
 	if d, err := os.Stat(s.resource.Properties.Text("Path")); err != nil || !d.IsDir() {
@@ -250,7 +209,5 @@ func (s *share) IsAlive(ctx context.Context) error {
 	}
 	return err
 }
-
-func (s *share) Active(ctx context.Context) (bool, error) { return s.present(ctx) }
 
 func (s *share) Close() error { return nil }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"clusd/internal/api/location"
@@ -21,6 +22,11 @@ type steps struct {
 	stop    func(ctx context.Context, force bool) error
 	active  func(context.Context) (bool, error)
 	healthy func(context.Context) error // if nil, active means healthy
+
+	// kill, if set, kills the resource's processes without the tool. A forced stop calls it if the
+	// tool fails, or has had killAfter or half of the time.
+	kill      func()
+	killAfter time.Duration
 }
 
 func (s *steps) Online(ctx context.Context) error {
@@ -33,6 +39,19 @@ func (s *steps) Online(ctx context.Context) error {
 func (s *steps) Offline(ctx context.Context) error { return s.end(ctx, false) }
 
 func (s *steps) Terminate(ctx context.Context) error {
+	if s.kill == nil {
+		return s.terminate(ctx)
+	}
+	kill := sync.OnceFunc(s.kill)
+	timer := time.AfterFunc(halfOfRest(ctx, s.killAfter), kill)
+	err := s.terminate(ctx)
+	if !timer.Stop() || err != nil {
+		kill() // waits for the timer's call, which must not hit the next start
+	}
+	return err
+}
+
+func (s *steps) terminate(ctx context.Context) error {
 	if err := s.env.Scope().Kill(ctx); err != nil {
 		return err
 	}
@@ -89,6 +108,18 @@ type stepsType func(types.Env, types.Resource) *steps
 func (f stepsType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return f(env, r), nil
 }
+
+// witnessType is a type whose instances run nothing, so that a suspension has nothing to freeze.
+type witnessType stepsType
+
+func (f witnessType) Open(env types.Env, r types.Resource) (types.Instance, error) {
+	return witnessInstance{f(env, r)}, nil
+}
+
+type witnessInstance struct{ *steps }
+
+func (witnessInstance) Suspend(context.Context) error { return nil }
+func (witnessInstance) Resume(context.Context) error  { return nil }
 
 // checkWitness validates the properties of a File Share Witness.
 func checkWitness(p types.Properties) error {

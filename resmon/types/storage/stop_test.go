@@ -13,13 +13,63 @@ import (
 	"time"
 
 	"clusd/resmon"
+	"clusd/resmon/guard"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )
 
+// intercept makes a real program run shell commands first. They find the program in $real, and the
+// returned directory in $dir.
+func intercept(t *testing.T, program, commands string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	script := fmt.Sprintf("#!/bin/sh\ndir=%s real=%[1]s/%s\n%s\nexec $real \"$@\"\n", dir, filepath.Base(program), commands)
+	if err := os.WriteFile(dir+"/script", []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	shell(t, "cp %s %s", program, dir)
+	replace(t, program, dir+"/script")
+	return dir
+}
+
+func awaitFile(t *testing.T, file string) {
+	t.Helper()
+	typetest.Until(t, file+" exists", func() (string, bool) {
+		_, err := os.Stat(file)
+		return "", err == nil
+	})
+}
+
+// lives reports whether a process exists and is no zombie.
+func lives(pid string) bool {
+	_, err := os.Readlink("/proc/" + pid + "/cwd")
+	return err == nil
+}
+
 // A client that is connected when its share goes offline cannot write any more, and cannot connect
 // to the share again in the same session.
 func TestShareDisconnectsClients(t *testing.T) {
+	t.Run("offline", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) { n.Run(resmon.Offline, share, resmon.Stopped) })
+	})
+	t.Run("interrupted stop", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
+			dir := intercept(t, "/usr/bin/smbcontrol", `mkdir $dir/reached && sleep 1000`)
+			n.Do(resmon.Offline, share)
+			awaitFile(t, dir+"/reached")
+			n.Run(resmon.Terminate, share, resmon.Stopped)
+		})
+	})
+	t.Run("lost message", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
+			intercept(t, "/usr/bin/smbcontrol", `exit 1`)
+			n.Run(resmon.Terminate, share, resmon.Stopped)
+		})
+	})
+}
+
+func testShareDisconnects(t *testing.T, stop func(*typetest.Node, types.Resource)) {
+	t.Helper()
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
 	shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir)
@@ -48,7 +98,7 @@ func TestShareDisconnectsClients(t *testing.T) {
 		_, missing := os.Stat(filepath.Join(dir, "before"))
 		return "", missing == nil
 	})
-	n.Run(resmon.Offline, share, resmon.Stopped)
+	stop(n, share)
 	for _, command := range []string{"mkdir after", "tcon data", "mkdir again"} {
 		_, _ = io.WriteString(commands, command+"\n") // it may have exited
 		time.Sleep(100 * time.Millisecond)            // smbclient reads only one line of each write
@@ -78,23 +128,102 @@ func TestMachineForcedOff(t *testing.T) {
 	}
 }
 
-// A container has stopped if podman has removed it, even if "podman stop" fails, as that of version
-// 5 does after conmon was killed. A script stands in for podman.
-func TestContainerRemovedAfterFailedStop(t *testing.T) {
+// A start that waits in libvirt's queue counts as running, although libvirt does not list the guest.
+func TestMachineStartQueued(t *testing.T) {
+	uri, log := libvirt(t)
+	// The only worker thread reads a saved guest from a pipe, so the start has to wait. The option
+	// --force-boot would make virsh wait one request earlier.
+	dir := intercept(t, "/usr/bin/virsh", `case $4 in
+start) mkfifo $dir/pipe; $real -c "$3" restore $dir/pipe &
+	until grep -q virDomainRestore `+log+`; do sleep 0.01; done
+	LIBVIRT_DEBUG=1 exec $real -c "$3" start test 2>$dir/debug ;;
+esac`)
 	n := start(t)
-	standIns(t, n.Dir, map[string]string{"podman": "cd " + n.Dir + `
-case $1 in
-run) echo ` + strings.Repeat("0a", 32) + ` running >containers ;;
-ps) cat containers 2>/dev/null ;;
-stop) exit 125 ;;
-rm) rm containers ;;
-esac
-exit 0
-`})
-	replace(t, "/usr/bin/podman", n.Dir+"/programs/podman")
-	r := resource(1, "Container", types.Properties{"Name": "box", "Image": "none"})
+	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r.DeadlockTimeout = 3 * time.Second
+	n.Do(resmon.Online, r)
+	typetest.Until(t, "virsh has sent the start", func() (string, bool) {
+		b, _ := os.ReadFile(dir + "/debug")
+		_, after, _ := strings.Cut(string(b), "virDomainCreate")
+		return after, strings.Contains(after, "We have the buck")
+	})
+	early := n.End(resmon.Terminate, r)
+	shell(t, "echo >%s/pipe", dir)
+	if early.Kind != resmon.NotStopped {
+		t.Errorf("with a start in the queue: %+v", early)
+	}
+	typetest.Until(t, "libvirt has carried out the start", func() (string, bool) {
+		b, _ := os.ReadFile(log)
+		return "", strings.Contains(string(b), "virDomainCreate")
+	})
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	if got := shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off (destroyed)" {
+		t.Errorf("the guest is %s", got)
+	}
+}
+
+// libvirt does not start a guest at the next boot that the cluster has found running.
+func TestMachineAdoptedLosesAutostart(t *testing.T) {
+	uri, _ := libvirt(t)
+	shell(t, "virsh -c '%s' 'autostart test; start test'", uri)
+	start(t).Run(resmon.Online, resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri}), resmon.Onlined)
+	if got := shell(t, "virsh -q -c '%s' list --autostart --name", uri); got != "" {
+		t.Errorf("libvirt starts %q by itself", got)
+	}
+}
+
+// An exportfs that was killed after it had written its table may have left the export in the kernel.
+func TestNFSShareInterruptedWithStandInServer(t *testing.T) {
+	replace(t, "/var/lib/nfs", t.TempDir())
+	serveNFS(t)
+	dir := intercept(t, "/usr/sbin/exportfs", `case $1 in -u) $real "$@"; kill -9 $$ ;; -f) touch $dir/flushed ;; esac`)
+	n := start(t)
+	r := resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24"}})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
-		t.Errorf("it took a second attempt: %s", e.Reason)
+	n.Run(resmon.Terminate, r, resmon.Stopped) // at the second attempt
+	shell(t, "test -e %s/flushed", dir)
+}
+
+// A unit with PrivateTmp= has its own copy of each mount. A forced stop kills a process that uses
+// the copy, even on a subvolume, and spares one that only has it.
+func TestDiskInPrivateNamespace(t *testing.T) {
+	shared := t.TempDir()
+	replace(t, shared, shared)
+	shell(t, "mount --make-shared %s", shared) // as systemd does with all mounts
+	n := start(t)
+	r := resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": shared + "/mnt"})
+	r.DeadlockTimeout = 10 * time.Second
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "btrfs subvolume create %s/mnt/sub", shared)
+	var pids []string
+	for _, dir := range []string{shared + "/mnt/sub", shared} {
+		unit := exec.Command("unshare", "--mount", "--propagation=slave", "sh", "-c", ": >ready; exec sleep 1000")
+		unit.Dir = dir
+		if err := unit.Start(); err != nil {
+			t.Fatal(err)
+		}
+		defer unit.Wait()
+		defer unit.Process.Kill()
+		awaitFile(t, dir+"/ready")
+		pids = append(pids, fmt.Sprint(unit.Process.Pid))
+	}
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	if lives(pids[0]) || !lives(pids[1]) {
+		t.Errorf("the user lives: %v; the bystander lives: %v", lives(pids[0]), lives(pids[1]))
+	}
+}
+
+// A witness has no process, which does not keep its group from being suspended.
+func TestWitnessIsSuspended(t *testing.T) {
+	const budget = 4 * time.Second
+	n := start(t)
+	r := resource(1, "File Share Witness", types.Properties{"SharePath": n.Dir})
+	r.Group = "core"
+	n.Run(resmon.Online, r, resmon.Onlined)
+	n.StopBudget(budget)
+	n.Lease(2, guard.Now()+int64(budget))
+	e := n.Wait("the end of the lease", func(e resmon.Event) bool { return e.Kind == resmon.Suspended || e.Kind == resmon.Failed })
+	if e.Kind != resmon.Suspended {
+		t.Errorf("%+v", e)
 	}
 }

@@ -61,10 +61,18 @@ func (t tool) idle() bool {
 // argument ends with a NUL.
 func anyCommandLineHas(words ...string) bool {
 	all, _ := filepath.Glob("/proc/[0-9]*/cmdline") // only a bad pattern is an error
-	return slices.ContainsFunc(all, func(file string) bool {
-		b, _ := os.ReadFile(file) // it may have exited
-		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(string(b), w) })
-	})
+	return slices.ContainsFunc(all, func(file string) bool { return commandLineHas(file, words) })
+}
+
+func commandLineHas(file string, words []string) bool {
+	b, _ := os.ReadFile(file) // it may have exited
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(string(b), w) })
+}
+
+// exists reports whether a file exists, or may exist.
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // end removes the marker after the resource has stopped.

@@ -1,0 +1,98 @@
+//go:build system || long
+
+package storage
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/resmon"
+	"clusd/resmon/types/typetest"
+)
+
+// sleeperPIDs returns the PIDs of the container's monitor and of its program.
+func sleeperPIDs(t *testing.T) (conmon, program string) {
+	t.Helper()
+	conmon, program, _ = strings.Cut(shell(t, "podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' sleeper"), " ")
+	return conmon, program
+}
+
+// podman lists a container as running that has died together with its monitor.
+func TestContainerDiesUnnoticed(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 500 * time.Millisecond
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	conmon, program := sleeperPIDs(t)
+	shell(t, "kill -9 %s %s", conmon, program)
+	n.Failure(r)
+}
+
+// A forced stop ends the container while podman hangs, but is proved only once podman answers.
+func TestContainerWhilePodmanHangs(t *testing.T) {
+	r := sleeperContainer(t)
+	dir := intercept(t, "/usr/bin/podman", `while test -e $dir/hangs; do sleep 0.05; done; test ! -e $dir/fails || exit 125`)
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	_, program := sleeperPIDs(t)
+	shell(t, "touch %s/hangs %[1]s/fails", dir)
+	number := n.Do(resmon.Terminate, r)
+	typetest.Until(t, "the container has ended", func() (string, bool) { return program, !lives(program) })
+	shell(t, "rm %s/hangs", dir)
+	n.Wait("an unproved stop", func(e resmon.Event) bool { return e.Number == number && e.Kind == resmon.NotStopped })
+	shell(t, "rm %s/fails", dir)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+}
+
+// A podman that is killed during a start has not recorded what the runtime has done.
+func TestContainerStartInterrupted(t *testing.T) {
+	for _, step := range []string{"create", "start"} {
+		t.Run(step, func(t *testing.T) {
+			r := sleeperContainer(t)
+			dir := intercept(t, "/usr/sbin/runc", `case " $* " in *" `+step+` "*) test -e $dir/pid || {
+	for id; do :; done
+	$real "$@"; $real state $id | sed -n 's/.*"pid": \(.*\),/\1/p' >$dir/new; mv $dir/new $dir/pid
+	exec sleep 2
+} ;; esac`)
+			n := start(t)
+			n.Do(resmon.Online, r)
+			awaitFile(t, dir+"/pid")
+			pid := shell(t, "cat %s/pid", dir)
+			if !lives(pid) {
+				t.Fatalf("the container has no process %q", pid)
+			}
+			n.Run(resmon.Terminate, r, resmon.Stopped)
+			if lives(pid) {
+				t.Error("called stopped, but the container has a process")
+				shell(t, "kill -9 %s", pid)
+			}
+			n.Run(resmon.Online, r, resmon.Onlined)
+		})
+	}
+}
+
+// podman does not restart an unhealthy container, so the cluster counts the failure.
+func TestContainerUnhealthy(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 500 * time.Millisecond
+	r.Properties["Options"] = []string{
+		"--network=none", `--health-cmd=["/bin/sleep"]`, "--health-interval=disable", "--health-retries=1", "--health-on-failure=restart",
+	}
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "! podman healthcheck run sleeper")
+	n.Failure(r)
+}
+
+// A container has stopped if podman has removed it, even if "podman stop" fails, as that of version
+// 5 does after conmon was killed.
+func TestContainerRemovedAfterFailedStop(t *testing.T) {
+	r := sleeperContainer(t)
+	intercept(t, "/usr/bin/podman", `case $1 in stop) $real "$@"; exit 125 ;; esac`)
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
+		t.Errorf("it took a second attempt: %s", e.Reason)
+	}
+}

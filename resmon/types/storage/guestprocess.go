@@ -1,0 +1,105 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
+
+	"clusd/resmon/types"
+)
+
+// podman and libvirt answer from their records, which can be wrong, and both can hang. This file
+// finds the processes of their guests in the kernel.
+
+// containerProcesses returns the live processes of the containers with the given IDs, including
+// their monitors (conmon).
+func containerProcesses(ids []string) ([]int, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	all, err := procfs.AllProcs()
+	if err != nil {
+		return nil, fmt.Errorf("list processes: %w", err)
+	}
+	var pids []int
+	var errs []error
+	for _, p := range all {
+		found, failed := inContainer(p, ids)
+		if found {
+			pids = append(pids, p.PID)
+		}
+		if !errors.Is(failed, fs.ErrNotExist) && !errors.Is(failed, unix.ESRCH) { // it has exited
+			errs = append(errs, failed)
+		}
+	}
+	return pids, errors.Join(errs...)
+}
+
+// inContainer reads only the command line of conmon, because that read can hang for a process that
+// waits for a device.
+func inContainer(p procfs.Proc, ids []string) (bool, error) {
+	stat, err := p.Stat()
+	if err != nil || stat.State == "Z" && stat.NumThreads < 2 {
+		return false, err
+	}
+	if stat.Comm == "conmon" {
+		args, _ := p.CmdLine() // it may have exited
+		if slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(args, id) }) {
+			return true, nil
+		}
+	}
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", p.PID))
+	groups := string(b)
+	return slices.ContainsFunc(ids, func(id string) bool {
+		return strings.Contains(groups, "/libpod-"+id) || strings.Contains(groups, "/libpod-payload-"+id)
+	}), err
+}
+
+// qemuNames returns the forms in which a domain's name appears in the command line of its QEMU.
+func qemuNames(domain string) []string {
+	name := "\x00guest=" + strings.ReplaceAll(domain, ",", ",,")
+	return []string{name + ",", name + "\x00"}
+}
+
+// qemuProcesses returns the QEMU that runs a domain of qemu:///system, if there is one. The name
+// alone would also match the guest of a user's own libvirt.
+func qemuProcesses(domain string) []int {
+	b, _ := os.ReadFile("/run/libvirt/qemu/" + domain + ".pid") // on failure, Atoi fails below
+	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
+	if err != nil || !commandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain)) {
+		return nil
+	}
+	return []int{pid}
+}
+
+// killAll sends SIGKILL to processes, and does not wait for them.
+func killAll(pids []int) {
+	for _, pid := range pids {
+		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
+	}
+}
+
+// killUntilGone kills the processes that find returns, until there are none.
+func killUntilGone(ctx context.Context, find func() ([]int, error)) error {
+	for begun := time.Now(); ; {
+		pids, err := find()
+		if len(pids) == 0 {
+			return err
+		}
+		killAll(pids)
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("processes %v were killed and do not end: %w", pids, context.Cause(ctx))
+		case <-time.After(types.Pause(time.Since(begun))):
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+)
+
+// libvirtd carries out a start even if virsh has been killed. While the request waits for a worker
+// thread, other threads answer "list" and "destroy" as if there were none. So a start is recorded
+// until it is answered, and a stop waits for it.
+
+// startRecord exists while a start has had no answer, and may have left a paused guest.
+func (g *guest) startRecord() string { return g.tool.file() + ".start" }
+
+// startPending reports whether libvirt may still be working on a start.
+func (g *guest) startPending() bool { return exists(g.startRecord()) && exists(g.tool.file()) }
+
+// launch starts the defined domain. QEMU starts paused, so that a start that completes after the
+// stop runs no code of the guest. A late resume finds no guest.
+func (g *guest) launch(ctx context.Context) error {
+	if err := os.WriteFile(g.startRecord(), nil, 0o600); err != nil {
+		return err
+	}
+	// Discard memory saved on this node: the disks are newer.
+	commands := [][]string{{"start", "--force-boot"}}
+	if strings.HasPrefix(g.uri, "qemu") { // other drivers may lack the option
+		commands = [][]string{{"start", "--force-boot", "--paused"}, {"resume"}}
+	}
+	for _, command := range commands {
+		_, err := g.virsh(ctx, append(command, g.domain)...)
+		if status(err) > 0 {
+			_ = os.Remove(g.startRecord()) // if it stays, the stop only asks once more
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return os.Remove(g.startRecord())
+}
+
+// awaitStart returns once libvirt has taken a pending start from its queue. It sends a request that
+// has no priority, and so waits behind the start.
+func (g *guest) awaitStart(ctx context.Context) error {
+	if !g.startPending() {
+		return nil
+	}
+	_, err := retryLibvirt(ctx, func(ctx context.Context) (bool, error) {
+		_, err := g.virsh(ctx, "capabilities")
+		return false, err
+	})
+	if err != nil {
+		return fmt.Errorf("libvirt may still carry out an interrupted start: %w", err)
+	}
+	return nil
+}
+
+// discardLateStart turns off a paused guest that an unanswered start has left. It must not continue,
+// because another node may have changed its disks since QEMU opened them.
+func (g *guest) discardLateStart(ctx context.Context) error {
+	if !exists(g.startRecord()) {
+		return nil
+	}
+	paused, err := g.listed(ctx, "--state-paused")
+	if paused {
+		_, err = g.end(ctx, true)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Remove(g.startRecord())
+}
