@@ -115,7 +115,8 @@ func watch(t *testing.T, c *nodes.Cluster, all []exclusive) (stop func()) {
 	}
 }
 
-// A resource of each type moves and fails over, and is never on two nodes.
+// A resource of each type moves and fails over, and is never on two nodes. The suite systemd tests
+// containers.
 func TestNeverTwice(t *testing.T) {
 	dir := sharedDir(t)
 	text, err := os.ReadFile("testdata/holder")
@@ -130,7 +131,7 @@ func TestNeverTwice(t *testing.T) {
 		}
 		return at
 	}
-	for _, path := range []string{"bin/virsh", "bin/podman", "init.d/service", "ocf/test/agent"} {
+	for _, path := range []string{"bin/virsh", "init.d/service", "ocf/test/agent"} {
 		holder(path)
 	}
 	script := fmt.Sprintf(`cd %s
@@ -171,7 +172,6 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 		{Resource: nodes.Resource{Type: "Generic Service", Properties: []string{"ServiceName=service"}}, lock: "service"},
 		{Resource: nodes.Resource{Type: "ocf:test:agent"}, lock: "agent"},
 		{Resource: nodes.Resource{Type: "Virtual Machine", Properties: []string{"Domain=guest"}}, lock: "virsh"},
-		{Resource: nodes.Resource{Type: "Container", Properties: []string{"Name=guest", "Image=any"}}, lock: "podman"},
 		{Resource: nodes.Resource{Type: "Example Beacon", Properties: []string{"Path=" + dir + "/own/beacon"}}, file: "root" + dir + "/own/beacon"},
 		{Resource: nodes.Resource{Type: "Physical Disk", Properties: []string{"Device=" + disk, "MountPoint=" + diskAt}}, file: "mountinfo", text: diskAt},
 		{Resource: nodes.Resource{Type: "Storage Pool", Properties: []string{
