@@ -87,10 +87,14 @@ func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 	if len(p.spared) > 0 {
 		text = "stopped the resources that are neither suspended nor stopping cleanly"
 	}
-	g.logOnce("warn", text, fmt.Sprint(reason, len(entries), left), map[string]string{
+	fields := map[string]string{
 		"reason": reason, "resources": fmt.Sprint(len(entries)), "left": fmt.Sprint(left),
 		"took": time.Duration(Now() - begun).String(), "before_deadline": remaining(deadline).String(),
-	})
+	}
+	if i := slices.IndexFunc(results, unproved); i >= 0 {
+		fields["error"] = "resource " + results[i].ID + ": " + results[i].Reason
+	}
+	g.logOnce("warn", text, fmt.Sprint(reason, len(entries), left), fields)
 	return results
 }
 
