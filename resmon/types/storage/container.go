@@ -181,6 +181,9 @@ func (c *container) kill() {
 // stop has podman remove the containers, and kills the processes that podman has lost track of, as
 // it does when it is killed during a start.
 func (c *container) stop(ctx context.Context, force bool) error {
+	if force && c.removeKnown(ctx) {
+		return nil
+	}
 	own, err := c.list(ctx, c.own)
 	if err != nil {
 		return err
@@ -194,6 +197,24 @@ func (c *container) stop(ctx context.Context, force bool) error {
 		return err
 	}
 	return killUntilGone(ctx, func() ([]int, error) { return containerProcesses(ids) })
+}
+
+// exitTimeout is how long removeKnown waits for killed processes. With cgroup v1, those of a paused
+// container end only when podman has unpaused it.
+const exitTimeout = 200 * time.Millisecond
+
+// removeKnown kills and removes the remembered containers, and reports whether that has worked. It
+// runs podman once instead of three times, because the end of a lease leaves about a second.
+func (c *container) removeKnown(ctx context.Context) bool {
+	ids := c.known(nil)
+	brief, cancel := context.WithTimeout(ctx, exitTimeout)
+	defer cancel()
+	if len(ids) == 0 || killUntilGone(brief, func() ([]int, error) { return containerProcesses(ids) }) != nil {
+		return false
+	}
+	types.ReleaseUnits(ctx, c.tool.resource)
+	_, err := run(ctx, c.env, "podman", append([]string{"rm", "--force", "--ignore"}, ids...)...)
+	return err == nil
 }
 
 // remove has podman stop and remove containers, which are given with their states.

@@ -451,6 +451,9 @@ func TestContainer(t *testing.T) {
 		return e.Kind == resmon.Progress && e.Text == "waiting for the container to stop"
 	})
 	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "podman pause sleeper")
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	n.Run(resmon.Online, r, resmon.Onlined)
 	if !anyCommandLineHas("\x00-n\x00sleeper\x00") {
 		t.Error("the container's monitor does not tell its name")
 	}
