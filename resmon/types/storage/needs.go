@@ -33,7 +33,7 @@ func neededPrograms(typeName string, p types.Properties) []string {
 	case "file server":
 		return []string{"smbd", "net"}
 	case "file share":
-		return []string{"net"}
+		return []string{"net", "tdbtool"}
 	case "nfs share":
 		return []string{exporter}
 	}
