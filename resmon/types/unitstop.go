@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func (u *unit) Terminate(ctx context.Context) error {
 	return u.stopBy(ctx, func(conn *dbus.Conn, p unitProperties, record *stopRecord) error {
 		var grace time.Duration
 		if record != nil && endProgress == nil {
-			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, orDefault(u.resource.PendingTimeout, DefaultPendingTimeout))
+			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout))
 		}
 		if record != nil && record.MustSucceed {
 			grace = maxStopGrace
@@ -157,8 +158,9 @@ func unitRuns(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, err
 }
 
 // Active reports whether any work of the unit may be running or is queued, whoever started it.
-func (u *unit) Active(ctx context.Context) (active bool, err error) {
-	err = u.with(ctx, func(conn *dbus.Conn) error {
+func (u *unit) Active(ctx context.Context) (bool, error) {
+	active := false
+	err := u.with(ctx, func(conn *dbus.Conn) error {
 		p, known, err := u.find(ctx, conn)
 		if err != nil || !known {
 			return err
