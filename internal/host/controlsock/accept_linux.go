@@ -1,6 +1,7 @@
 package controlsock
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,11 +9,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/user"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/accounts"
 )
 
 // Accept answers a request for Route and takes its connection over. It admits root and the account
@@ -86,9 +89,11 @@ func callerName(uid, login uint32) string {
 }
 
 func accountName(uid uint32) string {
-	number := strconv.FormatUint(uint64(uid), 10)
-	if account, err := user.LookupId(number); err == nil {
-		return account.Username
+	const lookupTimeout = time.Second // root must get in while a directory service is down
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	if account, err := accounts.UserByID(ctx, uid); err == nil {
+		return account.Name
 	}
-	return "uid " + number
+	return fmt.Sprint("uid ", uid)
 }
