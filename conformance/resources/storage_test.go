@@ -133,7 +133,8 @@ func TestFileServer(t *testing.T) {
 	var permissions string
 	kept := func() {
 		t.Helper()
-		if got := sharePermissions(t, c, "Files Server", "--viewsddl"); got != permissions {
+		masks := strings.NewReplacer(";FA;", ";0x001f01ff;", ";0x1200a9;", ";0x001200a9;") // Samba 4.22 abbreviates them
+		if got := masks.Replace(sharePermissions(t, c, "Files Server", "--viewsddl")); got != permissions {
 			t.Errorf("permissions %s, want %s", got, permissions)
 		}
 	}

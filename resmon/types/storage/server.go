@@ -189,7 +189,7 @@ func (s *server) Online(ctx context.Context) error {
 	s.mu.Unlock()
 	keep := types.KeepOutput(s.env, "smbd")
 	process, err := s.env.Scope().Start(types.Command{
-		Path: path, Args: []string{"--foreground", "--no-process-group", "-s", configOf(s.resource.ID)}, Env: s.env.Environ(), Dir: "/",
+		Path: path, Args: s.args(), Env: s.env.Environ(), Dir: "/",
 		Output: func(line string) { s.recordOutput(line); keep(line) }, NoWait: true,
 	}, func(how error) { s.exited(ended, how) })
 	if err != nil {
@@ -201,9 +201,7 @@ func (s *server) Online(ctx context.Context) error {
 	for s.answers(ctx) != nil || !s.listens() {
 		select {
 		case <-ended:
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			return fmt.Errorf("smbd ended at once: %s", s.last)
+			return samba.Explain(fmt.Errorf("smbd ended at once: %s", s.whyEnded(ctx)))
 		case <-ctx.Done():
 			return fmt.Errorf("smbd does not answer: %w", context.Cause(ctx))
 		case <-time.After(50 * time.Millisecond):
@@ -214,6 +212,28 @@ func (s *server) Online(ctx context.Context) error {
 	s.mu.Unlock()
 	s.showUpgraded()
 	return s.LooksAlive(ctx)
+}
+
+func (s *server) args() []string {
+	return []string{"--foreground", "--no-process-group", "-s", configOf(s.resource.ID)}
+}
+
+// whyEnded returns the reason why smbd has not started. Until it has read its configuration, it
+// writes only to the log of the node's own Samba. So after a silent exit, it is started once more
+// with --debug-stdout. The first start lacks that flag, which would override a log file in Options.
+func (s *server) whyEnded(ctx context.Context) string {
+	s.mu.Lock()
+	last := s.last
+	s.mu.Unlock()
+	if last != "" {
+		return last
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if _, err := run(ctx, s.env, "smbd", append(s.args(), "--debug-stdout")...); err != nil && ctx.Err() == nil {
+		return err.Error()
+	}
+	return "it printed no reason; see the logs in /var/log/samba"
 }
 
 // showUpgraded shows in the status that Samba was upgraded after the server started. That is not a
