@@ -14,7 +14,10 @@ import (
 // sleeperPIDs returns the PIDs of the container's monitor and of its program.
 func sleeperPIDs(t *testing.T) (conmon, program string) {
 	t.Helper()
-	conmon, program, _ = strings.Cut(shell(t, "podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' sleeper"), " ")
+	conmon, program, _ = strings.Cut(shell(t, "podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' sleeper 2>/dev/null"), " ")
+	if !lives(program) {
+		t.Fatalf("the container has no process %q", program)
+	}
 	return conmon, program
 }
 

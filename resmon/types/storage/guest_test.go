@@ -426,7 +426,7 @@ func TestContainer(t *testing.T) {
 	r := sleeperContainer(t)
 	n := start(t)
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	there := func() string { return shell(t, "podman ps --all --format '{{.Names}}'") }
+	there := func() string { return shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(resmon.Online, r, resmon.Onlined)
