@@ -49,14 +49,14 @@ func TestDevThreeNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	statusUntil(t, config("3"), `(?s)NODE3: active,.*1 +NODE1 +1 +down \((lease over|all stopped)\) +false`)
-	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := d.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	d.end() // it fails because a node was killed
 	// A single node has no majority, so all existing nodes are started.
 	d = startDev(t, "--dir", dir, "--addr", testnode.Address(31))
 	statusUntil(t, config("1"), `(?s)NODE1: active,.*1 +NODE1 +1 +up +true.*2 +NODE2 +2 +up +true.*3 +NODE3 +3 +up +true`)
-	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := d.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if code := d.end(); code != 0 {

@@ -12,8 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,12 +27,8 @@ import (
 
 // devRun is a running clusd dev.
 type devRun struct {
-	cmd    *exec.Cmd
-	out    *bufio.Reader
+	*testnode.Cluster
 	stderr bytes.Buffer
-	said   string // before the READY line
-	ready  string
-	dir    string
 }
 
 // startDev runs clusd dev and returns when it is ready.
@@ -45,51 +39,27 @@ func startDev(t *testing.T, args ...string) *devRun {
 
 func startDevAs(t *testing.T, cmd *exec.Cmd) *devRun {
 	t.Helper()
-	d := &devRun{cmd: cmd}
-	out, err := d.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
+	d := &devRun{}
+	cmd.Stderr = &d.stderr
+	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
+	var err error
+	if d.Cluster, err = testnode.Launch(cmd); err != nil {
+		t.Fatalf("%v\n%s", err, &d.stderr)
 	}
-	d.cmd.Stderr = &d.stderr
-	d.cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-	if err := d.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = d.cmd.Process.Signal(syscall.SIGTERM)
-		d.end()
-	})
-	kill := time.AfterFunc(time.Minute, func() { _ = d.cmd.Process.Kill() })
-	defer kill.Stop()
-	d.out = bufio.NewReader(out)
-	for {
-		line, err := d.out.ReadString('\n')
-		if err != nil {
-			t.Fatalf("clusd dev is not ready: %v %v\n%s", err, d.cmd.Wait(), &d.stderr)
-		}
-		if strings.HasPrefix(line, "READY ") {
-			d.ready = line
-			_, dir, _ := strings.Cut(strings.TrimSpace(line), "dir=")
-			d.dir = dir
-			return d
-		}
-		d.said += line
-	}
+	t.Cleanup(func() { _ = d.Stop() }) // the tests kill nodes, and check the exit code with end
+	return d
 }
 
 // end waits for the process and returns its exit code.
 func (d *devRun) end() int {
-	kill := time.AfterFunc(time.Minute, func() { _ = d.cmd.Process.Kill() })
-	defer kill.Stop()
-	// The exit code carries the same information as the error.
-	_ = d.cmd.Wait()
-	return d.cmd.ProcessState.ExitCode()
+	_ = d.Wait() // the exit code carries the same information
+	return d.Cmd.ProcessState.ExitCode()
 }
 
 // nodePID is the process of node 1, from its file.
 func (d *devRun) nodePID(t *testing.T) int {
 	t.Helper()
-	pid, err := strconv.Atoi(strings.TrimSpace(testnode.ReadFile(t, filepath.Join(d.dir, "node1", "clusd.pid"))))
+	pid, err := d.Nodes[0].PID()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,13 +70,13 @@ func TestDevStops(t *testing.T) {
 	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		d := startDev(t, "--addr", testnode.Address(3))
 		pid := d.nodePID(t)
-		if err := d.cmd.Process.Signal(sig); err != nil {
+		if err := d.Cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
 		if code := d.end(); code != 0 || d.stderr.Len() > 0 {
 			t.Errorf("%s: exit code %d\n%s", sig, code, &d.stderr)
 		}
-		if _, err := os.Stat(d.dir); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(d.Dir); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: the temporary directory is still there (%v)", sig, err)
 		}
 		if err := syscall.Kill(pid, 0); !errors.Is(err, syscall.ESRCH) {
@@ -122,9 +92,8 @@ func TestDevWithoutPrivilege(t *testing.T) {
 	// In a new network namespace, port 135 is privileged whatever the machine's setting.
 	const script = `ip link set lo up && exec setpriv --bounding-set=-net_bind_service "$0" "$@"`
 	d := startDevAs(t, exec.Command("unshare", "--net", "sh", "-c", script, program, "dev", "--addr", testnode.Address(7)))
-	port := regexp.MustCompile(` epm=(\d+) `).FindStringSubmatch(d.ready)
-	if port == nil || port[1] == "135" || !strings.Contains(d.said, "the endpoint mapper is on port "+port[1]) {
-		t.Errorf("got\n%s%s", d.said, d.ready)
+	if port := d.Nodes[0].EPM; port == "" || port == "135" || !strings.Contains(d.Printed, "the endpoint mapper is on port "+port) {
+		t.Errorf("got\n%s", d.Printed)
 	}
 }
 
@@ -132,14 +101,14 @@ func TestDevWithoutPrivilege(t *testing.T) {
 func TestDevKeepsDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	d := startDev(t, "--addr", testnode.Address(4), "--dir", dir, "--cluster", "mine", "--password", "p")
-	if !strings.Contains(d.ready, "cluster=MINE ") {
-		t.Errorf("got %s", d.ready)
+	if d.Name != "MINE" {
+		t.Errorf("got %s", d.Printed)
 	}
 	// The running node has locked the database.
 	config := filepath.Join(dir, "node1", "clusd.yaml")
 	wantFailure(t, exit.InUse, fmt.Sprintf(`the database in %s/node1/db is open in process %d: stop that first`, dir, d.nodePID(t)),
 		"run", "--config", config)
-	_ = d.cmd.Process.Signal(syscall.SIGTERM)
+	_ = d.Cmd.Process.Signal(syscall.SIGTERM)
 	if code := d.end(); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, &d.stderr)
 	}
@@ -154,8 +123,8 @@ func TestDevKeepsDirectory(t *testing.T) {
 	wantFailure(t, exit.Usage, `--dir: `+dir+` holds a cluster already: leave out --cluster and --persona, or name another directory`,
 		"dev", "--addr", testnode.Address(4), "--dir", dir, "--cluster", "other")
 	d = startDev(t, "--addr", testnode.Address(4), "--dir", dir)
-	if !strings.Contains(d.ready, "cluster=MINE ") {
-		t.Errorf("run again: %s", d.ready)
+	if d.Name != "MINE" {
+		t.Errorf("run again: %s", d.Printed)
 	}
 }
 
@@ -173,8 +142,8 @@ func TestDevNodeDies(t *testing.T) {
 	if got := d.stderr.String(); !strings.Contains(got, want) || !strings.Contains(got, "serving") {
 		t.Errorf("got\n%s\nwant\n%s\n... serving ...", got, want)
 	}
-	if again := startDev(t, "--addr", testnode.Address(5), "--dir", dir); !strings.Contains(again.ready, "cluster=DEMO ") {
-		t.Errorf("after kill -9: %s", again.ready)
+	if again := startDev(t, "--addr", testnode.Address(5), "--dir", dir); again.Name != "DEMO" {
+		t.Errorf("after kill -9: %s", again.Printed)
 	}
 }
 
@@ -187,7 +156,7 @@ func TestDevDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer unix.Close(node)
-	if err := d.cmd.Process.Kill(); err != nil {
+	if err := d.Cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	d.end()

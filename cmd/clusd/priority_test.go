@@ -29,7 +29,7 @@ func TestPriority(t *testing.T) {
 		t.Error(wrong)
 	}
 	t.Run("autogroup", func(t *testing.T) { wantAutogroup(t, "guardian") })
-	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := d.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if code := d.end(); code != 0 {

@@ -238,7 +238,7 @@ func TestForceQuorum(t *testing.T) {
 	}
 	nodes[0].until(`quorum: 2 of 3 votes`)
 	wantFailure(t, exit.InUse, `the database in .* is open in process \d+: stop that first`, "run", "--force-quorum", "--confirm", "NODE3", "--config", nodes[2].config)
-	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := d.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	d.end()

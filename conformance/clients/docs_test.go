@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"clusd/conformance/documents"
+	"clusd/internal/testkit/testnode"
 )
 
 // The commands in the documentation behave as documented. Blocks that name no machine run in order
@@ -83,7 +84,7 @@ func TestDocumentedRun(t *testing.T) {
 		t.Errorf("make run prints\n%s\nbut README.md says\n%s", said, want)
 	}
 	first := regexp.MustCompile(`(?m)^  export CLUSCTL_.*\n.*`).FindString(said)
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		try := exec.CommandContext(ctx, "bash", "-c", first)
 		try.Dir = "../.."
 		try.Env = append(os.Environ(), "CLUSCTL_HOST=192.0.2.1", "CLUSCTL_USER=somebody", "CLUSCTL_PASSWORD=else")
@@ -126,7 +127,7 @@ func documentsDir(t *testing.T) string {
 func checkStep(t *testing.T, dir string, step documents.Step) {
 	t.Helper()
 	command := strings.ReplaceAll(step.Command, "127.0.0.1", demo.address)
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "bash", "-c", command)

@@ -3,16 +3,13 @@
 package clients
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -27,7 +24,7 @@ type cluster struct {
 	address, epm, rpc string // ports in decimal
 	dir               string
 	cmd               *exec.Cmd
-	said              string // its output, including the READY line
+	dev               *testnode.Cluster
 }
 
 const (
@@ -62,7 +59,7 @@ func runTests(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	defer os.RemoveAll(dir)
-	bin, err := clusdBinary(dir)
+	bin, err := testnode.Build(dir, "clusd")
 	if err != nil {
 		return 1, err
 	}
@@ -104,18 +101,6 @@ func checkTools() error {
 	return nil
 }
 
-// clusdBinary is the program under test.
-func clusdBinary(dir string) (string, error) {
-	if bin := os.Getenv("CLUSD_BIN"); bin != "" {
-		return bin, nil
-	}
-	bin := filepath.Join(dir, "clusd")
-	if out, err := exec.Command("go", "build", "-o", bin, "clusd/cmd/clusd").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build clusd: %w\n%s", err, out)
-	}
-	return bin, nil
-}
-
 // loopback returns the loopback address with the given last byte. The other bytes derive from the
 // process ID, so that concurrent runs use different addresses.
 func loopback(host int) string {
@@ -126,63 +111,25 @@ func loopback(host int) string {
 // startCluster runs clusd dev and returns when it is ready. The first node's address is
 // loopback(host), and the other nodes use the following addresses.
 func startCluster(bin, dir string, host int, args ...string) (*cluster, error) {
-	c := &cluster{dir: dir}
 	agents, err := testnode.FewAgents(dir + "-agents")
 	if err != nil {
 		return nil, err
 	}
 	args = append(append(agents, args...), "--dir", dir, "--user", user, "--password", password, "--addr", loopback(host))
-	c.cmd = exec.Command(bin, append([]string{"dev"}, args...)...)
-	c.cmd.Stderr = os.Stderr
-	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	out, err := c.cmd.StdoutPipe()
+	dev, err := testnode.Launch(exec.Command(bin, append([]string{"dev"}, args...)...))
 	if err != nil {
 		return nil, err
 	}
-	if err := c.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start clusd dev: %w", err)
+	first := dev.Nodes[0]
+	if first.EPM != "135" {
+		err = errors.New("these tests need port 135: run them as root, or allow it with sysctl net.ipv4.ip_unprivileged_port_start=135")
+		return nil, errors.Join(err, dev.Stop())
 	}
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		c.said += lines.Text() + "\n"
-		rest, ok := strings.CutPrefix(lines.Text(), "READY ")
-		if !ok {
-			continue
-		}
-		c.parseReady(rest)
-		if c.epm != "135" {
-			return nil, fmt.Errorf("these tests need port 135: run them as root, or allow it with sysctl net.ipv4.ip_unprivileged_port_start=135 (%w)", c.stop())
-		}
-		go io.Copy(io.Discard, out) // ends with the process
-		return c, nil
-	}
-	return nil, errors.Join(fmt.Errorf("clusd dev exited without READY, after printing:\n%s", c.said), c.cmd.Wait())
+	return &cluster{address: first.Address, epm: first.EPM, rpc: first.RPC, dir: dir, cmd: dev.Cmd, dev: dev}, nil
 }
 
-func (c *cluster) parseReady(line string) {
-	for field := range strings.FieldsSeq(line) {
-		switch k, v, _ := strings.Cut(field, "="); k {
-		case "address":
-			c.address = v
-		case "epm":
-			c.epm = v
-		case "rpc":
-			c.rpc = v
-		}
-	}
-}
-
-// stop stops the cluster as Ctrl-C does, and requires a successful exit.
-func (c *cluster) stop() error {
-	if err := c.cmd.Process.Signal(syscall.SIGINT); err != nil {
-		return fmt.Errorf("stop clusd dev: %w", err)
-	}
-	kill := time.AfterFunc(patience, func() { _ = c.cmd.Process.Kill() })
-	defer kill.Stop()
-	if err := c.cmd.Wait(); err != nil {
-		return fmt.Errorf("stop clusd dev: %w", err)
-	}
-	return nil
-}
+// stop stops the cluster, and requires a successful exit.
+func (c *cluster) stop() error { return c.dev.Stop() }
 
 // binding is a Samba binding string of the RPC interfaces.
 func (c *cluster) binding(options ...string) string { return binding(c.address, options...) }

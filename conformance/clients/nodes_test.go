@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,6 +22,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
 
 	"clusd/conformance/suite"
+	"clusd/internal/testkit/testnode"
 )
 
 // member is one node of a cluster of several.
@@ -45,17 +45,9 @@ func startMembers(t *testing.T) []*member {
 	}
 	t.Cleanup(func() { _ = c.stop() })
 	var members []*member
-	for _, m := range regexp.MustCompile(`(?m)^(?:NODE|READY) .*node=NODE(\d) address=(\S+) .*rpc=(\d+) `).FindAllStringSubmatch(c.said, -1) {
-		number, err := strconv.Atoi(m[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		members = append(members, &member{number: number, address: m[2], rpc: m[3], dir: filepath.Join(c.dir, "node"+m[1])})
+	for i, n := range c.dev.Nodes {
+		members = append(members, &member{number: i + 1, address: n.Address, rpc: n.RPC, dir: n.Dir})
 	}
-	if len(members) != 3 {
-		t.Fatalf("clusd dev --nodes 3 printed\n%s", c.said)
-	}
-	slices.SortFunc(members, func(a, b *member) int { return a.number - b.number }) // READY comes last
 	return members
 }
 
@@ -171,26 +163,6 @@ func (m *member) spare(t *testing.T, by *member) *suite.Spare {
 	}}
 }
 
-// until calls try until it returns nil.
-func until(t *testing.T, try func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatal(err)
-		case <-tick.C:
-		}
-	}
-}
-
 // nodeSession is a connection to a node, with a key open there.
 type nodeSession struct {
 	ctx context.Context
@@ -202,7 +174,7 @@ const sharedKey = "TestNodes"
 
 func (m *member) connect(t *testing.T) *nodeSession {
 	t.Helper()
-	until(t, func() error { // a starting node gets its lease before it opens its port
+	testnode.Wait(t, func() error { // a starting node gets its lease before it opens its port
 		conn, err := net.Dial("tcp", net.JoinHostPort(m.address, m.rpc))
 		if err == nil {
 			err = conn.Close()
@@ -213,7 +185,7 @@ func (m *member) connect(t *testing.T) *nodeSession {
 	t.Cleanup(hangUp)
 	s := &nodeSession{ctx: ctx, cli: clients[0]}
 	// After an election a node answers ERROR_CLUSTER_NODE_NOT_READY for a moment.
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		root, err := s.cli.GetRootKey(ctx, &clusapi3.GetRootKeyRequest{DesiredAccess: allAccess})
 		if root == nil || root.Status != 0 {
 			return fmt.Errorf("root key of node %d: %w", m.number, err)
@@ -241,7 +213,7 @@ func (s *nodeSession) set(value string) error {
 // get reads the value. It retries while the node has no lease, but any answer must be correct.
 func (s *nodeSession) get(t *testing.T) (value string) {
 	t.Helper()
-	until(t, func() (err error) {
+	testnode.Wait(t, func() (err error) {
 		value, err = s.query()
 		return err
 	})
@@ -276,7 +248,7 @@ func (s *nodeSession) stateOf(m *member) (uint32, error) {
 // briefly.
 func (s *nodeSession) waitState(t *testing.T, m *member, want uint32) {
 	t.Helper()
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		got, err := s.stateOf(m)
 		if err == nil && got != want {
 			err = fmt.Errorf("state of node %d is %d, want %d", m.number, got, want)
@@ -290,7 +262,7 @@ func setLease(t *testing.T, members []*member, threshold byte, want string) {
 	t.Helper()
 	const number = 4 // REG_DWORD
 	s := members[0].connect(t)
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		root, err := s.cli.GetRootKey(s.ctx, &clusapi3.GetRootKeyRequest{DesiredAccess: allAccess})
 		if root == nil || root.Status != 0 {
 			return fmt.Errorf("root key: %w", err)
@@ -304,7 +276,7 @@ func setLease(t *testing.T, members []*member, threshold byte, want string) {
 		return err
 	})
 	for _, m := range members {
-		until(t, func() error {
+		testnode.Wait(t, func() error {
 			if out := m.status(t); !strings.Contains(out, "lease "+want+" ") {
 				return errors.New(out)
 			}
@@ -324,7 +296,7 @@ func writeAndReadOnAll(t *testing.T, members []*member, round string) {
 	for n := range 20 {
 		for i, s := range sessions {
 			want := fmt.Sprintf("%s, %d by node %d", round, n, members[i].number)
-			until(t, func() error { return s.set(want) })
+			testnode.Wait(t, func() error { return s.set(want) })
 			for k, other := range sessions {
 				if got := other.get(t); got != want {
 					t.Fatalf("read %q from node %d, want %q", got, members[k].number, want)
@@ -339,7 +311,7 @@ var leaderRow = regexp.MustCompile(`(?m) NODE(\d) .* leader `)
 // leader waits until there is a leader, and returns it and the other nodes.
 func leader(t *testing.T, members []*member) (leads *member, others []*member) {
 	t.Helper()
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		s := members[0].status(t)
 		row := leaderRow.FindStringSubmatch(s)
 		if row == nil {
@@ -396,7 +368,7 @@ func TestNodes(t *testing.T) {
 		writeAndReadOnAll(t, others, "without the "+who)
 		last := others[0].connect(t).get(t)
 		down := regexp.MustCompile(fmt.Sprintf(`(?m) NODE%d .* down `, killed.number))
-		until(t, func() error {
+		testnode.Wait(t, func() error {
 			if s := others[0].status(t); !down.MatchString(s) {
 				return errors.New(s)
 			}
@@ -412,7 +384,7 @@ func TestNodes(t *testing.T) {
 		if err := killed.restart(t); err != nil {
 			t.Fatal(err)
 		}
-		until(t, func() error {
+		testnode.Wait(t, func() error {
 			if s := others[0].status(t); strings.Count(s, " true ") != len(members) {
 				return errors.New(s)
 			}

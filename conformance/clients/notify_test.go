@@ -16,6 +16,8 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp"
 	"github.com/oiweiwei/go-msrpc/ssp/credential"
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
+
+	"clusd/internal/testkit/testnode"
 )
 
 // listener receives the events for new groups from one node.
@@ -95,7 +97,7 @@ func (l *listener) receive(t *testing.T, n int) (names []string) {
 // change that happened after that sequence number.
 func (s *nodeSession) watch(t *testing.T, m *member, since uint32) (port *clusapi3.Notify, sequence uint32) {
 	t.Helper()
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		node, err := s.cli.OpenNode(s.ctx, &clusapi3.OpenNodeRequest{NodeName: fmt.Sprint("NODE", m.number)})
 		if node == nil || node.Status != 0 {
 			return fmt.Errorf("open node %d: %w", m.number, err)
@@ -132,7 +134,7 @@ func TestNotifyNodes(t *testing.T) {
 	}
 	setLease(t, members, 4, "1s") // shortens the wait for the killed node
 	create := func(m *member, name string) {
-		until(t, func() error {
+		testnode.Wait(t, func() error {
 			s := m.connect(t)
 			out, err := s.cli.CreateGroup(s.ctx, &clusapi3.CreateGroupRequest{GroupName: name})
 			if out != nil && (out.Status == 0 || out.Status == 5010) { // 5010: an earlier attempt succeeded without an answer
@@ -174,7 +176,7 @@ func TestNotifyNodes(t *testing.T) {
 	port, _ := s.watch(t, killed, sequence)
 	var missed *clusapi3.GetNotifyResponse
 	var err error
-	until(t, func() error { // the port keeps the event while the node has no lease
+	testnode.Wait(t, func() error { // the port keeps the event while the node has no lease
 		missed, err = s.cli.GetNotify(s.ctx, &clusapi3.GetNotifyRequest{Notify: port})
 		if missed != nil && missed.Return == notReady {
 			return fmt.Errorf("status %d", notReady)
@@ -206,7 +208,7 @@ func TestVersion2(t *testing.T) {
 // dialVersion2 waits for the node and binds version 2 with integrity.
 func dialVersion2(ctx context.Context, t *testing.T, c *cluster) (cli clusapi2.Clusapi2Client) {
 	t.Helper()
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		conn, err := dcerpc.Dial(ctx, c.address, dcerpc.WithEndpoint("ncacn_ip_tcp:["+c.rpc+"]"))
 		if err != nil {
 			return err

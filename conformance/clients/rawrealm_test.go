@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/testnode"
 )
 
 const (
@@ -111,7 +112,7 @@ func (n *rawNode) startKDC() {
 		_ = server.Process.Kill()
 		_ = server.Wait() // reports the signal
 	})
-	until(n.t, func() error {
+	testnode.Wait(n.t, func() error {
 		conn, err := net.Dial("tcp", kdc)
 		if err != nil {
 			return err

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
+
+	"clusd/internal/testkit/testnode"
 )
 
 // States as [MS-CMRP] 3.1.4.2.13 and 3.1.4.2.69 number them.
@@ -56,7 +58,7 @@ func TestRPCClientNodes(t *testing.T) {
 	}
 	name := func(node int, want uint32) {
 		t.Helper()
-		until(t, func() error {
+		testnode.Wait(t, func() error {
 			got, err := members[node-1].connect(t).resourceState("Cluster Name")
 			if err == nil && got != want {
 				err = fmt.Errorf("node %d: the name is in state %d, want %d", node, got, want)

@@ -16,6 +16,8 @@ import (
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
+
+	"clusd/internal/testkit/testnode"
 )
 
 // smbtorture runs one test, which must succeed and may skip nothing.
@@ -138,7 +140,7 @@ func startAlone(t *testing.T, host, nodes int) *cluster {
 func (c *cluster) settled(t *testing.T) {
 	t.Helper()
 	s := (&member{number: 1, address: c.address, rpc: c.rpc}).connect(t)
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		state, err := s.resourceState("Cluster Name")
 		if err == nil && state != resourceOnline {
 			err = fmt.Errorf("the cluster's name is in state %d", state)
@@ -146,7 +148,7 @@ func (c *cluster) settled(t *testing.T) {
 		return err
 	})
 	const types = 2
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		out, err := s.cli.CreateEnum(s.ctx, &clusapi3.CreateEnumRequest{Type: types})
 		if err != nil || out.Return != 0 {
 			return fmt.Errorf("list types: %+v: %w", out, err)

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"clusd/conformance/suite"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/client"
 )
 
@@ -174,7 +175,7 @@ func TestSuiteNameOffline(t *testing.T) {
 	with(t, c, client.Resources, name, func(o *client.Object) error { return o.Do(offline) })
 	defer demo.settled(t)
 	defer with(t, c, client.Resources, name, func(o *client.Object) error { return o.Do(online) })
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		return c.With(client.Resources, name, func(o *client.Object) error {
 			state, _, err := o.State()
 			if err == nil && state != "Offline" {
@@ -219,7 +220,7 @@ func TestSuiteTwoNodes(t *testing.T) {
 				return err
 			}
 			_ = o.MoveGroup(node, 0) // the move may continue after the response
-			until(t, func() error {
+			testnode.Wait(t, func() error {
 				now, err := owner(o)
 				if err == nil && now != other {
 					err = errors.New("at " + now)

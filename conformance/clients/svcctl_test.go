@@ -26,6 +26,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/credential"
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/proplist"
 )
 
@@ -158,6 +159,7 @@ func TestServiceStart(t *testing.T) {
 	if err = c.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	c.dev.Cmd = c.cmd // for stop
 	c.rpc = awaitReady(t, notify)
 
 	restartService(t, c, notify)
@@ -191,7 +193,7 @@ func restartService(t *testing.T, c *cluster, notify *net.UnixConn, arguments ..
 		}
 		return st.ServiceStatus.CurrentState
 	}
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		if got := state(); got != serviceStopped {
 			return fmt.Errorf("state %d after the stop", got)
 		}
@@ -237,7 +239,7 @@ func TestClusterShutdown(t *testing.T) {
 	}
 	s := (&member{number: 1, address: c.address, rpc: c.rpc}).connect(t)
 	const shutdown = 0x0700004d
-	until(t, func() error {
+	testnode.Wait(t, func() error {
 		h, err := s.cli.OpenCluster(s.ctx, &clusapi3.OpenClusterRequest{})
 		if h == nil || h.Status != 0 {
 			return fmt.Errorf("open the cluster: %w", err)
@@ -257,16 +259,8 @@ func TestClusterShutdown(t *testing.T) {
 // waitEnd waits until all nodes of a cluster have exited.
 func waitEnd(t *testing.T, c *cluster) {
 	t.Helper()
-	ended := make(chan error, 1)
-	go func() { ended <- c.cmd.Wait() }()
-	select {
-	case err := <-ended:
-		if err != nil {
-			t.Errorf("clusd dev: %v", err)
-		}
-	case <-time.After(patience):
-		_ = c.cmd.Process.Kill()
-		t.Errorf("nodes still run %s after the request to stop", patience)
+	if err := c.dev.Wait(); err != nil {
+		t.Error(err)
 	}
 }
 

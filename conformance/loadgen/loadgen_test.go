@@ -37,10 +37,6 @@ func TestQuantiles(t *testing.T) {
 }
 
 func TestReadyLine(t *testing.T) {
-	s := &server{}
-	if err := s.parseReady("127.0.0.9", "cluster=DEMO rpc=4711 dir=/does/not/exist"); err == nil || s.rpc != "127.0.0.9:4711" {
-		t.Errorf("rpc %q, error %v; want 127.0.0.9:4711 and an error about the process", s.rpc, err)
-	}
 	if _, err := spawn(exec.Command("echo", "no such line"), after("READY ")); !errors.Is(err, io.EOF) {
 		t.Errorf("no READY line: error %v, want the end of the output", err)
 	}

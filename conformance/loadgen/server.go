@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"clusd/internal/testkit/testnode"
 )
 
 const (
@@ -21,9 +23,9 @@ const (
 
 // server is a process under measurement and its RPC address.
 type server struct {
-	cmd *exec.Cmd
-	rpc string
-	pid int // root of the process tree to measure
+	stop func()
+	rpc  string
+	pid  int // root of the process tree to measure
 }
 
 // spawn starts a server. ready reads the server's output until it is ready, and returns its
@@ -37,7 +39,11 @@ func spawn(cmd *exec.Cmd, ready func(*bufio.Reader) (rpc string, err error)) (*s
 	if err = cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
 	}
-	s := &server{cmd: cmd, pid: cmd.Process.Pid}
+	s := &server{pid: cmd.Process.Pid}
+	s.stop = func() {
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+		_ = cmd.Wait()
+	}
 	if s.rpc, err = ready(bufio.NewReader(stdout)); err != nil {
 		s.stop()
 		return nil, fmt.Errorf("%s did not become ready: %w", cmd.Path, err)
@@ -63,38 +69,16 @@ func startCluster(bin, addr, dir string, nodes int) (*server, error) {
 	if dir != "" {
 		args = append(args, "--dir", dir)
 	}
-	cmd := exec.Command(bin, args...)
-	cmd.Stderr = os.Stderr
-	s, err := spawn(cmd, after("READY "))
+	c, err := testnode.Launch(exec.Command(bin, args...))
 	if err != nil {
 		return nil, err
 	}
-	if err := s.parseReady(addr, s.rpc); err != nil {
+	s := &server{stop: func() { _ = c.Stop() }, rpc: net.JoinHostPort(addr, c.Nodes[0].RPC)}
+	if s.pid, err = c.Nodes[0].PID(); err != nil {
 		s.stop()
 		return nil, err
 	}
 	return s, nil
-}
-
-// parseReady sets the node's address and process ID from a "key=value ..." line.
-func (s *server) parseReady(addr, ready string) error {
-	fields := map[string]string{}
-	for f := range strings.FieldsSeq(ready) {
-		key, value, _ := strings.Cut(f, "=")
-		fields[key] = value
-	}
-	s.rpc = net.JoinHostPort(addr, fields["rpc"])
-	pid, err := os.ReadFile(filepath.Join(fields["dir"], "node1", "clusd.pid"))
-	if err != nil {
-		return fmt.Errorf("find the node's process: %w", err)
-	}
-	s.pid, err = strconv.Atoi(strings.TrimSpace(string(pid)))
-	return err
-}
-
-func (s *server) stop() {
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
-	_ = s.cmd.Wait()
 }
 
 // cpu returns the CPU time used so far by all threads of the server and its descendants, with

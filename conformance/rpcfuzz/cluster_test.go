@@ -3,19 +3,14 @@
 package rpcfuzz
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -31,69 +26,17 @@ const (
 
 // cluster is a running clusd dev.
 type cluster struct {
-	dir   string
-	hosts []string // with the port of the endpoint mapper
-	addrs []string
-	pids  []string
-	first [nodes]map[string]float64 // each node's gauges at the first check
+	*testnode.Cluster
+	clusctlPath string
+	pids        []string
+	first       [nodes]map[string]float64 // each node's gauges at the first check
 }
-
-// program returns the path of clusd or clusctl. If CLUSD_BIN is set, both are taken from its
-// directory; otherwise they are built.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	if bin := os.Getenv("CLUSD_BIN"); bin != "" {
-		return filepath.Join(filepath.Dir(bin), name)
-	}
-	path := filepath.Join(t.TempDir(), name)
-	if out, err := exec.Command("go", "build", "-o", path, "clusd/cmd/"+name).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", name, err, out)
-	}
-	return path
-}
-
-var readyLine = regexp.MustCompile(`^(?:READY|NODE) .*address=(\S+) epm=(\S+)`)
 
 // start runs a cluster until the test ends.
 func start(t *testing.T) *cluster {
 	t.Helper()
-	pid := os.Getpid()
-	c := &cluster{dir: t.TempDir()}
-	cmd := exec.Command(program(t, "clusd"), "dev", "--nodes", strconv.Itoa(nodes), "--dir", c.dir, "--user", user, "--password", password, "--version2",
-		"--addr", fmt.Sprintf("127.%d.%d.1", 100+pid>>8%100, 1+pid%250))
-	agents, err := testnode.FewAgents(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.Args, cmd.Stderr = append(cmd.Args, agents...), os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err = cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGINT)
-		kill := time.AfterFunc(timeout, func() { _ = cmd.Process.Kill() })
-		defer kill.Stop()
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("the cluster did not stop cleanly: %v", err)
-		}
-	})
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if m := readyLine.FindStringSubmatch(lines.Text()); m != nil {
-			c.hosts, c.addrs = append(c.hosts, m[1]+":"+m[2]), append(c.addrs, m[1])
-		}
-		if strings.HasPrefix(lines.Text(), "READY ") {
-			break
-		}
-	}
-	if len(c.hosts) != nodes {
-		t.Fatalf("%d nodes are ready", len(c.hosts))
-	}
-	go io.Copy(io.Discard, out) // ends with the process
+	c := &cluster{clusctlPath: testnode.Program(t, "clusctl")}
+	c.Cluster = testnode.StartCluster(t, testnode.Program(t, "clusd"), "--user", user, "--password", password, "--version2")
 	for i := range nodes {
 		c.pids = append(c.pids, c.pid(t, i))
 	}
@@ -104,13 +47,9 @@ func start(t *testing.T) *cluster {
 	return c
 }
 
-func (c *cluster) file(node int, name string) string {
-	return filepath.Join(c.dir, fmt.Sprintf("node%d", node+1), name)
-}
-
 func (c *cluster) pid(t *testing.T, node int) string {
 	t.Helper()
-	text, err := os.ReadFile(c.file(node, "clusd.pid"))
+	text, err := os.ReadFile(c.Nodes[node].File("clusd.pid"))
 	if err != nil {
 		t.Fatalf("node %d has ended: %v", node+1, err)
 	}
@@ -120,26 +59,14 @@ func (c *cluster) pid(t *testing.T, node int) string {
 // until calls try until it returns nil.
 func until(t *testing.T, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatal(err)
-		case <-tick.C:
-		}
+	if err := testnode.Poll(t.Context(), timeout, try); err != nil {
+		t.Fatal(err)
 	}
 }
 
 // gauges reads a node's metrics.
 func (c *cluster) gauges(node int) (map[string]float64, error) {
-	resp, err := http.Get("http://" + c.addrs[node] + ":3345/metrics")
+	resp, err := http.Get("http://" + c.Nodes[node].Address + ":3345/metrics")
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +96,7 @@ func (c *cluster) checkHealth(t *testing.T) {
 		if now := c.pid(t, i); now != c.pids[i] {
 			t.Errorf("node %d is process %s, and was %s", i+1, now, c.pids[i])
 		}
-		log, err := os.ReadFile(c.file(i, "clusd.log"))
+		log, err := os.ReadFile(c.Nodes[i].File("clusd.log"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +140,7 @@ func (c *cluster) registry(t *testing.T, node int) (string, error) {
 
 func (c *cluster) clusctl(t *testing.T, node int, args ...string) (string, error) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program(t, "clusctl"), append([]string{"--host", c.hosts[node], "--user", user}, args...)...)
+	cmd := exec.CommandContext(t.Context(), c.clusctlPath, append([]string{"--host", c.Nodes[node].Host(), "--user", user}, args...)...)
 	cmd.Env = append(os.Environ(), "CLUSCTL_PASSWORD="+password)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -240,7 +240,7 @@ func fuzz(t *testing.T, seed uint64, connections int, long time.Duration) (silen
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			gen := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 			version := uint16(2 + seed%2)
-			client := dial(t, c.hosts[i%nodes], version, gen)
+			client := dial(t, c.Nodes[i%nodes].Host(), version, gen)
 			defer func() { _ = client.Close() }()
 			client.silent = silent
 			for range perConnection {

@@ -1,4 +1,5 @@
-// Package testnode has helpers for tests that need a node address, configuration or database.
+// Package testnode gives tests a cluster of processes (StartCluster), a node's database in their
+// own process (OpenNode), and a way to wait for either (Wait).
 package testnode
 
 import (
@@ -35,26 +36,31 @@ func ReadFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// OpenDB forms cluster C1 with the single node N1 and opens its database until the test ends.
-// It listens on no port.
+// OpenDB is OpenNode for the cluster C1 with the node N1.
 func OpenDB(t *testing.T, interfaces ...clusdb.Interface) *clusdb.DB {
 	t.Helper()
-	dir := t.TempDir()
-	o := clusdb.FormOptions{Cluster: "C1", Node: "N1", Interfaces: interfaces, Addresses: []string{"10.0.0.1:3344"}}
+	return OpenNode(t, clusdb.FormOptions{Cluster: "C1", Node: "N1", Interfaces: interfaces, Addresses: []string{"10.0.0.1:3344"}})
+}
+
+// OpenNode forms a cluster of one node in the test's process, and returns its database, which
+// serves until the test ends. It listens on no port.
+func OpenNode(tb testing.TB, o clusdb.FormOptions) *clusdb.DB {
+	tb.Helper()
+	dir := tb.TempDir()
 	if err := clusdb.Form(dir, o); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Reserve: 1})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		if err := db.Close(); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
-	if err := db.WaitReady(t.Context()); err != nil {
-		t.Fatal(err)
+	if err := db.WaitReady(tb.Context()); err != nil {
+		tb.Fatal(err)
 	}
 	return db
 }
