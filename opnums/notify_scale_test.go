@@ -101,12 +101,13 @@ func TestManyPorts(t *testing.T) {
 }
 
 // An account that has the maximum number of filters and never fetches events does not delay other
-// accounts' events.
+// accounts' events, because the hub spends no work on a port that has overflowed.
 func TestFloodOfFilters(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	c := s.client(administrator())
 	below := mustCreate(t, c, rootKey(t, c), "App")
+	var flooded []*notify.Port
 	for _, deep := range []bool{true, false} {
 		for range notify.MaxHeldBytes / 2 / notify.MaxFilters / 256 {
 			p := &notify.Port{Version: 1, Owner: reader().Account()}
@@ -114,6 +115,9 @@ func TestFloodOfFilters(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer p.Close()
+			if deep { // the other ports do not watch the key that changes
+				flooded = append(flooded, p)
+			}
 			for range notify.MaxFilters {
 				if err := s.hub().Watch(&notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: registry.Root, Subtree: deep}, notify.ChangeRegValue)}); err != nil {
 					t.Fatal(err)
@@ -128,11 +132,14 @@ func TestFloodOfFilters(t *testing.T) {
 		batch = append(batch, setCommand(fmt.Sprint(i), ""))
 	}
 	wantStatus(t, "batch", execute(t, c, below, batch...).Status, 0)
-	began := time.Now()
 	c.newGroup(t, "g")
-	c.get1(t, h)
-	if took := time.Since(began); took > 5*time.Second { // normally 0.05 s; 11 s if full ports cost as much as others
-		t.Errorf("heard after %v", took)
+	c.get1(t, h) // the hub has delivered the batch before this event
+	// The hub fills a queue, and finishes the event that overflows it.
+	const maxPushes = notify.MaxQueued + notify.MaxFilters
+	for i, p := range flooded {
+		if n := p.Stats().Pushes; n == 0 || n > maxPushes {
+			t.Errorf("port %d was offered %d events, want 1 to %d", i, n, maxPushes)
+		}
 	}
 	c.assoc.Close()
 }

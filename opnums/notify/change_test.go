@@ -21,6 +21,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -376,13 +377,8 @@ func succeed(t *testing.T, err error) {
 // newHub returns a hub on a new one-node database, and an administrator's session on it.
 func newHub(t *testing.T) (*Hub, *admin.Session) {
 	t.Helper()
-	dir := t.TempDir()
 	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}
-	succeed(t, clusdb.Form(dir, form))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	succeed(t, err)
-	t.Cleanup(func() { succeed(t, db.Close()) })
-	succeed(t, db.WaitReady(t.Context()))
+	db := testnode.OpenNode(t, form)
 	c, err := admin.New(admin.Config{DB: db, NodeName: form.Node, Logger: zerolog.Nop()})
 	succeed(t, err)
 	token, err := sd.NewToken("S-1-5-21-1-2-3-1000", "S-1-5-32-544")

@@ -32,6 +32,7 @@ type Port struct {
 	mu             sync.Mutex // protects the following; may be taken under hub.mu
 	queue          []Item
 	bytes          int
+	pushes         uint64        // the number of calls to Push
 	closed         error         // why the port was closed; nil while it is open
 	unblocks       uint64        // the number of calls to Unblock
 	waiters        int           // calls between Begin and Done
@@ -69,6 +70,7 @@ func (i *Item) size() int {
 func (p *Port) Push(i Item) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.pushes++
 	if p.closed != nil {
 		return
 	}
@@ -186,9 +188,10 @@ func (p *Port) Next(ctx context.Context, most int, seen uint64) ([]Item, error) 
 // PortStats describes the state of a port.
 type PortStats struct {
 	Filters, Queued int
-	Bytes           int   // the size of the queued events
-	AccountBytes    int64 // the size of the events and filters of all ports of the account
-	Waiting         bool  // a call has waited for events since the last one arrived
+	Bytes           int    // the size of the queued events
+	AccountBytes    int64  // the size of the events and filters of all ports of the account
+	Waiting         bool   // a call has waited for events since the last one arrived
+	Pushes          uint64 // the number of items that were offered to the port, including dropped ones
 }
 
 // Stats returns the state of a port that has been added to a hub.
@@ -197,5 +200,5 @@ func (p *Port) Stats() PortStats {
 	defer p.hub.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return PortStats{len(p.filters), len(p.queue), p.bytes, p.account.bytes.Load(), p.wake != nil}
+	return PortStats{len(p.filters), len(p.queue), p.bytes, p.account.bytes.Load(), p.wake != nil, p.pushes}
 }
