@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
@@ -25,7 +26,7 @@ const groupMembers = 10 // resources that fillGroups gives each group
 // It fails if that exceeds the time limits for an idle machine.
 func BenchmarkMany(b *testing.B) {
 	const groups = 1000
-	hosts := startCluster(b, b.TempDir())
+	hosts := startCluster(b, testnode.Program(b, "clusd")).hosts()
 	login(b, hosts)
 	path := manyGroups(b, groups)
 	measure := func(name string, limit time.Duration, lines int, args ...string) {
@@ -54,7 +55,7 @@ var benchGroups = flag.Int("groups", 5000, "number of groups in BenchmarkManifes
 // BenchmarkManifest applies and exports offline groups with one resource each, on a local
 // three-node cluster. Run it with -benchtime 1x, because only the first apply has work to do.
 func BenchmarkManifest(b *testing.B) {
-	hosts := startCluster(b, b.TempDir())
+	hosts := startCluster(b, testnode.Program(b, "clusd")).hosts()
 	text := []byte("groups:\n")
 	for g := range *benchGroups {
 		text = fmt.Appendf(text, "- name: G%05d\n  state: offline\n  resources:\n"+
@@ -79,9 +80,9 @@ func BenchmarkManifest(b *testing.B) {
 	measure("export", "CommandLine", *benchGroups, "export")
 }
 
-// testMany is a smaller BenchmarkMany that checks the output instead of the time.
-func testMany(t *testing.T, hosts string) {
-	t.Helper()
+// TestManyGroups is a smaller BenchmarkMany that checks the output instead of the time.
+func TestManyGroups(t *testing.T) {
+	hosts := startCluster(t, testnode.Program(t, "clusd")).hosts()
 	const groups = 100
 	check := func(line string, times int, args ...string) {
 		t.Helper()

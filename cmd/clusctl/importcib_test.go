@@ -11,15 +11,8 @@ import (
 	"testing"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/testnode"
 )
-
-// preparedDir makes startCluster use a directory that already has further agents.
-type preparedDir struct {
-	testing.TB
-	dir string
-}
-
-func (p preparedDir) TempDir() string { return p.dir }
 
 // A real node with Debian's agents accepts the manifest of each CIB. No agent runs any action but
 // meta-data.
@@ -37,13 +30,12 @@ func TestImportedCIBsApply(t *testing.T) {
 			}
 		}
 	}
-	hosts := startCluster(preparedDir{t, agents}, t.TempDir())
+	c := startCluster(t, testnode.Program(t, "clusd"), "--ocf-dir", filepath.Join(agents, "ocf"), "--fence-dir", filepath.Join(agents, "fence"))
 	clusctl := func(input string, args ...string) (string, bool) {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), "clusctl", args...)
 		cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
-		cmd.Env = append(os.Environ(), "CLUSCTL_HOST="+hosts, "CLUSCTL_USER="+clusterUser, "CLUSCTL_PASSWORD="+clusterPassword,
-			"CLUSCTL_PROFILE="+filepath.Join(agents, "no-profile"), "KRB5CCNAME="+filepath.Join(agents, "no-tickets"))
+		cmd.Env = append(os.Environ(), c.environment(c.Dir)...)
 		out, err := cmd.Output()
 		if err != nil {
 			t.Errorf("clusctl %v: %v\n%s\n%s", args, err, &stderr, input)

@@ -14,19 +14,17 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/testnode"
 )
 
 // TestTerminal runs status and top in tmux at 80 and 200 columns. No line may exceed the width, the
 // important text must be visible, and top must restore the terminal. It also tests the prompts.
 func TestTerminal(t *testing.T) {
 	need.Programs(t, "tmux", "bash")
-	hosts := startCluster(t, t.TempDir())
-	bin := filepath.Join(t.TempDir(), "clusctl")
-	if out, err := exec.Command("go", "build", "-o", bin, ".").CombinedOutput(); err != nil {
-		t.Fatalf("build clusctl: %v\n%s", err, out)
-	}
-	env := append(os.Environ(), "CLUSCTL_HOST="+hosts, "CLUSCTL_USER="+clusterUser, "CLUSCTL_PASSWORD="+clusterPassword,
-		"CLUSCTL_PROFILE="+filepath.Join(t.TempDir(), "none"), "LC_ALL=C.UTF-8", "TERM=screen-256color", "TMUX=", "NO_COLOR=", "PATH="+filepath.Dir(bin)+":"+os.Getenv("PATH"))
+	bin := testnode.Program(t, "clusctl")
+	c := startCluster(t, testnode.Program(t, "clusd"))
+	env := append(os.Environ(), c.environment(t.TempDir())...)
+	env = append(env, "LC_ALL=C.UTF-8", "TERM=screen-256color", "TMUX=", "NO_COLOR=", "PATH="+filepath.Dir(bin)+":"+os.Getenv("PATH"))
 	long := "Eine Gruppe mit einem sehr langen Namen 日本語日本語日本語 und noch mehr davon, damit sie nicht passt"
 	run := func(args ...string) (string, error) {
 		cmd := exec.Command(bin, args...)
@@ -37,16 +35,6 @@ func TestTerminal(t *testing.T) {
 	for _, args := range [][]string{{"group", "create", long}, {"resource", "create", "web", "--group", long, "--type", "Generic Application"}} {
 		if out, err := run(args...); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-	}
-	// Wait until new nodes have their votes and the groups are online.
-	for limit := time.Now().Add(time.Minute); ; {
-		out, err := run("status")
-		if err == nil && strings.Contains(out, "survives the loss of any one node") {
-			break
-		}
-		if time.Now().After(limit) {
-			t.Fatalf("the nodes get no votes: %v\n%s", err, out)
 		}
 	}
 	for _, width := range []string{"80", "200"} {
