@@ -36,17 +36,21 @@ VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.1.4
 # TAGS chooses a tier of tests: system or long. TESTFLAGS are further flags for go test. The tests
 # detect hangs with their own timeouts, so -timeout is generous.
 TIER = $(or $(TAGS),system)
-TEST = test -vet=off -timeout 40m $(TESTFLAGS)
+TEST = test -vet=off -timeout 40m $(if $(filter true,$(CI)),-count=1) $(TESTFLAGS)
 RACE_TEST = CGO_ENABLED=1 $(GO) $(TEST) -tags $(TIER) -race -short
 # A node that gets no CPU loses its lease. So a suite runs one test at a time, at most two suites
 # run at once, and COMPILE compiles their tests before the first one starts.
 SUITE_TEST = CLUSD_BIN=$(CURDIR)/bin/clusd go $(TEST) -tags $(TIER) -count=1 -parallel 1
+LONG_TEST = MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3h
 COMPILE = $(GO) list -tags $(TIER) -test -deps -export > /dev/null
 
-# All packages outside conformance.
-PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -tags $(TIER) ./...))
+# The tests of one part of .ci/long.yaml. TestGuests belongs to make test-vm.
+PART = -run "$${PART_RUN:-}" -skip "^TestGuests\$$$${PART_SKIP:+|$$PART_SKIP}" $(PKG)
+
+# The packages of PKG outside conformance.
+PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PKG)))
 # The directories of conformance that have a target of their own.
-SUITES := backup clients compat databases faults management postgresql powershell realms resources rpcfuzz sequences setup witness
+SUITES := backup clients compat databases faults management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
 SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
@@ -58,11 +62,11 @@ ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/engine clusd/failove
 
 build: ## compile the programs into bin/
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
-run: build ## start a temporary cluster and print how to connect (ARGS="--cluster DEMO")
-	bin/clusd dev $(ARGS)
+run: build ## start three nodes with a service, and show how to fail it over (ARGS="--cluster DEMO")
+	exec bin/clusd demo $(ARGS)
 install: generated ## install the programs, the systemd unit, the PowerShell module, documentation and shell completion (PREFIX, DESTDIR)
 	packaging/install '$(DESTDIR)' '$(PREFIX)'
-package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb rpm")
+package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb rpm", SIGNING_KEY=FILE signs the rpm)
 	mkdir -p dist
 	sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
 	for arch in $(ARCH); do \
@@ -86,9 +90,9 @@ cross: ## put clusctl and the PowerShell module for Windows and macOS into dist/
 
 ##@ Test with Go alone
 
-test: $(if $(TAGS),deps witness-tools) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
+test: $(if $(TAGS),build deps witness-tools) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
 	$(if $(TAGS),$(COMPILE) ./cmd/... $(PRODUCT))
-	$(GO) $(TEST) $(if $(TAGS),-tags $(TAGS) -p 2 $(PRODUCT),$(PKG))
+	$(if $(TAGS),CLUSD_BIN=$(CURDIR)/bin/clusd) $(GO) $(TEST) $(if $(TAGS),-tags $(TAGS) -p 2 $(PRODUCT),$(PKG))
 unit: ## the same with fewer rounds
 	$(GO) $(TEST) -short $(PKG)
 fuzz: ## run each fuzz target for TIME (10s)
@@ -111,10 +115,18 @@ safety-cases: build deps
 test-system: build deps witness-tools pwsh console-deps releases ## the system tier of conformance, except the tests of make safety
 	$(COMPILE) ./conformance/...
 	$(SUITE_TEST) -p 2 -skip '$(SAFETY)' ./conformance/resources $(OTHER_SUITES) # the slowest first
-test-long: TAGS := long
-test-long: build deps witness-tools newest-postgresql pwsh console-deps releases ## all three tiers of PKG; without PKG also the race detector, cross builds, vuln and fuzz
-	MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3h -skip '^TestGuests$$' $(PKG)
-	$(if $(filter ./...,$(PKG)),$(MAKE) -k race-packages race-clients other-systems vuln fuzz)
+test-long: ## all three tiers, race, cross builds, vuln and fuzz in recorded parts (PARTS=names); or the tiers of PKG
+ifeq ($(PKG)$(TESTFLAGS),./...)
+	$(GO) build -o .cache/bin/steps ./internal/testkit/steps
+	TESTFLAGS='-json -count=1' exec .cache/bin/steps -skips .ci/skips.txt -records .cache/results/long $(PARTS) < .ci/long.yaml
+else
+	$(MAKE) -k -j1 long-part $(if $(filter ./...,$(PKG)),race-packages race-clients other-systems vuln fuzz)
+endif
+long-part debian13-part: TIER := long
+long-part: build deps witness-tools newest-postgresql pwsh console-deps releases
+	$(LONG_TEST) $(PART)
+debian13-part: build deps
+	.ci/debian13 env $(LONG_TEST) $(PART)
 $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...
 compat: releases
@@ -129,9 +141,11 @@ race-core: deps
 	$(RACE_TEST) ./clusdb/peer ./resmon/guard ./msrpc
 race-simulation: deps
 	$(RACE_TEST) -cpu 1 ./internal/testkit/clustersim ./failover/engine
-race-packages: deps witness-tools ## the race detector on all packages outside conformance
-	$(RACE_TEST) -timeout 2h $(filter-out $(ONE_CPU),$(PRODUCT))
-	$(RACE_TEST) -cpu 1 $(ONE_CPU)
+race-packages: deps witness-tools ## the race detector on the packages of PKG outside conformance
+	status=0; \
+	$(if $(filter-out $(ONE_CPU),$(PRODUCT)),$(RACE_TEST) -timeout 2h $(filter-out $(ONE_CPU),$(PRODUCT)) || status=1;) \
+	$(if $(filter $(ONE_CPU),$(PRODUCT)),$(RACE_TEST) -cpu 1 $(filter $(ONE_CPU),$(PRODUCT)) || status=1;) \
+	exit $$status
 race-clients: race-compile ## real clients against a node that has the race detector
 	CLUSD_BIN=$(CURDIR)/.cache/race/clusd go $(TEST) -tags $(TIER) -count=1 ./conformance/clients
 race-compile: deps
@@ -217,6 +231,6 @@ help: ## print this list
 	awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
-.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross deps \
-	fix fuzz fuzz-rpc generated help install lint mutants newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
+.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
+	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
 	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm unit vet vuln witness-tools

@@ -1,64 +1,58 @@
-// Command steps runs the steps of continuous integration, and reports on them and on their tests.
+// Command steps runs the steps of continuous integration or of the long tier, and reports on them
+// and on their tests.
 //
-//	steps -skips FILE COMMAND...
+//	steps -skips FILE -records DIRECTORY [STEP...] < PLAN
 //
-// Each command runs in a shell, also if an earlier one has failed. Its output is passed on, except
-// for the events of go test -json. Of those, steps prints the result of each package and the output
-// of failed tests. It exits with 1 if a command or a test has failed, or if a test has skipped that
-// FILE does not list.
+// PLAN is a list of steps in YAML. Without names, steps runs those that have not passed on the
+// current source tree. With CI=true in the environment, it neither reads nor writes records.
+//
+// The output of a step is passed on, except for the events of go test -json. Of those, steps prints
+// the result of each package and the output of failed tests. It exits with 1 if a command or a test
+// has failed, or if a test has skipped that FILE does not list.
 package main
 
 import (
-	"errors"
+	"context"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"time"
+	"os/signal"
+	"syscall"
 )
 
 func main() {
-	skipsFile := flag.String("skips", "", "the `file` that lists the tests that may skip")
+	skips := flag.String("skips", "", "the `file` that lists the tests that may skip")
+	dir := flag.String("records", "", "the `directory` for the results of earlier runs")
 	flag.Parse()
-	text, err := os.ReadFile(*skipsFile)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ok, err := runPlan(ctx, os.Stdin, os.Stdout, *skips, *dir, flag.Args())
+	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "read the list of skips:", err)
+		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
 	}
-	if !run(os.Stdout, parseSkips(string(text)), flag.Args()) {
+	if !ok {
 		os.Exit(1)
 	}
 }
 
-// run runs all commands, prints the summary, and reports whether everything has passed.
-func run(out io.Writer, allowed skipList, commands []string) bool {
-	r := newReport(out, allowed)
-	for _, command := range commands {
-		fmt.Fprintf(out, "== %s\n", command)
-		began, failuresBefore := time.Now(), len(r.failures)
-		err := runCommand(command, r)
-		if err != nil && len(r.failures) == failuresBefore {
-			r.failures = append(r.failures, fmt.Sprintf("%s: %v", command, err))
-		}
-		s := step{command: command, took: time.Since(began), failed: len(r.failures) > failuresBefore}
-		r.steps = append(r.steps, s)
-		fmt.Fprintf(out, "== %s\n", s)
+// runPlan reads a plan, runs the named steps or all, and reports whether they have passed.
+func runPlan(ctx context.Context, in io.Reader, out io.Writer, skipsFile, recordsDir string, names []string) (bool, error) {
+	skips, err := os.ReadFile(skipsFile)
+	if err != nil {
+		return false, fmt.Errorf("read the list of skips: %w", err)
 	}
-	r.printSummary()
-	return len(r.failures) == 0
-}
-
-// runCommand runs a command in a shell, and passes its standard output to the report.
-func runCommand(command string, r *report) error {
-	lines := &lineWriter{handle: r.addLine}
-	cmd := exec.Command("sh", "-c", command)
-	cmd.Stdout, cmd.Stderr = lines, os.Stderr
-	cmd.WaitDelay = 5 * time.Second // a daemon that a package has started may keep the pipe open
-	err := cmd.Run()
-	lines.flush()
-	if errors.Is(err, exec.ErrWaitDelay) {
-		return nil
+	p, err := readPlan(in)
+	if err != nil {
+		return false, fmt.Errorf("read the plan: %w", err)
 	}
-	return err
+	if err = p.checkNames(names); err != nil {
+		return false, err
+	}
+	r := runner{out: out, allowed: parseSkips(string(skips)), plan: p}
+	if os.Getenv("CI") != "true" {
+		r.records.root = recordsDir
+	}
+	return r.run(ctx, names), nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -22,17 +23,15 @@ func emit(t *testing.T, events ...string) string {
 	return command
 }
 
-// printed runs the commands. It returns the result, and the output without the lines that quote a
-// command of emit.
+// printed runs the commands as the steps step1, step2 and so on, and returns the result and output.
 func printed(commands ...string) (ok bool, text string) {
 	var out strings.Builder
-	ok = run(&out, parseSkips("# a comment\n\np  TestKernel # no device mapper\n"), commands)
-	for line := range strings.Lines(out.String()) {
-		if !strings.Contains(line, `"Action"`) {
-			text += line
-		}
+	r := runner{out: &out, allowed: parseSkips("# a comment\n\np  TestKernel # no device mapper\n")}
+	for i, command := range commands {
+		r.plan = append(r.plan, step{Name: fmt.Sprint("step", i+1), Run: command})
 	}
-	return ok, text
+	ok = r.run(context.Background(), nil)
+	return ok, out.String()
 }
 
 func TestRun(t *testing.T) {
@@ -47,7 +46,7 @@ func TestRun(t *testing.T) {
 		},
 		"a test fails": {
 			commands: []string{emit(t, "output TestA wrong", "output TestB chatter", "pass TestB", "fail TestA", "output  log of the node", "fail") + "; exit 1"},
-			last:     "1 passed, 1 failed, 0 skipped", shown: []string{"wrong", "log of the node", "  p TestA\n"}, hidden: []string{"chatter"},
+			last:     "1 passed, 1 failed, 0 skipped", shown: []string{"wrong", "log of the node", "  step1: p TestA\n"}, hidden: []string{"chatter"},
 		},
 		"a test fails in a command that succeeds": {
 			commands: []string{emit(t, "fail TestA", "fail")},
@@ -55,7 +54,7 @@ func TestRun(t *testing.T) {
 		},
 		"a step after a failure": {
 			commands: []string{"exit 3", "printf 'no line fee%s' d"},
-			last:     "0 passed, 1 failed, 0 skipped", shown: []string{"FAILED  exit 3", "no line feed\n", "ok      printf", "exit status 3"},
+			last:     "0 passed, 1 failed, 0 skipped", shown: []string{"FAILED       step1", "no line feed\n", "ok           step2", "exit status 3"},
 		},
 		"a timeout": {
 			commands: []string{emit(t, "output TestA stacks", "fail") + "; exit 1"},

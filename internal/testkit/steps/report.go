@@ -8,11 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 )
-
-// slowestShown is the number of tests whose times the summary lists.
-const slowestShown = 20
 
 // testID names a test. Test is empty for a package as a whole.
 type testID struct{ Package, Test string }
@@ -27,32 +23,14 @@ type event struct {
 	Elapsed float64 // seconds
 }
 
-// step is a command that has ended.
-type step struct {
-	command string
-	took    time.Duration
-	failed  bool
-}
-
-func (s step) String() string {
-	result := "ok"
-	if s.failed {
-		result = "FAILED"
-	}
-	return fmt.Sprintf("%5.0f s  %-6s  %s", s.took.Seconds(), result, s.command)
-}
-
-// report collects the results of steps and tests. Its numbers include subtests.
+// report collects the results of the tests of one step.
 type report struct {
+	result
 	out     io.Writer
 	allowed skipList
 
-	output          map[testID][]string // of the tests and packages that have not ended
-	failedPackages  map[string]bool     // running packages in which a test has failed
-	ended           []event             // of top-level tests
-	steps           []step
-	passed, skipped int
-	failures        []string
+	output         map[testID][]string // of the tests and packages that have not ended
+	failedPackages map[string]bool     // running packages in which a test has failed
 }
 
 func newReport(out io.Writer, allowed skipList) *report {
@@ -83,16 +61,16 @@ func (r *report) addLine(line []byte) {
 
 func (r *report) endTest(e event) {
 	if !strings.Contains(e.Test, "/") {
-		r.ended = append(r.ended, e)
+		r.Slowest = slowest(append(r.Slowest, testTime{e.String(), e.Elapsed}))
 	}
 	switch {
 	case e.Action == "pass":
-		r.passed++
+		r.Passed++
 	case e.Action == "fail":
 		r.failedPackages[e.Package] = true
 		r.fail(e.testID, "")
 	case r.allowed.allows(e.testID):
-		r.skipped++
+		r.Skipped++
 	default:
 		r.fail(e.testID, ": skipped, but not in the list of skips")
 	}
@@ -124,28 +102,9 @@ func (r *report) endPackage(e event) {
 
 // fail records a failure, and prints the output of its test.
 func (r *report) fail(t testID, remark string) {
-	r.failures = append(r.failures, t.String()+remark)
+	r.Failures = append(r.Failures, t.String()+remark)
 	fmt.Fprintf(r.out, "FAILED %s%s\n", t, remark)
 	r.printOutput(t)
 }
 
 func (r *report) printOutput(t testID) { fmt.Fprint(r.out, strings.Join(r.output[t], "")) }
-
-func (r *report) printSummary() {
-	fmt.Fprintln(r.out, "\nSlowest tests:")
-	slices.SortStableFunc(r.ended, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
-	for _, e := range r.ended[:min(len(r.ended), slowestShown)] {
-		fmt.Fprintf(r.out, "%5.0f s  %s\n", e.Elapsed, e.testID)
-	}
-	fmt.Fprintln(r.out, "\nSteps:")
-	total := step{command: "all steps", failed: len(r.failures) > 0}
-	for _, s := range r.steps {
-		fmt.Fprintln(r.out, s)
-		total.took += s.took
-	}
-	fmt.Fprintln(r.out, total)
-	if len(r.failures) > 0 {
-		fmt.Fprintf(r.out, "\nFailures:\n  %s\n", strings.Join(r.failures, "\n  "))
-	}
-	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), r.skipped)
-}

@@ -1,0 +1,53 @@
+# The parts of `make test-long`. Each should take at most 20 minutes on two cores.
+#
+# The parts with the same command divide the tests: a test belongs to the first part whose packages
+# and tests match it. `tests` is a pattern for go test -run. The part with ./... takes all that the
+# others leave, so a new test needs no line here.
+
+- {name: other-systems, run: make other-systems}
+- {name: vuln, run: make vuln}
+
+- {name: simulation-seeds, run: make long-part, packages: [./internal/testkit/clustersim], tests: ^TestSeeds}
+- {name: simulation-judge, run: make long-part, packages: [./internal/testkit/clustersim], tests: ^TestJudge}
+- {name: simulation, run: make long-part, packages: [./internal/testkit/clustersim]}
+- {name: clusdb, run: make long-part, packages: [./clusdb/...]}
+- {name: faults, run: make long-part, packages: [./conformance/faults/...]}
+- {name: sequences-size, run: make long-part, packages: [./conformance/sequences], tests: ^Test(Size|Upgrade)}
+- {name: sequences-regressions, run: make long-part, packages: [./conformance/sequences], tests: ^TestOtherRegressions$}
+- {name: sequences, run: make long-part, packages: [./conformance/sequences/...]}
+- {name: witness, run: make long-part, packages: [./conformance/witness]}
+- {name: resources-documents, run: make long-part, packages: [./conformance/resources], tests: Document}
+- {name: resources, run: make long-part, packages: [./conformance/resources/...]}
+- {name: setup, run: make long-part, packages: [./conformance/setup]}
+- {name: systemd, run: make long-part, packages: [./conformance/systemd]}
+- {name: clients-mutants, run: make long-part, packages: [./conformance/clients], tests: ^TestMutants$}
+- {name: clients, run: make long-part, packages: [./conformance/clients]}
+- {name: databases-random-postgresql, run: make long-part, packages: [./conformance/databases], tests: ^TestRandom$/^pgsql}
+- {name: databases-random, run: make long-part, packages: [./conformance/databases], tests: ^TestRandom$}
+- {name: databases-postgresql, run: make long-part, packages: [./conformance/databases], tests: (PAF|PostgreSQL|Pgsql)}
+- {name: databases, run: make long-part, packages: [./conformance/databases]}
+- {name: postgresql-random, run: make long-part, packages: [./conformance/postgresql], tests: ^Test(Random|Newest)$}
+- {name: postgresql-faults, run: make long-part, packages: [./conformance/postgresql], tests: (Wiped|Copy|Primary|Update)}
+- {name: postgresql, run: make long-part, packages: [./conformance/postgresql]}
+- {name: management, run: make long-part, packages: [./conformance/management, ./conformance/powershell, ./conformance/realms]}
+- {name: other-suites, run: make long-part, packages: [./conformance/...]}
+- {name: resmon, run: make long-part, packages: [./resmon/...]}
+- {name: other-packages, run: make long-part, packages: [./...]}
+
+# These tests run a second time, with the systemd and Samba of Debian 13.
+- {name: debian13-setup, run: make debian13-part, packages: [./conformance/setup]}
+- {name: debian13-systemd, run: make debian13-part, packages: [./conformance/systemd]}
+- {name: debian13-smb, run: make debian13-part, packages: [./conformance/management], tests: ^TestSMB$}
+
+- {name: race-clusdb, run: make race-packages, packages: [./clusdb/..., ./msrpc/...]}
+- {name: race-failover, run: make race-packages, packages: [./failover/..., ./internal/testkit/...]}
+- {name: race-resmon, run: make race-packages, packages: [./resmon/...]}
+- {name: race-cmd, run: make race-packages, packages: [./cmd/...]}
+- {name: race-other, run: make race-packages, packages: [./...]}
+- {name: race-clients, run: make race-clients}
+
+# These are last, because a failure adds its input to the source tree.
+- {name: fuzz-clusdb, run: make fuzz TAGS=long, packages: [./clusdb/..., ./resmon/...]}
+- {name: fuzz-msrpc, run: make fuzz TAGS=long, packages: [./msrpc/..., ./opnums/...]}
+- {name: fuzz-api, run: make fuzz TAGS=long, packages: [./cmd/..., ./internal/api/...]}
+- {name: fuzz-other, run: make fuzz TAGS=long, packages: [./...]}
