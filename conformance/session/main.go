@@ -5,11 +5,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"clusd/internal/testkit/testnode"
 )
 
 func main() {
@@ -80,24 +82,12 @@ type line struct {
 func (s *session) start(ctx context.Context) (stop func(), err error) {
 	c := exec.CommandContext(ctx, filepath.Join(s.bin, "clusd"), "dev", "--nodes", "3", "--dir", filepath.Join(s.dir, "nodes")) //nolint:gosec // our own
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
-	r, err := c.StdoutPipe()
-	if err == nil {
-		err = c.Start()
-	}
+	c.Stderr = io.Discard // it reports the node that the session kills
+	cluster, err := testnode.Launch(c)
 	if err != nil {
 		return nil, err
 	}
-	stop = func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait()
-	}
-	for sc := bufio.NewScanner(r); sc.Scan(); {
-		if strings.HasPrefix(sc.Text(), "READY ") {
-			return stop, nil
-		}
-	}
-	stop()
-	return nil, errors.New("the cluster did not start")
+	return func() { _ = cluster.Stop() }, nil
 }
 
 // play runs the scripted commands.
