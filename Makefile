@@ -125,7 +125,7 @@ endif
 long-part debian13-part: TIER := long
 long-part: build deps witness-tools newest-postgresql pwsh console-deps releases
 	$(LONG_TEST) $(PART)
-debian13-part: build deps
+debian13-part: build
 	.ci/debian13 env $(LONG_TEST) $(PART)
 $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...

@@ -37,7 +37,10 @@
 # These tests run a second time, with the systemd and Samba of Debian 13.
 - {name: debian13-setup, run: make debian13-part, packages: [./conformance/setup]}
 - {name: debian13-systemd, run: make debian13-part, packages: [./conformance/systemd]}
-- {name: debian13-smb, run: make debian13-part, packages: [./conformance/management], tests: ^TestSMB$}
+- name: debian13-smb
+  run: make debian13-part
+  packages: [./cmd/clusd/internal/smb, ./resmon/types/storage, ./internal/witness/store, ./conformance/management, ./conformance/realms, ./conformance/resources]
+  tests: ^Test(SMB|Samba|FileServer|FileShare|Permissions|OwnSamba|ShareDisconnects|ServerWithout|ReasonWithout)
 
 - {name: race-clusdb, run: make race-packages, packages: [./clusdb/..., ./msrpc/...]}
 - {name: race-failover, run: make race-packages, packages: [./failover/..., ./internal/testkit/...]}
