@@ -45,7 +45,7 @@ LONG_TEST = MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3
 COMPILE = $(GO) list -tags $(TIER) -test -deps -export > /dev/null
 
 # The tests of one part of .ci/long.yaml. TestGuests belongs to make test-vm.
-PART = -run "$${PART_RUN:-}" -skip "^TestGuests\$$$${PART_SKIP:+|$$PART_SKIP}" $(PKG)
+PART = $${PART_RUN:+-run "$$PART_RUN"} -skip "^TestGuests\$$$${PART_SKIP:+|$$PART_SKIP}" $(PKG)
 
 # The packages of PKG outside conformance.
 PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PKG)))
