@@ -91,6 +91,12 @@ func (w *world) secureDNS() {
 	own := w.exportKeys("OTHER1$")
 	good := keyFile("member.keytab", append(own, w.exportKeys("CLUS1$")[2:]...))
 
+	// Samba 4.22 answers REFUSED where 4.17 answers BADKEY or SERVFAIL.
+	unknownKey, denied, exists := "9005", "9005", "the name exists, and "
+	if strings.HasPrefix(w.must("", "samba", "--version"), "Version 4.17.") {
+		unknownKey, denied, exists = "9017", "9002", exists+"probably "
+	}
+
 	do("group", "create", "Web")
 	do("resource", "create", "IP", "--group", "Web", "--type", "IP Address", "Address="+lan+"80")
 	do("resource", "create", "Shop", "--group", "Web", "--type", "Network Name", "Name=SHOP", "Aliases=www", "PublishPTRRecords=1", "DnsServer="+lanDC, "DnsZone="+zone)
@@ -99,7 +105,7 @@ func (w *world) secureDNS() {
 	do("group", "online", "Web", "--wait")
 	shows("9005", "accepts no unsigned update", "must be the cluster's keytab")
 	do("resource", "set", "Shop", keyFile("shared.key", []byte(`key k { algorithm hmac-sha256; secret "c2VjcmV0"; };`)))
-	shows("9017", "must be the cluster's keytab")
+	shows(unknownKey, "must be the cluster's keytab")
 	do("resource", "set", "Shop", keyFile("stale.keytab", w.staleKeys()))
 	shows("1326", "as CLUS1$@"+realmName, "export the keytab again")
 	w.resolves(name, "A")
@@ -124,11 +130,11 @@ func (w *world) secureDNS() {
 	}
 
 	do("resource", "set", "Shop", "Aliases=taken")
-	shows("9002", "registered in DNS as "+name+"., but", "alias taken."+zone, "the name exists, and probably CLUS1$@"+realmName+" may not change it")
+	shows(denied, "registered in DNS as "+name+"., but", "alias taken."+zone, exists+"CLUS1$@"+realmName+" may not change it")
 	w.resolves(alias, "CNAME")
 	w.resolves("taken."+zone, "A", lan+"99")
 
 	do("resource", "set", "Shop", "Aliases=", keyFile("other.keytab", own))
-	shows("9002", "not registered in DNS", "the name exists, and probably OTHER1$@"+realmName+" may not change it")
+	shows(denied, "not registered in DNS", exists+"OTHER1$@"+realmName+" may not change it")
 	w.resolves(name, "A", lan+"81")
 }
