@@ -87,13 +87,18 @@ func (d *demoRun) interrupt(t *testing.T) {
 	if left, err := os.ReadDir(d.temp); err != nil || len(left) > 0 {
 		t.Errorf("files are left: %v, %v", left, err)
 	}
+	testnode.Wait(t, d.checkNoProcess) // a guardian removes its files just before it exits
+}
+
+func (d *demoRun) checkNoProcess() error {
 	environments, _ := filepath.Glob("/proc/[0-9]*/environ")
 	for _, file := range environments {
 		if text, _ := os.ReadFile(file); slices.Contains(strings.Split(string(text), "\x00"), "TMPDIR="+d.temp) {
 			command, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "cmdline"))
-			t.Errorf("a process is left: %q", command)
+			return fmt.Errorf("a process is left: %q", command)
 		}
 	}
+	return nil
 }
 
 // TestTryIt follows the section "Try it" of the README.

@@ -67,9 +67,16 @@ func (d *Demo) Run(ctx context.Context, out io.Writer) error {
 	}
 	d.narrator.out = out
 	return d.run(ctx, out, addr, func() error {
-		// Killing a node is a part of the demo, so stop must not report it.
-		defer func() { d.running = slices.DeleteFunc(d.running, (*process).killed) }()
+		defer d.forgetKilled(context.WithoutCancel(ctx))
 		return d.play(ctx, out, steps)
+	})
+}
+
+// forgetKilled drops the killed nodes, which stop would report as failures. It waits for their
+// guardians, which still write to the nodes' directories.
+func (d *Demo) forgetKilled(ctx context.Context) {
+	d.running = slices.DeleteFunc(d.running, func(p *process) bool {
+		return p.killed() && retry(ctx, failoverTimeout, func() error { return node.CheckNoGuardian(&config.Config{Dir: p.dir}) }) == nil
 	})
 }
 
