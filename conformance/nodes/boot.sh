@@ -1,5 +1,5 @@
 # Builds the file systems of a test machine, and becomes its systemd. It runs as the first process
-# of new PID, mount, UTS, IPC and cgroup namespaces. machine.go sets these variables:
+# of new PID, mount, UTS, IPC and cgroup namespaces. It gets these variables:
 #
 #   NAME: the host name
 #   DISK: a tmpfs that keeps what the machine writes, from one boot to the next

@@ -26,8 +26,8 @@ type Machine struct {
 	Name string // node1 and so on
 	Host *Host
 
+	all     *Machines
 	disk    string        // a tmpfs with all that the machine has written
-	env     []string      // for bootScript
 	systemd *exec.Cmd     // the last one started
 	off     chan struct{} // closed when systemd has exited
 }
@@ -92,7 +92,8 @@ func (m *Machine) powerOn() error {
 	}
 	defer group.Close() //nolint:errcheck // nothing is written
 	cmd := exec.Command("sh", "-c", bootScript)
-	cmd.Env, cmd.Stdout, cmd.Stderr = m.env, console, console
+	cmd.Env = append([]string{"NAME=" + m.Name, "DISK=" + m.disk}, m.all.env...)
+	cmd.Stdout, cmd.Stderr = console, console
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Pdeathsig: syscall.SIGKILL, Setsid: true, UseCgroupFD: true, CgroupFD: int(group.Fd()),
 		Cloneflags: unix.CLONE_NEWPID,

@@ -19,6 +19,7 @@ type Machines struct {
 	Network *Network
 	Hosts   []*Machine
 	dir     string
+	env     []string // for bootScript
 }
 
 // StartMachines boots node1, node2 and so on, on one interconnect. It removes them when the test
@@ -41,7 +42,7 @@ func StartNamedMachines(tb testing.TB, names ...string) *Machines {
 	}
 	ms := &Machines{Network: NewNetwork(tb, len(names), 1), dir: dir}
 	for i, name := range names {
-		m := &Machine{Name: name, Host: ms.Network.Hosts[i], disk: dir + "-" + name}
+		m := &Machine{Name: name, Host: ms.Network.Hosts[i], all: ms, disk: dir + "-" + name}
 		if err := errors.Join(os.Mkdir(m.disk, 0o755), unix.Mount("disk", m.disk, "tmpfs", 0, "mode=755")); err != nil {
 			tb.Fatal(err)
 		}
@@ -68,14 +69,13 @@ func (ms *Machines) boot() error {
 	if err = errors.Join(err, os.Chmod(ms.dir, 0o755), ms.writeFiles(clusctl)); err != nil {
 		return err
 	}
+	ms.env = []string{
+		"PATH=" + systemPath, "SHARED=" + ms.dir, "SOURCE=" + source, "CLUSD=" + Clusd(), "CLUSCTL=" + clusctl,
+		"INSTALL=" + installScript, "FORBIDDEN=" + forbidden, "OPERATOR=" + Operator, "GUEST=" + Guest,
+	}
 	errs := make([]error, len(ms.Hosts))
 	var wg sync.WaitGroup
 	for i, m := range ms.Hosts {
-		m.env = []string{
-			"PATH=" + systemPath, "NAME=" + m.Name, "DISK=" + m.disk, "SHARED=" + ms.dir, "SOURCE=" + source,
-			"CLUSD=" + Clusd(), "CLUSCTL=" + clusctl, "INSTALL=" + installScript, "FORBIDDEN=" + forbidden,
-			"OPERATOR=" + Operator, "GUEST=" + Guest,
-		}
 		wg.Go(func() { errs[i] = m.Boot() })
 	}
 	wg.Wait()

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/testkit/testnode"
 )
 
 // Main implements TestMain for a package that starts clusters, and returns the exit status. It
@@ -178,30 +180,13 @@ func output(ctx context.Context, input, name string, args ...string) (string, er
 // Patience is the timeout for anything that must happen. It is long because a busy machine is slow.
 const Patience = 90 * time.Second
 
-// Pause returns the delay before the next check of a condition. It grows with the duration of the
-// last check, so that polling with external programs does not starve the awaited work.
-func Pause(took time.Duration) time.Duration {
-	const minDelay, maxDelay = 5 * time.Millisecond, 50 * time.Millisecond
-	return min(max(took, minDelay), maxDelay)
-}
+// Pause returns the delay before the next check of a condition.
+func Pause(took time.Duration) time.Duration { return testnode.Pause(took) }
 
 // Poll calls cond until it returns nil or the timeout expires. The error includes cond's last
 // error.
 func Poll(ctx context.Context, timeout time.Duration, cond func() error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
-	defer cancel()
-	for {
-		began := time.Now()
-		err := cond()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(Pause(time.Since(began))):
-		}
-	}
+	return testnode.Poll(ctx, timeout, cond)
 }
 
 // Sleep waits for d, or until ctx is done.
