@@ -59,7 +59,8 @@ func runDueCommands(ctx context.Context, conn *dbus.Conn, p unitProperties, reco
 	if _, err := awaitCleanup(ctx, conn, cleanupUnit(p), record); err != nil || len(record.due(p)) == 0 {
 		return err
 	}
-	if _, err := conn.StartTransientUnitContext(ctx, cleanupUnit(p), "replace", cleanupProperties(p, record), nil); err != nil {
+	// During a shutdown, systemd refuses a start that pulls in a mount.
+	if _, err := conn.StartTransientUnitContext(ctx, cleanupUnit(p), "ignore-dependencies", cleanupProperties(p, record), nil); err != nil {
 		return fmt.Errorf("run its stop commands: %w", err)
 	}
 	result, err := awaitCleanup(ctx, conn, cleanupUnit(p), record)
