@@ -76,6 +76,9 @@ func Start(tb testing.TB, o Options) *Cluster {
 // newNodes returns nodes that have a name and a directory, but no host yet.
 func newNodes(tb testing.TB, count int) []*Node {
 	tb.Helper()
+	// The first call registers the removal of all temporary directories of the test. Nodes may
+	// write into them, as into a witness, so the removal must come after the end of the nodes.
+	tb.TempDir()
 	// Sweep looks for mounts below Dir, and the paths of sockets must be short.
 	dir, err := os.MkdirTemp(Dir(), "c") //nolint:usetesting // see above
 	if err != nil {
