@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -82,14 +83,22 @@ func resolverAt(address string) *net.Resolver {
 	}}
 }
 
-// silence makes a loopback address ignore attempts to connect, by filling the queue of a listener.
-func silence(t *testing.T, address string) {
+// bind returns a socket that is bound to an address and does not listen.
+func bind(t *testing.T, address string) int {
 	t.Helper()
 	at := netip.MustParseAddrPort(address)
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	must(t, err)
 	t.Cleanup(func() { unix.Close(fd) })
+	must(t, unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1))
 	must(t, unix.Bind(fd, &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}))
+	return fd
+}
+
+// silence makes a loopback address ignore attempts to connect, by filling the queue of a listener.
+func silence(t *testing.T, address string) {
+	t.Helper()
+	fd := bind(t, address)
 	must(t, unix.Listen(fd, 0))
 	c, err := net.Dial("tcp", address)
 	must(t, err)
@@ -100,15 +109,17 @@ func silence(t *testing.T, address string) {
 	}
 }
 
-// listen accepts connections on one port of several loopback addresses, and returns the port.
+// listen accepts connections on one port of several loopback addresses, and returns the port. It
+// reserves the port on all other addresses, so that the kernel gives it to no parallel test.
 func listen(t *testing.T, addresses ...string) string {
 	t.Helper()
-	port := "0"
+	reserved, err := unix.Getsockname(bind(t, "0.0.0.0:0"))
+	must(t, err)
+	port := strconv.Itoa(reserved.(*unix.SockaddrInet4).Port)
 	for _, ip := range addresses {
 		l, err := net.Listen("tcp", net.JoinHostPort(ip, port))
 		must(t, err)
 		t.Cleanup(func() { l.Close() })
-		_, port, _ = net.SplitHostPort(l.Addr().String())
 	}
 	return port
 }
