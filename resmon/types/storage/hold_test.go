@@ -132,7 +132,11 @@ func TestNFSClientHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader.Close()
+	defer reader.Close()
+	// The blocked call reads nfsd, so it must end before the test restores that variable.
+	if err = h.expiring.ask(ctx, "the NFS server", func() error { return nil }); err != nil {
+		t.Error(err)
+	}
 }
 
 // A forced stop kills exactly the processes that use the disk, however they use it, before it

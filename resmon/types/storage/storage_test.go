@@ -78,7 +78,7 @@ func TestDisk(t *testing.T) {
 			if got := shell(t, "cat %s/file", point); got != "kept" {
 				t.Errorf("the file holds %q", got)
 			}
-			shell(t, "umount %s", point)
+			shell(t, "umount --lazy %s", point) // IsAlive may have a file open there
 			if e := n.Failure(r); !strings.Contains(e.Reason, "nothing is mounted") {
 				t.Errorf("%+v", e)
 			}
