@@ -16,9 +16,9 @@ import (
 
 // The newest versions that this release reads.
 const (
-	Format         = 1 // of the archive; Encode produces it
-	RecordFormat   = 1 // of the records in the snapshot
-	CommandVersion = 9 // of the cluster that wrote the records
+	Format         = 1  // of the archive; Encode produces it
+	RecordFormat   = 1  // of the records in the snapshot
+	CommandVersion = 10 // of the cluster that wrote the records
 )
 
 // Extension ends the name of an archive.

@@ -55,7 +55,11 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = SecretsVersion
+const CommandVersion = MachineVersion
+
+// MachineVersion is the first version whose nodes tell a copy of a node from its original. The
+// other features of the same release share the number. See AllKnow.
+const MachineVersion = 10
 
 // SecretsVersion is the first version whose nodes pass secrets to every type of resource. The other
 // features of the same release share the number. See AllKnow.
