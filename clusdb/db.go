@@ -19,6 +19,7 @@ import (
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/lease"
 	"clusd/internal/api/location"
+	"clusd/internal/host/condition"
 	"clusd/internal/witness"
 )
 
@@ -70,6 +71,8 @@ type Options struct {
 	// NoCarrier reports whether no client network of this node has a carrier. Such a node waits two
 	// leases before it asks a witness store for its vote. It must not block.
 	NoCarrier func() bool
+	// Conditions is the registry that DB.Conditions returns. The default is a new one.
+	Conditions *condition.Registry
 
 	// A simulation replaces the machine's network and observes its disk. The default is TCP.
 	Dial        func(ctx context.Context, addr string) (net.Conn, error)

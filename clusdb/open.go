@@ -23,6 +23,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/registry"
+	"clusd/internal/host/condition"
 )
 
 // DB is one node's replica of the cluster database. Its methods are safe for concurrent use.
@@ -118,6 +119,9 @@ func open(o Options, in internals) (*DB, error) {
 	}
 	if o.Clock == nil {
 		o.Clock = bootClock
+	}
+	if o.Conditions == nil {
+		o.Conditions = &condition.Registry{}
 	}
 	if o.Now == nil {
 		o.Now = time.Now
