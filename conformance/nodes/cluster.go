@@ -38,6 +38,7 @@ type Cluster struct {
 	Network *Network
 	Nodes   []*Node
 	Witness *Node // nil unless FaultOptions.Witness is set; not in Nodes
+	copies  []*Node
 	client  *client.Client
 }
 
@@ -157,11 +158,12 @@ func (c *Cluster) end(tb testing.TB) {
 	c.kill(tb)
 }
 
-// kill kills all nodes and the witness. If the test has failed, it saves their logs and stacks.
+// kill kills all nodes, their copies and the witness. If the test has failed, it saves their logs
+// and stacks.
 func (c *Cluster) kill(tb testing.TB) {
 	tb.Helper()
 	var all []Process
-	for _, n := range append(slices.Clone(c.Nodes), c.Witness) {
+	for _, n := range append(slices.Concat(c.Nodes, c.copies), c.Witness) {
 		if n == nil || n.cmd == nil {
 			continue
 		}
@@ -170,7 +172,7 @@ func (c *Cluster) kill(tb testing.TB) {
 		if n.Host == nil {
 			kill = n.Kill
 		}
-		all = append(all, Process{Name: n.Name, Cmd: n.cmd, Done: n.done, Log: n.LogFile(), Dir: n.StateDir(), Kill: kill})
+		all = append(all, Process{Name: filepath.Base(n.Dir), Cmd: n.cmd, Done: n.done, Log: n.LogFile(), Dir: n.StateDir(), Kill: kill})
 	}
 	End(tb, all)
 }

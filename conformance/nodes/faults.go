@@ -20,18 +20,21 @@ type FaultOptions struct {
 	Disks    bool   // give each node its own Disk
 	Witness  bool   // add a witness machine, on the host after those of the nodes
 	Timing   string // timing profile; the default is "fast"
-	Services bool   // prepare the nodes for Supervise: --stay, Disks, and their own boot ID and /run
+	Services bool   // prepare the nodes for Supervise: --stay, Disks, own machine ID, boot ID and /run
 	Furnish  string // with Services: shell commands to run before clusd, as in Options
 	Config   string // extra lines for the configuration files
 	Servers  int    // further hosts for the test's own servers; they are the last of Network.Hosts
 	Program  string // a binary to install on the nodes; the default is Clusd()
+
+	Interconnects int  // the default is two
+	Quarantine    bool // keep the default QuarantineThreshold; otherwise no node is quarantined
 }
 
 // StartForFaults forms a cluster and returns when all nodes serve clients. It differs from Start in
 // these ways:
 //
 //   - The lease is as short as the timing profile makes it.
-//   - The hosts have two interconnects and only IPv4 addresses.
+//   - The hosts have only IPv4 addresses.
 //   - Clients call a chosen node with Node.Connect or Node.Must; Cluster.Do does not work.
 //   - The test may leave the nodes in any state, because the cleanup kills them.
 func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
@@ -42,7 +45,7 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 	}
 	c := &Cluster{Nodes: newNodes(tb, hosts)}
 	if !o.Loopback {
-		c.Network = newNetwork(tb, hosts+o.Servers, 2, false)
+		c.Network = newNetwork(tb, hosts+o.Servers, cmp.Or(o.Interconnects, 2), false)
 	}
 	for i, n := range c.Nodes {
 		if !o.Loopback {
@@ -86,8 +89,10 @@ func (c *Cluster) formForFaults(ctx context.Context, o FaultOptions) error {
 		}
 	}
 	first := c.Nodes[0]
-	// Tests lose nodes repeatedly, and expect groups to return to them.
-	err := first.Try(ctx, func(s *rawrpc.Session) error { return s.SetNumber(s.Root, "QuarantineThreshold", math.MaxUint32) })
+	var err error
+	if !o.Quarantine { // most tests lose nodes repeatedly, and expect groups to return to them
+		err = first.Try(ctx, func(s *rawrpc.Session) error { return s.SetNumber(s.Root, "QuarantineThreshold", math.MaxUint32) })
+	}
 	if err != nil || c.Witness == nil {
 		return err
 	}

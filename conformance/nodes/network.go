@@ -28,15 +28,16 @@ type Host struct {
 	Namespace string
 	Group     string // directory of the cgroup that its processes run in
 	index     int    // from 0
+	number    int    // the last byte of its addresses
 	links     int
 	network   *Network
 }
 
 // Address returns the host's IPv4 address on an interconnect, such as 10.79.0.1/24.
-func (h *Host) Address(interconnect int) netip.Prefix { return prefix4(interconnect, h.index+1) }
+func (h *Host) Address(interconnect int) netip.Prefix { return prefix4(interconnect, h.number) }
 
 // Address6 returns the host's IPv6 address on an interconnect, such as fd79:0::1/64.
-func (h *Host) Address6(interconnect int) netip.Prefix { return prefix6(interconnect, h.index+1) }
+func (h *Host) Address6(interconnect int) netip.Prefix { return prefix6(interconnect, h.number) }
 
 // Free returns an unused address on an interconnect. Its last byte n must be from 100 to 250.
 func Free(interconnect, n int) netip.Prefix { return prefix4(interconnect, n) }
@@ -73,7 +74,7 @@ func newNetwork(tb testing.TB, hosts, interconnects int, ipv6 bool) *Network {
 	prefix := fmt.Sprintf("%s%d-", Prefix(), networks.Add(1))
 	n := &Network{Clients: prefix + "net", ipv6: ipv6}
 	for i := range hosts {
-		n.Hosts = append(n.Hosts, &Host{Namespace: fmt.Sprintf("%sh%d", prefix, i+1), index: i, links: interconnects, network: n})
+		n.Hosts = append(n.Hosts, &Host{Namespace: fmt.Sprintf("%sh%d", prefix, i+1), index: i, number: i + 1, links: interconnects, network: n})
 	}
 	tb.Cleanup(func() {
 		if err := n.remove(); err != nil {
@@ -135,7 +136,7 @@ func (n *Network) remove() error {
 func (h *Host) Plug() error {
 	links := "link set lo up\n"
 	for k := range h.links {
-		links += fmt.Sprintf("addr flush dev eth%d\n%s", k, h.network.linkUp(fmt.Sprint("eth", k), k, h.index+1))
+		links += fmt.Sprintf("addr flush dev eth%d\n%s", k, h.network.linkUp(fmt.Sprint("eth", k), k, h.number))
 	}
 	return Command(links, "ip", "-n", h.Namespace, "-batch", "-")
 }
@@ -152,9 +153,7 @@ func (h *Host) unplug() error {
 // Cable plugs or unplugs one of the host's cables at the switch. Unplugged, the host has no
 // carrier.
 func (h *Host) Cable(interconnect int, in bool) error {
-	return h.network.Do(func() error {
-		return Command("", "ip", "link", "set", fmt.Sprintf("p%d.%d", interconnect, h.index), linkState(in))
-	})
+	return h.network.SetCarrier(interconnect, in, h)
 }
 
 // SetLinks brings all of the host's interfaces up or down, on the host itself.

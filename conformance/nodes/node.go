@@ -34,6 +34,7 @@ type Node struct {
 	ownMounts bool
 	prelude   string // see Options.Furnish
 	witness   bool
+	machineID string // see MachineIDFile
 
 	session *rawrpc.Session // kept by Try
 
@@ -92,7 +93,8 @@ func (n *Node) onHost(fn func() error) error {
 // Clusd runs a clusd command on the node and returns its output.
 func (n *Node) Clusd(input string, args ...string) (out string, err error) {
 	err = n.onHost(func() error {
-		out, err = Output(input, n.program(), append(args, "--config", n.Config())...)
+		argv := n.commandLine(args)
+		out, err = Output(input, argv[0], argv[1:]...)
 		return err
 	})
 	return out, err
@@ -101,7 +103,8 @@ func (n *Node) Clusd(input string, args ...string) (out string, err error) {
 // ClusdContext is like Clusd without input, but kills the command when ctx is done.
 func (n *Node) ClusdContext(ctx context.Context, args ...string) (out string, err error) {
 	err = n.onHost(func() error {
-		out, err = output(ctx, "", n.program(), append(args, "--config", n.Config())...)
+		argv := n.commandLine(args)
+		out, err = output(ctx, "", argv[0], argv[1:]...)
 		return err
 	})
 	return out, err

@@ -1,9 +1,11 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,11 +27,28 @@ func restarts(state *os.ProcessState) bool {
 	return !slices.Contains([]int{0, 3, 5, 6}, state.ExitCode())
 }
 
-// prepareService gives a node the arguments of the unit, and what a machine loses when it boots.
+// prepareService gives a node the arguments of the unit, a machine ID, and what a machine loses
+// when it boots.
 func (n *Node) prepareService(furnish string) error {
 	n.stay, n.ownMounts = true, true
-	n.prelude = fmt.Sprintf("mount --bind '%s/id' /proc/sys/kernel/random/boot_id; mount --bind '%[1]s/run' /run\n", n.bootDir()) + furnish
-	return n.boot()
+	n.prelude = fmt.Sprintf("mount --bind '%s/id' /proc/sys/kernel/random/boot_id; mount --bind '%[1]s/run' /run\n", n.bootDir())
+	n.machineID = filepath.Join(n.Dir, "machine-id")
+	n.prelude += fmt.Sprintf("mount --bind '%s' /etc/machine-id\n", n.machineID) + furnish
+	id := fmt.Appendf(nil, "%016x%016x\n", rand.Uint64(), rand.Uint64())
+	return errors.Join(os.WriteFile(n.machineID, id, 0o644), n.boot())
+}
+
+// MachineIDFile returns the file that the node sees as /etc/machine-id.
+func (n *Node) MachineIDFile() string { return cmp.Or(n.machineID, "/etc/machine-id") }
+
+// commandLine returns the command line of a clusd command that sees the node's machine ID and boot ID.
+func (n *Node) commandLine(args []string) []string {
+	argv := slices.Concat([]string{n.program()}, args, []string{"--config", n.Config()})
+	if n.machineID == "" {
+		return argv
+	}
+	const script = `mount --bind "$0" /etc/machine-id; mount --bind "$1" /proc/sys/kernel/random/boot_id; shift; exec "$@"`
+	return append([]string{"unshare", "--mount", "sh", "-ec", script, n.machineID, n.bootDir() + "/id"}, argv...)
 }
 
 func (n *Node) bootDir() string { return filepath.Join(n.Dir, "boot") }
