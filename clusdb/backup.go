@@ -74,7 +74,7 @@ func (db *DB) Backup(ctx context.Context, o BackupOptions) (*Backup, error) {
 	}
 	var c *backupContent
 	read := func(tx *registry.Tx) (err error) {
-		c, err = readBackupContent(ctx, tx, db.id, db.o.Now())
+		c, err = readBackupContent(ctx, tx, db.id, db.Now())
 		return err
 	}
 	var err error

@@ -93,7 +93,7 @@ func (g *storeMonitor) judge() error {
 		}
 		cause := fmt.Sprintf("the replicas differ at index %d, and no majority agrees", g.point.Index)
 		if time.Since(g.dissent) >= disputeDelay && g.health.Condition == StoreIntact {
-			g.enter(StoreDisputed, cause, g.db.o.Now())
+			g.enter(StoreDisputed, cause, g.db.Now())
 			g.incident = g.health.Time.UTC().Format(time.RFC3339) + " disputed: " + cause
 			g.db.log.Error().Str("cause", cause).Msg("the store is disputed and cannot be repaired automatically")
 		}

@@ -58,7 +58,7 @@ type Options struct {
 	Tick    time.Duration        // raft tick; default a tenth of the committed election timeout
 	Clock   func() lease.Instant // default CLOCK_BOOTTIME
 	Guarded bool                 // the node joins only after its guardian has called ReportStopped
-	Now     func() time.Time     // wall clock for LastWrite and the history; default time.Now
+	Now     func() time.Time     // this node's wall clock, see DB.Now; default time.Now
 	Former  *Succession          // state of the process that this one replaces; Succeed must follow
 	// PreventQuorum keeps this node from campaigning and voting until it hears a leader, so it can
 	// only join a running cluster.

@@ -23,11 +23,12 @@ import (
 	"clusd/clusdb/peer"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/walltime"
 )
 
 // maxSkew limits the clock difference of a joining node. Leases do not depend on the wall clock,
 // but certificates, the history and Kerberos do.
-const maxSkew = 5 * time.Minute
+const maxSkew = walltime.Tolerance
 
 // JoinOptions describe a node that joins a cluster.
 type JoinOptions struct {
@@ -250,12 +251,16 @@ func (db *DB) CreateToken(ctx context.Context, who registry.Who, life time.Durat
 		if e != nil {
 			return e
 		}
-		t, e := cred.NewToken(life, name, addr, db.o.Now())
+		now, e := db.AgreedNow()
+		if e != nil {
+			return e
+		}
+		t, e := cred.NewToken(life, name, addr, now)
 		if e != nil {
 			return e
 		}
 		text = t.Text()
-		return errors.Join(removeExpiredTokens(tx, db.o.Now()), tx.SetHidden(tokenName(t), t.Record().Binary()))
+		return errors.Join(removeExpiredTokens(tx, now), tx.SetHidden(tokenName(t), t.Record().Binary()))
 	})
 	return text, err
 }
@@ -302,7 +307,7 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 		if ca, err = tx.Sealed(registry.HiddenAuthority); err != nil {
 			return err
 		}
-		return admitByToken(tx, r, p, reply, db.o.Now())
+		return admitByToken(tx, r, p, reply, db.Now())
 	})
 	switch {
 	case errors.Is(err, ErrNotReady):
@@ -319,7 +324,7 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 		return nil, err
 	}
 	id := peer.Identity{Cluster: db.ClusterID(), Node: reply.Node, Copy: reply.Copy, Name: r.Name}
-	reply.Certificate, err = authority.Issue(r.PublicKey, id, db.o.Now())
+	reply.Certificate, err = authority.Issue(r.PublicKey, id, db.Now())
 	db.log.Info().Str("name", r.Name).Uint32("node", reply.Node).Uint64("copy", uint64(reply.Copy)).Str("from", r.Remote).Msg("node joins")
 	return reply, err
 }

@@ -187,7 +187,7 @@ func (n *raftNode) append(ops ...*pb.Op) {
 	if !n.leading {
 		return
 	}
-	c := &pb.Command{Time: n.db.o.Now().UnixNano(), Ops: ops}
+	c := &pb.Command{Time: n.db.Now().UnixNano(), Ops: ops}
 	c.Version = registry.RequiredVersion(c, n.db.members.Load().Version)
 	data, err := proto.Marshal(c)
 	if err == nil {

@@ -30,14 +30,15 @@ import (
 type DB struct {
 	o Options
 	internals
-	log   zerolog.Logger
-	lock  *os.File
-	node  *raftNode
-	tree  atomic.Pointer[store.Store] // nil while it is being replaced
-	calls calls
-	space space
-	disks diskWatch
-	feed  feed
+	log    zerolog.Logger
+	lock   *os.File
+	node   *raftNode
+	tree   atomic.Pointer[store.Store] // nil while it is being replaced
+	calls  calls
+	space  space
+	disks  diskWatch
+	clocks wallClocks
+	feed   feed
 
 	listings  registry.Listings
 	questions questions
@@ -247,6 +248,7 @@ func (db *DB) start() error {
 	db.run("quorum", db.membership.quorumLoop)
 	db.run("disk watch", db.watchDisk)
 	db.run("witness links", db.witness.linkLoop)
+	db.run("clock watch", db.watchClocks)
 	db.run("witness repair", db.witness.repairLoop)
 	return nil
 }

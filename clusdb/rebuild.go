@@ -40,7 +40,7 @@ func (db *DB) publishStore(s *store.Store) {
 
 // storeDamaged is called once for a store that fails, on any goroutine.
 func (g *storeMonitor) storeDamaged(cause error) {
-	g.begin(StoreRebuilding, firstLine(cause), g.db.o.Now())
+	g.begin(StoreRebuilding, firstLine(cause), g.db.Now())
 	g.db.log.Error().Str("cause", firstLine(cause)).Msg("the store is damaged: this node stops serving and leading until it is rebuilt")
 	g.db.node.post(func() {
 		if g.db.node.leading {
@@ -60,7 +60,7 @@ func setTreeAside(home string) error {
 // applied. It returns the applier and the entries to apply next.
 func (g *storeMonitor) rebuildStore(a *registry.Applier, ents []registry.Entry) (*registry.Applier, []registry.Entry, error) {
 	begun := time.Now()
-	g.begin(StoreRebuilding, firstLine(a.Store.Failure()), g.db.o.Now()) // storeDamaged may be late
+	g.begin(StoreRebuilding, firstLine(a.Store.Failure()), g.db.Now()) // storeDamaged may be late
 	if err := errors.Join(g.db.closeStore(), setTreeAside(g.db.o.Dir)); err != nil {
 		return nil, nil, fmt.Errorf("%w: close the damaged store: %w", ErrDamaged, err)
 	}

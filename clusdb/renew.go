@@ -42,7 +42,7 @@ func runEvery(period time.Duration, done <-chan struct{}, do func()) {
 
 func (db *DB) renewCertificate() error {
 	old, err := loadCredentials(db.o.Dir)
-	if err != nil || db.o.Now().Before(old.NotAfter.Add(-renewBefore)) {
+	if err != nil || db.Now().Before(old.NotAfter.Add(-renewBefore)) {
 		return err
 	}
 	var ca []byte
@@ -53,7 +53,7 @@ func (db *DB) renewCertificate() error {
 	if err != nil {
 		return err
 	}
-	fresh, err := old.Renew(authority, db.o.Now())
+	fresh, err := old.Renew(authority, db.Now())
 	if err == nil {
 		err = saveCredentials(db.o.Dir, fresh)
 	}

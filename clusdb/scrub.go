@@ -67,7 +67,7 @@ func (sn *snapshotter) repairFiles(s *store.Store) error {
 		}
 		return errors.Join(snapshotErr, logErr)
 	}
-	if sn.db.integrity.begin(StoreFileDamaged, firstLine(cause), sn.db.o.Now()) {
+	if sn.db.integrity.begin(StoreFileDamaged, firstLine(cause), sn.db.Now()) {
 		sn.db.log.Error().Err(cause).Msg("a database file is damaged: replacing it from the store")
 	}
 	var err error

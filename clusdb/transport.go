@@ -56,7 +56,8 @@ func openLinked(o Options, in internals) (*DB, error) {
 	}
 	l.until.Store(cred.NotAfter.Unix())
 	l.t, err = peer.NewTransport(peer.Config{
-		Credentials: cred, Epoch: logEpoch(id), Now: o.Now, Dial: o.Dial,
+		Credentials: cred, Epoch: logEpoch(id), Dial: o.Dial,
+		Now:         func() time.Time { return l.db.Load().Now() },
 		Handler:     func(from peer.ID, frame []byte) { l.db.Load().Receive(uint64(from), frame) },
 		BulkHandler: l.receiveBulk,
 		JoinHandler: func(ctx context.Context, r *peer.JoinRequest) (*peer.JoinReply, error) {
@@ -103,6 +104,7 @@ func (l *link) refused(r peer.Refusal) {
 		l.db.Load().stop(l.db.Load().revokedBy(r.Addr))
 		return
 	}
+	l.db.Load().noteClockRefusal(r)
 	l.later.note(l.db.Load(), r)
 	level := zerolog.DebugLevel
 	if l.refusals.isNew(r) {

@@ -224,7 +224,7 @@ func (db *DB) attempt(ctx context.Context, who registry.Who, vital bool, fn func
 	// Wait for the outcome outside the transaction. The apply goroutine, which delivers it, waits
 	// for all readers when it installs a snapshot.
 	err = db.Local(func(tx *registry.Tx) (err error) {
-		tx.BeginUpdate(db.o.Now(), db.newID)
+		tx.BeginUpdate(db.Now(), db.newID)
 		err = fn(tx)
 		c := tx.Command(who)
 		if err != nil || c == nil {

@@ -26,6 +26,7 @@ func (db *DB) sendFrame(to uint64, urgent bool, f *pb.Frame) bool {
 	}
 	f.Full, f.Version = db.space.full.Load(), db.version
 	f.Stalled, f.Low = db.disks.stalled.Load(), db.space.scarce.Load()
+	db.stampClock(f)
 	b, err := proto.Marshal(f)
 	if err != nil {
 		db.log.Error().Err(err).Msg("failed to encode a frame")
@@ -164,6 +165,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		db.log.Warn().Err(err).Uint64("from", from).Msg("failed to decode a frame")
 		return
 	}
+	db.receiveClock(from, f.WallClock, f.SteadyClock)
 	db.space.setPeerFull(from, f.Full)
 	db.disks.receive(from, f)
 	if known, _ := db.membership.versions.Load(from); known != f.Version {

@@ -287,7 +287,7 @@ func (db *DB) WitnessStatus() WitnessStatus {
 		return s
 	}
 	l := k.flaws.location(db.o.Dir, m.Witness)
-	s.Expires, s.Flaws = l.Expires(), l.CredentialFlaws(db.o.Now())
+	s.Expires, s.Flaws = l.Expires(), l.CredentialFlaws(db.Now())
 	q, _ := db.Quorum() // empty while the local store is rebuilt
 	s.WaitsFor = k.awaitedNode(m, q)
 	if s.ID = m.Store().GetCopy(); s.ID == 0 {

@@ -104,7 +104,7 @@ func (k *witnessKeeper) maintain() error {
 			}
 		}
 		if err == nil {
-			incident, err = recordWitnessIncident(tx, status, k.db.o.Now())
+			incident, err = recordWitnessIncident(tx, status, k.db.Now())
 		}
 		return err
 	})

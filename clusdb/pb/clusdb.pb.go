@@ -1824,8 +1824,10 @@ type Frame struct {
 	Question      *Exchange              `protobuf:"bytes,17,opt,name=question,proto3" json:"question,omitempty"` // for the receiver's DB.OnAsked function
 	Answer        *Exchange              `protobuf:"bytes,18,opt,name=answer,proto3" json:"answer,omitempty"`
 	Witness       *WitnessReport         `protobuf:"bytes,19,opt,name=witness,proto3" json:"witness,omitempty"`
-	Stalled       bool                   `protobuf:"varint,20,opt,name=stalled,proto3" json:"stalled,omitempty"` // a write to the sender's disk does not return
-	Low           bool                   `protobuf:"varint,21,opt,name=low,proto3" json:"low,omitempty"`         // the sender's disk is nearly full, or full
+	Stalled       bool                   `protobuf:"varint,20,opt,name=stalled,proto3" json:"stalled,omitempty"`                            // a write to the sender's disk does not return
+	Low           bool                   `protobuf:"varint,21,opt,name=low,proto3" json:"low,omitempty"`                                    // the sender's disk is nearly full, or full
+	WallClock     int64                  `protobuf:"varint,30,opt,name=wall_clock,json=wallClock,proto3" json:"wall_clock,omitempty"`       // of the sender, in Unix milliseconds
+	SteadyClock   bool                   `protobuf:"varint,31,opt,name=steady_clock,json=steadyClock,proto3" json:"steady_clock,omitempty"` // see walltime.Clock
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2003,6 +2005,20 @@ func (x *Frame) GetStalled() bool {
 func (x *Frame) GetLow() bool {
 	if x != nil {
 		return x.Low
+	}
+	return false
+}
+
+func (x *Frame) GetWallClock() int64 {
+	if x != nil {
+		return x.WallClock
+	}
+	return 0
+}
+
+func (x *Frame) GetSteadyClock() bool {
+	if x != nil {
+		return x.SteadyClock
 	}
 	return false
 }
@@ -2696,7 +2712,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\xdb\x06\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\x9d\a\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2720,7 +2736,10 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x125\n" +
 	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\x12\x18\n" +
 	"\astalled\x18\x14 \x01(\bR\astalled\x12\x10\n" +
-	"\x03low\x18\x15 \x01(\bR\x03low\"x\n" +
+	"\x03low\x18\x15 \x01(\bR\x03low\x12\x1d\n" +
+	"\n" +
+	"wall_clock\x18\x1e \x01(\x03R\twallClock\x12!\n" +
+	"\fsteady_clock\x18\x1f \x01(\bR\vsteadyClock\"x\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +

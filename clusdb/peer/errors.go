@@ -48,6 +48,7 @@ type Refused struct {
 	Reason error         // one of the reasons above
 	Text   string        // message for users; empty: that of Reason
 	Skew   time.Duration // with ErrClockSkew: how far the joining node's clock is ahead
+	Clock  time.Time     // with ErrCertificate: the refusing side's time, if only the dates are invalid
 
 	Answered ID // with ErrOtherCopy from dialling: the replica whose valid certificate answered
 }

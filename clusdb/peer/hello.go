@@ -4,6 +4,7 @@ package peer
 
 import (
 	"errors"
+	"time"
 
 	"clusd/clusdb/peer/pb"
 )
@@ -86,6 +87,9 @@ func (t *Transport) greet(l *local, c *conn, lane pb.Lane, to ID, who Identity, 
 			t.newEpoch(l, h)
 		}
 		err := refusedBy(reply.GetCode(), reply.GetText(), 0)
+		if reply.GetClock() != 0 {
+			err.Clock = time.UnixMilli(reply.GetClock())
+		}
 		// A node of an earlier epoch cannot revoke one of a later epoch, unless a majority still
 		// serves in the earlier one. There must not be two clusters.
 		if errors.Is(err, ErrRevoked) && reply.GetHello().GetEpoch() < l.epoch && !reply.GetServing() {
@@ -108,6 +112,9 @@ func (t *Transport) answer(c *conn, own *pb.Hello, err error) error {
 	if err != nil {
 		reply.Code, reply.Text, _ = codeOf(err)
 		reply.Serving = reply.GetCode() == pb.Code_CODE_REVOKED && t.cfg.Serving != nil && t.cfg.Serving()
+	}
+	if r := (*Refused)(nil); errors.As(err, &r) && !r.Clock.IsZero() {
+		reply.Clock = r.Clock.UnixMilli()
 	}
 	return writeMessage(c.tls, frameHelloReply, reply)
 }

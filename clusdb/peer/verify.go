@@ -31,14 +31,18 @@ func (c *Credentials) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, no
 	if id.Cluster != c.Cluster {
 		return id, refuse(ErrOtherCluster, "%s is a member of cluster %s, not of %s", id, id.Cluster, c.Cluster)
 	}
-	_, err = leaf.Verify(x509.VerifyOptions{Roots: c.pool, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}})
-	if err == nil {
+	o := x509.VerifyOptions{Roots: c.pool, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}}
+	if _, err = leaf.Verify(o); err == nil {
 		return id, nil
 	}
 	text := fmt.Sprintf("certificate of %s is not by the authority of this cluster: %v", id, err)
 	if expired(err) {
 		text = fmt.Sprintf("certificate of %s is valid from %s to %s, but here it is %s", id,
 			leaf.NotBefore.Format(time.DateTime), leaf.NotAfter.Format(time.DateTime), now.UTC().Format(time.DateTime))
+		o.CurrentTime = leaf.NotBefore // the dates are checked before the signature
+		if _, err = leaf.Verify(o); err == nil {
+			return id, &Refused{Reason: ErrCertificate, Text: text, Clock: now}
+		}
 	}
 	return id, &Refused{Reason: ErrCertificate, Text: text}
 }

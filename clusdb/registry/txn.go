@@ -73,6 +73,9 @@ func (tx *Tx) BeginUpdate(now time.Time, newID func() KeyID) {
 	tx.update, tx.newID, tx.now = true, newID, now.UnixNano()
 }
 
+// Time returns the wall-clock time with which an update is dated.
+func (tx *Tx) Time() time.Time { return time.Unix(0, tx.now) }
+
 // Command returns the command that carries out the transaction, or nil if it changes nothing.
 func (tx *Tx) Command(who Who) *pb.Command {
 	if len(tx.ops) == 0 {

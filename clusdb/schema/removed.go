@@ -39,7 +39,7 @@ func (s *netSync) remember(n *netRecord) error {
 	if err != nil {
 		return err
 	}
-	list = append(list, removedNetwork{n.id, n.name, description, n.subnets, n.role, n.metric, n.auto, time.Now()})
+	list = append(list, removedNetwork{n.id, n.name, description, n.subnets, n.role, n.metric, n.auto, s.tx.Time()})
 	return s.setRemovedNetworks(list[max(0, len(list)-maxRemovedNetworks):])
 }
 
@@ -66,7 +66,7 @@ func (s *netSync) removedNetworks() (list []removedNetwork, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read removed networks: %w", err)
 	}
-	return slices.DeleteFunc(list, func(n removedNetwork) bool { return time.Since(n.Since) > removedNetworkRetention }), nil
+	return slices.DeleteFunc(list, func(n removedNetwork) bool { return s.tx.Time().Sub(n.Since) > removedNetworkRetention }), nil
 }
 
 func (s *netSync) setRemovedNetworks(list []removedNetwork) error {

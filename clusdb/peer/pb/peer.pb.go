@@ -314,6 +314,7 @@ type HelloReply struct {
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	Hello         *Hello                 `protobuf:"bytes,3,opt,name=hello,proto3" json:"hello,omitempty"`      // of the answering side; absent if the asking one is no node of the cluster
 	Serving       bool                   `protobuf:"varint,4,opt,name=serving,proto3" json:"serving,omitempty"` // with CODE_REVOKED: the answering side belongs to a majority that runs the cluster
+	Clock         int64                  `protobuf:"varint,10,opt,name=clock,proto3" json:"clock,omitempty"`    // Refused.Clock in Unix milliseconds, or 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -374,6 +375,13 @@ func (x *HelloReply) GetServing() bool {
 		return x.Serving
 	}
 	return false
+}
+
+func (x *HelloReply) GetClock() int64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
 }
 
 type JoinRequest struct {
@@ -763,13 +771,15 @@ const file_pb_peer_proto_rawDesc = "" +
 	"\x03run\x18\t \x01(\x06R\x03run\x12\x18\n" +
 	"\aattempt\x18\n" +
 	" \x01(\x04R\aattempt\x12\x1c\n" +
-	"\taddresses\x18\v \x03(\tR\taddresses\"\x89\x01\n" +
+	"\taddresses\x18\v \x03(\tR\taddresses\"\x9f\x01\n" +
 	"\n" +
 	"HelloReply\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.clusd.peer.CodeR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12'\n" +
 	"\x05hello\x18\x03 \x01(\v2\x11.clusd.peer.HelloR\x05hello\x12\x18\n" +
-	"\aserving\x18\x04 \x01(\bR\aserving\"\x81\x02\n" +
+	"\aserving\x18\x04 \x01(\bR\aserving\x12\x14\n" +
+	"\x05clock\x18\n" +
+	" \x01(\x03R\x05clock\"\x81\x02\n" +
 	"\vJoinRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +

@@ -28,14 +28,13 @@ func ParseShared(data []byte) (*tls.Certificate, error) {
 	return &cert, nil
 }
 
-// Covers reports whether a shared certificate is valid for all names, and not about to expire. It
-// ignores the start of the validity, or nodes whose clocks differ would keep replacing it.
+// Covers reports whether a shared certificate is valid now for all names, and not about to expire.
 func Covers(cert *tls.Certificate, names []string, now time.Time) bool {
-	if start := cert.Leaf.NotBefore.Add(time.Second); now.Before(start) {
-		now = start
-	}
 	return suits(cert.Leaf, names, now)
 }
+
+// Issued returns when a shared certificate was made. With that time, Extend keeps its dates.
+func Issued(cert *tls.Certificate) time.Time { return cert.Leaf.NotBefore.Add(clockMargin) }
 
 // Extend returns a self-signed certificate that several nodes share, with its key, in PEM. It is
 // valid for names, of which the first is the subject. It keeps the key and the names of old, which

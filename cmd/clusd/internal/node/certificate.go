@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/internal/host/condition"
 	"clusd/internal/host/tlscert"
 )
 
@@ -57,17 +58,18 @@ func (s *clusterCertificate) run(ctx context.Context) {
 	}
 }
 
-// refresh loads the certificate, and replaces it if it lacks a name or is about to expire.
+// refresh loads the certificate, and replaces it if it lacks a name, is not yet valid, or is about
+// to expire.
 func (s *clusterCertificate) refresh(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	index := s.db.Applied()
-	if index == s.index && time.Since(s.checked) < certificateMaxAge {
+	if index == s.index && time.Since(s.checked) < certificateMaxAge && s.covers(nil) {
 		return
 	}
 	err := s.load()
 	names := s.names()
-	if cert := s.cert.Load(); cert == nil || !tlscert.Covers(cert, names, time.Now()) {
+	if !s.covers(names) {
 		if s.db.State() != clusdb.StateReadWrite {
 			return
 		}
@@ -75,6 +77,7 @@ func (s *clusterCertificate) refresh(ctx context.Context) {
 			err = s.load()
 		}
 	}
+	s.db.Conditions().Report(condition.Spec{Text: "the HTTPS certificate cannot be updated", Expires: 2 * certificateWriteTimeout, Delay: 3 * certificateWriteTimeout}, err)
 	switch {
 	case err == nil:
 		s.index, s.checked, s.problem = index, time.Now(), ""
@@ -82,6 +85,26 @@ func (s *clusterCertificate) refresh(ctx context.Context) {
 		s.problem = err.Error()
 		s.log.Warn().Err(err).Msg("failed to update the cluster's TLS certificate, trying again")
 	}
+}
+
+func (s *clusterCertificate) covers(names []string) bool {
+	cert := s.cert.Load()
+	return cert != nil && tlscert.Covers(cert, names, s.now())
+}
+
+// now returns the time by which the certificate is checked and dated. The certificate keeps its
+// dates while the clocks disagree, or the nodes would replace it in turns. For the same reason its
+// dates do not go back while a node of an older release follows its own clock.
+func (s *clusterCertificate) now() time.Time {
+	now, disputed := s.db.AgreedNow()
+	cert := s.cert.Load()
+	if cert == nil {
+		return now
+	}
+	if issued := tlscert.Issued(cert); disputed != nil || now.Before(issued) && !s.db.AllKnow(registry.MachineVersion) {
+		return issued
+	}
+	return now
 }
 
 // names returns the names of this node and the cluster, with the cluster's name first.
@@ -120,7 +143,7 @@ func (s *clusterCertificate) extend(ctx context.Context, names []string) error {
 		if err != nil {
 			return err
 		}
-		data, err := tlscert.Extend(old, names, time.Now())
+		data, err := tlscert.Extend(old, names, s.now())
 		if err != nil || bytes.Equal(data, old) {
 			return err
 		}
