@@ -2,6 +2,7 @@ package clusdb
 
 import (
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -185,6 +186,7 @@ func (n *raftNode) write(w *logWrite) error {
 	if !w.mustSync() {
 		return nil
 	}
+	defer n.db.noteWrite(time.Now())
 	n.db.hook("before log append")
 	if err := n.log.Persist(w.entries); err != nil {
 		return err

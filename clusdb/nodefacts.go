@@ -59,6 +59,8 @@ type diskWatch struct {
 	logWrite, probe diskCall
 	stalled         atomic.Bool
 	others          sync.Map // diskReport by raft ID, for disks that are not well
+
+	slowAt atomic.Pointer[time.Time] // the end of the last synced write if it was slow, or nil
 }
 
 type diskReport struct {
@@ -139,7 +141,7 @@ func (db *DB) watchDisk() error {
 		}
 		if w.probe.steps.Load()%2 == 0 { // an idle node writes nothing that could show a freeze
 			w.probe.step()
-			db.wg.Go(func() { db.awaitThaw(); w.probe.step() })
+			db.wg.Go(func() { db.awaitThaw(); db.probeSlowDisk(); w.probe.step() })
 		}
 		stalled := max(w.logWrite.age(), w.probe.age()) >= stalledAfter
 		changed := w.stalled.Swap(stalled) != stalled

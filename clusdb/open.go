@@ -42,6 +42,8 @@ type DB struct {
 
 	listings  registry.Listings
 	questions questions
+	reported  reportedConditions
+	elections electionWatch
 
 	// The parts. Each has a pointer back to the DB.
 	holding     leaseHolder
@@ -247,6 +249,7 @@ func (db *DB) start() error {
 	db.run("announce", db.membership.announceLoop)
 	db.run("quorum", db.membership.quorumLoop)
 	db.run("disk watch", db.watchDisk)
+	db.run("conditions", db.shareConditions)
 	db.run("witness links", db.witness.linkLoop)
 	db.run("clock watch", db.watchClocks)
 	db.run("witness repair", db.witness.repairLoop)

@@ -423,6 +423,7 @@ func (n *raftNode) commit(m *raftpb.Message) error {
 func (n *raftNode) onRoleChange(s raft.BasicStatus) {
 	leading := s.RaftState == raft.StateLeader
 	n.db.leading.setLeading(leading, s.GetTerm())
+	n.db.noteElection(s)
 	if s.Lead == n.leader.Load() && leading == n.leading {
 		return
 	}

@@ -19,7 +19,9 @@ const (
 // and renews its own.
 func (db *DB) renewCertificates() error {
 	runEvery(renewEvery, db.done, func() {
-		if err := db.renewCertificate(); err != nil {
+		err := db.renewCertificate()
+		db.Conditions().Report(renewalTask, err)
+		if err != nil {
 			db.log.Error().Err(err).Msg("failed to renew this node's certificate")
 		}
 	})

@@ -83,7 +83,9 @@ func (sn *snapshotter) snapshotLoop() error {
 			scrub.Reset(next)
 		case wanted := <-sn.snapshots:
 			if wanted {
-				err = sn.snapshot()
+				if err = sn.snapshot(); !errors.Is(err, ErrNotReady) {
+					sn.db.Conditions().Report(snapshotTask, err)
+				}
 			}
 		}
 		switch {
@@ -247,7 +249,9 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 	if repair && !sn.db.integrity.awaits(m.GetFrom(), index) {
 		return errors.New("receive snapshot: this replica does not wait for it")
 	}
-	if err := sn.storeSnapshot(index, r); err != nil {
+	err := sn.storeSnapshot(index, r)
+	sn.db.Conditions().Report(receiveSnapshotTask, err)
+	if err != nil {
 		sn.db.log.Warn().Err(err).Uint64("from", m.GetFrom()).Msg("failed to receive a snapshot")
 		return fmt.Errorf("receive snapshot: %w", err)
 	}

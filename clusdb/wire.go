@@ -168,6 +168,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	db.receiveClock(from, f.WallClock, f.SteadyClock)
 	db.space.setPeerFull(from, f.Full)
 	db.disks.receive(from, f)
+	db.reported.receive(from, f.Conditions)
 	if known, _ := db.membership.versions.Load(from); known != f.Version {
 		db.membership.versions.Store(from, f.Version)
 	}
@@ -247,6 +248,8 @@ func (db *DB) receiveRaft(from uint64, b []byte) error {
 		return fmt.Errorf("message claims to be from replica %d", m.GetFrom())
 	case raft.IsLocalMsg(t), t == raftpb.MessageType_MsgProp, t == raftpb.MessageType_MsgReadIndex, t == raftpb.MessageType_MsgSnap:
 		return fmt.Errorf("message of type %v", t)
+	case t == raftpb.MessageType_MsgVote && string(m.GetContext()) != transferContext:
+		db.elections.contested.Store(m.GetTerm())
 	}
 	return db.step(m)
 }

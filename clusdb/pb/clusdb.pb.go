@@ -1823,6 +1823,7 @@ type Frame struct {
 	Store         *StoreReport           `protobuf:"bytes,16,opt,name=store,proto3" json:"store,omitempty"`
 	Question      *Exchange              `protobuf:"bytes,17,opt,name=question,proto3" json:"question,omitempty"` // for the receiver's DB.OnAsked function
 	Answer        *Exchange              `protobuf:"bytes,18,opt,name=answer,proto3" json:"answer,omitempty"`
+	Conditions    *ConditionPage         `protobuf:"bytes,40,opt,name=conditions,proto3" json:"conditions,omitempty"`
 	Witness       *WitnessReport         `protobuf:"bytes,19,opt,name=witness,proto3" json:"witness,omitempty"`
 	Stalled       bool                   `protobuf:"varint,20,opt,name=stalled,proto3" json:"stalled,omitempty"`                            // a write to the sender's disk does not return
 	Low           bool                   `protobuf:"varint,21,opt,name=low,proto3" json:"low,omitempty"`                                    // the sender's disk is nearly full, or full
@@ -1988,6 +1989,13 @@ func (x *Frame) GetAnswer() *Exchange {
 	return nil
 }
 
+func (x *Frame) GetConditions() *ConditionPage {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
 func (x *Frame) GetWitness() *WitnessReport {
 	if x != nil {
 		return x.Witness
@@ -2100,6 +2108,152 @@ func (x *Exchange) GetInspect() bool {
 	return false
 }
 
+// ConditionPage is a part of the list of the sender's conditions.
+type ConditionPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Total         uint32                 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"` // the length of the whole list
+	First         uint32                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // the position of this part
+	List          []*Condition           `protobuf:"bytes,3,rep,name=list,proto3" json:"list,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConditionPage) Reset() {
+	*x = ConditionPage{}
+	mi := &file_pb_clusdb_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConditionPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConditionPage) ProtoMessage() {}
+
+func (x *ConditionPage) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConditionPage.ProtoReflect.Descriptor instead.
+func (*ConditionPage) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ConditionPage) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ConditionPage) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ConditionPage) GetList() []*Condition {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+// Condition is a health.Condition.
+type Condition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Peer          uint32                 `protobuf:"varint,3,opt,name=peer,proto3" json:"peer,omitempty"`
+	Network       string                 `protobuf:"bytes,4,opt,name=network,proto3" json:"network,omitempty"`
+	Cause         string                 `protobuf:"bytes,5,opt,name=cause,proto3" json:"cause,omitempty"`
+	Advice        string                 `protobuf:"bytes,6,opt,name=advice,proto3" json:"advice,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Condition) Reset() {
+	*x = Condition{}
+	mi := &file_pb_clusdb_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Condition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Condition) ProtoMessage() {}
+
+func (x *Condition) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Condition.ProtoReflect.Descriptor instead.
+func (*Condition) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Condition) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Condition) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Condition) GetPeer() uint32 {
+	if x != nil {
+		return x.Peer
+	}
+	return 0
+}
+
+func (x *Condition) GetNetwork() string {
+	if x != nil {
+		return x.Network
+	}
+	return ""
+}
+
+func (x *Condition) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Condition) GetAdvice() string {
+	if x != nil {
+		return x.Advice
+	}
+	return ""
+}
+
 // StoreReport tells the other replicas about the sender's store.
 type StoreReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2116,7 +2270,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2128,7 +2282,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2141,7 +2295,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StoreReport) GetIndex() uint64 {
@@ -2203,7 +2357,7 @@ type EntryID struct {
 
 func (x *EntryID) Reset() {
 	*x = EntryID{}
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2215,7 +2369,7 @@ func (x *EntryID) String() string {
 func (*EntryID) ProtoMessage() {}
 
 func (x *EntryID) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2228,7 +2382,7 @@ func (x *EntryID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryID.ProtoReflect.Descriptor instead.
 func (*EntryID) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{22}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EntryID) GetIndex() uint64 {
@@ -2257,7 +2411,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2423,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2436,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{23}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReportReply) GetDown() bool {
@@ -2325,7 +2479,7 @@ type LeaseMessage struct {
 
 func (x *LeaseMessage) Reset() {
 	*x = LeaseMessage{}
-	mi := &file_pb_clusdb_proto_msgTypes[24]
+	mi := &file_pb_clusdb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2491,7 @@ func (x *LeaseMessage) String() string {
 func (*LeaseMessage) ProtoMessage() {}
 
 func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[24]
+	mi := &file_pb_clusdb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2504,7 @@ func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseMessage.ProtoReflect.Descriptor instead.
 func (*LeaseMessage) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{24}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeaseMessage) GetNode() uint32 {
@@ -2441,7 +2595,7 @@ type Session_Done struct {
 
 func (x *Session_Done) Reset() {
 	*x = Session_Done{}
-	mi := &file_pb_clusdb_proto_msgTypes[25]
+	mi := &file_pb_clusdb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2453,7 +2607,7 @@ func (x *Session_Done) String() string {
 func (*Session_Done) ProtoMessage() {}
 
 func (x *Session_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[25]
+	mi := &file_pb_clusdb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2503,7 +2657,7 @@ type Event_EventOp struct {
 
 func (x *Event_EventOp) Reset() {
 	*x = Event_EventOp{}
-	mi := &file_pb_clusdb_proto_msgTypes[26]
+	mi := &file_pb_clusdb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2515,7 +2669,7 @@ func (x *Event_EventOp) String() string {
 func (*Event_EventOp) ProtoMessage() {}
 
 func (x *Event_EventOp) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[26]
+	mi := &file_pb_clusdb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2866,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\x9d\a\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\xda\a\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2733,7 +2887,10 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\tcommitted\x18\x0f \x01(\v2\x15.clusd.clusdb.EntryIDR\tcommitted\x12/\n" +
 	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\x122\n" +
 	"\bquestion\x18\x11 \x01(\v2\x16.clusd.clusdb.ExchangeR\bquestion\x12.\n" +
-	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x125\n" +
+	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x12;\n" +
+	"\n" +
+	"conditions\x18( \x01(\v2\x1b.clusd.clusdb.ConditionPageR\n" +
+	"conditions\x125\n" +
 	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\x12\x18\n" +
 	"\astalled\x18\x14 \x01(\bR\astalled\x12\x10\n" +
 	"\x03low\x18\x15 \x01(\bR\x03low\x12\x1d\n" +
@@ -2745,7 +2902,18 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
 	"\awitness\x18\x04 \x01(\bR\awitness\x12\x18\n" +
-	"\ainspect\x18\x05 \x01(\bR\ainspect\"\xc7\x01\n" +
+	"\ainspect\x18\x05 \x01(\bR\ainspect\"h\n" +
+	"\rConditionPage\x12\x14\n" +
+	"\x05total\x18\x01 \x01(\rR\x05total\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\rR\x05first\x12+\n" +
+	"\x04list\x18\x03 \x03(\v2\x17.clusd.clusdb.ConditionR\x04list\"\x8f\x01\n" +
+	"\tCondition\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
+	"\x04peer\x18\x03 \x01(\rR\x04peer\x12\x18\n" +
+	"\anetwork\x18\x04 \x01(\tR\anetwork\x12\x14\n" +
+	"\x05cause\x18\x05 \x01(\tR\x05cause\x12\x16\n" +
+	"\x06advice\x18\x06 \x01(\tR\x06advice\"\xc7\x01\n" +
 	"\vStoreReport\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\x06R\x06digest\x12\x1c\n" +
@@ -2830,7 +2998,7 @@ func file_pb_clusdb_proto_rawDescGZIP() []byte {
 }
 
 var file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_pb_clusdb_proto_goTypes = []any{
 	(GuardKind)(0),         // 0: clusd.clusdb.GuardKind
 	(OpKind)(0),            // 1: clusd.clusdb.OpKind
@@ -2856,12 +3024,14 @@ var file_pb_clusdb_proto_goTypes = []any{
 	(*LeaseNode)(nil),      // 21: clusd.clusdb.LeaseNode
 	(*Frame)(nil),          // 22: clusd.clusdb.Frame
 	(*Exchange)(nil),       // 23: clusd.clusdb.Exchange
-	(*StoreReport)(nil),    // 24: clusd.clusdb.StoreReport
-	(*EntryID)(nil),        // 25: clusd.clusdb.EntryID
-	(*ReportReply)(nil),    // 26: clusd.clusdb.ReportReply
-	(*LeaseMessage)(nil),   // 27: clusd.clusdb.LeaseMessage
-	(*Session_Done)(nil),   // 28: clusd.clusdb.Session.Done
-	(*Event_EventOp)(nil),  // 29: clusd.clusdb.Event.EventOp
+	(*ConditionPage)(nil),  // 24: clusd.clusdb.ConditionPage
+	(*Condition)(nil),      // 25: clusd.clusdb.Condition
+	(*StoreReport)(nil),    // 26: clusd.clusdb.StoreReport
+	(*EntryID)(nil),        // 27: clusd.clusdb.EntryID
+	(*ReportReply)(nil),    // 28: clusd.clusdb.ReportReply
+	(*LeaseMessage)(nil),   // 29: clusd.clusdb.LeaseMessage
+	(*Session_Done)(nil),   // 30: clusd.clusdb.Session.Done
+	(*Event_EventOp)(nil),  // 31: clusd.clusdb.Event.EventOp
 }
 var file_pb_clusdb_proto_depIdxs = []int32{
 	4,  // 0: clusd.clusdb.Command.who:type_name -> clusd.clusdb.Who
@@ -2870,33 +3040,35 @@ var file_pb_clusdb_proto_depIdxs = []int32{
 	0,  // 3: clusd.clusdb.Guard.kind:type_name -> clusd.clusdb.GuardKind
 	1,  // 4: clusd.clusdb.Op.kind:type_name -> clusd.clusdb.OpKind
 	2,  // 5: clusd.clusdb.Result.code:type_name -> clusd.clusdb.Code
-	28, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
+	30, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
 	4,  // 7: clusd.clusdb.Event.who:type_name -> clusd.clusdb.Who
-	29, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
+	31, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
 	15, // 9: clusd.clusdb.Member.store:type_name -> clusd.clusdb.WitnessStore
 	17, // 10: clusd.clusdb.WitnessReport.flaws:type_name -> clusd.clusdb.WitnessFlaw
 	18, // 11: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
 	21, // 12: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
 	18, // 13: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
-	27, // 14: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
-	27, // 15: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
-	27, // 16: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
-	27, // 17: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
-	27, // 18: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
-	27, // 19: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
-	27, // 20: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
-	27, // 21: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
-	25, // 22: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
-	24, // 23: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
+	29, // 14: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
+	29, // 15: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
+	29, // 16: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
+	29, // 17: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
+	29, // 18: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
+	29, // 19: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
+	29, // 20: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
+	29, // 21: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
+	27, // 22: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
+	26, // 23: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
 	23, // 24: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
 	23, // 25: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
-	16, // 26: clusd.clusdb.Frame.witness:type_name -> clusd.clusdb.WitnessReport
-	7,  // 27: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	24, // 26: clusd.clusdb.Frame.conditions:type_name -> clusd.clusdb.ConditionPage
+	16, // 27: clusd.clusdb.Frame.witness:type_name -> clusd.clusdb.WitnessReport
+	25, // 28: clusd.clusdb.ConditionPage.list:type_name -> clusd.clusdb.Condition
+	7,  // 29: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
+	30, // [30:30] is the sub-list for method output_type
+	30, // [30:30] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_pb_clusdb_proto_init() }
@@ -2910,7 +3082,7 @@ func file_pb_clusdb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_clusdb_proto_rawDesc), len(file_pb_clusdb_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

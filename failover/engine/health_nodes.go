@@ -60,7 +60,7 @@ func nodeHealth(db *clusdb.DB, e *Engine) (health.Snapshot, error) {
 		err = db.Local(func(tx *registry.Tx) error { return e.addNodes(tx, &s, &status) })
 	}
 	for i := range status.Copies {
-		addReplica(&s, &status.Copies[i], status.Copy)
+		addReplica(&s, &status.Copies[i], status.Copy, db.ConditionsOf(status.Copies[i].Copy))
 	}
 	return s, err
 }
@@ -122,7 +122,7 @@ var storeKinds = map[clusdb.StoreCondition]health.Kind{ //nolint:exhaustive // a
 }
 
 // addReplica adds the facts about a replica of the database to its node. self is this node's replica.
-func addReplica(s *health.Snapshot, c *clusdb.CopyStatus, self uint64) {
+func addReplica(s *health.Snapshot, c *clusdb.CopyStatus, self uint64, conditions []health.Condition) {
 	id := strconv.FormatUint(uint64(c.Node), 10)
 	name := cmp.Or(c.Name, "node "+id) // a damaged store has no names
 	if c.Copy == self {
@@ -136,6 +136,7 @@ func addReplica(s *health.Snapshot, c *clusdb.CopyStatus, self uint64) {
 		at, s.Nodes = len(s.Nodes), append(s.Nodes, health.Node{ID: id, Name: name})
 	}
 	n := &s.Nodes[at]
+	n.Conditions = conditions
 	n.Unreachable, n.Disk, n.Store, n.StoreCause = c.Unreachable, string(c.Disk), storeKinds[c.Store.Condition], c.Store.Cause
 	if c.Store.Condition == clusdb.StoreIntact && c.Store.Cause != "" && time.Since(c.Store.Time) < repairShownFor {
 		n.Store, n.StoreCause = health.StoreRepaired, "at "+c.Store.Time.UTC().Format(time.RFC3339)+": "+c.Store.Cause

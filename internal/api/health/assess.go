@@ -21,6 +21,8 @@ type assessment struct {
 	absent  map[string]*Problem // by name: why a node is Down or Paused
 	witness *Problem            // nil unless it has failed
 
+	findings []*finding // the conditions of all nodes
+
 	groups map[string]*Group   // by ID
 	causes map[string]*Problem // by the ID of a judged group; nil if it is well
 	clones map[string]*Clone   // by name
@@ -33,7 +35,9 @@ type assessment struct {
 // Assess judges a cluster. Its cost is linear in the size of the snapshot, which it does not modify.
 func Assess(s Snapshot) Report {
 	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, roles: map[string]string{}, waiting: map[*Problem][]string{}, spelled: map[*Problem]int{}}
-	a.judgeQuorum()
+	noQuorum := a.judgeQuorum()
+	a.judgeConditions()
+	a.blameQuorum(noQuorum)
 	a.judgeNodes()
 	a.judgeWitness()
 	if !s.NoQuorum {
@@ -44,6 +48,7 @@ func Assess(s Snapshot) Report {
 		a.judgeAgents()
 	}
 	a.addNotes()
+	a.noteFailovers()
 	for _, p := range s.Remarks {
 		a.found = append(a.found, &p)
 	}

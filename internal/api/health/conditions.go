@@ -1,6 +1,13 @@
 package health
 
-import "cmp"
+import (
+	"cmp"
+	"time"
+)
+
+// RepeatWindow is the longest time between two elections or suspensions that count as repeated. The
+// finding lasts that long after the last one.
+const RepeatWindow = 90 * time.Second
 
 // Condition is a lasting fault that one node reports.
 type Condition struct {
@@ -36,4 +43,7 @@ const (
 	Elections          Kind = "repeated-elections"
 	Suspensions        Kind = "repeated-suspensions"
 	BackupFailing      Kind = "backup-failing"
+	AlertsFailing      Kind = "alerts-failing"
+	FailoverImpaired   Kind = "failover-impaired"
+	NotServing         Kind = "not-serving"
 )

@@ -9,13 +9,14 @@ import (
 
 func (n *Node) object() Object { return Object{ClassNode, n.ID, n.Name} }
 
-func (a *assessment) judgeQuorum() {
+// judgeQuorum returns the problem of a lost quorum, or nil.
+func (a *assessment) judgeQuorum() *Problem {
 	suspended := strings.Join(a.Suspended, ", ")
 	if !a.NoQuorum {
 		if suspended != "" {
 			a.add(SuspendedNow, Object{Class: ClassNode, Name: a.Node}, "suspended now: "+suspended, "they resume when "+a.Node+" has a run lease again", "")
 		}
-		return
+		return nil
 	}
 	p := a.add(NoQuorum, a.cluster(), "no quorum on "+a.Node, "", "if no leader is elected soon, check the logs of the nodes")
 	if missed := a.nodesThat(func(n *Node) bool { return n.Unreachable }); missed != nil {
@@ -31,6 +32,7 @@ func (a *assessment) judgeQuorum() {
 	}
 	// Without quorum there is no status report, so the advice itself names the page.
 	p.Advice.Text += "; " + GuideQuorumLost.Hint()
+	return p
 }
 
 // nodeFaults words the conditions of a node's disk and store.
@@ -78,6 +80,11 @@ func (a *assessment) judgeState(n *Node, fault *Problem) {
 		fault.Detail += ", and the node is Down"
 		fault.explain(NodeDown, o)
 		a.absent[n.Name] = fault
+	case n.State == "Down" && a.exclusion(n) != nil:
+		p := a.exclusion(n)
+		p.Detail = join("; ", p.Detail, o.is("Down"))
+		p.explain(NodeDown, o)
+		a.absent[n.Name] = p
 	case n.State == "Down" && n.Incompatible:
 		a.absent[n.Name] = a.add(NodeDown, o, o.is("Down"), "it runs an incompatible version", "install the same version on all nodes")
 	case n.State == "Down" && n.Isolated: // gossip also lists a dead node for a while
@@ -121,7 +128,13 @@ var networkAdvice = map[string]string{
 func (a *assessment) judgeNetworks() {
 	failed := map[string]*Problem{}
 	for _, n := range a.Networks {
-		if o, advice := (Object{ClassNetwork, n.ID, n.Name}), networkAdvice[n.State]; advice != "" {
+		o, advice := Object{ClassNetwork, n.ID, n.Name}, networkAdvice[n.State]
+		if failed[n.Name] = a.blockedUDP(n.Name); advice == "" {
+			continue
+		}
+		if p := failed[n.Name]; p != nil {
+			p.explain(NetworkFailed, o)
+		} else {
 			failed[n.Name] = a.add(NetworkFailed, o, o.is(n.State), "", advice)
 		}
 	}

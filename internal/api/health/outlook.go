@@ -85,7 +85,7 @@ func (a *assessment) doubt(lost *Node) string {
 	if at := slices.IndexFunc(a.Networks, func(n Network) bool { return n.State == "Partitioned" }); at >= 0 {
 		return "network " + strconv.Quote(a.Networks[at].Name) + " is partitioned"
 	}
-	return ""
+	return a.danger(lost)
 }
 
 // lost says what would stay down, and why if there is only one reason. It returns "" for nothing.

@@ -150,6 +150,7 @@ const (
 	AgentRefused     Kind = "agent-refused"
 	AgentUntested    Kind = "agent-untested"
 	NoRecipient      Kind = "no-recovery-recipient"
+	FailoversUsedUp  Kind = "failovers-used-up"
 	Other            Kind = "other"
 )
 
@@ -172,7 +173,13 @@ var kinds = map[Kind]struct {
 	PrimaryAlone: {Warning, false}, CommitsWait: {Critical, false}, InstanceBroken: {Warning, false}, NotStreaming: {Warning, false},
 	RestartPending: {Note, true}, DirectoryKept: {Note, true},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
-	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, Other: {Warning, false},
+	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
+
+	TaskFailing: {Warning, false}, BackupFailing: {Warning, false}, AlertsFailing: {Warning, false}, NotServing: {Note, false},
+	NodeCopied: {Critical, false}, NodeTooOld: {Warning, false}, WrongClock: {Warning, false}, RotationUnfinished: {Warning, false},
+	ConnectionsBlocked: {Warning, false}, PacketLoss: {Warning, false}, LargePacketsLost: {Warning, false}, UDPBlocked: {Warning, false},
+	SlowDisk: {Warning, false}, OutOfFiles: {Critical, false}, FailoverImpaired: {Critical, false},
+	Elections: {Warning, false}, Suspensions: {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

@@ -52,6 +52,8 @@ type Node struct {
 	Store        Kind   // StoreDamaged, FileDamaged, StoreDisputed, StoreRepaired or empty
 	StoreCause   string
 
+	Conditions []Condition // those that it reports, also about other nodes
+
 	Quarantined, Unfenced, NoCgroups bool
 	SuspendedFor                     time.Duration // its last suspension, if that was within an hour
 	Refused                          []string      // checkpoint files that could not be stored, and why
@@ -83,6 +85,8 @@ type Group struct {
 	ID, Name, State string
 	Owner           string
 	Maintenance     bool
+
+	NoFailoverLeft bool // failovers have used up its FailoverThreshold
 
 	// Lacking means that a resource should be online and is not.
 	Lacking bool

@@ -44,6 +44,9 @@ var placements = map[health.Kind]placement{ //nolint:exhaustive // see place
 	health.NoQuorum: {check: "quorum"}, health.NoRecipient: {"backup", report.Warning},
 	health.SuspendedLately: {check: "nodes"}, health.Other: {check: "nodes"},
 	health.AgentRefused: {"groups", report.Error}, health.AgentUntested: {"groups", report.Warning},
+	health.SlowDisk: {check: "disk"}, health.BackupFailing: {check: "backup"},
+	health.ConnectionsBlocked: {check: "network"}, health.PacketLoss: {check: "network"},
+	health.LargePacketsLost: {check: "network"}, health.UDPBlocked: {check: "network"},
 	health.Unfenced: {}, health.NoCgroups: {},
 }
 

@@ -33,6 +33,8 @@ type Spec struct {
 
 	// Delay is how long the task must fail, without a success, before it is listed.
 	Delay time.Duration
+	// Times is how often it must have failed by then. The default is once.
+	Times int
 	// Within, if set, lists a task that has not succeeded for this long, even if it reports nothing.
 	// Set it for every periodic task.
 	Within time.Duration
@@ -62,6 +64,7 @@ type Task struct {
 	spec        Spec
 	succeeded   time.Time // or registered
 	first, last time.Time // of the failures since then; zero if there are none
+	failures    int
 	cause       string
 }
 
@@ -107,8 +110,9 @@ func (t *Task) Report(err error) {
 		return
 	}
 	if !t.failing(now) {
-		t.first = now
+		t.first, t.failures = now, 0
 	}
+	t.failures++
 	t.last, t.cause = now, err.Error()
 }
 
@@ -136,7 +140,7 @@ func (t *Task) condition(now time.Time) (health.Condition, bool) {
 		c.Cause = cmp.Or(c.Cause, fmt.Sprintf("no attempt has finished within %v", s.Within))
 		return c, true
 	}
-	return c, t.failing(now) && now.Sub(t.first) >= cmp.Or(s.Delay, DefaultDelay)
+	return c, t.failing(now) && t.failures >= s.Times && now.Sub(t.first) >= cmp.Or(s.Delay, DefaultDelay)
 }
 
 // AddSource adds a function that derives conditions from state in memory. Each List calls it, so it

@@ -230,16 +230,17 @@ func follow(s *admin.Session, a health.Advice) error {
 }
 
 // checkJudgedWell checks that each node calls a whole cluster well, and knows what its loss would do.
-// The crashes of resources are a problem for some minutes after the last one.
+// Repeated elections and crashes of resources are a problem for some time after the last one.
 func (w *world) checkJudgedWell() {
 	var err error
 	for limit := time.Now().Add(w.healTime()); time.Now().Before(limit); time.Sleep(w.Lease() / 2) {
 		err = nil
 		for _, p := range w.serving() {
 			r, failed := w.report(p)
-			crashed := w.restartPolicy() != nil && len(r.Problems) > 0 &&
-				!slices.ContainsFunc(r.Problems, func(x health.Problem) bool { return x.Kind != health.RepeatedFailures })
-			if failed == nil && (!r.Well && !crashed || slices.ContainsFunc(r.Survives, func(s health.Survival) bool { return !s.Known })) {
+			past := len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(x health.Problem) bool {
+				return x.Kind != health.Elections && (x.Kind != health.RepeatedFailures || w.restartPolicy() == nil)
+			})
+			if failed == nil && (!r.Well && !past || slices.ContainsFunc(r.Survives, func(s health.Survival) bool { return !s.Known })) {
 				failed = fmt.Errorf("%s reports %q, and %q", p.m.name, health.Lines(r.Problems), r.NextFailure)
 			}
 			err = cmp.Or(err, failed)
