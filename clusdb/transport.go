@@ -95,6 +95,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 		return nil, errors.Join(err, db.halt())
 	}
 	db.run("certificates", db.renewCertificates)
+	db.run("dial check", db.checkDials)
 	return db, nil
 }
 

@@ -153,7 +153,7 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 		buf = smallBuf
 	}
 	c.raw.fresh = make(chan struct{}, 1)
-	c.disableTCPKeepalive()
+	c.raw.tuneForLane()
 	if c.live(t.inboundTimeout(), buf) != nil || t.answer(c, reply, nil) != nil {
 		return
 	}
@@ -290,7 +290,7 @@ func (t *Transport) sign(in *inbound) {
 		}
 		seen, signed = raw.got.Load(), time.Now()
 		late.Reset(2 * t.cfg.PingEvery)
-		err := raw.SetWriteDeadline(signed.Add(4 * t.cfg.DeadAfter))
+		err := raw.SetWriteDeadline(signed.Add(t.inboundTimeout()))
 		if err == nil {
 			_, err = in.c.tls.Write(sign)
 		}

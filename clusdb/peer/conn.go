@@ -2,11 +2,11 @@ package peer
 
 import (
 	"bufio"
-	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +18,12 @@ type rawConn struct {
 	net.Conn
 	got   atomic.Uint64
 	fresh chan struct{} // capacity 1; signals arriving data; may be nil; set before concurrent use
+
+	// onTimeout returns how much longer Read waits for overdue data. It may be nil. Like offload, it
+	// is set before concurrent use.
+	onTimeout func(waited time.Duration) time.Duration
+	offload   *offload // nil: never
+	piece     int      // bytes since Write last ended a packet
 
 	mu      sync.Mutex // protects what follows, and the read deadline
 	silence time.Duration
@@ -49,11 +55,32 @@ func (c *rawConn) awaits() error {
 	return c.SetReadDeadline(now.Add(c.silence))
 }
 
+// extend handles a timeout, and reports whether Read goes on waiting.
+func (c *rawConn) extend() bool {
+	if c.onTimeout == nil {
+		c.suspectOffload()
+		return false
+	}
+	c.mu.Lock()
+	set, limit := c.set, c.silence
+	c.mu.Unlock()
+	if limit == 0 || time.Since(set) < limit { // expect has moved the deadline
+		return true
+	}
+	more := c.onTimeout(time.Since(set))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.silence == 0 || !c.set.Equal(set) || more > 0 && c.SetReadDeadline(time.Now().Add(more)) == nil
+}
+
 func (c *rawConn) Read(p []byte) (int, error) {
 	if err := c.awaits(); err != nil {
 		return 0, err
 	}
 	n, err := c.Conn.Read(p)
+	for n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && c.extend() {
+		n, err = c.Conn.Read(p)
+	}
 	c.got.Add(uint64(n))
 	if c.fresh != nil && n > 0 {
 		select {
@@ -71,6 +98,7 @@ type conn struct {
 	in   frameReader
 	addr string        // the address dialled, or that of the dialling peer
 	way  time.Duration // upper bound of the round-trip time; 0 if the peer dialled
+	cred *Credentials  // this node's, from before the handshake; nil if the peer dialled
 
 	once  sync.Once
 	cause error // first argument of close
@@ -129,19 +157,3 @@ func (c *conn) linger(d time.Duration) {
 	_, _ = io.CopyN(io.Discard, c.tls, maxHello*4)
 	c.close(nil)
 }
-
-// dialTCP is the default of Config.Dial.
-func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{KeepAliveConfig: keepAlive}
-	return d.DialContext(ctx, "tcp", addr)
-}
-
-// Listen opens a port for Serve.
-func Listen(ctx context.Context, addr string) (net.Listener, error) {
-	l := net.ListenConfig{KeepAliveConfig: keepAlive}
-	return l.Listen(ctx, "tcp", addr)
-}
-
-// keepAlive configures TCP keepalive for connections that wait for a handler. The protocol's own
-// keepalives cover all others.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}

@@ -115,7 +115,7 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 	if err != nil {
 		return nil, err
 	}
-	raw := &rawConn{Conn: nc}
+	raw, cred := &rawConn{Conn: nc}, t.cred.Load()
 	tc, began := tls.Client(raw, t.clientTLS(to, proto)), time.Now()
 	if err = tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
@@ -126,14 +126,22 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 		return nil, err
 	}
 	c := newConn(raw, tc, addr)
-	c.way = time.Since(began)
+	c.way, c.cred = time.Since(began), cred
 	return c, nil
 }
 
 // settle exchanges hellos and switches the connection to keepalives.
 func (t *Transport) settle(ctx context.Context, l *local, c *conn, lane pb.Lane, to ID, attempt uint64) (Hello, error) {
-	stop := context.AfterFunc(ctx, func() { c.close(context.Cause(ctx)) })
+	// The peer closes the old connection when it gets the hello, so it is too late to keep that.
+	stop := context.AfterFunc(ctx, func() {
+		if cause := context.Cause(ctx); !errors.Is(cause, errRecovered) && !errors.Is(cause, errOutdated) {
+			c.close(cause)
+		}
+	})
 	defer stop()
+	defer context.AfterFunc(t.ctx, func() { c.close(ErrClosed) })()
+	deadline, _ := ctx.Deadline()
+	_ = c.raw.SetDeadline(deadline)                                     // fails only if the connection has ended
 	who, err := identityOf(c.tls.ConnectionState().PeerCertificates[0]) // verified in the handshake
 	if err == nil && who.Copy != to {
 		err = ErrOtherCopy
@@ -148,6 +156,9 @@ func (t *Transport) settle(ctx context.Context, l *local, c *conn, lane pb.Lane,
 		silence := t.cfg.DeadAfter + c.way
 		if lane == pb.Lane_LANE_BULK {
 			silence = t.cfg.BulkStall
+		}
+		if lane != pb.Lane_LANE_URGENT {
+			c.raw.offload = &t.offload
 		}
 		err = c.live(silence, smallBuf)
 	}

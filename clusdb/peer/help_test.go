@@ -103,16 +103,6 @@ func (n *node) refusals() []Refusal {
 	return append([]Refusal(nil), n.refused...)
 }
 
-// addr returns the lane's remote address, or "" if it is not connected.
-func (l *lane) addr() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.c == nil {
-		return ""
-	}
-	return l.c.addr
-}
-
 func (n *node) to(id ID) *target { return (*n.peers.Load())[id] }
 
 // lastLoss returns the reason for the last lost or failed connection.

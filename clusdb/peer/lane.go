@@ -20,8 +20,7 @@ const (
 	maxUrgentQueue = 512       // frames; an urgent frame that waits longer is useless
 )
 
-// lane sends the frames of one priority to one peer. One goroutine, run, makes the connections and
-// writes.
+// lane sends the frames of one priority to one peer. One goroutine, run, makes the connections.
 type lane struct {
 	t      *Transport
 	to     ID
@@ -33,17 +32,19 @@ type lane struct {
 	probe  chan struct{} // capacity 1; requests an early probe of the idle connection
 	used   chan struct{} // capacity 1; full if the owner has had a frame recently
 
+	attempt uint64 // counts the rounds of attempts; belongs to run
+
 	queuedBytes atomic.Int64 // queued bytes
 	down        atomic.Bool  // the last round of attempts failed; nothing is queued
 
 	mu     sync.Mutex // protects what follows
 	addrs  Addrs
 	host   string    // source address of the peer's connection to us
-	c      *conn     // in use
+	c      *outbound // in use, or silent
 	lostAt time.Time // when the last connection was lost
 }
 
-// newLane starts a lane. t.mu is held.
+// newLane returns a lane that does not run yet.
 func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 	frames := t.cfg.QueueFrames
 	if kind == pb.Lane_LANE_URGENT {
@@ -52,7 +53,6 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 	l := &lane{t: t, to: to, kind: kind, addrs: slices.Clone(addrs), kick: make(chan struct{}, 1), queue: make(chan []byte, frames)}
 	l.probe, l.used = make(chan struct{}, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
-	t.wg.Go(l.run)
 	return l
 }
 
@@ -73,28 +73,27 @@ func (l *lane) push(frame []byte) bool {
 
 func (l *lane) popped(frame []byte) { l.queuedBytes.Add(-int64(len(frame))) }
 
-// run connects, writes until the connection is lost, and reconnects. The queue survives a loss if
-// the next round of attempts succeeds. Otherwise the peer is down, and nothing is queued for it.
+// run connects, writes until the connection is lost or silent, and reconnects. The queue survives
+// if the next round of attempts succeeds. Otherwise the peer is down, and nothing is queued for it.
 func (l *lane) run() {
-	var delay time.Duration
-	lost := ""
-	for attempt := uint64(1); l.ctx.Err() == nil; attempt++ {
-		select {
-		case <-l.kick: // this attempt satisfies the request
-		default:
-		}
-		own := l.t.local.Load()
-		c, h, err := l.t.connect(l.ctx, own, l.kind, l.to, l.where(lost), attempt, l.kick)
+	var (
+		delay time.Duration
+		o     *outbound // the last connection
+		lost  string    // its address
+	)
+	ctx := l.ctx // also ends when o answers after a silence
+	for l.ctx.Err() == nil {
+		next, err := l.reconnect(ctx, lost)
 		if err == nil {
-			began := time.Now()
-			if err = l.use(own, c, h); errors.Is(err, ErrSilent) {
-				l.t.silent(l.to, c.addr)
+			o = next
+		}
+		if err == nil || errors.Is(context.Cause(ctx), errRecovered) {
+			err = o.use()
+			for errors.Is(err, errOutdated) {
+				o, err = o.renew()
 			}
-			if l.inHurry() {
-				l.t.probeAll()
-			}
-			lost = c.addr
-			if time.Since(began) > 2*l.t.cfg.BackoffMax {
+			ctx, lost = l.onLoss(o, err), o.addr
+			if time.Since(o.began) > 2*l.t.cfg.BackoffMax {
 				delay = 0
 			}
 		} else {
@@ -107,17 +106,59 @@ func (l *lane) run() {
 		if l.ctx.Err() == nil && l.t.cfg.OnUnreachable != nil {
 			l.t.cfg.OnUnreachable(l.to, err)
 		}
-		if l.pause(delay) {
-			l.giveWay(err)
+		if l.pause(ctx, delay) {
+			l.giveWay(ctx, err)
 		}
 		delay = min(max(2*delay, l.t.cfg.BackoffMin), l.t.cfg.BackoffMax)
 	}
+	l.release(ErrClosed)
 	l.giveUp()
+}
+
+// reconnect makes one round of attempts. A new connection replaces a silent one.
+func (l *lane) reconnect(ctx context.Context, lost string) (*outbound, error) {
+	if len(l.where(lost)) > 0 {
+		l.awaitTurn(ctx)
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	select {
+	case <-l.kick: // this attempt satisfies the request
+	default:
+	}
+	l.attempt++
+	own := l.t.local.Load()
+	c, h, err := l.t.connect(ctx, own, l.kind, l.to, l.where(lost), l.attempt, l.kick)
+	if err != nil {
+		return nil, err
+	}
+	l.release(errReplaced)
+	return l.open(own, c, h), nil
+}
+
+// onLoss handles a connection that is lost or silent. It returns the context for finding another.
+func (l *lane) onLoss(o *outbound, err error) context.Context {
+	l.mu.Lock()
+	l.lostAt = time.Now()
+	l.mu.Unlock()
+	if l.inHurry() {
+		l.t.probeAll()
+	}
+	s := o.silence.Load()
+	if s == nil || !errors.Is(err, ErrSilent) {
+		l.release(err)
+		return l.ctx
+	}
+	if l.kind == pb.Lane_LANE_URGENT {
+		l.t.silent(l.to, o.addr)
+	}
+	return s.ctx
 }
 
 // pause waits for a random time between d/2 and d, or until the peer connects to us. It
 // reports whether it waited the whole time.
-func (l *lane) pause(d time.Duration) bool {
+func (l *lane) pause(ctx context.Context, d time.Duration) bool {
 	if d == 0 {
 		return true
 	}
@@ -127,7 +168,7 @@ func (l *lane) pause(d time.Duration) bool {
 	case <-timer.C:
 		return true
 	case <-l.kick:
-	case <-l.ctx.Done():
+	case <-ctx.Done():
 	}
 	return false
 }
@@ -154,13 +195,8 @@ func (l *lane) known() Addrs {
 	return append(slices.Clone(l.addrs), addr)
 }
 
-// heard tells the lane that its peer has just connected to us.
-func (l *lane) heard() {
-	select {
-	case l.kick <- struct{}{}:
-	default:
-	}
-}
+// heard tells the lane that its peer has just connected to us, or has answered.
+func (l *lane) heard() { signal(l.kick) }
 
 // giveUp marks the peer as down and empties the queue.
 func (l *lane) giveUp() {
@@ -175,43 +211,28 @@ func (l *lane) giveUp() {
 	}
 }
 
-// use writes frames to c until it is lost, and returns why.
-func (l *lane) use(own *local, c *conn, h Hello) error {
-	stop := context.AfterFunc(l.ctx, func() { c.close(ErrClosed) })
-	defer stop()
-	c.disableTCPKeepalive()
+// adopt records the lane's connection, and reports whether its address is still the peer's.
+func (l *lane) adopt(o *outbound) bool {
 	l.mu.Lock()
-	l.c = c
-	known := slices.Contains(l.known(), c.addr)
-	l.mu.Unlock()
-	if !known { // SetPeers ran while we connected
-		c.close(errStrayAddr)
-	}
-	if l.t.local.Load() != own { // Reset ran after the hello
-		c.close(errors.New("this node changed its epoch or incarnation"))
-	}
-	l.down.Store(false)
-	if l.kind == pb.Lane_LANE_URGENT && l.t.cfg.OnReachable != nil {
-		l.t.cfg.OnReachable(l.to, h)
-	}
-	watching := make(chan struct{})
-	l.t.wg.Go(func() {
-		defer close(watching)
-		c.watch()
-	})
-	err := l.write(c)
-	c.close(err)
-	<-watching
-	err = c.why(err)
+	defer l.mu.Unlock()
+	l.c = o
+	return slices.Contains(l.known(), o.addr)
+}
+
+// addr returns the remote address of the connection in use, or "".
+func (l *lane) addr() string {
 	l.mu.Lock()
-	l.c, l.lostAt = nil, time.Now()
-	l.mu.Unlock()
-	return err
+	defer l.mu.Unlock()
+	if !l.c.inUse() {
+		return ""
+	}
+	return l.c.addr
 }
 
 // write sends frames as they are queued, several per flush. It sends keepalives until all data is
-// acknowledged, and probes an idle connection occasionally.
-func (l *lane) write(c *conn) error {
+// acknowledged, and probes an idle connection occasionally. A silent connection gets one keepalive
+// to answer, and nothing else.
+func (l *lane) write(c *outbound) error {
 	size := connBuf
 	if l.kind == pb.Lane_LANE_URGENT {
 		size = smallBuf
@@ -240,10 +261,17 @@ func (l *lane) write(c *conn) error {
 	}
 	for {
 		var err error
+		queue, ticks := l.queue, tick.C
+		if !c.inUse() {
+			queue, ticks = nil, nil
+		}
 		select {
 		case <-c.ended:
 			return c.cause
-		case f := <-l.queue:
+		case <-c.changed:
+			heard = c.raw.got.Load()
+			err = errors.Join(rest(false), bufferFrame(w, frameKeepalive, nil), w.Flush())
+		case f := <-queue:
 			if idle || lenient {
 				err = rest(false)
 			}
@@ -254,7 +282,7 @@ func (l *lane) write(c *conn) error {
 			}
 		case <-probe:
 			tick.Reset(max(l.t.cfg.PingIdle-time.Since(idleSince), time.Millisecond))
-		case <-tick.C:
+		case <-ticks:
 			if got := c.raw.got.Load(); got != heard && !idle {
 				err = rest(true)
 				break
@@ -290,20 +318,6 @@ func (l *lane) batch(w *bufio.Writer, f []byte) error {
 	}
 }
 
-// watch reads the receiver's keepalives and closes the connection when they stop.
-func (c *conn) watch() {
-	for {
-		k, _, err := c.in.next(0)
-		if err == nil && k != frameKeepalive {
-			err = ErrProtocol
-		}
-		if err != nil {
-			c.close(silent(c.why(err)))
-			return
-		}
-	}
-}
-
 func silent(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return ErrSilent
@@ -315,7 +329,7 @@ func silent(err error) error {
 func (l *lane) preferred() Addrs {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.c == nil {
+	if !l.c.inUse() {
 		return l.addrs
 	}
 	i := slices.Index(l.addrs, l.c.addr)

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"time"
@@ -13,6 +14,8 @@ import (
 const (
 	peersPerStep = 4  // each further step of peers adds one to the patience
 	maxPatience  = 16 // reached with 64 peers
+
+	turnInterval = 50 * time.Millisecond // between the attempts of all unused lanes
 )
 
 // errSlowHandshake means that the peer's kernel accepted the connection, but the peer did not
@@ -43,13 +46,35 @@ func (l *lane) deadAfter() time.Duration {
 	return max(cfg.DeadAfter, min(stretched, cfg.MaxSilence()))
 }
 
-// markUsed records that the owner has a frame for the lane.
-func (l *lane) markUsed() {
+// maxBusy returns how long a peer may be silent while its kernel acknowledges. After that it counts
+// as stopped.
+func (t *Transport) maxBusy() time.Duration {
+	if t.cfg.MaxSilence == nil {
+		return 0
+	}
+	return t.cfg.MaxSilence() * time.Duration(t.patience())
+}
+
+// awaitTurn lets the unused lanes of a large cluster dial one after the other, so that their
+// handshakes leave CPU time for leases. A frame ends the wait.
+func (l *lane) awaitTurn(ctx context.Context) {
+	if l.inHurry() {
+		return
+	}
 	select {
-	case l.used <- struct{}{}:
-	default:
+	case l.t.dialTurn <- struct{}{}:
+		l.t.wg.Go(func() {
+			l.t.rest(l.t.ctx, turnInterval)
+			<-l.t.dialTurn
+		})
+	case <-l.used:
+		l.markUsed()
+	case <-ctx.Done():
 	}
 }
+
+// markUsed records that the owner has a frame for the lane.
+func (l *lane) markUsed() { signal(l.used) }
 
 // markUnused undoes markUsed.
 func (l *lane) markUnused() {
@@ -64,7 +89,7 @@ func (l *lane) inHurry() bool { return len(l.used) > 0 || l.t.patience() == 1 }
 
 // giveWay extends the pause of a lane in a large cluster by a random time. The wait ends when the
 // peer connects to us. A frame ends it too, unless err is a sign of overload.
-func (l *lane) giveWay(err error) {
+func (l *lane) giveWay(ctx context.Context, err error) {
 	spread := time.Duration(l.t.patience()-1) * l.t.cfg.BackoffMax
 	if spread == 0 {
 		return
@@ -80,6 +105,6 @@ func (l *lane) giveWay(err error) {
 	case <-used:
 		l.markUsed()
 	case <-l.kick:
-	case <-l.ctx.Done():
+	case <-ctx.Done():
 	}
 }

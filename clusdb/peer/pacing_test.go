@@ -27,7 +27,10 @@ func newLargePair(t *testing.T, change func(ID, *Config)) (m *memCluster, a, b *
 func (l *lane) connection() *conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.c
+	if !l.c.inUse() {
+		return nil
+	}
+	return l.c.conn
 }
 
 // A large cluster keeps a used connection through a stall, but only as long as the owner can wait.
@@ -100,6 +103,37 @@ func TestSlowHandshakes(t *testing.T) {
 		slow.Store(false)
 		if time.Sleep(7 * time.Second); a.to(2).urgent.addr() == "" || a.to(2).normal.addr() == "" {
 			t.Error("the lanes are not back")
+		}
+	})
+}
+
+// A node of a large cluster dials its unused lanes in turn, and a lane with a frame at once.
+func TestUnusedLanesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Int32
+		m := newMemCluster(t, 2, 1, func(id ID, c *Config) {
+			if dial := c.Dial; id == 1 {
+				c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+					dials.Add(1)
+					return dial(ctx, addr)
+				}
+			}
+		})
+		a := m.nodes[1]
+		time.Sleep(5 * time.Second)
+		for id := ID(3); id <= 32; id++ {
+			m.peers[id] = Addrs{memHost(0, id) + ":3344"}
+		}
+		dials.Store(0)
+		a.SetPeers(m.peers)
+		if time.Sleep(9*turnInterval + memDelay); dials.Load() != 10 {
+			t.Errorf("%d dials in 10 turns", dials.Load())
+		}
+		a.to(2).urgent.drop(errors.New("test"))
+		synctest.Wait()
+		a.SendUrgent(2, []byte("renew"))
+		if time.Sleep(30 * memDelay); len(m.nodes[2].frames) != 1 {
+			t.Error("a frame waits for the unused lanes")
 		}
 	})
 }

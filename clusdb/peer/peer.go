@@ -67,8 +67,8 @@ type Config struct {
 	// cluster extends DeadAfter up to this time. It may be nil.
 	MaxSilence func() time.Duration
 
-	OnReachable   func(id ID, h Hello)   // the urgent lane to id has connected; resend important frames
-	OnUnreachable func(id ID, err error) // a connection was lost or failed; sent frames may be lost
+	OnReachable   func(id ID, h Hello)   // the urgent lane to id has connected or recovered; resend important frames
+	OnUnreachable func(id ID, err error) // a connection is lost or silent, or failed; sent frames may be lost
 	OnNewEpoch    func(epoch uint64)     // a member that is not revoked is in a later epoch
 	OnRefused     func(Refusal)          // one side refused the other; called for each attempt
 
@@ -82,7 +82,7 @@ type Config struct {
 type Limits struct {
 	PingEvery        time.Duration // shortest keepalive interval of a busy connection; at most twice that; default 50 ms
 	PingIdle         time.Duration // shortest probe interval of an idle connection; default 1 s
-	DeadAfter        time.Duration // silence, beyond the round trip, that closes a connection; default 300 ms
+	DeadAfter        time.Duration // silence, beyond the round trip, after which a connection is replaced; default 300 ms
 	DialTimeout      time.Duration // for one attempt on one address, with the handshake; default 1 s
 	DialStagger      time.Duration // delay before the next address is tried in parallel; default 50 ms
 	BackoffMin       time.Duration // first pause after a failed round of attempts; default 50 ms
@@ -108,6 +108,7 @@ type Hello struct {
 	Incarnation []byte
 	Addr        string // remote address of the connection
 	Version     uint32 // negotiated protocol version
+	Call        bool   // the connection carries one Call
 }
 
 // Refusal reports that one side refused the other. Err is a *Refused.

@@ -1,7 +1,10 @@
 package peer
 
 import (
-	"net"
+	"context"
+	"errors"
+	"fmt"
+	"os"
 	"time"
 )
 
@@ -54,9 +57,32 @@ func (p *target) requestProbes() {
 	}
 }
 
-// disableTCPKeepalive keeps the kernel from probing a lane's connection as well.
-func (c *conn) disableTCPKeepalive() {
-	if tcp, ok := c.raw.Conn.(*net.TCPConn); ok {
-		_ = tcp.SetKeepAlive(false) // a failure costs only packets
+// CheckDial opens and closes a TCP connection to the address at which a peer is connected. An error
+// means that the present connections could not be replaced. It returns nil for a peer that is not
+// connected.
+func (t *Transport) CheckDial(ctx context.Context, id ID) error {
+	done, err := t.use()
+	if err != nil {
+		return err
 	}
+	defer done()
+	addr := t.addrInUse(id)
+	if addr == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
+	defer cancel()
+	nc, err := t.dialRepeatedly(ctx, addr) // a few lost packets are no failure
+	if err == nil {
+		_ = nc.Close()
+		return nil
+	}
+	if t.addrInUse(id) != addr {
+		return nil
+	}
+	t.Probe(id) // an idle connection may be dead too
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("dial tcp %s: %w", addr, errNoAnswer)
+	}
+	return err
 }

@@ -27,6 +27,9 @@ type Transport struct {
 	joins joinLimit
 	bulks chan struct{} // one token per bulk stream being received
 
+	dialTurn chan struct{} // holds a token while an unused lane has its turn
+	offload  offload
+
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // all goroutines except the callers of Serve and SendBulk (see users)
@@ -58,10 +61,11 @@ func NewTransport(cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		cfg: cfg, run: rand.Uint64(), inbound: make(map[inboundKey]*inbound), streams: make(map[*conn]ID), //nolint:gosec // no secret
-		former: make(map[ID]struct{}),
-		bulks:  make(chan struct{}, cfg.MaxBulk),
-		gate:   gate{max: cfg.MaxHandshakes, perSite: cfg.MaxPerAddress, met: make(map[ID]string), hosts: make(map[string]int)},
-		joins:  joinLimit{perMinute: cfg.JoinsPerMinute},
+		dialTurn: make(chan struct{}, 1),
+		former:   make(map[ID]struct{}),
+		bulks:    make(chan struct{}, cfg.MaxBulk),
+		gate:     gate{max: cfg.MaxHandshakes, perSite: cfg.MaxPerAddress, met: make(map[ID]string), hosts: make(map[string]int)},
+		joins:    joinLimit{perMinute: cfg.JoinsPerMinute},
 	}
 	t.cred.Store(cfg.Credentials)
 	t.local.Store(&local{epoch: cfg.Epoch, incarnation: slices.Clone(cfg.Incarnation)})
@@ -113,19 +117,17 @@ func (c *Config) setDefaults() error {
 	return nil
 }
 
-// silent closes the other connections to a peer's address after one has timed out. An idle
-// connection would notice much later.
+// silent marks the normal lane to a peer as silent if it uses the address at which the urgent lane
+// is. An idle connection would notice much later.
 func (t *Transport) silent(to ID, addr string) {
 	p := (*t.peers.Load())[to]
 	if p == nil {
 		return
 	}
-	for _, l := range []*lane{p.normal, p.urgent} {
-		l.mu.Lock()
-		if l.c != nil && l.c.addr == addr {
-			l.c.close(ErrSilent)
-		}
-		l.mu.Unlock()
+	p.normal.mu.Lock()
+	defer p.normal.mu.Unlock()
+	if o := p.normal.c; o != nil && o.addr == addr {
+		o.markSilent()
 	}
 }
 
@@ -187,6 +189,12 @@ func (t *Transport) arrange() {
 		}
 	}
 	t.peers.Store(&now)
+	for id, p := range now { // last, because the lanes pace themselves by the number of peers
+		if old[id] == nil {
+			t.wg.Go(p.urgent.run)
+			t.wg.Go(p.normal.run)
+		}
+	}
 	t.gate.know(peers)
 }
 
@@ -204,15 +212,15 @@ func (t *Transport) connected() map[ID]bool {
 	return ids
 }
 
-// Reaches reports whether the urgent lane to a peer is connected.
-func (t *Transport) Reaches(to ID) bool {
-	p := (*t.peers.Load())[to]
-	if p == nil {
-		return false
+// Reaches reports whether the urgent lane to a peer has a connection that is not silent.
+func (t *Transport) Reaches(to ID) bool { return t.addrInUse(to) != "" }
+
+// addrInUse returns the address at which the urgent lane reaches a peer, or "".
+func (t *Transport) addrInUse(to ID) string {
+	if p := (*t.peers.Load())[to]; p != nil {
+		return p.urgent.addr()
 	}
-	p.urgent.mu.Lock()
-	defer p.urgent.mu.Unlock()
-	return p.urgent.c != nil
+	return ""
 }
 
 // Send queues a frame of up to MaxFrame bytes without blocking. The caller must not change the
