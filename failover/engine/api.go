@@ -57,7 +57,7 @@ type Config struct {
 	DB      *clusdb.DB
 	Monitor Monitor
 	NodeID  uint32
-	Wall    func() time.Time // for failback windows and cluster time; default time.Now
+	Wall    func() time.Time // for failback windows and the history; default DB.Now
 	Logger  zerolog.Logger
 	Trace   string // directory for the last steps, for replay; "" keeps none
 	// Former is the state handed over by the previous process in a reload, or nil for a normal
@@ -98,7 +98,7 @@ func New(c Config) (*Engine, error) {
 		return nil, errors.New("engine: database, monitor and node id are required")
 	}
 	if c.Wall == nil {
-		c.Wall = time.Now
+		c.Wall = c.DB.Now
 	}
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}

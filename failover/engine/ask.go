@@ -86,7 +86,7 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 		case control.AskHistory:
 			a.History, err = history(tx, q.Question)
 			if err == nil && q.Node != failover.NodeNone {
-				a.Down, err = Down(tx, q.Node)
+				a.Down, err = e.down(tx, q.Node)
 			}
 		case control.AskWhatIf:
 			supposed, err = e.loadScenario(tx, q)

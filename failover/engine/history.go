@@ -84,6 +84,15 @@ func Down(tx *registry.Tx, node uint32) (*query.Down, error) {
 	return d, cmp.Or(err, clock.err)
 }
 
+// down is Down, and adds a wrong clock that keeps the node from returning.
+func (e *Engine) down(tx *registry.Tx, node uint32) (*query.Down, error) {
+	d, err := Down(tx, node)
+	if offset := e.db.ClockOffset(node); d != nil && offset != "" {
+		d.Cause += "; its clock is now " + offset + ": correct it"
+	}
+	return d, err
+}
+
 // wallClock converts cluster times to wall times. Cluster time stands still without a leader, so a
 // time is measured from the last history entry before it, or else from the oldest entry.
 type wallClock struct {

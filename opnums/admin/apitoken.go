@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/internal/api/access"
@@ -19,7 +18,7 @@ func (s *Session) APITokens() (list []access.Token, err error) {
 		return nil, err
 	}
 	err = s.View(func(tx *registry.Tx) (failed error) {
-		list, failed = accounts.Tokens(tx, time.Now())
+		list, failed = accounts.Tokens(tx, s.db.Now())
 		return failed
 	})
 	return list, err
@@ -42,7 +41,11 @@ func (s *Session) CreateAPIToken(r *access.NewToken) (token access.Token, err er
 		if failed != nil {
 			return failed
 		}
-		token, failed = accounts.CreateToken(tx, r, owner, s.client.Who().User, time.Now())
+		now, failed := s.db.AgreedNow()
+		if failed != nil {
+			return failed
+		}
+		token, failed = accounts.CreateToken(tx, r, owner, s.client.Who().User, now)
 		return failed
 	})
 	if err != nil {

@@ -219,7 +219,7 @@ func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 		}
 		past = a.History
 	}
-	near := engine.Entry{Time: time.Now(), At: now}
+	near := engine.Entry{Time: s.db.Now(), At: now}
 	for _, near = range past {
 		if near.At <= at {
 			break

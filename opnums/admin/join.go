@@ -45,7 +45,7 @@ func (s *Session) CreateJoinToken(life time.Duration) (t JoinToken, err error) {
 	if err = s.Update(announceJoinToken); err != nil {
 		return t, err
 	}
-	t = JoinToken{Host: node.JoinAddress(), Expires: time.Now().Add(life).Truncate(time.Second)}
+	t = JoinToken{Host: node.JoinAddress(), Expires: s.db.Now().Add(life).Truncate(time.Second)}
 	t.Secret, err = s.db.CreateToken(s.ctx, s.who(), life, t.Host.String())
 	return t, err
 }

@@ -50,6 +50,7 @@ var statusTable = []struct {
 	{registry.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing was changed
 	{registry.ErrRefused, win32.ErrInvalidState},
 	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
+	{clusdb.ErrClocksDisagree, win32.ErrInvalidState},
 	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
 	{clusdb.ErrQuorum, win32.ErrClusterNoQuorum},
 	{sd.ErrDenied, win32.ErrAccessDenied},

@@ -120,7 +120,7 @@ func (s *Session) checkWitnessDevice(tx *registry.Tx, l location.Location, own *
 // measure tests a store from all nodes that are up, and returns the timing that it needs. A store that
 // seems slow is measured again, so that one busy moment does not lengthen every failover.
 func (s *Session) measure(l location.Location) (probes []quorumsetup.Probe, fit quorumsetup.Timing, err error) {
-	if err = checkExpiry(l); err != nil {
+	if err = checkExpiry(l, s.db.Now()); err != nil {
 		return nil, fit, err
 	}
 	var h schema.Heartbeat

@@ -10,8 +10,8 @@ import (
 )
 
 // checkExpiry rejects credentials that have ended.
-func checkExpiry(l location.Location) error {
-	if err := l.CheckExpiry(time.Now()); err != nil {
+func checkExpiry(l location.Location, now time.Time) error {
+	if err := l.CheckExpiry(now); err != nil {
 		return refusef(win32.ErrInvalidParameter, "cannot use %s as the witness: %v", l, err)
 	}
 	return nil
@@ -37,5 +37,5 @@ func (s *Session) inspect(l location.Location) ([]location.Flaw, error) {
 	if serious != nil && !l.SameStore(present) {
 		return nil, refusef(win32.ErrNotQuorumCapable, "cannot use %s as the witness: %s", l, strings.Join(serious, "; "))
 	}
-	return slices.Concat(l.CredentialFlaws(time.Now()), flaws), nil
+	return slices.Concat(l.CredentialFlaws(s.db.Now()), flaws), nil
 }

@@ -105,7 +105,7 @@ func setPrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
 	case !l.SameStore(was):
 		return errWitnessMoves
 	}
-	if err = checkExpiry(l); err != nil {
+	if err = checkExpiry(l, tx.Time()); err != nil {
 		return err
 	}
 	store.Location = l.Encode()
@@ -195,7 +195,7 @@ func validateCredentials(x *controlOp) ([]byte, error) {
 	if err != nil {
 		return nil, refusef(win32.ErrInvalidParameter, "%v", err)
 	}
-	if err = checkExpiry(l); err != nil {
+	if err = checkExpiry(l, x.db.Now()); err != nil {
 		return nil, err
 	}
 	probes, err := x.db.TestWitness(x.ctx, l.Encode())

@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
+	"clusd/internal/api/walltime"
 	"clusd/msrpc/auth"
 )
 
@@ -31,7 +32,7 @@ func TokenLogon(ctx context.Context, db *clusdb.DB, secret string) (*auth.Identi
 	record := tokenRecord(secret)
 	find := func(ctx context.Context) (id *auth.Identity, err error) {
 		err = db.View(ctx, func(tx *registry.Tx) (failed error) {
-			id, failed = tokenIdentity(tx, record, time.Now())
+			id, failed = tokenIdentity(tx, record, db.Now())
 			return failed
 		})
 		return id, err
@@ -60,6 +61,10 @@ func tokenIdentity(tx *registry.Tx, record string, now time.Time) (*auth.Identit
 		return nil, err
 	}
 	id := &auth.Identity{User: token.Account, SID: token.SID, APIToken: token.Name, ReadOnly: !token.Full}
+	if walltime.Postdated(token.Created, now) {
+		why := "the API token is dated " + token.Created.Format(time.RFC3339) + ": check the clocks of the nodes, or create it again"
+		return nil, &auth.LogonError{User: id.AuditName(), Reason: auth.Reason(why)}
+	}
 	if token.expired(now) {
 		return nil, &auth.LogonError{User: id.AuditName(), Reason: auth.Reason("the API token expired at " + token.Expires.Format(time.RFC3339))}
 	}

@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/internal/api/access"
 	"clusd/internal/api/reason"
+	"clusd/internal/api/walltime"
 	"clusd/opnums/win32"
 )
 
@@ -45,7 +46,10 @@ type storedToken struct {
 	record string
 }
 
-func (t *storedToken) expired(now time.Time) bool { return !now.Before(t.Expires) }
+// expired also holds for a token from a clock that was ahead, which would outlast its lifetime.
+func (t *storedToken) expired(now time.Time) bool {
+	return !now.Before(t.Expires) || walltime.Postdated(t.Created, now)
+}
 
 func (t *storedToken) describe(now time.Time) access.Token {
 	level := access.Read

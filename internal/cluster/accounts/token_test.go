@@ -59,3 +59,18 @@ func TestConcurrentTokensOfOneName(t *testing.T) {
 		t.Errorf("%d of %d were refused", refused, clients)
 	}
 }
+
+// A token from a clock that was years ahead does not last for those years.
+func TestPostdatedToken(t *testing.T) {
+	now := time.Now()
+	testnode.Update(t, testnode.OpenDB(t), func(tx *registry.Tx) error {
+		if err := errors.Join(create(tx, "a", now.AddDate(3, 0, 0)), create(tx, "b", now.Add(time.Minute))); err != nil {
+			return err
+		}
+		list, err := Tokens(tx, now)
+		if len(list) != 2 || !list[0].Expired || list[1].Expired {
+			t.Errorf("tokens: %+v", list)
+		}
+		return err
+	})
+}

@@ -82,7 +82,7 @@ func (s *source) load(tx *registry.Tx) error {
 }
 
 // events returns the events of a change. tx only supplies names.
-func (s *source) events(tx *registry.Tx, epoch uint64, change *registry.Change) (list []Event) {
+func (s *source) events(tx *registry.Tx, epoch uint64, change *registry.Change, now time.Time) (list []Event) {
 	n := names{tx}
 	for i := range change.Ops {
 		e := s.ofOp(n, &change.Ops[i])
@@ -91,7 +91,7 @@ func (s *source) events(tx *registry.Tx, epoch uint64, change *registry.Change) 
 		}
 		e.at, e.Time = position{epoch, change.Index, uint64(i)}, change.Time.UTC()
 		if e.Time.Unix() <= 0 { // commands of the leases carry no time
-			e.Time = time.Now().UTC()
+			e.Time = now.UTC()
 		}
 		e.ID = fmt.Sprintf("%d-%d-%d", epoch, change.Index, i)
 		e.Cluster, _ = schema.ClusterName(tx) // an event without it is better than none

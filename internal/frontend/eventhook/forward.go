@@ -84,7 +84,7 @@ func follow(ctx context.Context, cfg Config, w *clusdb.Watcher, from *source, se
 		default:
 			epoch := cfg.DB.Epoch()
 			err = cfg.DB.Local(func(tx *registry.Tx) error {
-				events = from.events(tx, epoch, change)
+				events = from.events(tx, epoch, change, cfg.DB.Now())
 				return nil
 			})
 			for _, s := range senders {
@@ -158,7 +158,7 @@ func (s *sender) next() *Event {
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.queue) > 0 && time.Since(s.queue[0].Time) > maxAge {
+	for len(s.queue) > 0 && s.DB.Now().Sub(s.queue[0].Time) > maxAge {
 		s.queue, s.dropped = s.queue[1:], s.dropped+1
 	}
 	if s.dropped > 0 {

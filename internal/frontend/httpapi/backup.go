@@ -60,7 +60,7 @@ func getBackupStatus(c *call) (any, error) {
 		}
 	}
 	if !status.Last.IsZero() {
-		status.Age = new(max(0, time.Since(status.Last).Seconds()))
+		status.Age = new(max(0, c.s.cfg.DB.Now().Sub(status.Last).Seconds()))
 	}
 	return status, err
 }

@@ -66,7 +66,7 @@ type Server struct {
 func NewServer(cfg Config) *Server {
 	s := &Server{
 		cfg: cfg, log: cfg.HTTP.Logger, state: state.NewCache(cfg.DB, cfg.Engine),
-		sessions:  &cookie.Store{DB: cfg.DB, Accounts: cfg.Accounts, Now: time.Now},
+		sessions:  &cookie.Store{DB: cfg.DB, Accounts: cfg.Accounts, Now: cfg.DB.Now},
 		questions: make(chan struct{}, maxQuestions), backups: make(chan struct{}, maxBackups),
 		plans: newPlanSlots(),
 	}

@@ -76,6 +76,11 @@ func TestSessionLimits(t *testing.T) {
 	if _, err := store.Find(t.Context(), second); !errors.Is(err, cookie.ErrEnded) {
 		t.Errorf("an expired session: %v", err)
 	}
+	postdated := create("S-1-5-21-1")
+	now = time.Now()
+	if _, err := store.Find(t.Context(), postdated); !errors.Is(err, cookie.ErrEnded) {
+		t.Errorf("a session from a clock that was ahead: %v", err)
+	}
 }
 
 func TestOtherSites(t *testing.T) {

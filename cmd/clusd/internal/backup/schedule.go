@@ -27,6 +27,7 @@ const (
 // Database is what a schedule needs of a clusdb.DB.
 type Database interface {
 	ClusterID() string
+	Now() time.Time
 	WaitReady(ctx context.Context) error
 	Backup(ctx context.Context, o clusdb.BackupOptions) (*clusdb.Backup, error)
 }
@@ -93,9 +94,10 @@ func (s *Schedule) record(change func(*Stats)) {
 
 func (s *Schedule) run(ctx context.Context, every time.Duration) {
 	settle := func() time.Duration { return min(every, settleTime+rand.N(settleTime)) }
-	due := time.Now()
+	var due time.Time
+	now := s.db.Now()
 	// If the directory cannot be read, the first attempt reports why.
-	if all, _ := s.series.list(due); len(all) > 0 && !all[len(all)-1].time.After(due) {
+	if all, _ := s.series.list(now); len(all) > 0 && !all[len(all)-1].time.After(now) {
 		last := all[len(all)-1]
 		s.record(func(st *Stats) { st.Last, st.Size = last.time, last.size })
 		due = last.time.Add(every)
@@ -103,7 +105,7 @@ func (s *Schedule) run(ctx context.Context, every time.Duration) {
 	if s.db.WaitReady(ctx) != nil {
 		return // the node is stopping
 	}
-	timer := time.NewTimer(max(time.Until(due), settle()))
+	timer := time.NewTimer(max(min(due.Sub(s.db.Now()), every), settle()))
 	defer timer.Stop()
 	for {
 		select {
@@ -142,7 +144,7 @@ func (s *Schedule) attempt(ctx context.Context) error {
 	if err = ctx.Err(); err != nil {
 		return err
 	}
-	if err = s.series.prune(name, time.Now()); err != nil {
+	if err = s.series.prune(name, s.db.Now()); err != nil {
 		s.log.Warn().Err(err).Msg("failed to remove old scheduled backups")
 	}
 	return nil

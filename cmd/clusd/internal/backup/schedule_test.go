@@ -29,6 +29,8 @@ type fakeDatabase struct {
 	hang   chan struct{} // if set, Backup ignores its context and waits for this
 }
 
+func (*fakeDatabase) Now() time.Time { return time.Now() }
+
 func (*fakeDatabase) ClusterID() string { return "0123abcd-0000-0000-0000-000000000000" }
 
 func (*fakeDatabase) WaitReady(context.Context) error { return nil }

@@ -37,7 +37,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 				Unfenced: guardian.Unfenced, NoWatchdog: !guardian.Watchdog, NoCgroups: !guardian.Cgroups, BackupEvery: schedule.Every,
 			}
 			if !schedule.Last.IsZero() {
-				b.BackupAge = new(time.Since(schedule.Last))
+				b.BackupAge = new(n.db.Now().Sub(schedule.Last))
 			}
 			return b
 		},

@@ -19,6 +19,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/internal/api/walltime"
 	"clusd/msrpc/auth"
 )
 
@@ -53,6 +54,11 @@ type record struct {
 
 func (r *record) identity() *auth.Identity {
 	return &auth.Identity{User: r.User, Domain: r.Domain, SID: r.SID, Groups: r.Groups, Shared: r.Shared}
+}
+
+// expired also holds for a session from a clock that was ahead, which would outlast Lifetime.
+func (r *record) expired(now time.Time) bool {
+	return now.After(r.Expires) || walltime.Postdated(r.Expires.Add(-Lifetime), now)
 }
 
 // Store creates, finds and ends sessions. It is safe for concurrent use.
@@ -119,10 +125,11 @@ func (s *Store) makeRoom(tx *registry.Tx, account string) error {
 		all = append(all, one)
 	}
 	slices.SortFunc(all, func(a, b stored) int { return b.Expires.Compare(a.Expires) })
-	total, own := 1, 1
+	_, disputed := s.DB.AgreedNow() // a wrong clock must not end the sessions of other nodes
+	now, total, own := s.Now(), 1, 1
 	for i := range all {
 		mine := all[i].identity().Account() == account
-		if all[i].Expires.Before(s.Now()) || total == MaxSessions || mine && own == MaxPerAccount {
+		if disputed == nil && all[i].expired(now) || total == MaxSessions || mine && own == MaxPerAccount {
 			if err := tx.SetVolatile(all[i].name, nil); err != nil {
 				return err
 			}
@@ -142,7 +149,7 @@ func (s *Store) Find(ctx context.Context, token string) (Session, error) {
 	switch {
 	case err != nil:
 		return Session{}, err
-	case s.Now().After(r.Expires):
+	case r.expired(s.Now()):
 		return Session{}, fmt.Errorf("%w: it has expired", ErrEnded)
 	case s.accountChanged(token, &r):
 		// Delete the record, or enabling a disabled account would revive its sessions.
@@ -155,7 +162,7 @@ func (s *Store) Find(ctx context.Context, token string) (Session, error) {
 // quorum, so the session may have been ended elsewhere.
 func (s *Store) LastKnown(token string) *auth.Identity {
 	var r record
-	if s.DB.Local(func(tx *registry.Tx) error { return r.read(tx, token) }) != nil || s.Now().After(r.Expires) || s.accountChanged(token, &r) {
+	if s.DB.Local(func(tx *registry.Tx) error { return r.read(tx, token) }) != nil || r.expired(s.Now()) || s.accountChanged(token, &r) {
 		return nil
 	}
 	return r.identity()
