@@ -254,6 +254,7 @@ func (s *slot) carryOut(ctx context.Context, c Command) Event {
 		s.noLongerOnline()
 		if err = s.stop(ctx, c.Number); err == nil {
 			s.close(ctx)
+			_ = s.m.removeScope(s.id) // PruneScopes tries again, and reports the error
 			return Event{Kind: Closed, Proved: true}
 		}
 	case Check:

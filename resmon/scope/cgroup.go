@@ -41,6 +41,23 @@ func (r Root) RemoveAll() error {
 	return removeTree(r.Cgroup)
 }
 
+// Cgroups returns the IDs of the scopes that have a cgroup.
+func (r Root) Cgroups() (ids []string, err error) {
+	if r.Cgroup == "" {
+		return nil, nil
+	}
+	entries, err := os.ReadDir(r.Cgroup)
+	if gone(err) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if e.IsDir() && validID.MatchString(e.Name()) {
+			ids = append(ids, e.Name())
+		}
+	}
+	return ids, err
+}
+
 func unifiedMount() (string, error) {
 	b, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {

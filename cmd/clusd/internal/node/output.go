@@ -14,18 +14,19 @@ import (
 // pruneInterval is how often a node removes the output of deleted resources.
 const pruneInterval = time.Minute
 
-// pruneOutput removes the output of deleted resources until ctx ends. It includes resources that
-// were deleted while this node was down.
+// pruneOutput removes the output and the cgroups of deleted resources until ctx ends. It includes
+// resources that were deleted while this node was down.
 func (n *nodeEngine) pruneOutput(ctx context.Context) {
 	if n.db.WaitReady(ctx) != nil {
 		return
 	}
+	deleted := func(ids []string) ([]string, error) { return deletedResources(n.db, ids) }
 	next := tick.New(pruneInterval)
 	defer next.Stop()
 	for {
-		err := n.monitor.PruneOutput(func(ids []string) ([]string, error) { return deletedResources(n.db, ids) })
+		err := errors.Join(n.monitor.PruneScopes(deleted), n.monitor.PruneOutput(deleted))
 		if err != nil && ctx.Err() == nil && !errors.Is(err, clusdb.ErrNotReady) {
-			n.log.Warn().Err(err).Msg("failed to remove the output of deleted resources")
+			n.log.Warn().Err(err).Msg("failed to remove the output or the cgroups of deleted resources")
 		}
 		select {
 		case <-ctx.Done():
