@@ -117,8 +117,9 @@ func (p *process) reap() {
 	case status.Exited() && status.ExitStatus() == 0:
 		p.exited(nil)
 	case status.Exited():
-		p.exited(&types.Exit{Status: status.ExitStatus()})
+		killed := status.ExitStatus() == 128+int(unix.SIGKILL) // how a shell reports its child's death
+		p.exited(&types.Exit{Status: status.ExitStatus(), OutOfMemory: killed && p.oomKills.claim()})
 	default:
-		p.exited(&types.Exit{Signal: status.Signal()})
+		p.exited(&types.Exit{Signal: status.Signal(), OutOfMemory: status.Signal() == unix.SIGKILL && p.oomKills.claim()})
 	}
 }

@@ -19,6 +19,7 @@ type Launcher struct {
 	work        chan func()
 	exitWatcher *exitWatcher
 	sharedScans sharedScans
+	oomKills    *oomKills
 	// memory is this process's memory limit, or 0. It is lifted during a start, so that the program
 	// does not inherit it.
 	memory uint64
@@ -31,14 +32,26 @@ func NewLauncher(memory uint64) (*Launcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Launcher{work: make(chan func()), exitWatcher: e, memory: memory}
-	go func() {
-		runtime.LockOSThread()
-		for f := range l.work {
-			f()
-		}
-	}()
+	l := &Launcher{work: make(chan func()), exitWatcher: e, oomKills: newOOMKills(oomCounterFile()), memory: memory}
+	go l.run()
 	return l, nil
+}
+
+func (l *Launcher) run() {
+	runtime.LockOSThread()
+	window := time.NewTicker(oomWindow)
+	defer window.Stop()
+	for {
+		select {
+		case f, open := <-l.work:
+			if !open {
+				return
+			}
+			f()
+		case <-window.C:
+			l.oomKills.age()
+		}
+	}
 }
 
 // Close ends the launcher, which kills the programs that it started.
@@ -49,9 +62,10 @@ func (l *Launcher) Close() {
 
 // process is a started program. Its PID and process group ID cannot be reused until it is reaped.
 type process struct {
-	pid    int
-	root   Root
-	exited func(error)
+	pid      int
+	root     Root
+	oomKills *oomKills
+	exited   func(error)
 
 	mu     sync.Mutex // guards what follows
 	reaped bool
@@ -130,7 +144,7 @@ func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error
 			report(how)
 		}
 	}
-	p, err := s.launcher.start(append([]string{c.Path}, c.Args...), attr, &process{root: s.root, exited: exited})
+	p, err := s.launcher.start(append([]string{c.Path}, c.Args...), attr, &process{root: s.root, oomKills: s.launcher.oomKills, exited: exited})
 	return p, types.ExplainStart(c.Path, err)
 }
 

@@ -257,10 +257,13 @@ func (u *unit) alive(ctx context.Context, conn *dbus.Conn, s dbus.UnitStatus) er
 		}
 		failed = process.Value.Value() == uint32(0)
 	}
-	if failed {
-		return fmt.Errorf("%s is %s (%s)", u.name, s.ActiveState, s.SubState)
+	if !failed {
+		return nil
 	}
-	return nil
+	if p, err := readUnit(ctx, conn, u.name); err == nil && p.is("Result", "oom-kill") {
+		return fmt.Errorf("%s is %s: out of memory", u.name, s.ActiveState)
+	}
+	return fmt.Errorf("%s is %s (%s)", u.name, s.ActiveState, s.SubState)
 }
 
 func up(s dbus.UnitStatus) bool { return s.ActiveState == "active" || s.ActiveState == "reloading" }

@@ -292,14 +292,20 @@ type Process interface {
 type Exit struct {
 	Status int         // exit status
 	Signal unix.Signal // the signal that killed it, or 0
+	// OutOfMemory means that the kernel killed a process for lack of memory at that time.
+	OutOfMemory bool
 }
 
 // Error says how the program ended.
 func (e *Exit) Error() string {
+	how := "ended with exit status " + strconv.Itoa(e.Status)
 	if e.Signal != 0 {
-		return "was killed by " + unix.SignalName(e.Signal)
+		how = "was killed by " + unix.SignalName(e.Signal)
 	}
-	return "ended with exit status " + strconv.Itoa(e.Status)
+	if e.OutOfMemory {
+		how += ": out of memory"
+	}
+	return how
 }
 
 // Command is a program to run.
