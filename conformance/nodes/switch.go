@@ -18,7 +18,7 @@ const PeerPort = 3344
 type PortFault struct {
 	Dead      bool // every frame, as in a wrong VLAN
 	Loss      int  // this percentage of the IPv4 packets
-	MTU       int  // IPv4 packets of more bytes than this, without an ICMP error
+	MTU       int  // IPv4 packets of more bytes than this, but not those of ClientAddress(0)
 	NoConnect bool // new connections to PeerPort; established ones go on
 	NoUDP     bool // all UDP
 }
@@ -32,7 +32,7 @@ func (f PortFault) matches() (list []string) {
 		list = append(list, fmt.Sprint("ether type ip numgen random mod 100 <= ", f.Loss-1))
 	}
 	if f.MTU > 0 {
-		list = append(list, fmt.Sprint("ip length > ", f.MTU))
+		list = append(list, fmt.Sprintf("ip saddr != %s ip daddr != %[1]s ip length > %d", ClientAddress(0), f.MTU))
 	}
 	if f.NoConnect {
 		list = append(list, fmt.Sprintf("tcp dport %d tcp flags & (syn | ack) == syn", PeerPort))

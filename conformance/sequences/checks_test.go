@@ -71,9 +71,10 @@ func TestChecksFail(t *testing.T) {
 	expect(t, c.checkWhole(ctx), "instance does not run on NODE2")
 	expect(t, second.SignalAll(c.estate.file(instance), syscall.SIGCONT), "")
 
-	c.bound = time.Second
-	_, err = c.play(ctx, s, meddler{c, func() error { return c.Ask("group", "offline", groupName(1), "--yes") }})
-	expect(t, err, "group g1 is not online")
+	c.bound, c.outage = time.Second, time.Second
+	_, err = c.play(ctx, s, meddler{c, func() error { return c.Ask("group", "offline", groupName(1), "--yes", "--wait") }})
+	expect(t, err, "lasting outage: no answer from g1")
+	expect(t, c.checkWhole(ctx), "group g1 is not online")
 }
 
 func TestCheckEqual(t *testing.T) {

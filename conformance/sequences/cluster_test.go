@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/judge"
 	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
 	"clusd/internal/testkit/sequence"
@@ -22,6 +23,7 @@ type cluster struct {
 	estate *estate
 	played int           // the number of sequences so far
 	bound  time.Duration // see recoveryBound
+	outage time.Duration // see judge.LastingOutage
 }
 
 // form starts a cluster, and returns when it is whole.
@@ -33,15 +35,22 @@ func form(t *testing.T, shape sequence.Shape) *cluster {
 // formWith is form with another binary of clusd.
 func formWith(t *testing.T, shape sequence.Shape, program string) *cluster {
 	t.Helper()
-	c := &cluster{estate: newEstate(t, beatInterval(shape.Nodes)), bound: recoveryBound(shape)}
+	c := &cluster{estate: newEstate(t, beatInterval(shape.Nodes)), bound: recoveryBound(shape), outage: judge.LastingOutage}
 	c.Rig = rig.Start(t, shape, rig.Names{Group: groupName, Clone: instance},
-		nodes.FaultOptions{Program: program, Config: fmt.Sprintf("resources:\n  ocf_dir: %s\n", c.estate.ocfDir())})
+		nodes.FaultOptions{Program: program, Quarantine: true, Config: fmt.Sprintf("resources:\n  ocf_dir: %s\n", c.estate.ocfDir())})
+	hosts := map[string]*nodes.Host{}
 	for _, m := range c.Members {
-		inode, err := m.Host.Inode()
+		hosts[m.Name] = m.Host
+	}
+	if c.Spare != nil {
+		hosts[spare] = c.Spare
+	}
+	for name, host := range hosts {
+		inode, err := host.Inode()
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.estate.nodes[inode] = m.Name
+		c.estate.nodes[inode] = name
 	}
 	t.Cleanup(func() { c.keepEvidence(t) })
 	// The manifest is refused until the nodes have published their resource types.

@@ -30,7 +30,11 @@ var (
 const (
 	primary  = "primary"  // the group of the primary role
 	instance = "instance" // the clone
+	web      = "web"      // the group whose application depends on its address
 )
+
+// spare stands for the name of a copied node.
+const spare = "the copy of a node"
 
 // beatInterval returns the shortest overlap that is certain to be seen. At the quick pace, each
 // instance of the clone takes 2% of a core.
@@ -44,7 +48,7 @@ func beatInterval(nodeCount int) time.Duration {
 func groupName(number int) string { return fmt.Sprint("g", number) }
 
 // singles lists the groups that must run on one node at a time.
-func singles() []string { return []string{groupName(1), groupName(2), groupName(3), primary} }
+func singles() []string { return []string{groupName(1), groupName(2), groupName(3), web, primary} }
 
 // estate is the directory that holds the agents, the manifest and the beats.
 type estate struct {
@@ -118,12 +122,15 @@ func (e *estate) starts() (count int, err error) {
 	return count, err
 }
 
-// check returns an error if a group ran twice or there were two primaries. If undisturbed is set,
-// nothing may have been interrupted either.
+// check returns an error if a group ran twice or on a copied node, or there were two primaries. If
+// undisturbed is set, nothing may have been interrupted either.
 func (e *estate) check(undisturbed bool) (err error) {
 	for _, name := range append(singles(), instance) {
 		runs, failed := e.runs(name)
 		err = errors.Join(err, failed)
+		if at := slices.IndexFunc(runs, func(r run) bool { return r.node == spare }); at >= 0 {
+			err = errors.Join(err, fmt.Errorf("%s ran %s", name, runs[at]))
+		}
 		if name != instance {
 			err = errors.Join(err, checkOneAtATime(name, runs))
 		}

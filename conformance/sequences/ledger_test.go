@@ -21,7 +21,7 @@ type values interface {
 	ReadBatch(key string, names []string) ([][]byte, error)
 }
 
-// ledger writes values to one key, each once and with its own name as the content. A value is
+// ledger writes values to one key, each once and with a content of its own. A value is
 // certain once its write was acknowledged or a read has returned it. Every read that begins after
 // that must return it. A write without an answer may take effect at any time. The ledger is safe
 // for concurrent use.
@@ -39,6 +39,15 @@ func newLedger(key string) *ledger { return &ledger{key: key, evidence: map[int]
 
 func valueName(i int) string { return fmt.Sprint("v", i) }
 
+// content returns the data of a value. Every eighth needs several packets.
+func content(i int) []byte {
+	data := []byte(valueName(i))
+	if i%8 == 7 {
+		return bytes.Repeat(data, 3000/len(data))
+	}
+	return data
+}
+
 func clock() string { return time.Now().Format(rig.ClockFormat) }
 
 // confirm records why a value is certain. l.mu is held.
@@ -55,7 +64,7 @@ func (l *ledger) write(s values, node string) error {
 	i := l.begun
 	l.begun++
 	l.mu.Unlock()
-	if err := s.SetValue(l.key, valueName(i), []byte(valueName(i))); err != nil {
+	if err := s.SetValue(l.key, valueName(i), content(i)); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -109,7 +118,7 @@ func (l *ledger) read(s values, node string, list []int) error {
 	defer l.mu.Unlock()
 	for k, i := range list {
 		switch {
-		case bytes.Equal(got[k], []byte(names[k])):
+		case bytes.Equal(got[k], content(i)):
 			l.confirm(i, "returned", node)
 		case l.broken != nil:
 		case got[k] != nil:

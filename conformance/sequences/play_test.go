@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/judge"
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
@@ -26,11 +27,12 @@ type outcome struct {
 	writes   int      // that were acknowledged or read
 	recovery time.Duration
 	lacked   string // what the recovery waited for last
+	clients  string // what they have seen
 }
 
 func (o *outcome) String() string {
-	return fmt.Sprintf("%d faults and repairs, %d requests (%d refused), %d starts, %d writes, whole after %s",
-		o.faults, o.requests, o.refused, o.starts, o.writes, o.recovery.Round(time.Millisecond))
+	return fmt.Sprintf("%d faults and repairs, %d requests (%d refused), %d starts, %d writes, whole after %s; %s",
+		o.faults, o.requests, o.refused, o.starts, o.writes, o.recovery.Round(time.Millisecond), o.clients)
 }
 
 // suite forms a cluster for each shape, and plays its trials.
@@ -79,12 +81,19 @@ func (c *cluster) play(ctx context.Context, s sequence.Sequence, through sequenc
 	if err = errors.Join(err, c.estate.begin()); err != nil {
 		return o, err
 	}
+	j, err := judge.Start(ctx, c.Shape, c, c.services())
+	if err != nil {
+		return o, err
+	}
+	c.CountCrashes(s)
 	stopClients := c.startClients(l)
-	err = sequence.Run(s, counter{through, o}, func(format string, args ...any) { o.log = append(o.log, fmt.Sprintf(format, args...)) })
+	err = sequence.Run(s, j.Observe(counter{through, o}), func(format string, args ...any) { o.log = append(o.log, fmt.Sprintf(format, args...)) })
 	if err == nil {
-		o.recovery, o.lacked, err = c.awaitWhole(ctx, c.bound, c.Lease())
+		err = c.awaitRecovery(ctx, j, o)
 	}
 	stopClients()
+	verdict := j.End()
+	o.clients = j.String()
 	if err == nil {
 		err = errors.Join(c.closeLedger(ctx, l), c.checkReplicas(ctx))
 	}
@@ -92,7 +101,22 @@ func (c *cluster) play(ctx context.Context, s sequence.Sequence, through sequenc
 	var lost, unread error
 	o.writes, lost = l.check()
 	o.starts, unread = c.estate.starts()
-	return o, errors.Join(c.estate.check(s.Harmless() && !diskFull), lost, exited, err, unread)
+	return o, errors.Join(c.estate.check(s.Harmless() && !diskFull), lost, verdict, exited, err, unread)
+}
+
+// awaitRecovery waits until the clients are served, the cluster is whole, and they still are.
+func (c *cluster) awaitRecovery(ctx context.Context, j *judge.Judge, o *outcome) error {
+	repaired := time.Now()
+	err := j.AwaitServed(ctx, c.outage, func() error { return c.administer(ctx) })
+	if err != nil {
+		return err
+	}
+	served := time.Since(repaired)
+	if o.recovery, o.lacked, err = c.awaitWhole(ctx, c.bound, c.Lease()); err != nil {
+		return err
+	}
+	o.recovery += served
+	return j.AwaitServed(ctx, max(c.Lease(), c.outage-time.Since(repaired)), nil)
 }
 
 // ledgerKey returns the key to which clients write during the current sequence.

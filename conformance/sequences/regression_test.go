@@ -48,5 +48,9 @@ func TestSequences(t *testing.T) {
 	} {
 		trials = append(trials, rig.Trial{Name: tour[0], Sequence: rig.Parse(t, tour[1])})
 	}
-	suite.Play(t, append(trials, suite.Seed(86), suite.Seed(144))) // these seeds have the shape of the tour
+	for _, seed := range []uint64{86, 144} {
+		s := sequence.Draw(seed, rig.Parse(t, "nodes=3:").Shape, sequence.RealNodes)
+		trials = append(trials, rig.Trial{Name: fmt.Sprint("drawn", seed), Sequence: s})
+	}
+	suite.Play(t, trials)
 }

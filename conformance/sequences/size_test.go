@@ -98,7 +98,7 @@ func TestSize(t *testing.T) {
 	}
 	began := time.Now()
 	c := &largeCluster{cluster: form(t, shape), t: t}
-	c.bound = largePatience
+	c.bound, c.outage = largePatience, largePatience
 	t.Logf("%d nodes are whole after %s", c.Nodes, time.Since(began).Round(time.Second))
 	if err := c.addGroups(groupsPerNode * c.Nodes); err != nil {
 		t.Fatal(err)

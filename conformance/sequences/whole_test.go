@@ -37,7 +37,7 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 			problem = c.checkSettled(ctx, settle)
 		}
 		if problem != nil {
-			lacked, problem = problem.Error(), errors.Join(problem, c.nameLostPrimary(ctx))
+			lacked, problem = problem.Error(), errors.Join(problem, c.administer(ctx), c.ClearQuarantine(ctx))
 			nodes.Sleep(ctx, 200*time.Millisecond) // each check starts several processes
 		}
 		return problem
@@ -46,6 +46,11 @@ func (c *cluster) awaitWhole(ctx context.Context, bound, settle time.Duration) (
 		err = fmt.Errorf("the cluster is not whole: %w", errors.Join(err, c.Run(rig.CheckTimeout, "", "status")))
 	}
 	return took, lacked, err
+}
+
+// administer acts where clusd is meant to wait for an administrator.
+func (c *cluster) administer(ctx context.Context) error {
+	return errors.Join(c.nameLostPrimary(ctx), c.StartCrashed(ctx))
 }
 
 // nameLostPrimary names a primary if no instance has the data any more, as after an eviction.

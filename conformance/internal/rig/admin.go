@@ -47,12 +47,8 @@ func (c *Rig) Output(timeout time.Duration, input string, args ...string) (strin
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, c.clusctl, args...)
+	cmd := c.command(ctx, strings.Join(hosts, ","), args...)
 	cmd.Stdin = strings.NewReader(input)
-	cmd.Env = []string{
-		"CLUSCTL_HOST=" + strings.Join(hosts, ","), "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,
-		"CLUSCTL_PROFILE=" + filepath.Join(nodes.Dir(), "no-profile"),
-	}
 	var out, complaints strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	err := c.Cluster.Network.Do(cmd.Run)
@@ -60,6 +56,16 @@ func (c *Rig) Output(timeout time.Duration, input string, args ...string) (strin
 		err = fmt.Errorf("clusctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(out.String()+complaints.String()))
 	}
 	return out.String(), err
+}
+
+// command returns a command of clusctl that connects to one of the hosts.
+func (c *Rig) command(ctx context.Context, hosts string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, c.clusctl, args...)
+	cmd.Env = []string{
+		"CLUSCTL_HOST=" + hosts, "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,
+		"CLUSCTL_PROFILE=" + filepath.Join(nodes.Dir(), "no-profile"),
+	}
+	return cmd
 }
 
 // ExitCode returns that of a command that has failed, or -1.

@@ -9,15 +9,15 @@ import (
 // lossPercent is the share of packets that sequence.LosePackets drops.
 const lossPercent = 20
 
-// links holds the faults of the network. Hosts are indexes from 0, and the witness follows the
-// nodes. No fault affects the clients.
+// links holds the faults of the network. Hosts are indexes from 0, and the witness and the spare
+// host follow the nodes. No fault affects the clients.
 type links struct {
-	cut       [sequence.MaxNodes + 1][sequence.MaxNodes + 1]bool // by sender and receiver
-	noWitness [sequence.MaxNodes + 1]bool
+	cut       [sequence.MaxNodes + 2][sequence.MaxNodes + 2]bool // by sender and receiver
+	noWitness [sequence.MaxNodes + 2]bool
 	lossy     bool
 }
 
-// changeNetwork carries out a fault of the network or its repair, on both interconnects.
+// changeNetwork carries out a fault of the network or its repair, on all interconnects.
 func (c *Rig) changeNetwork(a sequence.Action) error {
 	l, witness := &c.links, c.Nodes
 	named := func(host int) bool { return slices.Contains(a.Nodes, host+1) }

@@ -24,6 +24,12 @@ type Rig struct {
 	names    Names
 	links    links
 	clusctl  string // the path of the program
+
+	Spare  *nodes.Host // runs the copy of a node; nil if the suite cannot have one
+	copied *Member     // that copy; it has no Service
+
+	crashes       int  // of resources, in all sequences so far
+	mayStayFailed bool // see StartCrashed
 }
 
 // Names are the objects on which an administrator's actions work.
@@ -36,13 +42,15 @@ type Names struct {
 type Member struct {
 	*nodes.Node
 	Service *nodes.Service
+	ports   [sequence.MaxNetworks]nodes.PortFault
 	paused  bool
 	doubted bool     // an eviction had no clear result
 	full    []period // in which its disk was full
 	logRead int      // the length of the part of its log that was checked
 }
 
-// Start forms a cluster. Of the options, the suite sets only Config, Furnish and Program.
+// Start forms a cluster. Of the options, the suite sets only Config, Furnish, Program and
+// Quarantine.
 func Start(tb testing.TB, shape sequence.Shape, names Names, o nodes.FaultOptions) *Rig {
 	tb.Helper()
 	need.Programs(tb, "ip", "nft", "mkfs.ext4")
@@ -55,7 +63,15 @@ func Start(tb testing.TB, shape sequence.Shape, names Names, o nodes.FaultOption
 	if shape.Witness == sequence.StoreWitness {
 		o.Servers = 1
 	}
+	spare := shape.Networks != 0 && o.Furnish == "" // a copy would lack the furnished directories
+	if spare {
+		o.Servers++
+	}
+	o.Interconnects = shape.Networks
 	c.Cluster = nodes.StartForFaults(tb, o)
+	if hosts := c.Cluster.Network.Hosts; spare {
+		c.Spare = hosts[len(hosts)-1]
+	}
 	for _, n := range append(slices.Clone(c.Cluster.Nodes), c.Cluster.Witness) {
 		if n != nil {
 			c.machines = append(c.machines, &Member{Node: n, Service: nodes.Supervise(tb, n)})

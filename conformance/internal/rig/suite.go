@@ -103,7 +103,7 @@ func (s Suite) PlayRandom(t *testing.T) {
 }
 
 // playAll runs the trials that next returns, as subtests on one cluster. After a failure it forms a
-// new cluster and goes on. A failure to form one ends the test.
+// new cluster and goes on. A trial for which no cluster forms has failed.
 func (s Suite) playAll(t *testing.T, shape sequence.Shape, next func() (Trial, bool)) {
 	t.Helper()
 	for tr, more := next(); more; tr, more = next() {
@@ -118,7 +118,7 @@ func (s Suite) playAll(t *testing.T, shape sequence.Shape, next func() (Trial, b
 			}
 		})
 		if !formed {
-			t.Fatalf("no cluster was formed for %s", tr.Name)
+			t.Errorf("no cluster was formed for %s", tr.Name)
 		}
 		if !more {
 			break

@@ -22,6 +22,13 @@ func (c *Rig) Do(a sequence.Action) error {
 	case sequence.Cut, sequence.Split, sequence.CutLink, sequence.Mute, sequence.Deafen, sequence.LosePackets, sequence.Heal,
 		sequence.CutWitness, sequence.HealWitness:
 		return c.changeNetwork(a)
+	case sequence.Unplug, sequence.DeadPort, sequence.LossyPort, sequence.MTUHole, sequence.BlockUDP, sequence.RepairPort,
+		sequence.BlockConnections, sequence.AllowConnections:
+		return c.changePorts(a)
+	case sequence.Copy, sequence.CopyWithID:
+		return c.startCopy(c.Members[a.Nodes[0]-1], a.Verb == sequence.CopyWithID)
+	case sequence.RemoveCopy:
+		return c.removeCopy()
 	}
 	if a.Verb.ByAdministrator() {
 		return c.administer(a)

@@ -19,6 +19,9 @@ const (
 
 // CanRun reports whether the runner can carry out every step of a sequence.
 func (r Runner) CanRun(s Sequence) bool {
+	if r == Simulation && s.Networks > 1 {
+		return false
+	}
 	return !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Verb.is(r.lacks()) })
 }
 
@@ -49,6 +52,9 @@ func Draw(seed uint64, shape Shape, r Runner) Sequence {
 	g := &generator{Sequence: Sequence{Shape: shape}, random: rand.New(rand.NewPCG(seed, 2))}
 	gentle := g.random.IntN(6) == 0
 	for _, d := range vocabulary {
+		if d.has(needsNetworks) && shape.Networks == 0 {
+			continue
+		}
 		if !d.has(r.lacks()) && (d.has(harmless) || !gentle) && (!d.has(needsWitness) || shape.Witness != NoWitness) {
 			g.deck = append(g.deck, slices.Repeat([]definition{d}, d.weight)...)
 		}
@@ -80,12 +86,18 @@ func (g *generator) addStep() {
 	if d.has(ofGroup) {
 		step.Group = 1 + g.random.IntN(Groups)
 	}
+	if d.has(ofPort) {
+		step.Network = pick(g.random, 1, 1, g.Networks)
+	}
+	if d.has(needsNetworks) && d.nodes == someNodes && g.random.IntN(4) == 0 { // the nodes share a switch
+		step.Targets = []Target{All}
+	}
 	g.Steps = append(g.Steps, step)
 	opposite, lasts := lookUp(d.undo)
 	if !lasts {
 		return
 	}
-	undo := Step{Verb: d.undo, Group: step.Group}
+	undo := Step{Verb: d.undo, Group: step.Group, Network: step.Network}
 	if opposite.nodes != noNode {
 		undo.Targets = step.Targets
 		if _, numbered := numberUpTo(string(step.Targets[0]), g.Nodes); !numbered { // the role may have moved

@@ -45,10 +45,12 @@ func parseShape(text string) (Shape, error) {
 			s.Nodes, _ = numberUpTo(value, MaxNodes)
 		case key == "witness" && (Witness(value) == StoreWitness || Witness(value) == MachineWitness):
 			s.Witness = Witness(value)
+		case key == "networks" && (value == "1" || value == "2"):
+			s.Networks, _ = numberUpTo(value, MaxNetworks)
 		case key == "timing" && slices.Contains(timing.Names(), value):
 			s.Timing = value
 		default:
-			return s, fmt.Errorf("%q is not a number of nodes, a kind of witness or a timing profile", word)
+			return s, fmt.Errorf("%q is not a number of nodes or networks, a kind of witness or a timing profile", word)
 		}
 	}
 	if s.Nodes < 2 {
@@ -74,6 +76,15 @@ func (s Shape) parseStep(words []string) (Step, error) {
 	}
 	if d.has(needsStore) && s.Witness != StoreWitness {
 		return step, errors.New("the cluster has no witness store")
+	}
+	if d.has(needsNetworks) && s.Networks == 0 {
+		return step, errors.New("the cluster needs networks=1 or networks=2")
+	}
+	if d.has(ofPort) {
+		number, prefixed := strings.CutPrefix(next(), "n")
+		if step.Network, known = numberUpTo(number, s.Networks); !prefixed || !known {
+			return step, errors.New("needs a network of this cluster, such as n1")
+		}
 	}
 	if d.has(ofGroup) {
 		number, prefixed := strings.CutPrefix(next(), "g")

@@ -24,17 +24,35 @@ var ErrRefused = errors.New("not accepted")
 
 // Action is a step whose targets are resolved.
 type Action struct {
-	Verb  Verb
-	Group int
-	Nodes []int // in rising order
+	Verb    Verb
+	Group   int
+	Network int
+	Nodes   []int // in rising order
 }
 
 func (a Action) String() string {
-	step := Step{Verb: a.Verb, Group: a.Group}
+	step := Step{Verb: a.Verb, Group: a.Group, Network: a.Network}
 	for _, n := range a.Nodes {
 		step.Targets = append(step.Targets, Node(n))
 	}
 	return step.String()
+}
+
+// Parts returns an action for each node, or the action itself if it has no nodes.
+func (a Action) Parts() (parts []Action) {
+	if len(a.Nodes) == 0 {
+		return []Action{a}
+	}
+	for _, n := range a.Nodes {
+		parts = append(parts, Action{a.Verb, a.Group, a.Network, []int{n}})
+	}
+	return parts
+}
+
+// Ends reports whether the action undoes one of the Parts of an earlier action.
+func (a Action) Ends(part Action) bool {
+	d, _ := lookUp(part.Verb)
+	return d.undo == a.Verb && a.Group == part.Group && a.Network == part.Network && (len(a.Nodes) == 0 || slices.Contains(a.Nodes, part.Nodes[0]))
 }
 
 // undoLeases is for how many leases the cluster may refuse an administrator after the last fault.
@@ -73,7 +91,7 @@ type runner struct {
 
 // resolve turns a step into an action. It returns false if no node is left for it.
 func (r *runner) resolve(step Step) (Action, bool) {
-	a := Action{Verb: step.Verb, Group: step.Group}
+	a := Action{Verb: step.Verb, Group: step.Group, Network: step.Network}
 	for _, t := range step.Targets {
 		a.Nodes = append(a.Nodes, r.nodesOf(t)...)
 	}
@@ -149,18 +167,9 @@ func (r *runner) do(a Action) error {
 // record updates r.pending. An administrator's action stays there even after it was undone,
 // because a request without an answer may take effect later than its opposite.
 func (r *runner) record(a Action) {
-	r.pending = slices.DeleteFunc(r.pending, func(earlier Action) bool {
-		d, _ := lookUp(earlier.Verb)
-		return d.undo == a.Verb && !d.has(byAdmin) && (len(a.Nodes) == 0 || slices.Contains(a.Nodes, earlier.Nodes[0]))
-	})
-	if d, _ := lookUp(a.Verb); d.undo == "" {
-		return
-	}
-	if len(a.Nodes) == 0 {
-		r.pending = append(r.pending, a)
-	}
-	for _, n := range a.Nodes {
-		r.pending = append(r.pending, Action{a.Verb, a.Group, []int{n}})
+	r.pending = slices.DeleteFunc(r.pending, func(earlier Action) bool { return a.Ends(earlier) && !earlier.Verb.ByAdministrator() })
+	if a.Verb.Lasts() {
+		r.pending = append(r.pending, a.Parts()...)
 	}
 }
 
@@ -172,7 +181,7 @@ func (r *runner) undoAll() error {
 			if a.Verb != d.verb {
 				continue
 			}
-			undo := Action{Verb: d.undo, Group: a.Group}
+			undo := Action{Verb: d.undo, Group: a.Group, Network: a.Network}
 			if opposite, _ := lookUp(d.undo); opposite.nodes != noNode {
 				undo.Nodes = a.Nodes
 			}

@@ -19,9 +19,10 @@ import (
 
 // Limits of a sequence.
 const (
-	MaxNodes = 64
-	Groups   = 3 // every cluster has this many groups, and one promotable clone
-	maxWait  = time.Hour
+	MaxNodes    = 64
+	MaxNetworks = 2
+	Groups      = 3 // every cluster has this many groups, and one promotable clone
+	maxWait     = time.Hour
 )
 
 // Sequence is a cluster and what happens to it.
@@ -35,12 +36,24 @@ type Shape struct {
 	Nodes   int
 	Witness Witness
 	Timing  string // the name of a timing profile
+
+	// Networks is the number of networks. With 0, real nodes have two and the simulation has one, and
+	// no step concerns a switch port, a firewall or a copied node.
+	Networks int
 }
 
 // Lease returns the length of the run lease, or 0 for an unknown timing.
 func (s Shape) Lease() time.Duration {
 	values, _ := timing.Profile(s.Timing)
 	return time.Duration(values.SameSubnetDelay*values.SameSubnetThreshold) * time.Millisecond
+}
+
+// Silence returns how long a node may be silent without losing its resources, as
+// docs/guides/operations.md promises.
+func (s Shape) Silence() time.Duration {
+	return map[string]time.Duration{
+		timing.Fast: 200 * time.Millisecond, timing.Standard: 3 * time.Second, timing.Tolerant: 15900 * time.Millisecond,
+	}[s.Timing]
 }
 
 // Witness is a kind of witness.
@@ -57,6 +70,7 @@ const (
 type Step struct {
 	Verb    Verb
 	Group   int // from 1; 0 if the verb takes none
+	Network int // likewise
 	Targets []Target
 	Time    time.Duration // for Wait
 }
@@ -97,6 +111,9 @@ func (s Shape) String() string {
 	if s.Witness != NoWitness {
 		text += " witness=" + string(s.Witness)
 	}
+	if s.Networks != 0 {
+		text += fmt.Sprint(" networks=", s.Networks)
+	}
 	return text + " timing=" + s.Timing
 }
 
@@ -104,6 +121,9 @@ func (s Step) String() string {
 	words := []string{string(s.Verb)}
 	if s.Group != 0 {
 		words = append(words, fmt.Sprint("g", s.Group))
+	}
+	if s.Network != 0 {
+		words = append(words, fmt.Sprint("n", s.Network))
 	}
 	if len(s.Targets) > 0 {
 		targets := make([]string, len(s.Targets))

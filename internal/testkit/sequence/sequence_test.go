@@ -13,11 +13,15 @@ func TestDrawnSequencesParse(t *testing.T) {
 	for _, runner := range []Runner{Simulation, RealNodes} {
 		drawn, harmless := make(map[Verb]bool), 0
 		for seed := range uint64(600) {
-			s := Draw(seed, DrawShape(seed), runner)
+			shape := DrawShape(seed)
+			if shape.Networks = int(seed % 3); runner == Simulation {
+				shape.Networks %= 2
+			}
+			s := Draw(seed, shape, runner)
 			if again, err := Parse(s.String()); err != nil || !reflect.DeepEqual(again, s) {
 				t.Fatalf("seed %d: %s\nparses to %s, error %v", seed, s, again, err)
 			}
-			if !reflect.DeepEqual(s, Draw(seed, DrawShape(seed), runner)) || !runner.CanRun(s) {
+			if !reflect.DeepEqual(s, Draw(seed, shape, runner)) || !runner.CanRun(s) {
 				t.Fatalf("seed %d is not repeatable, or is for the other runner: %s", seed, s)
 			}
 			for _, step := range s.Steps {
@@ -40,18 +44,21 @@ func TestDrawnSequencesParse(t *testing.T) {
 
 func TestParseNamesTheMistake(t *testing.T) {
 	for text, want := range map[string]string{
-		"kill 1":                  "begins with its cluster",
-		"nodes=65: heal":          "nodes=2 to nodes=64",
-		"nodes=2 timing=slow:":    `"timing=slow"`,
-		"nodes=2: explode 1":      "unknown verb",
-		"nodes=2: kill 3":         `"3" is no node`,
-		"nodes=2: pause all":      "needs one node",
-		"nodes=2: cut-link 1":     "needs two nodes",
-		"nodes=2: cut-witness 1":  "has no witness",
-		"nodes=2: fork-witness 1": "has no witness store",
-		"nodes=2: move 1":         "needs a group",
-		"nodes=2: wait -1s":       "needs a time",
-		"nodes=2: heal 1; kill 1": `step "heal 1": unexpected "1"`,
+		"kill 1":                          "begins with its cluster",
+		"nodes=65: heal":                  "nodes=2 to nodes=64",
+		"nodes=2 timing=slow:":            `"timing=slow"`,
+		"nodes=2: explode 1":              "unknown verb",
+		"nodes=2: kill 3":                 `"3" is no node`,
+		"nodes=2: pause all":              "needs one node",
+		"nodes=2: cut-link 1":             "needs two nodes",
+		"nodes=2: cut-witness 1":          "has no witness",
+		"nodes=2: fork-witness 1":         "has no witness store",
+		"nodes=2: unplug n1 1":            "needs networks=1",
+		"nodes=2 networks=3:":             `"networks=3"`,
+		"nodes=2 networks=1: unplug n2 1": "needs a network",
+		"nodes=2: move 1":                 "needs a group",
+		"nodes=2: wait -1s":               "needs a time",
+		"nodes=2: heal 1; kill 1":         `step "heal 1": unexpected "1"`,
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %s", text, err, want)
@@ -61,6 +68,7 @@ func TestParseNamesTheMistake(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add("nodes=3 witness=store timing=standard: cut owner,2; wait 2s; move g1 same")
+	f.Add("nodes=3 networks=2: unplug n2 all; copy leader")
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := Parse(text)
 		if err != nil {
@@ -101,10 +109,11 @@ func TestRun(t *testing.T) {
 		{"hang-guardian 1; kill 1,2; hang-guardian 2", "hang-guardian 1; kill 1,2; resume-guardian 1; start 1; start 2", 0},
 		{"cut 1; hang-guardian 1; kill 1,2", "cut 1; hang-guardian 1; kill 2; heal; resume-guardian 1; start 2", 0},
 		{"offline g2; online g2; pause 1", "offline g2; online g2; pause 1; resume 1; online g2", 0},
+		{"unplug n1 1; mtu-hole n2 1; repair-port n1 all", "unplug n1 1; mtu-hole n2 1; repair-port n1 1,2,3; repair-port n2 1", 0},
 		{"drain 1", "drain 1; undrain 1; undrain 1", 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, err := Parse("nodes=3: " + c.steps)
+			s, err := Parse("nodes=3 networks=2: " + c.steps)
 			r := &recorder{refusals: c.refusals}
 			if err = errors.Join(err, Run(s, r, t.Logf)); err != nil || strings.Join(r.done, "; ") != c.want {
 				t.Errorf("%s\n ran %q, error %v\nwant %s", c.steps, r.done, err, c.want)

@@ -25,6 +25,34 @@ const (
 	HealWitness Verb = "heal-witness"
 )
 
+// Faults of the nodes' switch ports on one network. They add up until RepairPort. The clients are
+// on the first network, and all but MTUHole affect them too.
+const (
+	Unplug     Verb = "unplug"     // no carrier
+	DeadPort   Verb = "dead-port"  // the port keeps its carrier, but passes nothing
+	LossyPort  Verb = "lossy-port" // it loses 20% of the packets
+	MTUHole    Verb = "mtu-hole"   // it drops packets above HoleMTU, without an error
+	BlockUDP   Verb = "block-udp"
+	RepairPort Verb = "repair-port"
+)
+
+// HoleMTU is the size in bytes of the largest packet that passes an MTUHole.
+const HoleMTU = 1450
+
+// Faults of a firewall, on all networks.
+const (
+	BlockConnections Verb = "block-connections" // no new connection to or from a peer; the old ones work
+	AllowConnections Verb = "allow-connections"
+)
+
+// A copy of a node's disk starts on a spare machine with another address, in place of an earlier
+// copy. A cut leaves it with the nodes that the step does not name.
+const (
+	Copy       Verb = "copy"
+	CopyWithID Verb = "copy-with-id" // the copy also has the machine ID
+	RemoveCopy Verb = "remove-copy"
+)
+
 // Faults of a witness store that the nodes must notice.
 const (
 	SplitWitness Verb = "split-witness" // each of the nodes reads the store through a cache of its own
@@ -109,7 +137,14 @@ const (
 	neverDrawn                      // a second fault soon after it may break a promise: see docs/explanations/safety.md
 	simulatedOnly                   // real nodes cannot do it
 	realOnly                        // the simulation cannot do it
+	ofNetwork                       // it disturbs the traffic between nodes
+	ofPort                          // it takes a network
+	needsNetworks                   // it applies only to a shape that has Networks
+	crashes                         // it counts as a resource's own failure
 )
+
+// ofSwitch has the traits of the verbs that change a switch port.
+const ofSwitch = ofNetwork | ofPort | needsNetworks
 
 // ofStoreView has the traits of the verbs that change how a node sees the witness store.
 const ofStoreView = harmless | needsStore | neverDrawn | simulatedOnly
@@ -131,17 +166,21 @@ var vocabulary = []definition{
 	{verb: Wait, traits: harmless},
 	{verb: Judge, traits: neverDrawn | simulatedOnly},
 
+	{Copy, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
+	{CopyWithID, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
+	{RemoveCopy, noNode, needsNetworks | realOnly, "", 0},
+
 	{StallDisk, someNodes, harmless, RepairDisk, 6},
 	{SlowDisk, someNodes, harmless, RepairDisk, 3},
 	{FillDisk, oneNode, harmless, RepairDisk, 3},
 	{RepairDisk, someNodes, harmless, "", 0},
 
-	{Cut, someNodes, 0, Heal, 8},
-	{Split, someNodes, 0, Heal, 5},
-	{CutLink, twoNodes, 0, Heal, 3},
-	{Mute, oneNode, 0, Heal, 3},
-	{Deafen, oneNode, 0, Heal, 3},
-	{LosePackets, noNode, 0, Heal, 2},
+	{Cut, someNodes, ofNetwork, Heal, 8},
+	{Split, someNodes, ofNetwork, Heal, 5},
+	{CutLink, twoNodes, ofNetwork, Heal, 3},
+	{Mute, oneNode, ofNetwork, Heal, 3},
+	{Deafen, oneNode, ofNetwork, Heal, 3},
+	{LosePackets, noNode, ofNetwork, Heal, 2},
 	{Heal, noNode, harmless, "", 0},
 	{CutWitness, someNodes, harmless | needsWitness, HealWitness, 6},
 	{HealWitness, someNodes, harmless | needsWitness, "", 0},
@@ -149,23 +188,32 @@ var vocabulary = []definition{
 	{ForkWitness, someNodes, ofStoreView, MergeWitness, 0},
 	{MergeWitness, someNodes, ofStoreView, "", 0},
 
+	{Unplug, someNodes, ofSwitch, RepairPort, 16},
+	{DeadPort, someNodes, ofSwitch, RepairPort, 12},
+	{LossyPort, someNodes, ofSwitch, RepairPort, 6},
+	{MTUHole, someNodes, ofSwitch | realOnly, RepairPort, 8},
+	{BlockUDP, someNodes, ofSwitch | realOnly, RepairPort, 4},
+	{RepairPort, someNodes, ofSwitch, "", 0},
+	{BlockConnections, someNodes, ofNetwork | needsNetworks, AllowConnections, 8},
+	{AllowConnections, someNodes, needsNetworks, "", 0},
+
 	{Pause, oneNode, 0, Resume, 4},
 	{Resume, someNodes, harmless, "", 0},
 	{HangGuardian, oneNode, 0, ResumeGuardian, 3},
 	{ResumeGuardian, someNodes, harmless, "", 0},
 	{KillGuardian, oneNode, 0, "", 2},
-	{HangHost, oneNode, realOnly, ResumeHost, 2},
+	{HangHost, oneNode, realOnly | crashes, ResumeHost, 2},
 	{ResumeHost, someNodes, harmless | realOnly, "", 0},
-	{KillHost, oneNode, 0, "", 2},
+	{KillHost, oneNode, crashes, "", 2},
 	{Kill, someNodes, 0, Start, 6},
 	{PowerOff, someNodes, 0, Start, 8},
 	{Stop, someNodes, 0, Start, 4},
 	{Start, someNodes, harmless, "", 0},
 	{Reload, oneNode, 0, "", 3},
 	{SkewClock, oneNode, harmless | simulatedOnly, "", 2},
-	{Fail, noNode, ofGroup, "", 2},
-	{KillServer, oneNode, neverDrawn | realOnly, "", 0},
-	{KillBackend, oneNode, neverDrawn | realOnly, "", 0},
+	{Fail, noNode, ofGroup | crashes, "", 2},
+	{KillServer, oneNode, crashes | neverDrawn | realOnly, "", 0},
+	{KillBackend, oneNode, crashes | neverDrawn | realOnly, "", 0},
 	{Wipe, oneNode, neverDrawn | realOnly, "", 0},
 
 	{Evict, oneNode, byAdmin, Join, 2},
@@ -203,6 +251,18 @@ func (v Verb) is(t trait) bool {
 func (v Verb) Undoes() bool {
 	return slices.ContainsFunc(vocabulary, func(d definition) bool { return d.undo == v })
 }
+
+// Lasts reports whether the verb is in force until another undoes it.
+func (v Verb) Lasts() bool {
+	d, _ := lookUp(v)
+	return d.undo != ""
+}
+
+// OfNetwork reports whether the verb disturbs the traffic between nodes.
+func (v Verb) OfNetwork() bool { return v.is(ofNetwork) }
+
+// Crashes reports whether the verb counts as a resource's own failure.
+func (v Verb) Crashes() bool { return v.is(crashes) }
 
 // ByAdministrator reports whether the verb is an action of an administrator rather than a fault.
 func (v Verb) ByAdministrator() bool { return v.is(byAdmin) }

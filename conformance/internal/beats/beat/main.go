@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"time"
@@ -18,7 +19,13 @@ import (
 func main() {
 	linger := flag.Duration("linger", 0, "keep beating for this time after SIGTERM")
 	role := flag.String("role", "", "while this symbolic link exists, also beat to the file that it names")
+	port := flag.String("port", "", "answer each connection to this TCP port with the start time and the namespace")
+	gate := flag.String("gate", "", "answer only while this symbolic link exists")
 	flag.Parse()
+	if *port != "" {
+		// A second process on one node cannot listen, but must still beat.
+		go func() { fmt.Fprintln(os.Stderr, serve(*port, *gate)) }()
+	}
 	if *linger > 0 {
 		term := make(chan os.Signal, 1)
 		signal.Notify(term, unix.SIGTERM)
@@ -30,6 +37,26 @@ func main() {
 	}
 	fmt.Fprintln(os.Stderr, run(flag.Arg(0), cmp.Or(flag.Arg(1), "2ms"), *role))
 	os.Exit(1)
+}
+
+// serve answers clients until that fails.
+func serve(port, gate string) error {
+	var namespace unix.Stat_t
+	l, err := net.Listen("tcp4", ":"+port)
+	if err = errors.Join(err, unix.Stat("/proc/self/ns/net", &namespace)); err != nil {
+		return err
+	}
+	began := time.Now().UnixNano()
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		if gate == "" || readLink(gate).target != "" {
+			fmt.Fprintln(conn, began, namespace.Ino)
+		}
+		conn.Close()
+	}
 }
 
 // run beats until that fails.
