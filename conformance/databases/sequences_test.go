@@ -267,7 +267,7 @@ func (a *arena) checkWhole() (clone clones.Clone, err error) {
 		err = a.s.replicates(clone)
 	}
 	if err == nil {
-		err = a.Run(rig.CheckTimeout, "", "status")
+		err = a.CheckStatus()
 	}
 	if err == nil && len(a.s.acknowledged.Since(began)) == 0 {
 		err = errors.New("no write is acknowledged")

@@ -39,7 +39,7 @@ func (c *cluster) awaitWhole() error {
 	return poll(func() error {
 		began := time.Now()
 		if err := c.checkReports(); err != nil {
-			return err
+			return errors.Join(err, c.StartCrashed(c.tb.Context()))
 		}
 		for _, m := range c.Members {
 			// Rows are numbered in the order in which they are sent.
@@ -47,8 +47,8 @@ func (c *cluster) awaitWhole() error {
 				return err
 			}
 		}
-		if err := c.ask("status"); err != nil {
-			return err
+		if err := c.CheckStatus(); err != nil {
+			return errors.Join(err, c.ClearQuarantine(c.tb.Context()))
 		}
 		if err := c.CheckVoters(); err != nil {
 			return err

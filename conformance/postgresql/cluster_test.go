@@ -74,10 +74,13 @@ type options struct {
 	programs string        // a directory named bin
 	onDisk   bool          // the data is not in memory, and a loss of power drops what was not synced
 	config   string        // extra lines for the configuration files
+
+	networks   int  // see sequence.Shape
+	quarantine bool // see nodes.FaultOptions
 }
 
 func (o options) shape() sequence.Shape {
-	s := sequence.Shape{Nodes: cmp.Or(o.nodes, 3), Timing: cmp.Or(o.timing, timing.Fast)}
+	s := sequence.Shape{Nodes: cmp.Or(o.nodes, 3), Timing: cmp.Or(o.timing, timing.Fast), Networks: o.networks}
 	if s.Nodes == 2 {
 		s.Witness = sequence.MachineWitness
 	}
@@ -130,7 +133,7 @@ func boot(tb testing.TB, o options) *cluster {
 		script += fmt.Sprintf("mkdir -p %s; mount --bind -o ro '%s' %[1]s\n", filepath.Dir(mountedPrograms), filepath.Dir(filepath.Clean(o.programs)))
 	}
 	names := rig.Names{Clone: name, Group: func(n int) string { return clones.InstanceName(name, fmt.Sprint("NODE", n)) }}
-	c.Rig = rig.Start(tb, o.shape(), names, nodes.FaultOptions{Furnish: script + furnish, Config: o.config})
+	c.Rig = rig.Start(tb, o.shape(), names, nodes.FaultOptions{Furnish: script + furnish, Config: o.config, Quarantine: o.quarantine})
 	c.dial = c.Members[0].DialContext
 	tb.Cleanup(func() {
 		c.running.Wait()

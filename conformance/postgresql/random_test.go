@@ -3,6 +3,8 @@
 package postgresql
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"clusd/conformance/internal/judge"
 	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
 )
@@ -68,10 +73,17 @@ func playRounds(t *testing.T, o options, rounds int) {
 	t.Cleanup(func() { t.Log(total) })
 	o.lease = time.Duration(number(t, "LEASE_MS", int(defaultLease.Milliseconds()))) * time.Millisecond
 	o.onDisk = os.Getenv("DISK") != ""
+	o.quarantine = true
 	size := number(t, "NODES", 0)
 	suite := rig.Suite{
 		Draw: func(seed uint64) sequence.Sequence {
 			shaped := o
+			if o.networks != 0 {
+				const seedsPerCluster = 3
+				n := int(seed / seedsPerCluster % 4)
+				shaped.nodes, shaped.networks = cmp.Or(size, 2+n/2), 1+n%o.networks
+				return drawWithNetworks(seed, shaped.shape())
+			}
 			if shaped.nodes = size; size == 0 {
 				shaped.nodes = []int{2, 3, 2, 3, 5}[seed%5]
 			}
@@ -80,7 +92,7 @@ func playRounds(t *testing.T, o options, rounds int) {
 		Form: func(t *testing.T, shape sequence.Shape) rig.Player {
 			t.Helper()
 			shaped := o
-			if shaped.nodes = shape.Nodes; shaped.shape() != shape {
+			if shaped.nodes, shaped.networks = shape.Nodes, shape.Networks; shaped.shape() != shape {
 				t.Fatalf("the sequence must begin with %s", shaped.shape())
 			}
 			return (&arena{cluster: start(t, shaped), total: total}).play
@@ -230,15 +242,40 @@ func killProcess(m *rig.Member, is func(title string) bool) error {
 	return err
 }
 
+// commitRows is the judge's client. Only an acknowledged commit counts as an answer.
+func (a *arena) commitRows(ctx context.Context, answered func(judge.Answer)) {
+	a.repeat(ctx, floating, watchPause, time.Second, func(ctx context.Context, conn *pgx.Conn) error {
+		const insert = "INSERT INTO numbers VALUES (%d) RETURNING pg_postmaster_start_time()::text"
+		var started string
+		row, begin := int(a.last.Add(1)), time.Now()
+		err := conn.QueryRow(ctx, fmt.Sprintf(insert, row)).Scan(&started)
+		if err == nil {
+			a.acknowledged.Add(row, begin)
+			answered(judge.Answer{Process: started})
+		}
+		return err
+	})
+}
+
 // play runs a sequence, waits until the database is whole, and checks what the clients have seen.
 func (a *arena) play(t *testing.T, s sequence.Sequence) (log []string, err error) {
 	t.Helper()
 	a.total.rounds++
-	err = sequence.Run(s, a, func(format string, args ...any) { log = append(log, fmt.Sprintf(format, args...)) })
+	ctx := t.Context()
+	j, err := judge.Start(ctx, a.Shape, a, []judge.Service{{Group: role, Clone: name, Suspendable: true, Client: a.commitRows}})
+	if err != nil {
+		return nil, err
+	}
+	a.CountCrashes(s)
+	err = sequence.Run(s, j.Observe(a), func(format string, args ...any) { log = append(log, fmt.Sprintf(format, args...)) })
 	repaired := time.Now()
+	if err == nil {
+		err = j.AwaitServed(ctx, judge.LastingOutage, func() error { return a.StartCrashed(ctx) })
+	}
 	if err == nil {
 		err = a.awaitWhole()
 	}
+	verdict := j.End()
 	took, rows := time.Since(repaired), a.acknowledged.Since(time.Time{})
 	a.total.rows, a.counted = a.total.rows+len(rows)-a.counted, len(rows)
 	if err == nil {
@@ -256,6 +293,6 @@ func (a *arena) play(t *testing.T, s sequence.Sequence) (log []string, err error
 		a.total.overlaps++
 	}
 	_, exited := a.CheckExits(slices.ContainsFunc(s.Steps, func(step sequence.Step) bool { return step.Verb == sequence.Evict }))
-	t.Logf("%s\nwaited %.1f s; so far %s", s, took.Seconds(), a.total)
-	return log, errors.Join(twice, err, exited)
+	t.Logf("%s\nwaited %.1f s; %s; so far %s", s, took.Seconds(), j, a.total)
+	return log, errors.Join(twice, verdict, err, exited)
 }

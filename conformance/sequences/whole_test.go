@@ -90,7 +90,7 @@ func (c *cluster) checkWhole(ctx context.Context) error {
 	if err := c.checkGroups(ctx); err != nil {
 		return err
 	}
-	return c.Run(rig.CheckTimeout, "", "status")
+	return c.CheckStatus()
 }
 
 func (c *cluster) checkGroups(ctx context.Context) error {

@@ -41,6 +41,9 @@ type observed struct {
 }
 
 func (o observed) Do(a sequence.Action) error {
+	if a.Verb == sequence.AwaitServed {
+		return o.judge.AwaitServed(context.Background(), LastingOutage/2, nil)
+	}
 	o.judge.begin(a)
 	defer o.judge.finish(a)
 	return o.Cluster.Do(a)

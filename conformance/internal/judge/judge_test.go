@@ -97,6 +97,7 @@ func TestOutages(t *testing.T) {
 		{"unplug n1 1", 17, network, ""},
 		{"offline g1; wait 20s", 20, node, ""},
 		{"offline g2; wait 20s", 20, node, "silent outage"},
+		{"kill 1; wait 2s; await-served", 40, group, "await-served: lasting outage"},
 		{"kill 1", 60, group, ""},
 		{"kill 1", 63, group, "lasting outage"},
 	} {

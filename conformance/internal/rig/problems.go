@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 
 	"clusd/internal/api/health"
@@ -40,15 +42,43 @@ func (c *Rig) problemsOn(ctx context.Context, m *Member) ([]health.Problem, erro
 		out, err = c.command(ctx, m.Endpoint(), "status", "-o", "json").Output()
 		return err
 	})
+	list, err := parseProblems(out)
+	if err != nil {
+		return nil, errors.Join(failed, err)
+	}
+	return slices.DeleteFunc(list, recallsFaults), nil
+}
+
+// parseProblems returns the problems in the output of `clusctl status -o json`.
+func parseProblems(out []byte) ([]health.Problem, error) {
 	var report struct {
 		Node     string
 		Problems []string
 		Findings []health.Problem // the problems, and then the notes
 	}
 	if err := json.Unmarshal(out, &report); err != nil || report.Node == "" {
-		return nil, errors.Join(errors.New("no status from "+m.Name), failed, err)
+		return nil, errors.Join(errors.New("clusctl has printed no status"), err)
 	}
 	return report.Findings[:min(len(report.Problems), len(report.Findings))], nil
+}
+
+// CheckStatus returns an error if `clusctl status` has a problem that does not merely recall earlier
+// faults.
+func (c *Rig) CheckStatus() error {
+	out, failed := c.Output(CheckTimeout, "", "status", "-o", "json")
+	problems, err := parseProblems([]byte(out))
+	if err != nil {
+		return errors.Join(failed, err)
+	}
+	if problems = slices.DeleteFunc(problems, recallsFaults); len(problems) > 0 {
+		return fmt.Errorf("clusctl status has the problems %q", health.Lines(problems))
+	}
+	return nil
+}
+
+// recallsFaults reports whether a problem is meant to outlast its cause by more than a minute.
+func recallsFaults(p health.Problem) bool {
+	return slices.Contains([]health.Kind{health.Elections, health.Suspensions}, p.Kind)
 }
 
 // eachFinding calls fn with the name of each object that has a problem of a kind.

@@ -165,7 +165,7 @@ func (m *machine) join() error {
 		}
 		_, err := clusdb.Join(ctx, m.databaseDir(), clusdb.JoinOptions{
 			Host: via.m.address(), Token: m.token, Node: m.name, Witness: m.isWitness(), Interfaces: m.interfaces(),
-			Dial: m.w.network.Dialer(m.host()),
+			Dial: m.dial,
 		})
 		if err == nil {
 			m.w.locked(func() { m.token = ""; m.start(nil) })

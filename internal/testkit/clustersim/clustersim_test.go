@@ -58,7 +58,21 @@ func fromEnvironment(t *testing.T, name string, fallback uint64) uint64 {
 // TestSeeds runs $SEEDS seeds from $SEED on. $SEQUENCE replaces their sequences.
 func TestSeeds(t *testing.T) {
 	t.Parallel()
-	count := uint64(defaultSeeds)
+	playSeeds(t, defaultSeeds, ofSeed)
+}
+
+// TestNetworkSeeds is TestSeeds with the verbs that need networks=1.
+func TestNetworkSeeds(t *testing.T) {
+	t.Parallel()
+	playSeeds(t, defaultSeeds/4, func(seed uint64) sequence.Sequence {
+		shape := sequence.DrawShape(seed)
+		shape.Networks = 1
+		return sequence.Draw(seed, shape, sequence.Simulation)
+	})
+}
+
+func playSeeds(t *testing.T, count uint64, draw func(seed uint64) sequence.Sequence) {
+	t.Helper()
 	if testing.Short() {
 		count = 3
 	}
@@ -78,7 +92,7 @@ func TestSeeds(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint("SEED=", seed), func(t *testing.T) {
 			t.Parallel()
-			s := ofSeed(seed)
+			s := draw(seed)
 			if text := os.Getenv("SEQUENCE"); text != "" {
 				s = parse(t, text)
 			}

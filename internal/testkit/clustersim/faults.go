@@ -84,7 +84,8 @@ func (w *world) Do(a sequence.Action) (err error) {
 	}
 	switch a.Verb { //nolint:exhaustive // the others concern single machines
 	case sequence.Cut, sequence.Split, sequence.CutLink, sequence.Mute, sequence.Deafen, sequence.LosePackets, sequence.Heal,
-		sequence.CutWitness, sequence.HealWitness:
+		sequence.CutWitness, sequence.HealWitness, sequence.Unplug, sequence.DeadPort, sequence.LossyPort, sequence.RepairPort,
+		sequence.BlockConnections, sequence.AllowConnections:
 		w.disturbNetwork(a)
 		return nil
 	case sequence.Kill, sequence.PowerOff:

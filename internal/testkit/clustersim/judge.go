@@ -70,7 +70,7 @@ func misjudge(s health.Snapshot, mutant Mutant) health.Report {
 // then follows the advice. A node that gives no report claims nothing.
 func (w *world) judge() error {
 	lossy := false
-	w.locked(func() { lossy, w.judging = w.network.lossy, true })
+	w.locked(func() { lossy, w.judging = w.network.losesAny(), true })
 	defer w.locked(func() { w.judging = false })
 	if lossy { // a report holds only until the next packet is lost
 		return nil

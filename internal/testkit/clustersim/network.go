@@ -2,6 +2,7 @@ package clustersim
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -24,6 +25,35 @@ type network struct {
 	witnessCut  map[int]bool  // by node; Heal leaves these
 	retransmits map[link]bool // links that hold their data because a packet was lost
 	lossy       bool
+	losing      bool         // losePackets runs
+	ports       map[int]port // by node
+}
+
+// port holds the faults of a node's switch port. The simulated resources have no addresses, so a
+// lost carrier equals a dead port.
+type port struct{ dead, lossy, noConnect bool }
+
+// after returns the state of the port after a verb.
+func (p port) after(v sequence.Verb) port {
+	switch v { //nolint:exhaustive // the others change no port
+	case sequence.Unplug, sequence.DeadPort:
+		p.dead = true
+	case sequence.LossyPort:
+		p.lossy = true
+	case sequence.RepairPort:
+		p.dead, p.lossy = false, false
+	case sequence.BlockConnections, sequence.AllowConnections:
+		p.noConnect = v == sequence.BlockConnections
+	}
+	return p
+}
+
+// loses reports whether a link loses packets.
+func (n *network) loses(l link) bool { return n.lossy || n.ports[l.from].lossy || n.ports[l.to].lossy }
+
+// losesAny reports whether any link does.
+func (n *network) losesAny() bool {
+	return n.lossy || slices.ContainsFunc(slices.Collect(maps.Values(n.ports)), func(p port) bool { return p.lossy })
 }
 
 const (
@@ -33,7 +63,10 @@ const (
 )
 
 func newNetwork() network {
-	return network{Network: memnet.New(networkDelay, 1<<20), cut: map[link]bool{}, witnessCut: map[int]bool{}, retransmits: map[link]bool{}}
+	return network{
+		Network: memnet.New(networkDelay, 1<<20), ports: map[int]port{},
+		cut: map[link]bool{}, witnessCut: map[int]bool{}, retransmits: map[link]bool{},
+	}
 }
 
 // disturbNetwork carries out a verb of the network.
@@ -46,20 +79,23 @@ func (w *world) disturbNetwork(a sequence.Action) {
 			}
 		}
 	}
-	switch a.Verb { //nolint:exhaustive // the others only cut links
+	switch a.Verb { //nolint:exhaustive // the others cut links or change ports
 	case sequence.CutWitness, sequence.HealWitness:
 		for _, n := range a.Nodes {
 			w.network.witnessCut[n] = a.Verb == sequence.CutWitness
 		}
 	case sequence.LosePackets:
-		if !w.network.lossy {
-			w.network.lossy = true
-			w.spawn(w.losePackets)
-		}
+		w.network.lossy = true
 	case sequence.Heal:
 		w.network.lossy = false
 		clear(w.network.cut)
-		clear(w.network.retransmits)
+	}
+	for _, n := range a.Nodes {
+		w.network.ports[n] = w.network.ports[n].after(a.Verb)
+	}
+	if w.network.losesAny() && !w.network.losing {
+		w.network.losing = true
+		w.spawn(w.losePackets)
 	}
 	w.updateLinks()
 }
@@ -84,7 +120,8 @@ func cuts(a sequence.Action, l link, witnessAt int) bool {
 
 // losePackets makes random links wait for TCP's retransmission, until the network is healed.
 func (w *world) losePackets() {
-	for ; w.network.lossy; w.sleep(retransmitTimeout) {
+	defer func() { w.network.losing = false }()
+	for ; w.network.losesAny(); w.sleep(retransmitTimeout) {
 		for from := 1; from <= w.Nodes+1; from++ {
 			for to := 1; to <= w.Nodes+1; to++ {
 				w.network.retransmits[link{from, to}] = w.random.IntN(3) == 0
@@ -105,7 +142,8 @@ func (w *world) blocked(l link) bool {
 	}
 	n := &w.network
 	toWitness := max(l.from, l.to) > w.Nodes
-	return n.cut[l] || n.retransmits[l] || toWitness && n.witnessCut[min(l.from, l.to)] || silent(l.from) || silent(l.to)
+	dropped := n.cut[l] || n.retransmits[l] && n.loses(l) || n.ports[l.from].dead || n.ports[l.to].dead
+	return dropped || toWitness && n.witnessCut[min(l.from, l.to)] || silent(l.from) || silent(l.to)
 }
 
 // updateLinks applies the faults to the connections and to the witness store.
@@ -132,11 +170,31 @@ func (p *process) openWitness(context.Context, string, []byte) (witness.Store, e
 
 // dial takes the lock and connects to another machine. The connection ends with the process.
 func (p *process) dial(ctx context.Context, addr string) (net.Conn, error) {
-	c, err := p.m.w.network.Dialer(p.m.host())(ctx, addr)
+	c, err := p.m.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	return countedConn{c, &p.m.sent}, p.own(c)
+}
+
+// dial takes the lock and connects. While a firewall drops the request, it repeats it as Linux does.
+func (m *machine) dial(ctx context.Context, addr string) (net.Conn, error) {
+	for w := m.w; ; {
+		dropped := false
+		w.locked(func() {
+			dropped = slices.ContainsFunc(w.nodes(), func(end *machine) bool {
+				return w.network.ports[end.number].noConnect && (end == m || end.address() == addr)
+			})
+		})
+		if !dropped {
+			return w.network.Dialer(m.host())(ctx, addr)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, &net.OpError{Op: "dial", Net: "mem", Err: ctx.Err()}
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 // listen takes the lock and opens the port of the process.

@@ -122,6 +122,7 @@ func (w *world) logAction(format string, args ...any) {
 func (w *world) end() Result {
 	w.locked(func() {
 		w.playing, w.network.lossy = false, false
+		clear(w.network.ports)
 		for _, m := range w.machines {
 			m.switchOff()
 		}

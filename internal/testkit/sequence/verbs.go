@@ -11,6 +11,9 @@ const Wait Verb = "wait"
 // Judge tries what the health reports claim: it takes nodes away for a while, and follows the advice.
 const Judge Verb = "judge"
 
+// AwaitServed waits until every client has an answer, while the earlier faults are in force.
+const AwaitServed Verb = "await-served"
+
 // Faults of the network. They add up until Heal.
 const (
 	Cut         Verb = "cut"          // the nodes reach only each other, and no witness
@@ -165,6 +168,7 @@ func (d definition) has(t trait) bool { return d.traits&t != 0 }
 var vocabulary = []definition{
 	{verb: Wait, traits: harmless},
 	{verb: Judge, traits: neverDrawn | simulatedOnly},
+	{verb: AwaitServed, traits: harmless | neverDrawn | realOnly},
 
 	{Copy, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
 	{CopyWithID, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
