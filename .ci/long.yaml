@@ -8,6 +8,7 @@
 - {name: vuln, run: make vuln}
 
 - {name: simulation-seeds, run: make long-part, packages: [./internal/testkit/clustersim], tests: ^TestSeeds}
+- {name: simulation-networks, run: make long-part, packages: [./internal/testkit/clustersim], tests: ^TestNetworkSeeds$}
 - {name: simulation-judge, run: make long-part, packages: [./internal/testkit/clustersim], tests: ^TestJudge}
 - {name: simulation, run: make long-part, packages: [./internal/testkit/clustersim]}
 - {name: clusdb, run: make long-part, packages: [./clusdb/...]}
@@ -27,6 +28,7 @@
 - {name: databases-postgresql, run: make long-part, packages: [./conformance/databases], tests: (PAF|PostgreSQL|Pgsql)}
 - {name: databases, run: make long-part, packages: [./conformance/databases]}
 - {name: postgresql-random, run: make long-part, packages: [./conformance/postgresql], tests: ^Test(Random|Newest)$}
+- {name: postgresql-networks, run: make long-part, packages: [./conformance/postgresql], tests: ^TestNetworkRounds$}
 - {name: postgresql-faults, run: make long-part, packages: [./conformance/postgresql], tests: (Wiped|Copy|Primary|Update)}
 - {name: postgresql, run: make long-part, packages: [./conformance/postgresql]}
 - {name: management, run: make long-part, packages: [./conformance/management, ./conformance/powershell, ./conformance/realms]}

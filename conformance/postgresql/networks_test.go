@@ -12,9 +12,9 @@ import (
 	"clusd/internal/testkit/sequence"
 )
 
-// TestRandomNetworks is TestRandom with the default timing, one network or two, and faults of
+// TestNetworkRounds is TestRandom with the default timing, one network or two, and faults of
 // switch ports, firewalls and disks.
-func TestRandomNetworks(t *testing.T) {
+func TestNetworkRounds(t *testing.T) {
 	playRounds(t, options{timing: timing.Standard, networks: sequence.MaxNetworks}, 8)
 }
 
