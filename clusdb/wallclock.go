@@ -3,6 +3,7 @@ package clusdb
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,8 +19,9 @@ import (
 // dated and expired by the result. Leases and the planner's periods use no wall clock.
 
 const (
-	clockInterval = 5 * time.Second   // between two frames to all members, and two checks
+	clockInterval = 5 * time.Second   // between two checks
 	clockLifetime = 3 * clockInterval // of a reading that is not repeated
+	clockFanOut   = 4                 // members that get a frame at each check
 	clockAdvice   = "correct the clock, and synchronize it with NTP"
 )
 
@@ -130,8 +132,8 @@ func (db *DB) noteClockRefusal(r peer.Refusal) {
 	}
 }
 
-// watchClocks is the goroutine that reports wrong clocks. It also sends a frame to each member,
-// because followers would otherwise know only the leader's clock.
+// watchClocks is the goroutine that reports wrong clocks. It also sends a frame to the next few
+// members, because followers would otherwise know only the leader's clock.
 func (db *DB) watchClocks() error {
 	next := tick.New(clockInterval)
 	defer next.Stop()
@@ -142,8 +144,10 @@ func (db *DB) watchClocks() error {
 		case <-next.C:
 		}
 		db.checkClocks()
-		for _, p := range db.members.Load().List {
-			db.sendFrame(p.Copy, false, &pb.Frame{})
+		members := db.members.Load().List
+		self := slices.IndexFunc(members, func(p *pb.Member) bool { return p.Copy == db.copyID() })
+		for i := range min(clockFanOut, len(members)-1) {
+			db.sendFrame(members[(self+1+i)%len(members)].Copy, false, &pb.Frame{})
 		}
 	}
 }
