@@ -291,6 +291,9 @@ func (w *world) join(db *DB, name string, replace bool) *DB {
 // admit creates the files of a new replica.
 func (w *world) admit(db *DB, n joiningNode) (uint64, error) {
 	n.Interfaces, n.AdapterLabel, n.version = loopback(), "Ethernet", registry.CommandVersion
+	if w.version != 0 {
+		n.version = min(n.version, w.version)
+	}
 	var m *pb.Member
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

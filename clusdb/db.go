@@ -20,6 +20,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/internal/api/location"
 	"clusd/internal/host/condition"
+	"clusd/internal/host/machine"
 	"clusd/internal/witness"
 )
 
@@ -46,6 +47,7 @@ var (
 	ErrSetBack        = errors.New("this copy of the cluster database lacks changes that it had: its disk or machine was put back from a backup or snapshot")
 	ErrLost           = errors.New("changes were lost to this watcher")
 	ErrOldNodes       = errors.New("a node of the cluster is too old for this change")
+	ErrTooOld         = errors.New("this release of clusd is too old for the cluster's data: install the one that all nodes were upgraded to")
 )
 
 // Options configure Open. The zero value of a field selects its default.
@@ -60,6 +62,9 @@ type Options struct {
 	Guarded bool                 // the node joins only after its guardian has called ReportStopped
 	Now     func() time.Time     // this node's wall clock, see DB.Now; default time.Now
 	Former  *Succession          // state of the process that this one replaces; Succeed must follow
+	// Machine describes this machine, so that Open can refuse a copy from another one. It needs
+	// Listen. Without its Address nothing is checked.
+	Machine machine.Traits
 	// PreventQuorum keeps this node from campaigning and voting until it hears a leader, so it can
 	// only join a running cluster.
 	PreventQuorum bool

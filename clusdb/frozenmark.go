@@ -133,19 +133,13 @@ func (db *DB) refuseRestored() error {
 	if marked, err := hasFrozenMark(db.o.Dir); !marked {
 		return err
 	}
-	addresses := map[uint64][]string{}
-	for _, p := range db.members.Load().List {
-		addresses[p.Copy] = p.Addresses
-	}
-	if len(addresses) == 1 && (db.alone.Load() || len(db.members.Load().Stores) > 0) {
+	if members := db.members.Load(); len(members.List) == 1 && (db.alone.Load() || len(members.Stores) > 0) {
 		db.log.Warn().Msg("the database may be restored from a snapshot; using it, because the cluster has no other member")
 		return removeFrozenMark(db.o.Dir)
 	}
-	var err error
-	if len(addresses) == 0 {
-		if addresses, err = readPeersFile(db.o.Dir); err != nil {
-			return err
-		}
+	addresses, err := db.knownAddresses()
+	if err != nil {
+		return err
 	}
 	e := &RestoredError{}
 	for id, list := range addresses {

@@ -75,6 +75,18 @@ func (ms *membership) updateTransport() {
 	ms.db.o.Wire.SetMembers(addresses)
 }
 
+// knownAddresses returns the addresses of the replicas by raft ID, also on an empty replica.
+func (db *DB) knownAddresses() (map[uint64][]string, error) {
+	addresses := map[uint64][]string{}
+	for _, p := range db.members.Load().List {
+		addresses[p.Copy] = p.Addresses
+	}
+	if len(addresses) == 0 {
+		return readPeersFile(db.o.Dir)
+	}
+	return addresses, nil
+}
+
 // announceLoop is the goroutine that records, on the leader, the command version that each member
 // reports in its frames.
 func (ms *membership) announceLoop() error {

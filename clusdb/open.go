@@ -55,6 +55,9 @@ type DB struct {
 
 	freezer freezer
 
+	thisRun  runInfo
+	peerRuns peerRuns
+
 	stable         progress    // applied here and on every node that may answer
 	reportedStable progress    // highest stable index that a leader has reported
 	appliedHere    progress    // applied here and visible to WatchCommitted
@@ -81,11 +84,14 @@ type DB struct {
 	wg        sync.WaitGroup
 }
 
-const logDir = "log"
+const (
+	logDir   = "log"
+	lockFile = "lock"
+)
 
 // Open opens the database that Form or Join created in o.Dir, and logs any crash recovery. A
 // cluster of one becomes StateReadWrite by itself. Use WaitReady to wait for that. Errors:
-// ErrInUse, ErrNoKey, ErrDamaged, *RestoredError.
+// ErrInUse, ErrNoKey, ErrDamaged, ErrInconsistent, ErrTooOld, *CopiedError, *RestoredError.
 func Open(o Options) (*DB, error) {
 	in := defaultInternals()
 	if o.Disk != nil {
@@ -170,7 +176,7 @@ func (db *DB) linkParts() {
 // Close empties the lock file, so pid is set only if the previous process did not close the
 // database.
 func lockDir(dir string) (f *os.File, pid string, err error) {
-	path := filepath.Join(dir, "lock")
+	path := filepath.Join(dir, lockFile)
 	if f, err = os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600); err != nil {
 		return nil, "", err
 	}
@@ -223,13 +229,16 @@ func (db *DB) start() error {
 		return err
 	}
 	db.id = log.ID
-	a, err := db.openTree(log)
-	if err == nil {
-		err = db.refuseRestored()
-	}
-	if err == nil {
-		db.node, err = newNode(db, log, a.Mark.Index)
-	}
+	var a *registry.Applier
+	err = db.withoutPanic(func() (err error) {
+		if a, err = db.openTree(log); err == nil {
+			err = db.refuseUnfit()
+		}
+		if err == nil {
+			db.node, err = newNode(db, log, a.Mark.Index)
+		}
+		return err
+	})()
 	if err != nil {
 		if s := db.tree.Load(); s != nil {
 			err = errors.Join(err, s.Badger.Close())
@@ -239,10 +248,11 @@ func (db *DB) start() error {
 	db.calls.init()
 	db.publishStore(a.Store)
 	last, _ := log.LastIndex()
+	db.thisRun = runInfo{newBoot(), last, db.version}
 	db.log.Info().Uint64("applied", a.Mark.Index).Uint64("log", last).Uint64("raft id", log.ID.Copy).Msg("cluster database opened")
-	db.run("raft", db.node.run)
+	db.run("raft", db.withoutPanic(db.node.run))
 	db.run("log", db.node.logLoop)
-	db.run("apply", func() error { return db.applyLoop(a) })
+	db.run("apply", db.withoutPanic(func() error { return db.applyLoop(a) }))
 	db.run("snapshot", db.snapshotter.snapshotLoop)
 	db.run("store report", db.integrity.reportLoop)
 	db.run("lease", db.holding.renewLoop)
@@ -254,6 +264,17 @@ func (db *DB) start() error {
 	db.run("clock watch", db.watchClocks)
 	db.run("witness repair", db.witness.repairLoop)
 	return nil
+}
+
+// refuseUnfit returns an error if this program or this machine must not run the replica.
+func (db *DB) refuseUnfit() error {
+	if db.o.Listen != nil && db.tooOld(db.version) {
+		return ErrTooOld
+	}
+	if err := db.refuseCopy(); err != nil {
+		return err
+	}
+	return db.refuseRestored()
 }
 
 // openTree opens the store. If the log cannot bring it up to date, it is rebuilt from the snapshot.
@@ -355,7 +376,7 @@ func (db *DB) closeFiles() error {
 		db.awaitReaders(s)
 		err = s.Close(db.closeWait)
 	}
-	return errors.Join(err, db.node.log.WAL.Close(), unlockDir(db.lock, ""))
+	return errors.Join(err, db.node.log.WAL.Close(), db.recordSetBack(), unlockDir(db.lock, ""))
 }
 
 // awaitReaders waits until an unpublished store has no readers.

@@ -154,17 +154,35 @@ func TestNewerCommand(t *testing.T) {
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
-		w.version = registry.CommandVersion + 1
-		a, b, _ := w.three()
-		w.until("new nodes have said what they know", func() bool { return b.members.Load().Version == registry.CommandVersion+1 })
-		w.leave(3)
-		w.version = registry.CommandVersion
-		w.open(3)
-		w.until("an older node counts", func() bool { return a.members.Load().Version == registry.CommandVersion })
-		w.leave(3)
-		w.version++
-		w.open(3)
-		w.until("the upgraded one does", func() bool { return a.members.Load().Version == registry.CommandVersion+1 })
+		const old, next = registry.CommandVersion, registry.CommandVersion + 1
+		w.three()
+		start := func(id uint64, version uint32) *DB {
+			w.leave(id)
+			w.version = version
+			return w.open(id)
+		}
+		install := func(id uint64, version uint32) {
+			w.ready(start(id, version))
+			w.until("all have recorded the version", func() bool {
+				for _, db := range w.all() {
+					if db.members.Load().Find(id).Version != version || len(db.conf.Load().GetVoters()) != 3 {
+						return false
+					}
+				}
+				return true
+			})
+		}
+		install(3, next)
+		install(3, old) // a node can go back until the last one is upgraded
+		for id := range uint64(3) {
+			install(id+1, next)
+		}
+		downgraded := start(3, old)
+		time.Sleep(time.Minute)
+		if a := w.node(1); !a.AllKnow(next) || a.NodeUp(3) || downgraded.State() == StateReadWrite {
+			t.Error("a downgraded node takes part")
+		}
+		install(3, next)
 		w.equal()
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -132,7 +133,14 @@ func (r *replacement) try(ctx context.Context, addr string) (*joinResult, error)
 // handleCall answers a request that came with a node's certificate but not from its transport.
 func (db *DB) handleCall(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
 	f := &pb.Frame{}
-	if proto.Unmarshal(req, f) != nil || string(f.GetQuestion().GetData()) != tokenQuestion {
+	if err := proto.Unmarshal(req, f); err != nil {
+		return nil, err
+	}
+	question := string(f.GetQuestion().GetData())
+	if address, ok := strings.CutPrefix(question, copyNotice); ok {
+		return nil, db.receiveCopyNotice(from, address)
+	}
+	if question != tokenQuestion {
 		return db.handleReport(ctx, from, req)
 	}
 	token, err := db.replacementToken(ctx, from)

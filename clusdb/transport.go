@@ -68,6 +68,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 		},
 		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().Revoked(uint64(id)) },
 		Serving: func() bool { return l.db.Load().holding.isServing() },
+		Admit:   func(h peer.Hello) error { return l.db.Load().admitPeer(h) },
 		OnReachable: func(id peer.ID, _ peer.Hello) {
 			l.refusals.forget(id)
 			l.db.Load().Reachable(uint64(id))
@@ -91,7 +92,13 @@ func openLinked(o Options, in internals) (*DB, error) {
 	}
 	db.link = l
 	l.db.Store(db)
-	if err = l.serve(o, db); err != nil {
+	if err = l.t.Reset(logEpoch(id), db.thisRun.encode()); err == nil {
+		err = l.serve(o, db)
+	}
+	if err == nil && o.Machine.Address != "" { // only now: a copy beside its original finds the port taken
+		err = recordMachine(o.Dir, o.Machine)
+	}
+	if err != nil {
 		return nil, errors.Join(err, db.halt())
 	}
 	db.run("certificates", db.renewCertificates)
@@ -106,6 +113,10 @@ func (l *link) refused(r peer.Refusal) {
 		return
 	}
 	l.db.Load().noteClockRefusal(r)
+	if !r.ByUs && errors.Is(r.Err, peer.ErrBarred) {
+		l.db.Load().stop(ErrSetBack)
+		return
+	}
 	l.later.note(l.db.Load(), r)
 	level := zerolog.DebugLevel
 	if l.refusals.isNew(r) {

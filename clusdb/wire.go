@@ -166,6 +166,10 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		return
 	}
 	db.receiveClock(from, f.WallClock, f.SteadyClock)
+	if db.refusesVersion(from, f.Version) { // the hello of an earlier release has no version
+		return
+	}
+	db.peerRuns.note(from, f)
 	db.space.setPeerFull(from, f.Full)
 	db.disks.receive(from, f)
 	db.reported.receive(from, f.Conditions)

@@ -38,6 +38,7 @@ func (t *Transport) checkHello(l *local, h *pb.Hello, who Identity, addr string)
 	own := t.cred.Load().Identity
 	out := Hello{
 		Identity: who, Epoch: h.GetEpoch(), Incarnation: h.GetIncarnation(), Addr: addr, Version: min(newestVersion, h.GetVersion()),
+		Call: h.GetLane() == pb.Lane_LANE_CALL,
 	}
 	switch {
 	case h.GetVersion() < oldestVersion || h.GetOldest() > newestVersion:

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 )
 
 // ErrHangs means that an address accepted a connection but did not answer in time, as that of a
@@ -15,7 +16,15 @@ var ErrHangs = errors.New("accepts connections but does not answer")
 // nothing, so the result must not be used to grant anything. It ends the handshake before the node
 // can log or react. ctx should have a deadline.
 func Identify(ctx context.Context, addr string) (Identity, error) {
-	nc, err := dialTCP(ctx, addr)
+	return IdentifyOver(ctx, nil, addr)
+}
+
+// IdentifyOver is Identify with a dial function like Config.Dial.
+func IdentifyOver(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string) (Identity, error) {
+	if dial == nil {
+		dial = dialTCP
+	}
+	nc, err := dial(ctx, addr)
 	if err != nil {
 		return Identity{}, err
 	}

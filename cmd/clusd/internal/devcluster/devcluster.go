@@ -248,6 +248,9 @@ func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, e
 	}
 	switch {
 	case i > 1 && node.HasDatabase(c), i == 1 && node.HasDatabase(c) && !d.IdentityGiven:
+		if err := node.BindMachine(c); err != nil { // a copy of the directory is a whole cluster of its own
+			return nil, "", err
+		}
 		return c, path, d.setAccount(c)
 	case i > 1:
 		return c, path, nil

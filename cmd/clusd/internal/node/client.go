@@ -60,6 +60,9 @@ func whyDown(c *config.Config) error {
 	if err := checkAddress(c.NodeAddress); err != nil {
 		return err
 	}
+	if why := copyRefusal(c); why != "" {
+		return errors.New(why)
+	}
 	return errors.New("systemctl restart clusd, or clusd run")
 }
 

@@ -18,9 +18,9 @@ import (
 func ForceQuorum(c *config.Config) (clusdb.Forced, error) {
 	f, err := clusdb.ForceQuorum(c.DatabaseDir(), logging.New(c).For("clusdb"))
 	if err != nil {
-		err = databaseError(c, "force quorum", err)
+		return f, databaseError(c, "force quorum", err)
 	}
-	return f, err
+	return f, BindMachine(c)
 }
 
 // HasDatabase reports whether the node has a database, or the remains of one.
@@ -45,6 +45,10 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	if previous != nil {
 		o.Former = previous.Database
 	}
+	var err error
+	if o.Machine, err = thisMachine(c); err != nil {
+		return nil, err
+	}
 	db, err := clusdb.Open(o)
 	switch {
 	case err == nil:
@@ -54,10 +58,17 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 		return nil, exit.Errorf(exit.InUse, "node.port: %w", err)
 	case errors.Is(err, registry.ErrNoKey): // a missing key file is not damage
 	case errors.Is(err, clusdb.ErrDamaged), errors.Is(err, fs.ErrNotExist):
-		return nil, exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
-			"the witness; in a cluster of one node, use clusd restore cluster", err, c.DatabaseDir())
+		return nil, unusableDatabase(c, err)
+	case errors.Is(err, clusdb.ErrTooOld):
+		return nil, exit.Errorf(exit.Database, "%w", err)
 	}
 	return nil, databaseError(c, "open the database", err)
+}
+
+// unusableDatabase adds the remedy to the error of a database that no restart repairs.
+func unusableDatabase(c *config.Config, err error) error {
+	return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
+		"the witness; in a cluster of one node, use clusd restore cluster", err, c.DatabaseDir())
 }
 
 // databaseError adds advice and an exit code to an error from opening the database.

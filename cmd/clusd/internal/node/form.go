@@ -79,7 +79,7 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 	if err := clusdb.Form(c.DatabaseDir(), o); err != nil {
 		return exit.Errorf(exit.Database, "form the cluster: %w", err)
 	}
-	return CreateUsers(c)
+	return errors.Join(BindMachine(c), CreateUsers(c))
 }
 
 // parseAccessPoint parses the value of --ip. The address must be in one of the node's networks and
@@ -157,7 +157,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	if err != nil {
 		return joined, err
 	}
-	return joined, CreateUsers(c)
+	return joined, errors.Join(BindMachine(c), CreateUsers(c))
 }
 
 // machineJoinOptions describes this machine to a cluster that it joins.

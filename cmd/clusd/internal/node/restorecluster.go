@@ -52,7 +52,10 @@ func CommitClusterRestore(ctx context.Context, c *config.Config, r *clusdb.Clust
 		return clusdb.Restored{}, err
 	}
 	done, err := r.Commit(ctx)
-	return done, restoreClusterError(c, err)
+	if err != nil {
+		return done, restoreClusterError(c, err)
+	}
+	return done, BindMachine(c)
 }
 
 // restoreClusterError adds advice and an exit code to an error of a restore.

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -16,7 +17,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/logon"
 	"clusd/cmd/clusd/internal/metrics"
@@ -49,6 +49,7 @@ type Service struct {
 	successor       net.Conn                         // stays open until the process exits; see endLinger
 	starts          chan svcctl.Options              // receives a client's start request
 	options         svcctl.Options                   // options of the current or next start
+	inconsistentAt  time.Time                        // when the database last stopped with ErrInconsistent
 }
 
 // NewService returns a service that has not started yet. With stay, the process keeps running
@@ -175,26 +176,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 			run = func() error { return runWitness(ctx, c, s.options.PreventQuorum) }
 		}
 		err := run()
-		old, absent := (*clusdb.OldEpochError)(nil), (*missingAddressError)(nil)
-		switch restored, isRestored := errors.AsType[*clusdb.RestoredError](err); {
-		case isRestored:
-			if e := replaceRestored(ctx, c, restored, log); e != nil || ctx.Err() != nil {
-				return e
-			}
-		case errors.As(err, &absent) && absent.worthWaiting():
-			_ = notify("STATUS=waiting: " + absent.Error() + "\n") // shown by systemctl status
-			log.Warn().Err(absent).Msg("no adapter has node.address: waiting for it")
-			if absent.wait(ctx); ctx.Err() != nil {
-				return nil
-			}
-			_ = notify("STATUS=\n")
-		case errors.As(err, &old):
-			aside, e := clusdb.Rejoin(c.DatabaseDir(), old)
-			if e != nil {
-				return exit.Errorf(exit.Database, "join the new epoch of the cluster: %w", e)
-			}
-			log.Warn().Str("aside", aside).Uint64("epoch", clusdb.EpochGeneration(old.Epoch)).
-				Msg("quorum was forced, or a backup restored, on another node: renamed the database of the old epoch; this node will receive the new one")
+		switch {
 		case errors.Is(err, clusdb.ErrEvicted):
 			if e := setAside(c, "evicted", log); e != nil {
 				return e
@@ -202,10 +184,10 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 			e := notifyReady(nil) // otherwise systemd sees a failure and restarts the service
 			s.linger(ctx, c, log)
 			return e
-		case errors.Is(err, clusdb.ErrSetBack):
-			return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", err, c.DatabaseDir())
 		case err != nil:
-			return err
+			if err = s.prepareRetry(ctx, c, err, log); err != nil || ctx.Err() != nil {
+				return err
+			}
 		default:
 			if again, err := s.wait(ctx, c, log); !again {
 				return err

@@ -1,0 +1,144 @@
+package clusdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/pb"
+	"clusd/clusdb/peer"
+	"clusd/internal/host/machine"
+)
+
+// CopiedError is why Open refuses a replica that may be a copy of another machine's.
+// ConfirmMachine ends the refusal.
+type CopiedError struct {
+	Evidence string
+	Peers    []string // addresses of all replicas, including the original
+}
+
+func (e *CopiedError) Error() string {
+	return "the database may be a copy from another machine: " + e.Evidence
+}
+
+// ErrOriginalRuns means that another machine runs a replica with the same identity.
+var ErrOriginalRuns = errors.New("the original node runs")
+
+// originalTimeout is how long a node with a new address waits for an answer from its old one.
+const originalTimeout = 2 * time.Second
+
+// refuseCopy returns a *CopiedError unless the replica belongs to this machine. It runs before
+// raft starts.
+func (db *DB) refuseCopy() error {
+	if db.o.Machine.Address == "" || db.o.Former != nil {
+		return nil
+	}
+	addresses, err := db.knownAddresses()
+	if err != nil {
+		return err
+	}
+	evidence, err := CopyEvidence(db.o.Dir, db.o.Machine)
+	if evidence == "" && err == nil {
+		evidence, err = db.checkFormerAddress(addresses)
+	}
+	if evidence == "" || err != nil {
+		return err
+	}
+	e := &CopiedError{Evidence: evidence}
+	for _, list := range addresses {
+		e.Peers = append(e.Peers, list...)
+	}
+	return e
+}
+
+// CopyEvidence returns what the files in dir show of being a copy on this machine, or "".
+func CopyEvidence(dir string, here machine.Traits) (string, error) {
+	record, err := readMachineRecord(dir)
+	if err != nil || record.Evidence != "" || record.Address == "" {
+		return record.Evidence, err
+	}
+	here, err = withFiles(here, dir)
+	return here.Differs(record.Traits), err
+}
+
+// checkFormerAddress looks for evidence against a replica whose address has changed, and stores it.
+func (db *DB) checkFormerAddress(addresses map[uint64][]string) (evidence string, err error) {
+	record, err := readMachineRecord(db.o.Dir)
+	if err != nil {
+		return "", err
+	}
+	address, listed := db.o.Machine.Address, addresses[db.copyID()]
+	unrecorded := record.Address == ""
+	if unrecorded && len(listed) > 0 && !slices.Contains(listed, address) {
+		record.Address = listed[0]
+	}
+	switch {
+	case record.Address == "" || record.Address == address:
+		return "", nil
+	case answersAs(db.ctx, db.o.Dial, record.Address, db.id):
+		record.Evidence = "the same node has answered at " + record.Address
+	case unrecorded && len(addresses) > 1:
+		record.Evidence = "the address was " + record.Address + ", and the earlier release has not recorded its machine"
+	default:
+		return "", nil
+	}
+	return record.Evidence, record.write(db.o.Dir)
+}
+
+// answersAs reports whether the node at addr has the identity id.
+func answersAs(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, id *pb.LogID) bool {
+	ctx, cancel := context.WithTimeout(ctx, originalTimeout)
+	defer cancel()
+	who, err := peer.IdentifyOver(ctx, dial, addr)
+	return err == nil && who.Cluster == id.Cluster && uint64(who.Copy) == id.Copy
+}
+
+// recordSetBack keeps a replica that has stopped with ErrSetBack from starting again. The nodes
+// that could tell may have restarted by then.
+func (db *DB) recordSetBack() error {
+	if db.o.Machine.Address == "" || !errors.Is(db.err, ErrSetBack) {
+		return nil
+	}
+	return machineRecord{db.o.Machine, "it lacks changes that this node had"}.write(db.o.Dir)
+}
+
+// ConfirmMachine assigns the replica in dir to this machine, if Open would refuse it as a copy. It
+// reports whether that was so. The replica then counts as restored from a snapshot, so that the
+// cluster replaces it and revokes the original. With latest it keeps its raft ID instead: the
+// operator must know that the original has not run since the copy, and never runs again.
+// Errors: ErrInUse, ErrOriginalRuns.
+func ConfirmMachine(ctx context.Context, dir string, here machine.Traits, latest bool) (wasRefused bool, err error) {
+	lock, pid, err := lockDir(dir)
+	if err == nil { // a waiting node opens the replica as soon as the record is written, and not before
+		err = unlockDir(lock, pid)
+	}
+	if err != nil {
+		return false, err
+	}
+	evidence, err := CopyEvidence(dir, here)
+	if evidence == "" || err != nil {
+		return false, err
+	}
+	record, err := readMachineRecord(dir)
+	if err != nil {
+		return true, err
+	}
+	id, err := raftlog.ReadID(filepath.Join(dir, logDir))
+	if err != nil {
+		return true, err
+	}
+	if record.Address != "" && answersAs(ctx, nil, record.Address, id) {
+		return true, fmt.Errorf("%w at %s", ErrOriginalRuns, record.Address)
+	}
+	if !latest {
+		if err = writeFrozenMark(dir, 0); err != nil {
+			return true, err
+		}
+	}
+	return true, recordMachine(dir, here)
+}

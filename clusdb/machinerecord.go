@@ -1,0 +1,80 @@
+package clusdb
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"clusd/clusdb/peer"
+	"clusd/internal/host/machine"
+)
+
+// machineFile names the machine that a replica belongs to. See DESIGN.md, "Copies of a machine".
+const machineFile = "machine.json"
+
+// machineRecord is the content of machineFile.
+type machineRecord struct {
+	machine.Traits
+	// Evidence is set once the network has shown that the replica is a copy or outdated. It is
+	// stored because the machine that has shown it may be off at the next start.
+	Evidence string `json:",omitempty"`
+}
+
+// readMachineRecord returns the zero record for a replica of an earlier release.
+func readMachineRecord(dir string) (machineRecord, error) {
+	data, err := os.ReadFile(filepath.Join(dir, machineFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return machineRecord{}, nil
+	}
+	return parseMachineRecord(data), err
+}
+
+func parseMachineRecord(data []byte) (r machineRecord) {
+	if json.Unmarshal(data, &r) != nil || r.Address == "" {
+		return machineRecord{Evidence: machineFile + " is damaged"}
+	}
+	return r
+}
+
+// write stores the record durably, unless the file has this content.
+func (r machineRecord) write(dir string) error {
+	path := filepath.Join(dir, machineFile)
+	data, err := json.Marshal(r)
+	if old, _ := os.ReadFile(path); err == nil && !bytes.Equal(old, data) {
+		err = peer.WriteSecret(path, data)
+	}
+	if err != nil {
+		return fmt.Errorf("record the machine of the database: %w", err)
+	}
+	return nil
+}
+
+// withFiles completes the traits of this machine for the replica in dir. It uses the lock file,
+// because that is never replaced.
+func withFiles(here machine.Traits, dir string) (_ machine.Traits, err error) {
+	here.Files, err = machine.FileID(filepath.Join(dir, lockFile))
+	return here, err
+}
+
+// recordMachine assigns the replica in dir to this machine.
+func recordMachine(dir string, here machine.Traits) error {
+	here, err := withFiles(here, dir)
+	if err != nil {
+		return err
+	}
+	return machineRecord{Traits: here}.write(dir)
+}
+
+// BindMachine assigns a replica that was just created to this machine, so that even a copy from
+// before its first Open is recognized. Error: ErrInUse.
+func BindMachine(dir string, here machine.Traits) error {
+	lock, pid, err := lockDir(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(recordMachine(dir, here), unlockDir(lock, pid))
+}
