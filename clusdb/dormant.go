@@ -9,7 +9,8 @@ import (
 
 // A node that has served no request for dormantAfter is dormant. Writes do not wait for it, so a
 // slow node delays only its own clients. Its next request costs one round of the leader. The proof
-// is in lease/DESIGN.md, "Dormant nodes".
+// is in lease/DESIGN.md, "Dormant nodes". A node that the leader finds slow stays dormant, and pays
+// that round for each request.
 const dormantAfter = time.Second
 
 // ensureServing reports whether a request that has arrived may be answered from a snapshot taken
@@ -65,8 +66,12 @@ func (h *leaseHolder) wake(ctx context.Context) bool {
 	defer h.waking.Add(-1)
 	limit, cancel := context.WithTimeout(ctx, h.db.pos.Load().State.Constants.Length)
 	defer cancel()
+	readIndex := h.beginRead()
 	for limit.Err() == nil && h.db.ctx.Err() == nil {
 		wakes := h.wakes.load()
+		if index, ok := readIndex(); ok {
+			return h.db.appliedHere.wait(limit, h.db.done, index) == nil && h.isServing()
+		}
 		switch l, now := h.recordRequest(); {
 		case l == nil || !l.Active(now, h.db.applied()):
 			return false
@@ -83,6 +88,34 @@ func (h *leaseHolder) wake(ctx context.Context) bool {
 	return false
 }
 
+// beginRead returns a function that reports lease.Holder.ReadIndex for a request that has arrived.
+func (h *leaseHolder) beginRead() func() (index uint64, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	holder := h.holder
+	if holder == nil {
+		return func() (uint64, bool) { return 0, false }
+	}
+	made, _ := holder.Renewals()
+	return func() (uint64, bool) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return holder.ReadIndex(made)
+	}
+}
+
+// noteSlow follows the leader's request after a grant. The requests of a slow node share one renewal
+// at a time, so the grant for the last renewal allows the next. h.mu is held.
+func (h *leaseHolder) noteSlow(g lease.Grant) {
+	slow := h.holder.Slow()
+	if h.slow.Swap(slow) != slow {
+		h.renew()
+	}
+	if made, _ := h.holder.Renewals(); slow && g.Seq == made {
+		h.wakeRequested.Store(0)
+	}
+}
+
 // Current waits until Local sees every change that was complete at the time of the call. Errors:
 // ErrNotReady, ErrClosed.
 func (db *DB) Current(ctx context.Context) error {
@@ -92,12 +125,15 @@ func (db *DB) Current(ctx context.Context) error {
 	return nil
 }
 
-// mayGoDormant reports whether this node has had no recent request and has no waiting call. The
+// mayGoDormant reports whether this node is slow, or has no recent request or waiting call. The
 // leader never goes dormant: it has all complete changes anyway. Nor does any node with two votes
 // or fewer: with one vote every node needs every change, and a node that takes over that vote must
 // not have to wake first. The same holds for two nodes and a store.
 func (h *leaseHolder) mayGoDormant() bool {
 	conf := h.db.conf.Load()
-	return len(conf.GetVoters()) > 2 && !oneDiskCommits(conf, h.db.members.Load()) && h.db.node.leader.Load() != h.db.copyID() && h.db.o.Clock() >= lease.Instant(h.lastRequest.Load()).Add(h.db.dormantAfter) &&
+	if len(conf.GetVoters()) <= 2 || oneDiskCommits(conf, h.db.members.Load()) || h.db.node.leader.Load() == h.db.copyID() {
+		return false
+	}
+	return h.slow.Load() || h.db.o.Clock() >= lease.Instant(h.lastRequest.Load()).Add(h.db.dormantAfter) &&
 		h.waking.Load() == 0 && h.db.stable.waiters.Load() == 0 && !h.db.calls.waiting()
 }

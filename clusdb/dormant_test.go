@@ -3,6 +3,7 @@ package clusdb
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -132,4 +133,36 @@ func TestSingleVote(t *testing.T) {
 	if votes(7, 1, 2, 3); !single(7) || single(8) {
 		t.Error("want Single for entries that one vote committed, and not for those that three did")
 	}
+}
+
+// Writes do not wait for a slow follower, although it has requests. Its reads miss no write.
+func TestSlowFollower(t *testing.T) {
+	t.Parallel()
+	bubble(t, 34, func(w *world) {
+		var slow atomic.Bool
+		w.hook = func(id uint64, point string) {
+			if id == 3 && point == "before log append" && slow.Load() {
+				<-time.After(400 * time.Millisecond)
+			}
+		}
+		a, b, c := w.three()
+		w.lead(a)
+		w.equal()
+		slow.Store(true)
+		for v := uint32(1); v <= 20; v++ {
+			w.set(b, "V", v)
+			if v > 2 && c.applied() >= b.applied() {
+				t.Errorf("write %d waited for the slow node", v)
+			}
+			if got := w.get(c, "V"); got != v {
+				t.Errorf("the slow node returned %d after write %d", got, v)
+			}
+		}
+		w.set(c, "V", 0)
+		slow.Store(false)
+		<-time.After(time.Minute)
+		if w.get(c, "V") != 0 || !c.holding.canServeNow() {
+			t.Error("the node does not answer under its lease again")
+		}
+	})
 }

@@ -42,7 +42,8 @@ type leaseHolder struct {
 
 	lease         atomic.Pointer[lease.Lease] // nil: no lease
 	lastRequest   atomic.Int64                // time of the last client request, by Options.Clock
-	wakes         progress                    // counts wake-ups
+	wakes         progress                    // counts the grants to a dormant node
+	slow          atomic.Bool                 // the leader has asked this node to stay dormant
 	wakeRequested atomic.Int64                // time of the last requestWake
 	waking        atomic.Int32                // number of calls that wait in wake
 	poke          chan struct{}               // renew now
@@ -253,7 +254,9 @@ func (h *leaseHolder) sendRequest() {
 		r, ok := holder.Renew(h.db.o.Clock(), h.db.applied(), dormant)
 		if r.Dormant != 0 {
 			l := holder.Lease()
-			h.wakeRequested.Store(0)
+			if !h.slow.Load() {
+				h.wakeRequested.Store(0)
+			}
 			h.lease.Store(&l) // before the leader learns of it
 		}
 		h.mu.Unlock()
@@ -309,7 +312,8 @@ func (h *leaseHolder) onGrant(g lease.Grant) {
 	h.mu.Lock()
 	if h.holder != nil {
 		if l := h.holder.Grant(g); l.RunUntil != 0 { // 0: a late grant for another process or a closed holder
-			if was := h.lease.Swap(&l); was != nil && was.Dormant && !l.Dormant {
+			h.noteSlow(g)
+			if was := h.lease.Swap(&l); was != nil && was.Dormant {
 				h.wakes.advance(h.wakes.load() + 1)
 			}
 			h.notifyGuardian(h.inc, l.RunUntil)

@@ -56,6 +56,8 @@ type raftNode struct {
 	early             earlyElection
 	probe             diskProbe
 	poll              transferPoll
+	unanswered        unansweredAppends
+	snapshotTurns     snapshotTurns
 	voteMove          voteMove
 	proxy             *proxy.Proxy // answers for witnesses on storage
 
@@ -96,7 +98,7 @@ func newNode(db *DB, log *raftlog.Log, applied uint64) (*raftNode, error) {
 		db: db, rn: rn, log: log,
 		prop: make(chan *call, maxBatch), recv: make(chan *raftpb.Message, 1024), ctl: make(chan func() error),
 		conf: log.Conf, term: log.Hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
-		writes: newLogQueue(log.Hard),
+		writes: newLogQueue(log.Hard), unanswered: unansweredAppends{}, snapshotTurns: make(snapshotTurns, maxSnapshotSends),
 	}
 	n.proxy = proxy.New(proxyHost{n}, rn, log, heartbeatTicks)
 	n.queue.wake = make(chan struct{}, 1)
@@ -256,6 +258,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 		if n.abstains(m) || m.GetType() == raftpb.MessageType_MsgApp && n.writes.backlogged() {
 			return
 		}
+		n.unanswered.received(m)
 		n.proxy.Heard(m.GetFrom())
 		if m.GetFrom() == n.leader.Load() {
 			n.leaderHeardAt = n.ticks

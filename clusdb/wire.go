@@ -76,7 +76,7 @@ func (n *raftNode) send(ms []*raftpb.Message) {
 			n.sendSnapshot(m)
 			continue
 		}
-		b, err := proto.Marshal(m)
+		b, err := proto.Marshal(n.unanswered.trim(m))
 		if err != nil {
 			n.db.log.Error().Err(err).Msg("failed to encode a raft message")
 			continue
@@ -154,7 +154,7 @@ func (sn *snapshotter) streamSnapshot(m *raftpb.Message) error {
 	defer cancel()
 	stop := context.AfterFunc(sn.db.ctx, cancel)
 	defer stop()
-	return sn.db.o.Wire.SendSnapshot(ctx, m.GetTo(), b, r)
+	return sn.db.node.snapshotTurns.run(ctx, func() error { return sn.db.o.Wire.SendSnapshot(ctx, m.GetTo(), b, r) })
 }
 
 // Receive handles a frame from the replica from. It may block while raft is busy. It does not
@@ -189,7 +189,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	if g := f.Grant; g != nil && g.Node == self {
 		db.holding.onGrant(lease.Grant{
 			Node: lease.NodeID(g.Node), Incarnation: lease.Incarnation(g.Incarnation), Seq: g.Seq, Length: durationOf(g.Length),
-			Serve: g.Serve, Since: g.Since, Stable: g.Stable, Term: g.Term, Applied: g.Applied,
+			Serve: g.Serve, Since: g.Since, Stable: g.Stable, Term: g.Term, Applied: g.Applied, Slow: g.Slow,
 		})
 	}
 	if r := f.Refusal; r != nil && r.Node == self {
@@ -318,7 +318,7 @@ func leaseFrame(m any) *pb.Frame {
 	case lease.Grant:
 		f.Grant = &pb.LeaseMessage{
 			Node: uint32(m.Node), Incarnation: uint64(m.Incarnation), Seq: m.Seq, Length: int64(m.Length), Serve: m.Serve,
-			Since: m.Since, Stable: m.Stable, Term: m.Term, Applied: m.Applied,
+			Since: m.Since, Stable: m.Stable, Term: m.Term, Applied: m.Applied, Slow: m.Slow,
 		}
 	case lease.Refusal:
 		f.Refusal = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation)}

@@ -12,6 +12,7 @@ type Holder struct {
 	lease   Lease
 	term    uint64 // newest term in which a grant was received
 	dormant uint64 // the last renewal that declared this node dormant
+	newest  Grant  // for the latest renewal that was granted
 
 	closed bool
 }
@@ -60,8 +61,21 @@ func (h *Holder) Grant(g Grant) Lease {
 			h.lease.Dormant, h.lease.Missed = false, g.Applied
 		}
 	}
+	if g.Seq > h.newest.Seq {
+		h.newest = g
+	}
 	h.term = max(h.term, g.Term)
 	return h.lease
+}
+
+// Slow reports whether the leader has asked this node to stay dormant.
+func (h *Holder) Slow() bool { return h.newest.Slow }
+
+// ReadIndex lets a dormant node answer one call. made is the result of Renewals after the call
+// arrived. Once a later renewal is granted, ok is true, and a snapshot at index or later has every
+// write that was complete at that arrival.
+func (h *Holder) ReadIndex(made uint64) (index uint64, ok bool) {
+	return h.newest.Applied, !h.closed && h.newest.Seq > made
 }
 
 // Lease returns the lease that holds now.

@@ -92,9 +92,6 @@ func (l *Leader) commits(now Instant, index uint64) {
 			l.due = m.index
 			n++
 		}
-		if now >= m.at.Add(lag/2) {
-			l.soon, l.soonAt = m.index, m.at
-		}
 	}
 	l.recent = append(l.recent[:0], l.recent[n:]...)
 }
@@ -110,30 +107,22 @@ func (l *Leader) ack(a Ack) {
 // advance moves the stable index to the smallest applied index among the serving nodes that writes
 // wait for, but not beyond the index at which the serving set is known. A node that entered at
 // index i serves from i on, so it counts as having applied everything before i.
+//
+// Writes wait for a dormant node in two cases only. With a single vote, that puts acknowledged
+// changes on two disks. And a live node that lacks maxBacklog entries would never catch up.
 func (l *Leader) advance() {
+	l.measureLags()
 	stable := l.applied
 	for _, p := range l.serving {
-		if !l.waitsFor(p) {
-			continue
+		switch applied := max(p.applied, p.since-1); {
+		case !p.dormant || l.single:
+			stable = min(stable, applied)
+		case l.now < p.heard.Add(2*l.state.Constants.Renew):
+			stable = min(stable, applied+maxBacklog)
 		}
-		stable = min(stable, max(p.applied, p.since-1))
 	}
 	if stable > l.stable {
 		l.stable = stable
 		l.out = append(l.out, Stable{stable})
 	}
-}
-
-// waitsFor reports whether writes wait for a member of the serving set. They wait for a dormant
-// node in two cases only. With a single vote, that puts acknowledged changes on two disks. And
-// after a live node has fallen behind, it lets the node catch up.
-func (l *Leader) waitsFor(p *peer) bool {
-	if !p.dormant || l.single {
-		return true
-	}
-	if p.applied < l.soon && p.heard >= l.soonAt {
-		p.slow = l.now
-	}
-	c := l.state.Constants
-	return p.slow != 0 && l.now < min(p.slow.Add(16*c.Length), p.heard.Add(2*c.Renew))
 }

@@ -99,8 +99,6 @@ type Leader struct {
 
 	recent []mark  // commits that are not due yet
 	due    uint64  // a node that keeps up has applied this
-	soon   uint64  // the value of due in half of Lag
-	soonAt Instant // when that was committed
 	now    Instant // as of the last input
 	stable uint64
 	out    []Output
@@ -116,7 +114,7 @@ type peer struct {
 	heard     Instant // last renewal
 	seq       uint64  // of the newest renewal
 	dormant   bool    // answers no client until it renews as awake
-	slow      Instant // when it last fell behind while dormant
+	lag       lag
 	runOver   Instant // its run lease may be valid until then
 	serveOver Instant
 	noRun     bool // Down is proposed: grant nothing
@@ -161,8 +159,12 @@ func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.Stretch(l.state.longest())))
 }
 
-// Dormant reports whether a node is dormant, and so needs no stable index before its next grant.
-func (l *Leader) Dormant(id NodeID) bool { p := l.peers[id]; return p != nil && p.dormant }
+// Dormant reports whether a node is dormant for lack of requests, and so needs no stable index
+// before its next grant.
+func (l *Leader) Dormant(id NodeID) bool {
+	p := l.peers[id]
+	return p != nil && p.dormant && !l.isSlow(p)
+}
 
 // Behind reports whether a node is Up and is not known to have applied index.
 func (l *Leader) Behind(id NodeID, index uint64) bool {
@@ -291,6 +293,7 @@ func (l *Leader) grant(now Instant, r Renewal) {
 	}
 	g := Grant{
 		Node: r.Node, Incarnation: r.Incarnation, Seq: r.Seq, Length: l.state.Constants.Length, Stable: l.stable, Term: l.term, Applied: l.applied,
+		Slow: l.isSlow(p),
 	}
 	over := now.Add(l.state.Constants.Stretch(g.Length))
 	p.runOver = max(p.runOver, over)

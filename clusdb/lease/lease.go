@@ -87,6 +87,7 @@ type Grant struct {
 	Stable      uint64 // the leader's stable index
 	Term        uint64 // the leader's term
 	Applied     uint64 // the leader's applied index, which covers all complete writes
+	Slow        bool   // the node delays writes, and should stay dormant
 }
 
 // Refusal tells an incarnation that it is revoked. The node gives up its leases and joins again.

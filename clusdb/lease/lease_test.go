@@ -164,6 +164,9 @@ func (s *script) step(now lease.Instant, in lease.Input, b *strings.Builder) {
 			if o.Serve {
 				what = fmt.Sprintf("run and serve since %d", o.Since)
 			}
+			if o.Slow {
+				what += ", slow"
+			}
 			fmt.Fprintf(b, "    grant node %d incarnation %d seq %d: %v %s\n", o.Node, o.Incarnation, o.Seq, o.Length, what)
 		case lease.Refusal:
 			fmt.Fprintf(b, "    refuse node %d incarnation %d\n", o.Node, o.Incarnation)

@@ -29,6 +29,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"honest guardian", mutation{honestGuardian: true}, 500},
 		{"dormant for the leader that was told", mutation{dormantTerm: true, first: 650}, 750},
 		{"awake with all that was complete", mutation{dormantUntil: true}, 500},
+		{"read by a later renewal", mutation{readAfter: true}, 500},
+		{"read at the index of the grant", mutation{readIndex: true}, 500},
 		{"resume under the same incarnation", mutation{sameIncarnation: true}, 500},
 		{"resume under a lease", mutation{resumeLease: true}, 500},
 		{"takeover after the stop time", mutation{stopWait: true}, 500},

@@ -20,6 +20,8 @@ type mutation struct {
 	oldLength      bool // earlier, longer leases are forgotten at once
 	dormantTerm    bool // a node is dormant for any leader, not only the one it notified
 	dormantUntil   bool // ... and wakes without the writes that completed meanwhile
+	readAfter      bool // a dormant node answers by a renewal from before the call
+	readIndex      bool // ... or before it has applied the index in the grant
 	honestGuardian bool // a guardian falsely reports that clusd is dead
 
 	sameIncarnation bool // a suspended group resumes under a lease of a later incarnation

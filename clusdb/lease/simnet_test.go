@@ -341,6 +341,7 @@ func (s *sim) read() {
 	if p == nil || m.paused {
 		return
 	}
+	p.park()
 	p.ask()
 	r := read{floor: s.floor, snapshot: p.applied}
 	may := func() bool { return p.holder != nil && p.holder.Lease().MayServe(m.clock(), r.snapshot) }

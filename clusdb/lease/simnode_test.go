@@ -64,9 +64,40 @@ type process struct {
 	stable uint64
 	writes map[uint64]uint64 // id of each pending write to its index, once known
 	reads  []read
+	parked []parkedRead
 }
 
 type read struct{ floor, snapshot uint64 }
+
+// parkedRead is a read on a dormant node that waits for its read index.
+type parkedRead struct {
+	holder      *lease.Holder
+	floor, made uint64
+}
+
+// park makes a read wait if the node is dormant.
+func (p *process) park() {
+	if p.holder == nil || !p.holder.Lease().Dormant {
+		return
+	}
+	made, _ := p.holder.Renewals()
+	if p.s.without.readAfter {
+		made--
+	}
+	p.parked = append(p.parked, parkedRead{p.holder, p.s.floor, made})
+}
+
+// unpark takes the snapshots of the parked reads whose index is applied.
+func (p *process) unpark() {
+	p.parked = slices.DeleteFunc(p.parked, func(r parkedRead) bool {
+		index, ok := r.holder.ReadIndex(r.made)
+		if !ok || p.applied < index && !p.s.without.readIndex {
+			return r.holder != p.holder
+		}
+		p.reads = append(p.reads, read{floor: r.floor, snapshot: p.applied})
+		return true
+	})
+}
 
 func (m *machine) clock() lease.Instant {
 	return lease.Instant(m.offset + m.s.now + m.s.now*m.ppm/1_000_000)
@@ -203,7 +234,7 @@ func (p *process) renew() {
 		p.s.send(p.m, to, func(q *process) { q.step(w) })
 		return
 	}
-	if w, ok := p.holder.Renew(p.m.clock(), p.applied, p.s.dormant && p.s.now-p.wanted > 40*ms); ok {
+	if w, ok := p.holder.Renew(p.m.clock(), p.applied, p.s.dormant && (p.holder.Slow() || p.s.now-p.wanted > 40*ms)); ok {
 		if w.Dormant != 0 {
 			p.s.count.dormant++
 		}
@@ -246,6 +277,7 @@ func (p *process) granted(g lease.Grant) {
 	} else {
 		l = p.holder.Grant(g)
 	}
+	p.answer()
 	if old, known := p.m.runs[p.inc]; l.RunUntil != 0 && (!known || old != 0) {
 		p.m.runs[p.inc] = l.RunUntil
 		p.m.extend(p.inc, l.RunUntil)
@@ -311,6 +343,7 @@ func (p *process) learnStable(i uint64) {
 
 // answer completes the writes and answers the reads that the stable index has reached.
 func (p *process) answer() {
+	p.unpark()
 	for id, index := range p.writes {
 		if index != 0 && index <= p.stable {
 			delete(p.writes, id)

@@ -2036,9 +2036,10 @@ type Exchange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // chosen by the asking node
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`      // in an answer, in place of data
-	Witness       bool                   `protobuf:"varint,4,opt,name=witness,proto3" json:"witness,omitempty"` // the question is a Member whose store is to be tested; the answer is a WitnessReport
-	Inspect       bool                   `protobuf:"varint,5,opt,name=inspect,proto3" json:"inspect,omitempty"` // with witness: look for flaws of the store instead
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`         // in an answer, in place of data
+	Witness       bool                   `protobuf:"varint,4,opt,name=witness,proto3" json:"witness,omitempty"`    // the question is a Member whose store is to be tested; the answer is a WitnessReport
+	Inspect       bool                   `protobuf:"varint,5,opt,name=inspect,proto3" json:"inspect,omitempty"`    // with witness: look for flaws of the store instead
+	Rotation      bool                   `protobuf:"varint,10,opt,name=rotation,proto3" json:"rotation,omitempty"` // the question is a step of a key rotation; the answer is empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2104,6 +2105,13 @@ func (x *Exchange) GetWitness() bool {
 func (x *Exchange) GetInspect() bool {
 	if x != nil {
 		return x.Inspect
+	}
+	return false
+}
+
+func (x *Exchange) GetRotation() bool {
+	if x != nil {
+		return x.Rotation
 	}
 	return false
 }
@@ -2473,6 +2481,7 @@ type LeaseMessage struct {
 	Boot          uint64                 `protobuf:"varint,9,opt,name=boot,proto3" json:"boot,omitempty"`
 	ServerDead    bool                   `protobuf:"varint,10,opt,name=server_dead,json=serverDead,proto3" json:"server_dead,omitempty"`
 	Term          uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"` // of the granting leader, or of the leader to which the sender is dormant
+	Slow          bool                   `protobuf:"varint,12,opt,name=slow,proto3" json:"slow,omitempty"` // in a grant: the node delays writes, and should stay dormant
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2582,6 +2591,13 @@ func (x *LeaseMessage) GetTerm() uint64 {
 		return x.Term
 	}
 	return 0
+}
+
+func (x *LeaseMessage) GetSlow() bool {
+	if x != nil {
+		return x.Slow
+	}
+	return false
 }
 
 type Session_Done struct {
@@ -2896,13 +2912,15 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x03low\x18\x15 \x01(\bR\x03low\x12\x1d\n" +
 	"\n" +
 	"wall_clock\x18\x1e \x01(\x03R\twallClock\x12!\n" +
-	"\fsteady_clock\x18\x1f \x01(\bR\vsteadyClock\"x\n" +
+	"\fsteady_clock\x18\x1f \x01(\bR\vsteadyClock\"\x94\x01\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
 	"\awitness\x18\x04 \x01(\bR\awitness\x12\x18\n" +
-	"\ainspect\x18\x05 \x01(\bR\ainspect\"h\n" +
+	"\ainspect\x18\x05 \x01(\bR\ainspect\x12\x1a\n" +
+	"\brotation\x18\n" +
+	" \x01(\bR\brotation\"h\n" +
 	"\rConditionPage\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\rR\x05total\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\rR\x05first\x12+\n" +
@@ -2929,7 +2947,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vReportReply\x12\x12\n" +
 	"\x04down\x18\x01 \x01(\bR\x04down\x12\x16\n" +
 	"\x06serves\x18\x02 \x01(\bR\x06serves\x12\x16\n" +
-	"\x06leader\x18\x03 \x01(\bR\x06leader\"\x95\x02\n" +
+	"\x06leader\x18\x03 \x01(\bR\x06leader\"\xa9\x02\n" +
 	"\fLeaseMessage\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\rR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
@@ -2943,7 +2961,8 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vserver_dead\x18\n" +
 	" \x01(\bR\n" +
 	"serverDead\x12\x12\n" +
-	"\x04term\x18\v \x01(\x04R\x04term*\xad\x01\n" +
+	"\x04term\x18\v \x01(\x04R\x04term\x12\x12\n" +
+	"\x04slow\x18\f \x01(\bR\x04slow*\xad\x01\n" +
 	"\tGuardKind\x12\x15\n" +
 	"\x11GUARD_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vGUARD_CHILD\x10\x01\x12\x0f\n" +

@@ -1,0 +1,80 @@
+package clusdb
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"clusd/clusdb/registry"
+)
+
+// largeFrames counts the frames of at least a given size that are sent to replica 3.
+type largeFrames struct {
+	Wire
+	size  int
+	count *atomic.Int32
+}
+
+func (l largeFrames) Send(to uint64, urgent bool, frame []byte) bool {
+	if to == 3 && len(frame) >= l.size {
+		l.count.Add(1)
+	}
+	return l.Wire.Send(to, urgent, frame)
+}
+
+// A replica that answers heartbeats but is slow to store an append does not get it again and again.
+func TestAppendIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	bubble(t, 35, func(w *world) {
+		const size = 16 << 10
+		var sent atomic.Int32
+		var d disks
+		w.hook = d.hook
+		w.options = func(_ uint64, o *Options) { o.Wire = largeFrames{o.Wire, size, &sent} }
+		a, _, _ := w.three()
+		w.lead(a)
+		w.equal()
+		thaw := d.stall(3)
+		defer thaw()
+		sent.Store(0)
+		err := a.Commit(w.t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+			return tx.SetString(registry.Root, "large", strings.Repeat("x", size))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.Unreachable(3) // raft probes from now on
+		if w.keepRunning(3 * time.Second); sent.Load() < 1 || sent.Load() > 2 {
+			t.Errorf("the entry was sent %d times", sent.Load())
+		}
+		thaw()
+		w.equal()
+	})
+}
+
+// Snapshots begin two at a time, and slow ones hold back the others only for their turn.
+func TestSnapshotTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		turns, finish := make(snapshotTurns, maxSnapshotSends), make(chan error)
+		var begun atomic.Int32
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer close(finish)
+		for range 10 {
+			wg.Go(func() { turns.run(t.Context(), func() error { begun.Add(1); return <-finish }) })
+		}
+		expect := func(want int32) {
+			if synctest.Wait(); begun.Load() != want {
+				t.Errorf("%d snapshots have begun, want %d", begun.Load(), want)
+			}
+		}
+		expect(2)
+		finish <- nil
+		expect(3)
+		time.Sleep(snapshotTurnTime)
+		expect(5)
+	})
+}
