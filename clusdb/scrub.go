@@ -31,7 +31,7 @@ func (sn *snapshotter) scrub() (time.Duration, error) {
 	}
 	defer g.End()
 	if _, err = os.Stat(sn.db.o.Dir); err != nil { // the files may come back, and no repair could be written
-		sn.db.Conditions().Report(scrubTask, err)
+		sn.db.Conditions().Report(scrubTask(minScrubInterval), err)
 		return minScrubInterval, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}
 	tables, err := s.Verify()
@@ -41,7 +41,7 @@ func (sn *snapshotter) scrub() (time.Duration, error) {
 	size := int64(tables+sn.db.node.log.BytesSinceSnapshot()) + sn.lastSnapshot()
 	next := max(minScrubInterval, time.Duration(size/scrubRate)*time.Second)
 	err = errors.Join(err, sn.repairFiles(s))
-	sn.db.Conditions().Report(scrubTask, err)
+	sn.db.Conditions().Report(scrubTask(next), err)
 	if err != nil && sn.db.ctx.Err() == nil {
 		sn.db.log.Warn().Err(err).Msg("failed to check or repair the database files")
 	}

@@ -22,8 +22,7 @@ var (
 		Text: "the renewal of the node's certificate fails", Advice: "fix that, because the other nodes refuse an expired certificate",
 		Times: 2, Within: 10 * renewEvery,
 	}
-	scrubTask           = condition.Spec{Text: "checks of the database files fail", Advice: checkDiskAdvice, Times: 2}
-	snapshotTask        = condition.Spec{Text: "snapshots of the database fail", Advice: checkDiskAdvice, Times: 2}
+	snapshotTask        = condition.Spec{Text: "snapshots of the database fail", Advice: checkDiskAdvice, Times: 2, Expires: 10 * time.Minute}
 	receiveSnapshotTask = condition.Spec{
 		Text: "transfers of the database fail", Advice: "check the disk and the network there", Times: 2, Expires: 6 * snapshotPause,
 	}
@@ -37,6 +36,11 @@ var (
 		Delay: condition.AtOnce, Times: 3, Expires: health.RepeatWindow,
 	}
 )
+
+// scrubTask describes the scrub, whose interval grows with the database.
+func scrubTask(interval time.Duration) condition.Spec {
+	return condition.Spec{Text: "checks of the database files fail", Advice: checkDiskAdvice, Times: 2, Within: 2*interval + 10*time.Minute}
+}
 
 // probeOpenFiles returns an error if the process or the machine has no file descriptor left.
 func probeOpenFiles() error {

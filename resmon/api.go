@@ -12,6 +12,7 @@ import (
 	"context"
 	"time"
 
+	"clusd/internal/host/condition"
 	"clusd/resmon/types"
 )
 
@@ -65,6 +66,8 @@ type Options struct {
 
 	// May be nil; level is debug, info, warn or error.
 	Log func(level, text string, fields map[string]string)
+	// Conditions receives the results of background tasks. It may be nil.
+	Conditions *condition.Registry
 }
 
 // FenceAction is what the guardian does to the node if a resource cannot be stopped in time.

@@ -19,6 +19,7 @@ var _ types.ClusterUser = (*Monitor)(nil)
 // UseCluster lets agents query and change the cluster until the monitor ends.
 func (m *Monitor) UseCluster(c types.Cluster) {
 	l, err := clusterlink.Listen(m.o.Dir)
+	m.o.Conditions.Report(agentsTask, err)
 	if err != nil {
 		m.o.Log("error", "failed to listen for the commands of agents, so clones cannot run on this node", map[string]string{"error": err.Error()})
 		return

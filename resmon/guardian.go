@@ -327,6 +327,7 @@ func (m *Monitor) replaceGuardian(old *guardian) {
 		ctx, cancel := context.WithTimeout(m.ctx, guardianTime) // it may hang during start-up
 		g, err := m.newGuardian(ctx)
 		cancel()
+		m.o.Conditions.Report(guardianTask, err)
 		if err == nil {
 			m.ended(guard.Ended{Reason: reason, Results: g.welcome.Left})
 			m.setGuardian(g)

@@ -69,6 +69,7 @@ func (h *host) storeOutput(ctx context.Context, verb pb.Verb) error {
 		if err = h.m.output.Append(id, lines); err != nil {
 			h.m.o.Log("warn", "failed to store the output of resources; it is dropped until that is fixed", map[string]string{"error": err.Error()})
 		}
+		h.m.o.Conditions.Report(outputTask, h.m.output.Err())
 	}
 	h.stored.Store(stored)
 	if len(byResource) == 0 {

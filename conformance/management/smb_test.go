@@ -378,7 +378,7 @@ func (s smbCluster) stopAndStart(t *testing.T) {
 		err = n.StartWith("run", "--stay")
 	}
 	if err == nil {
-		err = n.AwaitStatus(t.Context(), "no SMB: "+n.Name+" (port 445")
+		err = n.AwaitStatus(t.Context(), "no SMB on "+n.Name+": port 445")
 	}
 	if err != nil {
 		t.Fatal(err)

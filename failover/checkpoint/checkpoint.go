@@ -34,6 +34,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/internal/api/control"
+	"clusd/internal/host/condition"
 	"clusd/resmon"
 )
 
@@ -307,13 +308,23 @@ func (c *contents) pollPause() time.Duration {
 	return min(time.Duration(size)*time.Second/pauseBytesPerSecond, maxPause)
 }
 
+// storeTask is shared by all resources, so the success of one does not clear it.
+var storeTask = condition.Spec{
+	Text: "changed checkpoint files cannot be stored", Advice: "fix that, because other nodes would start the resource with older files",
+	Expires: 5 * pollInterval,
+}
+
 // follow stores changes until the resource stops.
 func (m *Monitor) follow(ctx context.Context, f *follower) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	lastStatus := ""
 	for {
-		switch err := m.keep(ctx, f, false); {
+		err := m.keep(ctx, f, false)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, clusdb.ErrNotReady) {
+			m.db.Conditions().Report(storeTask, fmt.Errorf("resource %s: %w", f.id, err))
+		}
+		switch {
 		case err == nil:
 			lastStatus = ""
 		case err.Error() != lastStatus && ctx.Err() == nil: // log once: a database may stay full for days

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -78,6 +79,7 @@ func (p *planner) reconcileClones(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var failed error
 	for _, name := range outdated {
 		err = p.e.db.Commit(ctx, registry.Who{Call: reconcileCall}, func(tx *registry.Tx) error { return p.reconcile(tx, name) })
 		if passing(err) {
@@ -85,8 +87,10 @@ func (p *planner) reconcileClones(ctx context.Context) error {
 		}
 		if err != nil {
 			p.e.log.Error().Err(err).Str("clone", name).Msg("failed to update the instances of a clone")
+			failed = fmt.Errorf("clone %q: %w", name, err)
 		}
 	}
+	p.e.db.Conditions().Report(cloneTask, failed)
 	return nil
 }
 

@@ -81,6 +81,7 @@ const unread = ""
 func (x *executor) arrive() {
 	x.out = true
 	err := x.probe()
+	x.e.db.Conditions().Report(probeTask, err)
 	switch {
 	case err == nil:
 		delete(x.left, unread)
@@ -129,6 +130,7 @@ func (x *executor) search() {
 		x.e.log.Error().Err(err).Msg("failed to read new resources to probe: nothing starts on this node until it can read them")
 	}
 	x.searchFailed = err != nil
+	x.e.db.Conditions().Report(probeTask, err)
 }
 
 // isClean reports whether a resource needs no probe. One whose properties cannot be read does.

@@ -71,7 +71,7 @@ func follows(kind Kind, reporter, peer *Node) bool {
 	case ConnectionsBlocked:
 		return outOfFiles(reporter) || peer != nil && (peer.Unreachable || outOfFiles(peer))
 	case TaskFailing, BackupFailing, FailoverImpaired, SlowDisk:
-		return outOfFiles(reporter) || reporter.Disk == DiskStalled
+		return outOfFiles(reporter) || reporter.Disk == DiskStalled || reporter.Disk == DiskFull
 	}
 	return false
 }

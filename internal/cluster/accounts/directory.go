@@ -19,11 +19,11 @@ type Directory struct {
 	file auth.Directory
 	log  zerolog.Logger
 
-	mu         sync.Mutex // guards what follows
-	db         Database   // nil while the node is stopped
-	sealed     []byte     // the record that table was read from
-	table      *table     // immutable
-	unreadable bool       // the record has changed since, but cannot be read
+	mu      sync.Mutex // guards what follows
+	db      Database   // nil while the node is stopped
+	sealed  []byte     // the record that table was read from
+	table   *table     // immutable
+	failure error      // why the record, which has changed since, cannot be read
 }
 
 // NewDirectory returns a directory that has only the accounts of file until Attach is called.
@@ -90,7 +90,7 @@ func (d *Directory) current() view {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refresh()
-	return view{d.table, d.unreadable, d.file}
+	return view{d.table, d.failure != nil, d.file}
 }
 
 func (v view) lookup(user, domain string) (*auth.Account, bool) {
@@ -117,12 +117,20 @@ func (d *Directory) refresh() {
 			return err
 		}
 		t, err := readTable(tx)
-		if err != nil && !d.unreadable {
+		if err != nil && d.failure == nil {
 			d.log.Error().Err(err).Msg("failed to read the cluster's accounts; only those in users.json can log on")
 		}
-		if d.unreadable = err != nil; err == nil {
+		if d.failure = err; err == nil {
 			d.table, d.sealed = t, bytes.Clone(sealed)
 		}
 		return err
 	})
+}
+
+// Check returns an error if this node cannot read the cluster's accounts.
+func (d *Directory) Check() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refresh()
+	return d.failure
 }

@@ -12,6 +12,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/internal/api/health"
+	"clusd/internal/host/condition"
 )
 
 const (
@@ -52,6 +54,9 @@ func Start(ctx context.Context, cfg Config) (stop func()) {
 	for _, r := range cfg.Receivers {
 		s := &sender{Config: cfg, Receiver: r, wake: make(chan struct{}, 1)}
 		s.Logger = cfg.Logger.With().Str("receiver", r.Name).Logger()
+		s.task = cfg.DB.Conditions().Register(condition.Spec{
+			Kind: health.AlertsFailing, Text: "events do not reach the " + r.Name, Advice: "check events." + r.Name + " and its receiver", Expires: maxAge,
+		})
 		senders = append(senders, s)
 		wg.Go(func() { s.run(ctx) })
 	}
@@ -102,6 +107,7 @@ type sender struct {
 	Config
 	Receiver
 	wake chan struct{}
+	task *condition.Task
 
 	mu      sync.Mutex // guards the following
 	queue   []Event
@@ -177,9 +183,13 @@ func (s *sender) leads() bool {
 }
 
 func (s *sender) run(ctx context.Context) {
+	defer s.task.Close()
 	for {
 		changed := s.DB.LeadsChanged()
 		s.drain(ctx)
+		if !s.leads() {
+			s.task.Report(nil) // the next leader reports its own attempts
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -216,6 +226,7 @@ func (s *sender) deliver(ctx context.Context, e *Event) bool {
 		limited, cancel := context.WithTimeout(ctx, s.Timeout)
 		err := s.Send(limited, e)
 		cancel()
+		s.task.Report(err)
 		switch {
 		case err == nil:
 			return true

@@ -264,3 +264,11 @@ func (s *Store) Prune(deleted func(ids []string) ([]string, error)) error {
 	}
 	return err
 }
+
+// Err returns the error of the last Append, even if Append did not return it.
+func (s *Store) Err() error {
+	if problem := s.problem.Load(); problem != nil {
+		return errors.New(*problem)
+	}
+	return nil
+}

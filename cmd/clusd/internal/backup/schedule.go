@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -11,6 +12,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/internal/api/health"
+	"clusd/internal/host/condition"
 )
 
 const (
@@ -27,6 +30,7 @@ const (
 // Database is what a schedule needs of a clusdb.DB.
 type Database interface {
 	ClusterID() string
+	Conditions() *condition.Registry
 	Now() time.Time
 	WaitReady(ctx context.Context) error
 	Backup(ctx context.Context, o clusdb.BackupOptions) (*clusdb.Backup, error)
@@ -107,6 +111,10 @@ func (s *Schedule) run(ctx context.Context, every time.Duration) {
 	}
 	timer := time.NewTimer(max(min(due.Sub(s.db.Now()), every), settle()))
 	defer timer.Stop()
+	task := s.db.Conditions().Register(condition.Spec{
+		Kind: health.BackupFailing, Text: "scheduled backups fail", Advice: "check backup.dir", Within: every + 2*settleTime + attemptTimeout,
+	})
+	defer task.Close()
 	for {
 		select {
 		case <-ctx.Done():
@@ -114,7 +122,11 @@ func (s *Schedule) run(ctx context.Context, every time.Duration) {
 		case <-timer.C:
 		}
 		wait := every
-		if err := s.attempt(ctx); err != nil && ctx.Err() == nil {
+		err := s.attempt(ctx)
+		if !errors.Is(err, clusdb.ErrNotReady) { // an election is no fault, unless the backup gets overdue
+			task.Report(err)
+		}
+		if err != nil && ctx.Err() == nil {
 			wait = settle()
 			s.record(func(st *Stats) { st.Failures++ })
 			s.log.Warn().Err(err).Stringer("retry_in", wait.Round(time.Second)).Msg("the scheduled backup failed")
@@ -144,7 +156,9 @@ func (s *Schedule) attempt(ctx context.Context) error {
 	if err = ctx.Err(); err != nil {
 		return err
 	}
-	if err = s.series.prune(name, s.db.Now()); err != nil {
+	err = s.series.prune(name, s.db.Now())
+	s.db.Conditions().Report(condition.Spec{Text: "old scheduled backups cannot be removed", Advice: "check backup.dir"}, err)
+	if err != nil {
 		s.log.Warn().Err(err).Msg("failed to remove old scheduled backups")
 	}
 	return nil

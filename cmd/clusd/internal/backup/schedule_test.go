@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/internal/host/condition"
 	"clusd/internal/testkit/testnode"
 )
 
@@ -27,7 +28,11 @@ type fakeDatabase struct {
 	calls  atomic.Uint64
 	broken atomic.Bool
 	hang   chan struct{} // if set, Backup ignores its context and waits for this
+
+	conditions condition.Registry
 }
+
+func (f *fakeDatabase) Conditions() *condition.Registry { return &f.conditions }
 
 func (*fakeDatabase) Now() time.Time { return time.Now() }
 
@@ -177,4 +182,20 @@ func TestSpareSpace(t *testing.T) {
 			t.Errorf("%+v: %v", c.space, err)
 		}
 	}
+}
+
+func TestHangingBackupIsACondition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &fakeDatabase{hang: make(chan struct{})}
+		defer Start(t.Context(), nodeWith(t, "keep: 1"), db, zerolog.Nop()).Stop()
+		if time.Sleep(day + time.Hour); len(db.conditions.List()) != 1 {
+			t.Errorf("while the backup hangs: %v", db.conditions.List())
+		}
+		close(db.hang)
+		for range 3 * 24 * 60 {
+			if time.Sleep(time.Minute); db.conditions.List() != nil {
+				t.Fatalf("while backups work: %v", db.conditions.List())
+			}
+		}
+	})
 }

@@ -21,6 +21,8 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
+	"clusd/internal/api/health"
+	"clusd/internal/host/condition"
 	"clusd/resmon"
 )
 
@@ -57,6 +59,7 @@ func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() r
 	l, err := net.Listen("tcp", c.MetricsListen.String())
 	if err != nil {
 		log.Warn().Err(err).Msg("failed to serve metrics: set metrics.listen to another address, or to off")
+		db.Conditions().Report(condition.Spec{Kind: health.NotServing, Text: "no metrics", Advice: "set metrics.listen to another address, or to off"}, err)
 		return m
 	}
 	m.wg.Go(func() { cluster.startCountingMoves(ctx) })

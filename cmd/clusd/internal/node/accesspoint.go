@@ -153,6 +153,7 @@ func (a *accessPoint) listen(ctx context.Context, addr netip.Addr) {
 				open.Close()
 			}
 			if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+				a.db.Conditions().Report(listenTask("the cluster's address", s.port), err)
 				a.log.Warn().Err(err).Stringer("address", addr).Msg("cannot serve on the cluster's address, trying again")
 			}
 			return

@@ -23,6 +23,7 @@ func (s *Service) attachCIM(c *config.Config, db *clusdb.DB, objects *admin.Clus
 	log := logs.For("opnums")
 	server, err := mscluster.New(mscluster.Config{Cluster: objects, DB: db, Logger: log, Audit: logs.Audit, Refusals: s.refusals})
 	if err != nil {
+		db.Conditions().Report(cimTask, err)
 		log.Error().Err(err).Msg("failed to load the CIM classes: WMI and WS-Management are unavailable")
 		return func() {}
 	}

@@ -17,7 +17,6 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
-	"clusd/internal/api/health"
 	"clusd/internal/cluster/netmon"
 	"clusd/internal/host/controlsock"
 )
@@ -40,8 +39,8 @@ type controlServer struct {
 	profiler *profiler
 }
 
-// startControl opens the control socket. The status includes the remarks of the node's listeners.
-func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers, listeners ...func() []health.Problem) (*controlServer, error) {
+// startControl opens the control socket.
+func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers) (*controlServer, error) {
 	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
 	}
@@ -70,9 +69,6 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
 		s, err := status.Collect(db, eng)
 		s.Sockets = ownSockets()
-		for _, remarks := range listeners {
-			s.Health.Remarks = append(s.Health.Remarks, remarks()...)
-		}
 		reply(w, s, err)
 	})
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {

@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/cmd/clusd/internal/config"
+	"clusd/internal/host/condition"
 	"clusd/msrpc"
 )
 
@@ -23,6 +24,8 @@ type datagramService struct {
 	port   uint16
 	log    zerolog.Logger
 	wg     sync.WaitGroup
+
+	conditions *condition.Registry
 }
 
 // datagramRetryInterval is the time between attempts to open a UDP port.
@@ -30,8 +33,10 @@ const datagramRetryInterval = time.Second
 
 // startDatagrams serves on the node's address if UDP is configured. interfaces are those of rpc. Call
 // stop after rpc has stopped, so that running calls are answered.
-func startDatagrams(c *config.Config, svc *Service, rpc *rpcServer, interfaces []*msrpc.Interface, log zerolog.Logger) (d *datagramService, stop func()) {
-	d = &datagramService{server: rpc.server, port: svc.epm.port, log: log}
+func startDatagrams(c *config.Config, svc *Service, rpc *rpcServer, interfaces []*msrpc.Interface, conditions *condition.Registry,
+	log zerolog.Logger,
+) (d *datagramService, stop func()) {
+	d = &datagramService{server: rpc.server, port: svc.epm.port, log: log, conditions: conditions}
 	if len(c.UDPNetworks) == 0 {
 		return d, func() {}
 	}
@@ -69,6 +74,7 @@ func (d *datagramService) listen(ctx context.Context, addr netip.Addr) {
 			if err == nil || errors.Is(err, msrpc.ErrServerClosed) {
 				return
 			}
+			d.conditions.Report(listenTask("version 2 over UDP", d.port), err)
 			if first {
 				d.log.Warn().Err(err).Stringer("address", at).Msg("cannot serve version 2 over UDP, trying again")
 			}

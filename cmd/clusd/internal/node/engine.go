@@ -63,6 +63,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 		return nil, err
 	}
 	options.Node, options.Peers, options.Alone, options.Log, options.Adopt = db.NodeID(), peers.Peers, peers.Alone, monitorLog(logs.For("resmon")), previous != nil
+	options.Conditions = db.Conditions()
 	begin, cancel := context.WithTimeout(ctx, guardTimeout)
 	defer cancel()
 	n.monitor, err = resmon.Start(begin, options)
@@ -160,6 +161,7 @@ func (n *nodeEngine) keepPeers(ctx context.Context, told guard.Peers, changed <-
 		if err == nil && now != told {
 			err = n.monitor.Peers(ctx, now)
 		}
+		n.db.Conditions().Report(peersTask, err)
 		if err == nil {
 			told, changed = now, next
 			continue

@@ -47,7 +47,7 @@ func (s *Service) startAPI(ctx context.Context, c *config.Config, cfg httpapi.Co
 		Mechanisms: s.mechanisms, Throttle: rpc.server.Throttle(), Realm: "clusd",
 		Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, IgnoreChannelBindings: !c.HTTPChannelBinding,
 	}
-	a := &apiService{ports: ports{service: "the HTTP API", log: log}, server: httpapi.NewServer(cfg), port: c.HTTPPort, rpc: rpc}
+	a := &apiService{ports: ports{service: "the HTTP API", log: log, conditions: cfg.DB.Conditions()}, server: httpapi.NewServer(cfg), port: c.HTTPPort, rpc: rpc}
 	ctx, a.cancel = context.WithCancel(ctx)
 	if _, _, selfSigned := c.TLSFiles(); selfSigned {
 		a.shared = &clusterCertificate{c: c, db: cfg.DB, log: log}

@@ -25,6 +25,7 @@ func (n *nodeEngine) pruneOutput(ctx context.Context) {
 	defer next.Stop()
 	for {
 		err := errors.Join(n.monitor.PruneScopes(deleted), n.monitor.PruneOutput(deleted))
+		n.db.Conditions().Report(pruneTask, err)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, clusdb.ErrNotReady) {
 			n.log.Warn().Err(err).Msg("failed to remove the output or the cgroups of deleted resources")
 		}

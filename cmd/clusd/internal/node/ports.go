@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"clusd/internal/host/condition"
 )
 
 // listenRetryInterval is how often a port that cannot be opened is tried again.
@@ -15,9 +17,10 @@ const listenRetryInterval = 2 * time.Second
 
 // ports keeps the ports of an optional service open.
 type ports struct {
-	service string // its name in the log
-	log     zerolog.Logger
-	wg      sync.WaitGroup
+	service    string // its name in the log
+	log        zerolog.Logger
+	conditions *condition.Registry
+	wg         sync.WaitGroup
 }
 
 // serve opens a port and serves it until ctx ends. It reports whether the port is open already. If
@@ -35,6 +38,7 @@ func (p *ports) serve(ctx context.Context, addr netip.Addr, port uint16, key str
 					return
 				}
 			}
+			p.conditions.Report(listenTask(p.service, port), err)
 			if !reported {
 				p.log.Warn().Err(err).Msg("cannot serve " + p.service + ", trying again")
 			}

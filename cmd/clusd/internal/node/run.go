@@ -93,9 +93,10 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
 	defer startEvents(ctx, c, db, logs.For("failover"))()
+	defer node.startChecks(ctx, c, svc.accounts)()
 	node.answerQuestions(c, backups.Stats, logs)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
-	ctl, err := startControl(c, db, node, logs, svc.smb.remarks)
+	ctl, err := startControl(c, db, node, logs)
 	if err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
-	udp, stopUDP := startDatagrams(c, svc, rpc, interfaces, log)
+	udp, stopUDP := startDatagrams(c, svc, rpc, interfaces, db.Conditions(), log)
 	defer stopUDP()
 	defer rpc.stop()
 	defer node.local.attach(rpc.server, db, self.Name, logs.Audit)()

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net/netip"
+	"strings"
 	"sync"
 
 	"clusd/clusdb"
@@ -66,7 +67,9 @@ func (m *smbService) attach(db *clusdb.DB, self schema.Node, cluster string) (de
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.db, m.node.Version, m.node.Cluster = db, self.Version, cluster
+	remove := db.Conditions().AddSource(m.conditions())
 	return func() {
+		remove()
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.db = nil
@@ -98,26 +101,26 @@ func (m *smbService) listen(ctx context.Context, addr netip.Addr) {
 	}
 }
 
-// remarks returns the reasons why SMB is not served. They are problems only if the administrator has
-// asked for SMB explicitly.
-func (m *smbService) remarks() (list []health.Problem) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var reasons []string
-	switch {
-	case m.failure != nil:
-		reasons = []string{m.failure.Error()}
-	case m.server != nil:
-		reasons = m.server.Problems()
-	}
-	severity := health.Note
+// conditions returns a source of the reasons why SMB is not served. They are problems only if the
+// administrator has asked for SMB explicitly. The caller holds mu, which the source does not need.
+func (m *smbService) conditions() func() []health.Condition {
+	server, failure, kind := m.server, m.failure, health.NotServing
 	if m.explicit {
-		severity = health.Warning
+		kind = health.TaskFailing
 	}
-	for _, why := range reasons {
-		list = append(list, health.Remark(severity, "no SMB: "+m.node.Name+" ("+why+")"))
+	return func() []health.Condition {
+		var reasons []string
+		switch {
+		case failure != nil:
+			reasons = []string{failure.Error()}
+		case server != nil:
+			reasons = server.Problems()
+		}
+		if len(reasons) == 0 {
+			return nil
+		}
+		return []health.Condition{{Kind: kind, Text: "no SMB", Cause: strings.Join(reasons, "; ")}}
 	}
-	return list
 }
 
 func (m *smbService) close() {

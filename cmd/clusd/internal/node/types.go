@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"clusd/clusdb"
 	"clusd/failover/engine"
 )
 
@@ -25,7 +26,13 @@ func (n *nodeEngine) publishTypes(ctx context.Context) {
 	said := ""
 	for {
 		wait, text := typesInterval, ""
-		if err := p.Publish(ctx); err != nil {
+		err := p.Publish(ctx)
+		if errors.Is(err, engine.ErrNotPublished) && !errors.Is(err, clusdb.ErrNotReady) {
+			n.db.Conditions().Report(typesTask, err)
+		} else { // an unusable type matters only to its resources, which say so
+			n.db.Conditions().Report(typesTask, nil)
+		}
+		if err != nil {
 			text = err.Error()
 			if errors.Is(err, engine.ErrNotPublished) {
 				wait = typesRetryInterval

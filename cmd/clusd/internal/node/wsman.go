@@ -39,7 +39,7 @@ func (s *Service) startWSMan(ctx context.Context, c *config.Config, db *clusdb.D
 	if !c.Management {
 		return nil
 	}
-	w := &wsmanService{c: c, rpc: rpc, ports: ports{service: "WS-Management", log: logs.For("msrpc")}}
+	w := &wsmanService{c: c, rpc: rpc, ports: ports{service: "WS-Management", log: logs.For("msrpc"), conditions: db.Conditions()}}
 	w.certs = certificateSource(c, db, w.log)
 	w.server = wsman.NewServer(wsman.Config{
 		Open: s.openNamespace, Machine: c.NodeName, Refusals: s.refusals,

@@ -1,0 +1,75 @@
+//go:build long
+
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
+)
+
+// One change is enough to find a slow disk, and its recovery needs none.
+func TestConditionOfASlowDisk(t *testing.T) {
+	c := start(t, nodes.FaultOptions{Timing: "standard", Disks: true})
+	leader := c.WaitLeader(t)
+	slow := c.Next(leader)
+	if err := slow.Disk.Throttle(slow.Process(), 1); err != nil {
+		t.Fatal(err)
+	}
+	leader.Must(t, func(s *rawrpc.Session) error {
+		_, err := s.CreateKey("Slow")
+		return err
+	})
+	expectFinding(t, c.Next(slow), "the database disk is slow on "+slow.Name+":", "may not survive the loss of")
+	if err := slow.Disk.Unthrottle(); err != nil {
+		t.Fatal(err)
+	}
+	c.expectNoFinding(t)
+}
+
+func TestConditionsOfRepeatedOutages(t *testing.T) {
+	c := start(t, nodes.FaultOptions{Timing: "standard", Interconnects: 1})
+	g := beats.NewGroup(t, c.Cluster, "outages")
+	if err := g.Move(t.Context(), c.Nodes[1]); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		err := c.Network.SetPorts(0, nodes.PortFault{Dead: true})
+		nodes.Sleep(t.Context(), 6*time.Second) // longer than the lease
+		if err = errors.Join(err, c.Network.RepairSwitch()); err != nil {
+			t.Fatal(err)
+		}
+		c.WaitActive(t)
+	}
+	expectFinding(t, c.Nodes[0], "lost in repeated elections", "resources are suspended repeatedly on NODE")
+}
+
+// A node shows its own conditions also without quorum.
+func TestConditionsOfAlertsAndAccounts(t *testing.T) {
+	c := start(t, nodes.FaultOptions{Timing: "standard", Config: "events: {script: /bin/false}\n"})
+	leader := c.WaitLeader(t)
+	last := c.Next(leader)
+	if err := errors.Join(os.WriteFile(filepath.Join(last.StateDir(), "users.json"), []byte("{"), 0o600), c.Next(last).KillAll()); err != nil {
+		t.Fatal(err)
+	}
+	accounts := "the accounts file is unusable on " + last.Name
+	expectFinding(t, leader, "events do not reach the script on "+leader.Name, accounts)
+	if err := leader.KillAll(); err != nil {
+		t.Fatal(err)
+	}
+	nodes.Wait(t, func() error {
+		out, err := last.Clusd("", "status") // it fails without quorum
+		if out = fmt.Sprint(out, err); !strings.Contains(out, "no quorum") || !strings.Contains(out, accounts) {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
