@@ -445,7 +445,7 @@ func TestReplacedSendsNothing(t *testing.T) {
 	t.Parallel()
 	for replaced, want := range map[bool]int{false: 2, true: 0} { // 2 frames: the last incarnation has stopped, and a new one joins
 		to := &countingWire{}
-		db := &DB{o: Options{Wire: to, Clock: bootClock}, id: &pb.LogID{Copy: 3, Node: 3}, node: &raftNode{}}
+		db := &DB{o: Options{Wire: to, Clock: bootClock, Now: time.Now}, id: &pb.LogID{Copy: 3, Node: 3}, node: &raftNode{}}
 		db.linkParts()
 		db.node.leader.Store(1)
 		db.holding.next, db.holding.boot = time.NewTimer(time.Hour), newBoot()
