@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/routed"
+	"clusd/internal/host/carrier"
 )
 
 // Adapter is a network adapter of this machine.
@@ -29,6 +30,7 @@ type Adapter struct {
 	Speed    uint32 // Mbit/s; 0 if unknown
 	Prefixes []netip.Prefix
 	MAC      string
+	MTU      int `json:",omitempty"` // 0 in the report of an earlier version
 
 	// Router is set if the IPv4 addresses are all /32, and reach their neighbours through it.
 	Router netip.Addr `json:",omitzero"`
@@ -67,8 +69,8 @@ func adapters() ([]Adapter, error) {
 			return nil, fmt.Errorf("list addresses of %s: %w", a.Name, err)
 		}
 		n := Adapter{
-			Name: a.Name, Up: a.OperState != netlink.OperDown && a.OperState != netlink.OperLowerLayerDown && a.RawFlags&unix.IFF_UP != 0,
-			Speed: speed(a.Name), MAC: a.HardwareAddr.String(),
+			Name: a.Name, Up: carrier.Check(l) == nil,
+			Speed: speed(a.Name), MAC: a.HardwareAddr.String(), MTU: a.MTU,
 		}
 		own := slices.DeleteFunc(slices.Clone(routes), func(r netlink.Route) bool { return r.LinkIndex != a.Index })
 		n.Gateway = slices.ContainsFunc(own, func(r netlink.Route) bool { return len(r.Gw) > 0 && lengthOf(r) == 0 })
@@ -241,5 +243,5 @@ func equalAdapters(a, b Adapter) bool {
 	prefixes := slices.Equal(a.Prefixes, b.Prefixes)
 	a.Prefixes, b.Prefixes = nil, nil
 	return prefixes && a.Name == b.Name && a.Up == b.Up && a.Gateway == b.Gateway && a.DHCP == b.DHCP && a.Speed == b.Speed && a.MAC == b.MAC &&
-		a.Router == b.Router
+		a.Router == b.Router && a.MTU == b.MTU
 }

@@ -47,6 +47,10 @@ type linkState struct {
 	theirs     uint64 // last sequence number received
 	heard      time.Time
 	isLost     bool
+
+	quality quality
+	checked time.Time // start of the last TCP check
+	answers int       // rises with each successful TCP check of the lost link, and falls otherwise
 }
 
 // interval returns the time between two heartbeats.
@@ -69,12 +73,13 @@ func (b *beats) setPeers(now time.Time, peers []Peer) {
 		// A node starts to send and receive heartbeats at about the time it becomes active.
 		fresh := p.Incarnation != 0 && p.Incarnation != was.inc
 		for _, l := range p.Links {
-			i := slices.IndexFunc(was.links, func(o *linkState) bool { return o.Link == l })
+			i := slices.IndexFunc(was.links, func(o *linkState) bool { return o.sameEnds(l) })
 			if i < 0 {
 				first := b.random()
 				s.links = append(s.links, &linkState{Link: l, seq: first, first: first, heard: now.Add(b.timeout())})
 				continue
 			}
+			was.links[i].Link = l
 			if fresh {
 				was.links[i].isLost, was.links[i].heard = false, now.Add(b.timeout())
 			}
@@ -130,6 +135,7 @@ func (b *beats) heard(now time.Time, local, from netip.AddrPort, h heartbeat) (c
 			continue
 		}
 		l.theirs = h.seq
+		l.quality.record(now, h.seq, l.PeerPads)
 		// Accept only the echo of a recent heartbeat. The margin allows for one lost heartbeat.
 		if sent := l.seq - l.first; h.echo-l.first-1 < sent && l.seq-h.echo <= maxEcho {
 			changed = l.isLost
@@ -138,6 +144,15 @@ func (b *beats) heard(now time.Time, local, from netip.AddrPort, h heartbeat) (c
 		return changed
 	}
 	return false
+}
+
+// heardPadded notes that a packet of full size has arrived.
+func (b *beats) heardPadded(local, from netip.AddrPort, h heartbeat) {
+	for _, l := range b.find(h.from) {
+		if h.to == b.node && l.Local == local && l.Remote == from {
+			l.quality.unpadded = 0
+		}
+	}
 }
 
 func (b *beats) find(node uint32) []*linkState {

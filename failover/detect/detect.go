@@ -34,7 +34,7 @@ type Config struct {
 	Delay     time.Duration // heartbeat interval in a cluster of up to nodesPerDelay nodes
 	Threshold int           // heartbeats that may be missed
 
-	OnChange func()            // called when the result of Lost or Members changes
+	OnChange func()            // called when Lost, Members or the flaws of kind UDPBlocked change
 	OnSilent func(node uint32) // called when a node is silent on all links for two intervals
 
 	Network Network // defaults to the machine's network
@@ -62,6 +62,15 @@ const Format = 1
 type Link struct {
 	Own, Peer     string // ids of the interfaces
 	Local, Remote netip.AddrPort
+
+	Network  string // name, for display only
+	MTU      int    // size of the padded heartbeats in bytes; 0: none are sent
+	PeerPads bool   // the peer is known to send them
+}
+
+// sameEnds reports whether two links connect the same interfaces and addresses.
+func (l Link) sameEnds(o Link) bool {
+	return l.Own == o.Own && l.Peer == o.Peer && l.Local == o.Local && l.Remote == o.Remote
 }
 
 // Peer is another node, with the links to it, the preferred one first.
@@ -191,12 +200,17 @@ func (d *Detector) beat() {
 	d.mu.Lock()
 	d.openSockets()
 	out, changed, silent := d.beats.tick(time.Now())
+	d.checkLostLinks(time.Now())
 	for _, h := range out {
 		if s := d.sockets[h.link.Local]; s != nil {
 			b := d.seal.seal(h.heartbeat)
 			packets = append(packets, packet{s, h.link.Remote, b})
 			d.stats.Heartbeats++
 			d.stats.Octets += uint64(len(b))
+			if b = pad(b, h); b != nil {
+				packets = append(packets, packet{s, h.link.Remote, b})
+				d.stats.Octets += uint64(len(b))
+			}
 		}
 	}
 	d.mu.Unlock()
@@ -217,7 +231,10 @@ func (d *Detector) beat() {
 // heard processes a heartbeat packet received on a socket.
 func (d *Detector) heard(local, from netip.AddrPort, b []byte) {
 	d.mu.Lock()
-	h, ok := d.seal.open(b)
+	h, ok := d.seal.open(b[:min(len(b), beatSize)])
+	if ok && len(b) > beatSize {
+		d.beats.heardPadded(local, from, h)
+	}
 	changed := ok && d.beats.heard(time.Now(), local, from, h)
 	d.mu.Unlock()
 	if changed {

@@ -19,7 +19,8 @@ type fabric struct {
 	mu      sync.Mutex // protects the fields below
 	random  *rand.Rand
 	loss    float64
-	cut     func(from, to netip.Addr) bool // nil if nothing is cut
+	cut     func(from, to netip.Addr) bool           // nil if nothing is cut
+	drops   func(from, to netip.Addr, size int) bool // of UDP packets; may be nil
 	packets map[netip.AddrPort]*memPackets
 	streams map[netip.AddrPort]*memListener
 }
@@ -34,6 +35,12 @@ func (f *fabric) disturb(loss float64, cut func(from, to netip.Addr) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.loss, f.cut = loss, cut
+}
+
+func (f *fabric) filter(drops func(from, to netip.Addr, size int) bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.drops = drops
 }
 
 func (f *fabric) blocked(from, to netip.Addr) bool { return f.cut != nil && f.cut(from, to) }
@@ -80,7 +87,7 @@ func (p *memPackets) WriteTo(b []byte, to net.Addr) (int, error) {
 	dest := to.(*net.UDPAddr).AddrPort()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.blocked(p.local.Addr(), dest.Addr()) || f.random.Float64() < f.loss {
+	if f.blocked(p.local.Addr(), dest.Addr()) || f.random.Float64() < f.loss || f.drops != nil && f.drops(p.local.Addr(), dest.Addr(), len(b)) {
 		return len(b), nil
 	}
 	m := memPacket{append([]byte(nil), b...), p.local}

@@ -19,6 +19,7 @@ type Report struct {
 	Unfenced     bool      // neither a watchdog nor SelfFence would stop it if the whole machine hung
 	NoCgroups    bool      `json:",omitempty"` // its resources run without cgroup v2
 	KnowsRouters bool      `json:",omitempty"` // its version knows Adapter.Router
+	OnlyTCP      []Lost    `json:",omitempty"` // the lost links on which TCP works
 }
 
 // Status holds flags that supplement a node's Up or Down state.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -69,6 +70,19 @@ func (d *Detector) openSockets() {
 		d.wg.Go(func() { d.readPackets(s, a) })
 		d.wg.Go(func() { d.accept(s) })
 	}
+}
+
+// Taken returns the addresses whose port another program has, sorted.
+func (d *Detector) Taken() (list []netip.AddrPort) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for a := range d.wanted {
+		if d.taken[a] {
+			list = append(list, a)
+		}
+	}
+	slices.SortFunc(list, netip.AddrPort.Compare)
+	return list
 }
 
 func (d *Detector) openSocket(a netip.AddrPort) (*socket, error) {

@@ -7,6 +7,7 @@ package netmon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -56,6 +57,7 @@ func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monit
 	m.wg.Go(func() {
 		if err := m.run(ctx); err != nil && ctx.Err() == nil {
 			m.log.Error().Err(err).Msg("network monitor failed: network states are unknown")
+			db.Conditions().Report(monitorTask, err)
 		}
 	})
 	return func() {
@@ -87,6 +89,7 @@ func (m *monitor) run(ctx context.Context) error {
 	}
 	m.wg.Go(func() { m.every(ctx, m.wake, skipUnchanged(m.reportStamp, m.publish)) })
 	m.wg.Go(func() { m.every(ctx, nil, m.detectorSyncer()) })
+	defer m.db.Conditions().AddSource(m.conditions)()
 	return m.detector.Run(ctx)
 }
 
@@ -179,6 +182,7 @@ func (m *monitor) watchAdapters(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := detect.WatchAdapters(ctx, m.setAdapters); err != nil {
 			m.log.Warn().Err(err).Msg("failed to watch network adapters; retrying")
+			m.db.Conditions().Report(adaptersTask, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -188,6 +192,7 @@ func (m *monitor) watchAdapters(ctx context.Context) {
 }
 
 func (m *monitor) setAdapters(list []detect.Adapter) {
+	m.db.Conditions().Report(adaptersTask, nil)
 	m.mu.Lock()
 	m.adapters = list
 	m.mu.Unlock()
@@ -238,6 +243,7 @@ func (m *monitor) detectorSyncer() func(context.Context) error {
 	seen := uint64(0)
 	return func(context.Context) error {
 		m.detector.SetMeta(m.meta())
+		m.checkPorts()
 		index, err := m.syncDetector(seen)
 		if err == nil {
 			seen = index
@@ -308,13 +314,41 @@ func (m *monitor) peers(tx *registry.Tx) ([]detect.Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	reports, err := readReports(tx, nodes)
+	links, err := m.links(tx, nodes)
 	if err != nil {
 		return nil, err
 	}
-	list, err := schema.NetworkInterfaces(tx)
+	states, err := tx.NodeStates()
 	if err != nil {
 		return nil, err
+	}
+	var peers []detect.Peer
+	for _, n := range nodes {
+		if n.ID == m.db.NodeID() {
+			continue
+		}
+		p := detect.Peer{Node: n.ID, Links: links[n.ID]}
+		for _, s := range states {
+			if s.Node == n.ID && s.Up {
+				p.Incarnation = s.Incarnation
+			}
+		}
+		peers = append(peers, p)
+	}
+	return peers, nil
+}
+
+// links returns the links to each other node, the preferred one first.
+func (m *monitor) links(tx *registry.Tx, nodes []schema.Node) (map[uint32][]detect.Link, error) {
+	reports, errReports := readReports(tx, nodes)
+	list, errInterfaces := schema.NetworkInterfaces(tx)
+	networks, errNetworks := schema.Objects(tx, schema.ClassNetwork)
+	if err := errors.Join(errReports, errInterfaces, errNetworks); err != nil {
+		return nil, err
+	}
+	names := make(map[string]string)
+	for _, n := range networks {
+		names[n.ID] = n.Name
 	}
 	self := m.db.NodeID()
 	links := make(map[uint32][]detect.Link)
@@ -330,34 +364,15 @@ func (m *monitor) peers(tx *registry.Tx) ([]detect.Peer, error) {
 			if !ok {
 				continue
 			}
-			port := reports[other.Node].Port
-			if port == 0 {
-				port = m.c.GossipPort
-			}
+			port := cmp.Or(reports[other.Node].Port, m.c.GossipPort)
+			peerMTU := adapterOf(reports[other.Node].Adapters, other).MTU
 			links[other.Node] = append(links[other.Node], detect.Link{
-				Own: own.ID, Peer: other.ID,
+				Own: own.ID, Peer: other.ID, Network: names[own.Network], MTU: m.linkMTU(own, peerMTU), PeerPads: peerMTU != 0,
 				Local: netip.AddrPortFrom(local, m.c.GossipPort), Remote: netip.AddrPortFrom(remote, port),
 			})
 		}
 	}
-	states, err := tx.NodeStates()
-	if err != nil {
-		return nil, err
-	}
-	var peers []detect.Peer
-	for _, n := range nodes {
-		if n.ID == self {
-			continue
-		}
-		p := detect.Peer{Node: n.ID, Links: links[n.ID]}
-		for _, s := range states {
-			if s.Node == n.ID && s.Up {
-				p.Incarnation = s.Incarnation
-			}
-		}
-		peers = append(peers, p)
-	}
-	return peers, nil
+	return links, nil
 }
 
 // addressPair returns the first pair of distinct addresses of the same IP family. An interface may
@@ -383,6 +398,9 @@ func (m *monitor) report() (r detect.Report) {
 	r.Unfenced, r.NoCgroups = resources.Unfenced, resources.Guardian != 0 && !resources.Cgroups
 	r.Incarnation, _ = m.db.RunLease()
 	r.Lost = m.detector.Lost()
+	for _, f := range m.detector.Flaws(detect.UDPBlocked) {
+		r.OnlyTCP = append(r.OnlyTCP, detect.Lost{Own: f.Link.Own, Peer: f.Link.Peer})
+	}
 	alive, incompatible := m.detector.Members()
 	r.Alive, r.Incompatible = slices.Sorted(maps.Keys(alive)), incompatible
 	r.Addresses = m.c.PeerAddresses(r.Adapters)

@@ -150,11 +150,7 @@ func linkDownAddresses(addresses []string, node uint32, list []schema.NetworkInt
 
 // writeStates writes the states of interfaces, networks and nodes that have changed.
 func (u *networkUpdate) writeStates(list []schema.NetworkInterface) error {
-	interfaces := make([]detect.Interface, len(list))
-	for i, n := range list {
-		interfaces[i] = detect.Interface{ID: n.ID, Network: n.Network, Node: n.Node, Active: u.Active[n.Node], Broken: u.broken(n)}
-	}
-	states := detect.States(interfaces, detect.AllLost(u.Reports))
+	states := u.states(list, detect.AllLost(u.Reports))
 	networks := make(map[string][]detect.InterfaceState)
 	for _, n := range list {
 		s := states[n.ID]
@@ -179,16 +175,6 @@ func (u *networkUpdate) writeStates(list []schema.NetworkInterface) error {
 		}
 	}
 	return u.removeStale(states, networks)
-}
-
-// broken reports whether the adapter of an interface has no link or no address.
-func (u *networkUpdate) broken(n schema.NetworkInterface) bool {
-	r, ok := u.Reports[n.Node]
-	if !ok {
-		return false
-	}
-	i := slices.IndexFunc(r.Adapters, func(a detect.Adapter) bool { return a.Name == n.Adapter })
-	return i < 0 || !r.Adapters[i].Up || len(r.Adapters[i].Prefixes) == 0
 }
 
 // record writes a one-byte record if its value has changed. A missing record stands for the value
