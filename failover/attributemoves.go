@@ -184,6 +184,8 @@ func (s *State) refuge(g string) (to uint32, considered string) {
 	switch {
 	case !s.measuring(g, l.Owner) || !slices.ContainsFunc(s.index.nodes, passes):
 		return NodeNone, ""
+	case l.Outage != nil && l.Outage.Shared && l.Outage.Leaves != 0: // it waits for its own port
+		return NodeNone, ""
 	case s.isBound(g):
 		return s.otherInstance(g, passes), ""
 	case !s.movable(g):

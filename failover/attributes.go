@@ -241,7 +241,7 @@ func (s *State) againstChecks(g string, n uint32) string {
 	return why
 }
 
-// againstReturn returns why its checks keep a group from a move that it can do without, or "".
+// againstReturn returns why its network keeps a group from a move that it can do without, or "".
 func (s *State) againstReturn(g string, n uint32) string {
 	starts := func(clone string) bool {
 		r := s.instanceOn(clone, n)
@@ -252,6 +252,8 @@ func (s *State) againstReturn(g string, n uint32) string {
 		return why
 	case r == unmeasured && slices.ContainsFunc(s.checksOf(g), starts):
 		return "its connectivity check has no result yet"
+	case s.awaitsInterfaces(g, n):
+		return "it has not reported its network interfaces yet"
 	case s.Live.Groups[g].departure(n).holdsBack():
 		return unsteady
 	}

@@ -39,6 +39,8 @@ func (s *State) describe(e Event) string {
 		return "the promotion scores of node " + node + " changed"
 	case EventAttributes:
 		return s.describeAttributes(e.Attributes)
+	case EventNetworks:
+		return "a network interface changed"
 	case EventNotified:
 		return s.resourceName(e.Resource) + " handled a notification"
 	case EventFenced:

@@ -296,7 +296,7 @@ func (s *State) planOrphans() {
 }
 
 func (c *Config) clone() Config {
-	d := Config{Cluster: c.Cluster, Attributes: maps.Clone(c.Attributes)}
+	d := Config{Cluster: c.Cluster, Attributes: maps.Clone(c.Attributes), Networks: c.Networks}
 	d.Nodes = cloneMap(c.Nodes, func(n *NodeConfig) {})
 	d.Groups = cloneMap(c.Groups, func(g *GroupConfig) {
 		g.PreferredOwners, g.AntiAffinity = slices.Clone(g.PreferredOwners), slices.Clone(g.AntiAffinity)

@@ -72,6 +72,9 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 		}
 		if l.Move == nil || l.Move.Kind != v.Kind && (l.Move.To == NodeNone || !s.available(l.Move.To)) {
 			to, considered := s.vacateTarget(g, n, v)
+			if s.againstNetwork(g, to) != "" { // only a drain can leave the group where it is
+				to, considered = s.choose(choice{group: g, not: n, run: v.Kind == MoveDrain, active: true})
+			}
 			if to == NodeNone {
 				if l.Move != nil {
 					s.stay(g, s.reason("no node can take the group", considered))

@@ -50,6 +50,7 @@ type Event struct {
 	Objections map[string]string `json:"objections,omitempty"`
 
 	Attributes Attributes `json:"attributes,omitempty"` // EventAttributes: those that changed, on all nodes
+	Networks   *Networks  `json:"networks,omitempty"`   // EventNetworks: all of them
 
 	Who     string   `json:"who,omitempty"`     // EventConfig: the account that added or evicted a node
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration
@@ -99,6 +100,7 @@ const (
 	EventNotified EventKind = "notified" // an instance has handled the notice with that Number
 
 	EventAttributes EventKind = "attributes" // node attributes changed
+	EventNetworks   EventKind = "networks"   // network interfaces changed
 )
 
 // Outcome is the result of an action, or the content of a health report.

@@ -125,7 +125,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		owner := s.Config.Nodes[l.Owner]
 		var rule string
 		switch {
-		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n) || s.againstChecks(g, n) != "":
+		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n) || s.unreachable(g, n) != "":
 		case kind == FailbackImmediate && (drained || s.better(g, n)):
 			rule = "the request asks for immediate failback"
 		case kind == FailbackPolicy && c.AutoFailback && (drained && rank(c, n) == rank(c, l.Owner) || s.better(g, n)):

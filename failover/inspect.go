@@ -51,6 +51,9 @@ func (x *Inspector) AttributeNames() []string { return x.s.AttributeNames() }
 // SetAttributes replaces the values of those attributes.
 func (x *Inspector) SetAttributes(values Attributes) { x.s.Config.Attributes = values }
 
+// SetNetworks replaces the states of the interfaces.
+func (x *Inspector) SetNetworks(n *Networks) { x.s.Config.Networks = n }
+
 // Groups returns the IDs of the groups, by priority and then by name.
 func (x *Inspector) Groups() []string { return x.s.index.groups }
 
@@ -111,7 +114,8 @@ func (x *Inspector) Standing(g string) (st Standing) {
 	if nowhere && role == "" && !s.isBound(g) {
 		st.Obstacle = "no node can run it (" + joinConsidered(against) + ")"
 	}
-	st.Startable = !nowhere && s.active(l.Owner) && l.Start == nil && l.Unmet == nil && !s.Config.Groups[g].Special && !s.locked(g) &&
+	st.Startable = !nowhere && s.ownLink(g, l.Owner).state != LinkDown &&
+		s.active(l.Owner) && l.Start == nil && l.Unmet == nil && !s.Config.Groups[g].Special && !s.locked(g) &&
 		s.disturbs(g, l.Owner) == "" && (role == "" || s.Live.Resources[role].At != nil || s.cloneAllows(role, l.Owner))
 	return st
 }

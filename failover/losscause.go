@@ -90,6 +90,8 @@ func (s *State) obstacle(g string, n uint32) (cause health.LossCause, chosen boo
 		return health.LossOwners, true
 	case s.againstAnchors(g, n) != "":
 		return health.LossInstance, !slices.ContainsFunc(s.anchorGroups(g, n), func(a string) bool { return s.wantsOnline(a) && !s.anyOnline(a) })
+	case s.againstNetwork(g, n) != "":
+		return health.LossNetwork, false
 	}
 	return health.LossAffinity, true
 }

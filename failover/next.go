@@ -107,6 +107,9 @@ func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 		add(l.Held + holdTime)
 	}
 	nextOfAttributes(l, add)
+	if l.Outage != nil {
+		add(l.Outage.Leaves)
+	}
 	if l.Start == nil {
 		return
 	}

@@ -8,6 +8,7 @@ func (s *State) planOwner(g string) {
 		return
 	}
 	s.planAttributes(g)
+	s.planNetwork(g)
 	if home, ok := s.bound(g); ok {
 		s.postpone(g)
 		s.planHome(g, home)
@@ -171,7 +172,7 @@ func (s *State) cannotRestartHere(g string) bool {
 func (s *State) choiceOf(g string, m *Move) choice {
 	c := choice{group: g, not: m.From, ignoreAffinity: m.Flags&MoveIgnoreAffinity != 0, crowded: !s.wantsOnline(g)}
 	switch m.Kind {
-	case MoveFailover:
+	case MoveFailover, MoveNetwork:
 		c.run, c.after = true, m.From
 	case MoveClient, MoveFailback, MoveReturn, MoveRescue, MoveAffinity:
 		c.run = true
@@ -228,6 +229,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	s.setReturn(l, m)
 	if m.Kind == MoveClient {
 		l.Tried, l.Earlier, l.DrainedBy = nil, nil, NodeNone
+		l.LeftNode, l.LeftAt = NodeNone, 0
 	}
 	if m.Kind == MoveDrain {
 		l.DrainedBy = m.From

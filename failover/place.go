@@ -62,6 +62,7 @@ func (s *State) preferences(c choice) []criterion {
 		{"not renewing its lease", "it renews its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
 		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
 	}, s.reachCriteria(c.group, cutOff), s.roleCriteria(c), []criterion{
+		s.networkCriterion(c.group),
 		{"quarantined", "it is not quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
 		{justFailed, notJustFailed, func(n uint32) int { return slices.Index(tried, n) + 1 }},
 	}, s.ruleCriteria(c, false), []criterion{
@@ -203,8 +204,8 @@ func (s *State) excluded(c choice, n uint32) string {
 		return s.againstAnchors(c.group, n)
 	case c.run && !s.hostable(c.group, n):
 		return "not a possible owner"
-	case c.run && s.againstChecks(c.group, n) != "":
-		return s.againstChecks(c.group, n)
+	case c.run && s.unreachable(c.group, n) != "":
+		return s.unreachable(c.group, n)
 	case c.run && s.stuck(c.group) != "":
 		return s.stuck(c.group) + " cannot be stopped on the current owner"
 	case c.against != nil && c.against(n) != "":
@@ -215,6 +216,11 @@ func (s *State) excluded(c choice, n uint32) string {
 		}
 	}
 	return ""
+}
+
+// unreachable returns why an interface or a connectivity check keeps a group off a node, or "".
+func (s *State) unreachable(g string, n uint32) string {
+	return cmp.Or(s.againstNetwork(g, n), s.againstChecks(g, n))
 }
 
 // enforcedAgainst returns why ClusterEnforcedAntiAffinity rules out the node of another group.
@@ -350,10 +356,10 @@ func (s *State) barring(g string, n uint32) string {
 	return s.antiAffine(g, n, s.claims)
 }
 
-// forbidden returns why a client may not move a group to a node, or "". The cause is a connectivity
-// check, an affinity rule, or ClusterEnforcedAntiAffinity if the group is online.
+// forbidden returns why a client may not move a group to a node, or "". The cause is its network,
+// an affinity rule, or ClusterEnforcedAntiAffinity if the group is online.
 func (s *State) forbidden(g string, n, flags uint32) string {
-	if why := s.againstChecks(g, n); n != NodeNone && why != "" && s.inUse(g) {
+	if why := s.unreachable(g, n); n != NodeNone && why != "" && s.inUse(g) {
 		return why
 	}
 	if n == NodeNone || flags&MoveIgnoreAffinity != 0 {

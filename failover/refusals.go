@@ -115,7 +115,7 @@ func (s *State) refuseBeside(g string, n uint32, other string) answer {
 
 // refuseMove is the refusal of a move that affinity forbids.
 func (s *State) refuseMove(g string, to uint32, why string) answer {
-	if cut := s.againstChecks(g, to); cut != "" {
+	if cut := s.unreachable(g, to); cut != "" {
 		return plain(CodeCantHostResource, "group %q cannot move to node %q (%s): use another node, or repair its network", s.groupName(g), s.nodeName(to), cut)
 	}
 	return plain(CodeCantHostResource, "group %q cannot move to node %q (%s): use another node, or change its affinity", s.groupName(g), s.nodeName(to), why)

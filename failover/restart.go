@@ -60,7 +60,7 @@ func (s *State) decideRecovery(r string, retry Retry) {
 		return
 	}
 	f := &failure{r: r, g: c.Group, cfg: s.recoveryConfig(c), live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
-	f.live.RestartAt, f.live.Recovery, f.live.Limit = 0, "", ""
+	f.live.RestartAt, f.live.Recovery, f.live.Limit, f.live.AwaitsNetwork = 0, "", "", false
 	retried := f.live.Retried
 	if retry == RetryHere && s.pausedFor(r, f.group.Owner) {
 		f.retry = RetryElsewhere
@@ -122,6 +122,13 @@ func (s *State) recoveries() []recovery {
 			"a clone or leader that the group needs is not online, so no failure is counted", "no recovery",
 			func(f *failure) bool { return s.unmet(f.g, f.group.Owner) != "" },
 			func(f *failure, _ Reason) { s.offlineWhenStopped(f.r) }, // it starts again with them
+		},
+		{
+			"the network interface that the resource needs is down, so no failure is counted", "waits for its network",
+			func(f *failure) bool {
+				return f.cfg.RestartAction != 0 && f.retry != RetryNowhere && s.disconnected(f.r, f.group.Owner).state == LinkDown
+			},
+			s.awaitNetwork,
 		},
 		{
 			"the last move asked for a return on failure, so the group goes back to its previous owner", "return to the previous owner",

@@ -79,7 +79,7 @@ func (s *State) movable(g string) bool {
 
 // takeAlong starts the moves of the groups that follow g, which has arrived on its new owner.
 func (s *State) takeAlong(g string, m *Move) {
-	leads := m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveFailback || m.Kind == MoveReturn
+	leads := m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveFailback || m.Kind == MoveReturn || m.Kind == MoveNetwork
 	if !leads || s.Live.Groups[g].Anywhere {
 		return
 	}

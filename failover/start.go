@@ -22,6 +22,7 @@ var startRules = map[MoveKind]struct {
 	MoveEvict:     {priority: true},
 	MoveLeave:     {priority: true},
 	MoveAffinity:  {priority: true},
+	MoveNetwork:   {priority: true},
 }
 
 // idle reports whether a group does not start automatically.

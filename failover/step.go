@@ -67,6 +67,8 @@ func (s *State) applyEvent(e Event) {
 		s.onScores(e)
 	case EventAttributes:
 		s.onAttributes(e.Attributes)
+	case EventNetworks:
+		s.Config.Networks, s.all = e.Networks, true
 	case EventNotified:
 		s.onNotified(e)
 	case EventFenced:

@@ -70,6 +70,9 @@ type Config struct {
 
 	// Attributes has the node attributes that conditions read. An EventAttributes changes them.
 	Attributes Attributes `json:"attributes,omitempty"`
+
+	// Networks is nil if nothing is known of the interfaces. An EventNetworks replaces it.
+	Networks *Networks `json:"networks,omitempty"`
 }
 
 // NodeConfig is a node of the cluster (not a witness).
@@ -206,6 +209,11 @@ type GroupLive struct {
 	Cutoff     *Cutoff     `json:"cutoff,omitempty"`     // replaced, never modified
 	Departures []Departure `json:"departures,omitempty"` // likewise
 	Directed   bool        `json:"directed,omitempty"`   // it has PrefersAttributes, but a client has chosen its owner
+
+	Outage *Outage `json:"outage,omitempty"` // replaced, never modified
+	// The node that it last left for an Outage, and when. A client's move clears them.
+	LeftNode uint32        `json:"leftNode,omitempty"`
+	LeftAt   time.Duration `json:"leftAt,omitempty"`
 }
 
 // Waiter is a request that is answered when a group or node has settled.
@@ -242,6 +250,7 @@ const (
 	MoveEvict     MoveKind = "evict"     // its owner is evicted
 	MoveLeave     MoveKind = "leave"     // its owner stops
 	MoveAffinity  MoveKind = "affinity"  // an affinity rule wants it elsewhere
+	MoveNetwork   MoveKind = "network"   // an interface of its owner has failed
 )
 
 // Move is a change of owner.
@@ -328,6 +337,9 @@ type ResourceLive struct {
 	// A client or a planned move has chosen the owner for this role, whatever the scores are.
 	Assigned bool   `json:"assigned,omitempty"`
 	Waits    string `json:"waits,omitempty"` // why this role does not start
+
+	Attached      Attachment `json:"attached,omitzero"`       // set for an address
+	AwaitsNetwork bool       `json:"awaitsNetwork,omitempty"` // it is Failed until its interface returns
 }
 
 // Wish is a client's request that overrides the persistent state of a resource.

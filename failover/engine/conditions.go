@@ -74,11 +74,16 @@ func (p *planner) withAttributes(list []input) ([]input, error) {
 	if len(now) == 0 {
 		return list, err
 	}
+	return beforeJoins(list, failover.Event{Kind: failover.EventAttributes, Attributes: now}), err
+}
+
+// beforeJoins inserts an event before the first node that comes up, or else at the end.
+func beforeJoins(list []input, e failover.Event) []input {
 	at := slices.IndexFunc(list, func(in input) bool { return in.event.Kind == failover.EventNodeUp })
 	if at < 0 {
 		at = len(list)
 	}
-	return slices.Insert(list, at, input{event: failover.Event{Kind: failover.EventAttributes, Attributes: now}}), err
+	return slices.Insert(list, at, input{event: e})
 }
 
 // isAttributeSetting reports whether a setting of a whatif question is a node attribute.

@@ -31,6 +31,7 @@ func (e *Engine) run(ctx context.Context) error {
 	all.Go(func() { e.executor.run(ctx, acting) })
 	all.Go(func() { e.executor.reports.run(ctx) })
 	all.Go(func() { e.fencing.Run(ctx) })
+	all.Go(func() { e.failUnplugged(ctx) })
 	for {
 		c, err := watcher.Next(ctx)
 		if err == nil && e.at(onChange) != nil {

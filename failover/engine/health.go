@@ -86,6 +86,9 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 		ID: id, Name: c.Groups[id].Name, State: groupStateNames[l.State], Owner: nodeName(c, l.Owner), Maintenance: c.Groups[id].Maintenance,
 		Lacking: standing.Lacking, Providers: standing.Providers, Startable: standing.Startable,
 	}
+	if o := l.Outage; o != nil {
+		g.Outage = health.Outage{Cause: o.Reason, Outlook: o.Outlook(), Certain: o.State == failover.LinkDown}
+	}
 	for _, n := range standing.Nodes {
 		g.Nodes = append(g.Nodes, nodeName(c, n))
 	}
@@ -135,7 +138,7 @@ func (m *mirror) resourceHealth(tx *registry.Tx, id string) (health.Resource, er
 		Witness: id == c.Cluster.QuorumResource, Failure: l.Failure, FailedAgo: m.now - l.FailedAt, Recovery: l.Recovery, Blocked: l.Blocked,
 	}
 	if l.State == failover.ResourceFailed {
-		r.Retry = max(0, l.RestartAt-m.now)
+		r.Retry = untilRetry(l, m.now)
 	}
 	if m.inspector.Expected(id) {
 		r.FailedStarts = l.FailedStarts

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/cluster/clonestore"
+	"clusd/resmon/types"
 )
 
 // loader reads the configuration and caches its objects. After config, the planner passes every
@@ -24,6 +25,8 @@ type loader struct {
 
 	cloneNeeds      map[string][]string // by clone: the clones that its instances need
 	cloneConditions map[string][]string // by clone: the conditions that the nodes of its instances must meet
+
+	networks []types.Network // nil until an address needs them
 
 	nodes map[objectID]*read        // the nodes among objects
 	keys  map[string]registry.KeyID // of groups and resources, by id
@@ -95,6 +98,9 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 	c := l.assemble(l.objects)
 	c.Clones = clones
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
+		return nil, err
+	}
+	if c.Networks, err = readNetworks(tx); err != nil {
 		return nil, err
 	}
 	return c, l.addPrivate(tx, c)

@@ -25,6 +25,9 @@ func (l *loader) note(index uint64, o *registry.ChangeOp) bool {
 		return false
 	}
 	clones := changesDetectionTime(o) && l.noteAllClones()
+	if isNetworkKey(o.Path) {
+		return l.noteNetworks() || clones
+	}
 	if !l.invalidate(o) && !affectsFailover(o.Path) {
 		return clones
 	}

@@ -94,6 +94,11 @@ func (m *mirror) update(tx *registry.Tx) (err error) {
 		return err
 	}
 	m.inspector.Look(m.live, m.now)
+	interfaces, err := readNetworks(tx)
+	if err != nil {
+		return err
+	}
+	m.inspector.SetNetworks(interfaces)
 	attributes, err := readAttributes(tx, m.inspector.AttributeNames())
 	m.inspector.SetAttributes(attributes)
 	return err

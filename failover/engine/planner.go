@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/failover/detect"
 	"clusd/internal/cluster/clonestore"
 )
 
@@ -49,6 +50,7 @@ type planner struct {
 	scores      map[uint64]nodeScores // as last stepped, by incarnation
 
 	attributesStale bool // node attributes must be read again
+	networksStale   bool // likewise the states of interfaces
 
 	weighing weighing
 }
@@ -291,6 +293,8 @@ func (p *planner) arrived(name string, data []byte) error {
 	case strings.HasPrefix(name, attributesAt):
 		p.scoresStale, p.attributesStale = true, true
 		p.addCleanup(incarnationOf(name, attributesAt), name)
+	case strings.HasPrefix(name, detect.RecordsAt):
+		p.networksStale = true
 	case strings.HasPrefix(name, controlsAt):
 		_, rest, _ := strings.Cut(strings.TrimPrefix(name, controlsAt), "/")
 		p.addCleanup(incarnationOf(rest, ""), name)
@@ -349,6 +353,7 @@ func (p *planner) change(c *registry.Change) error {
 				delete(m, o.Value.Name)
 			}
 		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
+			p.networksStale = p.networksStale || o.Path == "" || isNetworkKey(o.Path) // the root has the timing
 			if isAttributesKey(o.Path) {
 				p.scoresStale, p.attributesStale = true, true
 			}
@@ -428,7 +433,7 @@ func (p *planner) due() ([]input, error) {
 	}
 	configs := len(list)
 	if p.nodesStale {
-		p.nodesStale, p.attributesStale = false, true
+		p.nodesStale, p.attributesStale, p.networksStale = false, true, true
 		p.forgetScores()
 		err := p.e.db.Local(func(tx *registry.Tx) error {
 			states, failed := tx.NodeStates()
@@ -443,6 +448,9 @@ func (p *planner) due() ([]input, error) {
 		}
 	}
 	list, err := p.withAttributes(list)
+	if err == nil {
+		list, err = p.withNetworks(list)
+	}
 	if err != nil || p.oneAtATime && len(list) > 0 {
 		return list, err
 	}

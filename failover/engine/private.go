@@ -15,6 +15,7 @@ import (
 	"clusd/internal/cluster/clonestore"
 	"clusd/resmon"
 	"clusd/resmon/types"
+	"clusd/resmon/types/address"
 	"clusd/resmon/types/all"
 )
 
@@ -68,7 +69,8 @@ type private struct {
 	values   valueMap // of a group
 	typeName string
 	identity string
-	promotes string // the clone of a role
+	promotes string           // the clone of a role
+	address  types.Properties // nil unless the resource is an address
 
 	// defaults counts the changes of a type's private properties. A resource has the count that it
 	// was read with.
@@ -96,18 +98,24 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		p, cached := l.private[key]
 		defaults := l.private[idOf(schema.ClassResourceType, r.Type)].defaults
 		if !cached || p.typeName != r.Type || p.defaults != defaults {
-			properties, err := loadProperties(tx, id, r.Type)
-			if err != nil {
-				return err
+			properties, failed := loadProperties(tx, id, r.Type)
+			if failed != nil {
+				return failed
 			}
 			p.typeName, p.identity, p.defaults = r.Type, identity(r.Type, properties), defaults
 			p.promotes = cloneKey(properties.Text(types.PromotionOf))
+			if p.address = nil; address.IsAddress(r.Type) {
+				p.address = properties
+			}
 			l.private[key] = p
 		}
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
 		if r.Role {
 			r.Clone = p.promotes
+		}
+		if r.Network, err = l.networkOf(tx, p.address); err != nil {
+			return err
 		}
 	}
 	return l.addAttributes(tx, c)

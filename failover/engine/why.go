@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -109,17 +110,25 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 			a.Resources[id] = *l.Why
 		}
 		if l.State == failover.ResourceFailed {
-			a.Failed[id] = Failure{Code: l.Code, Text: l.Failure, Again: max(0, l.RestartAt-now)}
+			a.Failed[id] = Failure{Code: l.Code, Text: l.Failure, Again: untilRetry(l, now)}
 		}
 	}
 	return nil
+}
+
+// untilRetry returns the time until a failed resource is tried again, or 0 if that is not known.
+func untilRetry(l *failover.ResourceLive, now time.Duration) time.Duration {
+	if l.AwaitsNetwork {
+		return 0
+	}
+	return max(0, l.RestartAt-now)
 }
 
 // detail describes the group and its members, with wall times.
 func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 	clock := &wallClock{tx: tx, entries: r.plan.History}
 	d := &query.Detail{Since: clock.at(r.group.Since), BrokenRules: r.group.Breaks}
-	d.Cutoff = r.group.Cutoff.Text()
+	d.Cutoff = cmp.Or(r.group.Outage.Text(), r.group.Cutoff.Text())
 	if g := r.config.Groups[r.id]; g != nil {
 		d.Name = g.Name
 		if g.Maintenance {

@@ -42,6 +42,7 @@ func Assess(s Snapshot) Report {
 	a.judgeWitness()
 	if !s.NoQuorum {
 		a.judgeNetworks()
+		a.judgeOutages()
 		a.judgeChecks()
 		a.judgeGroups()
 		a.judgeMaintenance()

@@ -170,6 +170,17 @@ var problemCases = []struct {
 		"a partition", func(s *Snapshot) { s.Networks[0].State, s.Interfaces[1].State = "Partitioned", "Unreachable" },
 		[]string{`network-failed warning +interface-failed: network "Net" is Partitioned: interface "N2 - eth0" is Unreachable; check`},
 	},
+	{
+		"groups without a carrier", func(s *Snapshot) {
+			s.Groups[0].Outage = Outage{"eth0 has no carrier", "stays", true}
+			s.Groups[1].Outage = s.Groups[0].Outage
+		},
+		[]string{`group-unreachable critical +group-unreachable: clients cannot reach groups "Shop", "DB" on N1: eth0 has no carrier; each group stays`},
+	},
+	{
+		"a group without heartbeats", func(s *Snapshot) { s.Groups[0].Outage = Outage{"eth0 is silent", "stays", false} },
+		[]string{`group-unreachable warning: clients may be unable to reach group "Shop" on N1: eth0 is silent; the group stays`},
+	},
 	{"a cable", func(s *Snapshot) { s.Interfaces[1].State = "Failed" }, []string{`interface-failed warning: interface "N2 - eth0" is Failed: `}},
 	{"quarantine", func(s *Snapshot) { s.Nodes[1].Quarantined = true }, []string{
 		`node-quarantined warning: quarantined: N2 (failed too often, so it gets a group only if no other node can host it: find the cause, then: clusctl node clear-quarantine N2)$`,

@@ -27,6 +27,7 @@ const (
 	LossPaused      LossCause = "paused"      // the nodes that could take it are paused or being drained
 	LossAffinity    LossCause = "affinity"    // an enforced rule of placement bars those nodes
 	LossNodeDown    LossCause = "node-down"   // one of those nodes is down, or about to lose its lease
+	LossNetwork     LossCause = "network"     // the interfaces of those nodes are down
 	LossReplica     LossCause = "replica"     // no other instance of the clone can be promoted
 	LossInstance    LossCause = "instance"    // it holds the only instance of a clone that is online
 	LossMaintenance LossCause = "maintenance" // maintenance mode keeps it on the node

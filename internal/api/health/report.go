@@ -132,6 +132,7 @@ const (
 	InterfaceFailed  Kind = "interface-failed"
 	CheckFailing     Kind = "connectivity-check-failing"
 	GroupFailed      Kind = "group-failed"
+	GroupUnreachable Kind = "group-unreachable"
 	GroupOffline     Kind = "group-offline"
 	InstanceOffline  Kind = "instance-offline"
 	RepeatedFailures Kind = "repeated-failures"
@@ -166,7 +167,7 @@ var kinds = map[Kind]struct {
 	FilesNotCopied: {Warning, true}, SuspendedNow: {Critical, true}, SuspendedLately: {Note, true},
 	Unfenced: {Note, true}, NoCgroups: {Note, true},
 	WitnessFailed: {Warning, true}, WitnessAtRisk: {Warning, true}, WitnessNoCopy: {Note, true},
-	NetworkFailed: {Warning, false}, InterfaceFailed: {Warning, false}, CheckFailing: {Warning, false},
+	NetworkFailed: {Warning, false}, InterfaceFailed: {Warning, false}, CheckFailing: {Warning, false}, GroupUnreachable: {Critical, false},
 	GroupFailed: {Critical, false}, GroupOffline: {Critical, false}, InstanceOffline: {Warning, false},
 	RepeatedFailures: {Critical, false}, CannotStop: {Critical, false}, MayRunElsewhere: {Critical, false},
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},

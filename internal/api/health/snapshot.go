@@ -99,6 +99,8 @@ type Group struct {
 	Nodes     []string // the nodes whose return or resumption would let it start
 	Startable bool     // a request to bring it online would be accepted, and could help
 
+	Outage Outage
+
 	Unsuspendable string     // a running resource that cannot be suspended
 	Resources     []Resource // those that are online and have no other fact may be missing
 }

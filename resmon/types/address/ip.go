@@ -52,7 +52,7 @@ func (i *instance) Online(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := connected(w.adapter)
+	l, err := awaitConnected(ctx, w.adapter)
 	if err != nil {
 		return err
 	}
@@ -81,20 +81,21 @@ func (i *instance) Online(ctx context.Context) error {
 	if err = i.claim(ctx, l, w); err != nil {
 		return err
 	}
-	return i.keep(l, w)
+	return i.keep(l, w, false)
 }
 
 // keep announces and renews an address that is on its interface, and answers probes for it.
-func (i *instance) keep(l *link, w wanted) error {
+// With unplugged, the keeper adds the address when the carrier returns.
+func (i *instance) keep(l *link, w wanted, unplugged bool) error {
 	probes, err := listenProbes(i.resource.Properties)
 	if err != nil {
 		return err
 	}
-	k := startKeeper(l, w, i.env)
+	k := startKeeper(l, w, i.env, unplugged)
 	i.mu.Lock()
 	i.keeper, i.probes = k, probes
 	i.mu.Unlock()
-	i.env.Status(fmt.Sprintf("%s on %s", w.prefix, w.adapter), 0)
+	i.env.Status(w.status(), 0)
 	return nil
 }
 
@@ -207,8 +208,8 @@ func (i *instance) addresses() ([]netip.Addr, error) {
 	return addrs, nil
 }
 
-// LooksAlive checks the carrier, which is very cheap. The keeper checks the address itself, more
-// often than any poll.
+// LooksAlive leaves the address to the keeper, which checks it more often than any poll. A missing
+// carrier is no failure: only the planner knows whether another node has one.
 func (i *instance) LooksAlive(context.Context) error {
 	i.mu.Lock()
 	k := i.keeper
@@ -216,8 +217,7 @@ func (i *instance) LooksAlive(context.Context) error {
 	if k == nil {
 		return errors.New("the address is not online")
 	}
-	_, err := connected(k.wanted.adapter)
-	return err
+	return nil
 }
 
 // IsAlive is LooksAlive, and also counts the polls since the last load balancer probe.
@@ -226,9 +226,9 @@ func (i *instance) IsAlive(ctx context.Context) error {
 		return err
 	}
 	i.mu.Lock()
-	probes := i.probes
+	k, probes := i.keeper, i.probes
 	i.mu.Unlock()
-	if probes == nil {
+	if probes == nil || k.unplugged.Load() {
 		return nil
 	}
 	return probes.alive()

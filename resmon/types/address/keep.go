@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"clusd/internal/host/carrier"
 	"clusd/resmon/types"
 )
 
@@ -17,6 +20,8 @@ type keeper struct {
 	env    types.Env
 	end    context.CancelFunc
 	wg     sync.WaitGroup
+
+	unplugged atomic.Bool // the interface had no carrier at the last renewal
 
 	// Losses, each within lossTime of the previous one; only run uses this field and the next.
 	losses   int
@@ -38,17 +43,19 @@ func announceAfter() []time.Duration {
 
 // startKeeper announces the address before it returns, so the address is usable as soon as it is
 // reported online.
-func startKeeper(l *link, w wanted, env types.Env) *keeper {
+func startKeeper(l *link, w wanted, env types.Env, unplugged bool) *keeper {
 	ctx, end := context.WithCancel(context.Background())
 	k := &keeper{link: l, wanted: w, env: env, end: end}
-	k.announce()
+	if k.unplugged.Store(unplugged); !unplugged {
+		k.announce()
+	}
 	k.wg.Go(func() { k.run(ctx) })
 	return k
 }
 
 // announce is best effort: neighbours can still resolve an address that was not announced.
 func (k *keeper) announce() {
-	if err := k.link.announce(k.wanted.addr()); err != nil {
+	if err := k.link.announce(k.wanted.addr()); err != nil && !k.unplugged.Load() {
 		k.env.Status(err.Error(), 0)
 	}
 }
@@ -69,28 +76,50 @@ func (k *keeper) run(ctx context.Context) {
 				next.Reset(time.Until(begun.Add(left[0])))
 			}
 		case <-renew.C:
+			unplugged := k.unplugged.Load()
 			if err := k.renew(ctx); err != nil {
 				if ctx.Err() == nil {
 					k.env.Failed(err.Error())
 				}
 				return
 			}
+			if unplugged && !k.unplugged.Load() { // a switch that has restarted knows no addresses
+				begun, left = time.Now(), announceAfter()
+				next.Reset(left[0])
+			}
 		}
 	}
 }
 
-// renew extends the lifetime of the address, or restores the address if it is gone.
+// renew extends the lifetime of the address, or restores the address if it is gone. Without a
+// carrier it cannot probe for a duplicate, so the restoration waits.
 func (k *keeper) renew(ctx context.Context) error {
 	list, _, err := holders(k.wanted.addr())
 	if err != nil {
 		return err
 	}
-	for _, h := range list {
-		if h.link.Attrs().Index == k.link.index {
-			return k.link.add(k.wanted)
+	var down error
+	if at := slices.IndexFunc(list, func(h held) bool { return h.link.Attrs().Index == k.link.index }); at >= 0 {
+		down, err = carrier.Check(list[at].link), k.link.add(k.wanted)
+	} else {
+		var l *link
+		if l, down = connected(k.wanted.adapter); down == nil {
+			k.link = l
+			err = k.restore(ctx)
 		}
 	}
-	return k.restore(ctx)
+	if err != nil {
+		if down = k.link.carrier(); down == nil { // otherwise the link was lost in between
+			return err
+		}
+	}
+	switch was := k.unplugged.Swap(down != nil); {
+	case down != nil && !was:
+		k.env.Status(down.Error(), 0)
+	case down == nil && was:
+		k.env.Status(k.wanted.status(), 0)
+	}
+	return nil
 }
 
 // restore adds an address that has disappeared. Network managers remove unknown addresses when they
@@ -102,17 +131,15 @@ func (k *keeper) restore(ctx context.Context) error {
 	if time.Since(k.lastLoss) > lossTime {
 		k.losses = 0
 	}
-	k.losses++
-	k.lastLoss = time.Now()
+	if !k.unplugged.Load() { // addresses often disappear with their link
+		k.losses++
+		k.lastLoss = time.Now()
+	}
 	if k.losses > maxLosses {
 		return fmt.Errorf("%s, %d times in a row", lost, k.losses)
 	}
 	holder := ""
-	l, err := connected(k.wanted.adapter)
-	if err == nil {
-		k.link = l
-		err = registerAddress(k.env, k.wanted)
-	}
+	err := registerAddress(k.env, k.wanted)
 	if err == nil {
 		holder, err = k.link.claim(ctx, k.wanted)
 	}

@@ -8,12 +8,13 @@ import (
 	"hash/fnv"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/carrier"
 )
 
 // link is an interface of this machine.
@@ -46,43 +47,32 @@ func connected(name string) (*link, error) {
 	return l, l.carrier()
 }
 
+// carrierWait is how long Online waits for a carrier. The leader knows of its absence by then, and
+// does not count the failure.
+const carrierWait = 3 * time.Second
+
+// awaitConnected is like connected, but waits for up to carrierWait.
+func awaitConnected(ctx context.Context, name string) (*link, error) {
+	for began := time.Now(); ; {
+		l, err := connected(name)
+		if err == nil || time.Since(began) >= carrierWait {
+			return l, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(probeEvery):
+		}
+	}
+}
+
 // carrier returns an error unless the interface is up and connected.
 func (l *link) carrier() error {
 	now, err := netlink.LinkByIndex(l.index)
 	if err != nil {
 		return fmt.Errorf("interface %s of this node: %w", l.name, err)
 	}
-	return carrier(now)
-}
-
-func carrier(now netlink.Link) error {
-	a := now.Attrs()
-	switch {
-	case a.RawFlags&unix.IFF_UP == 0:
-		return fmt.Errorf("interface %s of this node is switched off", a.Name)
-	case a.RawFlags&unix.IFF_RUNNING == 0:
-		return fmt.Errorf("interface %s of this node has no carrier", a.Name)
-	case slices.Contains([]string{"vlan", "macvlan", "ipvlan"}, now.Type()) && a.NetNsID < 0:
-		// Check the parent: a bridge has a carrier whenever a guest is running.
-		if below, err := netlink.LinkByIndex(a.ParentIndex); err == nil {
-			return carrier(below)
-		}
-	}
-	if now.Type() != "bridge" {
-		return nil
-	}
-	all, err := netlink.LinkList()
-	if err == nil && !plugged(slices.DeleteFunc(all, func(p netlink.Link) bool { return p.Attrs().MasterIndex != a.Index })) {
-		return fmt.Errorf("no network card of the bridge %s of this node has a carrier", a.Name)
-	}
-	return nil // if the list changed meanwhile, the next poll checks again
-}
-
-// plugged reports whether one of a bridge's external ports has a carrier, or the bridge has no such
-// port. The bridge itself has a carrier whenever a guest is running.
-func plugged(ports []netlink.Link) bool {
-	cards := slices.DeleteFunc(ports, func(p netlink.Link) bool { return slices.Contains([]string{"tuntap", "tun", "veth"}, p.Type()) })
-	return len(cards) == 0 || slices.ContainsFunc(cards, func(p netlink.Link) bool { return p.Attrs().RawFlags&unix.IFF_RUNNING != 0 })
+	return carrier.Check(now)
 }
 
 // lifetime is how long the kernel keeps an address that is not renewed. It removes the address if

@@ -142,8 +142,10 @@ func TestLinkComesBack(t *testing.T) {
 		t.Fatal(holder, err)
 	}
 	shell(t, "ip link del eth8")
-	if i.LooksAlive(t.Context()) == nil {
-		t.Error("is alive on no interface")
+	for range maxLosses + 1 {
+		if err := errors.Join(i.IsAlive(t.Context()), i.keeper.renew(t.Context())); err != nil {
+			t.Errorf("without its interface: %v", err)
+		}
 	}
 	shell(t, "ip link add eth8 type veth peer name other && ip link set eth8 up && ip link set other up")
 	if err := errors.Join(i.LooksAlive(t.Context()), i.keeper.renew(t.Context())); err != nil {
@@ -152,6 +154,27 @@ func TestLinkComesBack(t *testing.T) {
 	here, _, err := holders(i.keeper.wanted.addr())
 	if len(here) != 1 || here[0].link.Attrs().Index == l.index {
 		t.Errorf("it is on %+v, %v", here, err)
+	}
+}
+
+// An address that resumes while its interface is switched off returns with the interface.
+func TestResumeWithoutLink(t *testing.T) {
+	l := anyLink(t, "eth8")
+	for _, prefix := range []string{"203.0.113.80/24", "2001:db8:7::80/64"} {
+		w := on(l, prefix)
+		i := &instance{env: deaf{}, keeper: &keeper{link: l, wanted: w}}
+		shell(t, "ip link set eth8 down")
+		if err := errors.Join(i.Resume(t.Context()), i.IsAlive(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		shell(t, "ip link set eth8 up")
+		typetest.Until(t, prefix+" is usable", func() (string, bool) {
+			here, _, err := holders(w.addr())
+			return fmt.Sprint(err), len(here) == 1 && here[0].addr.Flags&unix.IFA_F_TENTATIVE == 0
+		})
+		if err := i.Suspend(t.Context()); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

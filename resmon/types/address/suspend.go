@@ -39,19 +39,19 @@ func (i *instance) Resume(ctx context.Context) error {
 		return errors.New("the address is not online")
 	}
 	w := k.wanted
-	l, err := findLink(w.adapter) // the carrier may come back a moment later; the polls check it
+	l, err := connected(w.adapter)
 	if err != nil {
-		return err
+		return i.keep(k.link, w, true)
 	}
 	if w.addr().Is4() {
 		err = l.add(w)
 	} else {
 		err = i.claim(ctx, l, w)
 	}
-	if err != nil {
+	if err != nil && (ctx.Err() != nil || l.carrier() == nil) {
 		return err
 	}
-	return i.keep(l, w)
+	return i.keep(l, w, err != nil)
 }
 
 // Suspend ends the updates of DNS, which could overwrite those of the next owner.

@@ -26,6 +26,9 @@ type wanted struct {
 
 func (w wanted) addr() netip.Addr { return w.prefix.Addr() }
 
+// status returns the status text of an address that works.
+func (w wanted) status() string { return fmt.Sprintf("%s on %s", w.prefix, w.adapter) }
+
 // thing returns the value to register with the guardian.
 func (w wanted) thing() string { return w.adapter + " " + w.prefix.String() }
 
@@ -123,11 +126,16 @@ func preferred(p types.Properties) netip.Addr {
 	return netip.Addr{}
 }
 
+// IsAddress reports whether a type is IP Address or IPv6 Address.
+func IsAddress(typeName string) bool {
+	return strings.EqualFold(typeName, typeIPv4) || strings.EqualFold(typeName, typeIPv6)
+}
+
 // Of returns a provider's address on this node. The result is invalid if the provider is not an
 // address resource or has no address.
 func Of(p types.Provider) (netip.Addr, error) {
 	switch {
-	case !strings.EqualFold(p.Type, typeIPv4) && !strings.EqualFold(p.Type, typeIPv6):
+	case !IsAddress(p.Type):
 		return netip.Addr{}, nil
 	case !byDHCP(p.Properties):
 		addr, _ := netip.ParseAddr(p.Properties.Text("Address")) // without one it cannot be online
