@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -72,4 +73,28 @@ func TestConditionsOfAlertsAndAccounts(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// Constant changes, backups and reloads of the leader give no node a problem.
+func TestNoConditionsOnABusyCluster(t *testing.T) {
+	c := start(t, nodes.FaultOptions{Timing: "standard", Config: "backup: {every: 1s}\n"})
+	asked := c.Next(c.WaitLeader(t))
+	for range 4 {
+		if _, err := c.WaitLeader(t).Clusd("", "reload"); err != nil {
+			t.Fatal(err)
+		}
+		c.WaitActive(t)
+	}
+	asked.Must(t, func(s *rawrpc.Session) error {
+		_, err := s.CreateKey("Busy")
+		return err
+	})
+	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
+		for range 50 {
+			asked.Must(t, func(s *rawrpc.Session) error { return s.SetValue("Busy", "now", []byte(time.Now().String())) })
+		}
+		if out, err := asked.Clusd("", "status", "--output", "json"); err != nil || !regexp.MustCompile(`"problems": *(null|\[\])`).MatchString(out) {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
 }

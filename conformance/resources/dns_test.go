@@ -153,10 +153,22 @@ func TestNamesInDNS(t *testing.T) {
 	}
 	// There is no zone for the reverse name of the IPv6 address.
 	c.WaitProperty(t, "Shop", "StatusDNS", func(v string) bool { return v != "0" && v != "4294967295" })
+	finding := func(want bool) {
+		t.Helper()
+		nodes.Wait(t, func() error {
+			out, _ := clusctlLine(c.Nodes[0], "status") // it fails with any problem
+			if !strings.HasPrefix(out, "Cluster ") || strings.Contains(out, `DNS updates fail for "Shop"`) != want {
+				return fmt.Errorf("the status is: %s", out)
+			}
+			return nil
+		})
+	}
+	finding(true)
 	if err := c.Set("Shop", "PublishPTRRecords=0"); err != nil {
 		t.Fatal(err)
 	}
 	shown("StatusDNS", "0") // applies at once, because nothing else depends on it
+	finding(false)
 	shown("DnsSuffix", "example.test.")
 	c.WaitProperty(t, "Shop", "LastDNSUpdateTime", func(v string) bool { return strings.HasPrefix(v, "20") })
 

@@ -84,7 +84,7 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 	c, l, standing := m.inspector.Config(), m.live.Groups[id], m.inspector.Standing(id)
 	g := health.Group{
 		ID: id, Name: c.Groups[id].Name, State: groupStateNames[l.State], Owner: nodeName(c, l.Owner), Maintenance: c.Groups[id].Maintenance,
-		Lacking: standing.Lacking, Providers: standing.Providers, Startable: standing.Startable,
+		Lacking: standing.Lacking, Providers: standing.Providers, Startable: standing.Startable, NoFailoverLeft: m.inspector.NoFailoverLeft(id),
 	}
 	if o := l.Outage; o != nil {
 		g.Outage = health.Outage{Cause: o.Reason, Outlook: o.Outlook(), Certain: o.State == failover.LinkDown}
@@ -109,6 +109,9 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 				return g, err
 			}
 			g.Waits = cmp.Or(noOwnerReason(config), writer, node, live.Waits, g.Waits)
+		}
+		if err := e.addUnregistered(tx, m, member, &g); err != nil {
+			return g, err
 		}
 		quiet := live.State == failover.ResourceOnline || !m.inspector.Expected(member) && live.State == failover.ResourceOffline
 		if quiet && live.Restarts == nil && live.Strays == nil && config.Maintenance == 0 {

@@ -102,9 +102,11 @@ func (e *Engine) plan(ctx context.Context, in *inbox) {
 			}
 		case errors.Is(err, errDecide):
 			e.log.Error().Err(err).Uint64("term", term).Msg("failed to plan, retrying")
+			e.db.Conditions().Report(planTask, err)
 			wait(ctx, decidePause)
 		default:
 			e.log.Warn().Err(err).Uint64("term", term).Msg("failed to commit the plan, retrying")
+			e.db.Conditions().Report(planTask, err)
 			wait(ctx, retryPause)
 		}
 	}

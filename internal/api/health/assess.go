@@ -47,6 +47,7 @@ func Assess(s Snapshot) Report {
 		a.judgeGroups()
 		a.judgeMaintenance()
 		a.judgeAgents()
+		a.judgeDNS()
 	}
 	a.addNotes()
 	a.noteFailovers()

@@ -159,3 +159,15 @@ func (a *assessment) noteFailovers() {
 			"within its FailoverPeriod, such a group moves if its node is lost, but not if a resource fails", "raise its FailoverThreshold")
 	}
 }
+
+// judgeDNS reports the names that clients may not find, or may find at an old address.
+func (a *assessment) judgeDNS() {
+	var list []Resource
+	for i := range a.Groups {
+		list = append(list, a.Groups[i].Unregistered...)
+	}
+	if list != nil {
+		names := some(list, func(r Resource) string { return strconv.Quote(r.Name) })
+		a.add(DNSFailing, list[0].object(), "DNS updates fail for "+names, list[0].Failure, "check the server in the property DnsServer")
+	}
+}

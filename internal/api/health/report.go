@@ -151,6 +151,7 @@ const (
 	AgentRefused     Kind = "agent-refused"
 	AgentUntested    Kind = "agent-untested"
 	NoRecipient      Kind = "no-recovery-recipient"
+	DNSFailing       Kind = "dns-update-failing"
 	FailoversUsedUp  Kind = "failovers-used-up"
 	Other            Kind = "other"
 )
@@ -180,7 +181,7 @@ var kinds = map[Kind]struct {
 	NodeCopied: {Critical, false}, NodeTooOld: {Warning, false}, WrongClock: {Warning, false}, RotationUnfinished: {Warning, false},
 	ConnectionsBlocked: {Warning, false}, PacketLoss: {Warning, false}, LargePacketsLost: {Warning, false}, UDPBlocked: {Warning, false},
 	SlowDisk: {Warning, false}, OutOfFiles: {Critical, false}, FailoverImpaired: {Critical, false},
-	Elections: {Warning, false}, Suspensions: {Warning, false},
+	DNSFailing: {Warning, false}, Elections: {Warning, false}, Suspensions: {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

@@ -33,8 +33,8 @@ type Snapshot struct {
 	Checks     []Check
 	Losses     []Loss // a node that has none is not known to be dispensable
 
-	// Remarks are findings that arrive as text: those on a node's listeners, and those of a server
-	// of an earlier release. Make them with Remark.
+	// Remarks are findings that arrive as text, such as those of a server of an earlier release.
+	// Make them with Remark.
 	Remarks []Problem
 }
 
@@ -86,7 +86,8 @@ type Group struct {
 	Owner           string
 	Maintenance     bool
 
-	NoFailoverLeft bool // failovers have used up its FailoverThreshold
+	NoFailoverLeft bool       // failovers have used up its FailoverThreshold
+	Unregistered   []Resource // the online Network Names whose last DNS update has failed
 
 	// Lacking means that a resource should be online and is not.
 	Lacking bool
