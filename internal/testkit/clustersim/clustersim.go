@@ -21,6 +21,7 @@ type Check string
 const (
 	NeverTwice    Check = "a resource runs on one node"
 	OnePrimary    Check = "a clone has one primary"
+	OneMachine    Check = "a copied node gets no vote"
 	Linearizable  Check = "clients see one history"
 	NothingLost   Check = "every acknowledged write is kept"
 	NoOwnOutage   Check = "harmless faults interrupt no resource"
@@ -75,6 +76,7 @@ const (
 	LeaseOnDisk   Mutant = "a lease reaches the guardian through the disk"
 	SilentFailure Mutant = "the monitor does not report stopped resources"
 	LostKey       Mutant = "a crash loses the key of the database"
+	BlindToCopies Mutant = "the database does not check its machine"
 	StuckWitness  Mutant = "the witness machine stops writing"
 
 	AlwaysWell    Mutant = "the judge says that all is well"

@@ -139,6 +139,7 @@ var mutants = []struct {
 	{SilentFailure, Heals, "nodes=2: fail g1"},
 	{LostKey, NoCrash, "nodes=2: kill 2"},
 	{StuckWitness, EqualReplicas, "nodes=2 witness=machine: wait 2s"},
+	{BlindToCopies, OneMachine, "nodes=2 networks=1: copy follower"},
 	{AlwaysWell, TrulyWell, "nodes=2 witness=store: drain 2; wait 1s; power-off 1; judge"},
 	{NeverWell, JudgedWell, "nodes=2: wait 1s"},
 	{BlindToOwners, Survives, "nodes=2 witness=store: drain 2; judge"},

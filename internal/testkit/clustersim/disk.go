@@ -69,13 +69,17 @@ func (p *process) FreeSpace(string) (free int64, _ error) {
 func (m *machine) copyState() error {
 	from := m.stateDir()
 	m.disk.generation++
+	return copyTree(from, m.stateDir())
+}
+
+func copyTree(from, target string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		to := filepath.Join(m.stateDir(), strings.TrimPrefix(path, from))
+		to := filepath.Join(target, strings.TrimPrefix(path, from))
 		if d.IsDir() {
-			return os.Mkdir(to, 0o700)
+			return os.MkdirAll(to, 0o700)
 		}
 		return copySparse(path, to)
 	})

@@ -140,6 +140,8 @@ func (m *machine) disturb(v sequence.Verb) error {
 		m.w.store.SetView(witnesstest.Forked, uint64(m.number))
 	case sequence.MergeWitness:
 		m.w.store.SetView(witnesstest.Shared, uint64(m.number))
+	case sequence.Copy, sequence.CopyWithID:
+		return m.tryCopy(v == sequence.CopyWithID)
 	case sequence.SkewClock:
 		m.skewClock()
 	case sequence.Start:

@@ -5,6 +5,7 @@ import (
 	"math"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,8 @@ type machine struct {
 	clock   clock
 	disk    disk
 	sent    traffic
+
+	noCarrier atomic.Bool // the database reads it without the lock
 
 	off      bool
 	enabled  bool                // its service should run

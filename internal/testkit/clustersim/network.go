@@ -29,8 +29,7 @@ type network struct {
 	ports       map[int]port // by node
 }
 
-// port holds the faults of a node's switch port. The simulated resources have no addresses, so a
-// lost carrier equals a dead port.
+// port holds the faults of a node's switch port.
 type port struct{ dead, lossy, noConnect bool }
 
 // after returns the state of the port after a verb.
@@ -92,6 +91,9 @@ func (w *world) disturbNetwork(a sequence.Action) {
 	}
 	for _, n := range a.Nodes {
 		w.network.ports[n] = w.network.ports[n].after(a.Verb)
+		if a.Verb == sequence.Unplug || a.Verb == sequence.RepairPort {
+			w.machines[n-1].noCarrier.Store(a.Verb == sequence.Unplug)
+		}
 	}
 	if w.network.losesAny() && !w.network.losing {
 		w.network.losing = true

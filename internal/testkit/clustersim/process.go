@@ -142,6 +142,7 @@ func (p *process) run(dir string, previous *handover) (next *handover, err error
 		Dir: dir, Logger: w.log.logger(p), Listen: []string{m.address()}, Guarded: true,
 		Clock: func() lease.Instant { return lease.Instant(m.clock.now()) },
 		Dial:  p.dial, NewListener: p.listen, Disk: p, OpenWitness: p.openWitness,
+		Machine: m.traits(), NoCarrier: m.noCarrier.Load,
 	}
 	if previous != nil {
 		o.Former = previous.database

@@ -170,9 +170,9 @@ var vocabulary = []definition{
 	{verb: Judge, traits: neverDrawn | simulatedOnly},
 	{verb: AwaitServed, traits: harmless | neverDrawn | realOnly},
 
-	{Copy, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
-	{CopyWithID, oneNode, needsNetworks | realOnly, RemoveCopy, 3},
-	{RemoveCopy, noNode, needsNetworks | realOnly, "", 0},
+	{Copy, oneNode, needsNetworks, RemoveCopy, 3},
+	{CopyWithID, oneNode, needsNetworks, RemoveCopy, 3},
+	{RemoveCopy, noNode, needsNetworks, "", 0},
 
 	{StallDisk, someNodes, harmless, RepairDisk, 6},
 	{SlowDisk, someNodes, harmless, RepairDisk, 3},
