@@ -1,6 +1,7 @@
 package clusdb
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"clusd/clusdb/registry"
+	"clusd/internal/api/timing"
 )
 
 // largeFrames counts the frames of at least a given size that are sent to replica 3.
@@ -76,5 +78,34 @@ func TestSnapshotTurns(t *testing.T) {
 		expect(3)
 		time.Sleep(snapshotTurnTime)
 		expect(5)
+	})
+}
+
+// Slow rounds, as under overload, cause no more renewals and rounds than quick ones.
+func TestSlowRoundsAddNoTraffic(t *testing.T) {
+	t.Parallel()
+	bubble(t, 36, func(w *world) {
+		first := w.form()
+		w.useProfile(first, timing.Standard)
+		for i := 2; i <= 10; i++ {
+			w.ready(w.join(first, fmt.Sprint("NODE", i), false))
+		}
+		w.until("the votes are settled", w.votesConverged)
+		frames := func(delay time.Duration) int {
+			w.mu.Lock()
+			w.delay, w.frames = delay, map[uint64]int{}
+			w.mu.Unlock()
+			w.keepRunning(10 * time.Second)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.frames[first.node.leader.Load()]
+		}
+		quick := frames(2 * time.Millisecond)
+		for _, delay := range []time.Duration{20 * time.Millisecond, 40 * time.Millisecond, 100 * time.Millisecond} {
+			slow := frames(delay)
+			if t.Logf("delay %v: %d frames to the leader, instead of %d", delay, slow, quick); slow > quick*11/10 {
+				t.Fail()
+			}
+		}
 	})
 }

@@ -234,7 +234,9 @@ func (h *leaseHolder) renewalInterval() time.Duration {
 func (h *leaseHolder) sendRequest() {
 	wait, dormant := h.renewalInterval(), h.mayGoDormant()
 	// Each renewal causes a heartbeat. If that one could cause the next renewal, they would never stop.
-	h.earliest.Store(int64(h.db.o.Clock().Add(max(wait-heartbeatTicks*h.db.tick(), wait/5))))
+	// It comes late under overload, so renewals stay most of a heartbeat interval apart.
+	beat := heartbeatTicks * h.db.tick()
+	h.earliest.Store(int64(h.db.o.Clock().Add(max(wait-beat, min(wait, beat)*3/4))))
 	h.next.Reset(wait)
 	self := lease.NodeID(h.db.NodeID())
 	h.mu.Lock()

@@ -91,8 +91,9 @@ type Leader struct {
 	round  uint64
 	begun  Instant
 	open   bool
-	wanted bool    // a verdict waits for a round
-	sure   Instant // when the last confirmed round began
+	wanted bool          // a verdict waits for a round
+	sure   Instant       // when the last confirmed round began
+	took   time.Duration // how long it took
 
 	lost     bool    // a round went unanswered for a quarter of a lease
 	regained Instant // when the first round after that was confirmed
@@ -253,8 +254,8 @@ func (l *Leader) rounds(now Instant) {
 	if !l.ready || len(l.queue)+len(l.flight) == 0 && !l.wanted || l.open && !l.overdue(now) {
 		return
 	}
-	if n := len(l.order); !l.wanted && now < l.begun.Add(l.state.Constants.Renew/65536*time.Duration(n*n)) {
-		return // a round messages every node, so large clusters batch renewals
+	if !l.wanted && now < l.begun.Add(l.roundInterval()) {
+		return
 	}
 	l.wanted, l.lost = false, l.open
 	maps.Copy(l.flight, l.queue)
@@ -262,6 +263,18 @@ func (l *Leader) rounds(now Instant) {
 	l.round++
 	l.begun, l.open = now, true
 	l.out = append(l.out, StartRound{Term: l.term, Round: l.round})
+}
+
+// roundInterval returns the least time from one round to the next. A round messages every node, so
+// large clusters batch renewals, and the more so the slower their rounds are.
+func (l *Leader) roundInterval() time.Duration {
+	const manyNodes, slowRound = 9, 10 * time.Millisecond
+	n, c := len(l.order), l.state.Constants
+	interval := c.Renew / 65536 * time.Duration(n*n)
+	if n >= manyNodes && l.took > slowRound { // quick rounds must not make a waking node wait
+		interval = max(interval, min(4*l.took, c.Length/16))
+	}
+	return interval
 }
 
 // overdue reports whether the last round began a quarter of a lease ago.
@@ -276,7 +289,7 @@ func (l *Leader) confirmed(now Instant, c Confirmed) {
 	if l.lost || l.overdue(now) {
 		l.regained = now
 	}
-	l.open, l.sure = false, l.begun
+	l.open, l.sure, l.took = false, l.begun, time.Duration(now-l.begun)
 	for _, id := range l.order {
 		if r, ok := l.flight[id]; ok {
 			l.grant(now, r)

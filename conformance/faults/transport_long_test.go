@@ -3,8 +3,10 @@
 package faults
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -37,11 +39,13 @@ func TestSmallPackets(t *testing.T) {
 // When ten of 32 nodes start at once and catch up, the others keep their leases.
 func TestMassStart(t *testing.T) {
 	const size, restarted = 32, 10
+	began := time.Now()
 	c := &busyCluster{start(t, nodes.FaultOptions{Nodes: size, Timing: "standard", Interconnects: 1}), map[*beats.Group]int{}}
 	lost, others := c.Nodes[size-restarted:], c.Nodes[:size-restarted]
-	for _, n := range others {
+	for _, n := range others[:4] { // each group costs CPU time
 		c.addGroup(t, n)
 	}
+	t.Logf("formed after %v", time.Since(began))
 	noError(t, nodes.Each(lost, (*nodes.Node).Crash))
 	for _, n := range lost {
 		others[0].WaitNodeState(t, n, rawrpc.NodeDown)
@@ -49,12 +53,17 @@ func TestMassStart(t *testing.T) {
 	for i := range 100 {
 		others[0].Must(t, func(s *rawrpc.Session) error { return s.SetValue("", fmt.Sprint("missed", i), make([]byte, 10_000)) })
 	}
-	began := time.Now()
+	began = time.Now()
 	noError(t, nodes.Each(lost, (*nodes.Node).Restart))
 	noError(t, nodes.Each(lost, func(n *nodes.Node) error { return n.Ready(t.Context()) }))
 	t.Logf("all nodes serve after %v", time.Since(began))
 	nodes.Sleep(t.Context(), 10*time.Second) // the unused lanes connect
 	c.undisturbed(t)
+	for _, n := range others {
+		if log, err := os.ReadFile(n.LogFile()); err != nil || bytes.Contains(log, []byte("revoked; joining again")) {
+			t.Errorf("%s has lost its lease (error %v)", n.Name, err)
+		}
+	}
 }
 
 // BenchmarkSlowFollower measures ten changes a second through a healthy follower, while a client
