@@ -297,10 +297,10 @@ func (db *DB) Silent(node uint32) {
 }
 
 // Reachable handles a restored connection. It renews the lease if the replica leads, and campaigns
-// soon if there is no leader.
+// soon if there is no leader. A leader renews too: the replica learns from that round who leads.
 func (db *DB) Reachable(id uint64) {
 	switch db.node.leader.Load() {
-	case id:
+	case id, db.copyID():
 		db.holding.renew()
 	case 0:
 		db.node.post(db.node.reconnected)
