@@ -72,3 +72,15 @@ systemctl daemon-reload`)
 	owner.Must(t, "clusctl group move handwritten node1 --wait --yes")
 	c.failOver(t, owner, services)
 }
+
+// A unit that is started by hand after its resource was deleted has its own settings again.
+func TestDeletedServiceLeavesNoDropIn(t *testing.T) {
+	c := start(t, 2)
+	m := c.Hosts[0]
+	s := c.webUnit(t, "web", 8001, "[Service]\nExecStart=%s\n")
+	c.addGroup(t, m, s.unit, "Generic Service", "ServiceName="+s.unit)
+	m.Must(t, "clusctl group online web --wait")
+	m.Await(t, "systemctl show -p DropInPaths web", "clusd")
+	m.Must(t, "clusctl group offline web --yes --wait; clusctl resource delete web --yes")
+	m.Await(t, "systemctl show -p DropInPaths web", `(?m)=$`)
+}

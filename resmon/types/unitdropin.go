@@ -18,8 +18,7 @@ import (
 // reload just for the ordering; a later poll adds it. A unit that is ordered after clusd keeps its
 // order, because systemd breaks a cycle by dropping a job, which may be clusd's stop.
 func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
-	dir := filepath.Join(runsSystemd, u.name+".d")
-	file := filepath.Join(dir, "50-clusd.conf")
+	file := u.dropInFile()
 	order, environment := "[Unit]\nBefore="+ownUnit+"\n", ""
 	if p := u.resource.Properties.Text("StartupParameters"); p != "" {
 		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(p)
@@ -36,7 +35,7 @@ func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) err
 	if err != nil || string(old) == order+environment {
 		return err
 	}
-	if err = errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, []byte(order+environment), 0o644)); err != nil {
+	if err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(order+environment), 0o644)); err != nil {
 		return err
 	}
 	if err = conn.ReloadContext(ctx); err != nil {
@@ -45,6 +44,9 @@ func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) err
 	}
 	return nil
 }
+
+// dropInFile is the drop-in that configure writes.
+func (u *unit) dropInFile() string { return filepath.Join(runsSystemd, u.name+".d", "50-clusd.conf") }
 
 // follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
 // every unit that starts after multi-user.target.
@@ -89,9 +91,10 @@ func (u *unit) disableRestart(ctx context.Context, conn *dbus.Conn, p unitProper
 	return &Failure{Retry: RetryElsewhere, Err: fmt.Errorf("a drop-in of %s overrides %s: remove Restart= from it", u.name, file)}
 }
 
-// Close gives a stopped unit its own Restart= back, because the resource may have been deleted.
+// Close removes the drop-ins of a stopped unit, because the resource may have been deleted.
 func (u *unit) Close() error {
-	if _, err := os.Stat(u.noRestartFile()); err != nil {
+	_, noDropIn := os.Stat(u.dropInFile())
+	if _, err := os.Stat(u.noRestartFile()); err != nil && noDropIn != nil {
 		return nil //nolint:nilerr // there is nothing to undo
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), reexecTime)
@@ -100,6 +103,6 @@ func (u *unit) Close() error {
 		if p, err := readUnit(ctx, conn, u.name); err != nil || !p.idle() {
 			return err
 		}
-		return errors.Join(os.RemoveAll(u.noRestartFile()), conn.ReloadContext(ctx))
+		return errors.Join(os.RemoveAll(u.noRestartFile()), os.RemoveAll(u.dropInFile()), conn.ReloadContext(ctx))
 	})
 }
