@@ -181,6 +181,13 @@ func explainNode(c *call, o admin.Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	var answer struct{ Down *query.Down } // has causes that the database lacks, such as a wrong clock
+	if err = c.Ask(query.Question{Kind: control.AskHistory, Node: number, Limit: 1}, &answer); err != nil {
+		return nil, err
+	}
+	if answer.Down != nil && node.DownReason != "" {
+		node.DownReason = answer.Down.Cause
+	}
 	past, err := c.history(query.Question{Kind: control.AskHistory, Node: number, Limit: historySize})
 	return nodeExplanation{node, past}, err
 }
