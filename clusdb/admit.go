@@ -58,6 +58,9 @@ func admit(tx *registry.Tx, n joiningNode) (*pb.Member, error) {
 		return nil, err
 	}
 	id, err := tx.NextReplicaID()
+	if err == nil {
+		err = addKeyHolder(tx, id)
+	}
 	if err != nil {
 		return nil, err
 	}

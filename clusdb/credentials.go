@@ -3,20 +3,18 @@ package clusdb
 import (
 	"bytes"
 	"crypto/cipher"
-	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	"clusd/clusdb/internal/keyring"
 	"clusd/clusdb/peer"
 	"clusd/clusdb/registry"
 )
 
 // newSecretsKey creates the key that encrypts the secrets of a new cluster.
 func newSecretsKey(dir string) error {
-	key := make([]byte, 32)
-	rand.Read(key)
-	return peer.WriteSecret(registry.SecretsFile(dir), key)
+	return peer.WriteSecret(registry.SecretsFile(dir), keyring.NewKey())
 }
 
 // placeSecretsKey stores the key of the cluster that this node joins. A symbolic link to the same

@@ -76,6 +76,8 @@ type Options struct {
 	// NoCarrier reports whether no client network of this node has a carrier. Such a node waits two
 	// leases before it asks a witness store for its vote. It must not block.
 	NoCarrier func() bool
+	// ClusterKeys are replaced when this node leads a key rotation.
+	ClusterKeys []ClusterKey
 	// Conditions is the registry that DB.Conditions returns. The default is a new one.
 	Conditions *condition.Registry
 

@@ -24,6 +24,8 @@ type GuardianInfo struct {
 	Others []string `json:"others"` // host:port of the other nodes; none: a cluster of one
 	Alone  bool     `json:"alone"`  // the only member; false on an empty replica
 	Until  int64    `json:"until"`  // certificate expiry in Unix seconds; changes on renewal
+
+	Revision uint64 `json:"revision,omitempty"` // changes with the credentials
 }
 
 // GuardianInfo returns the current value, and a channel that is closed when the members or the
@@ -38,7 +40,7 @@ func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
 		g.Alone = m.Copy == db.copyID() && len(members.List) == 1
 	}
 	if db.link != nil {
-		g.Until = db.link.until.Load()
+		g.Until, g.Revision = db.link.until.Load(), db.link.revision.Load()
 	}
 	return g, members.Replaced
 }

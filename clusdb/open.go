@@ -42,6 +42,7 @@ type DB struct {
 
 	listings  registry.Listings
 	questions questions
+	keyFiles  keyFiles
 	reported  reportedConditions
 	elections electionWatch
 
@@ -263,6 +264,7 @@ func (db *DB) start() error {
 	db.run("witness links", db.witness.linkLoop)
 	db.run("clock watch", db.watchClocks)
 	db.run("witness repair", db.witness.repairLoop)
+	db.run("key rotation", db.rotationLoop)
 	return nil
 }
 

@@ -53,6 +53,9 @@ func answerLimit(question *pb.Exchange) time.Duration {
 	if question.Witness {
 		return witnessTestTimeout
 	}
+	if question.Rotation {
+		return rotationOrderTimeout
+	}
 	return answerTimeout
 }
 
@@ -86,7 +89,7 @@ func (db *DB) askNode(ctx context.Context, node uint32, question *pb.Exchange) (
 	}
 }
 
-// answerQuestion calls the OnAsked function, or tests a witness store.
+// answerQuestion calls the OnAsked function, tests a witness store, or follows a key rotation.
 func (db *DB) answerQuestion(ctx context.Context, question *pb.Exchange) ([]byte, error) {
 	defer db.questions.answering.Add(-1)
 	if db.questions.answering.Add(1) > maxQuestions {
@@ -94,6 +97,9 @@ func (db *DB) answerQuestion(ctx context.Context, question *pb.Exchange) ([]byte
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit(question))
 	defer cancel()
+	if question.Rotation {
+		return nil, db.followRotation(ctx, question.Data)
+	}
 	if question.Inspect {
 		return db.witness.answerInspection(ctx, question.Data)
 	}
@@ -122,6 +128,9 @@ func (db *DB) receiveExchange(from uint64, f *pb.Frame) {
 		return
 	}
 	if p := db.members.Load().Find(from); p == nil || p.Witness { // a witness holds no data, and may read none
+		return
+	}
+	if f.Question.Rotation && from != db.node.leader.Load() {
 		return
 	}
 	go func() {

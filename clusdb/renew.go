@@ -43,6 +43,8 @@ func runEvery(period time.Duration, done <-chan struct{}, do func()) {
 }
 
 func (db *DB) renewCertificate() error {
+	db.keyFiles.mu.Lock()
+	defer db.keyFiles.mu.Unlock()
 	old, err := loadCredentials(db.o.Dir)
 	if err != nil || db.Now().Before(old.NotAfter.Add(-renewBefore)) {
 		return err
@@ -55,16 +57,14 @@ func (db *DB) renewCertificate() error {
 	if err != nil {
 		return err
 	}
+	if !old.IssuedBy(authority) { // this replica is behind, or a key rotation has not stored its CA yet
+		return nil
+	}
 	fresh, err := old.Renew(authority, db.Now())
 	if err == nil {
-		err = saveCredentials(db.o.Dir, fresh)
+		err = db.installCredentials(db.link, fresh)
 	}
 	if err == nil {
-		err = db.link.t.SetCredentials(fresh)
-	}
-	if err == nil {
-		db.link.until.Store(fresh.NotAfter.Unix())
-		db.membership.notifyMembers()
 		db.log.Info().Time("until", fresh.NotAfter).Msg("certificate of this node renewed")
 	}
 	return err

@@ -3,7 +3,6 @@ package clusdb
 import (
 	"context"
 	"crypto/cipher"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 
 	"clusd/clusdb/archive"
 	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/keyring"
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
@@ -60,6 +60,7 @@ type ClusterRestore struct {
 	Members []RestoredMember
 	Online  []string // groups whose persistent state is online in the archive
 	Lost    []string // with NewIdentity: the names of the secrets that are dropped
+	OldKey  bool     // a rotation has replaced the key that authenticates the archive
 
 	HasLocal     bool         // the local replica was read
 	LocalProblem error        // why an existing local replica could not be read
@@ -68,7 +69,7 @@ type ClusterRestore struct {
 	o         RestoreOptions
 	dir       string
 	cluster   string // GUID in the archive
-	key       []byte
+	key       keyring.Ring
 	cipher    cipher.AEAD
 	lock      *os.File // of dir; nil if dir is vacant
 	pid       string
@@ -103,6 +104,9 @@ func (r *ClusterRestore) prepare(a *archive.Archive) error {
 		return err
 	}
 	err := r.chooseKey(a)
+	if err == nil {
+		err = r.settleKeys(&a.Manifest)
+	}
 	if err != nil {
 		return err
 	}
@@ -156,8 +160,7 @@ func (r *ClusterRestore) lockLocal(m *archive.Manifest, local *localReplica) err
 // another key.
 func (r *ClusterRestore) chooseKey(a *archive.Archive) error {
 	if r.o.NewIdentity {
-		r.key = make([]byte, 32)
-		rand.Read(r.key)
+		r.key = keyring.NewKey()
 		return nil
 	}
 	path := registry.SecretsFile(r.dir)
@@ -166,7 +169,7 @@ func (r *ClusterRestore) chooseKey(a *archive.Archive) error {
 	case err == nil:
 		r.key = own
 		if err = a.Authenticate(own); errors.Is(err, archive.ErrForeign) {
-			err = fmt.Errorf("%w; if %s is damaged or left over from another cluster, move it away", err, path)
+			err = fmt.Errorf("%w; if %s is damaged, older than a key rotation or left over from another cluster, move it away", err, path)
 		}
 		return err
 	case !errors.Is(err, fs.ErrNotExist):
@@ -234,7 +237,7 @@ func (r *ClusterRestore) certify(tx *registry.Tx) (authority *peer.Authority, er
 		r.id.Cluster = schema.NewID()
 		authority, err = peer.NewAuthority(r.id.Cluster, time.Now())
 	} else {
-		authority, err = r.archivedAuthority(tx)
+		authority, err = r.currentAuthority(tx)
 	}
 	if err != nil {
 		return nil, err

@@ -17,6 +17,9 @@ func (r *ClusterRestore) rewrite(b *epochBuilder, members *memberPlan, authority
 		err = b.update(func(tx *registry.Tx) error { return r.rewriteHidden(tx, members.archived.members, authority) })
 	}
 	if err == nil {
+		err = b.update(func(tx *registry.Tx) error { return r.resumeRotation(tx, authority) })
+	}
+	if err == nil {
 		err = members.apply(b, r.id.Node)
 	}
 	if err == nil {
@@ -38,6 +41,7 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	err := tx.EachHidden("", func(name string, _ []byte) error {
 		switch {
 		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
+		case r.o.NewIdentity && name == registry.HiddenRotation:
 		case r.o.NewIdentity && !plain[name]:
 			r.Lost = append(r.Lost, secretName(name))
 		default:

@@ -33,6 +33,7 @@ type link struct {
 	listeners []net.Listener
 	db        atomic.Pointer[DB] // nil while it is being opened
 	until     atomic.Int64       // expiry of the node's certificate, in Unix seconds
+	revision  atomic.Uint64      // counts the changes of the credentials
 	refusals  refusals
 	later     laterReplicas
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"clusd/clusdb/pb"
-	"clusd/clusdb/peer"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/internal/api/location"
@@ -168,11 +167,7 @@ func (k *witnessKeeper) target(p *pb.Member) (t proxy.Target, err error) {
 	if db.o.OpenWitness == nil {
 		return t, errors.New("this program supports no witness stores")
 	}
-	encoded, err := registry.WitnessLocation(db.o.Dir, s)
-	if err != nil {
-		return t, err
-	}
-	secret, err := peer.ReadSecret(registry.SecretsFile(db.o.Dir))
+	encoded, secret, err := registry.OpenWitnessLocation(db.o.Dir, s)
 	if err != nil {
 		return t, err
 	}

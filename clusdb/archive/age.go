@@ -73,14 +73,14 @@ func ReadIdentities(path string) ([]Identity, error) {
 	return identities, nil
 }
 
-// keySize is the size of db.key in bytes.
+// keySize is the size in bytes of each key in db.key.
 const keySize = 32
 
 // ReadKey reads a copy of db.key.
 func ReadKey(path string) ([]byte, error) {
 	key, err := readKeyFile(path)
-	if err == nil && len(key) != keySize {
-		return nil, fmt.Errorf("%s is not a copy of db.key: it has %d bytes, not %d", path, len(key), keySize)
+	if err == nil && (len(key) == 0 || len(key)%keySize != 0) {
+		return nil, fmt.Errorf("%s is not a copy of db.key: it has %d bytes, not %d for each key", path, len(key), keySize)
 	}
 	return key, err
 }

@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -140,8 +141,14 @@ func (a *Archive) WasEncrypted() bool { return a.encrypted }
 func (a *Archive) Member(name string) []byte { return a.members[name] }
 
 // Authenticate checks that a holder of key, the content of db.key, wrote the archive. Errors:
-// ErrForeign, ErrForged.
+// ErrForeign, ErrForged. After a key rotation, db.key also has the keys of earlier archives.
 func (a *Archive) Authenticate(key []byte) error {
+	for one := range slices.Chunk(key, keySize) {
+		if Fingerprint(one) == a.Manifest.KeyFingerprint {
+			key = one
+			break
+		}
+	}
 	if have := Fingerprint(key); have != a.Manifest.KeyFingerprint {
 		return fmt.Errorf("%w: it is of %q, whose key has the fingerprint %q, but this key has %s", ErrForeign, a.Manifest.Cluster, a.Manifest.KeyFingerprint, have)
 	}
@@ -161,8 +168,9 @@ func sign(key, manifest []byte) []byte {
 	return fmt.Appendf(nil, "%x\n", mac.Sum(nil))
 }
 
-// derive returns a key for one purpose, so that db.key itself is used only to encrypt secrets.
+// derive returns a key for one purpose, so that db.key itself is used only to encrypt secrets. It
+// takes the first key of db.key, which is the current one.
 func derive(key []byte, purpose string) []byte {
-	derived, _ := hkdf.Key(sha256.New, key, nil, "clusd backup "+purpose, sha256.Size) // fails only for longer outputs
+	derived, _ := hkdf.Key(sha256.New, key[:min(len(key), keySize)], nil, "clusd backup "+purpose, sha256.Size) // fails only for longer outputs
 	return derived
 }

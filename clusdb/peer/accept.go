@@ -116,7 +116,7 @@ func (t *Transport) sendRefusal(c *conn, from ID, own *pb.Hello, err error) {
 // admitted once the connection is accepted.
 func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto string, admitted func()) {
 	var h pb.Hello
-	if c.in.message(frameHello, maxHello, &h) != nil {
+	if c.in.message(frameHello, maxHello, &h) != nil || !t.stillTrusts(c) { // the CAs may have changed meanwhile
 		return
 	}
 	own := t.local.Load()

@@ -24,15 +24,6 @@ func newLargePair(t *testing.T, change func(ID, *Config)) (m *memCluster, a, b *
 	return m, m.nodes[1], m.nodes[2]
 }
 
-func (l *lane) connection() *conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.c.inUse() {
-		return nil
-	}
-	return l.c.conn
-}
-
 // A large cluster keeps a used connection through a stall, but only as long as the owner can wait.
 func TestMaxSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

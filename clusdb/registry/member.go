@@ -21,6 +21,7 @@ const (
 	HiddenAuthority = "authority" // the cluster's CA, as PEM
 	HiddenToken     = `token\`    // plus the token ID in hex: peer.TokenRecord
 	HiddenNetworks  = "networks"  // removed networks, as JSON
+	HiddenRotation  = "rotation"  // the state of the key rotation, as JSON
 
 	HiddenAPITokens   = `api token\` // begins the names of all records about API tokens
 	HiddenCloneRecord = `clone\`     // plus the folded name: what the type of a clone knows of its data
@@ -37,6 +38,8 @@ type Members struct {
 
 	Stores  []*pb.Member     // witnesses on storage; they are raft members, but no replicas
 	Witness *pb.WitnessStore // the store that the cluster is to use; nil: none
+
+	Rotation []byte // the record HiddenRotation
 
 	Replaced chan struct{} // closed when a newer Members is published
 }
@@ -63,6 +66,10 @@ func (t tree) members() (*Members, error) {
 	_, b, err := t.hidden([]byte(hiddenWitness))
 	if err == nil {
 		m.Witness, err = decodeWitness(b)
+	}
+	if err == nil {
+		_, b, err = t.hidden([]byte(HiddenRotation))
+		m.Rotation = slices.Clone(b)
 	}
 	if err != nil {
 		return nil, err

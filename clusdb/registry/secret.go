@@ -1,12 +1,12 @@
 package registry
 
 import (
-	"crypto/aes"
 	"crypto/cipher"
 	"fmt"
 	"path/filepath"
 
 	"clusd/clusdb/internal/dberr"
+	"clusd/clusdb/internal/keyring"
 	"clusd/clusdb/peer"
 )
 
@@ -47,24 +47,33 @@ func SecretsFile(dir string) string { return filepath.Clean(dir) + ".key" }
 
 // SecretsCipher returns the cipher for the secrets of the database in dir. Error: ErrNoKey.
 func SecretsCipher(dir string) (cipher.AEAD, error) {
-	key, err := peer.ReadSecret(SecretsFile(dir))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoKey, err)
-	}
-	c, err := NewCipher(key)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrNoKey, SecretsFile(dir), err)
-	}
-	return c, nil
-}
-
-// NewCipher returns the cipher for secrets with key, the content of SecretsFile.
-func NewCipher(key []byte) (cipher.AEAD, error) {
-	block, err := aes.NewCipher(key)
+	ring, err := readRing(dir)
 	if err != nil {
 		return nil, err
 	}
-	return cipher.NewGCMWithRandomNonce(block)
+	return ring.Cipher()
+}
+
+func readRing(dir string) (keyring.Ring, error) {
+	data, err := peer.ReadSecret(SecretsFile(dir))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoKey, err)
+	}
+	ring, err := keyring.Parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrNoKey, SecretsFile(dir), err)
+	}
+	return ring, nil
+}
+
+// NewCipher returns the cipher for secrets with key, the content of SecretsFile. That is one or more
+// keys of 32 bytes. The first encrypts, and all decrypt.
+func NewCipher(key []byte) (cipher.AEAD, error) {
+	ring, err := keyring.Parse(key)
+	if err != nil {
+		return nil, err
+	}
+	return ring.Cipher()
 }
 
 // Sealed returns the decrypted content of a hidden record, or nil if it is absent.

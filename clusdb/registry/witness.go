@@ -56,15 +56,21 @@ func SealWitnessLocation(dir string, location []byte) ([]byte, error) {
 
 // WitnessLocation decrypts the location of a store.
 func WitnessLocation(dir string, s *pb.WitnessStore) ([]byte, error) {
-	c, err := SecretsCipher(dir)
+	location, _, err := OpenWitnessLocation(dir, s)
+	return location, err
+}
+
+// OpenWitnessLocation decrypts the location of a store, and also returns the key that has encrypted
+// it. The store is formatted with that key.
+func OpenWitnessLocation(dir string, s *pb.WitnessStore) (location, key []byte, err error) {
+	ring, err := readRing(dir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	location, err := c.Open(nil, nil, s.GetLocation(), []byte(hiddenWitness))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s does not decrypt the location of the witness", ErrNoKey, SecretsFile(dir))
+	if location, key, err = ring.Open(s.GetLocation(), []byte(hiddenWitness)); err != nil {
+		return nil, nil, fmt.Errorf("%w: %s does not decrypt the location of the witness", ErrNoKey, SecretsFile(dir))
 	}
-	return location, nil
+	return location, key, nil
 }
 
 // IsStore reports whether a raft ID belongs to a witness on storage.

@@ -33,6 +33,7 @@ type verb struct {
 	removes    bool                                                     // the name no longer exists afterwards
 	check      func(class *client.Class, args []string) error           // validates args for --dry-run
 	ask        string                                                   // confirmation prompt, for verbs that interrupt service
+	note       string                                                   // advice after a success
 	classes    []*client.Class                                          // classes of args, for completion and --dry-run
 	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run
 	until      func(state string) bool                                  // reports the states that end --wait

@@ -240,7 +240,7 @@ func nodeVerbs() []verb {
 			use: "resume NAME", short: "Resume a paused node and move its groups back", until: ops.StateIn("Up"),
 			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
 		},
-		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
+		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", note: control.AfterEviction, removes: true, forecast: survival(client.CheckVoterEvict)},
 		fenceVerb(),
 		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: sendControl(control.CancelDrain)},
 		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: sendControl(control.ClearQuarantine)},
@@ -360,6 +360,9 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		}
 		return err
 	})
+	if err == nil && v.note != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl:", v.note)
+	}
 	if err != nil || !waits {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/api/control"
 )
 
 func evictCommand() *cobra.Command {
@@ -18,7 +19,9 @@ The node's groups first move to other nodes, with no time limit; Ctrl-C cancels.
 Once the command has succeeded, the cluster does not need the machine. The cluster
 rejects its certificate. When the machine learns of that, it stops, renames its
 database, and can join a cluster again. The local node must be running and active;
-it may be the node to remove.`,
+it may be the node to remove.
+
+The machine's disk keeps the cluster's keys. Replace them with clusctl keys rotate.`,
 		Args: oneName,
 	}
 	path := configFlag(cmd.Flags())
@@ -32,6 +35,7 @@ it may be the node to remove.`,
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is no longer part of cluster %s\n", e.Node, e.Cluster)
+		fmt.Fprintln(cmd.ErrOrStderr(), control.AfterEviction)
 		return nil
 	}
 	return cmd

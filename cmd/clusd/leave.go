@@ -7,6 +7,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/api/control"
 )
 
 func leaveCommand() *cobra.Command {
@@ -16,7 +17,9 @@ func leaveCommand() *cobra.Command {
 		Long: `Permanently remove this node from its cluster. The node must be running and active.
 Its groups move to other nodes, with no time limit; Ctrl-C cancels. The node then
 hands over leadership and its vote, stops, and renames its database. To stop a
-node temporarily, use systemctl stop clusd instead.`,
+node temporarily, use systemctl stop clusd instead.
+
+The machine's disk keeps the cluster's keys. Replace them with clusctl keys rotate.`,
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())
@@ -30,6 +33,7 @@ node temporarily, use systemctl stop clusd instead.`,
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s has left cluster %s; to join one again: clusd join\n", e.Node, e.Cluster)
+		fmt.Fprintln(cmd.ErrOrStderr(), control.AfterEviction)
 		return nil
 	}
 	return cmd

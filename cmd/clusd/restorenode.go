@@ -159,6 +159,9 @@ func (x *nodeRestore) join(cmd *cobra.Command) (err error) {
 		if e := x.authenticate(key); e != nil {
 			return e
 		}
+		if x.settings != nil && archive.Fingerprint(key) != x.archive.Manifest.KeyFingerprint {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", oldKeyWarning)
+		}
 		return x.writeFiles()
 	}})
 	if err != nil {

@@ -58,6 +58,10 @@ func (p restoreReport) printPlan() {
 	} else {
 		p.line("it is authenticated by the key with the fingerprint %s", m.KeyFingerprint)
 	}
+	if r.OldKey {
+		p.line("%s", oldKeyWarning)
+		p.line("the cluster keeps its present keys and gets a new cluster.crt, but passwords and secrets get their old values")
+	}
 	p.line("members:")
 	for _, member := range r.Members {
 		name := member.Name
@@ -135,3 +139,5 @@ func (p restoreReport) printResult(c *config.Config, configPath string, done clu
 		p.line("check the disks and addresses of each group, and start it with: clusctl group online NAME")
 	}
 }
+
+const oldKeyWarning = "a rotation has replaced the key of this backup: whoever has the old key can forge one, so use only a file that you trust"

@@ -15,6 +15,7 @@ import (
 	"clusd/conformance/internal/beats"
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
+	"clusd/internal/api/control"
 )
 
 // expectEvictedExit waits for a node that has learned of its eviction to exit. It must exit
@@ -59,7 +60,7 @@ func TestEvictDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := owner.Clusd("", "evict", evicted.Name)
-	if err != nil || out != evicted.Name+" is no longer part of cluster "+nodes.ClusterName+"\n" {
+	if err != nil || out != evicted.Name+" is no longer part of cluster "+nodes.ClusterName+"\n"+control.AfterEviction+"\n" {
 		t.Fatalf("evict: %q, %v", out, err)
 	}
 
@@ -111,7 +112,7 @@ func TestLeave(t *testing.T) {
 	script := `mount -t tmpfs own /mnt && mkdir /mnt/new /mnt/work && mount -t overlay -o lowerdir=/etc,upperdir=/mnt/new,workdir=/mnt/work own /etc &&
 mkdir -p /etc/clusd && mount --bind "$0" /etc/clusd && PATH="$1:$PATH" && ` + string(documented[1])
 	out, err := exec.Command("unshare", "--mount", "bash", "-c", script, leaver.Dir, filepath.Dir(nodes.Clusd())).CombinedOutput()
-	if want := leaver.Name + " has left cluster " + nodes.ClusterName + "; to join one again: clusd join\n"; err != nil || string(out) != want {
+	if want := leaver.Name + " has left cluster " + nodes.ClusterName + "; to join one again: clusd join\n" + control.AfterEviction + "\n"; err != nil || string(out) != want {
 		t.Fatalf("%s: %q, %v; want %q", documented[1], out, err, want)
 	}
 	if err := leaver.Join(stays); err != nil {

@@ -58,7 +58,7 @@ func readStored(tx *registry.Tx, resource string) (list []contents, missing []st
 	if secret == nil || errors.Is(err, registry.ErrNotFound) {
 		return nil, paths, nil
 	}
-	seal, sealErr := sealer(secret)
+	seal, sealErr := registry.NewCipher(secret)
 	if err = errors.Join(err, sealErr); err != nil {
 		return nil, nil, err
 	}

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"bytes"
 	"context"
-	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
@@ -100,7 +99,7 @@ func (m *Monitor) contents(tx *registry.Tx, id string, paths []string) (list []c
 	if err != nil || secret == nil {
 		return nil, holder, err
 	}
-	seal, err := sealer(secret)
+	seal, err := registry.NewCipher(secret)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -136,15 +135,6 @@ func (c *contents) decode(seal cipher.AEAD, id string, value []byte) error {
 	is.Labels.assign(is.Files)
 	c.files, c.owners = is.Files, is.Owners
 	return err
-}
-
-// sealer returns the cipher for checkpoint data. All nodes have the secret, and no client does.
-func sealer(secret []byte) (cipher.AEAD, error) {
-	block, err := aes.NewCipher(secret)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
 }
 
 // pathsPerCommand is the number of paths that fit in one database command.
@@ -224,13 +214,13 @@ func write(tx *registry.Tx, id string, node uint32, list []contents, holder uint
 		return err
 	}
 	if secret == nil {
-		secret = make([]byte, 32)
+		secret = make([]byte, keySize)
 		rand.Read(secret)
 		if err = tx.SetSecret(secretName, secret); err != nil {
 			return err
 		}
 	}
-	seal, err := sealer(secret)
+	seal, err := registry.NewCipher(secret)
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,9 @@ const (
 
 	PlanRebalance = 0x072008c1
 	Rebalance     = 0x076008c6 // begins one move of the plan; returns 1
+
+	ReadKeys   = 0x07200901
+	RotateKeys = 0x07600906
 )
 
 // Codes of a node.
@@ -111,6 +114,8 @@ var Table = []Row{
 	{Code: RevokeToken, Access: All, Request: "access.TokenRequest", Reply: "access.Token"},
 	{Code: PlanRebalance, Access: Read, Reply: "balance.Plan"},
 	{Code: Rebalance, Access: All, Request: "balance.Move", Reply: "JSON"},
+	{Code: ReadKeys, Access: AllUnaudited, Reply: "control.Keys"},
+	{Code: RotateKeys, Access: All},
 	{Code: ClearQuarantine, Access: All},
 	{Code: CancelDrain, Access: All},
 	{Code: Fence, Access: All, Reply: "fence.Status", Action: "fence a node"},

@@ -41,6 +41,8 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 		0x076007d6: {ChangeAttributes, All},
 		0x07200711: {Health, Read},
 		0x07200701: {ListConcealed, Read},
+		0x07200901: {ReadKeys, AllUnaudited},
+		0x07600906: {RotateKeys, All},
 		0x04600402: {ClearQuarantine, All},
 		0x04600406: {CancelDrain, All},
 		0x046005c2: {Fence, All},

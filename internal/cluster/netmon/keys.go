@@ -1,8 +1,10 @@
 package netmon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -35,11 +37,27 @@ func DropKeys(tx *registry.Tx) error { return tx.SetSecret(gossipSecret, nil) }
 func RotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
 	err = db.Update(ctx, registry.Who{User: "root", Call: "gossip-key rotate"}, func(tx *registry.Tx) error {
 		k, readErr := readKeys(tx)
-		if readErr != nil {
-			return readErr
-		}
-		k.Wanted, version = true, k.Version
-		return writeKeys(tx, k)
+		version = k.Version
+		return cmp.Or(readErr, RequestKey(tx))
 	})
 	return version, err
+}
+
+// RequestKey asks the leader for a new gossip key, as part of an update.
+func RequestKey(tx *registry.Tx) error {
+	k, err := readKeys(tx)
+	if err != nil {
+		return err
+	}
+	k.Wanted = true
+	return writeKeys(tx, k)
+}
+
+// CheckKeyReplaced returns an error until the requested gossip key is the only one.
+func CheckKeyReplaced(tx *registry.Tx) error {
+	k, err := readKeys(tx)
+	if err == nil && (k.Wanted || k.Step != detect.KeyStable) {
+		return errors.New("the nodes are still changing the gossip key")
+	}
+	return err
 }

@@ -42,6 +42,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	o := clusdb.Options{Dir: c.DatabaseDir(), Logger: logs.For("clusdb"), Listen: []string{c.PeerListen()}, Guarded: true, PreventQuorum: prevent}
 	stores := newWitnessStores(c)
 	o.OpenWitness, o.InspectWitness, o.NoCarrier = stores.open, stores.opener.Inspect, stores.carrier.Lost
+	o.ClusterKeys = clusterKeys()
 	if previous != nil {
 		o.Former = previous.Database
 	}

@@ -28,7 +28,7 @@ func PrepareClusterRestore(c *config.Config, a *archive.Archive, o clusdb.Restor
 	}
 	o.Node, o.Addresses, o.Logger = c.NodeName, c.Network().PeerAddresses(adapters), logging.New(c).For("clusdb")
 	o.Edit = func(tx *registry.Tx) error { // a node that was evicted after the backup knows the keys
-		return errors.Join(netmon.DropKeys(tx), engine.ForgetLineages(tx))
+		return errors.Join(netmon.DropKeys(tx), dropOldCertificate(tx), engine.ForgetLineages(tx))
 	}
 	r, err := clusdb.PrepareRestore(c.DatabaseDir(), a, o)
 	return r, restoreClusterError(c, err)
