@@ -14,7 +14,10 @@ import (
 
 // inCI holds a part of each sequence of regressions.txt that the system tier has time for.
 func inCI() []string {
-	return []string{"cut owner; wait 2s; hang-guardian same", "kill same; wait 1s; start same", "stall-disk leader; wait 8s; cut-witness all"}
+	return []string{
+		"cut owner; wait 2s; hang-guardian same", "kill same; wait 1s; start same", "stall-disk leader; wait 8s; cut-witness all",
+		"unplug n1 all; wait 8s", "dead-port n1 owner",
+	}
 }
 
 // regressions returns the sequences that have failed before: those of the system tier, and the rest.

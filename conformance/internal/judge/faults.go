@@ -69,7 +69,7 @@ func (j *Judge) finish(a sequence.Action) {
 		switch f := &j.faults[i]; {
 		case !f.to.IsZero():
 		case a.Ends(f.Action) || !f.Verb.Lasts():
-			f.to, repaired = now, true
+			f.to, repaired = now, repaired || f.effect() != noEffect
 		case f.effect() != noEffect:
 			others = true
 		}
