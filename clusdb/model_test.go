@@ -109,8 +109,8 @@ func (k *modelKey) clone(parent *modelKey, to map[*modelKey]*modelKey) *modelKey
 	return &c
 }
 
-// machine runs the same random operations on database and model.
-type machine struct {
+// modelRun runs the same random operations on database and model.
+type modelRun struct {
 	t    *rapid.T
 	db   *DB
 	root *modelKey
@@ -128,21 +128,21 @@ var (
 )
 
 // batch runs 1 to 6 operations in one Update, and its result must be that of the model.
-func (m *machine) batch() {
+func (m *modelRun) batch() {
 	steps := rapid.IntRange(1, 6).Draw(m.t, "steps")
 	fail := rapid.IntRange(0, 5).Draw(m.t, "fail") == 0
 	var copies map[*modelKey]*modelKey
-	var work *machine
+	var work *modelRun
 	var blind error
 	stop := errors.New("no")
 	// Draw the operations once, because the update function may run again.
-	var script []func(tx *registry.Tx, w *machine) error
+	var script []func(tx *registry.Tx, w *modelRun) error
 	for range steps {
 		script = append(script, m.step())
 	}
 	err := m.db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 		copies = map[*modelKey]*modelKey{}
-		work = &machine{t: m.t, db: m.db, root: m.root.clone(m.root.parent, copies)}
+		work = &modelRun{t: m.t, db: m.db, root: m.root.clone(m.root.parent, copies)}
 		for _, k := range m.keys {
 			c := copies[k]
 			if c == nil {
@@ -191,9 +191,9 @@ func (m *machine) batch() {
 var errBlind = errors.New("blind operation on a deleted key")
 
 // step draws one operation.
-func (m *machine) step() func(tx *registry.Tx, w *machine) error {
+func (m *modelRun) step() func(tx *registry.Tx, w *machine) error {
 	at := rapid.IntRange(0, 1<<20).Draw(m.t, "key")
-	key := func(w *machine) *modelKey { return w.keys[at%len(w.keys)] }
+	key := func(w *modelRun) *modelKey { return w.keys[at%len(w.keys)] }
 	path, name := genPath.Draw(m.t, "path"), genValue.Draw(m.t, "value")
 	switch rapid.IntRange(0, 7).Draw(m.t, "op") {
 	case 0, 1:
@@ -201,21 +201,21 @@ func (m *machine) step() func(tx *registry.Tx, w *machine) error {
 		if rapid.Bool().Draw(m.t, "with descriptor") {
 			sd = []byte("sd of " + path)
 		}
-		return func(tx *registry.Tx, w *machine) error { return w.create(tx, key(w), path, sd) }
+		return func(tx *registry.Tx, w *modelRun) error { return w.create(tx, key(w), path, sd) }
 	case 2:
-		return func(tx *registry.Tx, w *machine) error { return w.delete(tx, key(w), path) }
+		return func(tx *registry.Tx, w *modelRun) error { return w.delete(tx, key(w), path) }
 	case 3, 4:
 		typ := registry.ValueType(rapid.IntRange(0, 11).Draw(m.t, "type"))
 		data := genData.Draw(m.t, "data")
-		return func(tx *registry.Tx, w *machine) error { return w.setValue(tx, key(w), name, typ, data) }
+		return func(tx *registry.Tx, w *modelRun) error { return w.setValue(tx, key(w), name, typ, data) }
 	case 5:
-		return func(tx *registry.Tx, w *machine) error { return w.deleteValue(tx, key(w), name) }
+		return func(tx *registry.Tx, w *modelRun) error { return w.deleteValue(tx, key(w), name) }
 	case 6:
 		sd := []byte("own " + name)
 		if rapid.Bool().Draw(m.t, "inherit") {
 			sd = nil
 		}
-		return func(tx *registry.Tx, w *machine) error {
+		return func(tx *registry.Tx, w *modelRun) error {
 			if err := tx.SetSecurity(key(w).id, sd); err != nil {
 				return err
 			}
@@ -226,7 +226,7 @@ func (m *machine) step() func(tx *registry.Tx, w *machine) error {
 			return nil
 		}
 	}
-	return func(tx *registry.Tx, w *machine) error {
+	return func(tx *registry.Tx, w *modelRun) error {
 		if key(w).gone {
 			_, err := tx.Key(key(w).id)
 			return expect(err, registry.ErrKeyDeleted)
@@ -247,7 +247,7 @@ func expect(err, want error) error {
 	return nil
 }
 
-func (m *machine) create(tx *registry.Tx, k *modelKey, path string, sd []byte) error {
+func (m *modelRun) create(tx *registry.Tx, k *modelKey, path string, sd []byte) error {
 	id, created, err := tx.CreateKey(k.id, path, sd)
 	if k.gone {
 		return expect(err, registry.ErrKeyDeleted)
@@ -279,7 +279,7 @@ func pathBelow(top, k *modelKey) string {
 	return strings.Join(names, `\`)
 }
 
-func (m *machine) delete(tx *registry.Tx, k *modelKey, path string) error {
+func (m *modelRun) delete(tx *registry.Tx, k *modelKey, path string) error {
 	err := tx.DeleteKey(k.id, path)
 	switch c := k.open(path); {
 	case k.gone:
@@ -294,7 +294,7 @@ func (m *machine) delete(tx *registry.Tx, k *modelKey, path string) error {
 	return err
 }
 
-func (m *machine) setValue(tx *registry.Tx, k *modelKey, name string, typ registry.ValueType, data []byte) error {
+func (m *modelRun) setValue(tx *registry.Tx, k *modelKey, name string, typ registry.ValueType, data []byte) error {
 	if err := tx.SetValue(k.id, name, typ, data); err != nil {
 		return err
 	}
@@ -305,7 +305,7 @@ func (m *machine) setValue(tx *registry.Tx, k *modelKey, name string, typ regist
 	return nil
 }
 
-func (m *machine) deleteValue(tx *registry.Tx, k *modelKey, name string) error {
+func (m *modelRun) deleteValue(tx *registry.Tx, k *modelKey, name string) error {
 	err := tx.DeleteValue(k.id, name)
 	if k.gone {
 		return expect(err, registry.ErrKeyDeleted)
@@ -398,7 +398,7 @@ func sameSecurity(tx *registry.Tx, k *modelKey) error {
 	return nil
 }
 
-func (m *machine) compare() {
+func (m *modelRun) compare() {
 	err := m.db.View(context.Background(), func(tx *registry.Tx) error {
 		for _, k := range m.keys {
 			if k.gone {
@@ -436,7 +436,7 @@ func TestModel(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
-		m := &machine{t: rt, db: db, root: top, keys: []*modelKey{top}}
+		m := &modelRun{t: rt, db: db, root: top, keys: []*modelKey{top}}
 		rt.Repeat(map[string]func(*rapid.T){
 			"batch": func(t *rapid.T) { m.t = t; m.batch() },
 			"look":  func(t *rapid.T) { m.t = t; m.compare() },
