@@ -48,7 +48,18 @@ func (db *DB) NodeFacts() []NodeFact {
 }
 
 // HasLeader reports whether this node knows a leader. It never waits.
-func (db *DB) HasLeader() bool { return db.node.leader.Load() != 0 }
+func (db *DB) HasLeader() bool { return db.knownLeader() != 0 }
+
+// knownLeader returns the raft ID of the leader for reports, or 0. Raft forgets a lost leader only
+// when it campaigns, which a replica without a vote never does. So a leader does not count if it is
+// unreachable and this node has no lease.
+func (db *DB) knownLeader() uint64 {
+	leader := db.node.leader.Load()
+	if _, left := db.RunLeaseLeft(); left == 0 && db.cannotReach(leader) {
+		return 0
+	}
+	return leader
+}
 
 func (db *DB) cannotReach(copyID uint64) bool {
 	return db.link != nil && copyID != db.copyID() && !db.link.t.Reaches(peer.ID(copyID))

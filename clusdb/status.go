@@ -69,7 +69,7 @@ func (db *DB) Status() (Status, error) {
 		return s, err
 	}
 	err = db.node.do(func() error {
-		s.Copy, s.Leader, s.Term = db.copyID(), db.node.leader.Load(), db.node.term
+		s.Copy, s.Leader, s.Term = db.copyID(), db.knownLeader(), db.node.term
 		s.Snapshot, s.Prevented = db.node.log.SnapshotIndex(), db.node.prevented
 		s.Full = db.space.low(db)
 		if db.node.leading { // the leader knows which replicas respond

@@ -4,11 +4,9 @@ package faults
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -53,7 +51,7 @@ func TestConditionsOfRepeatedOutages(t *testing.T) {
 	expectFinding(t, c.Nodes[0], "lost in repeated elections", "resources are suspended repeatedly on NODE")
 }
 
-// A node shows its own conditions also without quorum.
+// A node shows its own conditions also without quorum. The last node has no vote by then.
 func TestConditionsOfAlertsAndAccounts(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Timing: "standard", Config: "events: {script: /bin/false}\n"})
 	leader := c.WaitLeader(t)
@@ -66,13 +64,9 @@ func TestConditionsOfAlertsAndAccounts(t *testing.T) {
 	if err := leader.KillAll(); err != nil {
 		t.Fatal(err)
 	}
-	nodes.Wait(t, func() error {
-		out, err := last.Clusd("", "status") // it fails without quorum
-		if out = fmt.Sprint(out, err); !strings.Contains(out, "no quorum") || !strings.Contains(out, accounts) {
-			return errors.New(out)
-		}
-		return nil
-	})
+	if err := last.AwaitStatus(t.Context(), "no quorum on "+last.Name, accounts); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Constant changes, backups and reloads of the leader give no node a problem.
