@@ -21,7 +21,7 @@ const checkInterval = 10 * time.Second
 var (
 	typesTask = condition.Spec{Text: "the resource types cannot be published", Delay: time.Minute}
 	pruneTask = condition.Spec{Text: "the output of deleted resources cannot be removed", Times: 2}
-	peersTask = condition.Spec{Text: "the guardian does not learn the addresses of the other nodes"}
+	peersTask = condition.Spec{Text: "the guardian does not learn the addresses of the other nodes", Advice: "restart clusd there"}
 	cimTask   = condition.Spec{Text: "WMI and WS-Management are unavailable", Delay: condition.AtOnce}
 
 	suspensionTask = condition.Spec{
