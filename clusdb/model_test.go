@@ -191,7 +191,7 @@ func (m *modelRun) batch() {
 var errBlind = errors.New("blind operation on a deleted key")
 
 // step draws one operation.
-func (m *modelRun) step() func(tx *registry.Tx, w *machine) error {
+func (m *modelRun) step() func(tx *registry.Tx, w *modelRun) error {
 	at := rapid.IntRange(0, 1<<20).Draw(m.t, "key")
 	key := func(w *modelRun) *modelKey { return w.keys[at%len(w.keys)] }
 	path, name := genPath.Draw(m.t, "path"), genValue.Draw(m.t, "value")
