@@ -34,8 +34,8 @@ func TestCopiedNode(t *testing.T) {
 	check(other.AwaitProblem(ctx, "has a copy", original.Address(), clone.Address()))
 	refuses := func(command, want string) {
 		t.Helper()
-		if out, err := clone.Clusd("", command); err == nil || !strings.Contains(fmt.Sprint(out, err), want) {
-			t.Fatalf("clusd %s on the copy: %s, %v", command, out, err)
+		if out, failed := clone.Clusd("", command); failed == nil || !strings.Contains(fmt.Sprint(out, failed), want) {
+			t.Fatalf("clusd %s on the copy: %s, %v", command, out, failed)
 		}
 	}
 	refuses("confirm-machine", "the original node runs at "+original.Address())
