@@ -69,7 +69,7 @@ func (db *DB) shareConditions() error {
 // boundConditions applies the limits to a list. It drops conditions of the most frequent kinds first.
 func boundConditions(list []health.Condition) (bounded []health.Condition) {
 	for len(list) > 0 && len(bounded) < maxConditions {
-		taken := map[health.Kind]bool{} //nolint:exhaustive // the other kinds are not reported here
+		taken := make(map[health.Kind]bool)
 		list = slices.DeleteFunc(list, func(c health.Condition) bool {
 			if taken[c.Kind] || len(bounded) == maxConditions {
 				return false
