@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
 )
 
@@ -52,6 +53,19 @@ func (n *raftNode) onLeaderRefused(id uint64) {
 	}
 	n.db.log.Info().Uint64("leader", id).Msg("leader refuses connections")
 	n.scheduleCampaign(rank)
+}
+
+// forgetResignedLeader forgets the leader if m shows that it campaigns again. After an outage, old
+// heartbeats arrive first, and this node would refuse all votes for an election timeout.
+func (n *raftNode) forgetResignedLeader(m *raftpb.Message) {
+	if m.GetType() != raftpb.MessageType_MsgPreVote {
+		return
+	}
+	if s := n.rn.BasicStatus(); s.Lead == m.GetFrom() && m.GetTerm() > s.GetTerm() {
+		if err := n.rn.ForgetLeader(); err != nil {
+			n.db.log.Warn().Err(err).Msg("failed to forget the former leader")
+		}
+	}
 }
 
 // reconnected makes a node that has lost its leader campaign soon, because a peer is back. If the

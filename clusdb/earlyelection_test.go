@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
 )
 
@@ -71,4 +72,22 @@ func TestDeadLeader(t *testing.T) {
 			w.until("a leader", func() bool { db, _ := leader(); return db != nil })
 		})
 	}
+}
+
+// A follower forgets its leader when that asks for a pre-vote in the next term, and only then.
+func TestResignedLeader(t *testing.T) {
+	t.Parallel()
+	bubble(t, 1, func(w *world) {
+		a, b, _ := w.three()
+		w.lead(a)
+		w.equal()
+		w.on(b, func(n *raftNode) {
+			for _, c := range []struct{ from, term, leader uint64 }{{3, n.term + 1, 1}, {1, n.term, 1}, {1, n.term + 1, raft.None}} {
+				n.step(&raftpb.Message{Type: raftpb.MessageType_MsgPreVote.Enum(), From: &c.from, To: new(b.copyID()), Term: &c.term})
+				if got := n.rn.BasicStatus().Lead; got != c.leader {
+					t.Errorf("%+v: the leader is %d", c, got)
+				}
+			}
+		})
+	})
 }

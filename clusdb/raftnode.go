@@ -268,6 +268,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 			return
 		}
 		n.sendCommitHint(m)
+		n.forgetResignedLeader(m)
 		if err := n.stepRaft(m); err != nil {
 			n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Uint64("from", m.GetFrom()).Msg("raft message dropped")
 		}
