@@ -33,11 +33,11 @@ func TestMaxSilence(t *testing.T) {
 		before := l.connection()
 		m.cut(0, 2, true)
 		a.SendUrgent(2, []byte("renew"))
-		if time.Sleep(limit - 100*time.Millisecond); before == nil || l.connection() != before {
-			t.Fatal("the connection ended before the limit")
+		if time.Sleep(limit - 100*time.Millisecond); l.addr() == "" || l.connection() != before {
+			t.Fatal("the connection went out of use before the limit")
 		}
-		if time.Sleep(200 * time.Millisecond); l.connection() != nil {
-			t.Fatal("the connection outlasted the limit")
+		if time.Sleep(200 * time.Millisecond); l.addr() != "" {
+			t.Fatal("the connection is in use after the limit")
 		}
 	})
 }
