@@ -62,7 +62,7 @@ func CopyEvidence(dir string, here machine.Traits) (string, error) {
 	if err != nil || record.Evidence != "" || record.Address == "" {
 		return record.Evidence, err
 	}
-	here, err = withFiles(here, dir)
+	here.Files, err = machine.FileID(dir)
 	return here.Differs(record.Traits), err
 }
 
@@ -140,5 +140,5 @@ func ConfirmMachine(ctx context.Context, dir string, here machine.Traits, latest
 			return true, err
 		}
 	}
-	return true, recordMachine(dir, here)
+	return true, BindMachine(dir, here)
 }

@@ -53,28 +53,11 @@ func (r machineRecord) write(dir string) error {
 	return nil
 }
 
-// withFiles completes the traits of this machine for the replica in dir. It uses the lock file,
-// because that is never replaced.
-func withFiles(here machine.Traits, dir string) (_ machine.Traits, err error) {
-	here.Files, err = machine.FileID(filepath.Join(dir, lockFile))
-	return here, err
-}
-
-// recordMachine assigns the replica in dir to this machine.
-func recordMachine(dir string, here machine.Traits) error {
-	here, err := withFiles(here, dir)
-	if err != nil {
+// BindMachine assigns the replica in dir to this machine, without any check. Call it when the
+// replica is created, so that even a copy from before its first Open is recognized.
+func BindMachine(dir string, here machine.Traits) (err error) {
+	if here.Files, err = machine.FileID(dir); err != nil {
 		return err
 	}
 	return machineRecord{Traits: here}.write(dir)
-}
-
-// BindMachine assigns a replica that was just created to this machine, so that even a copy from
-// before its first Open is recognized. Error: ErrInUse.
-func BindMachine(dir string, here machine.Traits) error {
-	lock, pid, err := lockDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(recordMachine(dir, here), unlockDir(lock, pid))
 }

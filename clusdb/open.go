@@ -85,10 +85,7 @@ type DB struct {
 	wg        sync.WaitGroup
 }
 
-const (
-	logDir   = "log"
-	lockFile = "lock"
-)
+const logDir = "log"
 
 // Open opens the database that Form or Join created in o.Dir, and logs any crash recovery. A
 // cluster of one becomes StateReadWrite by itself. Use WaitReady to wait for that. Errors:
@@ -177,7 +174,7 @@ func (db *DB) linkParts() {
 // Close empties the lock file, so pid is set only if the previous process did not close the
 // database.
 func lockDir(dir string) (f *os.File, pid string, err error) {
-	path := filepath.Join(dir, lockFile)
+	path := filepath.Join(dir, "lock")
 	if f, err = os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600); err != nil {
 		return nil, "", err
 	}

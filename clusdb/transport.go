@@ -97,7 +97,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 		err = l.serve(o, db)
 	}
 	if err == nil && o.Machine.Address != "" { // only now: a copy beside its original finds the port taken
-		err = recordMachine(o.Dir, o.Machine)
+		err = BindMachine(o.Dir, o.Machine)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.halt())

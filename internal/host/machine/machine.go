@@ -13,7 +13,7 @@ type Traits struct {
 	UUID          string   `json:",omitempty"` // of the firmware
 	ID            string   `json:",omitempty"` // /etc/machine-id
 	Address       string   `json:",omitempty"` // host:port of the node
-	Files         string   `json:",omitempty"` // FileID of one of the node's files
+	Files         string   `json:",omitempty"` // FileID of the database directory
 }
 
 // Differs returns the evidence that t is another machine than was, or "" if it is the same one.
