@@ -37,10 +37,11 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// Listen opens a port for Serve.
+// Listen opens a port for Serve. It leaves the limit on segments to the dialler, because the
+// validation sends a packet of full size to this port.
 func Listen(ctx context.Context, addr string) (net.Listener, error) {
-	l := net.ListenConfig{KeepAliveConfig: keepAlive, Control: limitSegments}
-	l.SetMultipathTCP(false) // such a socket refuses TCP_MAXSEG on most kernels
+	l := net.ListenConfig{KeepAliveConfig: keepAlive}
+	l.SetMultipathTCP(false) // such a socket lacks some options of TCP
 	return l.Listen(ctx, "tcp", addr)
 }
 
