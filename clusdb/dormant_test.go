@@ -46,6 +46,7 @@ func TestDormant(t *testing.T) {
 		w.isolate(3, false)
 		<-time.After(5 * time.Second) // it may be Down by now, or about to be
 		w.until("the third node is back, with its vote", func() bool { return w.votesConverged() && len(w.voters()) == 3 && c.holding.isServing() })
+		<-time.After(time.Minute) // it has lagged, and stays dormant while it counts as slow
 		w.until("the third node is dormant again", dormant(c))
 		took(2)
 		began := time.Now()
