@@ -127,3 +127,24 @@ func TestForgedName(t *testing.T) {
 		t.Errorf("%q", text)
 	}
 }
+
+// CheckAudit fails while a file is unusable, and stores the last line after the repair.
+func TestCheckAudit(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "missing")
+	logs := New(&config.Config{Dir: dir, LogLevel: zerolog.ErrorLevel})
+	logs.Audit.Warn().Msg("the refusal")
+	if err := logs.CheckAudit(); err == nil || !strings.Contains(err.Error(), dir) {
+		t.Errorf("without the directory: %v", err)
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if err := logs.CheckAudit(); err != nil {
+			t.Error(err)
+		}
+	}
+	if lines, err := logs.refused.all(); err != nil || len(lines) != 1 || !strings.Contains(lines[0], "the refusal") {
+		t.Errorf("stored %q, %v", lines, err)
+	}
+}

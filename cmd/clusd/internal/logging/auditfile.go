@@ -28,9 +28,10 @@ type auditFile struct {
 	dir, name string
 	changes   *auditFile // if set, receives the lines about changes
 
-	mu     sync.Mutex     // guards the fields below; held while a line is written
-	minute time.Time      // the minute that denied refers to
-	denied map[string]int // denials per account or address
+	mu       sync.Mutex     // guards the fields below; held while a line is written
+	minute   time.Time      // the minute that denied refers to
+	denied   map[string]int // denials per account or address
+	unstored []byte         // the last line, if its write has failed
 }
 
 // File names and limits. One file holds roughly 10,000 refusals. Once an account exceeds
@@ -66,17 +67,40 @@ func (l *auditFile) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 	if text == nil {
 		return len(line), nil
 	}
+	if err := l.store(text); err != nil {
+		l.unstored = bytes.Clone(text)
+		return 0, err
+	}
+	return len(line), nil
+}
+
+// store appends a line, and rotates the files if necessary. The caller holds l.mu.
+func (l *auditFile) store(text []byte) error {
 	if st, err := os.Stat(l.file(0)); err == nil && st.Size()+int64(len(text)) > maxFileBytes {
 		if err := os.Rename(l.file(0), l.file(1)); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	f, err := os.OpenFile(l.file(0), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	_, err = f.Write(text)
-	return len(line), errors.Join(err, f.Close())
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	l.unstored = nil
+	return nil
+}
+
+// check repeats the last write if it has failed. So a repair shows without a new line.
+func (l *auditFile) check() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unstored == nil {
+		return nil
+	}
+	return l.store(l.unstored)
 }
 
 // auditLine holds the fields that decide where and whether a line is stored.

@@ -3,6 +3,7 @@
 package logging
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	stdlog "log"
@@ -77,6 +78,11 @@ func (l *Loggers) For(subsystem string) zerolog.Logger {
 		return log.Level(level)
 	}
 	return log.Sample(l.level)
+}
+
+// CheckAudit returns an error while lines cannot be stored in the audit files.
+func (l *Loggers) CheckAudit() error {
+	return cmp.Or(l.refused.check(), l.changes.check(), l.accounts.check())
 }
 
 // IsTerminal reports whether f is a terminal.

@@ -1,6 +1,7 @@
 package logging
 
 import (
+	"errors"
 	"io"
 	"os"
 	"sync"
@@ -117,6 +118,16 @@ func (q *Queue) next(done *chunk) (*chunk, zerolog.Logger) {
 		return nil, q.log
 	}
 	return q.lines[0], q.log
+}
+
+// Check returns an error while lines are dropped.
+func (q *Queue) Check() error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.dropping {
+		return errors.New("nothing reads clusd's standard error")
+	}
+	return nil
 }
 
 // setDropLogger sets the logger that reports dropped lines.

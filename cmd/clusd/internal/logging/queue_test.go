@@ -48,6 +48,9 @@ func TestLogQueue(t *testing.T) {
 		write(1, linesPerQueue-1, 0)
 		write(linesPerQueue, linesPerQueue, writeTimeout)
 		write(linesPerQueue+1, linesPerQueue+300, 0)
+		if q.Check() == nil {
+			t.Error("Check misses the dropped lines")
+		}
 		began := time.Now()
 		if q.Flush(ExitFlushTimeout); time.Since(began) != ExitFlushTimeout {
 			t.Errorf("the end took %s", time.Since(began))
@@ -64,6 +67,9 @@ func TestLogQueue(t *testing.T) {
 		read(queuedLineOf(linesPerQueue + 301))
 
 		synctest.Wait() // the reader has caught up, and is waited for again
+		if err := q.Check(); err != nil {
+			t.Error(err)
+		}
 		written := make(chan struct{})
 		go func() {
 			write(1, 1, 0)

@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
 	"clusd/internal/api/health"
 	"clusd/internal/cluster/accounts"
 	"clusd/internal/host/condition"
@@ -40,7 +41,7 @@ func listenTask(service string, port uint16) condition.Spec {
 
 // startChecks checks the node until stop is called. The files that it reads are otherwise read only
 // when a client logs on. stop does not wait, because a stalled disk must not delay a stop or a reload.
-func (n *nodeEngine) startChecks(ctx context.Context, c *config.Config, directory *accounts.Directory) (stop func()) {
+func (n *nodeEngine) startChecks(ctx context.Context, c *config.Config, directory *accounts.Directory, logs *logging.Loggers) (stop func()) {
 	ctx, stop = context.WithCancel(ctx)
 	check := func(text, advice string, f func() error) {
 		task := n.db.Conditions().Register(condition.Spec{Text: text, Advice: advice, Times: 2, Within: 12 * checkInterval})
@@ -51,6 +52,8 @@ func (n *nodeEngine) startChecks(ctx context.Context, c *config.Config, director
 		return err
 	})
 	check("the cluster's accounts cannot be read", "check db.key there", directory.Check)
+	check("log lines are dropped", "check the journal there", logging.Stderr.Check)
+	check("audit records are dropped", "check that file and its disk", logs.CheckAudit)
 	if c.Policy != config.PolicyLocal {
 		check("the keytab is unusable", "run clusd keytab check there", func() error {
 			_, err := auth.OpenKeytab(c.Keytab)

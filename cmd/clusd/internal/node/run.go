@@ -93,7 +93,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
 	defer startEvents(ctx, c, db, logs.For("failover"))()
-	defer node.startChecks(ctx, c, svc.accounts)()
+	defer node.startChecks(ctx, c, svc.accounts, logs)()
 	node.answerQuestions(c, backups.Stats, logs)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs)
