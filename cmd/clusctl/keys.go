@@ -12,7 +12,6 @@ import (
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
-	"clusd/opnums/win32"
 )
 
 const (
@@ -94,12 +93,17 @@ If a rotation is running, the command waits for that one.
 	return a.plain(cmd)
 }
 
-func beginRotation(c *client.Client, dry bool) (err error) {
-	if dry {
-		_, err = readKeys(c)
-	} else if _, err = c.Cluster().Control(control.RotateKeys, nil); errors.Is(err, win32.ErrInvalidFunction) {
-		err = errNoRotation
+func beginRotation(c *client.Client, dry bool) error {
+	k, err := readKeys(c)
+	switch {
+	case err != nil:
+		return err
+	case k.Refusal != "":
+		return errors.New(k.Refusal)
+	case dry:
+		return nil
 	}
+	_, err = c.Cluster().Control(control.RotateKeys, nil)
 	return err
 }
 

@@ -16,11 +16,19 @@ import (
 func (s *Session) RotateKeys() error {
 	s.ask("rotate the cluster's keys")
 	return s.change(func(tx *registry.Tx) error {
-		if !s.db.AllKnow(registry.MachineVersion) {
-			return refusef(win32.ErrClusterUpgradeIncompatible, "cannot rotate the keys while a node or the witness runs an older clusd: upgrade it first")
+		if why := s.againstRotation(); why != "" {
+			return refusef(win32.ErrClusterUpgradeIncompatible, "%s", why)
 		}
 		return errors.Join(clusdb.RotateKeys(tx), tx.Asked(registry.Root))
 	})
+}
+
+// againstRotation returns why no rotation can begin, or "".
+func (s *Session) againstRotation() string {
+	if !s.db.AllKnow(registry.MachineVersion) {
+		return "cannot rotate the keys while a node or the witness runs an older clusd: upgrade it first"
+	}
+	return ""
 }
 
 // Keys returns the state of the cluster's keys. It requires LevelAll.
@@ -30,7 +38,7 @@ func (s *Session) Keys() (k control.Keys, err error) {
 	}
 	err = s.View(func(tx *registry.Tx) error {
 		r, failed := clusdb.ReadKeyRotation(tx)
-		k = control.Keys{Rotations: r.Completed, Step: r.Step, Obstacle: r.Obstacle}
+		k = control.Keys{Rotations: r.Completed, Step: r.Step, Obstacle: r.Obstacle, Refusal: s.againstRotation()}
 		return failed
 	})
 	if err == nil {

@@ -6,6 +6,7 @@ type Keys struct {
 	Rotations   uint64 `json:"rotations"`          // that have finished
 	Step        string `json:"step,omitempty"`     // of the running rotation
 	Obstacle    string `json:"obstacle,omitempty"` // why that step has not finished
+	Refusal     string `json:"refusal,omitempty"`  // why no rotation can begin
 }
 
 // AfterEviction is the advice for an administrator who has removed a machine from the cluster.

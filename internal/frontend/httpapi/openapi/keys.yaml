@@ -29,3 +29,4 @@ components:
         rotations: {type: integer, description: The number of finished rotations}
         step: {type: string, description: The step of the running rotation; absent if there is none}
         obstacle: {type: string, description: Why that step has not finished}
+        refusal: {type: string, description: Why no rotation can begin; absent if one can}
