@@ -62,7 +62,7 @@ func (db *DB) knownLeader() uint64 {
 }
 
 func (db *DB) cannotReach(copyID uint64) bool {
-	return db.link != nil && copyID != db.copyID() && !db.link.t.Reaches(peer.ID(copyID))
+	return db.link != nil && copyID != db.copyID() && !db.link.t.Reaches(peer.ID(copyID)) && !db.link.t.Postpones(peer.ID(copyID))
 }
 
 // diskWatch holds the conditions of this node's disk and of the others.

@@ -36,6 +36,7 @@ type lane struct {
 
 	queuedBytes atomic.Int64 // queued bytes
 	down        atomic.Bool  // the last round of attempts failed; nothing is queued
+	postponed   atomic.Bool  // the lane waits for its turn; a frame is queued even if it is down
 
 	mu     sync.Mutex // protects what follows
 	addrs  Addrs
@@ -58,9 +59,10 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 
 // push queues a frame, and returns false if it is dropped.
 func (l *lane) push(frame []byte) bool {
+	open := !l.down.Load() || l.postponed.Load()
 	l.markUsed()
 	n := int64(len(frame))
-	if l.queuedBytes.Add(n) <= int64(l.t.cfg.QueueOctets) && !l.down.Load() {
+	if l.queuedBytes.Add(n) <= int64(l.t.cfg.QueueOctets) && open {
 		select {
 		case l.queue <- frame:
 			return true

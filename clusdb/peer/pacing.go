@@ -15,7 +15,7 @@ const (
 	peersPerStep = 4  // each further step of peers adds one to the patience
 	maxPatience  = 16 // reached with 64 peers
 
-	turnInterval = 50 * time.Millisecond // between the attempts of all unused lanes
+	turnPerPeer = 20 * time.Millisecond
 )
 
 // errSlowHandshake means that the peer's kernel accepted the connection, but the peer did not
@@ -55,16 +55,24 @@ func (t *Transport) maxBusy() time.Duration {
 	return t.cfg.MaxSilence() * time.Duration(t.patience())
 }
 
+// turnInterval returns the time between the attempts of this node's unused lanes. It grows with the
+// nodes, so that one node gets at most 50 such handshakes a second from all others together.
+func (t *Transport) turnInterval() time.Duration {
+	return turnPerPeer * time.Duration(len(*t.peers.Load()))
+}
+
 // awaitTurn lets the unused lanes of a large cluster dial one after the other, so that their
 // handshakes leave CPU time for leases. A frame ends the wait.
 func (l *lane) awaitTurn(ctx context.Context) {
 	if l.inHurry() {
 		return
 	}
+	l.postponed.Store(true)
+	defer l.postponed.Store(false)
 	select {
 	case l.t.dialTurn <- struct{}{}:
 		l.t.wg.Go(func() {
-			l.t.rest(l.t.ctx, turnInterval)
+			l.t.rest(l.t.ctx, l.t.turnInterval())
 			<-l.t.dialTurn
 		})
 	case <-l.used:

@@ -117,7 +117,7 @@ func TestUnusedLanesTakeTurns(t *testing.T) {
 		}
 		dials.Store(0)
 		a.SetPeers(m.peers)
-		if time.Sleep(9*turnInterval + memDelay); dials.Load() != 10 {
+		if time.Sleep(9*a.turnInterval() + memDelay); dials.Load() != 10 {
 			t.Errorf("%d dials in 10 turns", dials.Load())
 		}
 		a.to(2).urgent.drop(errors.New("test"))
@@ -126,5 +126,24 @@ func TestUnusedLanesTakeTurns(t *testing.T) {
 		if time.Sleep(30 * memDelay); len(m.nodes[2].frames) != 1 {
 			t.Error("a frame waits for the unused lanes")
 		}
+	})
+}
+
+// A lane that waits for its turn accepts a frame, even if its last attempt has failed.
+func TestPostponedLaneAcceptsFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, b := newLargePair(t, nil)
+		a.dialTurn <- struct{}{} // another lane has the turn
+		a.to(2).urgent.drop(errors.New("test"))
+		if time.Sleep(10 * time.Second); a.Reaches(2) || !a.Postpones(2) {
+			t.Fatal("the lane does not wait for its turn")
+		}
+		if a.to(2).urgent.giveUp(); a.Postpones(2) {
+			t.Error("a lane that has failed counts as only postponed")
+		}
+		if !a.SendUrgent(2, []byte("vote")) {
+			t.Fatal("the frame was dropped")
+		}
+		receive(t, b.frames, "1:vote")
 	})
 }

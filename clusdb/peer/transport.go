@@ -215,6 +215,13 @@ func (t *Transport) connected() map[ID]bool {
 // Reaches reports whether the urgent lane to a peer has a connection that is not silent.
 func (t *Transport) Reaches(to ID) bool { return t.addrInUse(to) != "" }
 
+// Postpones reports whether the urgent lane to a peer lacks a connection only because it has not
+// had its turn to dial.
+func (t *Transport) Postpones(to ID) bool {
+	p := (*t.peers.Load())[to]
+	return p != nil && p.urgent.postponed.Load() && !p.urgent.down.Load()
+}
+
 // addrInUse returns the address at which the urgent lane reaches a peer, or "".
 func (t *Transport) addrInUse(to ID) string {
 	if p := (*t.peers.Load())[to]; p != nil {
