@@ -163,7 +163,7 @@ func (g *gossip) join() {
 		}
 		g.dropInherited()
 		g.publishMeta()
-		if missing := g.missing(); len(missing) > 0 {
+		if missing := g.missing(); len(missing) > 0 && g.hasTurn() {
 			n := missing[rand.IntN(len(missing))] //nolint:gosec // spreads load
 			_, err := g.list.Load().Join([]string{nodeName(n) + "/" + virtual(n).String()})
 			if err != nil {
@@ -171,6 +171,15 @@ func (g *gossip) join() {
 			}
 		}
 	}
+}
+
+// hasTurn draws whether this node joins now. A join exchanges the state of all nodes, and gossip
+// spreads its result. So in a large cluster only about maxJoiners nodes join in one interval.
+func (g *gossip) hasTurn() bool {
+	const maxJoiners = 8
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return rand.IntN(len(g.peers)+1) < maxJoiners //nolint:gosec // spreads load
 }
 
 // missing returns the reachable nodes that gossip does not know, or knows with an outdated

@@ -22,6 +22,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
@@ -72,7 +73,7 @@ func (m *monitor) run(ctx context.Context) error {
 		return err
 	}
 	m.delay = status.Constants.Renew
-	delay, threshold := gossipTiming(status)
+	delay, threshold := gossipTiming(status.Constants)
 	m.wg.Go(func() { m.watchAdapters(ctx) })
 	m.wg.Go(func() { m.every(ctx, nil, skipUnchanged(m.databaseStamp, m.updateNetworks)) })
 	keys, err := m.waitKeys(ctx)
@@ -95,8 +96,8 @@ func (m *monitor) run(ctx context.Context) error {
 
 // gossipTiming derives the gossip timing from the lease timing (SameSubnetDelay and
 // SameSubnetThreshold).
-func gossipTiming(s clusdb.Status) (delay time.Duration, threshold int) {
-	return s.Constants.Renew, max(2, int(s.Constants.Length/s.Constants.Renew))
+func gossipTiming(c lease.Constants) (delay time.Duration, threshold int) {
+	return c.Renew, max(2, int(c.Length/c.Renew))
 }
 
 // every calls f periodically and on each signal, until ctx is done. Because f is retried, an error
@@ -276,11 +277,7 @@ func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 	if newPeers {
 		m.detector.SetPeers(peers)
 	}
-	status, err := m.db.Status()
-	if err != nil {
-		return index, err
-	}
-	if err = m.detector.SetTiming(gossipTiming(status)); err != nil {
+	if err = m.detector.SetTiming(gossipTiming(m.db.Constants())); err != nil {
 		return index, err
 	}
 	m.mu.Lock()
