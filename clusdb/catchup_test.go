@@ -109,3 +109,28 @@ func TestSlowRoundsAddNoTraffic(t *testing.T) {
 		}
 	})
 }
+
+// A large cluster keeps a leader that is silent for longer than a small one allows. The loss of the
+// leader still stops nothing.
+func TestLargeClusterKeepsBusyLeader(t *testing.T) {
+	t.Parallel()
+	bubble(t, 37, func(w *world) {
+		first := w.form()
+		w.useProfile(first, timing.Standard)
+		for i := 2; i <= 16; i++ {
+			w.ready(w.join(first, fmt.Sprint("NODE", i), false))
+		}
+		w.until("the votes are settled", w.votesConverged)
+		leader := w.node(first.node.leader.Load())
+		before, _ := leader.Leads()
+		for range 5 {
+			w.on(leader, func(*raftNode) { <-time.After(600 * time.Millisecond) })
+			w.keepRunning(time.Second)
+		}
+		if term, leads := leader.Leads(); !leads || term != before {
+			t.Error("the busy leader was replaced")
+		}
+		w.crash(leader.copyID())
+		w.keepRunning(6 * time.Second)
+	})
+}

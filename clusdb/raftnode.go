@@ -516,5 +516,15 @@ func (db *DB) tick() time.Duration {
 	if db.o.Tick != 0 {
 		return db.o.Tick
 	}
-	return db.pos.Load().State.Constants.Election / electionTicks
+	return db.sizedConstants().Election / electionTicks
+}
+
+// sizedConstants returns the lease constants with the election timeout that applies. Nodes of earlier
+// releases have the short one, and would miss the rarer heartbeats.
+func (db *DB) sizedConstants() lease.Constants {
+	s := db.pos.Load().State
+	if m := db.members.Load(); m == nil || m.Version < registry.MachineVersion {
+		return s.Constants
+	}
+	return s.Constants.ForNodes(len(s.Nodes))
 }

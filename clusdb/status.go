@@ -56,7 +56,7 @@ func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
 		State: db.State(), Serving: db.holding.isServing() && !db.integrity.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
-		Version: m.Version, Constants: pos.State.Constants, Epoch: db.Epoch(), Witness: db.Witness(), StoreWitness: db.WitnessStatus(),
+		Version: m.Version, Constants: db.sizedConstants(), Epoch: db.Epoch(), Witness: db.Witness(), StoreWitness: db.WitnessStatus(),
 	}
 	err := db.Local(func(tx *registry.Tx) (err error) {
 		if s.Cluster, err = schema.ClusterName(tx); err != nil || s.Cluster == "" {

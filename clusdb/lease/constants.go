@@ -37,7 +37,7 @@ const (
 func Derive(delay time.Duration, threshold int) (Constants, error) {
 	d := delay * time.Duration(threshold)
 	c := Constants{Renew: min(delay, d/4), Length: d, Stop: d / 4, Lag: d / 2, Handover: 100 * time.Millisecond, Drift: 10_000}
-	c.Election = min(max(usualElection, d/20), maxElection, (d-c.Renew-c.Handover-c.Stop)/2)
+	c.Election = min(max(usualElection, d/20), maxElection, c.longestElection())
 	return c, c.Check()
 }
 
@@ -50,11 +50,29 @@ func (c Constants) WithStore(latency time.Duration) (Constants, error) {
 		return c, nil
 	}
 	c.Handover += 4 * min(latency, c.Length)
-	c.Election = min(c.Election, (c.Length-c.Renew-c.Handover-c.Stop)/2)
+	c.Election = min(c.Election, c.longestElection())
 	if limit := min(c.Election, c.Length/4); latency > limit/2 {
 		return c, fmt.Errorf("%w: the witness store answers in time: 2L <= min(E, D/4), but L is %v and D is %v", ErrConstants, latency, c.Length)
 	}
 	return c, c.Check()
+}
+
+// manyNodes is the size from which a cluster protects its leader from overload.
+const manyNodes = 9
+
+// ForNodes adapts E to the size of a cluster. The work of a leader grows with the nodes, and so does
+// the cost of replacing it. A timeout that deposes a busy leader would then overload its successor
+// too. So above 8 nodes E grows in proportion, up to three times. Leases must still survive a
+// leader's failure.
+func (c Constants) ForNodes(nodes int) Constants {
+	const maxFactor = 3
+	c.Election = max(c.Election, min(c.Election*time.Duration(nodes)/(manyNodes-1), maxFactor*c.Election, c.longestElection()))
+	return c
+}
+
+// longestElection returns the longest E with which a leader's failure stops nothing on other nodes.
+func (c Constants) longestElection() time.Duration {
+	return (c.Length - c.Renew - c.Handover - c.Stop) / 2
 }
 
 // Check returns ErrConstants, naming the first inequality that c breaks.

@@ -24,7 +24,7 @@ func (l *Leader) judge(now Instant) {
 		case n.Up && n.Since == 0 && !p.noRun && !p.dead && l.keepsUp(now, p):
 			l.propose(now, p, Command{Kind: CommandEnter, Node: id, Version: n.Serving})
 		case !n.Up && n.Since == 0 && n.Role == Member && p.boot != 0 && p.boot != n.Boot && now < p.asked.Add(2*c.Renew):
-			l.propose(now, p, Command{Kind: CommandUp, Node: id, Boot: p.boot})
+			l.admit(now, p, id)
 		}
 	}
 	if old := l.state.OldLength; old != 0 && now >= max(l.elected, l.changed).Add(c.Stretch(old)) && now >= l.forget {
@@ -54,6 +54,18 @@ func (l *Leader) downAfter(p *peer) Instant {
 		return p.runOver
 	}
 	return max(p.runOver, l.regained.Add(l.state.Constants.Stretch(l.state.Constants.Length)))
+}
+
+// admit proposes that a node is Up. Each new node causes work on all others. So while the rounds of
+// a large cluster are slow, nodes come Up one after the other, and leave time for renewals.
+func (l *Leader) admit(now Instant, p *peer, id NodeID) {
+	c := l.state.Constants
+	busy := len(l.order) >= manyNodes && l.took > c.Renew/2
+	if now < p.repeat[CommandUp] || busy && now < l.admitted.Add(min(4*l.took, c.Length/2)) {
+		return
+	}
+	l.admitted = now
+	l.propose(now, p, Command{Kind: CommandUp, Node: id, Boot: p.boot})
 }
 
 // down stops granting to the incarnation and proposes that it is Down.

@@ -97,6 +97,7 @@ type Leader struct {
 
 	lost     bool    // a round went unanswered for a quarter of a lease
 	regained Instant // when the first round after that was confirmed
+	admitted Instant // when it last proposed that a node is Up
 
 	recent []mark  // commits that are not due yet
 	due    uint64  // a node that keeps up has applied this
@@ -268,7 +269,7 @@ func (l *Leader) rounds(now Instant) {
 // roundInterval returns the least time from one round to the next. A round messages every node, so
 // large clusters batch renewals, and the more so the slower their rounds are.
 func (l *Leader) roundInterval() time.Duration {
-	const manyNodes, slowRound = 9, 10 * time.Millisecond
+	const slowRound = 10 * time.Millisecond
 	n, c := len(l.order), l.state.Constants
 	interval := c.Renew / 65536 * time.Duration(n*n)
 	if n >= manyNodes && l.took > slowRound { // quick rounds must not make a waking node wait

@@ -48,7 +48,11 @@ func readTiming(c *client.Client) (*clusterTiming, error) {
 			return nil, err
 		}
 	}
-	effect, err := v.Effect(cross)
+	nodes, err := c.Names(client.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	effect, err := v.Effect(cross, len(nodes))
 	if err != nil {
 		return nil, err
 	}

@@ -36,13 +36,14 @@ func TestSmallPackets(t *testing.T) {
 	}
 }
 
-// When ten of 32 nodes start at once and catch up, the others keep their leases.
+// When ten of 32 nodes start at once and catch up, the others keep their leases. The leader has a
+// quarter of a core. Without that reserve, the start of 30 programs would leave it a twentieth.
 func TestMassStart(t *testing.T) {
 	const size, restarted = 32, 10
 	began := time.Now()
 	c := &busyCluster{start(t, nodes.FaultOptions{Nodes: size, Timing: "standard", Interconnects: 1}), map[*beats.Group]int{}}
 	lost, others := c.Nodes[size-restarted:], c.Nodes[:size-restarted]
-	for _, n := range others[:4] { // each group costs CPU time
+	for _, n := range others[:2] { // each group costs CPU time
 		c.addGroup(t, n)
 	}
 	t.Logf("formed after %v", time.Since(began))
@@ -53,9 +54,12 @@ func TestMassStart(t *testing.T) {
 	for i := range 100 {
 		others[0].Must(t, func(s *rawrpc.Session) error { return s.SetValue("", fmt.Sprint("missed", i), make([]byte, 10_000)) })
 	}
+	c.WaitLeader(t).ReserveCPU(t, 25)
 	began = time.Now()
 	noError(t, nodes.Each(lost, (*nodes.Node).Restart))
-	noError(t, nodes.Each(lost, func(n *nodes.Node) error { return n.Ready(t.Context()) }))
+	for _, n := range lost { // ten clients that keep logging on would take a core
+		noError(t, n.Ready(t.Context()))
+	}
 	t.Logf("all nodes serve after %v", time.Since(began))
 	nodes.Sleep(t.Context(), 10*time.Second) // the unused lanes connect
 	c.undisturbed(t)

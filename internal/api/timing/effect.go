@@ -34,8 +34,8 @@ type Effect struct {
 	Takeover    float64 `json:"takeoverSeconds"`
 }
 
-// Effect returns the effect of v. The argument and the error are those of Constants.
-func (v Values) Effect(cross bool) (Effect, error) {
+// Effect returns the effect of v on a number of nodes. cross and the error are those of Constants.
+func (v Values) Effect(cross bool, nodes int) (Effect, error) {
 	used, err := v.Constants(cross)
 	if err != nil {
 		return Effect{}, err
@@ -44,6 +44,6 @@ func (v Values) Effect(cross bool) (Effect, error) {
 	seconds := func(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }
 	return Effect{
 		Profile: v.Name(), CrossSubnet: used != near,
-		Lease: seconds(used.Length), Silence: seconds(Silence(used)), Takeover: seconds(Takeover(used)),
+		Lease: seconds(used.Length), Silence: seconds(Silence(used)), Takeover: seconds(Takeover(used.ForNodes(nodes))),
 	}, err
 }

@@ -21,8 +21,8 @@ type timingChoice struct {
 	Properties map[string]uint32 `json:"properties"`
 }
 
-func newTimingChoice(v timing.Values, cross bool) (timingChoice, error) {
-	effect, err := v.Effect(cross)
+func newTimingChoice(v timing.Values, cross bool, nodes int) (timingChoice, error) {
+	effect, err := v.Effect(cross, nodes)
 	choice := timingChoice{effect, map[string]uint32{}}
 	for _, p := range v.Properties() {
 		choice.Properties[p.Name] = *p.Value
@@ -34,7 +34,11 @@ func newTimingChoice(v timing.Values, cross bool) (timingChoice, error) {
 func getTiming(c *call, _ admin.Named) (any, error) {
 	var stored schema.Heartbeat
 	var cross bool
+	var nodes []schema.Node
 	err := c.View(func(tx *registry.Tx) (failed error) {
+		if nodes, failed = schema.Nodes(tx); failed != nil {
+			return failed
+		}
 		if stored, failed = schema.ReadHeartbeat(tx); failed == nil {
 			cross, failed = schema.CrossesSubnets(tx)
 		}
@@ -44,12 +48,12 @@ func getTiming(c *call, _ admin.Named) (any, error) {
 		return nil, err
 	}
 	var out clusterTiming
-	if current, invalid := newTimingChoice(timing.Values(stored), cross); invalid == nil {
+	if current, invalid := newTimingChoice(timing.Values(stored), cross, len(nodes)); invalid == nil {
 		out.Current = &current
 	}
 	for _, name := range timing.Names() {
 		v, unknown := timing.Profile(name)
-		choice, invalid := newTimingChoice(v, cross)
+		choice, invalid := newTimingChoice(v, cross, len(nodes))
 		if err = errors.Join(unknown, invalid); err != nil {
 			return nil, err
 		}
