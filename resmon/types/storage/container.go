@@ -122,7 +122,19 @@ func (c *container) healthy(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	return errGone
+	return c.whyGone(ctx)
+}
+
+// whyGone returns errGone, with the container's exit if podman has recorded one.
+func (c *container) whyGone(ctx context.Context) error {
+	const mark = "exit:" // podman's warnings are in the same output
+	out, _ := run(ctx, c.env, "podman", "container", "inspect", "--format", mark+"{{.State.ExitCode}} {{.State.OOMKilled}}", c.name)
+	_, fields, _ := strings.Cut(out, mark)
+	var exit types.Exit
+	if _, err := fmt.Sscan(fields, &exit.Status, &exit.OutOfMemory); err != nil || exit.Status <= 0 {
+		return errGone
+	}
+	return fmt.Errorf("%w: it %s", errGone, exit.Error())
 }
 
 // options returns the user's options for podman run. A restart by podman would hide the failure from

@@ -99,3 +99,15 @@ func TestContainerRemovedAfterFailedStop(t *testing.T) {
 		t.Errorf("it took a second attempt: %s", e.Reason)
 	}
 }
+
+// The failure of a container says how it has ended.
+func TestContainerExitStatus(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 500 * time.Millisecond
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "podman kill sleeper")
+	if got := n.Failure(r).Reason; !strings.HasSuffix(got, "exit status 137") {
+		t.Errorf("the reason is %q", got)
+	}
+}
