@@ -101,6 +101,7 @@ func (l *lane) replace() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.c != nil {
+		l.markUsed() // a key rotation cannot wait for the turns of all lanes
 		signal(l.c.outdated)
 	}
 }

@@ -147,3 +147,16 @@ func TestPostponedLaneAcceptsFrame(t *testing.T) {
 		receive(t, b.frames, "1:vote")
 	})
 }
+
+func TestReplacementNeedsNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, _ := newLargePair(t, nil)
+		a.dialTurn <- struct{}{}
+		l := a.to(2).normal
+		old := l.connection()
+		l.replace()
+		if time.Sleep(30 * memDelay); l.connection() == old {
+			t.Error("the connection was not replaced")
+		}
+	})
+}
