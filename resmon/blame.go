@@ -1,6 +1,7 @@
 package resmon
 
 import (
+	"slices"
 	"strings"
 
 	"clusd/resmon/guard"
@@ -16,6 +17,17 @@ func (s *slot) halt(reason string) {
 		s.blameless = true
 	}
 	s.fail(reason)
+}
+
+// markHalted records that the guardian begins to stop all resources but the spared ones. A host may
+// report the death of a program before the guardian reports the end of that stop. m.mu is held.
+func (m *Monitor) markHalted(spared []string) {
+	sorted := slices.Sorted(slices.Values(spared))
+	for id, s := range m.slots {
+		if _, found := slices.BinarySearch(sorted, id); !found {
+			s.halted = true
+		}
+	}
 }
 
 // refused records that the run lease forbids the starts of resources. The notice arrives before a

@@ -3,6 +3,8 @@
 package resmon
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -33,6 +35,26 @@ func TestBlame(t *testing.T) {
 	n.Lease(2, 0)
 	if e = n.wait("the forced stop", func(e Event) bool { return e.Resource == r.ID && e.Kind == Failed }); !e.Blameless {
 		t.Errorf("a stop at the end of the lease: %+v", e)
+	}
+}
+
+// A death that the host reports during a forced stop is blameless, unless the resource is spared.
+func TestBlameDuringForcedStop(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	gate := filepath.Join(t.TempDir(), "gate")
+	r := shellApp("until rm " + gate + " 2>/dev/null; do sleep 0.05; done; exit 1")
+	for _, spared := range [][]string{nil, {r.ID}} {
+		number := n.run(Online, r, Onlined).Number
+		n.mu.Lock()
+		n.markHalted(spared)
+		n.mu.Unlock()
+		if err := os.WriteFile(gate, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if e := n.wait("the failure", func(e Event) bool { return e.Kind == Failed && e.Number == number }); e.Blameless != (spared == nil) {
+			t.Errorf("spared %v: %+v", spared, e)
+		}
 	}
 }
 

@@ -158,6 +158,7 @@ func (m *Monitor) halting(e guard.ForcedStop) {
 			h.ending = e.Reason
 		}
 	}
+	m.markHalted(e.Spared)
 	m.events.add(Event{Kind: Halting, Reason: e.Reason, Spared: e.Spared})
 }
 

@@ -51,6 +51,7 @@ type slot struct {
 	ran          *Resource                 // the configuration it runs with and must be stopped with; nil if unknown
 	failure      string                    // reason for a failure that has not been handled yet
 	blameless    bool                      // the guardian caused that failure, or the one of the running Online
+	halted       bool                      // the guardian has begun to stop it since it came online
 	failedAs     *pb.State                 // the last FAILED state
 	progress     func(delay time.Duration) // restarts the running PendingTimeout after a delay
 	cleanStopEnd time.Time                 // latest end of the guardian's clean stop
@@ -182,7 +183,7 @@ func (s *slot) work() {
 		case s.failure != "" && s.online:
 			reason, blameless := s.failure, s.blameless
 			s.online = false
-			m.events.add(Event{Kind: Failing, Number: s.number, Resource: s.id, Reason: reason, Blameless: blameless})
+			m.events.add(Event{Kind: Failing, Number: s.number, Resource: s.id, Reason: reason, Blameless: blameless || s.halted})
 			if !blameless && s.stopsOnOrder() {
 				s.failure = ""
 				continue
@@ -191,6 +192,7 @@ func (s *slot) work() {
 			err := s.stop(m.ctx, s.number)
 			m.mu.Lock()
 			s.failure = ""
+			blameless = blameless || s.halted
 			m.events.add(Event{Kind: Failed, Number: s.number, Resource: s.id, Reason: withReason(reason, err), Proved: err == nil, Blameless: blameless})
 		case len(s.queue) > 0:
 			c := s.queue[0]

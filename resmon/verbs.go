@@ -50,7 +50,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		m.mu.Lock()
 		if s.host != nil {
 			s.online, s.adopted, s.number, s.failure, s.stuck = true, false, c.Number, "", false
-			s.blameless = false
+			s.blameless, s.halted = false, false
 			if f := s.failedAs; f != nil && f.GetNumber() == c.Number {
 				s.failure = f.GetReason() // handled after this command
 			}
