@@ -113,8 +113,8 @@ func newConn(raw *rawConn, c *tls.Conn, addr string) *conn {
 func (c *conn) close(cause error) {
 	c.once.Do(func() {
 		c.cause = cause
+		close(c.ended) // first, so that an interrupted read finds the cause
 		_ = c.raw.Close()
-		close(c.ended)
 	})
 }
 
