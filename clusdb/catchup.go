@@ -49,6 +49,14 @@ func (u unansweredAppends) received(m *raftpb.Message) {
 	}
 }
 
+// isTermNotice reports whether m answers a message of an earlier term, and tells this node nothing
+// new. Raft sends such an answer as an acknowledgement of index 0. A leader that was elected again
+// would conclude that the replica's log is empty, and send it a snapshot.
+func (n *raftNode) isTermNotice(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MessageType_MsgAppResp && m.GetIndex() == 0 && !m.GetReject() &&
+		m.GetTerm() == n.rn.BasicStatus().GetTerm()
+}
+
 // snapshotTurns holds a token for each snapshot that has its turn.
 type snapshotTurns chan struct{}
 

@@ -57,6 +57,55 @@ func TestAppendIsNotRepeated(t *testing.T) {
 	})
 }
 
+// delayedLane holds back the ordinary frames from replica 1 to replica 3, as a silent connection does.
+type delayedLane struct {
+	Wire
+	silent *atomic.Bool
+	held   chan []byte
+}
+
+func (d delayedLane) Send(to uint64, urgent bool, frame []byte) bool {
+	if to != 3 || urgent || !d.silent.Load() {
+		return d.Wire.Send(to, urgent, frame)
+	}
+	select {
+	case d.held <- frame:
+	default:
+	}
+	return true
+}
+
+// An append that arrives after its sender was elected again causes no snapshot.
+func TestLateAppendNeedsNoSnapshot(t *testing.T) {
+	t.Parallel()
+	bubble(t, 38, func(w *world) {
+		var silent atomic.Bool
+		held := make(chan []byte, 1)
+		w.options = func(id uint64, o *Options) {
+			if id == 1 {
+				o.Wire = delayedLane{o.Wire, &silent, held}
+			}
+		}
+		a, b, c := w.three()
+		w.lead(a)
+		w.equal()
+		before := w.streams.Load()
+		silent.Store(true)
+		a.Unreachable(3)
+		late := <-held
+		w.lead(b)
+		w.lead(a)
+		w.until("the replica follows", func() bool { return c.node.leader.Load() == 1 })
+		c.Receive(1, late)
+		time.Sleep(time.Second)
+		silent.Store(false)
+		w.equal()
+		if sent := w.streams.Load() - before; sent != 0 {
+			t.Errorf("the leader has sent %d snapshots", sent)
+		}
+	})
+}
+
 // Snapshots begin two at a time, and slow ones hold back the others only for their turn.
 func TestSnapshotTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

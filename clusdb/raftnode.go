@@ -267,6 +267,9 @@ func (n *raftNode) step(m *raftpb.Message) {
 			n.db.stop(ErrSetBack)
 			return
 		}
+		if n.isTermNotice(m) {
+			return
+		}
 		n.sendCommitHint(m)
 		n.forgetResignedLeader(m)
 		if err := n.stepRaft(m); err != nil {
