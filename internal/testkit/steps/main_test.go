@@ -52,6 +52,10 @@ func TestRun(t *testing.T) {
 			commands: []string{emit(t, "fail TestA", "fail")},
 			last:     "0 passed, 1 failed, 0 skipped",
 		},
+		"the summary repeats a message": {
+			commands: []string{emit(t, "output TestA     a_test.go:7: wrong", "output TestA         log", "fail TestA", "fail")},
+			last:     "0 passed, 1 failed, 0 skipped", shown: []string{"failed tests:\n  TestA: a_test.go:7: wrong\n\n"},
+		},
 		"a step after a failure": {
 			commands: []string{"exit 3", "printf 'no line fee%s' d"},
 			last:     "0 passed, 1 failed, 0 skipped", shown: []string{"FAILED       step1", "no line feed\n", "ok           step2", "exit status 3"},

@@ -16,6 +16,7 @@ type result struct {
 	Took            time.Duration
 	Passed, Skipped int
 	Failures        []string
+	Messages        []string // what the failed tests said first
 	Slowest         []testTime
 }
 

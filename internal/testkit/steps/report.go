@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -105,6 +106,25 @@ func (r *report) fail(t testID, remark string) {
 	r.Failures = append(r.Failures, t.String()+remark)
 	fmt.Fprintf(r.out, "FAILED %s%s\n", t, remark)
 	r.printOutput(t)
+	r.Messages = append(r.Messages, firstMessages(t, r.output[t])...)
+}
+
+// The summary repeats this much of a failed test, because long output may reach a reader in part.
+const (
+	messagesShown = 4
+	messageWidth  = 300
+)
+
+var messageStart = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
+
+// firstMessages returns the first line of each of a test's first messages.
+func firstMessages(t testID, output []string) (messages []string) {
+	for _, line := range output {
+		if len(messages) < messagesShown && messageStart.MatchString(line) {
+			messages = append(messages, fmt.Sprintf("%s: %.*s", t.Test, messageWidth, strings.TrimSpace(line)))
+		}
+	}
+	return messages
 }
 
 func (r *report) printOutput(t testID) { fmt.Fprint(r.out, strings.Join(r.output[t], "")) }

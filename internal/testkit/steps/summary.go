@@ -93,6 +93,7 @@ func (s summary) print(out io.Writer) bool {
 		total.Passed += r.Passed
 		total.Skipped += r.Skipped
 		total.Failures = append(total.Failures, current...)
+		total.Messages = append(total.Messages, r.Messages...)
 		total.Slowest = append(total.Slowest, r.Slowest...)
 	}
 	if !ok && len(total.Failures) == 0 {
@@ -104,6 +105,7 @@ func (s summary) print(out io.Writer) bool {
 	printList(out, "Slowest tests", "", tests)
 	printList(out, "Steps", "", append(steps, fmt.Sprintf("%5.0f s  in all", total.Took.Seconds())))
 	printList(out, "Failures of earlier runs on this source tree", "  ", earlier)
+	printList(out, "First messages of the failed tests", "  ", total.Messages)
 	printList(out, "Failures", "  ", total.Failures)
 	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped\n", total.Passed, len(total.Failures), total.Skipped)
 	return ok
