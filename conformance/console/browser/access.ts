@@ -71,6 +71,12 @@ export async function takeOfflineByKeyboard(page: Page, group: string) {
   await dialog(page).waitFor({ state: "detached" });
   await keyboard.press("Enter"); // the focus has returned to the button
   await shows(dialog(page), "would not be online");
+  // The browser sends the close event later. A quick user has opened the next dialog by then.
+  await dialog(page).evaluate((element: HTMLDialogElement) => {
+    element.close();
+    (document.activeElement as HTMLElement).click();
+  });
+  await shows(dialog(page), "would not be online");
   await tabTo("Take offline");
   await keyboard.press("Enter");
   await taskEnds(page, `Take ${group} offline`, "Offline");

@@ -1,3 +1,4 @@
+import { Fragment } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { cluster } from "../state/cluster";
 import { closeDialog, dialog } from "../state/dialog";
@@ -41,7 +42,8 @@ export function Shell() {
         <CurrentPage key={`${page}/${id}`} page={page} id={id} />
       </main>
       <TaskList />
-      {dialog.value}
+      {/* A new dialog must not reuse the element of one that the browser has just closed. */}
+      <Fragment key={dialog.value}>{dialog.value}</Fragment>
     </div>
   );
 }
