@@ -412,7 +412,7 @@ func (g *guardian) stopOne(e Entry, proved bool, dead func(Entry) error, deadlin
 			return err
 		}
 		// The remaining steps do not need the type.
-		errs = append(errs, g.stopFresh(ctx, e), dead(e))
+		errs = append(errs, g.stopFresh(ctx, e, deadline), dead(e))
 	}
 	// An empty cgroup is removed later, when all resources are stopped.
 	if empty, err := s.Empty(); err != nil || !empty {
@@ -429,8 +429,8 @@ func (g *guardian) stopOne(e Entry, proved bool, dead func(Entry) error, deadlin
 	return errors.Join(errs...)
 }
 
-// stopFresh terminates a resource in a newly started host.
-func (g *guardian) stopFresh(ctx context.Context, e Entry) (err error) {
+// stopFresh terminates a resource in a newly started host. ctx may end long after the deadline.
+func (g *guardian) stopFresh(ctx context.Context, e Entry, deadline int64) (err error) {
 	r := &pb.Resource{}
 	if err = protojson.Unmarshal(e.Resource, r); err != nil {
 		return fmt.Errorf("invalid journal entry for %s: %w", e.ID, err)
@@ -449,7 +449,7 @@ func (g *guardian) stopFresh(ctx context.Context, e Entry) (err error) {
 		}
 	}()
 	for _, verb := range []pb.Verb{pb.Verb_OPEN, pb.Verb_TERMINATE} {
-		answer, failed := h.client.Call(ctx, &pb.CallRequest{Verb: verb, Id: e.ID, Resource: r})
+		answer, failed := h.client.Call(ctx, &pb.CallRequest{Verb: verb, Id: e.ID, Resource: r, Due: deadline})
 		switch {
 		case failed != nil:
 			return fmt.Errorf("%s in a fresh host: %w", verb, failed)

@@ -32,6 +32,7 @@ import (
 
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/crm"
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
@@ -210,6 +211,9 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 		err := r.offline(ctx, in.GetNumber(), in.GetIn())
 		return answer(false, err == nil, err), nil
 	case pb.Verb_TERMINATE:
+		if in.GetDue() != 0 {
+			ctx = grace.WithDue(ctx, time.Now().Add(time.Duration(in.GetDue()-guard.Now())))
+		}
 		err := r.terminateOrJoin(ctx, in.GetNumber())
 		return answer(false, err == nil, err), nil
 	case pb.Verb_CHECK:

@@ -10,12 +10,11 @@
 package pb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -175,6 +174,7 @@ type CallRequest struct {
 	Number        uint64                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`    // the command's number
 	Resource      *Resource              `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"` // for OPEN and CONFIGURE
 	In            []byte                 `protobuf:"bytes,5,opt,name=in,proto3" json:"in,omitempty"`             // for ONLINE and OFFLINE: the client's input
+	Due           int64                  `protobuf:"varint,6,opt,name=due,proto3" json:"due,omitempty"`          // for TERMINATE: when the processes must be dead, on CLOCK_BOOTTIME; 0: at the call's deadline
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -242,6 +242,13 @@ func (x *CallRequest) GetIn() []byte {
 		return x.In
 	}
 	return nil
+}
+
+func (x *CallRequest) GetDue() int64 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
 }
 
 type CallResult struct {
@@ -1354,13 +1361,14 @@ var File_pb_host_proto protoreflect.FileDescriptor
 
 const file_pb_host_proto_rawDesc = "" +
 	"\n" +
-	"\rpb/host.proto\x12\x06resmon\"\x95\x01\n" +
+	"\rpb/host.proto\x12\x06resmon\"\xa7\x01\n" +
 	"\vCallRequest\x12 \n" +
 	"\x04verb\x18\x01 \x01(\x0e2\f.resmon.VerbR\x04verb\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12,\n" +
 	"\bresource\x18\x04 \x01(\v2\x10.resmon.ResourceR\bresource\x12\x0e\n" +
-	"\x02in\x18\x05 \x01(\fR\x02in\"\xaa\x01\n" +
+	"\x02in\x18\x05 \x01(\fR\x02in\x12\x10\n" +
+	"\x03due\x18\x06 \x01(\x03R\x03due\"\xaa\x01\n" +
 	"\n" +
 	"CallResult\x12\x14\n" +
 	"\x05error\x18\x01 \x01(\tR\x05error\x12\x16\n" +
@@ -1507,30 +1515,27 @@ func file_pb_host_proto_rawDescGZIP() []byte {
 	return file_pb_host_proto_rawDescData
 }
 
-var (
-	file_pb_host_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-	file_pb_host_proto_msgTypes  = make([]protoimpl.MessageInfo, 15)
-	file_pb_host_proto_goTypes   = []any{
-		Verb(0),                // 0: resmon.Verb
-		Phase(0),               // 1: resmon.Phase
-		(*CallRequest)(nil),    // 2: resmon.CallRequest
-		(*CallResult)(nil),     // 3: resmon.CallResult
-		(*OutputLine)(nil),     // 4: resmon.OutputLine
-		(*Resource)(nil),       // 5: resmon.Resource
-		(*Clone)(nil),          // 6: resmon.Clone
-		(*Provider)(nil),       // 7: resmon.Provider
-		(*Network)(nil),        // 8: resmon.Network
-		(*Property)(nil),       // 9: resmon.Property
-		(*ControlRequest)(nil), // 10: resmon.ControlRequest
-		(*ControlResult)(nil),  // 11: resmon.ControlResult
-		(*WatchRequest)(nil),   // 12: resmon.WatchRequest
-		(*State)(nil),          // 13: resmon.State
-		(*StopAllRequest)(nil), // 14: resmon.StopAllRequest
-		(*StopAllResult)(nil),  // 15: resmon.StopAllResult
-		(*Stopped)(nil),        // 16: resmon.Stopped
-	}
-)
-
+var file_pb_host_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_pb_host_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_pb_host_proto_goTypes = []any{
+	(Verb)(0),              // 0: resmon.Verb
+	(Phase)(0),             // 1: resmon.Phase
+	(*CallRequest)(nil),    // 2: resmon.CallRequest
+	(*CallResult)(nil),     // 3: resmon.CallResult
+	(*OutputLine)(nil),     // 4: resmon.OutputLine
+	(*Resource)(nil),       // 5: resmon.Resource
+	(*Clone)(nil),          // 6: resmon.Clone
+	(*Provider)(nil),       // 7: resmon.Provider
+	(*Network)(nil),        // 8: resmon.Network
+	(*Property)(nil),       // 9: resmon.Property
+	(*ControlRequest)(nil), // 10: resmon.ControlRequest
+	(*ControlResult)(nil),  // 11: resmon.ControlResult
+	(*WatchRequest)(nil),   // 12: resmon.WatchRequest
+	(*State)(nil),          // 13: resmon.State
+	(*StopAllRequest)(nil), // 14: resmon.StopAllRequest
+	(*StopAllResult)(nil),  // 15: resmon.StopAllResult
+	(*Stopped)(nil),        // 16: resmon.Stopped
+}
 var file_pb_host_proto_depIdxs = []int32{
 	0,  // 0: resmon.CallRequest.verb:type_name -> resmon.Verb
 	5,  // 1: resmon.CallRequest.resource:type_name -> resmon.Resource

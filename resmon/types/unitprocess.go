@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -53,7 +54,24 @@ func (p unitProperties) usesContainers(running unitProcesses) bool {
 
 // kill kills the processes, except for a running stop command. p must have been read after the
 // processes were listed, so that the list has no stop command that p does not name.
-func (running unitProcesses) kill(p unitProperties) {
+func (running unitProcesses) kill(p unitProperties) { killEach(running.withoutStopCommand(p)) }
+
+// killAfter is kill with a delay. It leaves the monitors of containers to a stop command that may
+// have begun meanwhile.
+func (running unitProcesses) killAfter(delay time.Duration, p unitProperties) (cancel func()) {
+	pids := slices.DeleteFunc(running.withoutStopCommand(p), func(pid int) bool { return named(pid, containerMonitor) })
+	timer := time.AfterFunc(delay, func() { killEach(pids) })
+	return func() { timer.Stop() }
+}
+
+func killEach(pids []int) {
+	for _, pid := range pids {
+		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
+	}
+}
+
+// withoutStopCommand returns the processes that no running stop command consists of or needs.
+func (running unitProcesses) withoutStopCommand(p unitProperties) []int {
 	var spared []int
 	command := int(property[uint32](p, "ControlPID"))
 	if p.runsStopCommand() && command != 0 {
@@ -65,11 +83,7 @@ func (running unitProcesses) kill(p unitProperties) {
 			}
 		}
 	}
-	for _, pid := range slices.Concat(running.outside, running.inside) {
-		if !slices.Contains(spared, pid) {
-			_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
-		}
-	}
+	return slices.DeleteFunc(slices.Concat(running.outside, running.inside), func(pid int) bool { return slices.Contains(spared, pid) })
 }
 
 // readPIDs returns the process IDs in a file. A file that is gone has none.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"golang.org/x/sys/unix"
+
+	"clusd/resmon/internal/grace"
 )
 
 // A unit has stopped when systemd has no work for it or its triggers, its processes are gone, and
@@ -40,20 +42,17 @@ func (u *unit) Terminate(ctx context.Context) error {
 		}
 	}()
 	return u.stopBy(ctx, func(conn *dbus.Conn, p unitProperties, record *stopRecord) error {
-		var grace time.Duration
+		var wait time.Duration
 		if record != nil && endProgress == nil {
 			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout))
 		}
 		if record != nil && record.MustSucceed {
-			grace = maxStopGrace
-			if end, ok := ctx.Deadline(); ok {
-				grace = min(grace, time.Until(end)/2)
-			}
+			wait = grace.Period(ctx, maxStopGrace)
 		}
 		if err := u.killFrozen(ctx, conn, unitCgroup(p["ControlGroup"])); err != nil {
 			return err
 		}
-		return u.force(ctx, conn, p, grace)
+		return u.force(ctx, conn, p, wait)
 	})
 }
 
@@ -74,9 +73,11 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 }
 
 // force stops the unit without regard to the order of units, and kills its processes until none is
-// left. For the time grace, it spares processes that ExecStop may want to talk to.
-func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, grace time.Duration) (err error) {
+// left. For the time wait, it spares processes that ExecStop may want to talk to.
+func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, wait time.Duration) (err error) {
 	var outside []int // remembered, because nothing leads to them once their parents are dead
+	cancelKill := func() {}
+	defer func() { cancelKill() }()
 	for began := time.Now(); ; {
 		running := p.processes()
 		outside = slices.DeleteFunc(append(outside, running.outside...), exited)
@@ -89,7 +90,10 @@ func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, gra
 		if active, err := unitRuns(ctx, conn, p); err != nil || !active && len(outside) == 0 {
 			return err
 		}
-		if time.Since(began) >= grace || !p.is("SubState", "running", "exited", "stop") {
+		cancelKill()
+		if left := wait - time.Since(began); left > 0 && p.is("SubState", "running", "exited", "stop") {
+			cancelKill = running.killAfter(left, p) // systemd may answer too late for another round
+		} else {
 			running.kill(p)
 		}
 		if len(p.stopCommands()) == 0 { // systemd also catches processes that fork fast

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -90,14 +89,6 @@ func run(ctx context.Context, env types.Env, name string, args ...string) (strin
 		return text, fmt.Errorf("%s: %w", name, how)
 	}
 	return text, nil
-}
-
-// halfOfRest returns half of the time that ctx has left, but at most limit.
-func halfOfRest(ctx context.Context, limit time.Duration) time.Duration {
-	if end, ok := ctx.Deadline(); ok {
-		return min(limit, time.Until(end)/2)
-	}
-	return limit
 }
 
 // status returns the exit status in an error from run, or -1 if there is none.

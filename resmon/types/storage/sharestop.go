@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -52,7 +53,7 @@ func (s *share) disconnect(ctx context.Context) error {
 	for _, message := range [][]string{{"close-share", s.name()}, {"reload-config"}} {
 		_, _ = run(ctx, s.env, "smbcontrol", append([]string{"-s", s.config(), "smbd"}, message...)...) // it fails if no server runs
 	}
-	limit := halfOfRest(ctx, disconnectTimeout)
+	limit := grace.Period(ctx, disconnectTimeout)
 	for begun := time.Now(); ; time.Sleep(types.Pause(time.Since(begun))) {
 		pids, err := s.connections(ctx)
 		if err != nil || len(pids) == 0 {

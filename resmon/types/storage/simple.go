@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/location"
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -43,7 +44,7 @@ func (s *steps) Terminate(ctx context.Context) error {
 		return s.terminate(ctx)
 	}
 	kill := sync.OnceFunc(s.kill)
-	timer := time.AfterFunc(halfOfRest(ctx, s.killAfter), kill)
+	timer := time.AfterFunc(grace.Period(ctx, s.killAfter), kill)
 	err := s.terminate(ctx)
 	if !timer.Stop() || err != nil {
 		kill() // waits for the timer's call, which must not hit the next start

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )
@@ -43,11 +44,16 @@ var stopCases = map[string]struct {
 	"failing-post": {client + "ExecStopPost=" + needGo + "ExecStopPost=rm /run/%N.work", stopCase.failedStop},
 	"timeout":      {client + "TimeoutStopSec=1\nExecStop=-" + awaitGo + removeWork, stopCase.failedStop},
 	"slow":         {client + "ExecStop=" + awaitGo + removeWork, stopCase.slowStop},
-	"by-hand":      {oneshot + "ExecStop=false", stopCase.stoppedByHand},
-	"typo":         {"Type=oneshot\nExecStart=false\nExecStop=false", stopCase.failedStart},
-	"no-file":      {"EnvironmentFile=/nothing\nExecStart=sleep 1000\nExecStop=true", stopCase.failedStart},
-	"restarting":   {"ExecStart=sleep 1000\nRestart=always\nRestartSec=0\nRestartForceExitStatus=SIGKILL", stopCase.noRestart},
-	"no-stop":      {"ExecStart=/bin/false podman run shop", stopCase.refused},
+	"overdue":      {client + "TimeoutStopSec=infinity\nExecStop=" + awaitGo + removeWork, stopCase.overdueStop},
+	"busy-systemd": { // systemd answers nobody until the service is dead
+		client + "ExecStop=/bin/sh -c 'cd /sys/fs/cgroup/init.scope && echo 1 >cgroup.freeze; timeout 20 pidwait -g $MAINPID && rm /run/%N.work; echo 0 >cgroup.freeze'",
+		stopCase.forcedStop,
+	},
+	"by-hand":    {oneshot + "ExecStop=false", stopCase.stoppedByHand},
+	"typo":       {"Type=oneshot\nExecStart=false\nExecStop=false", stopCase.failedStart},
+	"no-file":    {"EnvironmentFile=/nothing\nExecStart=sleep 1000\nExecStop=true", stopCase.failedStart},
+	"restarting": {"ExecStart=sleep 1000\nRestart=always\nRestartSec=0\nRestartForceExitStatus=SIGKILL", stopCase.noRestart},
+	"no-stop":    {"ExecStart=/bin/false podman run shop", stopCase.refused},
 	"session": { // as pam_systemd moves su
 		"ExecStart=/bin/sh -c 'mkdir /sys/fs/cgroup/session; echo 0 >/sys/fs/cgroup/session/cgroup.procs; sleep 1000 & touch /run/%N.go; wait'\n" +
 			"ExecStartPost=" + awaitGo, stopCase.escapedSession,
@@ -194,6 +200,19 @@ func (c stopCase) slowStop() {
 	}
 	c.await("MainPID", "0")
 	c.await("SubState", "stop")
+	write(c.T, "/run/"+c.unit+".go", "")
+	c.terminate()
+}
+
+// overdueStop checks that a stop after the end of the lease kills without a grace period.
+func (c stopCase) overdueStop() {
+	c.online()
+	ctx, cancel := context.WithCancel(grace.WithDue(c.Context(), time.Now()))
+	defer time.AfterFunc(2*time.Second, cancel).Stop() // a deadline would shorten the grace period too
+	if c.fresh().Terminate(ctx) == nil {
+		c.Fatal("a running stop command proves the stop")
+	}
+	c.await("MainPID", "0")
 	write(c.T, "/run/"+c.unit+".go", "")
 	c.terminate()
 }
