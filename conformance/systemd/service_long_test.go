@@ -84,3 +84,19 @@ func TestDeletedServiceLeavesNoDropIn(t *testing.T) {
 	m.Must(t, "clusctl group offline web --yes --wait; clusctl resource delete web --yes")
 	m.Await(t, "systemctl show -p DropInPaths web", `(?m)=$`)
 }
+
+// If the resource host hangs at the end of the lease, a fresh one kills a unit's container in time.
+func TestHungHostAtLeaseEnd(t *testing.T) {
+	c := start(t, 3)
+	lost := c.Hosts[2]
+	c.everywhere(t, imageScript)
+	s := c.webUnit(t, "web", 8001, `[Service]
+ExecStart=podman run --network host --name web --rm localhost/busybox %s
+ExecStop=podman rm -f web
+`)
+	c.addGroup(t, lost, s.unit, "Generic Service", "ServiceName="+s.unit)
+	lost.Must(t, "clusctl group online web --wait")
+	c.awaitServing(t, lost, s)
+	lost.Must(t, "kill -STOP $(pgrep -f 'clusd resource-hos[t]')")
+	c.failOver(t, lost, []service{s})
+}

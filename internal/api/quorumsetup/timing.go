@@ -42,6 +42,7 @@ func Fit(now timing.Values, least time.Duration, probes []Probe) (Timing, error)
 	if err != nil {
 		return t, err
 	}
+	before, after = before.ForNodes(len(probes)), after.ForNodes(len(probes))
 	t.Change = fmt.Sprintf("%s, which is too slow for the lease of %v; with SameSubnetThreshold=%d, "+
 		"a dead node is replaced within %v instead of %v",
 		why, before.Length, fit.SameSubnetThreshold, timing.Takeover(after), timing.Takeover(before))

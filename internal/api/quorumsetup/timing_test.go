@@ -35,3 +35,20 @@ func TestFit(t *testing.T) {
 		}
 	}
 }
+
+// The quoted takeover time includes the longer election of a large cluster.
+func TestFitManyNodes(t *testing.T) {
+	now, err := timing.Profile(timing.Standard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	used, err := now.Constants(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := timing.Takeover(used.ForNodes(32))
+	got, err := Fit(now, 500*time.Millisecond, make([]Probe, 32))
+	if err != nil || want == timing.Takeover(used) || !strings.HasSuffix(got.Change, "instead of "+want.String()) {
+		t.Errorf("got %q, %v; want %v", got.Change, err, want)
+	}
+}
