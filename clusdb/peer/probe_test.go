@@ -44,7 +44,8 @@ func testIdleProbes(t *testing.T, nodes int) {
 	const probeBytes = frameHeader + 22 // in a TLS record
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, nodes, 1, rareProbes)
-		time.Sleep(10 * time.Second)
+		lanes := 2 * (nodes - 1)
+		time.Sleep(10*time.Second + time.Duration(lanes)*m.nodes[1].turnInterval()) // until each has had its turn to dial
 		before, seconds := m.nodes[1].receivedBytes(), 4*(nodes-1)
 		m.staysConnected(t, time.Duration(seconds)*time.Second)
 		probes := int(m.nodes[1].receivedBytes()-before) / probeBytes
