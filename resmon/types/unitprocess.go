@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/resmon/internal/grace"
 )
 
 // unitProcesses are the processes of a unit at one moment.
@@ -54,20 +56,14 @@ func (p unitProperties) usesContainers(running unitProcesses) bool {
 
 // kill kills the processes, except for a running stop command. p must have been read after the
 // processes were listed, so that the list has no stop command that p does not name.
-func (running unitProcesses) kill(p unitProperties) { killEach(running.withoutStopCommand(p)) }
+func (running unitProcesses) kill(p unitProperties) { grace.Kill(running.withoutStopCommand(p)) }
 
 // killAfter is kill with a delay. It leaves the monitors of containers to a stop command that may
 // have begun meanwhile.
 func (running unitProcesses) killAfter(delay time.Duration, p unitProperties) (cancel func()) {
 	pids := slices.DeleteFunc(running.withoutStopCommand(p), func(pid int) bool { return named(pid, containerMonitor) })
-	timer := time.AfterFunc(delay, func() { killEach(pids) })
+	timer := time.AfterFunc(delay, func() { grace.Kill(pids) })
 	return func() { timer.Stop() }
-}
-
-func killEach(pids []int) {
-	for _, pid := range pids {
-		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
-	}
 }
 
 // withoutStopCommand returns the processes that no running stop command consists of or needs.

@@ -73,7 +73,7 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 }
 
 // force stops the unit without regard to the order of units, and kills its processes until none is
-// left. For the time wait, it spares processes that ExecStop may want to talk to.
+// left. Until wait has passed, it spares processes that ExecStop may want to talk to.
 func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, wait time.Duration) (err error) {
 	var outside []int // remembered, because nothing leads to them once their parents are dead
 	cancelKill := func() {}

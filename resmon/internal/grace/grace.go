@@ -1,9 +1,11 @@
-// Package grace decides how long a forced stop may wait before it kills a resource's processes.
+// Package grace decides how long a forced stop may wait for a resource's processes, and kills them.
 package grace
 
 import (
 	"context"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 type dueKey struct{}
@@ -23,4 +25,11 @@ func Period(ctx context.Context, limit time.Duration) time.Duration {
 		limit = min(limit, time.Until(due)/2)
 	}
 	return max(limit, 0)
+}
+
+// Kill sends SIGKILL to processes, and does not wait for them.
+func Kill(pids []int) {
+	for _, pid := range pids {
+		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
+	}
 }

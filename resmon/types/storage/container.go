@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -187,7 +188,7 @@ func (c *container) start(ctx context.Context) error {
 // kill kills the processes of the remembered containers.
 func (c *container) kill() {
 	pids, _ := containerProcesses(c.known(nil)) // stop reports the error
-	killAll(pids)
+	grace.Kill(pids)
 }
 
 // stop has podman remove the containers, and kills the processes that podman has lost track of, as

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"clusd/internal/text/usertext"
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -99,7 +100,7 @@ func machine(env types.Env, r types.Resource) *steps {
 	g.tool = tool{"virsh", r.ID, g.mayRun}
 	return &steps{
 		env: env, tool: g.tool, start: g.start, stop: g.stop, active: g.present, healthy: g.healthy,
-		kill: func() { killAll(g.processes()) }, killAfter: destroyTimeout,
+		kill: func() { grace.Kill(g.processes()) }, killAfter: destroyTimeout,
 	}
 }
 

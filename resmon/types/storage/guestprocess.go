@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -81,13 +82,6 @@ func qemuProcesses(domain string) []int {
 	return []int{pid}
 }
 
-// killAll sends SIGKILL to processes, and does not wait for them.
-func killAll(pids []int) {
-	for _, pid := range pids {
-		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
-	}
-}
-
 // killUntilGone kills the processes that find returns, until there are none.
 func killUntilGone(ctx context.Context, find func() ([]int, error)) error {
 	for begun := time.Now(); ; {
@@ -95,7 +89,7 @@ func killUntilGone(ctx context.Context, find func() ([]int, error)) error {
 		if len(pids) == 0 {
 			return err
 		}
-		killAll(pids)
+		grace.Kill(pids)
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("processes %v were killed and do not end: %w", pids, context.Cause(ctx))

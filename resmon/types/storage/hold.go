@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -227,7 +228,7 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 		users := holders(busy, others...)
 		who := describe(users, others...) // before ctx ends, after which they may be killed
 		if kill || len(now) == 0 && time.Since(begun) > elsewhereWait {
-			killAll(users)
+			grace.Kill(users)
 		}
 		select {
 		case <-ctx.Done():

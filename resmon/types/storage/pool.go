@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 
@@ -162,7 +163,7 @@ func (g *group) stop(ctx context.Context, force bool) error {
 			continue
 		}
 		if force {
-			killAll(users)
+			grace.Kill(users)
 			h := hold{resource: g.resource}
 			if err = errors.Join(h.claim(volumes...), h.release(ctx, true), os.RemoveAll(h.file())); err != nil {
 				return err

@@ -60,7 +60,7 @@ func (s *share) disconnect(ctx context.Context) error {
 			return err
 		}
 		if time.Since(begun) > limit {
-			killAll(pids)
+			grace.Kill(pids)
 			return nil
 		}
 	}
