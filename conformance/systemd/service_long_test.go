@@ -85,18 +85,25 @@ func TestDeletedServiceLeavesNoDropIn(t *testing.T) {
 	m.Await(t, "systemctl show -p DropInPaths web", `(?m)=$`)
 }
 
-// If the resource host hangs at the end of the lease, a fresh one kills a unit's container in time.
+// If the resource host hangs at the end of the lease, a fresh one kills containers in time.
 func TestHungHostAtLeaseEnd(t *testing.T) {
 	c := start(t, 3)
 	lost := c.Hosts[2]
 	c.everywhere(t, imageScript)
-	s := c.webUnit(t, "web", 8001, `[Service]
-ExecStart=podman run --network host --name web --rm localhost/busybox %s
-ExecStop=podman rm -f web
-`)
-	c.addGroup(t, lost, s.unit, "Generic Service", "ServiceName="+s.unit)
-	lost.Must(t, "clusctl group online web --wait")
-	c.awaitServing(t, lost, s)
+	const run = "[Service]\nExecStop=podman rm -f %%N\nExecStart=podman run --network host --name %%N "
+	services := []service{
+		c.webUnit(t, "attached", 8001, run+"--rm localhost/busybox %s\n"),
+		c.webUnit(t, "detached", 8002, run+"--detach localhost/busybox %s\nType=oneshot\nRemainAfterExit=yes\n"),
+	}
+	for _, s := range services {
+		c.addGroup(t, lost, s.unit, "Generic Service", "ServiceName="+s.unit)
+	}
+	c.addGroup(t, lost, "web", "Container", "Name=web Image=localhost/busybox Command=/bin/busybox,httpd,-f,-p,8003 Options=--network=host")
+	services = append(services, service{"web", 8003, "/bin/busybox httpd -f -p 8003", httpRequest})
+	for _, s := range services {
+		lost.Must(t, "clusctl group online --wait "+s.unit)
+		c.awaitServing(t, lost, s)
+	}
 	lost.Must(t, "kill -STOP $(pgrep -f 'clusd resource-hos[t]')")
-	c.failOver(t, lost, []service{s})
+	c.failOver(t, lost, services)
 }
