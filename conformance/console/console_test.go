@@ -178,8 +178,11 @@ func (s *session) drain(t *testing.T) {
 }
 
 func (s *session) database(t *testing.T) {
-	s.b.do(t, "createDatabase", "orders", nodes.Free(0, 109).String())
+	s.b.do(t, "createDatabase", "orders", nodes.Free(0, 109).String(), "NODE1", "NODE2")
 	s.c.WaitOnline(t, clones.RoleName("orders"), nil)
+	if _, err := s.c.Property(clones.InstanceName("orders", "NODE3"), "Port"); err == nil {
+		t.Error("the database has an instance on a node that was not chosen")
+	}
 }
 
 func (s *session) clone(t *testing.T) {

@@ -63,6 +63,8 @@ func (s *session) relateGroups(t *testing.T) {
 	s.c.WaitGroup(t, "Ledger", "Offline")
 	s.c.WaitGroup(t, "Mail", "Offline")
 	s.b.do(t, "fitPhone", "resources", "resources/Web service", "rules", "groups/Web")
+	s.b.do(t, "createContainer", "Web café")
+	s.c.WaitProperty(t, "Web café service", "Name", func(v string) bool { return v == "Web-cafue9" })
 
 	s.b.do(t, "logOut")
 	s.b.do(t, "logIn", reader, nodes.Password)

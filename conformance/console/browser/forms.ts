@@ -45,6 +45,18 @@ export async function createRoleClumsily(
   await taskEnds(page, `Bring ${name} online`, "Online on");
 }
 
+/** Creates an offline role with a container, from only a name and an image. */
+export async function createContainer(page: Page, name: string) {
+  await visit(page, "groups");
+  await button(page, "Create role").click();
+  const form = dialog(page);
+  await form.getByLabel("Type", { exact: true }).selectOption("Container");
+  await form.getByLabel("Image").fill("localhost/shop:1");
+  await form.getByLabel("Name", { exact: true }).fill(name); // fails if two fields match
+  await form.getByLabel("Bring the role online").uncheck();
+  await finishDialog(page, "Create role");
+}
+
 export async function searchFor(page: Page, text: string, result: string) {
   await button(page, "Search").click();
   await dialog(page).getByRole("combobox").fill(text);

@@ -182,7 +182,12 @@ export async function startClone(page: Page, clone: string) {
 }
 
 /** Creates a database, after an attempt with an address that the cluster cannot carry. */
-export async function createDatabase(page: Page, name: string, address: string) {
+export async function createDatabase(
+  page: Page,
+  name: string,
+  address: string,
+  ...nodes: string[]
+) {
   await visit(page, "clones");
   await button(page, "New database").click();
   await dialog(page).getByLabel("Name").fill(name);
@@ -190,8 +195,10 @@ export async function createDatabase(page: Page, name: string, address: string) 
   await button(dialog(page), "Create database").click();
   await shows(dialog(page), "no network of the cluster");
   await dialog(page).getByLabel("IP address").fill(address);
+  await dialog(page).getByLabel("Port", { exact: true }).fill("5434");
+  for (const node of nodes) await dialog(page).getByLabel(node).check();
   await button(dialog(page), "Create database").click();
-  await shows(dialog(page), "PGPASSWORD=", `psql -h ${address.split("/")[0]} -U postgres`);
+  await shows(dialog(page), "PGPASSWORD=", `psql -h ${address.split("/")[0]} -p 5434 -U postgres`);
   await button(dialog(page), "Close").click();
 }
 

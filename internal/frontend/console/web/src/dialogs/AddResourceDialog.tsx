@@ -4,6 +4,7 @@ import { api, call } from "../api/client";
 import type { Group, Values } from "../api/types";
 import { NamePicker } from "../parts/NamePicker";
 import { ParameterFields } from "../parts/ParameterFields";
+import { withDerived } from "../parts/propertyRules";
 import { TypeField } from "../parts/TypeField";
 import { resources } from "../state/cluster";
 import { FormDialog } from "../ui/FormDialog";
@@ -20,7 +21,13 @@ export function AddResourceDialog({ group }: { group: Group }) {
 
   function create() {
     const dependencies = providers.map((provider) => [provider]);
-    const body = { name: name.value.trim(), type, group: group.id, private: values, dependencies };
+    const body = {
+      name: name.value.trim(),
+      type,
+      group: group.id,
+      private: withDerived(type, name.value, values),
+      dependencies,
+    };
     return call(api.POST("/resources", { body }));
   }
 

@@ -4,6 +4,7 @@ import { api } from "../api/client";
 import type { Values } from "../api/types";
 import { CloneFields, type CloneSettings } from "../parts/CloneFields";
 import { ParameterFields } from "../parts/ParameterFields";
+import { withDerived } from "../parts/propertyRules";
 import { TypeField } from "../parts/TypeField";
 import { change } from "../state/change";
 import { Checkbox } from "../ui/Checkbox";
@@ -24,7 +25,13 @@ export function CreateCloneDialog() {
 
   function create() {
     const promotedMax = promotable ? 1 : 0;
-    const body = { ...settings, name: name.value.trim(), type, promotedMax, private: values };
+    const body = {
+      ...settings,
+      name: name.value.trim(),
+      type,
+      promotedMax,
+      private: withDerived(type, name.value, values),
+    };
     return change(api.POST("/clones", { body }));
   }
 

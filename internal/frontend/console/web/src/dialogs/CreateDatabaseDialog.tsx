@@ -3,8 +3,11 @@ import { Plus } from "lucide-preact";
 import type { Action } from "../actions/action";
 import { api, call } from "../api/client";
 import type { components } from "../api/schema";
+import { NamePicker } from "../parts/NamePicker";
+import { nodes } from "../state/cluster";
 import { openDialog } from "../state/dialog";
 import { Checkbox } from "../ui/Checkbox";
+import { Field } from "../ui/Field";
 import { FormDialog } from "../ui/FormDialog";
 import { Notice } from "../ui/Notice";
 import { TextField } from "../ui/TextField";
@@ -38,12 +41,16 @@ function Created({ database }: { database: components["schemas"]["CreatedDatabas
 function CreateDatabaseDialog() {
   const [name, address] = [useSignal(""), useSignal("")];
   const [allow, adopt] = [useSignal(""), useSignal("")];
+  const port = useSignal("");
+  const chosen = useSignal<string[]>([]);
   const strict = useSignal(false);
 
   async function create() {
     const body = {
       name: name.value.trim(),
       address: address.value.trim(),
+      port: port.value ? Number(port.value) : undefined,
+      nodes: chosen.value,
       allow: allow.value.split(/[\s,]+/).filter(Boolean),
       adopt: adopt.value.trim(),
       durability: strict.value ? ("strict" as const) : undefined,
@@ -53,13 +60,32 @@ function CreateDatabaseDialog() {
 
   return (
     <FormDialog title="Create a PostgreSQL database" confirm="Create database" onSubmit={create}>
-      <TextField label="Name" help="It runs on all nodes." value={name} required />
+      <TextField label="Name" value={name} required />
       <TextField
         label="IP address"
         help="An unused address for clients, which follows the primary."
         placeholder="ADDRESS/PREFIX"
         value={address}
         required
+      />
+      <Field label="Port" help="Optional. Databases that share a node need different ports.">
+        {(control) => (
+          <input
+            {...control}
+            type="number"
+            min={1}
+            max={65535}
+            placeholder="5432"
+            value={port.value}
+            onInput={(e) => (port.value = e.currentTarget.value)}
+          />
+        )}
+      </Field>
+      <NamePicker
+        label="Only on these nodes (none means all)"
+        names={nodes.all.map((n) => n.name)}
+        chosen={chosen.value}
+        onChange={(names) => (chosen.value = names)}
       />
       <TextField
         label="Allowed networks"

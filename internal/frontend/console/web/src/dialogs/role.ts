@@ -1,5 +1,6 @@
 import ipaddr from "ipaddr.js";
 import type { NewResource, Values } from "../api/types";
+import { withDerived } from "../parts/propertyRules";
 import { networks } from "../state/cluster";
 
 /** The input of the dialog that creates a role. Empty fields leave their resource out. */
@@ -28,7 +29,7 @@ export function roleResources(role: Role): NewResource[] {
   const main = {
     name: `${role.name} service`,
     type: role.type,
-    private: role.values,
+    private: withDerived(role.type, role.name, role.values),
     dependencies,
   };
   return [...providers, main];

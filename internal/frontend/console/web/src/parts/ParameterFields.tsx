@@ -4,7 +4,7 @@ import type { Property, Values } from "../api/types";
 import { useLoad } from "../state/useLoad";
 import { Await } from "../ui/Await";
 import { PropertyField } from "./PropertyField";
-import { essentials, fromText, toText } from "./propertyRules";
+import { essentials, fromText, isDerived, toText } from "./propertyRules";
 
 interface Props {
   type: string;
@@ -15,6 +15,16 @@ interface Props {
 
 /** For a type without known essentials, this many properties are shown at once. */
 const firstFields = 4;
+
+/** The labels of the property Name, because each dialog has a field "Name" of its own. */
+const nameLabels: Record<string, string> = {
+  Container: "Container name",
+  "Network Name": "NetBIOS name",
+  "Distributed Network Name": "NetBIOS name",
+  "File Server": "NetBIOS name",
+};
+
+const derived = { required: false, help: "Optional. By default it follows from the name above." };
 
 /** The private properties of a new resource. */
 export function ParameterFields({ type, values, onChange }: Props) {
@@ -31,13 +41,23 @@ export function ParameterFields({ type, values, onChange }: Props) {
     }
     const text = texts.get(p.name) ?? toText(p.default);
     const required = p.required || p.name === names?.[0];
+    const label = p.name === "Name" ? (nameLabels[type] ?? "Parameter Name") : p.name;
     return (
-      <PropertyField key={p.name} property={p} text={text} required={required} onInput={onInput} />
+      <PropertyField
+        key={p.name}
+        property={p}
+        label={label}
+        text={text}
+        required={required}
+        onInput={onInput}
+      />
     );
   }
 
   function fields(list: Property[]) {
-    const writable = list.filter((p) => !p.readOnly && p.type !== "binary");
+    const writable = list
+      .filter((p) => !p.readOnly && p.type !== "binary")
+      .map((p) => (isDerived(type, p.name) ? { ...p, ...derived } : p));
     const usual =
       names?.flatMap((name) => writable.filter((p) => p.name === name)) ??
       writable.slice(0, firstFields);

@@ -7,6 +7,8 @@ import { setsLease, toText } from "./propertyRules";
 
 interface Props {
   property: Property;
+  /** By default the name of the property. */
+  label?: string;
   text: string;
   required?: boolean;
   /** Without it the value is only shown. */
@@ -118,7 +120,7 @@ export function PropertyField(props: Props) {
   );
   const note = gloss(p, text);
   return (
-    <Field label={p.name} help={help}>
+    <Field label={props.label ?? p.name} help={help}>
       {(labelled) => (
         <>
           {control(props, labelled)}

@@ -1,6 +1,6 @@
 // Decides which of the many properties of Windows' schema a form shows first.
 
-import type { Property, Value } from "../api/types";
+import type { Property, Value, Values } from "../api/types";
 
 /** The properties that most resources of a type need. The first one is required. */
 export const essentials: Record<string, string[]> = {
@@ -15,6 +15,21 @@ export const essentials: Record<string, string[]> = {
   "File Share": ["ShareName", "Path"],
   "NFS Share": ["Path", "Clients", "Options"],
 };
+
+/** Reports whether withDerived supplies a required property. */
+export const isDerived = (type: string, property: string) =>
+  type === "Container" && property === "Name";
+
+/** Completes the values of a new resource with those that follow from the name in its dialog. */
+export function withDerived(type: string, name: string, values: Values): Values {
+  if (!isDerived(type, "Name")) return values;
+  // podman takes ASCII only. Code points keep the names in other scripts distinct.
+  const Name = name
+    .trim()
+    .replace(/\s+/g, "-")
+    .replace(/^[_.-]|[^\w.-]/gu, (c) => `u${c.codePointAt(0)?.toString(16)}`);
+  return { Name, ...values };
+}
 
 /** Returns a value as the text that a form control holds. */
 export const toText = (value?: Value) =>
