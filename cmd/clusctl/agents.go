@@ -5,14 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/manifest"
 	"clusd/internal/text/printable"
 )
 
 // warnOfAgent prints a warning if a resource type is an untested agent.
 func warnOfAgent(cmd *cobra.Command, typeName string, promotable bool) {
-	if warning := agents.Warning(typeName, promotable); warning != "" {
+	if warning := restypes.Warning(typeName, promotable); warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", printable.String(warning))
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/clones"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
@@ -97,7 +97,7 @@ func showClone(c *client.Client, args []string) (view, error) {
 		if trouble := cloneTrouble(clone) + databaseNotes(clone); trouble != "" {
 			fmt.Fprintln(s, trouble)
 		}
-		if note := lineageNote(clone); note != "" && !postgres.IsType(clone.Type) { // its table says who is synchronous
+		if note := lineageNote(clone); note != "" && !restypes.Find(clone.Type).ReportsReplication { // its table says who is synchronous
 			fmt.Fprintf(s, "\n%s\n", printable.String(note))
 		}
 		if wide && len(result.Properties) > 0 {
@@ -108,7 +108,7 @@ func showClone(c *client.Client, args []string) (view, error) {
 
 func instanceTable(c *clones.Clone) *table {
 	plain := !c.Promotable // it has no use for roles and scores
-	database := postgres.IsType(c.Type)
+	database := restypes.Find(c.Type).ReportsReplication
 	t := &table{columns: []column{
 		{"NODE", "node", false},
 		{"INSTANCE", "resource", false},

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/internal/api/agents"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -208,7 +208,7 @@ func (a *app) createResourceCommand() *cobra.Command {
 			if err := c.With(client.Groups, group, mustExist); err != nil {
 				return err
 			}
-			if why := agents.Refusal(kind); why != "" {
+			if why := restypes.Refusal(kind); why != "" {
 				return errors.New(why)
 			}
 			return c.With(client.Types, kind, func(o *client.Object) error {

@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"clusd/failover"
-	"clusd/internal/api/agents"
 	"clusd/internal/api/health"
+	"clusd/internal/api/restypes"
 )
 
 // agentUses returns the resources and clones of each OCF agent.
 func agentUses(c *failover.Config) (list []health.AgentUse) {
 	uses := map[string]health.AgentUse{}
 	for _, r := range c.Resources {
-		if !agents.IsAgent(r.Type) {
+		if !restypes.IsAgent(r.Type) {
 			continue
 		}
 		use, name := uses[r.Type], r.Name

@@ -9,7 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 )
 
@@ -23,8 +23,8 @@ func (l *loader) loadClones(tx *registry.Tx, list []*clonestore.Clone) (configs 
 	}
 	for _, c := range list {
 		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
-		config.ReplicasStopFirst, config.RepairsPrimary = agents.ReplicasStopFirst(c.Type), agents.CrashProneServer(c.Type) != nil
-		config.ComparesReplicas, config.KeepsRecord = agents.ComparesReplicas(c.Type), c.KeepsRecord()
+		config.ReplicasStopFirst, config.RepairsPrimary = restypes.Find(c.Type).ReplicasStopFirst, restypes.Find(c.Type).CrashProneServer != nil
+		config.ComparesReplicas, config.KeepsRecord = restypes.Find(c.Type).ComparesReplicas, c.KeepsRecord()
 		for _, i := range c.Instances {
 			config.Instances[i.Node] = i.Resource
 		}

@@ -6,13 +6,14 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/secrets"
 	"clusd/resmon"
 )
 
 // addSecrets adds the secrets of a resource to its configuration.
 func addSecrets(tx *registry.Tx, r *resmon.Resource) error {
-	if secrets.IsWitness(r.Type) {
+	if restypes.Find(r.Type).Witness {
 		return nil
 	}
 	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+r.ID)

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/query"
+	"clusd/internal/api/restypes"
 )
 
 // This file answers the question why a group is in its state.
@@ -204,7 +205,7 @@ func doubt(c *failover.Config, disk string, writer uint32) string {
 		return ""
 	}
 	risk := "may still write to " + r.Name
-	if !isDiskType(r.Type) {
+	if !restypes.Find(r.Type).WritesDisk {
 		risk = "may still run " + r.Name
 	}
 	if n == nil { // if it rejoins, it gets a new id

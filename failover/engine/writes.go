@@ -11,15 +11,8 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 )
-
-// diskTypes are the resource types whose data two writers would corrupt. The guardian can cut off
-// I/O for the first two. The OCF agents mount and activate without it.
-var diskTypes = []string{
-	"Physical Disk", "Storage Pool", "ocf:heartbeat:Filesystem", "ocf:heartbeat:LVM", "ocf:heartbeat:LVM-activate", "ocf:heartbeat:ZFS",
-	"ocf:heartbeat:mdraid", "ocf:heartbeat:Raid1",
-}
 
 // sharedKinds are the fstype values of the Filesystem agent that several nodes may mount at once,
 // or that have no disk.
@@ -32,7 +25,7 @@ func (p *planner) promotesDisk(o *read) bool {
 		return false
 	}
 	instance := p.loader.objects[idOf(schema.ClassResource, l.Clone.Instance)]
-	return instance != nil && agents.Find(instance.resource.Type).OutlivesLease
+	return instance != nil && restypes.Find(instance.resource.Type).OutlivesLease
 }
 
 // addWrites sets Expired and Writes in the NodeDown events that rest on lease expiry alone. That
@@ -72,14 +65,14 @@ func (p *planner) waitsForPowerOff(id string) bool {
 
 // disks returns the resources that may be online and are disks, or wait like disks.
 func (p *planner) disks() (list []*read) {
-	known := map[string]bool{} // isDiskType, by type
+	known := map[string]bool{} // WritesDisk, by type
 	for _, o := range p.loader.seen {
 		if o.resource == nil {
 			continue
 		}
 		isDisk, ok := known[o.resource.Type]
 		if !ok {
-			isDisk = isDiskType(o.resource.Type)
+			isDisk = restypes.Find(o.resource.Type).WritesDisk
 			known[o.resource.Type] = isDisk
 		}
 		if l := p.state.Live.Resources[o.id]; l != nil && l.At != nil && (isDisk || p.promotesDisk(o) || p.waitsForPowerOff(o.id)) {
@@ -116,10 +109,6 @@ func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*
 	return disks, nil
 }
 
-func isDiskType(name string) bool {
-	return slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, name) })
-}
-
 // isUnreserved reports whether a disk accepts the writes of a former owner, and is harmed by them.
 // witness is the ID of the quorum resource.
 func isUnreserved(tx *registry.Tx, id, typeName, witness string) (bool, error) {
@@ -145,7 +134,7 @@ func UnreservedDisks(tx *registry.Tx) (names []string, err error) {
 	for _, r := range resources {
 		typeName, failed := tx.String(r.Key, schema.ValType)
 		unreserved := false
-		if isDiskType(typeName) {
+		if restypes.Find(typeName).WritesDisk {
 			unreserved, failed = isUnreserved(tx, r.ID, typeName, witness)
 		}
 		if errs = append(errs, failed); unreserved {

@@ -45,7 +45,9 @@ func TestUnfencedDisk(t *testing.T) {
 			{"an agent's file system", "ocf:heartbeat:Filesystem", unfenced, 0, "ext4", true},
 			{"an agent's file system on the network", "ocf:heartbeat:Filesystem", unfenced, 0, "nfs", false},
 			{"an agent's volume group", "ocf:heartbeat:LVM-activate", unfenced, 0, "", true},
+			{"a guest", "ocf:heartbeat:VirtualDomain", unfenced, 0, "", true},
 			{"unfenced", "physical disk", unfenced, 0, "", true},
+			{"an agent of another provider", "ocf:site:Filesystem", unfenced, 0, "ext4", true},
 		} {
 			set(func(tx *registry.Tx, disk registry.KeyID) error {
 				at, _, err := tx.CreateKey(disk, schema.KeyParameters, nil)

@@ -1,14 +1,13 @@
 package admin
 
 import (
-	"clusd/internal/api/agents"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/win32"
 )
 
 // checkNewOfType refuses a type that no new resource outside a clone may have.
 func (s *Session) checkNewOfType(typeName string) error {
-	if postgres.IsType(typeName) {
+	if restypes.Find(typeName).OnlyClone {
 		return errDatabaseAlone
 	}
 	return s.checkAgent(typeName)
@@ -17,10 +16,10 @@ func (s *Session) checkNewOfType(typeName string) error {
 // checkAgent refuses a new resource or clone of an OCF agent that clusd cannot run faithfully.
 // Stored ones are not checked, and a stored clone still gets an instance on a new node.
 func (s *Session) checkAgent(typeName string) error {
-	if !agents.IsAgent(typeName) {
+	if !restypes.IsAgent(typeName) {
 		return nil
 	}
-	why := agents.Refusal(typeName)
+	why := restypes.Refusal(typeName)
 	if why == "" {
 		info, _ := s.engine.FindType(typeName) // this node need not have the agent
 		why = info.Refusal

@@ -12,10 +12,10 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/api/agents"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -144,11 +144,11 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	}
 	e.Type = kind.id
 	info, unknown := e.engine.FindType(e.Type)
-	promotable := info.Promotable || unknown != nil && agents.IsAgent(e.Type) // this node need not have the agent
-	switch {
+	promotable := info.Promotable || unknown != nil && restypes.IsAgent(e.Type) // this node need not have the agent
+	switch facts := restypes.Find(e.Type); {
 	case e.PromotedMax > clones.MaxPromoted:
 		return refusef(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
-	case e.types.of(e.Type).Name != "" && !strings.HasPrefix(e.Type, "Generic ") || registry.SameName(e.Type, clones.RoleType) || strings.HasPrefix(e.Type, "stonith:"):
+	case facts.Single, !facts.BuiltIn && e.types.of(e.Type).Name != "": // or a type that only Windows runs
 		return refusef(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
 	case e.PromotedMax > 0 && !promotable:
 		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs the type PostgreSQL, or an OCF agent with the actions promote and demote", e.Type)
@@ -258,10 +258,8 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
-	if postgres.IsType(c.Type) {
-		if err = e.configureDatabase(tx, c, nodes); err != nil {
-			return err
-		}
+	if err = e.configureDatabase(tx, c, nodes); err != nil {
+		return err
 	}
 	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties), ensureReplicationPassword(tx, c)); err != nil {
 		return err

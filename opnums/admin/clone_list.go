@@ -16,6 +16,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
@@ -113,7 +114,7 @@ type cloneLister struct {
 func internalAttributes(list []*clonestore.Clone) map[string]bool {
 	names := map[string]bool{}
 	for _, c := range list {
-		if postgres.IsType(c.Type) {
+		if restypes.Find(c.Type).ReportsReplication {
 			names[postgres.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
 		}
 	}
@@ -198,7 +199,7 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 		maps.DeleteFunc(all, func(name, _ string) bool { return l.internal[name] || !strings.Contains(name, strings.ToLower(c.Name)) })
 		out.Attributes = all
 	}
-	if postgres.IsType(c.Type) && out.State == clones.Online {
+	if restypes.Find(c.Type).ReportsReplication && out.State == clones.Online {
 		out.Database = postgres.DecodeReport(reboot[postgres.ReportAttribute(c.Name)])
 	}
 	return out

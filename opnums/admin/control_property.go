@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
@@ -15,7 +13,8 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/control"
 	"clusd/internal/api/names"
-	"clusd/internal/cluster/secrets"
+	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -290,7 +289,7 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	if x.class != schema.ClassResource {
 		return nil, nil
 	}
-	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(secrets.Fixed(x.kind), a.Name) }) // they apply at once
+	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(restypes.Find(x.kind).Secrets, a.Name) }) // they apply at once
 	changes, err := p.ChangesAtNextStart(s, list)
 	if !changes || err != nil {
 		return nil, err

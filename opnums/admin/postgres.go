@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/claimindex"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
@@ -121,7 +122,7 @@ func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, 
 func (x *controlOp) checkDatabaseStays(list []property.Assignment) error {
 	if x.class == schema.ClassResourceType && postgres.IsType(x.id) {
 		for _, a := range list {
-			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, secrets.Fixed(x.id)), a.Name) {
+			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, restypes.Find(x.id).Secrets), a.Name) {
 				return refusef(win32.ErrInvalidParameter, "%s belongs to one database, so the type has no default for it: set it on the clone", a.Name)
 			}
 		}
@@ -139,6 +140,9 @@ func (x *controlOp) checkDatabaseStays(list []property.Assignment) error {
 
 // configureDatabase checks the properties and the nodes that a clone of type PostgreSQL is to have.
 func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) error {
+	if !postgres.IsType(c.Type) {
+		return nil
+	}
 	list, moves := e.properties[property.Private], true
 	template, err := c.Template(tx)
 	if err == nil && e.Verb != clones.Create {

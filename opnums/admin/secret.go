@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
 	"clusd/internal/text/redact"
@@ -107,7 +107,7 @@ func (x *controlOp) mayBeSecret(p *property.Object, name string) error {
 	builtIn := x.types.of(x.kind).Name != ""
 	why := ""
 	switch {
-	case contains(secrets.Fixed(x.kind), name):
+	case contains(restypes.Find(x.kind).Secrets, name):
 		return nil
 	case stonith.IsType(x.kind) && (!declared || !redact.IsPassword(name)):
 		why = "a fencing device has only the passwords of its agent as secrets"
@@ -140,7 +140,7 @@ func markSecrets(tx *registry.Tx, r *entry, list []property.Assignment, compare 
 	}
 	for _, a := range list {
 		old := secrets.Find(have, a.Name)
-		known, text := old != nil || contains(secrets.Fixed(r.kind), a.Name), registry.DecodeSZ(a.Data)
+		known, text := old != nil || contains(restypes.Find(r.kind).Secrets, a.Name), registry.DecodeSZ(a.Data)
 		if old != nil {
 			a.Name = old.Name // the case of a variable's name matters
 		}
@@ -233,7 +233,7 @@ func checkRawWrite(tx *registry.Tx, key registry.KeyID, name string, data []byte
 	}
 	kind, errKind := tx.String(owner, schema.ValType)
 	marked, err := secrets.Markers(tx, owner)
-	if secrets.Find(marked, name) != nil || contains(secrets.Fixed(kind), name) {
+	if secrets.Find(marked, name) != nil || contains(restypes.Find(kind).Secrets, name) {
 		return refusef(win32.ErrInvalidParameter, "%s is a secret: set it as a property, which stores it encrypted", name)
 	}
 	return errors.Join(err, errKind)

@@ -5,14 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/location"
+	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/internal/api/timing"
-	"clusd/internal/cluster/secrets"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -35,7 +34,7 @@ func locationOf(tx *registry.Tx, r *entry) (location.Location, error) {
 		return location.Location{}, refusef(win32.ErrNotQuorumCapable, "resource %q has no private properties", r.name)
 	}
 	l, unfit := location.FromProperties(r.kind, func(name string) string {
-		if contains(secrets.Fixed(r.kind), name) {
+		if contains(restypes.Find(r.kind).Secrets, name) {
 			secret, failed := tx.Secret(schema.CredentialName(r.id, name))
 			if err = errors.Join(err, failed); len(secret) > 0 {
 				return string(secret)
@@ -82,7 +81,7 @@ var errWitnessMoves = reason.Witness.Cluster().Errorf(win32.ErrInvalidParameter,
 // setPrivate stores the private properties of a resource. If it is the witness, the nodes use the new
 // credentials at once.
 func setPrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
-	if err := writePrivate(tx, r, list); err != nil || secrets.Fixed(r.kind) == nil {
+	if err := writePrivate(tx, r, list); err != nil || !restypes.Find(r.kind).Witness {
 		return err
 	}
 	if q, err := readQuorum(tx); err != nil || !registry.SameName(q.resource, r.id) {

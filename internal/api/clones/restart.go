@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/win32"
 )
 
@@ -28,7 +28,7 @@ type Restart struct {
 // NewRestart notes the present runs. It refuses a database that is short of a member.
 func NewRestart(db *Clone) (*Restart, error) {
 	switch {
-	case !postgres.IsType(db.Type):
+	case !restypes.Find(db.Type).ReportsReplication:
 		return nil, reason.Errorf(win32.ErrInvalidParameter, "clone %q has the type %s, not PostgreSQL", db.Name, db.Type)
 	case len(db.Promoted) == 0:
 		return nil, reason.Errorf(win32.ErrResourceNotOnline, "database %q has no primary", db.Name)

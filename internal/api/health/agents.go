@@ -1,6 +1,6 @@
 package health
 
-import "clusd/internal/api/agents"
+import "clusd/internal/api/restypes"
 
 // AgentUse lists the resources and clones of an OCF agent.
 type AgentUse struct {
@@ -14,9 +14,9 @@ type AgentUse struct {
 func (a *assessment) judgeAgents() {
 	for _, use := range a.Agents {
 		text := use.Type + " of " + quoteSome(use.Users)
-		if row := agents.Find(use.Type); row.Status == agents.Refused && !row.PacemakerOnly {
+		if row := restypes.Find(use.Type); row.Status == restypes.Refused && !row.PacemakerOnly {
 			a.add(AgentRefused, a.cluster(), "refused agent: "+text, row.Note, "replace it, because clusd only keeps it running")
-		} else if agents.Warning(use.Type, use.Promotable) != "" {
+		} else if restypes.Warning(use.Type, use.Promotable) != "" {
 			a.add(AgentUntested, a.cluster(), "untested agent: "+text, "it has not run with its real service in clusd", "try its failovers before you rely on it")
 		}
 	}

@@ -2,7 +2,7 @@ package clonestore
 
 import (
 	"clusd/clusdb/registry"
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 )
 
 // Values that decide which instances may be promoted. Write leaves them alone.
@@ -20,7 +20,7 @@ func (c *Clone) PromotesByScore() bool {
 	if c.byScore != nil {
 		return *c.byScore
 	}
-	return agents.Find(c.Type).PromoteByScore
+	return restypes.Find(c.Type).PromoteByScore
 }
 
 // SetPromoteByScore stores the setting of a clone that has a key.

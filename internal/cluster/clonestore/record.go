@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"clusd/clusdb/registry"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 )
 
 // Some types keep a record of which instance has the data. It is a hidden record, so no client can
@@ -14,7 +14,7 @@ import (
 const MaxRecordBytes = 16 << 10
 
 // KeepsRecord reports whether the type of a clone keeps a record.
-func (c *Clone) KeepsRecord() bool { return postgres.IsType(c.Type) }
+func (c *Clone) KeepsRecord() bool { return restypes.Find(c.Type).KeepsRecord }
 
 func (c *Clone) recordName() string { return registry.HiddenCloneRecord + registry.FoldName(c.Name) }
 

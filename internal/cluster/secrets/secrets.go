@@ -3,7 +3,7 @@
 // The value of a secret is an encrypted hidden record, which no client can read. The owner's sub-key
 // Secrets has a marker for it: a value with the secret's name and a random revision. The marker
 // makes a change visible to watchers and to the history. Release 7c9540df wrote no markers, so the
-// secrets that Fixed names are also found without one.
+// fixed secrets of a type are also found without one.
 package secrets
 
 import (
@@ -16,31 +16,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
-	"clusd/internal/api/location"
-	"clusd/internal/api/postgres"
-	"clusd/resmon/types/stonith"
+	"clusd/internal/api/restypes"
 )
-
-// IsWitness reports whether a resource type is a witness with credentials. Only the database uses
-// those, not the resource.
-func IsWitness(kind string) bool {
-	return !stonith.IsType(kind) && !postgres.IsType(kind) && Fixed(kind) != nil
-}
-
-// Fixed returns the properties of a resource type that are always secrets.
-func Fixed(kind string) []string {
-	switch {
-	case registry.SameName(kind, location.TypeShare):
-		return []string{"Password"}
-	case registry.SameName(kind, location.TypeCloud):
-		return []string{"PrimaryKey", "PrimaryToken"}
-	case stonith.IsType(kind):
-		return stonith.Secrets()
-	case postgres.IsType(kind):
-		return []string{postgres.PropPassword, postgres.PropReplicationPassword}
-	}
-	return nil
-}
 
 // Owner is a resource, or the template of a clone.
 type Owner struct {
@@ -69,7 +46,7 @@ func (o Owner) List(tx *registry.Tx) ([]Secret, error) {
 		has, failed := tx.HasSecret(schema.CredentialName(o.ID, list[i].Name))
 		list[i].Lost, err = !has, errors.Join(err, failed)
 	}
-	for _, name := range Fixed(o.Type) {
+	for _, name := range restypes.Find(o.Type).Secrets {
 		has, failed := tx.HasSecret(schema.CredentialName(o.ID, name))
 		if err = errors.Join(err, failed); has && Find(list, name) == nil {
 			list = append(list, Secret{Name: name})
@@ -130,7 +107,7 @@ func (o Owner) AddTo(tx *registry.Tx, properties map[string]any) (names []string
 
 // Set stores a secret. Revision 0 selects a new one.
 func (o Owner) Set(tx *registry.Tx, name, value string, revision uint64) error {
-	if !slices.ContainsFunc(Fixed(o.Type), func(fixed string) bool { return registry.SameName(fixed, name) }) {
+	if !slices.ContainsFunc(restypes.Find(o.Type).Secrets, func(fixed string) bool { return registry.SameName(fixed, name) }) {
 		tx.Requires(registry.SecretsVersion)
 	}
 	if revision == 0 {

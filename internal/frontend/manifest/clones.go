@@ -12,11 +12,11 @@ import (
 
 	"clusd/internal/api/reason"
 
-	"clusd/internal/api/agents"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
@@ -164,12 +164,12 @@ func promotesByScore(kind string, c *clones.Clone) bool {
 	if c.PromoteByScore != nil {
 		return *c.PromoteByScore
 	}
-	return agents.Find(kind).PromoteByScore || postgres.IsType(kind)
+	return restypes.Find(kind).PromoteByScore
 }
 
 // notifiesByDefault returns the setting notify of a new clone.
 func notifiesByDefault(kind string, promotable bool) bool {
-	return promotable && !postgres.IsType(kind)
+	return promotable && !restypes.Find(kind).KeepsRecord
 }
 
 // expectInstances lets the rest of the plan refer to the groups and the set that a clone's step
@@ -386,7 +386,7 @@ func observeClone(want *cloneSpec, c *clones.Clone) observation {
 // awaitedInstances describes the instances of a database that are online, but not yet in service.
 // Without a primary role that is to run, they never get there.
 func awaitedInstances(c *clones.Clone) (text string) {
-	if !postgres.IsType(c.Type) || !slices.ContainsFunc(c.Roles, func(r clones.Member) bool { return r.Wanted }) {
+	if !restypes.Find(c.Type).ReportsReplication || !slices.ContainsFunc(c.Roles, func(r clones.Member) bool { return r.Wanted }) {
 		return ""
 	}
 	for i := range c.Instances {

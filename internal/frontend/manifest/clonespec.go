@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"clusd/internal/api/clones"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/text/yamltext"
 )
 
@@ -63,7 +63,7 @@ func decodeClones(d *decoder, f yamltext.Field, m *Manifest) {
 	for _, n := range d.list(f) {
 		c := &cloneSpec{object: object{noun: cloneNoun, file: d.file, line: n.Line}}
 		m.Clones = append(m.Clones, decodeFields(d, n, "a clone", cloneFields(), c))
-		c.Promotable = c.Promotable || postgres.IsType(c.Type)
+		c.Promotable = c.Promotable || restypes.Find(c.Type).OnlyClone
 	}
 }
 
@@ -74,8 +74,8 @@ func (c *cloneSpec) check(p *problems) {
 	if c.Type == "" {
 		p.of(&c.object, "it has no type")
 	}
-	if c.unpromotable && postgres.IsType(c.Type) {
-		p.of(&c.object, "a clone of type PostgreSQL always has a primary: leave promotable out")
+	if c.unpromotable && restypes.Find(c.Type).OnlyClone {
+		p.of(&c.object, "a clone of type %s always has a primary: leave promotable out", restypes.Find(c.Type).Type)
 	}
 	if c.PromotedMax != 0 && !c.Promotable {
 		p.of(&c.object, "promotedMax needs promotable: true")

@@ -9,22 +9,10 @@ import (
 	"strings"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/restypes"
 	"clusd/internal/api/topology"
 	"clusd/opnums/proplist"
 )
-
-// builtInTypes are the resource types that clusd can run without an OCF agent or plugin.
-var builtInTypes = []string{
-	"Cloud Witness", "Connectivity Check", "Container", "Distributed Network Name", "File Server", "File Share", "File Share Witness", "Generic Application",
-	"Generic Script", "Generic Service", "IP Address", "IPv6 Address", "NFS Share", "Network Name", "OCF Promotion", "Physical Disk", "PostgreSQL",
-	"Storage Pool", "Virtual Machine",
-}
-
-// linuxProperties holds, by folded type, the properties of which a resource needs one to name its
-// storage, virtual machine or container on Linux.
-var linuxProperties = map[string][]string{
-	"physical disk": {"Device"}, "storage pool": {"VolumeGroup", "Devices"}, "virtual machine": {"Domain"}, "container": {"Image"},
-}
 
 // windowsPath matches a drive letter, a UNC path, a variable, or the name of a Windows program.
 var windowsPath = regexp.MustCompile(`(?i)\b[a-z]:\\|(^|[\s"=])\\\\\w|%\w+%|\.(exe|bat|cmd|ps1|vbs)\b`)
@@ -99,7 +87,7 @@ func (im *importer) group(g *bulk.Group) bool {
 		switch member := (bulk.Ref{Class: bulk.ClassResource, Name: r.Name}); {
 		case g.Core:
 			im.omit(member, fmt.Sprintf("it is in the core group %q", g.Name))
-		case !im.fileTypes[fold(r.Type)] && !slices.ContainsFunc(builtInTypes, func(t string) bool { return strings.EqualFold(t, r.Type) }):
+		case !im.fileTypes[fold(r.Type)] && !restypes.Find(r.Type).BuiltIn:
 			im.omit(member, fmt.Sprintf("clusd cannot run its type %q", r.Type))
 		default:
 			kept, ids[r.Name] = append(kept, r), r.ID
@@ -172,7 +160,7 @@ func (im *importer) resource(r *bulk.Resource, needs [][]string, ids map[string]
 // withoutWindowsDevice returns the properties of a resource. If they name a disk or a virtual
 // machine only as Windows does, it omits the private ones.
 func (im *importer) withoutWindowsDevice(ref bulk.Ref, r *bulk.Resource) []bulk.Property {
-	needed := linuxProperties[fold(r.Type)]
+	needed := restypes.Find(r.Type).LinuxProperties
 	if needed == nil || slices.ContainsFunc(r.Stored, func(p bulk.Property) bool { return p.Private && slices.Contains(needed, p.Name) }) {
 		return r.Stored
 	}

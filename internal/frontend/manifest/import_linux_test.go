@@ -1,10 +1,10 @@
 package manifest
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
+	"clusd/internal/api/restypes"
 	"clusd/resmon/types/all"
 )
 
@@ -13,13 +13,10 @@ func TestBuiltInTypes(t *testing.T) {
 	succeed(t, err)
 	infos, err := registry.List(t.Context())
 	succeed(t, err)
-	var names []string
 	for _, info := range infos {
-		if !strings.HasPrefix(info.Unavailable, info.Name+" ") { // the reason of a Windows-only type
-			names = append(names, info.Name)
+		runs := !strings.HasPrefix(info.Unavailable, info.Name+" ") // the reason of a Windows-only type
+		if restypes.Find(info.Name).BuiltIn != runs {
+			t.Errorf("%s needs BuiltIn: %t in package restypes", info.Name, runs)
 		}
-	}
-	if slices.Sort(names); !slices.Equal(names, builtInTypes) {
-		t.Errorf("clusd runs the types %q, but import knows %q", names, builtInTypes)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/api/agents"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/names"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/text/printable"
 	"clusd/internal/text/usertext"
@@ -222,7 +222,7 @@ func (m *Manifest) Warnings() (list []string) {
 		promotable[c.Type] = promotable[c.Type] || c.Promotable || c.PromotedMax > 0
 	}
 	for _, name := range slices.Sorted(maps.Keys(promotable)) {
-		if warning := agents.Warning(name, promotable[name]); warning != "" {
+		if warning := restypes.Warning(name, promotable[name]); warning != "" {
 			list = append(list, warning)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/yamltext"
 	"clusd/opnums/client"
@@ -121,7 +121,7 @@ func (m *Manifest) omissions() (notes []note) {
 
 // isGenerated reports whether the cluster gives a clone that lacks a secret a new one.
 func isGenerated(kind, secret string) bool {
-	return postgres.IsType(kind) && fold(secret) == fold(postgres.PropReplicationPassword)
+	return secret != "" && fold(secret) == fold(restypes.Find(kind).GeneratedSecret)
 }
 
 // secrets reads the markers of a resource or of a clone's template.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	table "clusd/internal/api/agents"
+	table "clusd/internal/api/restypes"
 	"clusd/resmon"
 	"clusd/resmon/internal/crm/crmtest"
 	"clusd/resmon/types"
@@ -106,7 +106,7 @@ func TestInstalledAgentsHaveStatus(t *testing.T) {
 		}
 		if k.Promotable || bytes.HasPrefix(script, []byte("#!")) && calls.Match(script) {
 			if found++; table.Find(k.Name).Status == "" {
-				t.Errorf("%s needs a row in internal/api/agents: read its source", k.Name)
+				t.Errorf("%s needs a row in internal/api/restypes: read its source", k.Name)
 			}
 		}
 	}

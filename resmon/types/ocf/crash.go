@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 	"clusd/resmon/types"
 )
 
@@ -22,7 +22,7 @@ import (
 // serverGone reports whether the agent is one of those, and the main process of its server does not
 // exist. Once its scope is empty too, nothing is left of such a server. i.turn is held.
 func (i *instance) serverGone() bool {
-	server := agents.CrashProneServer(i.resource.Type)
+	server := restypes.Find(i.resource.Type).CrashProneServer
 	if server == nil || i.resource.Clone == nil {
 		return false
 	}

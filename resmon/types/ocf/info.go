@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 	"clusd/resmon/types"
 )
 
@@ -20,22 +20,12 @@ import (
 // Every OCF type has it, in addition to its parameters and types.AllowSuspend.
 const CheckLevel = "OCF_CHECK_LEVEL"
 
-// stringParameters lists parameters that accept more values than their meta-data says, so they remain strings.
-var stringParameters = map[string]bool{
-	"ocf:heartbeat:filesystem/force_unmount": true, // true, false, safe
-}
-
-// plain lists promotable agents that also work as a single ordinary instance.
-var plain = map[string]bool{
-	"ocf:heartbeat:db2": true, "ocf:heartbeat:mysql": true, "ocf:heartbeat:pgsql": true, "ocf:heartbeat:sapinstance": true,
-}
-
 // Refused returns the reason why clusd cannot run the agent, or "".
 func (a Agent) Refused() string {
-	if !agents.Find(a.TypeName()).PacemakerOnly {
+	if !restypes.Find(a.TypeName()).PacemakerOnly {
 		return ""
 	}
-	return agents.Refusal(a.TypeName())
+	return restypes.Refusal(a.TypeName())
 }
 
 // pacemakerPath matches a line of a script that names one of Pacemaker's programs by its path.
@@ -44,7 +34,7 @@ var pacemakerPath = regexp.MustCompile(`(?m)^(?:[ \t]*|[ \t]*[^#\s].*?[^\w/.}\n]
 // pathRefusal returns why no new resource may use a script that bypasses clusd's commands, or "".
 // The table of agents decides for those that it has.
 func (a Agent) pathRefusal(script []byte) string {
-	if agents.Find(a.TypeName()).Status != "" || !bytes.HasPrefix(script, []byte("#!")) {
+	if restypes.Find(a.TypeName()).Status != "" || !bytes.HasPrefix(script, []byte("#!")) {
 		return ""
 	}
 	for line := range bytes.Lines(script) {
@@ -66,7 +56,7 @@ func (a Agent) checkClone(clone *types.Clone) error {
 	switch promotable := clone != nil && clone.PromotedMax > 0; {
 	case promotable && !promotes:
 		why = "has no promote action, so its clone cannot be promotable"
-	case promotes && !promotable && !plain[strings.ToLower(a.TypeName())]:
+	case promotes && !promotable && !restypes.Find(a.TypeName()).RunsAlone:
 		why = "runs only in a promotable clone: use clusctl clone create --promotable"
 	default:
 		return nil
@@ -125,7 +115,7 @@ func (a Agent) uniqueSets() (sets [][]string) {
 // if its default is not of that type.
 func (a Agent) property(p Parameter) types.Property {
 	out := types.Property{Name: p.Name, Format: types.SZ, Default: p.Default, Required: p.Required}
-	if stringParameters[strings.ToLower(a.TypeName()+"/"+p.Name)] {
+	if strings.EqualFold(p.Name, restypes.Find(a.TypeName()).TextParameter) {
 		return out
 	}
 	switch p.Kind {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/internal/api/agents"
+	"clusd/internal/api/restypes"
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
@@ -350,7 +350,7 @@ func (i *instance) probe(ctx context.Context) (int, error) {
 
 // attaches reports whether the agent only steers a server that runs without it. Its monitor never
 // reports a stop, so the success of stop is the proof.
-func (i *instance) attaches() bool { return agents.Find(i.agent.TypeName()).Attaches }
+func (i *instance) attaches() bool { return restypes.Find(i.agent.TypeName()).Attaches }
 
 // Reload applies changed properties to an online resource if the agent supports that. It returns
 // false if they must wait for the next Online. Timeouts always apply at once.

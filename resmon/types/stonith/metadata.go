@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/fence"
+	"clusd/internal/api/restypes"
 	"clusd/resmon/types"
 	"clusd/resmon/types/ocf"
 )
@@ -25,12 +26,8 @@ const (
 // metadataTimeout limits an agent's metadata action.
 const metadataTimeout = 20 * time.Second
 
-// Secrets returns the names of the parameters that hold credentials. Meta-data does not mark them.
-func Secrets() []string {
-	return []string{
-		"password", "passwd", "snmp_priv_passwd", "community", "hexadecimal_kg", "access_key", "secret_key", "apikey", "api_key", "token",
-	}
-}
+// Secrets returns the names of the parameters that hold credentials.
+func Secrets() []string { return slices.Clone(restypes.FenceAgent.Secrets) }
 
 // reserved lists the parameters that are no properties, because they select what the agent does.
 var reserved = []string{"action", "option", "help", "version"}

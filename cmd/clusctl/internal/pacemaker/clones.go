@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/agents"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/restypes"
 )
 
 // addClone converts a clone. A clone of a group becomes a chain, in which each clone needs the one
@@ -81,7 +81,7 @@ func (c *converter) cloneOf(p *element, parents []*element) *clone {
 	for _, n := range c.nodes {
 		c.names[strings.ToLower(clones.InstanceName(k.name, n.name))] = true
 	}
-	if warning := agents.Warning(r.Type, k.out.Promotable); warning != "" {
+	if warning := restypes.Warning(r.Type, k.out.Promotable); warning != "" {
 		c.note(Advice, p, "%s", warning)
 	}
 	for _, name := range []string{"clone-node-max", "promoted-node-max", "master-node-max"} {

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/agents"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/names"
+	"clusd/internal/api/restypes"
 )
 
 const serviceType = "Generic Service"
@@ -177,7 +177,7 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 	}
 	pings := oneOf(r.Type, "ocf:pacemaker:ping", "ocf:pacemaker:pingd", "ocf:heartbeat:pingd")
 	watches := oneOf(name, "ClusterMon", "SysInfo", "NodeUtilization", "HealthCPU", "HealthIOWait", "HealthSMART")
-	switch refusal := agents.Refusal(r.Type); {
+	switch refusal := restypes.Refusal(r.Type); {
 	case c.refused[r.Name] != "":
 		c.leaveOut(r.from, "%s", c.refused[r.Name])
 	case name == "" || names.CheckTopology(r.Type) != nil:
@@ -201,7 +201,7 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 		if !cloned && oneOf(name, "Filesystem", "LVM", "LVM-activate") {
 			c.note(Advice, r.from, "a Physical Disk or Storage Pool is safer, because the cluster can cut off its writes")
 		}
-		if warning := agents.Warning(r.Type, false); warning != "" {
+		if warning := restypes.Warning(r.Type, false); warning != "" {
 			c.note(Advice, r.from, "%s", warning)
 		}
 		return true

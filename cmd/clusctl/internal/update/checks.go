@@ -9,7 +9,7 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
-	"clusd/internal/api/postgres"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/client"
 )
 
@@ -55,7 +55,7 @@ func (s *Status) checkWell() error {
 		}
 	}
 	for i := range s.Clones {
-		if c := &s.Clones[i]; postgres.IsType(c.Type) && len(c.Promoted) > 0 && !c.Replicated() {
+		if c := &s.Clones[i]; restypes.Find(c.Type).ReportsReplication && len(c.Promoted) > 0 && !c.Replicated() {
 			return fmt.Errorf("database %q has a standby that cannot take over", c.Name)
 		}
 	}

@@ -1,9 +1,10 @@
-package agents
+package restypes
 
 import (
 	"flag"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -28,15 +29,13 @@ func TestStatuses(t *testing.T) {
 		}
 	}
 	for _, a := range table {
-		if Find(a.Type) != a || a.Note == "" || a.Status == "" || a.PacemakerOnly && a.Status != Refused {
+		if !reflect.DeepEqual(Find(strings.ToUpper(a.Type)), a) || (a.Note == "") != (a.Status == "") || a.PacemakerOnly && a.Status != Refused {
 			t.Errorf("the row %+v is repeated or incomplete", a)
 		}
 	}
 }
 
 func TestDocument(t *testing.T) {
-	const page = "../../../docs/reference/agents.md"
-	const begin, end = "<!-- generated: go test ./internal/api/agents -update -->\n", "<!-- end -->\n"
 	var want strings.Builder
 	for _, part := range []struct {
 		status        Status
@@ -50,6 +49,34 @@ func TestDocument(t *testing.T) {
 		}
 	}
 	want.WriteString("\n")
+	checkPage(t, "agents.md", want.String())
+}
+
+func TestDocumentOfDisks(t *testing.T) {
+	var builtIn, agents []string
+	for _, row := range table {
+		if row.WritesDisk && row.BuiltIn {
+			builtIn = append(builtIn, row.Type)
+		} else if row.WritesDisk {
+			agents = append(agents, "`"+strings.TrimPrefix(row.Type, "ocf:heartbeat:")+"`")
+		}
+	}
+	checkPage(t, "fencing.md", fmt.Sprintf("\n- Built-in types: %s.\n- OCF agents of any provider: %s.\n\n", strings.Join(builtIn, ", "), strings.Join(agents, ", ")))
+}
+
+// A copy of an agent under another provider inherits only that it writes a disk.
+func TestOtherProviders(t *testing.T) {
+	for name, disk := range map[string]bool{"OCF:site:virtualdomain": true, "ocf:site:pgsqlms": false, "ocf:site:": false, "ocf:heartbeat:": false, "Filesystem": false} {
+		if got := Find(name); !reflect.DeepEqual(got, Facts{WritesDisk: disk}) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func checkPage(t *testing.T, name, want string) {
+	t.Helper()
+	page := "../../../docs/reference/" + name
+	const begin, end = "<!-- generated: go test ./internal/api/restypes -update -->\n", "<!-- end -->\n"
 	text, err := os.ReadFile(page)
 	before, rest, begins := strings.Cut(string(text), begin)
 	got, after, ends := strings.Cut(rest, end)
@@ -57,10 +84,10 @@ func TestDocument(t *testing.T) {
 	case !begins || !ends:
 		t.Fatalf("%s has no generated part: %v", page, err)
 	case *update:
-		if err = os.WriteFile(page, []byte(before+begin+want.String()+end+after), 0o644); err != nil {
+		if err = os.WriteFile(page, []byte(before+begin+want+end+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	case got != want.String():
+	case got != want:
 		t.Errorf("%s is out of date: run this test with -update", page)
 	}
 }

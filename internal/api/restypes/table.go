@@ -1,4 +1,6 @@
-package agents
+package restypes
+
+import "clusd/internal/api/postgres"
 
 const (
 	setsAttribute = "it sets a node attribute, so run it as a clone"
@@ -16,15 +18,54 @@ const (
 	resetsBroker = "it deletes the broker's data when a start or a join fails, also if no other copy is left; " + ownBroker
 )
 
+// FenceAgent is the row of all fence agents. Their meta-data does not mark credentials.
+var FenceAgent = Facts{Type: "stonith:", Single: true, Secrets: []string{
+	"password", "passwd", "snmp_priv_passwd", "community", "hexadecimal_kg", "access_key", "secret_key", "apikey", "api_key", "token",
+}}
+
 // table follows Debian 12: resource-agents 4.12, resource-agents-paf 2.3 and Pacemaker 2.1.5.
-var table = []Agent{
-	{Type: "ocf:heartbeat:pgsql", Status: Tested, Note: "PostgreSQL with streaming replication", replicasStopFirst: true},
+var table = []Facts{
+	{Type: "Generic Application", BuiltIn: true},
+	{Type: "Generic Script", BuiltIn: true},
+	{Type: "Generic Service", BuiltIn: true},
+	{Type: "Connectivity Check", BuiltIn: true},
+	{Type: "IP Address", BuiltIn: true, Single: true},
+	{Type: "IPv6 Address", BuiltIn: true, Single: true},
+	{Type: "Network Name", BuiltIn: true, Single: true},
+	{Type: "Distributed Network Name", BuiltIn: true, Single: true},
+	{Type: "File Server", BuiltIn: true, Single: true},
+	{Type: "File Share", BuiltIn: true, Single: true},
+	{Type: "NFS Share", BuiltIn: true, Single: true},
+	{Type: "OCF Promotion", BuiltIn: true, Single: true},
+	{Type: "Container", BuiltIn: true, Single: true, LinuxProperties: []string{"Image"}},
+	{Type: "Physical Disk", BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"Device"}},
+	{Type: "Storage Pool", BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"VolumeGroup", "Devices"}},
+	{Type: "Virtual Machine", BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"Domain"}},
+	{Type: "File Share Witness", BuiltIn: true, Single: true, Witness: true, Secrets: []string{"Password"}},
+	{Type: "Cloud Witness", BuiltIn: true, Single: true, Witness: true, Secrets: []string{"PrimaryKey", "PrimaryToken"}},
+	{
+		Type: postgres.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, ReportsReplication: true, PromoteByScore: true,
+		Secrets: []string{postgres.PropPassword, postgres.PropReplicationPassword}, GeneratedSecret: postgres.PropReplicationPassword,
+	},
+
+	{Type: "ocf:heartbeat:Filesystem", WritesDisk: true, TextParameter: "force_unmount"},
+	{Type: "ocf:heartbeat:LVM", WritesDisk: true},
+	{Type: "ocf:heartbeat:LVM-activate", WritesDisk: true},
+	{Type: "ocf:heartbeat:ZFS", WritesDisk: true},
+	{Type: "ocf:heartbeat:mdraid", WritesDisk: true},
+	{Type: "ocf:heartbeat:Raid1", WritesDisk: true},
+	{Type: "ocf:heartbeat:vdo-vol", WritesDisk: true},
+	{Type: "ocf:heartbeat:iSCSILogicalUnit", WritesDisk: true},
+	{Type: "ocf:heartbeat:nvmet-namespace", WritesDisk: true},
+	{Type: "ocf:heartbeat:AoEtarget", WritesDisk: true},
+
+	{Type: "ocf:heartbeat:pgsql", Status: Tested, RunsAlone: true, Note: "PostgreSQL with streaming replication", ReplicasStopFirst: true},
 
 	{Type: "ocf:heartbeat:redis", Status: Tested, Note: "Redis; its replication is asynchronous"},
 
 	{
-		Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF", comparesReplicas: true,
-		crashProne: &Server{Directory: []string{"datadir", "pgdata"}, PIDFile: "postmaster.pid"},
+		Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF", ComparesReplicas: true,
+		CrashProneServer: &Server{Directory: []string{"datadir", "pgdata"}, PIDFile: "postmaster.pid"},
 	},
 
 	{Type: "ocf:heartbeat:galera", Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
@@ -43,10 +84,10 @@ var table = []Agent{
 		Note: "[SQL Server](#sql-server); tests run a stand-in that follows its source",
 	},
 	{Type: "ocf:heartbeat:conntrackd", Status: Untested, Note: "connection tracking of a firewall"},
-	{Type: "ocf:heartbeat:db2", Status: Untested, Note: "Db2, alone or with HADR"},
+	{Type: "ocf:heartbeat:db2", Status: Untested, RunsAlone: true, Note: "Db2, alone or with HADR"},
 	{Type: "ocf:heartbeat:mariadb", Status: Untested, Note: "MariaDB with replication"},
-	{Type: "ocf:heartbeat:mysql", Status: Untested, Note: "MySQL, alone or with asynchronous replication"},
-	{Type: "ocf:heartbeat:SAPInstance", Status: Untested, Note: "SAP, alone or with a replicated enqueue server"},
+	{Type: "ocf:heartbeat:mysql", Status: Untested, RunsAlone: true, Note: "MySQL, alone or with asynchronous replication"},
+	{Type: "ocf:heartbeat:SAPInstance", Status: Untested, RunsAlone: true, Note: "SAP, alone or with a replicated enqueue server"},
 	{Type: "ocf:heartbeat:mpathpersist", Status: Untested, Note: reservations},
 	{Type: "ocf:heartbeat:sg_persist", Status: Untested, Note: reservations},
 	{Type: "ocf:heartbeat:ethmonitor", Status: Untested, Note: setsAttribute},
@@ -58,8 +99,8 @@ var table = []Agent{
 	{Type: "ocf:heartbeat:openstack-cinder-volume", Status: Untested, Note: needsInfo},
 	{Type: "ocf:heartbeat:openstack-floating-ip", Status: Untested, Note: needsInfo},
 	{Type: "ocf:heartbeat:openstack-virtual-ip", Status: Untested, Note: needsInfo},
-	{Type: "ocf:heartbeat:VirtualDomain", Status: Untested, Note: noUtilization},
-	{Type: "ocf:heartbeat:Xen", Status: Untested, Note: noUtilization},
+	{Type: "ocf:heartbeat:VirtualDomain", Status: Untested, WritesDisk: true, Note: noUtilization},
+	{Type: "ocf:heartbeat:Xen", Status: Untested, WritesDisk: true, Note: noUtilization},
 
 	{
 		Type: "ocf:heartbeat:rabbitmq-cluster", Status: Refused,
