@@ -47,7 +47,7 @@ func (s *State) refresh(g string) {
 
 // failovers returns the times of a group's failovers within FailoverPeriod.
 func (s *State) failovers(g string) []time.Duration {
-	return recent(s.Live.Groups[g].Failovers, s.Now, time.Duration(s.Config.Groups[g].FailoverPeriod)*time.Hour, false)
+	return s.Config.Groups[g].failovers(s.Live.Groups[g], s.Now)
 }
 
 // satisfied reports whether a group has wanted members and all of them are online. It ignores

@@ -50,6 +50,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	}
 	if moves || s.active(l.Owner) && s.runsAnywhere(g) { // a failed request confirms nothing about the disks
 		s.confirmStopped(s.members(g))
+		s.resetFailovers(g, s.members(g)...)
 	}
 	s.persistGroup(g, true)
 	s.permit(s.members(g)...)

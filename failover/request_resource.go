@@ -61,6 +61,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	if accepted {
 		s.confirmStopped(append(s.allProviders(id), id)) // the request asserts that no lost node uses them
 		s.permit(append(s.allProviders(id), id)...)
+		s.resetFailovers(c.Group, id)
 	}
 	wish := WishNone
 	if r.Flags&OnlineResourceKeepPersistent != 0 || group.idle() {

@@ -257,7 +257,7 @@ func (s *State) failOver(f *failure) bool {
 	if len(used) == 0 && f.group.Earlier != nil {
 		s.editGroup(f.g).Earlier = nil
 	}
-	limit := s.failoverThreshold(f.g)
+	limit := s.Config.failoverThreshold(f.g)
 	if usedUp(used, limit) {
 		f.limit = "FailoverThreshold"
 		return stay(fmt.Sprintf("FailoverThreshold is used up (%d of %d within the FailoverPeriod of %d h)", len(used), limit, g.FailoverPeriod), "")
@@ -321,11 +321,11 @@ func (s *State) stranded(g string) bool {
 
 // failoverThreshold returns how often a group may fail over within its period. The default is once
 // for each other node.
-func (s *State) failoverThreshold(g string) uint32 {
-	if limit := s.Config.Groups[g].FailoverThreshold; limit != Infinite {
+func (c *Config) failoverThreshold(g string) uint32 {
+	if limit := c.Groups[g].FailoverThreshold; limit != Infinite {
 		return limit
 	}
-	return uint32(max(len(s.Config.Nodes)-1, 0))
+	return uint32(max(len(c.Nodes)-1, 0))
 }
 
 // resetFailures clears the failure history of a resource, so that it is tried again.

@@ -123,6 +123,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 	if e.Kind == EventRequest {
 		c.vouch(e.Request, s, actions)
 		c.wake(e.Request, s)
+		c.forgiveFailovers(before, e.Request, s)
 	}
 	clear(c.stays)
 	for _, a := range actions {
@@ -431,6 +432,16 @@ func (c *checker) restarted(a Action, r *ResourceConfig, s *State) error {
 func (c *checker) forgive(s *State, g string) {
 	for _, r := range s.members(g) {
 		c.restarts[r] = nil
+	}
+}
+
+// forgiveFailovers resets the failover count of a group in which a client starts a resource.
+func (c *checker) forgiveFailovers(before snapshot, request *Request, s *State) {
+	for id, r := range s.Config.Resources {
+		named := request.Kind == RequestOnlineResource && request.Object == id || request.Kind == RequestOnlineGroup && request.Object == r.Group
+		if named && before.states[id] != ResourceOnline {
+			c.failovers[r.Group] = nil
+		}
 	}
 }
 
