@@ -92,6 +92,9 @@ func showClone(c *client.Client, args []string) (view, error) {
 	result := newCloneResult(clone)
 	return &document{result, clone.Name, func(s *screen, wide bool) {
 		s.sentence("Clone %q of type %s is %s.", clone.Name, clone.Type, clone.State)
+		if clone.Promotable && len(clone.Promoted) == 0 && onlineInstances(clone) > 0 {
+			s.sentence("It has no primary.")
+		}
 		fmt.Fprintln(s)
 		instanceTable(clone).text(s, wide)
 		if trouble := cloneTrouble(clone) + databaseNotes(clone); trouble != "" {

@@ -71,6 +71,9 @@ time zone.`,
 			for _, rule := range x.BrokenRules {
 				s.sentence("The group violates the affinity rule %q on this node.", rule)
 			}
+			if x.NoFailoverLeft {
+				s.sentence("The group has no failover left: its FailoverThreshold is used up, so a failure of a resource would not move it.")
+			}
 			if x.Cutoff != "" {
 				s.sentence("%s", x.Cutoff)
 			}

@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"clusd/internal/api/health"
 	"clusd/opnums/client"
 )
 
@@ -16,7 +18,8 @@ type nodeExplanation struct {
 	State      string      `json:"stateName"`
 	DownSince  time.Time   `json:"downSince,omitzero"`
 	DownReason string      `json:"downReason,omitempty"`
-	Events     []nodeEvent `json:"events"` // newest first
+	Update     string      `json:"update,omitempty"` // the unfinished update that has reached the node
+	Events     []nodeEvent `json:"events"`           // newest first
 }
 
 type nodeEvent struct {
@@ -56,7 +59,24 @@ func whyNode(c *client.Client, name string, number uint32) (view, error) {
 	if down != nil && x.State == "Down" {
 		x.DownSince, x.DownReason = down.Since.Local(), down.Cause
 	}
+	if x.Update, err = updateAt(c, x.Node); err != nil {
+		return nil, err
+	}
 	return &document{x, x.Node, x.write}, nil
+}
+
+// updateAt returns what status says about an unfinished update that has reached a node, or "".
+func updateAt(c *client.Client, node string) (string, error) {
+	verdict, err := askHealth(c)
+	if err != nil || verdict == nil {
+		return "", err
+	}
+	for _, p := range slices.Concat(verdict.Problems, verdict.Notes) {
+		if (p.Kind == health.UpdateStopped || p.Kind == health.UpdateRunning) && p.Object.Name == node {
+			return p.String(), nil
+		}
+	}
+	return "", nil
 }
 
 func (x *nodeExplanation) write(s *screen, all bool) {
@@ -68,6 +88,9 @@ func (x *nodeExplanation) write(s *screen, all bool) {
 		state += ": " + x.DownReason
 	}
 	s.sentence("Node %q is %s.", x.Node, state)
+	if x.Update != "" {
+		s.sentence("The %s.", x.Update)
+	}
 	for i, e := range x.Events {
 		switch {
 		case i == 0:

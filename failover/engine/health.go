@@ -11,11 +11,19 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/internal/api/health"
+	"clusd/internal/api/rollout"
 )
 
 // Health returns the facts that health.Assess judges, except those about networks. Without quorum
 // they are those of LocalHealth. It does not check access.
-func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
+func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) { return e.health(ctx, true) }
+
+// PresentHealth is Health without the costly prediction of losses. It yields the same problems.
+func (e *Engine) PresentHealth(ctx context.Context) (health.Snapshot, error) {
+	return e.health(ctx, false)
+}
+
+func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, error) {
 	if !e.db.HasLeader() {
 		return LocalHealth(e.db, e)
 	}
@@ -36,10 +44,13 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 		if s.Databases, failed = Databases(tx); failed != nil {
 			return failed
 		}
+		if s.Update, failed = updateRecord(tx); failed != nil {
+			return failed
+		}
 		s.Checks, failed = m.checkResults(tx)
 		return errors.Join(failed, e.addGroups(tx, m, &s), e.preparePrediction(tx, m))
 	})
-	if err == nil {
+	if err == nil && predict {
 		s.Losses, err = m.predictLosses(ctx)
 	}
 	if err != nil {
@@ -52,9 +63,47 @@ func (e *Engine) Health(ctx context.Context) (health.Snapshot, error) {
 	}
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
+	whole.Update = s.Update
+	whole.Unpromoted = m.unpromoted()
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
 	whole.Checks, whole.Databases = s.Checks, s.Databases
 	return whole, err
+}
+
+// updateRecord returns the record of an unfinished cluster update, or nil.
+func updateRecord(tx *registry.Tx) ([]byte, error) {
+	var v registry.Value
+	key, err := tx.OpenKey(registry.Root, rollout.Key)
+	if err == nil {
+		v, err = tx.Value(key, rollout.Value)
+	}
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil, nil
+	}
+	return slices.Clone(v.Data), err
+}
+
+// unpromoted returns the promotable clones that run, although none of their roles should be online.
+func (m *mirror) unpromoted() (list []health.Unpromoted) {
+	c := m.inspector.Config()
+	runs, promoted, roles := map[string]bool{}, map[string]bool{}, map[string]string{} // by clone
+	for id, r := range c.Resources {
+		online := m.live.Resources[id].State == failover.ResourceOnline
+		switch {
+		case r.Role && (online || m.inspector.Expected(id)):
+			promoted[r.Clone] = true
+		case r.Role:
+			roles[r.Clone] = min(cmp.Or(roles[r.Clone], r.Name), r.Name)
+		case online && m.inspector.Expected(id):
+			runs[r.Clone] = true
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.Clones)) {
+		if clone := c.Clones[key]; clone.PromotedMax > 0 && runs[key] && !promoted[key] {
+			list = append(list, health.Unpromoted{Clone: clone.Name, Role: roles[key]})
+		}
+	}
+	return list
 }
 
 // addGroups adds the groups and the promotable clones.

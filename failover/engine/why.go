@@ -97,6 +97,8 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 	if a.Detail, err = r.detail(tx); err != nil {
 		return err
 	}
+	runs := r.group.State == failover.GroupOnline || r.group.State == failover.GroupPartialOnline
+	a.Detail.NoFailoverLeft = runs && r.config.Groups[group] != nil && r.config.NoFailoverLeft(group, r.group, now)
 	a.Owner, a.State, a.Why, a.Waits = r.group.Owner, r.group.State, r.group.Why, r.group.WaitsFor()
 	a.Resources, a.Failed = map[string]failover.Decision{}, map[string]Failure{}
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {

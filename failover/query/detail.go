@@ -14,7 +14,10 @@ type Detail struct {
 	Maintenance string      `json:"maintenance,omitempty"` // InGroup, InCluster or empty
 	Members     []Member    `json:"members,omitempty"`     // sorted by name
 	BrokenRules []string    `json:"brokenRules,omitempty"` // the affinity rules that the group violates
-	Cutoff      string      `json:"cutoff,omitempty"`      // set while its owner fails a connectivity check, or its interface has failed
+
+	NoFailoverLeft bool `json:"noFailoverLeft,omitempty"` // it runs, and has used up its FailoverThreshold
+
+	Cutoff string `json:"cutoff,omitempty"` // set while its owner fails a connectivity check, or its interface has failed
 }
 
 // Member describes a resource of a group.

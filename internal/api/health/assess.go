@@ -20,6 +20,7 @@ type assessment struct {
 	found   []*Problem
 	absent  map[string]*Problem // by name: why a node is Down or Paused
 	witness *Problem            // nil unless it has failed
+	update  *Problem            // nil unless an update is unfinished
 
 	findings []*finding // the conditions of all nodes
 
@@ -38,6 +39,7 @@ func Assess(s Snapshot) Report {
 	noQuorum := a.judgeQuorum()
 	a.judgeConditions()
 	a.blameQuorum(noQuorum)
+	a.judgeUpdate()
 	a.judgeNodes()
 	a.judgeWitness()
 	if !s.NoQuorum {
@@ -51,6 +53,7 @@ func Assess(s Snapshot) Report {
 	}
 	a.addNotes()
 	a.noteFailovers()
+	a.noteUnpromoted()
 	for _, p := range s.Remarks {
 		a.found = append(a.found, &p)
 	}

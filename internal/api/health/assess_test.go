@@ -57,6 +57,15 @@ var problemCases = []struct {
 }{
 	{"nothing", func(*Snapshot) {}, nil},
 	{"a group that was taken offline", func(s *Snapshot) { s.Groups[0].State = "Offline" }, nil},
+	{"an update that runs", func(s *Snapshot) {
+		s.Nodes[2].State = "Paused"
+		s.Update = []byte(`{"token":"t","left":["N3"],"current":{"step":"command"}}`)
+	}, []string{`node-paused warning: node "N3" is Paused: it is being updated$`}},
+	{"an update that has stopped between two nodes", func(s *Snapshot) {
+		s.Nodes[2].State = "Paused"
+		s.Update = []byte(`{"done":["N1"],"left":["N2","N3"]}`)
+	}, []string{`update-stopped warning: cluster update has stopped`, `node-paused warning: node "N3" is Paused: clusctl node resume N3$`}},
+	{"the update of a later release", func(s *Snapshot) { s.Update = []byte(`{"current":{"step":"new"}}`) }, nil},
 	{"a first start", func(s *Snapshot) { s.stop("Shop", "Pending", Resource{State: "OnlinePending"}) }, nil},
 	{"a clone with one instance", func(s *Snapshot) { s.Clones[0].Replicas = nil }, nil},
 	{"one replica is enough", func(s *Snapshot) { s.Clones[0].Replicas[0].Unfit = "has no promotion score" }, nil},

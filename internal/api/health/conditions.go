@@ -44,6 +44,7 @@ const (
 	Suspensions        Kind = "repeated-suspensions"
 	BackupFailing      Kind = "backup-failing"
 	AlertsFailing      Kind = "alerts-failing"
+	AlertsDiffer       Kind = "alerts-differ"
 	FailoverImpaired   Kind = "failover-impaired"
 	NotServing         Kind = "not-serving"
 )

@@ -159,7 +159,7 @@ func (a *assessment) cannotStop(g *Group, r *Resource) *Problem {
 func (a *assessment) judgeStrays(g *Group) (p *Problem) {
 	for i := range g.Resources {
 		for _, x := range g.Resources[i].Strays {
-			if p = a.absent[x.Node]; p == nil || p.Kind == NodePaused {
+			if p = a.absent[x.Node]; p == nil || p.Kind == NodePaused || p.Kind == UpdateStopped {
 				p = a.add(MayRunElsewhere, g.Resources[i].object(), x.Text, "", "")
 				continue
 			}
@@ -286,6 +286,17 @@ func (a *assessment) replicaProblem(c *Clone) *Problem {
 		}
 	}
 	return nil
+}
+
+// noteUnpromoted names the clones that run without a primary because none is wanted.
+func (a *assessment) noteUnpromoted() {
+	for _, c := range a.Unpromoted {
+		detail, advice := "it has no primary role", "create a resource of type OCF Promotion for it"
+		if c.Role != "" {
+			detail, advice = "its instances run, but its primary role is offline", fmt.Sprintf("bring resource %q online", c.Role)
+		}
+		a.add(PrimaryOffline, Object{Class: ClassClone, Name: c.Clone}, fmt.Sprintf("clone %q has no primary", c.Clone), detail, advice)
+	}
 }
 
 // judgeReplicas reports a clone whose primary could not be replaced. A clone without replicas is a

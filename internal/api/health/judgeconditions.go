@@ -103,6 +103,7 @@ func (a *assessment) judgeConditions() {
 				f.problem.explain(kind, n.object())
 			}
 		}
+		f.problem.condition = fmt.Sprintf("%d %q %s", f.Peer, f.Network, f.Text)
 	}
 }
 
@@ -150,7 +151,7 @@ func (a *assessment) danger(lost *Node) string {
 func (a *assessment) noteFailovers() {
 	var names []string
 	for i := range a.Groups {
-		if g := &a.Groups[i]; g.NoFailoverLeft && g.State == "Online" {
+		if g := &a.Groups[i]; g.NoFailoverLeft && (g.State == "Online" || g.State == "PartialOnline") {
 			names = append(names, g.Name)
 		}
 	}

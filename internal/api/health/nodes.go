@@ -92,8 +92,7 @@ func (a *assessment) judgeState(n *Node, fault *Problem) {
 	case n.State == "Down":
 		a.absent[n.Name] = a.add(NodeDown, o, o.is("Down"), "", "start clusd there, or evict the node if it is lost for good")
 	case n.State == "Paused":
-		a.absent[n.Name] = a.add(NodePaused, o, o.is("Paused"), "", "")
-		a.absent[n.Name].advise(Resume)
+		a.absent[n.Name] = a.paused(o)
 	}
 	if n.Quarantined && n.State != "Down" {
 		a.add(NodeQuarantined, o, "quarantined: "+n.Name, "failed too often, so it gets a group only if no other node can host it", "find the cause").advise(ClearQuarantine)

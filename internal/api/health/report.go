@@ -1,6 +1,8 @@
 package health
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -45,6 +47,14 @@ type Problem struct {
 	Explains []Effect `json:"explains,omitempty"`
 	Advice   Advice   `json:"advice,omitzero"`
 	Output   []string `json:"output,omitempty"` // the last output of failed resources
+
+	condition string // identifies the Condition behind it, whichever nodes report that
+}
+
+// Identity returns a key that stays the same while a problem lasts, although its texts change. It
+// is valid for a result of Assess, and not for a problem that was decoded.
+func (p Problem) Identity() string {
+	return fmt.Sprintf("%s %s %s", p.Kind, p.Object.Class, cmp.Or(p.condition, p.Object.ID, p.Object.Name))
 }
 
 // Effect is a finding that is no problem of its own, because another problem causes it.
@@ -153,6 +163,9 @@ const (
 	NoRecipient      Kind = "no-recovery-recipient"
 	DNSFailing       Kind = "dns-update-failing"
 	FailoversUsedUp  Kind = "failovers-used-up"
+	PrimaryOffline   Kind = "primary-offline"
+	UpdateStopped    Kind = "update-stopped"
+	UpdateRunning    Kind = "update-running"
 	Other            Kind = "other"
 )
 
@@ -176,12 +189,13 @@ var kinds = map[Kind]struct {
 	RestartPending: {Note, true}, DirectoryKept: {Note, true},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
+	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},
 
 	TaskFailing: {Warning, false}, BackupFailing: {Warning, false}, AlertsFailing: {Warning, false}, NotServing: {Note, false},
 	NodeCopied: {Critical, false}, NodeTooOld: {Warning, false}, WrongClock: {Warning, false}, RotationUnfinished: {Warning, false},
 	ConnectionsBlocked: {Warning, false}, PacketLoss: {Warning, false}, LargePacketsLost: {Warning, false}, UDPBlocked: {Warning, false},
 	SlowDisk: {Warning, false}, OutOfFiles: {Critical, false}, FailoverImpaired: {Critical, false},
-	DNSFailing: {Warning, false}, Elections: {Warning, false}, Suspensions: {Warning, false},
+	DNSFailing: {Warning, false}, Elections: {Warning, false}, Suspensions: {Warning, false}, AlertsDiffer: {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

@@ -21,6 +21,7 @@ type Snapshot struct {
 	Suspended   []string // the resources that are suspended on Node now
 	Maintenance bool     // of the whole cluster
 	NoRecipient bool     // backups lack the cluster's key
+	Update      []byte   // the rollout.Record of an unfinished update, or nil
 
 	Nodes      []Node
 	Witness    Witness
@@ -28,6 +29,7 @@ type Snapshot struct {
 	Interfaces []Interface
 	Groups     []Group
 	Clones     []Clone // the promotable ones
+	Unpromoted []Unpromoted
 	Databases  []Database
 	Agents     []AgentUse // sorted by type
 	Checks     []Check
@@ -136,6 +138,12 @@ type Stray struct {
 type Clone struct {
 	Name     string
 	Replicas []Replica // the instances that are not promoted, on the nodes that may own the role
+}
+
+// Unpromoted is a promotable clone that runs, although no primary role of it should be online.
+type Unpromoted struct {
+	Clone string
+	Role  string // the name of such a resource; empty if there is none
 }
 
 // Replica is an instance that is meant to take over from a primary.

@@ -25,7 +25,10 @@ type Explanation struct {
 	Members     []Member   `json:"members"`
 	Decisions   []Decision `json:"decisions"` // newest first
 	BrokenRules []string   `json:"brokenRules,omitempty"`
-	Cutoff      string     `json:"cutoff,omitempty"`
+
+	NoFailoverLeft bool `json:"noFailoverLeft,omitempty"`
+
+	Cutoff string `json:"cutoff,omitempty"`
 
 	Waits string `json:"-"` // why the group has not started
 }
@@ -79,7 +82,7 @@ func Explain(group string, answer *client.Answer, detail *query.Detail, node fun
 	x := &Explanation{
 		Group: cmp.Or(detail.Name, group), State: client.Groups.StateName(answer.State), Owner: node(answer.Owner), Since: MachineTime(detail.Since),
 		Members: []Member{}, Decisions: []Decision{}, Waits: answer.Waits, Maintenance: detail.Maintenance,
-		BrokenRules: detail.BrokenRules, Cutoff: detail.Cutoff,
+		BrokenRules: detail.BrokenRules, Cutoff: detail.Cutoff, NoFailoverLeft: detail.NoFailoverLeft,
 	}
 	decided := func(at time.Time, resource string, d client.Decision) {
 		x.Decisions = append(x.Decisions, Decision{MachineTime(at), resource, d.What, d.Reason.Cause, d.Reason.Rule, d.Reason.Considered, at})

@@ -45,7 +45,8 @@ func (s *Status) harmless(p *health.Problem) bool {
 // checkWell returns the first problem or unfinished work of the cluster.
 func (s *Status) checkWell() error {
 	for i := range s.Problems {
-		if p := &s.Problems[i]; !s.harmless(p) {
+		// An update that edits clusd.yaml makes the files differ until it has finished.
+		if p := &s.Problems[i]; !s.harmless(p) && p.Kind != health.AlertsDiffer {
 			return errors.New(p.String())
 		}
 	}

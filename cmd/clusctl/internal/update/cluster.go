@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/rollout"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -42,12 +43,6 @@ const (
 
 	drainNone    = "0"
 	drainRunning = "1"
-)
-
-// The place of the record in the registry.
-const (
-	recordKey   = "ClusterUpdate"
-	recordValue = "Progress"
 )
 
 // Remote is a Cluster behind ClusAPI. It works with earlier releases of clusd too.
@@ -177,11 +172,11 @@ func (r Remote) Resume(ctx context.Context, node string) error {
 func (r Remote) Record(ctx context.Context) (data []byte, err error) {
 	var values []client.Value
 	err = r.Client.Do(ctx, func() (failed error) {
-		values, failed = r.Client.ValuesOf(recordKey)
+		values, failed = r.Client.ValuesOf(rollout.Key)
 		return failed
 	})
 	for _, v := range values {
-		if strings.EqualFold(v.Name, recordValue) {
+		if strings.EqualFold(v.Name, rollout.Value) {
 			return append([]byte{}, v.Data...), err
 		}
 	}
@@ -194,14 +189,14 @@ func (r Remote) SwapRecord(ctx context.Context, old, data []byte) error {
 		ifNotExists, ifEqual = 12, 13 // [MS-CMRP] 2.2.2.8
 		regBinary            = 3
 	)
-	condition := client.Command{Type: ifEqual, Name: recordValue, Kind: regBinary, Data: old}
+	condition := client.Command{Type: ifEqual, Name: rollout.Value, Kind: regBinary, Data: old}
 	if old == nil {
-		condition = client.Command{Type: ifNotExists, Name: recordValue}
+		condition = client.Command{Type: ifNotExists, Name: rollout.Value}
 	}
-	change := client.Command{Type: client.BatchSetValue, Name: recordValue, Kind: regBinary, Data: data}
+	change := client.Command{Type: client.BatchSetValue, Name: rollout.Value, Kind: regBinary, Data: data}
 	if data == nil {
-		change = client.Command{Type: client.BatchDeleteKey, Name: recordKey}
+		change = client.Command{Type: client.BatchDeleteKey, Name: rollout.Key}
 	}
-	batch := []client.Command{{Type: client.BatchCreateKey, Name: recordKey}, condition, change}
+	batch := []client.Command{{Type: client.BatchCreateKey, Name: rollout.Key}, condition, change}
 	return r.Client.Do(ctx, func() error { return r.Client.Batch(batch) })
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/rollout"
 	"clusd/internal/frontend/exit"
 )
 
@@ -19,7 +20,7 @@ func (u *Update) updateNode(ctx context.Context, node string) error {
 		return err
 	}
 	p := &u.record.Current
-	if p.Step == stepCheck || p.Step == stepDrain || p.Step == stepCommand {
+	if p.Step == rollout.StepCheck || p.Step == rollout.StepDrain || p.Step == rollout.StepCommand {
 		if err := u.drain(ctx, node); err != nil {
 			return err
 		}
@@ -27,16 +28,16 @@ func (u *Update) updateNode(ctx context.Context, node string) error {
 			return err
 		}
 	}
-	if p.Step == stepReturn {
+	if p.Step == rollout.StepReturn {
 		if err := u.awaitReturn(ctx, node); err != nil {
 			return err
 		}
 	}
-	if p.Step == stepResume {
+	if p.Step == rollout.StepResume {
 		if err := u.resume(ctx, node); err != nil {
 			return err
 		}
-		if err := u.enter(ctx, stepVerify); err != nil {
+		if err := u.enter(ctx, rollout.StepVerify); err != nil {
 			return err
 		}
 	}
@@ -82,7 +83,7 @@ func (u *Update) drain(ctx context.Context, node string) error {
 	p := &u.record.Current
 	u.Progress(node + ": checking that the cluster can spare it")
 	err := u.awaitWell(ctx, node, func(s *Status, n Node) error {
-		if p.Step == stepCheck {
+		if p.Step == rollout.StepCheck {
 			p.WasPaused = n.State == statePaused
 		}
 		return u.checkDrainable(ctx, s, node)
@@ -90,8 +91,8 @@ func (u *Update) drain(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	if p.Step == stepCheck {
-		if err = u.enter(ctx, stepDrain); err != nil {
+	if p.Step == rollout.StepCheck {
+		if err = u.enter(ctx, rollout.StepDrain); err != nil {
 			return err
 		}
 	}
@@ -107,7 +108,7 @@ func (u *Update) drain(ctx context.Context, node string) error {
 
 // runCommand runs the command. It accepts a lost connection if the node goes down.
 func (u *Update) runCommand(ctx context.Context, node string) error {
-	if err := u.enter(ctx, stepCommand); err != nil {
+	if err := u.enter(ctx, rollout.StepCommand); err != nil {
 		return err
 	}
 	u.Progress(node + ": running the command")
@@ -121,7 +122,7 @@ func (u *Update) runCommand(ctx context.Context, node string) error {
 	if err != nil {
 		return exit.Errorf(exit.Failure, "the command failed: %w", err)
 	}
-	return u.enter(ctx, stepReturn)
+	return u.enter(ctx, rollout.StepReturn)
 }
 
 // watchCommand observes the node while the command runs, because the command may outlast a reboot.
@@ -170,7 +171,7 @@ func (u *Update) awaitRestart(ctx context.Context, node string) error {
 	u.Progress(node + ": waiting for its restart")
 	err := u.awaitDown(ctx, node, u.Timeout)
 	if errors.Is(err, errNotRestarted) {
-		u.record.Current.Step = stepCommand
+		u.record.Current.Step = rollout.StepCommand
 		return fmt.Errorf("%w: pass --no-restart if the command restarts neither the machine nor clusd", err)
 	}
 	if err != nil {
@@ -203,7 +204,7 @@ func (u *Update) awaitReturn(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	return u.enter(ctx, stepResume)
+	return u.enter(ctx, rollout.StepResume)
 }
 
 // resume resumes the node, unless an administrator had paused it.

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/rollout"
 	"clusd/internal/frontend/exit"
 )
 
@@ -40,7 +41,7 @@ type Update struct {
 	Machine  string // the name of this machine, or of its node
 	Owner    string // describes this process to other administrators
 
-	record  record
+	record  rollout.Record
 	loaded  []byte // the stored record that Plan found
 	token   string // identifies this run in the record
 	claimed bool   // the stored record has had the token
@@ -85,7 +86,7 @@ func (u *Update) selectNodes(s *Status) error {
 	r := &u.record
 	switch {
 	case u.Continue:
-		r.dropEvicted(s.Nodes)
+		r.DropEvicted(s.Nodes)
 	case len(u.Nodes) == 0:
 		r.Left = slices.Clone(s.Nodes)
 	}
@@ -132,7 +133,7 @@ func (u *Update) updateNodes(ctx context.Context) error {
 		if err := u.updateNode(ctx, node); err != nil {
 			return fmt.Errorf("update %s: %w", node, err)
 		}
-		r.Done, r.Left, r.Current = append(r.Done, node), r.Left[1:], progress{}
+		r.Done, r.Left, r.Current = append(r.Done, node), r.Left[1:], rollout.Progress{}
 		u.Progress(fmt.Sprintf("%s: updated (%d of %d)", node, len(r.Done), len(r.Done)+len(r.Left)))
 	}
 	return u.store(ctx, nil)
@@ -142,7 +143,7 @@ func (u *Update) updateNodes(ctx context.Context) error {
 // node whose command has never started.
 func (u *Update) release(ctx context.Context) error {
 	var undone error
-	if u.record.Current.Step == stepDrain {
+	if u.record.Current.Step == rollout.StepDrain {
 		undone = u.undoDrain(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
@@ -157,7 +158,7 @@ func (u *Update) undoDrain(ctx context.Context) error {
 	if err := u.resume(ctx, u.record.Left[0]); err != nil {
 		return err
 	}
-	u.record.Current = progress{}
+	u.record.Current = rollout.Progress{}
 	return nil
 }
 

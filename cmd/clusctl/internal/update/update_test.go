@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/rollout"
 )
 
 func TestRestarts(t *testing.T) {
@@ -167,7 +167,7 @@ func (f *fake) strike(fault string, at int) bool {
 	err := u.Run(ctx)
 	f.repair()
 	want := "AB"
-	if r, _ := parseRecord(f.record); fault == "killed" && r.Current.Step == stepCommand && strings.HasSuffix(f.ran, r.Left[0]) {
+	if r, _ := rollout.Parse(f.record); fault == "killed" && r.Current.Step == rollout.StepCommand && strings.HasSuffix(f.ran, r.Left[0]) {
 		want = f.ran + strings.Join(r.Left, "") // the command's result was not recorded
 	}
 	switch {
@@ -192,15 +192,4 @@ func TestUnreadableRecord(t *testing.T) {
 			f.want(err, "", "", "")
 		})
 	}
-}
-
-func FuzzRecord(f *testing.F) {
-	f.Add([]byte(`{"done":["\u001b"],"left":["A","B"],"current":{"step":"drain"}}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		r, _ := parseRecord(data)
-		r.dropEvicted([]string{"A"})
-		if r.Current.Step != stepCheck && !slices.Contains(r.Left, "A") || strings.Contains(r.String(), "\x1b") {
-			t.Errorf("%q yields %#v", data, r)
-		}
-	})
 }

@@ -1295,6 +1295,7 @@ components:
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         decisions: {type: array, items: {$ref: '#/components/schemas/Decision'}, description: Newest first}
         brokenRules: {type: array, items: {type: string}, description: The affinity rules that the group violates}
+        noFailoverLeft: {type: boolean, description: 'The group runs, and has used up its FailoverThreshold'}
         cutoff: {type: string, description: Set while its node fails a connectivity check that it needs}
     Member:
       type: object
