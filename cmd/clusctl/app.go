@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"clusd/cmd/clusctl/internal/logins"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/usertext"
@@ -23,6 +22,8 @@ import (
 // app holds the state that all commands share: the cluster's hosts, the account and the output
 // format.
 type app struct {
+	loginFlag    loginFlag
+	login        *choice // set by config
 	hosts        []string
 	user         string
 	kerberos     bool
@@ -42,47 +43,38 @@ func newApp() *app {
 }
 
 // config builds the client configuration from flags, environment and profile, in that order of
-// precedence.
+// precedence. It chooses the login once, so a running command stays with its cluster.
 func (a *app) config(ctx context.Context) (client.Config, error) {
-	p, err := a.loadProfile()
-	if err != nil {
-		return client.Config{}, err
+	if a.login == nil {
+		s, err := a.loadLogins()
+		if err != nil {
+			return client.Config{}, err
+		}
+		chosen, hosts, err := a.chooseLogin(s)
+		if err != nil {
+			return client.Config{}, err
+		}
+		a.login = chosen
+		if len(hosts) > 0 {
+			a.hosts = hosts
+		}
 	}
-	cfg := client.Config{Nodes: a.hosts, User: a.user, Timeout: a.timeout, Reasons: true}
-	if env := a.getenv("CLUSCTL_HOST"); len(cfg.Nodes) == 0 && env != "" {
-		cfg.Nodes = strings.Split(env, ",")
-	}
+	cfg := client.Config{Nodes: logins.SplitHosts(a.hosts), User: a.user, Timeout: a.timeout, Reasons: true}
 	if len(cfg.Nodes) == 0 {
-		cfg.Nodes = p.Hosts
-	}
-	cfg.Nodes = splitHosts(cfg.Nodes)
-	if len(cfg.Nodes) == 0 {
-		err = a.useLocalNode(&cfg, p)
+		err := a.useLocalNode(&cfg)
 		return cfg, err
 	}
-	return cfg, a.account(ctx, &cfg, p)
-}
-
-// splitHosts splits host lists at commas and spaces.
-func splitHosts(hosts []string) []string {
-	return strings.FieldsFunc(strings.Join(hosts, ","), func(r rune) bool { return r == ',' || r == ' ' })
-}
-
-// covers reports whether the profile applies to all of hosts. A profile without hosts applies to
-// any host.
-func (p *profile) covers(hosts []string) bool {
-	own := splitHosts(p.Hosts)
-	return len(own) == 0 || !slices.ContainsFunc(hosts, func(host string) bool {
-		return !slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, host) })
-	})
+	err := a.account(ctx, &cfg)
+	return cfg, err
 }
 
 // account fills in the credentials: an account with its password, or the user's Kerberos tickets.
-func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err error) {
+func (a *app) account(ctx context.Context, cfg *client.Config) (err error) {
+	p := a.login
 	if a.kerberos && a.user != "" {
 		return exit.Usagef("--kerberos uses the account of your tickets: omit --user, or run kinit %s", a.user)
 	}
-	if cfg.User == "" && !a.kerberos {
+	if cfg.User == "" && !a.kerberos && !p.pinned {
 		cfg.User = a.getenv("CLUSCTL_USER")
 	}
 	named := cfg.User != ""
@@ -99,13 +91,7 @@ func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err 
 		}
 		return nil
 	}
-	cfg.Password = cmp.Or(a.password, a.getenv("CLUSCTL_PASSWORD"))
-	// Do not send the saved password to other hosts, where the same name may be a different
-	// account. The login command always asks, because the password may have changed.
-	if cfg.Password == "" && cfg.User == p.User && (!named || p.covers(cfg.Nodes)) && a.input == nil {
-		a.password = p.Password // also valid at the hosts that are discovered later
-		cfg.Password = a.password
-	}
+	a.findPassword(cfg, named)
 	if cfg.Password == "" {
 		if a.quiet {
 			return exit.Usagef("no password for %s", cfg.User)
@@ -119,6 +105,21 @@ func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err 
 		cfg.Domain, cfg.User = domain, name
 	}
 	return nil
+}
+
+// findPassword fills in a password that needs no prompt. A saved one limits the hosts to its own.
+func (a *app) findPassword(cfg *client.Config, accountNamed bool) {
+	p := a.login
+	// The command login always asks, because the password may have changed.
+	saved := p.Password != "" && cfg.User == p.User && a.input == nil
+	if overridden := p.pinned && (saved || a.getenv("CLUSCTL_HOST") != ""); a.password == "" && !overridden {
+		a.password = a.getenv("CLUSCTL_PASSWORD")
+	}
+	if trusted := p.among.Trusted(p.Login, cfg.Nodes, accountNamed); a.password == "" && saved && len(trusted) > 0 {
+		a.password = p.Password // also valid at the hosts that are discovered later
+		a.hosts, cfg.Nodes = trusted, trusted
+	}
+	cfg.Password = a.password
 }
 
 func (a *app) askPassword(ctx context.Context, user string) (string, error) {
@@ -221,42 +222,4 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client
 		err = errors.Join(err, c.Close())
 	}
 	return exit.Classify(ctx, err)
-}
-
-func (a *app) loginCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "login --host NODE[,NODE...] [--user NAME | --kerberos]",
-		Short: "Verify an account and save it in the profile",
-		Long: `Verify an account and save it with its password in the profile, a file that only you can read.
-On a terminal, login prompts for the password. Otherwise it reads one line from standard input.
-With --kerberos no password is saved: clusctl uses the tickets from kinit or your domain logon.`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			a.input = cmd.InOrStdin()
-			cfg, err := a.config(cmd.Context())
-			if err != nil {
-				return err
-			}
-			if cfg.Local != nil {
-				return exit.Usagef("login needs --host and an account; root on this node needs no login")
-			}
-			cfg.Stay = true // save all nodes in the profile
-			c, err := client.Dial(cmd.Context(), cfg)
-			if err != nil {
-				return exit.Classify(cmd.Context(), err)
-			}
-			if err = c.Close(); err != nil {
-				return err
-			}
-			user := cfg.User
-			if cfg.Domain != "" {
-				user = cfg.Domain + `\` + user
-			}
-			path, err := a.saveProfile(&profile{Hosts: c.Hosts(), Kerberos: cfg.Tickets != nil, User: user, Password: cfg.Password})
-			if err == nil {
-				fmt.Fprintf(cmd.OutOrStdout(), "Saved in %s.\n", path)
-			}
-			return err
-		},
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"clusd/cmd/clusctl/internal/assemble"
+	"clusd/cmd/clusctl/internal/logins"
 	naming "clusd/internal/api/names"
 	validation "clusd/internal/api/report"
 	"clusd/internal/api/timing"
@@ -46,7 +47,7 @@ func (a *app) createClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME --node MACHINE[,MACHINE...]",
 		Short: "Build a cluster of machines over ssh, with an account and the console",
-		Long: "Form a cluster on the first machine, join the others, start clusd on all, add an account, and save\nit in the profile.\n" +
+		Long: "Form a cluster on the first machine, join the others, start clusd on all, add an account, and save\nit as the current login, under the name of the cluster or of --login.\n" +
 			repeatHelp + "\n\n" + machinesHelp + `
 
 The account's password comes from --password-stdin, CLUSCTL_PASSWORD or a prompt. Without a
@@ -69,9 +70,13 @@ terminal, a random one is made and saved in the profile.`,
 		if err != nil {
 			return err
 		}
+		planned, err := a.plannedLogin(&f, plan)
+		if err != nil {
+			return err
+		}
 		printPlanWarnings(cmd, plan)
 		if !*dry {
-			if err = a.buildCluster(cmd, &f, plan); err != nil {
+			if err = a.buildCluster(cmd, &f, plan, planned); err != nil {
 				return err
 			}
 		}
@@ -117,17 +122,29 @@ func parseTargets(texts []string) (targets []assemble.Target, err error) {
 	return targets, err
 }
 
-// buildCluster runs the plan, saves the profile and tries it.
-func (a *app) buildCluster(cmd *cobra.Command, f *createFlags, plan *assemble.Plan) error {
+// plannedLogin returns the login of the cluster that a plan builds. It has the password that an
+// earlier run has saved, if any. It is an error if the login could not be saved.
+func (a *app) plannedLogin(f *createFlags, plan *assemble.Plan) (*logins.Login, error) {
 	const mapperPort = 135
-	p := &profile{User: f.Account}
+	p := &logins.Login{Name: a.loginName(), Cluster: strings.ToUpper(f.Name), User: f.Account}
 	for _, m := range plan.Machines {
 		host := m.Address.String()
 		if m.Facts.MapperPort != mapperPort {
 			host = netip.AddrPortFrom(m.Address, m.Facts.MapperPort).String()
 		}
 		p.Hosts = append(p.Hosts, host)
+		p.ClusterID = cmp.Or(p.ClusterID, m.Facts.ClusterID)
 	}
+	s, err := a.loadLogins()
+	if err != nil {
+		return nil, err
+	}
+	p.Password = s.PasswordFor(p)
+	return p, s.Put(new(*p))
+}
+
+// buildCluster runs the plan, saves the login and tries it.
+func (a *app) buildCluster(cmd *cobra.Command, f *createFlags, plan *assemble.Plan, p *logins.Login) error {
 	if err := a.choosePassword(cmd, f.passwordStdin, p); err != nil {
 		return err
 	}
@@ -144,7 +161,8 @@ func (a *app) buildCluster(cmd *cobra.Command, f *createFlags, plan *assemble.Pl
 	if err := a.runPlan(cmd, plan); err != nil {
 		return err
 	}
-	path, err := a.saveProfile(p)
+	p.ClusterID = plan.Machines[0].Facts.ClusterID
+	path, err := a.saveLogin(a.progress(cmd), p)
 	if err != nil {
 		return fmt.Errorf("the cluster runs, but: %w", err)
 	}
@@ -158,29 +176,20 @@ func (a *app) buildCluster(cmd *cobra.Command, f *createFlags, plan *assemble.Pl
 
 // choosePassword sets the password of p. It saves a random one at once, so that no failure loses
 // it.
-func (a *app) choosePassword(cmd *cobra.Command, fromStdin bool, p *profile) error {
-	old, err := a.loadProfile()
-	if err != nil {
-		return err
-	}
-	sameCluster := slices.ContainsFunc(p.Hosts, func(h string) bool { return slices.Contains(old.Hosts, h) })
-	switch p.Password = a.getenv("CLUSCTL_PASSWORD"); {
+func (a *app) choosePassword(cmd *cobra.Command, fromStdin bool, p *logins.Login) (err error) {
+	switch p.Password = cmp.Or(a.getenv("CLUSCTL_PASSWORD"), p.Password); {
 	case fromStdin:
 		if p.Password, err = usertext.ReadLine(cmd.InOrStdin()); errors.Is(err, io.EOF) {
 			err = exit.Usagef("--password-stdin: standard input is empty")
 		}
 	case p.Password != "":
-	case sameCluster && old.User == p.User && old.Password != "":
-		p.Password = old.Password
 	case term.IsTerminal(stdin()):
 		p.Password, err = askNewPassword(cmd.Context(), p.User)
-	case old.Password != "":
-		err = exit.Usagef("a random password would replace the one in your profile: give a password, or name another profile in CLUSCTL_PROFILE")
 	default:
 		var path string
 		p.Password = rand.Text()
-		if path, err = a.saveProfile(p); err == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "the password of %s is a random one, and is kept in %s\n", printable.String(p.User), path)
+		if path, err = a.updateLogins(func(s *logins.Set) error { return s.Put(p) }); err == nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "the password of %s is a random one, and is kept in %s\n", printable.String(p.User), path+logins.Suffix)
 		}
 	}
 	return err

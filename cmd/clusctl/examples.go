@@ -10,6 +10,9 @@ import (
 const examples = `
 clusctl login --host 192.0.2.11 --user admin
 clusctl login --kerberos --host node1.corp.example
+clusctl login rename CLUS1 lab
+clusctl login use lab
+clusctl status --login lab
 clusctl status --watch
 clusctl status -o json
 clusctl apply -f shop.yaml --dry-run

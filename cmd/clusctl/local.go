@@ -28,10 +28,10 @@ const (
 
 // useLocalNode makes cfg, which names no host, use the control socket of this machine's node. A
 // user who has named an account or a profile has not asked to act as root on this cluster.
-func (a *app) useLocalNode(cfg *client.Config, p *profile) error {
+func (a *app) useLocalNode(cfg *client.Config) error {
 	path := a.getenv("CLUSCTL_SOCKET")
-	named := a.hosts != nil || a.getenv("CLUSCTL_HOST") != "" || len(p.Hosts) > 0 ||
-		a.user != "" || a.getenv("CLUSCTL_USER") != "" || p.User != "" || a.kerberos || p.Kerberos
+	named := a.hosts != nil || a.getenv("CLUSCTL_HOST") != "" || a.loginName() != "" ||
+		a.user != "" || a.getenv("CLUSCTL_USER") != "" || a.login.User != "" || a.kerberos || a.login.Kerberos
 	if named || path == "none" || path == "" && a.getenv("CLUSCTL_PROFILE") != "" {
 		return exit.Usagef(noCluster)
 	}

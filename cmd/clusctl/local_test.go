@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/cmd/clusctl/internal/logins"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
@@ -32,9 +34,9 @@ func onNode(t *testing.T, dir string, env map[string]string) *app {
 func TestSocketIsTheLastResort(t *testing.T) {
 	dir := t.TempDir()
 	missing := filepath.Join(dir, "none")
-	saved := func(p profile) func(*app) {
+	saved := func(p logins.Login) func(*app) {
 		return func(a *app) {
-			if _, err := a.saveProfile(&p); err != nil {
+			if _, err := a.saveLogin(io.Discard, &p); err != nil {
 				t.Error(err)
 			}
 		}
@@ -55,8 +57,8 @@ func TestSocketIsTheLastResort(t *testing.T) {
 		"empty --host":             {set: func(a *app) { _ = a.root().PersistentFlags().Set("host", "") }},
 		"--user":                   {set: func(a *app) { a.user = "ann" }},
 		"--kerberos":               {set: func(a *app) { a.kerberos = true }},
-		"account in the profile":   {set: saved(profile{User: "ann"})},
-		"hosts in the profile":     {set: saved(profile{Hosts: []string{"n"}}), env: env{"KRB5CCNAME": missing}},
+		"account in the profile":   {set: saved(logins.Login{User: "ann"})},
+		"hosts in the profile":     {set: saved(logins.Login{Hosts: []string{"n"}}), env: env{"KRB5CCNAME": missing}},
 		"no node":                  {set: func(a *app) { a.nodeConfig = missing }},
 	} {
 		a := onNode(t, dir, c.env)

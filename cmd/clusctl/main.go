@@ -44,7 +44,7 @@ func (a *app) root() *cobra.Command {
 		Long: `clusctl administers a failover cluster over the cluster protocol, as Windows' tools do.
 
 The cluster and the account come from the first of these that is set: the flags; CLUSCTL_HOST,
-CLUSCTL_USER and CLUSCTL_PASSWORD; the profile that "clusctl login" writes. If none of them names
+CLUSCTL_USER and CLUSCTL_PASSWORD; CLUSCTL_LOGIN; the current login. If none of them names
 an account, clusctl uses your Kerberos tickets. If they name neither a cluster nor an account, root
 on a node administers that node's cluster without a password.`,
 		Version:       versionText(),
@@ -59,6 +59,8 @@ on a node administers that node's cluster without a password.`,
 		return exit.Usagef("%w; see %s --help", err, cmd.CommandPath())
 	})
 	flags := root.PersistentFlags()
+	flags.Var(&a.loginFlag, "login", "saved login to use instead of the current one; see clusctl login list")
+	_ = root.RegisterFlagCompletionFunc("login", a.completeLogin) // the flag exists
 	flags.StringSliceVarP(&a.hosts, "host", "H", nil, "names or addresses of nodes or of the cluster, tried in order; add :PORT if the endpoint mapper is not on port 135")
 	flags.StringVarP(&a.user, "user", "u", "", `account, as NAME or DOMAIN\NAME`)
 	flags.BoolVarP(&a.kerberos, "kerberos", "k", false, "log on with your Kerberos tickets (kinit, KRB5CCNAME); the default if no account is named")

@@ -70,6 +70,7 @@ func page(w io.Writer, cmd *cobra.Command) {
 			"**CLUSCTL_WITNESS_SECRET**\n: the password or key for clusctl quorum witness\n\n"+
 			"**CLUSCTL_SOCKET**\n: the control socket that is used if no host and no account is named, or none\n\n"+
 			"**CLUSCTL_JSON_ERRORS**\n: if 1, an error is also printed as a line of JSON\n\n"+
+			"**CLUSCTL_LOGIN**\n: the saved login to use instead of the current one\n\n"+
 			"**CLUSCTL_PROFILE**\n: path of the profile\n\n**NO_COLOR**\n: disables colours\n\n# ERRORS\n")
 		for _, e := range client.Explanations() {
 			fmt.Fprintf(w, "**%s** (%d)\n: %s\n\n", e.Name, e.Code, strings.TrimSuffix(e.Means+": "+e.Next, ": "))

@@ -172,13 +172,7 @@ func identifyCluster(c *client.Client, d map[string]any) (err error) {
 		return err
 	}
 	_, d["domain"], _ = strings.Cut(full, ".")
-	values, err := c.ValuesOf("")
-	d["id"] = ""
-	for _, v := range values {
-		if strings.EqualFold(v.Name, "ClusterInstanceID") {
-			d["id"] = (&client.Property{Syntax: proplist.SyntaxSZ, Data: v.Data}).Text()
-		}
-	}
+	d["id"], err = clusterID(c)
 	return err
 }
 

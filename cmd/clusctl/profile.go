@@ -1,25 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 
-	"clusd/internal/frontend/exit"
-	"clusd/internal/text/usertext"
-	"clusd/internal/text/yamltext"
+	"clusd/cmd/clusctl/internal/logins"
 )
-
-// profile is the file that supplies the hosts and the account when flags and environment do not.
-type profile struct {
-	Hosts    []string `json:"hosts"`
-	Kerberos bool     `json:"kerberos,omitempty"` // log on with the user's tickets
-	User     string   `json:"user,omitempty"`
-	Password string   `json:"password,omitempty"`
-}
 
 // profilePath returns CLUSCTL_PROFILE, or else clusctl.yaml in the user's configuration directory.
 func (a *app) profilePath() (string, error) {
@@ -33,87 +22,81 @@ func (a *app) profilePath() (string, error) {
 	return filepath.Join(dir, "clusd", "clusctl.yaml"), nil
 }
 
-// loadProfile reads the profile. A missing file is an empty profile. The file holds a password, so
-// loadProfile refuses it if other users have access to it.
-func (a *app) loadProfile() (*profile, error) {
+func (a *app) loadLogins() (*logins.Set, error) {
 	path, err := a.profilePath()
 	if err != nil {
-		return &profile{}, nil // a service has no home directory, but the environment may be enough
+		return &logins.Set{}, nil // a service has no home directory, but the environment may be enough
 	}
-	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &profile{}, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("profile: %w", err)
-	}
-	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 { // Windows has no mode bits
-		return nil, exit.Usagef("profile %s may be read by others: chmod 600 it", path)
-	}
-	data, err := usertext.Load(nil, path, usertext.MaxSettings)
-	if err != nil {
-		return nil, fmt.Errorf("profile: %w", err)
-	}
-	p, err := parseProfile(data)
-	if err != nil {
-		return nil, exit.Usagef("profile %w", usertext.InFile(path, err))
-	}
-	return p, nil
+	return logins.Load(path)
 }
 
-// parseProfile parses a profile. Its errors quote nothing of the file: after a typing error, even
-// a key may contain the password.
-func parseProfile(data []byte) (*profile, error) {
-	const allowed = "allowed keys: hosts, kerberos, user, password"
-	p := &profile{}
-	docs, err := yamltext.Parse(data)
-	switch {
-	case err != nil || len(docs) == 0:
-		return p, err
-	case len(docs) > 1:
-		return nil, usertext.Errorf(docs[1].Line, "a second document; allowed: one")
-	case docs[0].Kind != yamltext.Mapping:
-		return nil, usertext.Errorf(docs[0].Line, "not a mapping; %s", allowed)
-	}
-	for _, f := range docs[0].Fields {
-		v := f.Value
-		ok, takes := v.Kind <= yamltext.Scalar && !v.Anchored, "one value: put it in quotes"
-		switch f.Key {
-		case "hosts":
-			p.Hosts, ok = v.Texts()
-			takes = "a host or a list of hosts"
-		case "kerberos":
-			p.Kerberos, ok = yamltext.Bool(v.Text)
-			ok, takes = ok || v.Kind == yamltext.Null, "true or false"
-		case "user":
-			p.User = v.Text
-		case "password":
-			p.Password = v.Text
-		default:
-			return nil, usertext.Errorf(f.Line, "unknown key; %s", allowed)
-		}
-		if !ok {
-			return nil, usertext.Errorf(f.Line, "%s takes %s", f.Key, takes)
-		}
-	}
-	return p, nil
-}
-
-// saveProfile writes the profile and returns its path.
-func (a *app) saveProfile(p *profile) (string, error) {
+// updateLogins changes the saved logins, and returns the path of the profile.
+func (a *app) updateLogins(change func(*logins.Set) error) (string, error) {
 	path, err := a.profilePath()
 	if err != nil {
 		return "", err
 	}
-	text, err := yamltext.Marshal(p)
-	if err != nil {
-		return "", err
+	return path, logins.Update(path, change)
+}
+
+// loginName returns the login that the flag or the environment names, or "".
+func (a *app) loginName() string { return cmp.Or(string(a.loginFlag), a.getenv("CLUSCTL_LOGIN")) }
+
+// loginFlag is the value of --login. It refuses an empty name, so that an unset variable in a
+// script does not lead to the current cluster.
+type loginFlag string
+
+func (f *loginFlag) String() string { return string(*f) }
+func (*loginFlag) Type() string     { return "string" }
+
+func (f *loginFlag) Set(name string) error {
+	if name == "" {
+		return errors.New("the name is empty")
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return "", fmt.Errorf("profile: %w", err)
+	*f = loginFlag(name)
+	return nil
+}
+
+// choice is the login that a command uses. It is empty if there is none.
+type choice struct {
+	*logins.Login
+	among  *logins.Set
+	pinned bool // --login names it, so the hosts and the account in the environment do not apply
+}
+
+// chooseLogin picks the login for the flags and the environment. It returns the hosts to use.
+func (a *app) chooseLogin(s *logins.Set) (*choice, []string, error) {
+	c := &choice{Login: cmp.Or(s.Current, &logins.Login{}), among: s}
+	saving := a.input != nil // the command login may name a new login, and its hosts are never logins
+	if name := a.loginName(); name != "" {
+		l, err := s.Get(name)
+		if err != nil && !saving {
+			return nil, nil, err
+		}
+		c.Login = cmp.Or(l, &logins.Login{})
+		c.pinned = l != nil && a.loginFlag != ""
 	}
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		return "", fmt.Errorf("profile: %w", err)
+	given := a.hosts
+	if env := a.getenv("CLUSCTL_HOST"); len(given) == 0 && env != "" && !c.pinned {
+		given = []string{env}
 	}
-	return path, nil
+	if len(given) == 0 {
+		return c, c.Hosts, nil
+	}
+	hosts := logins.SplitHosts(given)
+	if c.pinned {
+		return c, hosts, nil
+	}
+	if len(hosts) == 1 && !saving {
+		l, err := s.Named(hosts[0], c.Login)
+		if err != nil {
+			return nil, nil, err
+		}
+		if l != nil {
+			c.Login = l
+			return c, l.Hosts, nil
+		}
+	}
+	c.Login = s.At(hosts, c.Login)
+	return c, hosts, nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,47 +10,6 @@ import (
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
-
-// A password means the same whether it was written by hand or by login.
-func TestProfilePasswords(t *testing.T) {
-	a := newApp()
-	path := filepath.Join(t.TempDir(), "clusctl.yaml")
-	a.getenv = func(string) string { return path }
-	for _, password := range []string{"007123", "1.10", "0x1F", "a\tb", ".inf", "null", "Yes", `a\b`} {
-		want := &profile{Hosts: []string{"127.0.0.1"}, User: `CORP\admin`, Password: password}
-		got, err := parseProfile([]byte("hosts: 127.0.0.1\r\nuser: CORP\\admin\r\npassword: " + password + "\r\n"))
-		if err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%q by hand: got %+v, %v", password, got, err)
-		}
-		if _, err = a.saveProfile(want); err != nil {
-			t.Fatal(err)
-		}
-		if got, err = a.loadProfile(); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%q saved: got %+v, %v", password, got, err)
-		}
-	}
-}
-
-func TestProfileErrorsQuoteNothing(t *testing.T) {
-	for _, line := range []string{
-		"password:secret", "password secret: x", "password: *secret", "password: !secret", "password: &secret x", "password: [secret]",
-		"password: {secret}", "password: \"secret", "password: secret\xfc", "kerberos: secret", "---\npassword: secret",
-	} {
-		_, err := parseProfile([]byte("user: admin\n" + line + "\n"))
-		if err == nil || !strings.HasPrefix(err.Error(), "line ") || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: got %v", line, err)
-		}
-	}
-}
-
-func FuzzProfile(f *testing.F) {
-	f.Add([]byte("hosts: [a, b]\nkerberos: no\nuser: u\npassword: p\n"))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if p, err := parseProfile(data); err == nil && p == nil {
-			t.Error("neither a profile nor an error")
-		}
-	})
-}
 
 // PowerShell pipes a password with a byte order mark, and saves it in UTF-16.
 func TestPasswordEncodings(t *testing.T) {

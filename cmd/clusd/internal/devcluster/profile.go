@@ -80,7 +80,7 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 // clusctlExample returns two indented commands. The first keeps clusctl from using another cluster
 // that the user has logged in to.
 func (d *Cluster) clusctlExample() string {
-	return fmt.Sprintf("  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%s\n  %s status",
+	return fmt.Sprintf("  export CLUSCTL_LOGIN= CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%s\n  %s status",
 		reason.ShellQuote(d.profile()), reason.ShellQuote(programPath("clusctl")))
 }
 
