@@ -31,10 +31,10 @@ func TestClaimOfPlannedResource(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if problems := string(w.ask(t, cluster, control.CheckObjects, in)); strings.Contains(problems, "already used by resource") != (want != 0) {
+		if problems := string(w.ask(t, cluster, control.CheckObjects.Code, in)); strings.Contains(problems, "already used by resource") != (want != 0) {
 			t.Errorf("%s: the problems are %s", device, problems)
 		}
-		wantStatus(t, device, w.ctl(t, cluster, control.CreateObjects, in, roomy).Status, want)
+		wantStatus(t, device, w.ctl(t, cluster, control.CreateObjects.Code, in, roomy).Status, want)
 	}
 }
 
@@ -44,10 +44,10 @@ func TestStoredChangeNeedsNoBuffer(t *testing.T) {
 	w := newWorld(t)
 	cluster := openAllObjects(t, w.client).cluster
 	in := []byte(`{"objects":[{"class":"group","name":"New"}]}`)
-	if got := w.ctl(t, cluster, control.CreateGroups, in, 0); got.Status != 0 || got.BytesReturned != 0 || got.Required != 1 {
+	if got := w.ctl(t, cluster, control.CreateGroups.Code, in, 0); got.Status != 0 || got.BytesReturned != 0 || got.Required != 1 {
 		t.Errorf("got %+v", got)
 	}
-	wantStatus(t, "again", w.ctl(t, cluster, control.CreateGroups, in, 0).Status, win32.ErrObjectAlreadyExists)
+	wantStatus(t, "again", w.ctl(t, cluster, control.CreateGroups.Code, in, 0).Status, win32.ErrObjectAlreadyExists)
 }
 
 func TestSetPossibleOwnersIsAllOrNothing(t *testing.T) {
@@ -69,7 +69,7 @@ func TestSetPossibleOwnersIsAllOrNothing(t *testing.T) {
 		{``, win32.ErrInvalidParameter, testNode + " SPARE1"},
 		{`"` + testNode + `","SPARE2"`, 0, testNode + " SPARE2"},
 	} {
-		wantStatus(t, c.nodes, w.ctl(t, cluster, control.SetPossibleOwners, []byte(`{"name":"R","owners":[`+c.nodes+`]}`), roomy).Status, c.status)
+		wantStatus(t, c.nodes, w.ctl(t, cluster, control.SetPossibleOwners.Code, []byte(`{"name":"R","owners":[`+c.nodes+`]}`), roomy).Status, c.status)
 		owners := must[wire.CreateResEnumOut](t, w.client, 22, wire.CreateResEnumIn{Resource: r, Type: admin.EnumPossibleOwners})
 		if got := strings.Join(names(owners.Enum), " "); got != c.want {
 			t.Errorf("after %s the owners are %s", c.nodes, got)

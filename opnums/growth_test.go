@@ -139,7 +139,7 @@ func sharedChanges(tb testing.TB, c *client, groups []wire.HGroup, phase func(ki
 		if err != nil {
 			tb.Fatal(err)
 		}
-		c.ask(tb, cluster, control.ChangeTopology, in)
+		c.ask(tb, cluster, control.ChangeTopology.Code, in)
 	}
 	phase("create-rule", func(i int, name string) {
 		editRule(topology.RuleEdit{Verb: topology.Create, Name: name, Type: failover.RuleSameNode, Add: []string{name, fmt.Sprint("old ", i)}})
@@ -153,7 +153,7 @@ func sharedChanges(tb testing.TB, c *client, groups []wire.HGroup, phase func(ki
 		if err != nil {
 			tb.Fatal(err)
 		}
-		c.ask(tb, cluster, control.ChangeClone, in)
+		c.ask(tb, cluster, control.ChangeClone.Code, in)
 	}
 	// Each verb has its own phase. A change that overtakes the plan of the same object makes the
 	// planner reload its state.

@@ -73,7 +73,7 @@ func accessWord(level access.Level) string {
 }
 
 func accountNames(c *client.Client) (names []access.Name, err error) {
-	err = ops.CallBulk(c, control.ListAccountNames, struct{}{}, &names)
+	err = ops.Call(c, control.ListAccountNames, control.None{}, &names)
 	return names, err
 }
 

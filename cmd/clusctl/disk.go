@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -32,7 +32,7 @@ nothing uses it. The nodes only read the disks. A cluster of one node has no ava
 	all := list.Flags().Bool("all", false, "also list the other disks, and why they are not available")
 	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) {
 		var found []disks.Disk
-		err := diskControl(c, control.ListDisks, nil, &found)
+		err := diskControl(c, control.ListDisks, control.None{}, &found)
 		return diskTable(found, *all), err
 	}), a.diskAddCommand())
 	return cmd
@@ -117,7 +117,7 @@ func wouldAddDisk(c *client.Client, out io.Writer, req disks.AddRequest) error {
 		}
 	}
 	var found []disks.Disk
-	if err := diskControl(c, control.ListDisks, nil, &found); err != nil {
+	if err := diskControl(c, control.ListDisks, control.None{}, &found); err != nil {
 		return err
 	}
 	switch i := slices.IndexFunc(found, func(d disks.Disk) bool { return d.Is(req.Disk) }); {
@@ -131,16 +131,7 @@ func wouldAddDisk(c *client.Client, out io.Writer, req disks.AddRequest) error {
 }
 
 // diskControl sends one of the cluster's control codes for disks.
-func diskControl(c *client.Client, code uint32, in, out any) error {
-	const room = 1 << 20 // a second call with a larger buffer would repeat the work
-	b, err := json.Marshal(in)
-	if err == nil {
-		b, err = c.Cluster().ControlSized(code, b, room)
-	}
-	if errors.Is(err, win32.ErrInvalidFunction) {
-		return fmt.Errorf("this server lists no disks; it is an older clusd, or not clusd: %w", err)
-	} else if err != nil {
-		return err
-	}
-	return json.Unmarshal(b, out)
+func diskControl[Request, Reply any](c *client.Client, code control.JSON[Request, Reply], request Request, out *Reply) error {
+	return ops.IfUnsupported(ops.Call(c, code, request, out),
+		fmt.Errorf("this server lists no disks; it is an older clusd, or not clusd: %w", win32.ErrInvalidFunction))
 }

@@ -39,7 +39,7 @@ func (a *app) keysCommand() *cobra.Command {
 }
 
 func readKeys(c *client.Client) (k control.Keys, err error) {
-	if err = ops.CallBulk(c, control.ReadKeys, struct{}{}, &k); errors.Is(err, ops.ErrNoBulk) {
+	if err = ops.Call(c, control.ReadKeys, control.None{}, &k); errors.Is(err, ops.ErrNoBulk) {
 		err = errNoRotation
 	}
 	return k, err

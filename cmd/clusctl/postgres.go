@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -117,23 +116,14 @@ func (a *app) planDatabase(ctx context.Context, req *postgres.CreateRequest, arg
 }
 
 func sendDatabase(c *client.Client, req *postgres.CreateRequest) (*postgres.CreateResult, error) {
-	const bufferSize = 16 << 10 // a buffer that is too small would repeat the request
-	in, err := json.Marshal(req)
-	if err != nil {
-		return nil, err
-	}
-	out, err := c.Cluster().ControlSized(control.CreatePostgreSQL, in, bufferSize)
-	switch {
-	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(out) == 0:
+	result := new(postgres.CreateResult)
+	switch err := ops.Call(c, control.CreatePostgreSQL, *req, &result); {
+	case errors.Is(err, ops.ErrNoBulk):
 		return nil, errors.New("the server lacks the type PostgreSQL: it needs a newer version of clusd")
 	case errors.Is(err, win32.ErrInvalidParameter), errors.Is(err, win32.ErrInvalidName):
 		return nil, exit.With(exit.Usage, err)
 	case err != nil:
 		return nil, err
-	}
-	result := &postgres.CreateResult{}
-	if err = json.Unmarshal(out, result); err != nil {
-		return nil, fmt.Errorf("decode the server's answer: %w", err)
 	}
 	return result, nil
 }

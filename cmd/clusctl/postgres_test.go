@@ -48,14 +48,14 @@ func (d *fakeDatabase) promote(node string) {
 func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut {
 	var answer any = struct{}{}
 	switch in.ControlCode {
-	case control.ListClones:
+	case control.ListClones.Code:
 		answer = []clones.Clone{d.Clone}
-	case control.ChangeClone:
+	case control.ChangeClone.Code:
 		var change clones.Change
 		if json.Unmarshal(in.InBuffer, &change) == nil && !change.DryRun {
 			d.named = change.Node
 		}
-	case control.CreatePostgreSQL:
+	case control.CreatePostgreSQL.Code:
 		var r postgres.CreateRequest
 		if json.Unmarshal(in.InBuffer, &r) == nil && !r.DryRun {
 			d.created = append(d.created, r)

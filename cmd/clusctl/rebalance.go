@@ -40,11 +40,11 @@ func (a *app) rebalanceCommand() *cobra.Command {
 func (a *app) rebalance(cmd *cobra.Command, f *verbFlags) error {
 	ctx := cmd.Context()
 	f.wait = f.wait || cmd.Flags().Changed("wait-timeout")
-	var plan balance.Plan
-	if err := a.callRebalance(ctx, control.PlanRebalance, nil, &plan); err != nil {
+	plan := new(balance.Plan)
+	if err := callRebalance(ctx, a, control.PlanRebalance, control.None{}, &plan); err != nil {
 		return err
 	}
-	if err := (rebalanceView{&plan}).print(a.screen(cmd), a.format); err != nil || f.dry || len(plan.Moves) == 0 {
+	if err := (rebalanceView{plan}).print(a.screen(cmd), a.format); err != nil || f.dry || len(plan.Moves) == 0 {
 		return err
 	}
 	if !f.yes {
@@ -65,9 +65,9 @@ func (a *app) rebalance(cmd *cobra.Command, f *verbFlags) error {
 	return nil
 }
 
-func (a *app) callRebalance(ctx context.Context, code uint32, request, out any) error {
+func callRebalance[Request, Reply any](ctx context.Context, a *app, code control.JSON[Request, Reply], request Request, out *Reply) error {
 	return a.run(ctx, func(c *client.Client) error {
-		err := ops.CallBulk(c, code, request, out)
+		err := ops.Call(c, code, request, out)
 		if errors.Is(err, ops.ErrNoBulk) {
 			return exit.Errorf(exit.Failure, "this server cannot rebalance, because it is not clusd or is an older version: use clusctl group move")
 		}
@@ -77,7 +77,7 @@ func (a *app) callRebalance(ctx context.Context, code uint32, request, out any) 
 
 // makeMove begins a move. With --wait, it returns when all its groups run on the target.
 func (a *app) makeMove(ctx context.Context, m *balance.Move, f *verbFlags) error {
-	if err := a.callRebalance(ctx, control.Rebalance, m, new(int)); err != nil || !f.wait {
+	if err := callRebalance(ctx, a, control.Rebalance, *m, new(int)); err != nil || !f.wait {
 		return err
 	}
 	for _, name := range m.Groups() {

@@ -75,7 +75,7 @@ func readRelations(c *client.Client, class bulk.Class, name string) (*bulk.Relat
 		return nil, err
 	}
 	var listing bulk.Listing
-	switch err := ops.CallBulk(c, control.ListObjects, bulk.ListRequest{Groups: []string{name}}, &listing); {
+	switch err := ops.Call(c, control.ListObjects, bulk.ListRequest{Groups: []string{name}}, &listing); {
 	case errors.Is(err, ops.ErrNoBulk), err == nil && len(listing.Groups) == 0:
 		return nil, ops.ErrNoRelations
 	case err != nil:

@@ -428,8 +428,8 @@ var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
-	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk)},
-	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL)},
+	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk.Code)},
+	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL.Code)},
 	{"postgres restart shop --yes", `(?s)ApiRestartResource .*ApiRestartResource .*ApiMoveGroup `},
 }
 
@@ -462,7 +462,7 @@ func TestDiskDryRun(t *testing.T) {
 	if out, err := clusctl(t, host, "disk", "add", "wwn-2", "--dry-run"); err == nil || !strings.Contains(err.Error(), "not available: it is mounted") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", control.AddDisk)) {
+	if strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", control.AddDisk.Code)) {
 		t.Errorf("a disk was added:\n%s", s.calls())
 	}
 }

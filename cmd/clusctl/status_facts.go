@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,14 +19,10 @@ import (
 
 // askHealth returns the server's own verdict, or nil if it has none.
 func askHealth(c *client.Client) (*health.Report, error) {
-	const bufferSize = 1 << 20
-	data, err := c.Cluster().ControlSized(control.Health, nil, bufferSize)
-	if errors.Is(err, win32.ErrInvalidFunction) || errors.Is(err, win32.ErrInvalidParameter) || errors.Is(err, win32.ErrNotSupported) || err == nil && len(data) == 0 {
-		return nil, nil
-	}
 	var r health.Report
-	if err == nil {
-		err = json.Unmarshal(data, &r)
+	err := ops.Call(c, control.Health, control.None{}, &r)
+	if errors.Is(err, ops.ErrNoBulk) || errors.Is(err, win32.ErrInvalidParameter) || errors.Is(err, win32.ErrNotSupported) {
+		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("health of the cluster: %w", err)

@@ -27,17 +27,13 @@ func (a *app) tokenCommand() *cobra.Command {
 	return cmd
 }
 
-func callTokens(c *client.Client, code uint32, request, reply any) error {
-	err := ops.CallBulk(c, code, request, reply)
-	if errors.Is(err, ops.ErrNoBulk) {
-		return errors.New("the server does not offer API tokens: it needs a newer version of clusd")
-	}
-	return err
+func callTokens[Request, Reply any](c *client.Client, code control.JSON[Request, Reply], request Request, out *Reply) error {
+	return ops.IfUnsupported(ops.Call(c, code, request, out), errors.New("the server does not offer API tokens: it needs a newer version of clusd"))
 }
 
 func listTokens(c *client.Client, _ []string) (view, error) {
 	var list []access.Token
-	err := callTokens(c, control.ListTokens, struct{}{}, &list)
+	err := callTokens(c, control.ListTokens, control.None{}, &list)
 	t := &table{empty: "There are no API tokens.", columns: []column{
 		{"NAME", "name", false},
 		{"ACCOUNT", "account", false},

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"clusd/internal/api/control"
 	validation "clusd/internal/api/report"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -50,18 +50,13 @@ The exit code is %d if a check fails or, with --strict, has a warning.`, exit.Un
 }
 
 func runValidation(c *client.Client, r *validation.Report) error {
-	const bufferSize = 1 << 20 // with too small a buffer, the validation would run twice
-	data, err := c.Cluster().ControlSized(control.Validate, nil, bufferSize)
-	switch {
+	switch err := ops.Call(c, control.Validate, control.None{}, &r); {
 	case errors.Is(err, client.Status(win32.ErrBusy)):
 		return errors.New("another validation is running: try again in half a minute")
-	case errors.Is(err, client.Status(win32.ErrInvalidFunction)), err == nil && len(data) == 0:
+	case errors.Is(err, ops.ErrNoBulk):
 		return errors.New("this node cannot validate the cluster: connect to a node with a current version of clusd")
 	case err != nil:
 		return fmt.Errorf("validate the cluster: %w", err)
-	}
-	if err = json.Unmarshal(data, r); err != nil {
-		return fmt.Errorf("decode the report: %w", err)
 	}
 	return nil
 }

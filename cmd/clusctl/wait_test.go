@@ -26,7 +26,7 @@ func whyAnswer(text string) wire.ClusterControlOut {
 // onlyWhy answers why questions with text, and finds no problem in a check of objects.
 func onlyWhy(text string) func(wire.ClusterControlIn) wire.ClusterControlOut {
 	return func(in wire.ClusterControlIn) wire.ClusterControlOut {
-		if in.ControlCode == control.CheckObjects {
+		if in.ControlCode == control.CheckObjects.Code {
 			return whyAnswer("[]")
 		}
 		return whyAnswer(text)

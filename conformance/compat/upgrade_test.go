@@ -100,8 +100,8 @@ func upgradeCluster(t *testing.T, r release, leaderFirst bool, upgrade func(*app
 func useNewFeatures(t *testing.T, c *nodes.Cluster, n *nodes.Node) (results []error) {
 	t.Helper()
 	for code, change := range map[uint32]any{
-		control.ChangeTopology: topology.Change{Rules: []topology.RuleEdit{{Verb: topology.Create, Name: "apart", Type: topology.DifferentNode}}},
-		control.ChangeClone:    clones.Change{Verb: clones.Create, Name: "agent", Type: "Generic Application"},
+		control.ChangeTopology.Code: topology.Change{Rules: []topology.RuleEdit{{Verb: topology.Create, Name: "apart", Type: topology.DifferentNode}}},
+		control.ChangeClone.Code:    clones.Change{Verb: clones.Create, Name: "agent", Type: "Generic Application"},
 	} {
 		in, err := json.Marshal(change)
 		check(t, err)

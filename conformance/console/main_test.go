@@ -73,7 +73,7 @@ func createClone(tb testing.TB, c *nodes.Cluster, name string) {
 		tb.Fatal(err)
 	}
 	c.Must(tb, func(cl *client.Client) error {
-		_, err := cl.Cluster().Control(control.ChangeClone, in)
+		_, err := cl.Cluster().Control(control.ChangeClone.Code, in)
 		return err
 	})
 }

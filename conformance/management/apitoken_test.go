@@ -23,8 +23,8 @@ func TestTokenOnAllNodes(t *testing.T) {
 	secrets := map[string]string{}
 	for _, name := range []string{"kept", "revoked"} {
 		var token access.Token
-		request := access.NewToken{Name: name, Account: "robot", Access: access.All, LifetimeSeconds: 3600}
-		c.Must(t, func(cl *client.Client) error { return ops.CallBulk(cl, control.CreateToken, request, &token) })
+		request := access.TokenRequest{NewToken: access.NewToken{Name: name, Account: "robot", Access: access.All, LifetimeSeconds: 3600}}
+		c.Must(t, func(cl *client.Client) error { return ops.Call(cl, control.CreateToken, request, &token) })
 		secrets[name] = token.Secret
 	}
 	as := func(name string, n *nodes.Node) httpAPI {

@@ -58,7 +58,7 @@ func (c *cluster) nameLostPrimary(ctx context.Context) error {
 	var list []clones.Clone
 	err := c.withClient(ctx, c.Members[0], func(cl *client.Client) error {
 		const bufferSize = 64 << 10
-		data, failed := cl.Cluster().ControlSized(control.ListClones, nil, bufferSize)
+		data, failed := cl.Cluster().ControlSized(control.ListClones.Code, nil, bufferSize)
 		return cmp.Or(failed, json.Unmarshal(data, &list))
 	})
 	if err != nil || len(list) == 0 || slices.ContainsFunc(list[0].Instances, func(i clones.Instance) bool { return !i.Behind }) {

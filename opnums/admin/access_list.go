@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"slices"
 
 	"clusd/clusdb/registry"
@@ -50,12 +49,9 @@ func (s *Session) namedSecurity(tx *registry.Tx) (*sd.Descriptor, []access.Name,
 }
 
 // listAccountNames implements control.ListAccountNames.
-func listAccountNames(x *controlOp) ([]byte, error) {
-	_, names, err := x.namedSecurity(x.tx)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(names)
+func listAccountNames(s *Session, tx *registry.Tx) ([]access.Name, error) {
+	_, list, err := s.namedSecurity(tx)
+	return list, err
 }
 
 // SetAccess grants or blocks the access of an account, which is given by its SID or name.

@@ -34,6 +34,8 @@ func (s *Session) AskControl(r ControlRequest) {
 	describe := controlActions[r.Code&control.Function]
 	target := s.Label(r.Target)
 	switch {
+	case row.describe != nil:
+		s.ask("%s", row.describe(target, r.Input))
 	case row.code != 0 && describe != nil:
 		s.ask("%s", describe(target, r.Input))
 	case row.action != "":
@@ -69,19 +71,6 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	0x40030a:                                   describeText("make %s the DNS domain of the %s"),
 	0x4000ce:                                   describeUpgrade,
 	0x4000f2:                                   describeAccountAccess,
-	control.CreateGroups & control.Function:    describeJSON(describeCreation),
-	control.SetPossibleOwners & control.Function: describeJSON(describeOwners),
-	control.CreateObjects & control.Function:     describeJSON(describeCreation),
-	control.SetRelations & control.Function:      describeJSON(describeRelations),
-	control.ChangeAttributes & control.Function:  describeJSON(describeAttributes),
-	control.ChangeClone & control.Function:       describeJSON(describeClone),
-	control.CreatePostgreSQL & control.Function:  describeJSON(describeDatabase),
-	control.ChangeTopology & control.Function:    describeJSON(describeTopology),
-	control.AddDisk & control.Function:           describeJSON(describeDisk),
-	control.SetWitness & control.Function:        describeJSON(describeWitness),
-	control.Rebalance & control.Function:         describeJSON(describeRebalance),
-	control.CreateToken & control.Function:       describeJSON(describeNewToken),
-	control.RevokeToken & control.Function:       describeJSON(describeRevocation),
 }
 
 func describeAs(format string) func(string, []byte) string {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -90,36 +89,17 @@ func describeTokenRequest(r *access.TokenRequest, verb string, details ...string
 	return withDetails(fmt.Sprintf("%s API token %.80s", verb, accounts.HideSecret(r.Name)), details)
 }
 
-// listAPITokens implements control.ListTokens.
-func listAPITokens(x *controlOp) ([]byte, error) {
-	list, err := x.APITokens()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(list)
-}
-
 // changeAPIToken implements control.CreateToken and control.RevokeToken.
-func changeAPIToken(change func(*Session, *access.NewToken) (access.Token, error)) func(*controlOp) ([]byte, error) {
-	return func(x *controlOp) (_ []byte, err error) {
-		var r access.TokenRequest
-		if !x.decodeJSON(&r) {
-			return nil, win32.ErrInvalidData
+func changeAPIToken(change func(*Session, *access.NewToken) (access.Token, error)) func(*Session, access.TokenRequest) (access.Token, error) {
+	return func(s *Session, r access.TokenRequest) (token access.Token, err error) {
+		if !r.DryRun {
+			return change(s, &r.NewToken)
 		}
-		var token access.Token
-		run := func() (failed error) {
-			token, failed = change(x.Session, &r.NewToken)
+		err = s.Rehearse(func() (failed error) {
+			token, failed = change(s, &r.NewToken)
 			return failed
-		}
-		if r.DryRun {
-			err = x.Rehearse(run)
-		} else {
-			err = run()
-		}
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(token)
+		})
+		return token, err
 	}
 }
 

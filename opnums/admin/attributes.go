@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -46,15 +45,6 @@ func (s *Session) AttributesOf(node string) (out attribute.Node, err error) {
 	return out, err
 }
 
-// listAttributes implements control.ListAttributes.
-func listAttributes(x *controlOp) ([]byte, error) {
-	list, err := x.Attributes()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(list)
-}
-
 // ChangeAttributes sets and deletes attributes of a node, all or none. Running groups follow the
 // new values. The result warns of a change that risks data, or that has no effect.
 func (s *Session) ChangeAttributes(change attribute.Change) (result attribute.Result, err error) {
@@ -75,19 +65,6 @@ func (s *Session) ChangeAttributes(change attribute.Change) (result attribute.Re
 		return result, nil
 	}
 	return result, err
-}
-
-// setAttributes implements control.ChangeAttributes.
-func setAttributes(x *controlOp) ([]byte, error) {
-	var change attribute.Change
-	if !x.decodeJSON(&change) {
-		return nil, win32.ErrInvalidParameter
-	}
-	result, err := x.ChangeAttributes(change)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(result)
 }
 
 func describeAttributes(c *attribute.Change) string {

@@ -3,7 +3,6 @@ package admin
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -145,13 +144,7 @@ func backupControls(class schema.Class) []controlRow {
 	}
 }
 
-func listRecipients(x *controlOp) ([]byte, error) {
-	r, err := x.Recovery()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(r)
-}
+func listRecipients(x *controlOp) ([]byte, error) { return encoded(x.Recovery()) }
 
 const downloadIDSize = 16
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 
@@ -83,25 +82,12 @@ func describeRebalance(m *balance.Move) string {
 	return "move group " + m.Group + " to node " + m.To + " to rebalance the cluster"
 }
 
-// planRebalance implements control.PlanRebalance.
-func planRebalance(x *controlOp) ([]byte, error) {
-	plan, err := x.PlanRebalance()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(plan)
-}
-
 // rebalance implements control.Rebalance.
-func rebalance(x *controlOp) ([]byte, error) {
-	var m balance.Move
-	if !x.decodeJSON(&m) || m.Group == "" {
-		return nil, win32.ErrInvalidParameter
+func rebalance(s *Session, m balance.Move) (int, error) {
+	if m.Group == "" {
+		return 0, win32.ErrInvalidParameter
 	}
-	if err := x.Rebalance(&m); err != nil {
-		return nil, err
-	}
-	return json.Marshal(1)
+	return 1, s.Rebalance(&m)
 }
 
 // spreads reports whether the planner chooses the first node of a new object. An older planner

@@ -33,9 +33,8 @@ type checker struct {
 }
 
 // checkInBulk implements control.CheckObjects.
-func checkInBulk(x *controlOp) ([]byte, error) {
-	var req bulk.CheckRequest
-	if !x.decodeJSON(&req) || len(req.Objects)+len(req.Secrets) > bulk.MaxObjects {
+func checkInBulk(x *controlOp, req bulk.CheckRequest) ([]byte, error) {
+	if len(req.Objects)+len(req.Secrets) > bulk.MaxObjects {
 		return nil, win32.ErrInvalidParameter
 	}
 	c := &checker{Session: x.Session, tx: x.tx, problems: []bulk.Problem{}}

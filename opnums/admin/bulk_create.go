@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -54,16 +53,9 @@ func (s *Session) CreateWithNeeds(objects []bulk.Object, needs Needs) ([]Named, 
 }
 
 // createInBulk implements control.CreateObjects and control.CreateGroups.
-func createInBulk(x *controlOp) ([]byte, error) {
-	var req bulk.CreateRequest
-	if !x.decodeJSON(&req) {
-		return nil, win32.ErrInvalidParameter
-	}
-	created, err := x.CreateObjects(req.Objects)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(len(created))
+func createInBulk(s *Session, req bulk.CreateRequest) (int, error) {
+	created, err := s.CreateObjects(req.Objects)
+	return len(created), err
 }
 
 // newObject is an object to create, with the names in its request resolved to IDs.

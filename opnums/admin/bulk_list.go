@@ -15,9 +15,8 @@ import (
 const listingSoftLimitBytes = 1 << 20
 
 // listInBulk implements control.ListObjects.
-func listInBulk(x *controlOp) ([]byte, error) {
-	var req bulk.ListRequest
-	if !x.decodeJSON(&req) || len(req.Groups) > bulk.MaxObjects {
+func listInBulk(x *controlOp, req bulk.ListRequest) ([]byte, error) {
+	if len(req.Groups) > bulk.MaxObjects {
 		return nil, win32.ErrInvalidParameter
 	}
 	var out struct { // a bulk.Listing whose groups are encoded one by one, to measure them

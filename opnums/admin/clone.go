@@ -62,11 +62,7 @@ func (s *Session) ChangeClone(change clones.Change) error {
 }
 
 // changeClone implements control.ChangeClone.
-func changeClone(x *controlOp) ([]byte, error) {
-	var change clones.Change
-	if !x.decodeJSON(&change) {
-		return nil, win32.ErrInvalidData
-	}
+func changeClone(x *controlOp, change clones.Change) ([]byte, error) {
 	err := x.ChangeClone(change)
 	if refusal, refused := errors.AsType[*reason.Error](err); change.DryRun && (refused && refusal.Status != win32.ErrAccessDenied || err == nil) {
 		return json.Marshal(cmp.Or(refusal, &reason.Error{}))

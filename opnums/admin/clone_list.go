@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -51,13 +50,7 @@ func ClonePath(tx *registry.Tx, name string) (string, error) {
 }
 
 // listClones implements control.ListClones.
-func listClones(x *controlOp) ([]byte, error) {
-	list, err := x.describeClones(x.tx)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(list)
-}
+func listClones(s *Session, tx *registry.Tx) ([]clones.Clone, error) { return s.describeClones(tx) }
 
 // describeClones describes the named clones, or all if none is named.
 func (s *Session) describeClones(tx *registry.Tx, names ...string) ([]clones.Clone, error) {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -217,21 +216,20 @@ func (s *Session) Concealed(o Object) (list []bulk.Concealed, err error) {
 }
 
 // listConcealed implements control.ListConcealed.
-func listConcealed(x *controlOp) ([]byte, error) {
-	var ref bulk.Ref
-	if !x.decodeJSON(&ref) || bulkClasses[ref.Class] == 0 {
+func listConcealed(s *Session, ref bulk.Ref) (list []bulk.Concealed, err error) {
+	if bulkClasses[ref.Class] == 0 {
 		return nil, win32.ErrInvalidParameter
 	}
-	e, err := x.lookup(x.tx, bulkClasses[ref.Class], ref.Name)
-	if err != nil {
-		return nil, err
-	}
-	l := &lister{Session: x.Session, tx: x.tx}
-	_, list := l.stored(bulkClasses[ref.Class], e)
-	if l.err != nil {
-		return nil, l.err
-	}
-	return json.Marshal(list)
+	err = s.View(func(tx *registry.Tx) error {
+		e, missing := s.lookup(tx, bulkClasses[ref.Class], ref.Name)
+		if missing != nil {
+			return missing
+		}
+		l := &lister{Session: s, tx: tx}
+		_, list = l.stored(bulkClasses[ref.Class], e)
+		return l.err
+	})
+	return list, err
 }
 
 // ConcealValue returns a value of a key as the caller may see it. It does not check access.

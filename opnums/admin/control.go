@@ -2,10 +2,7 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
-
-	"clusd/internal/api/reason"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -13,6 +10,7 @@ import (
 	"clusd/failover"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
+	"clusd/internal/api/reason"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -46,10 +44,12 @@ func controlRows(class schema.Class) []controlRow {
 		witnessControls(class), fenceControls(class))
 	for i := range rows {
 		if r := &rows[i]; r.name == "" { // a code that only clusd has
-			own, _ := control.Find(r.code)
-			r.all = own.Access == control.All && r.code&ControlModifies == 0
-			r.backup, r.action = own.Access == control.Backup, own.Action
-			if own.Access == control.AllUnaudited {
+			if r.own.Code == 0 {
+				r.own, _ = control.Find(r.code)
+			}
+			r.all = r.own.Access == control.All && r.code&ControlModifies == 0
+			r.backup, r.action = r.own.Access == control.Backup, r.own.Action
+			if r.own.Access == control.AllUnaudited {
 				r.run = requiringAll(r.run)
 			}
 		}
@@ -193,6 +193,9 @@ type controlRow struct {
 	emptyBuffer  bool                             // see ControlInfo.EmptyBuffer
 	exactBuffer  bool                             // see ControlInfo.ExactBuffer
 	checksBuffer bool                             // see ControlInfo.ChecksBuffer
+
+	own      control.Row                           // set for a code that only clusd has
+	describe func(target string, in []byte) string // if set, it replaces an entry in controlActions
 }
 
 // controlTable holds the control codes of each class. Class 0 is the cluster.
@@ -253,12 +256,10 @@ func (x *controlOp) text() (string, error) {
 	return s, nil
 }
 
-// decodeJSON decodes an input in JSON and reports whether it is valid. No input leaves v unchanged.
-func (x *controlOp) decodeJSON(v any) bool { return len(x.in) == 0 || json.Unmarshal(x.in, v) == nil }
-
-// inTurn runs a CPU-intensive code in a view, once it is the client's turn.
-func inTurn(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
-	return func(x *controlOp) (out []byte, err error) {
+// inTurn makes the step then of a CPU-intensive code run in a view, once it is the client's turn.
+func (r controlRow) inTurn() controlRow {
+	run := r.then
+	r.then = func(x *controlOp) (out []byte, err error) {
 		if err = x.client.TakeTurn(); err != nil {
 			return nil, err
 		}
@@ -269,6 +270,7 @@ func inTurn(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, erro
 		})
 		return out, err
 	}
+	return r
 }
 
 // none implements a code that succeeds without output.

@@ -16,11 +16,22 @@ func TestServerImplementsTheTableOfCodes(t *testing.T) {
 				t.Errorf("%#08x has two handlers", r.code)
 			}
 			seen[r.code] = true
-			own, ok := control.Find(r.code)
-			if ok != (r.name == "") {
-				t.Errorf("%#08x needs either a row in control.Table or its name in the specification", r.code)
+			if (r.own.Code != 0) != (r.name == "") {
+				t.Errorf("%#08x needs either a declaration in package control or its name in the specification", r.code)
 			}
-			served[own.Code] = true
+			if r.name != "" {
+				continue
+			}
+			served[r.own.Code] = true
+			if seen[r.code^control.Modifies] {
+				t.Errorf("%#08x has the function of another code", r.code)
+			}
+			if r.code&0x00200000 == 0 {
+				t.Errorf("%#08x is outside the range for users", r.code)
+			}
+			if r.code&control.Modifies != 0 && r.own.Access != control.All {
+				t.Errorf("%#08x modifies, so it requires full access", r.code)
+			}
 		}
 	}
 	for _, r := range control.Table {

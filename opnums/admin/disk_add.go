@@ -2,19 +2,17 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"iter"
 	"slices"
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
+	"clusd/internal/api/reason"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -244,7 +242,7 @@ func diskControls(class schema.Class) []controlRow {
 	}
 	switch class { //nolint:exhaustive // the other classes have no such codes
 	case 0:
-		return []controlRow{{code: control.ListDisks, run: none, then: listDisks}, {code: control.AddDisk, run: none, then: addDisk}}
+		return []controlRow{serveList(control.ListDisks, (*Session).surveyDisks), serve(control.AddDisk, addDisk, describeDisk)}
 	case schema.ClassResourceType:
 		return []controlRow{
 			ofDisks(0x02000195, "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", availableDisks(false)),
@@ -303,28 +301,12 @@ func isClusterable(x *controlOp) ([]byte, error) {
 	return nil, err
 }
 
-// listDisks implements control.ListDisks.
-func listDisks(x *controlOp) ([]byte, error) {
-	list, err := x.surveyDisks()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(list)
-}
-
 // addDisk implements control.AddDisk. A refusal is part of the output, for the clients that
 // ask for no reasons.
-func addDisk(x *controlOp) ([]byte, error) {
-	var req disks.AddRequest
-	if !x.decodeJSON(&req) {
-		return nil, win32.ErrInvalidParameter
+func addDisk(s *Session, req disks.AddRequest) (disks.AddResult, error) {
+	_, name, err := s.AddDisk(req)
+	if why := reason.Of(err); why != nil {
+		return disks.AddResult{Refusal: why.Text, Status: uint32(why.Status)}, nil
 	}
-	_, name, err := x.AddDisk(req)
-	switch why := reason.Of(err); {
-	case err == nil:
-		return json.Marshal(disks.AddResult{Resource: name})
-	case why != nil:
-		return json.Marshal(disks.AddResult{Refusal: why.Text, Status: uint32(why.Status)})
-	}
-	return nil, err
+	return disks.AddResult{Resource: name}, err
 }

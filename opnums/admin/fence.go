@@ -83,13 +83,7 @@ func requestFence(x *controlOp) ([]byte, error) {
 }
 
 // readFence implements control.ReadFence.
-func readFence(x *controlOp) ([]byte, error) {
-	s, err := x.fencingOf(x.tx, x.target)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(s)
-}
+func readFence(x *controlOp) ([]byte, error) { return encoded(x.fencingOf(x.tx, x.target)) }
 
 // checkNoDeviceDefaults rejects private properties of a fence agent's type. Fencing would ignore
 // them, and a password among them would not be stored as a secret.

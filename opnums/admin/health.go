@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
 	"clusd/clusdb"
@@ -91,10 +90,10 @@ func (s *Session) ExplainNoQuorum(err error) error {
 }
 
 // reportHealth implements control.Health.
-func reportHealth(x *controlOp) ([]byte, error) {
-	snapshot, err := x.Health()
+func reportHealth(s *Session) (health.Report, error) {
+	snapshot, err := s.Health()
 	if err != nil {
-		return nil, err
+		return health.Report{}, err
 	}
-	return json.Marshal(health.Assess(snapshot))
+	return health.Assess(snapshot), nil
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"errors"
 
 	"clusd/clusdb"
@@ -52,15 +51,7 @@ func keyControls(class schema.Class) []controlRow {
 		return nil
 	}
 	return []controlRow{
-		{code: control.ReadKeys, run: none, then: readKeys},
+		serveList(control.ReadKeys, (*Session).Keys),
 		{code: control.RotateKeys, run: none, then: func(x *controlOp) ([]byte, error) { return nil, x.RotateKeys() }},
 	}
-}
-
-func readKeys(x *controlOp) ([]byte, error) {
-	k, err := x.Keys()
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(k)
 }

@@ -180,16 +180,12 @@ func (s *Session) SetPossibleOwners(resource Object, nodes []string) error {
 }
 
 // setOwners implements control.SetPossibleOwners.
-func setOwners(x *controlOp) ([]byte, error) {
-	var req bulk.Object
-	if !x.decodeJSON(&req) {
-		return nil, win32.ErrInvalidParameter
-	}
-	r, err := x.Open(schema.ClassResource, req.Name, LevelAll)
+func setOwners(s *Session, req bulk.Object) (int, error) {
+	r, err := s.Open(schema.ClassResource, req.Name, LevelAll)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	return []byte("1"), x.SetPossibleOwners(r, req.Owners)
+	return 1, s.SetPossibleOwners(r, req.Owners)
 }
 
 // nodeNumbers returns the numbers of the nodes with the given names or IDs, without repetitions.

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -59,19 +58,6 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	}
 	result.SetPassword(generated)
 	return result, nil
-}
-
-// createPostgreSQL implements control.CreatePostgreSQL.
-func createPostgreSQL(x *controlOp) ([]byte, error) {
-	var req postgres.CreateRequest
-	if !x.decodeJSON(&req) {
-		return nil, win32.ErrInvalidData
-	}
-	result, err := x.CreatePostgreSQL(req)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(result)
 }
 
 // describeDatabase leaves out the password and the properties.

@@ -28,13 +28,7 @@ func (s *Session) SetRelations(change bulk.Relations) error {
 }
 
 // setRelations implements control.SetRelations.
-func setRelations(x *controlOp) ([]byte, error) {
-	var change bulk.Relations
-	if !x.decodeJSON(&change) {
-		return nil, win32.ErrInvalidParameter
-	}
-	return []byte("1"), x.SetRelations(change)
-}
+func setRelations(s *Session, change bulk.Relations) (int, error) { return 1, s.SetRelations(change) }
 
 func describeRelations(r *bulk.Relations) string {
 	var settings []string

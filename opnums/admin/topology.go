@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"slices"
 
 	"clusd/clusdb/registry"
@@ -78,19 +77,9 @@ func (s *Session) ChangeTopology(change topology.Change) error {
 	})
 }
 
-// readTopology implements control.ReadTopology.
-func readTopology(x *controlOp) ([]byte, error) {
-	c, err := x.topology(x.tx)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(c)
-}
-
 // changeTopology implements control.ChangeTopology.
-func changeTopology(x *controlOp) ([]byte, error) {
-	var change topology.Change
-	if len(x.in) > topology.MaxBytes || !x.decodeJSON(&change) {
+func changeTopology(x *controlOp, change topology.Change) ([]byte, error) {
+	if len(x.in) > topology.MaxBytes {
 		return nil, win32.ErrInvalidData
 	}
 	return nil, x.ChangeTopology(change)

@@ -2,9 +2,7 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 
-	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/internal/api/report"
 	"clusd/opnums/win32"
@@ -31,15 +29,4 @@ func (s *Session) Validate() (*report.Report, error) {
 		return nil, err
 	}
 	return v.ValidateCluster(s.ctx, &now)
-}
-
-// validateCluster implements control.Validate.
-func validateCluster() controlRow {
-	return controlRow{code: control.Validate, run: none, then: func(x *controlOp) ([]byte, error) {
-		r, err := x.Validate()
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(r)
-	}}
 }

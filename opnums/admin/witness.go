@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -346,13 +345,13 @@ func (s *Session) await(holds func() bool) bool {
 
 func clusterWitnessControls() []controlRow {
 	return []controlRow{
-		{code: control.ReadWitness, run: none, then: witnessState},
-		{code: control.SetWitness, run: none, then: setWitness},
+		serveList(control.ReadWitness, witnessState),
+		serve(control.SetWitness, setWitness, describeWitness),
 	}
 }
 
 // witnessState implements control.ReadWitness.
-func witnessState(x *controlOp) ([]byte, error) { return json.Marshal(x.storeState()) }
+func witnessState(s *Session) (quorumsetup.State, error) { return s.storeState(), nil }
 
 func (s *Session) storeState() quorumsetup.State {
 	w := s.db.WitnessStatus()
@@ -362,14 +361,11 @@ func (s *Session) storeState() quorumsetup.State {
 }
 
 // setWitness implements control.SetWitness.
-func setWitness(x *controlOp) ([]byte, error) {
-	var req quorumsetup.Request
-	if !x.decodeJSON(&req) {
-		return nil, win32.ErrInvalidParameter
+func setWitness(s *Session, req quorumsetup.Request) (quorumsetup.Result, error) {
+	result, err := s.SetWitness(req)
+	result.Refusal = causeOf(err)
+	if result.Refusal != "" {
+		return result, nil
 	}
-	result, err := x.SetWitness(req)
-	if result.Refusal = causeOf(err); err != nil && result.Refusal == "" {
-		return nil, err
-	}
-	return json.Marshal(result)
+	return result, err
 }

@@ -3,15 +3,56 @@
 // code keeps its number and its meaning.
 package control
 
-// Codes of the cluster.
+import (
+	"clusd/internal/api/access"
+	"clusd/internal/api/attribute"
+	"clusd/internal/api/balance"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/disks"
+	"clusd/internal/api/health"
+	"clusd/internal/api/postgres"
+	"clusd/internal/api/quorumsetup"
+	"clusd/internal/api/reason"
+	"clusd/internal/api/report"
+	"clusd/internal/api/topology"
+)
+
+// Codes of the cluster that exchange JSON.
+var (
+	ListObjects       = JSON[bulk.ListRequest, bulk.Listing]{Code: 0x07200415, Access: Read}
+	CheckObjects      = JSON[bulk.CheckRequest, []bulk.Problem]{Code: 0x07200419, Access: Read}
+	CreateGroups      = JSON[bulk.CreateRequest, int]{Code: 0x0760041e, Access: All} // like CreateObjects, but older servers ignore owners and dependencies
+	ListClones        = JSON[None, []clones.Clone]{Code: 0x07200451, Access: Read}
+	ChangeClone       = JSON[clones.Change, reason.Error]{Code: 0x07600456, Access: All} // replies only to a dry run; the Status may be 0
+	ListDisks         = JSON[None, []disks.Disk]{Code: 0x07200505, Access: Read}
+	AddDisk           = JSON[disks.AddRequest, disks.AddResult]{Code: 0x0760050a, Access: All}
+	ReadWitness       = JSON[None, quorumsetup.State]{Code: 0x07200521, Access: Read}
+	SetWitness        = JSON[quorumsetup.Request, quorumsetup.Result]{Code: 0x07600526, Access: All, Action: "set witness"}
+	ReadTopology      = JSON[None, *topology.Config]{Code: 0x07200541, Access: Read}
+	ChangeTopology    = JSON[topology.Change, None]{Code: 0x07600546, Access: All}
+	Validate          = JSON[None, *report.Report]{Code: 0x07200581, Access: All, Action: "validate the cluster"}
+	Health            = JSON[None, health.Report]{Code: 0x07200711, Access: Read}
+	ListConcealed     = JSON[bulk.Ref, []bulk.Concealed]{Code: 0x07200701, Access: Read}
+	CreateObjects     = JSON[bulk.CreateRequest, int]{Code: 0x07600732, Access: All} // returns the number of objects
+	SetPossibleOwners = JSON[bulk.Object, int]{Code: 0x07600736, Access: All}        // takes the Name and Owners of a resource; returns 1
+	SetRelations      = JSON[bulk.Relations, int]{Code: 0x07600792, Access: All}     // returns 1
+	ListAttributes    = JSON[None, []attribute.Node]{Code: 0x072007d1, Access: Read}
+	ChangeAttributes  = JSON[attribute.Change, attribute.Result]{Code: 0x076007d6, Access: All}
+	CreatePostgreSQL  = JSON[postgres.CreateRequest, *postgres.CreateResult]{Code: 0x07600802, Access: All}
+	ListAccountNames  = JSON[None, []access.Name]{Code: 0x07200881, Access: Read} // a reader gets only the accounts that the access list has
+	ListTokens        = JSON[None, []access.Token]{Code: 0x07200885, Access: AllUnaudited}
+	CreateToken       = JSON[access.TokenRequest, access.Token]{Code: 0x0760088a, Access: All}
+	RevokeToken       = JSON[access.TokenRequest, access.Token]{Code: 0x0760088e, Access: All}
+	PlanRebalance     = JSON[None, *balance.Plan]{Code: 0x072008c1, Access: Read}
+	Rebalance         = JSON[balance.Move, int]{Code: 0x076008c6, Access: All} // begins one move of the plan; returns 1
+	ReadKeys          = JSON[None, Keys]{Code: 0x07200901, Access: AllUnaudited}
+)
+
+// The other codes of the cluster.
 const (
 	Ask             = 0x07200401 // answers a question of one of the kinds in questions.go
 	ListMaintenance = 0x0720040d
-	ListObjects     = 0x07200415
-	CheckObjects    = 0x07200419
-	CreateGroups    = 0x0760041e // like CreateObjects, but older servers ignore owners and dependencies
-	ListClones      = 0x07200451
-	ChangeClone     = 0x07600456 // replies only to a dry run; the Status may be 0
 	ExplainType     = 0x07200485 // says why the node cannot use the file of a resource type
 	BeginBackup     = 0x072004c1 // returns an archive's ID in 16 bytes and its size in 8
 	ReadBackup      = 0x072004c5 // takes the ID and an offset of 8 bytes; returns up to 1 MiB
@@ -19,33 +60,7 @@ const (
 	ListRecipients  = 0x072004cd
 	AddRecipient    = 0x076004d2
 	RemoveRecipient = 0x076004d6
-	ListDisks       = 0x07200505
-	AddDisk         = 0x0760050a
-	ReadWitness     = 0x07200521
-	SetWitness      = 0x07600526
-	ReadTopology    = 0x07200541
-	ChangeTopology  = 0x07600546
-	Validate        = 0x07200581
-	Health          = 0x07200711
-	ListConcealed   = 0x07200701
-
-	CreateObjects     = 0x07600732 // returns the number of objects
-	SetPossibleOwners = 0x07600736 // takes the Name and Owners of a resource; returns 1
-	SetRelations      = 0x07600792 // returns 1
-	ListAttributes    = 0x072007d1
-	ChangeAttributes  = 0x076007d6
-	CreatePostgreSQL  = 0x07600802
-
-	ListAccountNames = 0x07200881 // a reader gets only the accounts that the access list has
-	ListTokens       = 0x07200885
-	CreateToken      = 0x0760088a
-	RevokeToken      = 0x0760088e
-
-	PlanRebalance = 0x072008c1
-	Rebalance     = 0x076008c6 // begins one move of the plan; returns 1
-
-	ReadKeys   = 0x07200901
-	RotateKeys = 0x07600906
+	RotateKeys      = 0x07600906
 )
 
 // Codes of a node.
@@ -77,21 +92,10 @@ const (
 	SetMaintenance = 0x00e0040a // turns maintenance mode on or off
 )
 
-// Table has one row for each code.
+// Table has one row for each code that is a constant.
 var Table = []Row{
 	{Code: Ask, Access: Read, Request: "query.Question", Reply: "JSON"},
 	{Code: ListMaintenance, Access: Read, Reply: "control.Maintenance"},
-	{Code: ListObjects, Access: Read, Request: "bulk.ListRequest", Reply: "bulk.Listing"},
-	{Code: CheckObjects, Access: Read, Request: "bulk.CheckRequest", Reply: "[]bulk.Problem"},
-	{Code: CreateGroups, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
-	{Code: CreateObjects, Access: All, Request: "bulk.CreateRequest", Reply: "JSON"},
-	{Code: SetPossibleOwners, Access: All, Request: "bulk.Object", Reply: "JSON"},
-	{Code: SetRelations, Access: All, Request: "bulk.Relations", Reply: "JSON"},
-	{Code: ListAttributes, Access: Read, Reply: "[]attribute.Node"},
-	{Code: ChangeAttributes, Access: All, Request: "attribute.Change", Reply: "attribute.Result"},
-	{Code: ListClones, Access: Read, Reply: "[]clones.Clone"},
-	{Code: ChangeClone, Access: All, Request: "clones.Change", Reply: "reason.Error"},
-	{Code: CreatePostgreSQL, Access: All, Request: "postgres.CreateRequest", Reply: "postgres.CreateResult"},
 	{Code: ExplainType, Access: All, Request: "text", Reply: "text"},
 	{Code: BeginBackup, Access: Backup, Reply: "bytes", Action: "back up"},
 	{Code: ReadBackup, Access: Backup, Request: "bytes", Reply: "bytes"},
@@ -99,22 +103,6 @@ var Table = []Row{
 	{Code: ListRecipients, Access: All, Reply: "control.Recovery", Action: "list backup recipients"},
 	{Code: AddRecipient, Access: All, Request: "text", Action: "add backup recipient"},
 	{Code: RemoveRecipient, Access: All, Request: "text", Action: "remove backup recipient"},
-	{Code: ListDisks, Access: Read, Reply: "[]disks.Disk"},
-	{Code: AddDisk, Access: All, Request: "disks.AddRequest", Reply: "disks.AddResult"},
-	{Code: ReadWitness, Access: Read, Reply: "quorumsetup.State"},
-	{Code: SetWitness, Access: All, Request: "quorumsetup.Request", Reply: "quorumsetup.Result", Action: "set witness"},
-	{Code: ReadTopology, Access: Read, Reply: "topology.Config"},
-	{Code: ChangeTopology, Access: All, Request: "topology.Change"},
-	{Code: Health, Access: Read, Reply: "health.Report"},
-	{Code: Validate, Access: All, Reply: "report.Report", Action: "validate the cluster"},
-	{Code: ListConcealed, Access: Read, Request: "bulk.Ref", Reply: "[]bulk.Concealed"},
-	{Code: ListAccountNames, Access: Read, Reply: "[]access.Name"},
-	{Code: ListTokens, Access: AllUnaudited, Reply: "[]access.Token"},
-	{Code: CreateToken, Access: All, Request: "access.TokenRequest", Reply: "access.Token"},
-	{Code: RevokeToken, Access: All, Request: "access.TokenRequest", Reply: "access.Token"},
-	{Code: PlanRebalance, Access: Read, Reply: "balance.Plan"},
-	{Code: Rebalance, Access: All, Request: "balance.Move", Reply: "JSON"},
-	{Code: ReadKeys, Access: AllUnaudited, Reply: "control.Keys"},
 	{Code: RotateKeys, Access: All},
 	{Code: ClearQuarantine, Access: All},
 	{Code: CancelDrain, Access: All},

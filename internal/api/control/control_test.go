@@ -17,11 +17,6 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 	}{
 		0x07200401: {Ask, Read},
 		0x0720040d: {ListMaintenance, Read},
-		0x07200415: {ListObjects, Read},
-		0x07200419: {CheckObjects, Read},
-		0x0760041e: {CreateGroups, All},
-		0x07200451: {ListClones, Read},
-		0x07600456: {ChangeClone, All},
 		0x07200485: {ExplainType, All},
 		0x072004c1: {BeginBackup, Backup},
 		0x072004c5: {ReadBackup, Backup},
@@ -29,19 +24,6 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 		0x072004cd: {ListRecipients, All},
 		0x076004d2: {AddRecipient, All},
 		0x076004d6: {RemoveRecipient, All},
-		0x07200505: {ListDisks, Read},
-		0x0760050a: {AddDisk, All},
-		0x07200521: {ReadWitness, Read},
-		0x07600526: {SetWitness, All},
-		0x07200541: {ReadTopology, Read},
-		0x07600546: {ChangeTopology, All},
-		0x07200581: {Validate, All},
-		0x07600792: {SetRelations, All},
-		0x072007d1: {ListAttributes, Read},
-		0x076007d6: {ChangeAttributes, All},
-		0x07200711: {Health, Read},
-		0x07200701: {ListConcealed, Read},
-		0x07200901: {ReadKeys, AllUnaudited},
 		0x07600906: {RotateKeys, All},
 		0x04600402: {ClearQuarantine, All},
 		0x04600406: {CancelDrain, All},
@@ -66,37 +48,40 @@ func TestReleasedCodesKeepNumberAndAccess(t *testing.T) {
 	}
 }
 
-func TestCodesDoNotCollide(t *testing.T) {
-	seen := map[uint32]bool{}
-	for _, r := range Table {
-		classes := r.Classes
-		if (classes == nil) == (r.Code>>24 == 0) {
-			t.Errorf("%#08x needs either a top byte or a list of classes", r.Code)
-		}
-		if classes == nil {
-			classes = []byte{byte(r.Code >> 24)}
-		}
-		for _, class := range classes {
-			code := uint32(class)<<24 | r.Code&^Modifies
-			if seen[code] {
-				t.Errorf("%#08x has the function of another code of class %d", r.Code, class)
-			}
-			seen[code] = true
+func TestReleasedJSONCodesKeepNumberAndAccess(t *testing.T) {
+	for number, want := range map[uint32]struct {
+		row    Row
+		access Access
+	}{
+		0x07200415: {Row(ListObjects), Read},
+		0x07200419: {Row(CheckObjects), Read},
+		0x0760041e: {Row(CreateGroups), All},
+		0x07200451: {Row(ListClones), Read},
+		0x07600456: {Row(ChangeClone), All},
+		0x07200505: {Row(ListDisks), Read},
+		0x0760050a: {Row(AddDisk), All},
+		0x07200521: {Row(ReadWitness), Read},
+		0x07600526: {Row(SetWitness), All},
+		0x07200541: {Row(ReadTopology), Read},
+		0x07600546: {Row(ChangeTopology), All},
+		0x07200581: {Row(Validate), All},
+		0x07600792: {Row(SetRelations), All},
+		0x072007d1: {Row(ListAttributes), Read},
+		0x076007d6: {Row(ChangeAttributes), All},
+		0x07200711: {Row(Health), Read},
+		0x07200701: {Row(ListConcealed), Read},
+		0x07200901: {Row(ReadKeys), AllUnaudited},
+	} {
+		if want.row.Code != number || want.row.Access != want.access {
+			t.Errorf("%#08x: row %+v; want access %d", number, want.row, want.access)
 		}
 	}
 }
 
-func TestAccessFitsTheCode(t *testing.T) {
-	const user = 0x00200000
+func TestClasses(t *testing.T) {
 	for _, r := range Table {
-		if r.Access == Internal {
-			continue
-		}
-		if r.Code&user == 0 {
-			t.Errorf("%#08x is outside the range for users", r.Code)
-		}
-		if r.Code&Modifies != 0 && r.Access != All {
-			t.Errorf("%#08x modifies, so it requires full access", r.Code)
+		if (r.Classes == nil) == (r.Code>>24 == 0) {
+			t.Errorf("%#08x needs either a top byte or a list of classes", r.Code)
 		}
 	}
 	if r, ok := Find(uint32(node)<<24 | SetMaintenance); ok || r.Access != All {

@@ -49,6 +49,12 @@ type Row struct {
 	Action string // if set, the code is audited under this name
 }
 
+// JSON describes a code of the cluster with the types that it exchanges as JSON.
+type JSON[Request, Reply any] Row
+
+// None is the request or the reply of a code that has none.
+type None = struct{}
+
 // Find returns the row of a code that has its top byte. An unknown code gets the zero Row, which
 // requires full access.
 func Find(code uint32) (Row, bool) {

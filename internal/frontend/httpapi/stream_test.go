@@ -143,7 +143,7 @@ func BenchmarkThousandGroups(b *testing.B) {
 		}
 		in, err := json.Marshal(r)
 		f.ok(err)
-		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects, Input: in})
+		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects.Code, Input: in})
 		f.ok(err)
 	}
 	u, n := f.browser("admin"), 0

@@ -257,12 +257,12 @@ func TestBulkRefusesBadInput(t *testing.T) {
 		group, resource := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: "G"}}, bulk.Ref{Class: bulk.ClassResource, Name: "r"}
 		invalid := bulk.Object{Ref: resource, Group: "G", Type: "Generic Service", Properties: []bulk.Property{{Name: "Colour", Syntax: proplist.SyntaxDWord}}}
 		for code, requests := range map[uint32][]any{
-			control.ListObjects:   {"text", bulk.ListRequest{Groups: make([]string, bulk.MaxObjects+1)}},
-			control.CreateObjects: {"text", bulk.CreateRequest{Objects: []bulk.Object{{Ref: resource}}}, bulk.CreateRequest{Objects: []bulk.Object{group, invalid}}},
-			control.CheckObjects:  {"text", bulk.CheckRequest{Objects: make([]bulk.Object, 1)}, bulk.CheckRequest{StartOrder: make([]bulk.Order, 1)}},
+			control.ListObjects.Code:   {"text", bulk.ListRequest{Groups: make([]string, bulk.MaxObjects+1)}},
+			control.CreateObjects.Code: {"text", bulk.CreateRequest{Objects: []bulk.Object{{Ref: resource}}}, bulk.CreateRequest{Objects: []bulk.Object{group, invalid}}},
+			control.CheckObjects.Code:  {"text", bulk.CheckRequest{Objects: make([]bulk.Object, 1)}, bulk.CheckRequest{StartOrder: make([]bulk.Order, 1)}},
 		} {
 			for _, request := range requests {
-				if err := ops.CallBulk(c, code, request, new(any)); !errors.Is(err, win32.ErrInvalidParameter) {
+				if err := ops.Call(c, control.JSON[any, any]{Code: code}, request, new(any)); !errors.Is(err, win32.ErrInvalidParameter) {
 					t.Errorf("%#x with %.40v: got %v", code, request, err)
 				}
 			}

@@ -23,7 +23,7 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 		rest := names[len(groups):]
 		request := bulk.ListRequest{Groups: rest[:min(len(rest), bulk.MaxObjects)]}
 		var page bulk.Listing
-		switch err := ops.CallBulk(c, control.ListObjects, request, &page); {
+		switch err := ops.Call(c, control.ListObjects, request, &page); {
 		case client.Gone(err):
 			return nil, cmp.Or(ops.CheckExist(c, client.Groups, request.Groups), err) // the first error names the group
 		case errors.Is(err, ops.ErrNoBulk):
@@ -50,7 +50,7 @@ func readGroups(c *client.Client, names []string) ([]bulk.Group, error) {
 // readSets describes all group sets, sorted by name.
 func readSets(c *client.Client) ([]bulk.Set, error) {
 	var all bulk.Listing
-	err := ops.CallBulk(c, control.ListObjects, bulk.ListRequest{Sets: true}, &all)
+	err := ops.Call(c, control.ListObjects, bulk.ListRequest{Sets: true}, &all)
 	if errors.Is(err, ops.ErrNoBulk) {
 		err = c.Each(client.GroupSets, func(o *client.Object) error {
 			var r reads

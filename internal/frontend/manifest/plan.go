@@ -121,7 +121,7 @@ func (p *planner) askServer() {
 	releases := map[bulk.Ref]bool{}
 	for i := 0; i < len(requests) && p.failure.err == nil; i++ {
 		var found []bulk.Problem
-		err := ops.CallBulk(p.c, control.CheckObjects, requests[i], &found)
+		err := ops.Call(p.c, control.CheckObjects, requests[i], &found)
 		if errors.Is(err, ops.ErrNoBulk) {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"clusd/internal/api/control"
+	"clusd/internal/api/health"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/win32"
 )
@@ -45,9 +46,8 @@ func (p *planner) checkServerWaits(g *groupSpec) {
 		return
 	}
 	p.waitChecked = true
-	const replySize = 1 << 20
-	data, err := p.c.Cluster().ControlSized(control.Health, nil, replySize)
-	if errors.Is(err, win32.ErrInvalidFunction) || errors.Is(err, win32.ErrInvalidParameter) || err == nil && len(data) == 0 {
+	err := ops.Call(p.c, control.Health, control.None{}, new(health.Report))
+	if errors.Is(err, ops.ErrNoBulk) || errors.Is(err, win32.ErrInvalidParameter) {
 		p.of(&g.object, "this server would ignore waitForPowerOff: upgrade all nodes first")
 		return
 	}

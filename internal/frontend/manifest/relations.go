@@ -139,7 +139,7 @@ func (r *relationPlan) requireOffer() {
 		return
 	}
 	var listing bulk.Listing
-	switch err := ops.CallBulk(r.c, control.ListObjects, bulk.ListRequest{Relations: true}, &listing); {
+	switch err := ops.Call(r.c, control.ListObjects, bulk.ListRequest{Relations: true}, &listing); {
 	case err != nil && !errors.Is(err, ops.ErrNoBulk):
 		r.failure.err = err
 	case !listing.Relations:

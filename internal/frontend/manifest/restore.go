@@ -235,7 +235,7 @@ func (r *restorer) asTypeDefines(saved *bulk.Resource) (list []bulk.Property) {
 func (r *restorer) isReadOnly(of *bulk.Resource, p bulk.Property) bool {
 	change := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: of.Name}, Type: of.Type, Properties: []bulk.Property{p}}
 	var found []bulk.Problem
-	if err := ops.CallBulk(r.c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found); !errors.Is(err, ops.ErrNoBulk) {
+	if err := ops.Call(r.c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found); !errors.Is(err, ops.ErrNoBulk) {
 		r.failure.err = cmp.Or(r.failure.err, err)
 	}
 	return slices.ContainsFunc(found, func(problem bulk.Problem) bool {

@@ -248,7 +248,7 @@ func TestServerReportsReadOnly(t *testing.T) {
 			}
 			var found []bulk.Problem
 			change := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: "new"}, Type: "Network Name", Properties: []bulk.Property{p}}
-			err := ops.CallBulk(c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found)
+			err := ops.Call(c, control.CheckObjects, bulk.CheckRequest{Objects: []bulk.Object{change}}, &found)
 			if err != nil || (len(found) > 0 && found[0].ReadOnly) != want {
 				t.Errorf("%s: %+v, %v", name, found, err)
 			}

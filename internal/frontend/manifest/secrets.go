@@ -67,7 +67,7 @@ func (p *planner) hasSecret(of bulk.Ref, concealed []bulk.Concealed, want *clien
 	}
 	var found []bulk.Problem
 	request := bulk.CheckRequest{Secrets: []bulk.Object{{Ref: of, Properties: ops.ToBulk([]client.Property{*want})}}}
-	if err := ops.CallBulk(p.c, control.CheckObjects, request, &found); !errors.Is(err, ops.ErrNoBulk) {
+	if err := ops.Call(p.c, control.CheckObjects, request, &found); !errors.Is(err, ops.ErrNoBulk) {
 		p.failure.err = err
 	}
 	return slices.ContainsFunc(found, func(f bulk.Problem) bool { return f.Unchanged == want.Name })

@@ -282,7 +282,7 @@ func BenchmarkQuery(b *testing.B) {
 		}
 		in, err := json.Marshal(bulk.CreateRequest{Objects: objects})
 		f.ok(err)
-		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects, Input: in})
+		_, err = f.admin.Control(admin.ControlRequest{Code: control.CreateObjects.Code, Input: in})
 		f.ok(err)
 	}
 	b.Run("ClusAPI", func(b *testing.B) {

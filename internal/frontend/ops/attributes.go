@@ -13,16 +13,12 @@ var ErrNoAttributes = errors.New("the server does not offer node attributes and 
 
 // Attributes returns the attributes of all nodes.
 func Attributes(c *client.Client) (list []attribute.Node, err error) {
-	if err = CallBulk(c, control.ListAttributes, struct{}{}, &list); errors.Is(err, ErrNoBulk) {
-		return nil, ErrNoAttributes
-	}
-	return list, err
+	err = Call(c, control.ListAttributes, control.None{}, &list)
+	return list, IfUnsupported(err, ErrNoAttributes)
 }
 
 // ChangeAttributes sets and deletes attributes of a node. It is safe to retry.
 func ChangeAttributes(c *client.Client, change attribute.Change) (result attribute.Result, err error) {
-	if err = CallBulk(c, control.ChangeAttributes, change, &result); errors.Is(err, ErrNoBulk) {
-		return result, ErrNoAttributes
-	}
-	return result, err
+	err = Call(c, control.ChangeAttributes, change, &result)
+	return result, IfUnsupported(err, ErrNoAttributes)
 }

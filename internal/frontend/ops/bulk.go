@@ -21,8 +21,9 @@ var ErrNoBulk = errors.New("the server has no bulk control codes")
 // maxRequestBytes is the size beyond which a server closes the connection ([MS-RPCE] 3.3.3.5.4).
 const maxRequestBytes = 4 << 20
 
-// CallBulk sends a control code that takes a type of package bulk, and decodes its output into out.
-func CallBulk(c *client.Client, code uint32, request, out any) error {
+// Call sends a JSON code and decodes its reply into out. It returns ErrNoBulk if the server lacks
+// the code.
+func Call[Request, Reply any](c *client.Client, code control.JSON[Request, Reply], request Request, out *Reply) error {
 	const bufferSize = 2 << 20 // twice the size at which the server ends a listing
 	in, err := json.Marshal(request)
 	if err != nil {
@@ -31,17 +32,27 @@ func CallBulk(c *client.Client, code uint32, request, out any) error {
 	if len(in) > maxRequestBytes {
 		return exit.Usagef("the changes need more than %d MiB in one call: make fewer at a time", maxRequestBytes>>20)
 	}
-	data, err := c.Cluster().ControlSized(code, in, bufferSize)
+	data, err := c.Cluster().ControlSized(code.Code, in, bufferSize)
 	switch {
 	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(data) == 0:
 		return ErrNoBulk
 	case err != nil:
 		return err
+	case string(data) == "null": // it would clear a pointer
+		return nil
 	}
 	if err = json.Unmarshal(data, out); err != nil {
 		return fmt.Errorf("decode the server's answer: %w", err)
 	}
 	return nil
+}
+
+// IfUnsupported returns instead if err says that the server lacks a code, and otherwise err.
+func IfUnsupported(err, instead error) error {
+	if errors.Is(err, ErrNoBulk) {
+		return instead
+	}
+	return err
 }
 
 // ToBulk converts properties for a request of package bulk.
@@ -63,14 +74,14 @@ func CreateObjects(c *client.Client, objects ...bulk.Object) error {
 	if len(objects) > bulk.MaxObjects || len(in) > maxBytes {
 		return ErrNoBulk
 	}
-	return CallBulk(c, control.CreateObjects, json.RawMessage(in), new(int))
+	return Call(c, control.CreateObjects, bulk.CreateRequest{Objects: objects}, new(int))
 }
 
 // PlannedProperties parses NAME=VALUE arguments for an object that does not exist yet. It returns
 // ErrNoBulk if only the object itself can tell the types of its properties.
 func PlannedProperties(c *client.Client, o *bulk.Object, args []string) ([]bulk.Property, error) {
 	// Only clusd is known to list the same properties for a type as for its resources.
-	if err := CallBulk(c, control.CheckObjects, bulk.CheckRequest{}, new(any)); err != nil {
+	if err := Call(c, control.CheckObjects, bulk.CheckRequest{}, new([]bulk.Problem)); err != nil {
 		return nil, err
 	}
 	formats, err := plannedFormats(c, o)
@@ -108,7 +119,7 @@ func plannedFormats(c *client.Client, o *bulk.Object) (formats []client.Property
 // SetPossibleOwners replaces the possible owners of a resource. A server without the control code
 // gets one call for each node: additions first, because a resource without owners may run anywhere.
 func SetPossibleOwners(c *client.Client, name string, nodes []string) error {
-	err := CallBulk(c, control.SetPossibleOwners, bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: name}, Owners: nodes}, new(int))
+	err := Call(c, control.SetPossibleOwners, bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: name}, Owners: nodes}, new(int))
 	if !errors.Is(err, ErrNoBulk) {
 		return err
 	}

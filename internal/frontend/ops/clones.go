@@ -3,12 +3,11 @@ package ops
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-
-	"clusd/internal/api/reason"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
+	"clusd/internal/api/health"
+	"clusd/internal/api/reason"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -17,26 +16,10 @@ import (
 // ErrNoClones means that the server is Windows or an older clusd.
 var ErrNoClones = errors.New("the server does not offer clones: it needs a newer version of clusd")
 
-// controlClones sends a control code of package clones, and decodes its output into out.
-func controlClones(c *client.Client, code uint32, in []byte, out any) error {
-	const bufferSize = 64 << 10
-	data, err := c.Cluster().ControlSized(code, in, bufferSize)
-	switch {
-	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(data) == 0:
-		return ErrNoClones
-	case err != nil:
-		return err
-	}
-	if err = json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("decode the server's answer: %w", err)
-	}
-	return nil
-}
-
 // Clones describes all clones.
 func Clones(c *client.Client) (list []clones.Clone, err error) {
-	err = controlClones(c, control.ListClones, nil, &list)
-	return list, err
+	err = Call(c, control.ListClones, control.None{}, &list)
+	return list, IfUnsupported(err, ErrNoClones)
 }
 
 // Clone describes one clone.
@@ -51,15 +34,11 @@ func Clone(c *client.Client, name string) (*clones.Clone, error) {
 // CheckClone has the server validate a change. The error for a refusal wraps a *reason.Error.
 func CheckClone(c *client.Client, change clones.Change) error {
 	change.DryRun = true
-	in, err := json.Marshal(change)
-	if err != nil {
-		return err
-	}
-	if err = checkServerNamesPrimaries(c, &change); err != nil {
+	if err := checkServerNamesPrimaries(c, &change); err != nil {
 		return err
 	}
 	refusal := &reason.Error{}
-	switch err = controlClones(c, control.ChangeClone, in, refusal); {
+	switch err := IfUnsupported(Call(c, control.ChangeClone, change, refusal), ErrNoClones); {
 	case err != nil || refusal.Status == 0:
 		return err
 	case client.Status(refusal.Status).NotFound():
@@ -76,8 +55,8 @@ func checkServerNamesPrimaries(c *client.Client, change *clones.Change) error {
 	if change.PromoteByScore == nil && change.Verb != clones.Promote {
 		return nil
 	}
-	err := controlClones(c, control.Health, nil, new(json.RawMessage))
-	if errors.Is(err, ErrNoClones) || errors.Is(err, win32.ErrInvalidParameter) {
+	err := Call(c, control.Health, control.None{}, new(health.Report))
+	if errors.Is(err, ErrNoBulk) || errors.Is(err, win32.ErrInvalidParameter) {
 		return exit.Errorf(exit.Failure, "this server promotes by score alone: upgrade all nodes first")
 	}
 	return err
@@ -97,7 +76,7 @@ func CloneChanger(change clones.Change) func(c *client.Client) error {
 		}
 		in, err := json.Marshal(change)
 		if err == nil {
-			_, err = c.Cluster().Control(control.ChangeClone, in)
+			_, err = c.Cluster().Control(control.ChangeClone.Code, in)
 			lost = lost || client.Lost(err)
 		}
 		return err

@@ -13,18 +13,14 @@ var ErrNoRelations = errors.New("needsClones and follows need a newer version of
 
 // SetRelations changes what a group or a clone needs on its node. It is safe to retry.
 func SetRelations(c *client.Client, change bulk.Relations) error {
-	err := CallBulk(c, control.SetRelations, change, new(int))
-	if errors.Is(err, ErrNoBulk) {
-		return ErrNoRelations
-	}
-	return err
+	return IfUnsupported(Call(c, control.SetRelations, change, new(int)), ErrNoRelations)
 }
 
 // CheckNotFollowed returns an error if followers keep a group from being deleted. Call it before the
 // group is stopped for its deletion.
 func CheckNotFollowed(c *client.Client, group string) error {
 	var found []bulk.Problem
-	switch err := CallBulk(c, control.CheckObjects, bulk.CheckRequest{Deletions: []string{group}}, &found); {
+	switch err := Call(c, control.CheckObjects, bulk.CheckRequest{Deletions: []string{group}}, &found); {
 	case len(found) > 0:
 		return errors.New(found[0].Reason)
 	case errors.Is(err, ErrNoBulk):

@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -12,7 +10,6 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
-	"clusd/opnums/win32"
 )
 
 // maxSecretFile limits the file that holds a secret, in bytes.
@@ -37,18 +34,8 @@ func ReadSecret(stdin io.Reader, path string) (string, error) {
 // Concealed returns the properties of a resource whose values the caller does not get. It returns
 // none if the server cannot tell.
 func Concealed(c *client.Client, resource string) (list []bulk.Concealed, err error) {
-	in, err := json.Marshal(bulk.Ref{Class: bulk.ClassResource, Name: resource})
-	if err != nil {
-		return nil, err
-	}
-	out, err := c.Cluster().Control(control.ListConcealed, in)
-	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && len(out) == 0 {
-		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(out, &list)
-	}
-	return list, err
+	err = Call(c, control.ListConcealed, bulk.Ref{Class: bulk.ClassResource, Name: resource}, &list)
+	return list, IfUnsupported(err, nil)
 }
 
 var plainWord = regexp.MustCompile(`^\w[\w.@:-]*$`)

@@ -3,11 +3,9 @@ package ops
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-
-	"clusd/internal/api/reason"
 
 	"clusd/internal/api/control"
+	"clusd/internal/api/reason"
 	"clusd/internal/api/topology"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
@@ -22,26 +20,19 @@ var ErrNoTopology = errors.New("the server does not offer affinity rules and fau
 
 // Topology returns the affinity rules and fault domains.
 func Topology(c *client.Client) (*topology.Config, error) {
-	const bufferSize = 64 << 10
-	data, err := c.Cluster().ControlSized(control.ReadTopology, nil, bufferSize)
-	switch {
-	case errors.Is(err, win32.ErrInvalidFunction), err == nil && len(data) == 0:
-		return nil, ErrNoTopology
-	case err != nil:
-		return nil, err
+	config := new(topology.Config)
+	err := Call(c, control.ReadTopology, control.None{}, &config)
+	if err != nil {
+		return nil, IfUnsupported(err, ErrNoTopology)
 	}
-	var config topology.Config
-	if err = json.Unmarshal(data, &config); err != nil {
-		return nil, fmt.Errorf("decode the server's answer: %w", err)
-	}
-	return &config, nil
+	return config, nil
 }
 
 // ChangeTopology sends a change. A refusal is only a status; CheckTopology gives its reason.
 func ChangeTopology(c *client.Client, change *topology.Change) error {
 	in, err := json.Marshal(change)
 	if err == nil {
-		_, err = c.Cluster().Control(control.ChangeTopology, in)
+		_, err = c.Cluster().Control(control.ChangeTopology.Code, in)
 	}
 	return err
 }

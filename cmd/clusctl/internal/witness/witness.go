@@ -2,7 +2,6 @@
 package witness
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/location"
 	"clusd/internal/api/quorumsetup"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -19,8 +19,8 @@ import (
 // if the server does not tell.
 func State(c *client.Client) (*quorumsetup.State, error) {
 	var s quorumsetup.State
-	err := exchange(c, control.ReadWitness, nil, &s)
-	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && s.Store == "" {
+	err := ops.Call(c, control.ReadWitness, control.None{}, &s)
+	if errors.Is(err, ops.ErrNoBulk) || err == nil && s.Store == "" {
 		return nil, nil
 	}
 	return &s, err
@@ -63,10 +63,10 @@ func flawLines(flaws []location.Flaw) (lines []string) {
 // Set sends a request, and returns the lines that report its outcome. store names the store in them.
 func Set(c *client.Client, req quorumsetup.Request, store string) (report []string, err error) {
 	var r quorumsetup.Result
-	err = exchange(c, control.SetWitness, req, &r)
+	err = ops.Call(c, control.SetWitness, req, &r)
 	switch {
-	case errors.Is(err, win32.ErrInvalidFunction):
-		return nil, fmt.Errorf("this server cannot set up a witness; it is an older clusd, or not clusd: %w", err)
+	case errors.Is(err, ops.ErrNoBulk):
+		return nil, fmt.Errorf("this server cannot set up a witness; it is an older clusd, or not clusd: %w", win32.ErrInvalidFunction)
 	case err != nil:
 		return nil, err
 	case r.TooSlow:
@@ -106,16 +106,4 @@ func removal(resource string, dry bool) string {
 		return fmt.Sprintf("would remove the witness and its resource %q", resource)
 	}
 	return fmt.Sprintf("removed the witness and its resource %q", resource)
-}
-
-func exchange(c *client.Client, code uint32, in, out any) error {
-	const room = 1 << 20 // a second call with a larger buffer would repeat the work
-	b, err := json.Marshal(in)
-	if err == nil {
-		b, err = c.Cluster().ControlSized(code, b, room)
-	}
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(b, out)
 }
