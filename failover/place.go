@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/names"
 )
 
 // choice holds the requirements for choosing the owner of a group.
@@ -113,7 +115,7 @@ func (s *State) siteRank(g *GroupConfig, n uint32) int {
 	if len(sites) == 0 && s.Config.Cluster.PreferredSite != "" {
 		sites = []string{s.Config.Cluster.PreferredSite}
 	}
-	at := slices.IndexFunc(sites, func(site string) bool { return strings.EqualFold(site, s.Config.Nodes[n].Site) })
+	at := slices.IndexFunc(sites, func(site string) bool { return names.Equal(site, s.Config.Nodes[n].Site) })
 	if at < 0 {
 		return len(sites)
 	}
@@ -123,7 +125,7 @@ func (s *State) siteRank(g *GroupConfig, n uint32) int {
 // farFrom reports whether two nodes are known to be in different sites.
 func (s *State) farFrom(a, b uint32) bool {
 	from := s.Config.Nodes[a]
-	return from != nil && from.Site != "" && !strings.EqualFold(from.Site, s.Config.Nodes[b].Site)
+	return from != nil && from.Site != "" && !names.Equal(from.Site, s.Config.Nodes[b].Site)
 }
 
 // choose returns the best node for a group. considered names the criterion that decided between it

@@ -7,7 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusd/clusdb/internal/regname"
+	"clusd/internal/text/regname"
 )
 
 // name is the name of a key or value in UTF-16 code units.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"clusd/clusdb/internal/regname"
+	"clusd/internal/text/regname"
 )
 
 // NameUnits counts the UTF-16 code units of a name; ok is false when it is not (generalized) UTF-8.

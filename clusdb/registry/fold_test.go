@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"clusd/clusdb/internal/regname"
+	"clusd/internal/text/regname"
 )
 
 func TestSameName(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusd/clusdb/internal/regname"
+	"clusd/internal/text/regname"
 )
 
 // EncodeSZ returns the data of a REG_SZ: UTF-16, little-endian, with the NUL. Unpaired surrogates

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/internal/api/bulk"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -74,7 +75,7 @@ func removeFromSet(set, group *client.Object) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(members, func(name string) bool { return strings.EqualFold(name, group.Name) }) {
+	if !slices.ContainsFunc(members, func(name string) bool { return naming.Equal(name, group.Name) }) {
 		return fmt.Errorf("it is not in this set: %w", client.Status(win32.ErrGroupNotFound))
 	}
 	return group.LeaveGroupSet()

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
@@ -51,7 +51,7 @@ are in this machine's time zone, and include the offset in JSON and YAML. clusct
 			return nil, err
 		}
 		h, readErr := readHistory(c, "", historySize)
-		h = slices.DeleteFunc(h, func(d pastDecision) bool { return !strings.EqualFold(cmp.Or(d.group, d.node), args[0]) })
+		h = slices.DeleteFunc(h, func(d pastDecision) bool { return !naming.Equal(cmp.Or(d.group, d.node), args[0]) })
 		if _, noNode := nodeNumber(c, args[0]); readErr != nil || len(h) == 0 && noNode != nil {
 			return nil, cmp.Or(readErr, err)
 		}

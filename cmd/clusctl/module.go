@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/internal/api/bulk"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -201,7 +202,7 @@ func setForModule(c *client.Client, o *client.Object, r *moduleRequest) (any, er
 // property gives the setting the type of its entry in known. A secret stays a secret.
 func (s *moduleSetting) property(known []client.Property) (p client.Property, err error) {
 	p = client.Property{Name: s.Name, Private: s.Private}
-	at := slices.IndexFunc(known, func(k client.Property) bool { return k.Private == s.Private && strings.EqualFold(k.Name, s.Name) })
+	at := slices.IndexFunc(known, func(k client.Property) bool { return k.Private == s.Private && naming.Equal(k.Name, s.Name) })
 	switch {
 	case at >= 0 && known[at].ReadOnly:
 		return p, fmt.Errorf("%s is read-only", s.Name)

@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/health"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
@@ -127,7 +128,7 @@ func keepRows(c *client.Client, t *table, key string, class *client.Class, wante
 			default:
 				name = cmp.Or(ops.ValueOf(have, "Name"), name)
 			}
-			keep[strings.ToLower(name)] = true
+			keep[naming.Fold(name)] = true
 			return err
 		})
 		if err != nil {
@@ -135,7 +136,7 @@ func keepRows(c *client.Client, t *table, key string, class *client.Class, wante
 		}
 	}
 	i := slices.IndexFunc(t.columns, func(c column) bool { return c.key == key })
-	t.rows = slices.DeleteFunc(t.rows, func(row []string) bool { return !keep[strings.ToLower(row[i])] })
+	t.rows = slices.DeleteFunc(t.rows, func(row []string) bool { return !keep[naming.Fold(row[i])] })
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
@@ -87,7 +88,7 @@ func valueNamed(k *client.Key, args []string) (*client.Value, error) {
 		return nil, err
 	}
 	for i := range values {
-		if strings.EqualFold(values[i].Name, args[1]) {
+		if naming.Equal(values[i].Name, args[1]) {
 			return &values[i], nil
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/regfile"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/text/printable"
 	"clusd/internal/text/usertext"
@@ -221,12 +222,12 @@ func (d *regDiff) print(w io.Writer) {
 func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err error) {
 	have := map[string]*client.Tree{}
 	for _, k := range keys {
-		if _, seen := have[strings.ToLower(k.Path)]; seen && !k.Delete {
+		if _, seen := have[naming.Fold(k.Path)]; seen && !k.Delete {
 			continue
 		}
 		t, err := c.ReadTree(k.Path)
 		if client.Gone(err) {
-			have[strings.ToLower(k.Path)] = nil
+			have[naming.Fold(k.Path)] = nil
 			continue
 		}
 		if err != nil {
@@ -242,17 +243,17 @@ func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err e
 			continue // extras reports the keys that are not in the file
 		}
 		d.key(k)
-		path := strings.ToLower(k.Path)
+		path := naming.Fold(k.Path)
 		if named[path] == nil {
 			named[path] = map[string]bool{}
 		}
 		for _, v := range k.Values {
-			named[path][strings.ToLower(v.Name)] = true
+			named[path][naming.Fold(v.Name)] = true
 		}
 	}
 	if exact {
 		d.extras(named)
-		slices.SortStableFunc(d.lines, func(a, b regLine) int { return strings.Compare(strings.ToLower(a.key), strings.ToLower(b.key)) })
+		slices.SortStableFunc(d.lines, func(a, b regLine) int { return strings.Compare(naming.Fold(a.key), naming.Fold(b.key)) })
 	}
 	return d, nil
 }
@@ -266,7 +267,7 @@ func (d *regDiff) extras(named map[string]map[string]bool) {
 			d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
 		default:
 			for i := range t.Values {
-				if v := &t.Values[i]; !named[path][strings.ToLower(v.Name)] {
+				if v := &t.Values[i]; !named[path][naming.Fold(v.Name)] {
 					d.lines = append(d.lines, regLine{'-', t.Path, &v.Name, shown(v), ""})
 				}
 			}
@@ -275,7 +276,7 @@ func (d *regDiff) extras(named map[string]map[string]bool) {
 }
 
 func remember(have map[string]*client.Tree, t *client.Tree) {
-	have[strings.ToLower(t.Path)] = t
+	have[naming.Fold(t.Path)] = t
 	for _, sub := range t.Keys {
 		remember(have, sub)
 	}
@@ -286,7 +287,7 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 // key adds the changes for one key of the file. It also applies them to d.have and d.values,
 // because a file may name a key several times, often to delete and recreate it.
 func (d *regDiff) key(k *regfile.Key) {
-	path := strings.ToLower(k.Path)
+	path := naming.Fold(k.Path)
 	if k.Delete {
 		d.remove(path)
 		return
@@ -301,7 +302,7 @@ func (d *regDiff) key(k *regfile.Key) {
 	if d.values[t] == nil {
 		d.values[t] = map[string]client.Value{}
 		for _, v := range t.Values {
-			d.values[t][strings.ToLower(v.Name)] = v
+			d.values[t][naming.Fold(v.Name)] = v
 		}
 	}
 	for i := range k.Values {
@@ -315,7 +316,7 @@ func shown(v *client.Value) string {
 }
 
 func (d *regDiff) setValue(values map[string]client.Value, k *regfile.Key, v *regfile.Value) {
-	name := strings.ToLower(v.Name)
+	name := naming.Fold(v.Name)
 	old, exists := values[name]
 	if v.Delete && !exists || !v.Delete && exists && old.Type == v.Type && bytes.Equal(old.Data, v.Data) {
 		return
@@ -340,7 +341,7 @@ func (d *regDiff) setValue(values map[string]client.Value, k *regfile.Key, v *re
 // goTo makes path the current key of the batch and creates it if necessary. A batch starts at the
 // root.
 func (d *regDiff) goTo(path string) {
-	if path == "" && !d.hasKey || d.hasKey && strings.EqualFold(d.at, path) {
+	if path == "" && !d.hasKey || d.hasKey && naming.Equal(d.at, path) {
 		return
 	}
 	d.at, d.hasKey = path, true

@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -156,7 +157,7 @@ func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if found = found || slices.ContainsFunc(list, func(s bulk.Concealed) bool { return strings.EqualFold(s.Name, args[1]) }); !found {
+			if found = found || slices.ContainsFunc(list, func(s bulk.Concealed) bool { return naming.Equal(s.Name, args[1]) }); !found {
 				return exit.Errorf(exit.NotFound, "%s %q has no secret %q", of.noun, args[0], args[1])
 			}
 			if *dry {
@@ -174,7 +175,7 @@ func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
 func markConcealed(c *client.Client, resource string, list propertyList) (propertyList, error) {
 	concealed, err := ops.Concealed(c, resource)
 	for _, s := range concealed {
-		at := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == s.Private && strings.EqualFold(p.Name, s.Name) })
+		at := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == s.Private && naming.Equal(p.Name, s.Name) })
 		if at >= 0 {
 			list[at].Concealed = string(s.Reason)
 		} else if s.Reason == bulk.Closed {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"clusd/internal/api/bulk"
+	naming "clusd/internal/api/names"
 	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
@@ -91,7 +91,7 @@ func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) 
 	for i := range list {
 		old := "not set"
 		for j := range have {
-			if strings.EqualFold(have[j].Name, list[i].Name) {
+			if naming.Equal(have[j].Name, list[i].Name) {
 				old = have[j].Text()
 			}
 		}
@@ -180,8 +180,8 @@ func createAtOnce(c *client.Client, class *client.Class, o bulk.Object, args []s
 }
 
 func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, check func(c *client.Client) error) error {
-	names, err := c.Names(class)
-	if err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
+	taken, err := c.Names(class)
+	if err == nil && slices.ContainsFunc(taken, func(n string) bool { return naming.Equal(n, name) }) {
 		err = exit.Errorf(exit.Failure, "%s %q exists already", class.Noun, name)
 	}
 	if err == nil && check != nil {

@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/names"
 	"clusd/opnums/property"
 )
 
@@ -43,7 +44,7 @@ func nodesInDomain(x *controlOp) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if domain == "" || strings.EqualFold(d, domain) {
+		if domain == "" || names.Equal(d, domain) {
 			bits |= 1 << n.ID
 		}
 	}

@@ -4,29 +4,31 @@ import (
 	"regexp"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/opnums/wire"
 )
 
 // Sets parses a dependency expression such as "[A] and ([B] or [C])". A resource needs one provider
 // from each returned set. known lists the names of existing resources.
 func Sets(expression string, known []string) (sets [][]string) {
-	names := map[string]string{}
+	folded := map[string]string{}
 	for _, n := range known {
-		names[strings.ToLower(n)] = n
+		folded[names.Fold(n)] = n
 	}
-	sets, _ = ParseDependencies(expression, names)
+	sets, _ = ParseDependencies(expression, folded)
 	return sets
 }
 
 // The grammar of [MS-CMRP] 3.1.4.2.109, without white space and with # for each name.
 var expressionShape = regexp.MustCompile(`^(|#(or#)+|(#|\(#(or#)*\))(and(#|\(#(or#)*\)))*)$`)
 
-// ParseDependencies is like Sets, but also reports whether the syntax is valid. names maps the
-// lower-case names and IDs of resources to the text to return for them.
-func ParseDependencies(expression string, names map[string]string) (sets [][]string, valid bool) {
+// ParseDependencies is like Sets, but also reports whether the syntax is valid. known maps the
+// lower-case names and IDs of resources to the text to return for them. A letter that the cluster
+// keeps apart from its lower case, such as "İ", stays as it is in a key.
+func ParseDependencies(expression string, known map[string]string) (sets [][]string, valid bool) {
 	var shape strings.Builder
 	for {
-		before, name, after, found := cutName(expression, names)
+		before, name, after, found := cutName(expression, known)
 		if !found {
 			shape.WriteString(strings.ReplaceAll(expression, "#", "?"))
 			return sets, expressionShape.MatchString(strings.ToLower(strings.Join(strings.Fields(shape.String()), "")))
@@ -49,7 +51,7 @@ func cutName(expression string, known map[string]string) (before, name, after st
 	name, after, found = strings.Cut(rest, "]")
 	const maxBrackets = 16 // in one name; the limit keeps the search linear
 	for end, n := len(name), 0; found && n < maxBrackets; n++ {
-		if to, ok := known[strings.ToLower(rest[:end])]; ok {
+		if to, ok := known[names.Fold(rest[:end])]; ok {
 			name, after = to, rest[end+1:]
 		}
 		next := strings.IndexByte(rest[end+1:], ']')

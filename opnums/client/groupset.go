@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/opnums/wire"
 )
 
@@ -74,7 +75,7 @@ func (o *Object) ProviderSet() (string, error) {
 // server refuses the new set, the group keeps the old one.
 func (o *Object) SetProviderSet(name string) error {
 	old, err := o.ProviderSet()
-	if err != nil || strings.EqualFold(old, name) {
+	if err != nil || names.Equal(old, name) {
 		return err
 	}
 	change := func(opnum uint16, set string) error {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
-
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -220,7 +220,7 @@ func (c *Client) translate(expression string, pair func(r *wire.ResourceEnumEntr
 	words := map[string]string{}
 	for i := range list {
 		from, to := pair(&list[i])
-		words[strings.ToLower(from)] = to
+		words[names.Fold(from)] = to
 	}
 	var b strings.Builder
 	for {
@@ -366,11 +366,11 @@ func (o *Object) Stored() ([]Property, error) {
 			return nil, err
 		}
 		for i := range values {
-			stored[private][strings.ToLower(values[i].Name)] = true
+			stored[private][names.Fold(values[i].Name)] = true
 		}
 	}
 	return slices.DeleteFunc(all, func(p Property) bool {
-		return p.ReadOnly || !stored[p.Private][strings.ToLower(p.Name)]
+		return p.ReadOnly || !stored[p.Private][names.Fold(p.Name)]
 	}), nil
 }
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
-
 	"clusd/opnums/win32"
 )
 
@@ -79,15 +79,15 @@ func (c *Config) Apply(change *Change, find GroupFinder) (*Config, error) {
 
 // Sort puts the rules and domains into their documented order.
 func (c *Config) Sort() {
-	slices.SortFunc(c.Rules, func(a, b Rule) int { return cmp.Compare(Fold(a.Name), Fold(b.Name)) })
+	slices.SortFunc(c.Rules, func(a, b Rule) int { return cmp.Compare(names.Fold(a.Name), names.Fold(b.Name)) })
 	slices.SortStableFunc(c.Domains, func(a, b Domain) int {
-		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(Fold(a.Name), Fold(b.Name)))
+		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(names.Fold(a.Name), names.Fold(b.Name)))
 	})
 }
 
 // Rule returns the rule with a name, or nil.
 func (c *Config) Rule(name string) *Rule {
-	if i := slices.IndexFunc(c.Rules, func(r Rule) bool { return same(r.Name, name) }); i >= 0 {
+	if i := slices.IndexFunc(c.Rules, func(r Rule) bool { return names.Equal(r.Name, name) }); i >= 0 {
 		return &c.Rules[i]
 	}
 	return nil
@@ -101,7 +101,7 @@ func (c *Config) editRule(e *RuleEdit, find GroupFinder) error {
 	}
 	switch {
 	case e.Verb == Delete:
-		c.Rules = slices.DeleteFunc(c.Rules, func(old Rule) bool { return same(old.Name, e.Name) })
+		c.Rules = slices.DeleteFunc(c.Rules, func(old Rule) bool { return names.Equal(old.Name, e.Name) })
 		return nil
 	case r == nil && len(c.Rules) >= MaxRules:
 		return reason.Errorf(win32.ErrNoSystemResources, "a cluster has at most %d affinity rules", MaxRules)

@@ -3,8 +3,8 @@ package topology
 import (
 	"cmp"
 	"slices"
-	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
@@ -23,8 +23,6 @@ type DomainEdit struct {
 
 const domainNoun = "fault domain"
 
-func same(a, b string) bool { return strings.EqualFold(a, b) }
-
 // Domain returns the fault domain with a name or ID, or nil. A node that has joined under the name
 // of another domain is found by its ID.
 func (c *Config) Domain(name string) *Domain {
@@ -34,7 +32,7 @@ func (c *Config) Domain(name string) *Domain {
 // find searches either the nodes or the other domains.
 func (c *Config) find(name string, node bool) *Domain {
 	for i := range c.Domains {
-		if d := &c.Domains[i]; name != "" && (d.Type == Node) == node && (same(d.Name, name) || same(d.ID, name)) {
+		if d := &c.Domains[i]; name != "" && (d.Type == Node) == node && (names.Equal(d.Name, name) || names.Equal(d.ID, name)) {
 			return d
 		}
 	}
@@ -91,7 +89,7 @@ func (c *Config) editDomains(change *Change) error {
 			return &DomainError{d.Name, reason.Errorf(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)}
 		case parent.Type >= d.Type:
 			return &DomainError{d.Name, reason.Errorf(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
-				Fold(d.Type.String()), d.Name, Fold(parent.Type.String()), parent.Name)}
+				names.Fold(d.Type.String()), d.Name, names.Fold(parent.Type.String()), parent.Name)}
 		}
 		d.Parent = parent.Name
 	}
@@ -101,9 +99,9 @@ func (c *Config) editDomains(change *Change) error {
 func (c *Config) keepOnly(edits []DomainEdit) {
 	named := map[string]bool{}
 	for _, e := range edits {
-		named[Fold(e.Name)] = named[Fold(e.Name)] || e.Type != Node
+		named[names.Fold(e.Name)] = named[names.Fold(e.Name)] || e.Type != Node
 	}
-	c.Domains = slices.DeleteFunc(c.Domains, func(d Domain) bool { return d.Type != Node && !named[Fold(d.Name)] })
+	c.Domains = slices.DeleteFunc(c.Domains, func(d Domain) bool { return d.Type != Node && !named[names.Fold(d.Name)] })
 	for i := range c.Domains {
 		c.Domains[i].Parent = ""
 	}
@@ -120,7 +118,7 @@ func (c *Config) editDomain(e *DomainEdit) error {
 		return err
 	}
 	switch {
-	case d != nil && d.Type == Node && (e.Verb == Delete || e.NewName != "" && !same(e.NewName, d.Name) || cmp.Or(e.Type, Node) != Node):
+	case d != nil && d.Type == Node && (e.Verb == Delete || e.NewName != "" && !names.Equal(e.NewName, d.Name) || cmp.Or(e.Type, Node) != Node):
 		return reason.Errorf(win32.ErrInvalidParameter, "%q is a node: only its parent, description and location can change", d.Name)
 	case e.Verb == Delete:
 		return c.deleteDomain(*d)
@@ -176,7 +174,7 @@ func (c *Config) rename(d *Domain, name string) error {
 		return err
 	}
 	for i := range c.Domains {
-		if same(c.Domains[i].Parent, d.Name) {
+		if names.Equal(c.Domains[i].Parent, d.Name) {
 			c.Domains[i].Parent = name
 		}
 	}

@@ -124,9 +124,6 @@ func parseType(name string, names []string) (uint32, error) {
 	return 0, reason.Errorf(win32.ErrInvalidParameter, "unknown type %.40q; allowed: %s", name, strings.Join(names, ", "))
 }
 
-// Fold returns the key of a name in maps.
-func Fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
-
 // printable reports whether text has at most limit characters, all of which XML and terminals take.
 func printable(text string, limit int) bool {
 	return utf8.ValidString(text) && utf8.RuneCountInString(text) <= limit &&

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/api/names"
 	"clusd/opnums/win32"
 )
 
@@ -21,7 +22,7 @@ const sample = `<Topology>
 `
 
 func findGroup(name string) string {
-	if strings.HasPrefix(Fold(name), "g") {
+	if strings.HasPrefix(names.Fold(name), "g") {
 		return strings.ToUpper(name)
 	}
 	return ""

@@ -7,8 +7,8 @@ import (
 	"io"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
-
 	"clusd/opnums/win32"
 )
 
@@ -94,7 +94,7 @@ func (p *xmlParser) take(token xml.Token) error {
 		if len(p.open) > 0 {
 			return p.domain(t)
 		}
-		if p.hasRoot || !same(t.Name.Local, xmlRoot) {
+		if p.hasRoot || !names.Equal(t.Name.Local, xmlRoot) {
 			return errors.New("the document must be one element " + xmlRoot)
 		}
 		p.hasRoot, p.open = true, []DomainEdit{{}}
@@ -120,17 +120,17 @@ func (p *xmlParser) domain(start xml.StartElement) error {
 	for _, a := range start.Attr {
 		switch name := a.Name.Local; {
 		case name == "xmlns" || a.Name.Space == "xmlns":
-		case same(name, "Name"):
+		case names.Equal(name, "Name"):
 			e.Name = a.Value
-		case same(name, "Description"):
+		case names.Equal(name, "Description"):
 			e.Description = &a.Value
-		case same(name, "Location"):
+		case names.Equal(name, "Location"):
 			e.Location = &a.Value
 		default:
 			return fmt.Errorf("unknown attribute %.40q; allowed: Name, Description, Location", name)
 		}
 	}
-	key := [2]string{fmt.Sprint(kind == Node), Fold(e.Name)}
+	key := [2]string{fmt.Sprint(kind == Node), names.Fold(e.Name)}
 	switch {
 	case kind <= parent.Type:
 		return fmt.Errorf("a %s cannot be inside a %s", kind, parent.Type)

@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/names"
 	"clusd/internal/api/topology"
 )
 
@@ -58,19 +59,19 @@ func readTree(tx *registry.Tx) (*tree, error) {
 // innermost returns the name of the last domain on a node's path. It adds the domains that have no
 // key, because a client has written the path directly.
 func (t *tree) innermost(path []string) (name string) {
-	names := make(map[topology.DomainType]string)
+	byType := make(map[topology.DomainType]string)
 	for _, entry := range slices.Backward(path) { // the first entry of a type counts
 		word, value, _ := strings.Cut(entry, ":")
 		if kind, err := topology.ParseDomainType(strings.TrimSpace(word)); err == nil {
-			names[kind] = strings.TrimSpace(value)
+			byType[kind] = strings.TrimSpace(value)
 		}
 	}
 	for _, kind := range []topology.DomainType{topology.Site, topology.Rack, topology.Chassis} {
-		switch d := t.Domain(names[kind]); {
-		case names[kind] == "":
+		switch d := t.Domain(byType[kind]); {
+		case byType[kind] == "":
 		case d == nil:
-			t.Domains = append(t.Domains, topology.Domain{ID: derivedID(topology.Fold(names[kind])), Name: names[kind], Type: kind, Parent: name})
-			name = names[kind]
+			t.Domains = append(t.Domains, topology.Domain{ID: derivedID(names.Fold(byType[kind])), Name: byType[kind], Type: kind, Parent: name})
+			name = byType[kind]
 		case d.Type == kind:
 			name = d.Name
 		}
@@ -108,7 +109,7 @@ func (t *tree) write(tx *registry.Tx, next *topology.Config) error {
 				schema.ValParent, parentID(next, d), schema.ValDescription, d.Description, schema.ValLocation, d.Location))
 		}
 		if was.Type == topology.Site && was.Name != d.Name {
-			renamed[topology.Fold(was.Name)] = d.Name
+			renamed[names.Fold(was.Name)] = d.Name
 		}
 	}
 	for i := range t.Domains {
@@ -143,7 +144,7 @@ func renameSites(tx *registry.Tx, renamed map[string]string) error {
 		return nil
 	}
 	site, err := tx.String(registry.Root, schema.ValPreferredSite)
-	if name := renamed[topology.Fold(site)]; err == nil && name != "" {
+	if name := renamed[names.Fold(site)]; err == nil && name != "" {
 		err = tx.SetString(registry.Root, schema.ValPreferredSite, name)
 	}
 	if err != nil {
@@ -153,7 +154,7 @@ func renameSites(tx *registry.Tx, renamed map[string]string) error {
 		old := v.list(schema.ValPreferredSite)
 		sites := make([]string, len(old))
 		for i, name := range old {
-			sites[i] = cmp.Or(renamed[topology.Fold(name)], name)
+			sites[i] = cmp.Or(renamed[names.Fold(name)], name)
 		}
 		if !slices.Equal(old, sites) {
 			v.err = tx.SetStrings(v.key, schema.ValPreferredSite, sites)

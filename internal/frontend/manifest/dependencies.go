@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -25,7 +26,7 @@ func formatExpression(sets [][]string) string {
 }
 
 func sameDependencies(a, b [][]string) bool {
-	return slices.EqualFunc(a, b, func(x, y []string) bool { return slices.EqualFunc(x, y, strings.EqualFold) })
+	return slices.EqualFunc(a, b, func(x, y []string) bool { return slices.EqualFunc(x, y, names.Equal) })
 }
 
 // parseDependencies sets p.needs: the declared dependencies, and the current ones of all other

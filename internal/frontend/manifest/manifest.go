@@ -112,7 +112,7 @@ func (v value) MarshalJSON() ([]byte, error) {
 }
 
 // fold returns the key of a name in maps. The cluster ignores the case of names.
-func fold(name string) string { return strings.ToLower(name) }
+func fold(name string) string { return names.Fold(name) }
 
 // maxProblems limits how many problems one error lists.
 const maxProblems = 20

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/names"
 	"clusd/internal/api/proptable"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/redact"
@@ -90,7 +91,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 func (p *planner) isDerived(ref bulk.Ref, property *client.Property) bool {
 	r := p.now.resources[fold(ref.Name)]
 	return ref.Class == bulk.ClassResource && r != nil && property.Private &&
-		slices.ContainsFunc(proptable.Derived(r.Type), func(name string) bool { return strings.EqualFold(name, property.Name) })
+		slices.ContainsFunc(proptable.Derived(r.Type), func(name string) bool { return names.Equal(name, property.Name) })
 }
 
 // stored returns the stored properties of an object, and whether the object exists.
@@ -154,7 +155,7 @@ func sameValue(have, want *client.Property) bool {
 // find returns the writable property in list that like would overwrite, if it has the same type.
 func find(list []client.Property, like *client.Property) *client.Property {
 	for i := range list {
-		if have := &list[i]; !have.ReadOnly && have.Private == like.Private && strings.EqualFold(have.Name, like.Name) &&
+		if have := &list[i]; !have.ReadOnly && have.Private == like.Private && names.Equal(have.Name, like.Name) &&
 			(have.Syntax == like.Syntax || have.Syntax == storedAs[like.Syntax]) {
 			return have
 		}

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
+	"clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -219,7 +220,7 @@ func (r *restorer) asTypeDefines(saved *bulk.Resource) (list []bulk.Property) {
 		}
 	}
 	for _, p := range saved.Stored {
-		at := slices.IndexFunc(r.formats[kind], func(f client.Property) bool { return f.Private == p.Private && strings.EqualFold(f.Name, p.Name) })
+		at := slices.IndexFunc(r.formats[kind], func(f client.Property) bool { return f.Private == p.Private && names.Equal(f.Name, p.Name) })
 		if at >= 0 && r.formats[kind][at].Syntax.Size() == p.Syntax.Size() && p.Syntax.Size() > 0 {
 			p.Syntax = r.formats[kind][at].Syntax // the registry has one type for signed and unsigned numbers
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/names"
 	"clusd/internal/winproto/cim"
 	"clusd/internal/winproto/cim/wql"
 	"clusd/internal/winproto/refusal"
@@ -243,7 +244,7 @@ func (c *call) candidates(t *table, plan *wql.Plan, prefix string) (rows []row, 
 			}
 			// A reference has many spellings, and only the one that instances have can match.
 			at := slices.Index(t.class.Keys(), i)
-			rows = append(rows, slices.DeleteFunc(found, func(r row) bool { return !strings.EqualFold(r.keys[at], value) })...)
+			rows = append(rows, slices.DeleteFunc(found, func(r row) bool { return !names.Equal(r.keys[at], value) })...)
 		}
 		return rows, nil
 	}

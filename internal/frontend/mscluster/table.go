@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/clusdb/schema"
+	"clusd/internal/api/names"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
 )
@@ -173,7 +174,7 @@ func (c *call) lookup(t *table, key, value string) (rows []row, err error) {
 		return t.adopt(rows), err
 	}
 	at := slices.Index(t.class.Keys(), i)
-	return slices.DeleteFunc(t.adopt(rows), func(r row) bool { return !strings.EqualFold(r.keys[at], value) }), err
+	return slices.DeleteFunc(t.adopt(rows), func(r row) bool { return !names.Equal(r.keys[at], value) }), err
 }
 
 // resolve returns the row at a path. The path may name a superclass of the row's class.
@@ -236,7 +237,7 @@ func (c *call) rowWithKeys(t *table, keys []string) (_ row, found bool, err erro
 	} else {
 		rows, err = c.lookup(t, t.class.Properties[t.class.Keys()[0]].Name, keys[0])
 	}
-	i := slices.IndexFunc(rows, func(r row) bool { return slices.EqualFunc(r.keys, keys, strings.EqualFold) })
+	i := slices.IndexFunc(rows, func(r row) bool { return slices.EqualFunc(r.keys, keys, names.Equal) })
 	if i < 0 || err != nil {
 		return row{}, false, err
 	}

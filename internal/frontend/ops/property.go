@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/api/proptable"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
@@ -12,7 +13,7 @@ import (
 // ValueOf returns the text of the named property, or "" if it is not in list.
 func ValueOf(list []client.Property, name string) string {
 	for i := range list {
-		if strings.EqualFold(list[i].Name, name) {
+		if names.Equal(list[i].Name, name) {
 			return list[i].Text()
 		}
 	}
@@ -63,7 +64,7 @@ func KnownProperties(o *client.Object) (have, known []client.Property, err error
 	}
 	formats, err := Formats(o)
 	for _, f := range formats {
-		if !slices.ContainsFunc(have, func(p client.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
+		if !slices.ContainsFunc(have, func(p client.Property) bool { return names.Equal(p.Name, f.Name) }) {
 			known = append(known, f)
 		}
 	}
@@ -140,24 +141,24 @@ func CutType(name string) (bare, kind string, typed bool) {
 // FindProperty returns an empty writable property with the name and type of its entry in have. For
 // "NAME:TYPE" it returns a new private property.
 func FindProperty(name string, have []client.Property) (*client.Property, error) {
-	var names []string
+	var known []string
 	readOnly := ""
 	for _, p := range have {
-		if strings.EqualFold(p.Name, name) {
+		if names.Equal(p.Name, name) {
 			if p.ReadOnly { // a type may have a writable one with the same name, such as Name of a Network Name
 				readOnly = p.Name
 				continue
 			}
 			return &client.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax}, nil
 		}
-		names = append(names, p.Name)
+		known = append(known, p.Name)
 	}
 	if readOnly != "" {
 		return nil, exit.Usagef("%s is read-only", readOnly)
 	}
 	bare, kind, typed := CutType(name)
 	if !typed {
-		return nil, exit.Usagef("there is no property %s%s; to add one name its type, as in %s:string=VALUE", name, similar(name, names), name)
+		return nil, exit.Usagef("there is no property %s%s; to add one name its type, as in %s:string=VALUE", name, similar(name, known), name)
 	}
 	syntax, err := client.SyntaxOf(kind)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"clusd/internal/api/control"
+	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
 	"clusd/internal/api/topology"
 	"clusd/internal/frontend/exit"
@@ -43,17 +44,17 @@ func CheckTopology(c *client.Client, change *topology.Change) (*topology.Config,
 	if err != nil {
 		return nil, err
 	}
-	names := map[string]string{}
+	known := map[string]string{}
 	if len(change.Rules) > 0 {
 		groups, listErr := c.GroupList()
 		if listErr != nil {
 			return nil, listErr
 		}
 		for i := range groups {
-			names[topology.Fold(groups[i].Name)], names[topology.Fold(groups[i].ID)] = groups[i].Name, groups[i].Name
+			known[names.Fold(groups[i].Name)], known[names.Fold(groups[i].ID)] = groups[i].Name, groups[i].Name
 		}
 	}
-	next, err := now.Apply(change, func(name string) string { return names[topology.Fold(name)] })
+	next, err := now.Apply(change, func(name string) string { return known[names.Fold(name)] })
 	refusal, refused := errors.AsType[*reason.Error](err)
 	switch {
 	case !refused:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -104,7 +105,7 @@ func catalogOf(o *client.Object) (*catalog, error) {
 
 // lookup returns the common or private property of list that has the name, or nil.
 func lookup(list []client.Property, name string, private bool) *client.Property {
-	i := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == private && strings.EqualFold(p.Name, name) })
+	i := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == private && names.Equal(p.Name, name) })
 	if i < 0 {
 		return nil
 	}
@@ -164,7 +165,7 @@ func (k *catalog) resolve(x *call, s *step) ([]client.Property, error) {
 		} else {
 			k.existing = append(k.existing, *p)
 		}
-		list = append(slices.DeleteFunc(list, func(q client.Property) bool { return strings.EqualFold(q.Name, p.Name) }), *p)
+		list = append(slices.DeleteFunc(list, func(q client.Property) bool { return names.Equal(q.Name, p.Name) }), *p)
 	}
 	return list, nil
 }

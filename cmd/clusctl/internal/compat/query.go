@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/names"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
@@ -114,7 +115,7 @@ func (x *call) only(rows [][]string, err error) ([][]string, error) {
 		return rows, err
 	}
 	for _, r := range rows {
-		if strings.EqualFold(r[0], x.object) {
+		if names.Equal(r[0], x.object) {
 			return [][]string{r}, nil
 		}
 	}
@@ -154,7 +155,7 @@ func (x *call) groupStatus() error {
 	}
 	var shown [][]string
 	for _, r := range rows {
-		if node, given := x.given["node"]; !given || strings.EqualFold(node, r[1]) {
+		if node, given := x.given["node"]; !given || names.Equal(node, r[1]) {
 			shown = append(shown, r)
 		}
 	}
@@ -208,8 +209,8 @@ func (x *call) interfaces() error {
 	}
 	var rows [][]string
 	for _, r := range all {
-		if (node == "" || strings.EqualFold(node, r[2])) && (network == "" || strings.EqualFold(network, r[3])) &&
-			(x.noun.class != client.Interfaces || x.object == "" || strings.EqualFold(x.object, r[0])) {
+		if (node == "" || names.Equal(node, r[2])) && (network == "" || names.Equal(network, r[3])) &&
+			(x.noun.class != client.Interfaces || x.object == "" || names.Equal(x.object, r[0])) {
 			rows = append(rows, []string{r[2], r[3], r[1]})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/names"
 	"clusd/internal/api/restypes"
 )
 
@@ -79,7 +80,7 @@ func (c *converter) cloneOf(p *element, parents []*element) *clone {
 		return nil
 	}
 	for _, n := range c.nodes {
-		c.names[strings.ToLower(clones.InstanceName(k.name, n.name))] = true
+		c.names[names.Fold(clones.InstanceName(k.name, n.name))] = true
 	}
 	if warning := restypes.Warning(r.Type, k.out.Promotable); warning != "" {
 		c.note(Advice, p, "%s", warning)
@@ -104,7 +105,7 @@ func (c *converter) againstClone(k *clone) string {
 		return err.Error()
 	}
 	for _, n := range c.nodes {
-		if name := clones.InstanceName(k.name, n.name); c.ids[strings.ToLower(name)] || c.names[strings.ToLower(name)] {
+		if name := clones.InstanceName(k.name, n.name); c.ids[names.Fold(name)] || c.names[names.Fold(name)] {
 			return fmt.Sprintf("its instance would have the name of %q", name)
 		}
 	}

@@ -7,8 +7,8 @@ package pacemaker
 
 import (
 	"errors"
-	"strings"
 
+	"clusd/internal/api/names"
 	"clusd/internal/text/usertext"
 )
 
@@ -102,7 +102,7 @@ func parseConfiguration(text string) (*element, map[string]*element, error) {
 func (c *converter) convert(root *element) *Manifest {
 	for id, e := range c.byID {
 		if oneOf(e.name, "primitive", "group") {
-			c.ids[strings.ToLower(id)] = true
+			c.ids[names.Fold(id)] = true
 		}
 	}
 	c.defaults, c.opTimes = root.all("rsc_defaults"), root.all("op_defaults")

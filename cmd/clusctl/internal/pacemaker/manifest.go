@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/names"
@@ -221,8 +220,8 @@ func (c *converter) declareRules() (rules []Rule) {
 		case len(rules) == maxRules || names.CheckTopology(r.Name+"-512") != nil || r.Name == "":
 			c.drop(LeftOut, p.from, "a cluster has up to %d rules, each with a valid name", maxRules)
 		default:
-			r.Name = unusedName(r.Name, func(name string) bool { return taken[strings.ToLower(name)] })
-			taken[strings.ToLower(r.Name)], rules = true, append(rules, r)
+			r.Name = unusedName(r.Name, func(name string) bool { return taken[names.Fold(name)] })
+			taken[names.Fold(r.Name)], rules = true, append(rules, r)
 			c.noteRule(p.from, r)
 		}
 	}

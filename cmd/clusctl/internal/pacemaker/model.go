@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
+
+	"clusd/internal/api/names"
 )
 
 // unit is what groups and clones have in common: where they may run, and what they wait for.
@@ -57,8 +58,8 @@ type group struct {
 
 // newGroup returns a group, with a number after its name if another differs only in case.
 func (c *converter) newGroup(name string, from *element) *group {
-	name = unusedName(name, func(s string) bool { return c.spend(1) && c.groupNames[strings.ToLower(s)] })
-	c.groupNames[strings.ToLower(name)] = true
+	name = unusedName(name, func(s string) bool { return c.spend(1) && c.groupNames[names.Fold(s)] })
+	c.groupNames[names.Fold(name)] = true
 	return &group{unit: unit{name: name, from: from, isGroup: true, scores: scores{}}}
 }
 
@@ -128,8 +129,8 @@ func unusedName(name string, taken func(string) bool) string {
 
 // newName reserves a name for a group or resource that the CIB does not have.
 func (c *converter) newName(name string) string {
-	name = unusedName(name, func(s string) bool { return c.spend(1) && (c.ids[strings.ToLower(s)] || c.names[strings.ToLower(s)]) })
-	c.names[strings.ToLower(name)] = true
+	name = unusedName(name, func(s string) bool { return c.spend(1) && (c.ids[names.Fold(s)] || c.names[names.Fold(s)]) })
+	c.names[names.Fold(name)] = true
 	return name
 }
 

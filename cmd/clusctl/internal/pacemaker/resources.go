@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/names"
@@ -64,10 +63,10 @@ func (c *converter) checkName(e *element) bool {
 		c.leaveOut(e, "%v", err)
 	case e.name == "group":
 		return true
-	case c.names[strings.ToLower(name)]:
+	case c.names[names.Fold(name)]:
 		c.leaveOut(e, "its name is not unique in clusd, which ignores case")
 	default:
-		c.names[strings.ToLower(name)] = true
+		c.names[names.Fold(name)] = true
 		return true
 	}
 	return false

@@ -2,9 +2,8 @@ package wql
 
 import (
 	"slices"
-	"strings"
-	"unicode"
 
+	"clusd/internal/api/names"
 	"clusd/internal/winproto/cim"
 )
 
@@ -18,10 +17,7 @@ type element struct {
 	ranges  [][2]rune // of folded characters
 }
 
-// foldRune maps all cases of a letter to one.
-func foldRune(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }
-
-func fold(s string) string { return strings.Map(foldRune, s) }
+func fold(s string) string { return names.Fold(s) }
 
 func compileLike(source string) (pattern, error) {
 	chars := []rune(fold(source))

@@ -1,4 +1,4 @@
-// Package regname has the rules for registry names that the database and hive files share.
+// Package regname has the rules for registry names that the database, hive files and clients share.
 //
 // Names compare as Windows compares registry keys: each UTF-16 code unit is upper-cased by itself,
 // whatever the locale. A surrogate pair is therefore never folded, and "ß" is not "SS". A letter is
