@@ -250,7 +250,17 @@ func (db *DB) testOnAllNodes(ctx context.Context, p *pb.Member) (storeTests, err
 		}
 	}
 	wg.Wait()
+	results.compareLocal()
 	return results, results.failure()
+}
+
+// compareLocal fails the tests of nodes that have found different local directories.
+func (ts storeTests) compareLocal() {
+	for _, t := range ts {
+		if t.Local != "" && slices.ContainsFunc(ts, func(other storeTest) bool { return other.Local != "" && other.Local != t.Local }) {
+			t.Error = "the directory is on a local disk, so the nodes do not share the store: mount one share there on every node"
+		}
+	}
 }
 
 // testStore answers a question of testOnAllNodes. It writes this replica's slot if the witness has
@@ -283,6 +293,12 @@ func (k *witnessKeeper) testStore(ctx context.Context, question []byte) ([]byte,
 	}
 	if err != nil {
 		return nil, err
+	}
+	if c, ok := s.(witness.Prechecker); ok && p.Copy == 0 {
+		smallest := witness.Header{Slots: minWitnessSlots, SectorSize: s.SectorSize()}
+		if r.Local, err = c.Precheck(ctx, smallest.Size()); err != nil {
+			return nil, err
+		}
 	}
 	r.Latency = int64(latency)
 	return proto.Marshal(r)

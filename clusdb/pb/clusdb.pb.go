@@ -1282,6 +1282,7 @@ type WitnessReport struct {
 	Stamp         uint64                 `protobuf:"varint,6,opt,name=stamp,proto3" json:"stamp,omitempty"`          // of the sender's last write that has returned; 0 from release 7c9540df
 	Sees          []uint32               `protobuf:"varint,7,rep,packed,name=sees,proto3" json:"sees,omitempty"`     // the slots whose fresh writes the sender sees
 	Stamps        []uint64               `protobuf:"varint,8,rep,packed,name=stamps,proto3" json:"stamps,omitempty"` // only in the answer to a test: what the sender has read, by slot
+	Local         string                 `protobuf:"bytes,9,opt,name=local,proto3" json:"local,omitempty"`           // only in the answer to a test: see witness.Prechecker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1370,6 +1371,13 @@ func (x *WitnessReport) GetStamps() []uint64 {
 		return x.Stamps
 	}
 	return nil
+}
+
+func (x *WitnessReport) GetLocal() string {
+	if x != nil {
+		return x.Local
+	}
+	return ""
 }
 
 // WitnessFlaw is a location.Flaw.
@@ -2835,7 +2843,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x16\n" +
 	"\x06owners\x18\x06 \x03(\x04R\x06owners\x12\x1d\n" +
 	"\n" +
-	"area_bytes\x18\a \x01(\x03R\tareaBytes\"\xe0\x01\n" +
+	"area_bytes\x18\a \x01(\x03R\tareaBytes\"\xf6\x01\n" +
 	"\rWitnessReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tcondition\x18\x02 \x01(\rR\tcondition\x12\x14\n" +
@@ -2844,7 +2852,8 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x05flaws\x18\x05 \x03(\v2\x19.clusd.clusdb.WitnessFlawR\x05flaws\x12\x14\n" +
 	"\x05stamp\x18\x06 \x01(\x04R\x05stamp\x12\x12\n" +
 	"\x04sees\x18\a \x03(\rR\x04sees\x12\x16\n" +
-	"\x06stamps\x18\b \x03(\x04R\x06stamps\"U\n" +
+	"\x06stamps\x18\b \x03(\x04R\x06stamps\x12\x14\n" +
+	"\x05local\x18\t \x01(\tR\x05local\"U\n" +
 	"\vWitnessFlaw\x12\x14\n" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06remedy\x18\x02 \x01(\tR\x06remedy\x12\x18\n" +

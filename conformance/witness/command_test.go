@@ -149,6 +149,7 @@ func administerDisk(c *cluster) {
 	need.Programs(c.tb, "mkfs.ext4", "e2fsck")
 	used, empty := storetest.Disk(c.tb), storetest.Disk(c.tb)
 	c.check(nodes.Command("", "mkfs.ext4", "-q", used.Address))
+	c.shows("signature of ext4", "quorum", "witness", "--disk", used.Address, "--dry-run")
 	c.refuses(used, "ext4")
 	c.check(nodes.Command("", "e2fsck", "-fn", used.Address))
 	c.setWitness(empty)

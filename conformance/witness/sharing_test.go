@@ -66,3 +66,20 @@ func TestDiskBehindCaches(t *testing.T) {
 		t.Fatalf("the group has run twice for %v (%v)", -gap, err)
 	}
 }
+
+// One path leads to a local directory on each node, as when no share is mounted there.
+func TestLocalDirectories(t *testing.T) {
+	parent := storetest.Directory(t).Address
+	c := &cluster{nodes.StartForFaults(t, nodes.FaultOptions{Nodes: 2, Timing: "standard", Services: true}), t}
+	for _, n := range c.Nodes {
+		dir, err := os.MkdirTemp(parent, "")
+		c.check(err)
+		c.attach(n, dir)
+	}
+	for _, flag := range []string{"--dry-run", "--dry-run=false"} {
+		c.shows("NODE1, NODE2: the directory is on a local disk", "quorum", "witness", "--share", cachedDiskLink, flag)
+	}
+	if written, _ := filepath.Glob(parent + "/*/*"); len(written) > 0 {
+		t.Errorf("a refused command has written %v", written)
+	}
+}

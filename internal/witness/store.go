@@ -26,6 +26,13 @@ type Store interface {
 // cluster's GUID. ctx limits only the call. A process may have one location open several times.
 type Opener func(ctx context.Context, cluster string, location []byte) (Store, error)
 
+// Prechecker is a Store that can find some obstacles to its use without a write.
+type Prechecker interface {
+	// Precheck fails if Format would refuse a witness of size bytes. If the store is on a local file
+	// system, local identifies it. Two nodes with different values do not share the store.
+	Precheck(ctx context.Context, size int) (local string, err error)
+}
+
 // Disk is a Store that may have room for copies of the database after the witness. Offsets and
 // sizes are multiples of MaxSectorSize.
 type Disk interface {

@@ -23,6 +23,7 @@ const (
 	opExchange
 	opFormat
 	opInspect
+	opPrecheck
 	opCapacity // disks only, as are the following
 	opReadArea
 	opWriteArea

@@ -106,6 +106,8 @@ func (w *worker) do(ctx context.Context, q request, data []byte) ([]byte, error)
 		return nil, nil
 	case q.Op == opInspect:
 		return w.inspect(ctx)
+	case q.Op == opPrecheck:
+		return w.precheck(ctx, int(q.Size))
 	case q.Op == opRead:
 		return w.medium.Read(ctx, int(q.Size))
 	case q.Op == opCapacity || q.Op == opReadArea:
