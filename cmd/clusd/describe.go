@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,13 +22,14 @@ import (
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/detect"
 	"clusd/internal/api/report"
+	"clusd/resmon/types/address"
 )
 
 // describeCommand prints a report.Machine for clusctl, which runs it over ssh. It changes nothing.
 func describeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe", Hidden: true, Args: noArgs}
 	path := configFlag(cmd.Flags())
-	cmd.AddCommand(portsCommand())
+	cmd.AddCommand(portsCommand(), holderCommand())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var m report.Machine
 		if err := errors.Join(describeHost(&m), describeNode(cmd.Context(), *path, &m)); err != nil {
@@ -37,6 +39,22 @@ func describeCommand() *cobra.Command {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(m)
 	}
 	return cmd
+}
+
+// holderCommand prints the hardware address of the neighbour that has an IP address, if any.
+func holderCommand() *cobra.Command {
+	return &cobra.Command{Use: "holder ADDRESS", Hidden: true, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
+		ip, err := netip.ParseAddr(args[0])
+		if err != nil {
+			return err
+		}
+		mac, err := address.Holder(cmd.Context(), ip)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), cmp.Or(mac.String(), "none"))
+		return nil
+	}}
 }
 
 func describeHost(m *report.Machine) (err error) {

@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"net/netip"
 	"os"
 	"os/exec"
 	"strings"
@@ -34,6 +35,9 @@ func TestFaults(t *testing.T) {
 	expect(t, m.Command("clusctl", "cluster", "check", "node1", "node2", "node3"), 0, "0 failed")
 	expect(t, m.Command("clusctl", "cluster", "create", "C", "--node", "node1,node2", "--dry-run"), 0, "would join NODE2 through NODE1")
 	expect(t, m.Command("clusctl", "cluster", "create", "C", "--node=-oProxyCommand=true"), 2, "is not a machine")
+	for _, taken := range []netip.Prefix{m.Hosts[2].Host.Address(0), m.Hosts[2].Host.Address6(0)} {
+		expect(t, m.Command("clusctl", "cluster", "create", "C", "--node", "node1", "--address", taken.String()), 1, "in use by another machine")
+	}
 
 	expect(t, m.Hosts[1].Command("rm", "/usr/local/bin/clusd"), 0)
 	expect(t, m.Hosts[2].Command("clusd", "form", "--name", "OTHER", "--node", "NODE3", "--addr", "10.79.0.3"), 0)
@@ -62,6 +66,10 @@ func TestBuild(t *testing.T) {
 	}
 	expect(t, create(), 0, "NODE2 is an active node of cluster BUILT; console: https://10.79.0.2:3347/")
 	expect(t, m.Command("clusctl", "node", "list"), 0, "NODE1", "NODE2")
+	if out := expect(t, m.Command("clusctl", "login", "list", "-o", "name"), 0); out != "BUILT\n" {
+		t.Errorf("three runs have saved the logins %q", out)
+	}
+	expect(t, m.Command("clusctl", "cluster", "create", "built", "--node", "node3", "--login", "built", "--dry-run"), 2, "belongs to another cluster")
 	nodes.Wait(t, func() error { return m.Command("curl", "--insecure", "--fail", "https://10.79.0.100:3347/").Run() })
 
 	wrong := create()

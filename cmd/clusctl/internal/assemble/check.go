@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -90,6 +91,7 @@ func (s *survey) run(ctx context.Context, all []*Machine) {
 	}
 	if s.anchor == nil && s.address.IsValid() {
 		s.add(s.completeAddress(first))
+		s.probeAddress(ctx, first)
 	}
 	s.testPorts(ctx)
 }
@@ -262,6 +264,23 @@ func (s *survey) completeAddress(first *Machine) *fault {
 		return nil
 	}
 	return first.faultf(checkAddresses, "give the cluster a free address in a network of the nodes", "is in no network with the cluster's address, %s", s.address.Addr())
+}
+
+// probeAddress has the first node look for another machine with the cluster's address.
+func (s *survey) probeAddress(ctx context.Context, first *Machine) {
+	tooOld := first.Facts.GossipPort == 0 // testPorts warns of that
+	if tooOld || slices.ContainsFunc(s.faults, func(f *fault) bool { return f.check == checkAddresses }) {
+		return
+	}
+	ip := s.address.Addr()
+	answer, err := first.Target.asRoot(ctx, "", "clusd", "describe", "holder", ip.String())
+	if err != nil {
+		s.warn(first.faultf(checkAddresses, "make sure that it is", "cannot test whether %s is free: %v", ip, err))
+		return
+	}
+	if mac, none := net.ParseMAC(answer); none == nil {
+		s.add(first.faultf(checkAddresses, "give the cluster a free address", "finds %s in use by another machine (%s)", ip, mac))
+	}
 }
 
 // err returns an error that lists all faults, or nil.
