@@ -120,6 +120,13 @@ func (f *updateFlags) execute(cmd *cobra.Command, u *update.Update) error {
 	if err != nil {
 		return err
 	}
+	warning, err := update.CheckLine(f.run, nodes)
+	if err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	if warning != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", warning)
+	}
 	list := cmp.Or(strings.Join(nodes, ", "), "no node")
 	if *f.dry {
 		fmt.Fprintf(cmd.OutOrStdout(), "would update %s with: %s\n", list, printable.String(f.run))

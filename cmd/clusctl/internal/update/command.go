@@ -24,6 +24,25 @@ const killDelay = 5 * time.Second
 // expands variables before it parses a line, so the environment alone does not keep a name data.
 var plainName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.-]*$`)
 
+var (
+	nodeVariable = regexp.MustCompile(`\bNODE(_HOST)?\b`)
+	constantSSH  = regexp.MustCompile("^\\s*(sudo\\s+)?(\\S*/)?ssh\\s[^$%`]*$")
+)
+
+// CheckLine objects to a line that may reach another machine than the drained one. A script can
+// read the variables itself, so only ssh to a fixed machine is an error.
+func CheckLine(line string, nodes []string) (warning string, err error) {
+	switch {
+	case len(nodes) == 0, nodeVariable.MatchString(line):
+		return "", nil
+	case len(nodes) == 1 && strings.Contains(strings.ToLower(line), strings.ToLower(nodes[0])):
+		return "", nil
+	case len(nodes) > 1 && constantSSH.MatchString(line):
+		return "", errors.New("the command would reach the same machine for every node: use $NODE_HOST, in single quotes, as in --run 'ssh root@$NODE_HOST reboot'")
+	}
+	return "the command uses neither $NODE nor $NODE_HOST, so it must read one of them itself to reach the drained node", nil
+}
+
 // Shell returns an Update.Command that runs a line in the system's shell. The environment has the
 // node's name in NODE, and lacks clusctl's secrets. NODE_HOST has the name in lower case, because
 // the Host patterns of ssh are case-sensitive.

@@ -27,3 +27,23 @@ func TestShellExitCodes(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckLine(t *testing.T) {
+	for _, c := range []struct {
+		line, nodes    string
+		warns, refuses bool
+	}{
+		{"ssh root@$NODE_HOST reboot", "NODE1 NODE2", false, false},
+		{"ssh %NODE% reboot", "NODE1 NODE2", false, false},
+		{"ssh root@NODE1 reboot", "NODE1 NODE2", false, true},
+		{"ssh root@ reboot", "NODE1 NODE2", false, true}, // it was in double quotes
+		{"ssh root@$NODES reboot", "NODE1 NODE2", true, false},
+		{"./patch", "NODE1 NODE2", true, false},
+		{"ssh root@node1 reboot", "NODE1", false, false},
+		{"ssh root@node1 reboot", "NODE2", true, false},
+	} {
+		if warning, err := CheckLine(c.line, strings.Fields(c.nodes)); (warning != "") != c.warns || (err != nil) != c.refuses {
+			t.Errorf("%q for %s: got %q, %v", c.line, c.nodes, warning, err)
+		}
+	}
+}
