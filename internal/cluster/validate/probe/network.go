@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -67,12 +68,12 @@ func tryPaths(ctx context.Context, targets []validate.Target) []validate.Path {
 // tryPath connects to a target, and tests the path's MTU if the target asks for that.
 func tryPath(ctx context.Context, t validate.Target) validate.Path {
 	p := validate.Path{Target: t}
-	d := net.Dialer{Timeout: dialTimeout}
+	d := net.Dialer{}
 	d.SetMultipathTCP(false) // its options would change the size of the packet
 	if t.From.IsValid() {
 		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(t.From, 0))
 	}
-	conn, err := d.DialContext(ctx, "tcp", t.To.String())
+	conn, err := connect(ctx, d.DialContext, t)
 	var errno syscall.Errno
 	switch {
 	case errors.As(err, &errno):
@@ -86,6 +87,30 @@ func tryPath(ctx context.Context, t validate.Target) validate.Path {
 		}
 	}
 	return p
+}
+
+// connect dials a target for up to dialTimeout. It tries a port of clusd again after a refusal,
+// because a node closes its ports for a moment when it reloads.
+func connect(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), t validate.Target) (net.Conn, error) {
+	const pause = 200 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var refusal error
+	for {
+		conn, err := dial(ctx, "tcp", t.To.String())
+		if err == nil {
+			return conn, nil
+		}
+		if t.Purpose != "" || !errors.Is(err, syscall.ECONNREFUSED) {
+			return nil, cmp.Or(refusal, err)
+		}
+		refusal = err
+		select {
+		case <-ctx.Done():
+			return nil, refusal
+		case <-time.After(pause):
+		}
+	}
 }
 
 // sendFullPacket sends one TCP segment of the largest size, and waits for the other kernel to
