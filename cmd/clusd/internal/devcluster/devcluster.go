@@ -3,6 +3,7 @@
 package devcluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
 	"clusd/internal/api/timing"
+	"clusd/internal/cluster/accounts"
 	"clusd/msrpc/auth"
 )
 
@@ -128,6 +130,9 @@ func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
 	}
 	if err := d.waitReady(ctx); err != nil || ctx.Err() != nil {
 		return err
+	}
+	if err := d.shareAccount(ctx, configs[0]); err != nil {
+		return fmt.Errorf("store the account %s in the cluster: %w", d.User, err)
 	}
 	for i, c := range configs[len(d.running):] {
 		token, err := node.CreateToken(ctx, configs[0], time.Minute)
@@ -278,6 +283,32 @@ func (d *Cluster) setAccount(c *config.Config) error {
 		return exit.Errorf(exit.Access, "create the account %s: %w", d.User, err)
 	}
 	return nil
+}
+
+// shareAccount copies a node's account into the cluster database, where API tokens need it. The
+// copies in the nodes' files serve a node that has no database.
+func (d *Cluster) shareAccount(ctx context.Context, c *config.Config) error {
+	users, err := node.LoadUsers(c)
+	if err != nil {
+		return err
+	}
+	own, ok := users.Lookup(d.User, "")
+	if !ok {
+		return auth.ErrNoUser
+	}
+	shared, _, err := node.ListAccounts(ctx, c)
+	if err != nil {
+		return err
+	}
+	change := &accounts.Change{Op: accounts.Add, Account: accounts.Account(*own), By: "clusd dev"}
+	if shared.Has(d.User) {
+		change.Op = accounts.Passwd
+	}
+	r, err := node.ChangeAccount(ctx, c, change)
+	if why := cmp.Or(r.Refused, r.Unavailable); why != "" {
+		return errors.New(why)
+	}
+	return err
 }
 
 // printHelp prints the account and example commands.
