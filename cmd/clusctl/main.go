@@ -111,6 +111,9 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
 		meant = " (did you mean " + strings.Join(like, ", ") + "?)"
 	}
+	if counterpart := counterparts[cmd.CommandPath()+" "+args[0]]; counterpart != "" {
+		meant = " (did you mean clusctl " + counterpart + "?)"
+	}
 	return exit.Usagef("%q is not a command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
 }
 

@@ -23,7 +23,10 @@ func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	}
 	cmd := &cobra.Command{Use: use, Short: short, ValidArgsFunction: a.complete(class, client.Nodes, client.Nodes, client.Nodes)}
 	a.shows(cmd, func(c *client.Client, args []string) (view, error) {
-		t := &table{columns: []column{{"NODE", "node", false}}, empty: "No node is preferred."}
+		t := &table{columns: []column{{"NODE", "node", false}}, empty: "No node may run it."}
+		if class == client.Groups {
+			t.empty = "No node is preferred."
+		}
 		names, err := ops.Owners(c, class, args[0])
 		for _, n := range names {
 			t.add(n)

@@ -2,7 +2,9 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,7 +30,8 @@ type description struct {
 	class      *client.Class
 	why        *explanation // nil if the server gives none
 	properties propertyList
-	asObject   bool // JSON and YAML are this struct instead of the list of properties
+	parameters []client.Property // of a type: the private properties of its resources
+	asObject   bool              // JSON and YAML are this struct instead of the list of properties
 }
 
 func (a *app) showCommand(n noun) *cobra.Command {
@@ -64,7 +67,12 @@ the state.`,
 // readState reads everything but the properties.
 func (d *description) readState(c *client.Client, o *client.Object) (err error) {
 	if o.Class == client.Types {
-		return nil
+		d.parameters, err = o.ResourceFormats()
+		d.parameters = slices.DeleteFunc(d.parameters, func(p client.Property) bool { return !p.Private })
+		if errors.As(err, new(client.Status)) { // Windows refuses for a type that the node lacks
+			return nil
+		}
+		return err
 	}
 	now, err := readPosition(o)
 	d.State, d.Node, d.Group = now.state, now.node, now.group
@@ -119,7 +127,15 @@ func (d *description) print(s *screen, format string) error {
 		d.writeState(s)
 		fmt.Fprintln(s)
 	}
-	return d.properties.print(s, format)
+	if err := d.properties.print(s, format); err != nil || len(d.parameters) == 0 {
+		return err
+	}
+	fmt.Fprintln(s, "\nA resource of this type takes:")
+	t := &table{columns: []column{{"PROPERTY", "property", false}, {"TYPE", "type", false}}}
+	for i := range d.parameters {
+		t.add(d.parameters[i].Name, d.parameters[i].Kind())
+	}
+	return t.print(s, format)
 }
 
 // writeState writes the lines above the properties.

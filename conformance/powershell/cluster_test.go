@@ -123,6 +123,8 @@ func (l *lab) create(t *testing.T) {
 		(New-Cluster -Name LAB -Node node1, node2, node3 -StaticAddress 10.79.0.100 -NoStorage -Credential $admin).Name`,
 		"SECRET="+password)
 	equal(t, out[strings.LastIndex(out, "\n")+1:], "LAB")
+	// DNS does not know this name, and the default hosts do not answer.
+	equal(t, l.run(t, l.machines.Command, `(Get-ClusterNode -Cluster lab).Count`, "CLUSCTL_HOST=127.0.0.1:1"), "3")
 	l.expect(t, "node list", "node1 Up", "node2 Up", "node3 Up")
 	nodes.Wait(t, func() error { return l.check([]string{"group", "list"}, "Cluster Group Online") })
 }

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestCounterparts(t *testing.T) {
+	for typed, meant := range counterparts {
+		root := newApp().root()
+		if cmd, _, err := root.Find(strings.Fields(meant)); err != nil || cmd.CommandPath() != "clusctl "+meant {
+			t.Errorf("%q is no command", meant)
+		}
+		cmd, args, _ := root.Find(strings.Fields(typed + " name")[1:])
+		if err := cmd.ValidateArgs(args); err == nil || !strings.Contains(err.Error(), "did you mean clusctl "+meant+"?") {
+			t.Errorf("%s: %v", typed, err)
+		}
+	}
+}
