@@ -17,11 +17,21 @@ func (e *Engine) FindType(name string) (TypeInfo, error) { return e.mon.FindType
 // Validate checks registry values as the private properties of a resource type. It returns nil if
 // this node does not have the type. It inspects only the values and does not block.
 func (e *Engine) Validate(typeName string, parameters []registry.Value) error {
+	return e.mon.Validate(typeName, asProperties(parameters))
+}
+
+// CheckRequired returns an error if registry values lack a private property that a resource of the
+// type needs to come online.
+func CheckRequired(info TypeInfo, parameters []registry.Value) error {
+	return info.CheckRequired(asProperties(parameters))
+}
+
+func asProperties(parameters []registry.Value) resmon.Properties {
 	p := resmon.Properties{}
 	for _, v := range parameters {
 		setProperty(p, v)
 	}
-	return e.mon.Validate(typeName, p)
+	return p
 }
 
 // setProperty adds a registry value to p. A LONG is stored as a DWORD, and is converted later,

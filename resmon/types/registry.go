@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -90,8 +91,7 @@ func (r *Registry) Find(name string) (Kind, error) {
 		k, err := f.Find(name)
 		switch {
 		case err == nil:
-			r.keep(k)
-			return k, nil
+			return r.keep(k), nil
 		case !errors.Is(err, ErrUnknownType):
 			return Kind{}, err
 		}
@@ -99,10 +99,25 @@ func (r *Registry) Find(name string) (Kind, error) {
 	return Kind{}, fmt.Errorf("%w: %s", ErrUnknownType, name)
 }
 
-func (r *Registry) keep(k Kind) {
+func (r *Registry) keep(k Kind) Kind {
+	f := r.entry(k)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.found[strings.ToLower(k.Name)] = found{k, stamp(k.File)}
+	r.found[strings.ToLower(k.Name)] = f
+	return f.Kind
+}
+
+// entry returns the cache entry of a type, whose Reread also drops that entry.
+func (r *Registry) entry(k Kind) found {
+	if reread := k.Reread; reread != nil {
+		k.Reread = func(ctx context.Context) {
+			reread(ctx)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			delete(r.found, strings.ToLower(k.Name))
+		}
+	}
+	return found{k, stamp(k.File)}
 }
 
 // List returns all types that this node currently has, sorted by name, and replaces the cached
@@ -116,7 +131,7 @@ func (r *Registry) List(ctx context.Context) ([]Info, error) {
 		for _, k := range kinds {
 			name := strings.ToLower(k.Name)
 			if _, taken := all[name]; !taken {
-				all[name] = found{k, stamp(k.File)}
+				all[name] = r.entry(k)
 			}
 		}
 	}
@@ -126,7 +141,7 @@ func (r *Registry) List(ctx context.Context) ([]Info, error) {
 		}
 	}
 	r.mu.Lock()
-	r.found = all
+	r.found = maps.Clone(all)
 	r.mu.Unlock()
 	list := make([]Info, 0, len(all)+len(r.fixed))
 	for _, k := range r.fixed {
@@ -176,13 +191,28 @@ func (r *Registry) Complete(name string, properties Properties) error {
 	if err != nil {
 		return err
 	}
-	properties = k.Adapt(properties)
-	for _, p := range k.Properties {
-		if p.Required && properties.empty(p.Name) {
-			return &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property %s of a %s is not set", p.Name, k.Name)}
-		}
+	if err = k.checkEachRequired(properties); err != nil {
+		return &Failure{Retry: RetryNowhere, Err: err}
 	}
 	return k.Validate(properties)
+}
+
+func (i Info) checkEachRequired(properties Properties) error {
+	for _, p := range i.Properties {
+		if p.Required && properties.empty(p.Name) {
+			return fmt.Errorf("property %s of a %s is not set", p.Name, i.Name)
+		}
+	}
+	return nil
+}
+
+// CheckRequired returns an error if a resource lacks a property that it needs to come online.
+func (i Info) CheckRequired(properties Properties) error {
+	isSet := func(name string) bool { return !properties.empty(name) && properties.Get(name) != uint32(0) }
+	if len(i.OneOf) > 0 && !slices.ContainsFunc(i.OneOf, isSet) {
+		return fmt.Errorf("the type %s needs the property %s", i.Name, strings.Join(i.OneOf, " or "))
+	}
+	return i.checkEachRequired(properties)
 }
 
 // empty reports whether a property is missing, an empty string or an empty list.

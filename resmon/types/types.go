@@ -124,11 +124,18 @@ type Info struct {
 	// Unique lists the sets of properties that identify an instance of an OCF agent.
 	Unique [][]string
 
+	// OneOf lists properties of which a resource needs at least one to come online. The number 0
+	// does not count.
+	OneOf []string
+
 	Check func(Properties) error // additional validation of the properties, or nil
 
 	// Describe is set if Properties is empty because finding them is slow. It returns the whole
 	// description.
 	Describe func() (Info, error)
+	// Reread is set if the description can change while File does not. After a call, Find returns
+	// the present one.
+	Reread func(context.Context)
 
 	// What clients see of types that are not built in.
 	DisplayName string // "" = Name

@@ -15,7 +15,7 @@ import (
 // Kinds returns the types of this package.
 func Kinds() []types.Kind {
 	kinds := []types.Kind{
-		{Code: addressType{}, Info: types.Info{Name: typeIPv4, Check: checkIPv4, Properties: []types.Property{
+		{Code: addressType{}, Info: types.Info{Name: typeIPv4, Check: checkIPv4, OneOf: []string{"Address", "EnableDhcp"}, Properties: []types.Property{
 			types.Text("Address"), types.Text("SubnetMask"), types.Text("Network"),
 			types.YesNo("EnableDhcp"), types.YesNo("OverrideAddressMatch"),
 			number("EnableNetBIOS", 1, 2), number("ProbePort", 0, math.MaxUint16), number("ProbeFailureThreshold", 0, math.MaxUint32),
@@ -25,13 +25,13 @@ func Kinds() []types.Kind {
 		{Code: addressType{}, Info: types.Info{Name: typeIPv6, Check: checkIPv6, Properties: []types.Property{
 			types.Must("Address"), types.Text("Network"), number("PrefixLength", 0, 128),
 		}}},
-		{Code: nameType{}, Info: types.Info{Name: typeName, Check: checkName, Properties: append([]types.Property{
+		{Code: nameType{}, Info: types.Info{Name: typeName, Check: checkName, OneOf: []string{"Name", "DnsName"}, Properties: append([]types.Property{
 			types.Number("ADAware", math.MaxUint32), types.YesNo("PublishPTRRecords"), types.YesNo("RemapPipeNames"), types.YesNo("RequireDNS"),
 			types.Number("TimerCallbackAdditionalThreshold", 5), types.Text("VcoContainer"), types.Text("CryptoContainerGUID"),
 			types.List("ExcludeNetworks"), types.List("InUseNetworks"), types.YesNo("DeleteVcoOnResCleanup"),
 			types.Shown(types.Number("StatusNetBIOS", unknown)),
 		}, names()...)}},
-		{Code: nameType{}, Info: types.Info{Name: typeDistributed, Check: checkName, Properties: append([]types.Property{
+		{Code: nameType{}, Info: types.Info{Name: typeDistributed, Check: checkName, OneOf: []string{"Name", "DnsName"}, Properties: append([]types.Property{
 			types.Text("ExcludeNetworks"), types.Shown(types.List("InUseNetworks")), types.YesNo("DisableClones"),
 		}, names()...)}},
 	}

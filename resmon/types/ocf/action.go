@@ -114,7 +114,13 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 		}
 	}
 	for name, v := range i.resource.Properties { // parameters missing from the meta-data
-		if text, ok := v.(string); ok && !known[strings.ToLower(name)] && identifier(name) && !strings.HasPrefix(name, "CRM_") {
+		text, ok := v.(string)
+		switch v.(type) {
+		case uint32, int32: // another node may have newer meta-data; clusd's own numbers are no parameters
+			text = fmt.Sprint(v)
+			ok = !strings.HasPrefix(strings.ToUpper(name), "OCF_") && !strings.EqualFold(name, types.AllowSuspend)
+		}
+		if ok && !known[strings.ToLower(name)] && identifier(name) && !strings.HasPrefix(name, "CRM_") {
 			env = append(env, "OCF_RESKEY_"+name+"="+text)
 		}
 	}

@@ -157,6 +157,7 @@ func (a *Agents) kind(ctx context.Context, path string, used bool) (types.Kind, 
 	}
 	info := k.agent.Info()
 	info.DisplayName, info.File, info.Version, info.Refusal = k.agent.Short, path, k.agent.Version, k.refusal
+	info.Reread = func(ctx context.Context) { a.reread(ctx, path) }
 	return types.Kind{Info: info, Code: code{agent: k.agent, path: path}}, nil
 }
 

@@ -115,11 +115,18 @@ func (a *Agents) refresh(ctx context.Context) {
 	}
 	a.mu.Unlock()
 	for _, path := range due {
-		if k, err := a.read(ctx, path, true); err == nil {
-			k.used = true
-			a.mu.Lock()
-			a.known[path] = k
-			a.mu.Unlock()
-		}
+		a.reread(ctx, path)
 	}
+}
+
+// reread asks one agent again.
+func (a *Agents) reread(ctx context.Context, path string) {
+	k, err := a.read(ctx, path, true)
+	if err != nil {
+		return
+	}
+	k.used = true
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.known[path] = k
 }

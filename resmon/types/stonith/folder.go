@@ -140,7 +140,7 @@ func version(file string) string {
 func outline(file string) types.Info {
 	return types.Info{
 		Name: Prefix + filepath.Base(file), File: file, Contained: true, Suspendable: true,
-		LooksAlive: monitorInterval, IsAlive: monitorInterval,
+		LooksAlive: monitorInterval, IsAlive: monitorInterval, OneOf: []string{Plugs},
 	}
 }
 

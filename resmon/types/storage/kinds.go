@@ -29,7 +29,7 @@ func Kinds() []types.Kind {
 			number("DiskIdType", 5000, 5000), types.Text("DiskIdGuid"), number("MaintenanceMode", 0, 3),
 			types.Shown(types.Text(disks.DetectedID)), types.Shown(types.Text(disks.DetectedDevice)),
 		}}},
-		{Code: poolType{}, Info: types.Info{Name: "Storage Pool", Check: checkPool, Properties: []types.Property{
+		{Code: poolType{}, Info: types.Info{Name: "Storage Pool", Check: checkPool, OneOf: []string{"VolumeGroup", "Devices"}, Properties: []types.Property{
 			types.Text("VolumeGroup"), types.List("Devices"), types.Text("MountPoint"), types.Text("MountOptions"),
 		}}},
 		{Code: serverType{}, Info: types.Info{Name: "File Server", Contained: true, Check: checkServer, Properties: []types.Property{
