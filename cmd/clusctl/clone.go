@@ -132,6 +132,9 @@ func addCloneProperties(c *client.Client, change *clones.Change, args []string) 
 		if !ok || name == "" {
 			return exit.Usagef("%q is not PROPERTY=VALUE", arg)
 		}
+		if ops.LacksProperty(known, name) {
+			known = append(known, c.RereadFormats(kind)...)
+		}
 		p, err := ops.FindProperty(name, known)
 		if err == nil {
 			err = p.SetText(value)

@@ -189,6 +189,9 @@ func setForModule(c *client.Client, o *client.Object, r *moduleRequest) (any, er
 	}
 	list := make([]client.Property, len(r.Properties))
 	for i := range list {
+		if ops.LacksProperty(slices.Concat(have, known), r.Properties[i].Name) {
+			known = append(known, o.RereadFormats()...)
+		}
 		if list[i], err = r.Properties[i].property(slices.Concat(have, known)); err != nil {
 			return nil, exit.With(exit.Usage, err)
 		}

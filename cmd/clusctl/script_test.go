@@ -4,10 +4,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,7 +36,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"until": until, "get": get, "shown": matches, "store": createStore},
 		Setup: func(env *testscript.Env) error {
 			script := env.T().(testing.TB)
-			c := startCluster(script, clusd)
+			c := startCluster(script, clusd, ownAgents(script, env.WorkDir)...)
 			env.Vars = append(env.Vars, c.environment(env.WorkDir)...)
 			env.Setenv("METRICS", "http://"+c.Nodes[1].Address+":3345")
 			env.Setenv("DEV", c.Dir)
@@ -42,6 +44,25 @@ func TestScripts(t *testing.T) {
 			return c.addReader()
 		},
 	})
+}
+
+// ownAgents returns the flags with which a cluster uses a script's directory ocf, if it has one.
+func ownAgents(tb testing.TB, dir string) []string {
+	tb.Helper()
+	agents, _ := filepath.Glob(dir + "/ocf/*/*")
+	if agents == nil {
+		return nil
+	}
+	for _, agent := range agents {
+		if err := os.Chmod(agent, 0o755); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	kept := tb.TempDir() + "/ocf" // the script's directory is removed before the cluster stops
+	if err := errors.Join(os.Rename(dir+"/ocf", kept), os.Symlink(kept, dir+"/ocf")); err != nil {
+		tb.Fatal(err)
+	}
+	return []string{"--ocf-dir", kept}
 }
 
 // testKey is the key of the script's test among its values.

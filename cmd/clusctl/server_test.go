@@ -173,6 +173,7 @@ func login(tb testing.TB, hosts string) {
 func execute(ctx context.Context, tb testing.TB, a *app, hosts string, args ...string) (string, error) {
 	tb.Helper()
 	login(tb, hosts)
+	a.login = nil // as in a new process
 	var out strings.Builder
 	root := a.root()
 	root.SetArgs(args)

@@ -34,7 +34,7 @@ type checker struct {
 
 // checkInBulk implements control.CheckObjects.
 func checkInBulk(x *controlOp, req bulk.CheckRequest) ([]byte, error) {
-	if len(req.Objects)+len(req.Secrets) > bulk.MaxObjects {
+	if len(req.Objects)+len(req.Secrets)+len(req.Starts) > bulk.MaxObjects {
 		return nil, win32.ErrInvalidParameter
 	}
 	c := &checker{Session: x.Session, tx: x.tx, problems: []bulk.Problem{}}
@@ -47,7 +47,7 @@ func checkInBulk(x *controlOp, req bulk.CheckRequest) ([]byte, error) {
 		req.Objects = nil
 	}
 	if err := errors.Join(c.claims(req.Objects, false), c.claims(req.Claims, true), c.checkpoints(req.Checkpoints), c.order(req.StartOrder, req.Relations),
-		c.deletions(req.Deletions), c.compareSecrets(req.Secrets)); err != nil {
+		c.deletions(req.Deletions), c.compareSecrets(req.Secrets), c.starts(req.Starts)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.problems)

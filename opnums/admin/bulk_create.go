@@ -176,6 +176,9 @@ func (c *creation) placeResource(o *newObject, resources *catalog) error {
 	}
 	kind, err := c.lookup(c.tx, schema.ClassResourceType, o.Type)
 	if err != nil {
+		if advice := c.suggestType(c.tx, o.Type); advice != "" {
+			return refusef(win32.ErrClusterResourceTypeNotFound, "there is no resource type %.256q: %s", o.Type, advice)
+		}
 		return fmt.Errorf("type %.256q: %w", o.Type, err)
 	}
 	if o.kind, o.group = kind.id, c.newGroups[registry.FoldName(o.Group)]; o.group == nil {

@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/proptable"
 	"clusd/internal/cluster/claimindex"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
@@ -174,14 +175,7 @@ func (c *checker) claims(objects []bulk.Object, releases bool) error {
 
 // plannedChange returns the change that a planned object makes to claims, if any.
 func (c *checker) plannedChange(o *bulk.Object) (change claimindex.Change, ok bool, err error) {
-	if o.Class != bulk.ClassResource {
-		return change, false, nil
-	}
-	e, err := c.find(o.Ref)
-	if e == nil {
-		e = &entry{name: o.Name, kind: o.Type}
-	}
-	if change, ok = changeOf(e.id, e.name, e.kind, privateValues(o.Properties)); !ok || err != nil {
+	if change, ok, err = c.claimedBy(o); !ok || err != nil {
 		return change, false, err
 	}
 	if o.Group != "" {
@@ -203,6 +197,30 @@ func (c *checker) plannedChange(o *bulk.Object) (change claimindex.Change, ok bo
 		change.Owners = []string{}
 	}
 	return change, true, err
+}
+
+// claimedBy is plannedChange without the group and the owners.
+func (c *checker) claimedBy(o *bulk.Object) (change claimindex.Change, ok bool, err error) {
+	list := privateValues(o.Properties)
+	if o.Class == bulk.ClassClone {
+		change, _ = changeOf("", o.Name, o.Type, list)
+		change.Clone = o.Name
+		return change, true, addDatabaseClaims(c.tx, &change, list)
+	}
+	if o.Class != bulk.ClassResource {
+		return change, false, nil
+	}
+	e, err := c.standIn(o)
+	if err != nil {
+		return change, false, err
+	}
+	change, ok = changeOf(e.id, e.name, e.kind, list)
+	for name, text := range change.Set {
+		if address, _, split := proptable.SplitAddress(e.kind, name, text); split {
+			change.Set[name] = address
+		}
+	}
+	return change, ok, nil
 }
 
 // privateValues returns the private ones of planned properties, unvalidated.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,13 +67,19 @@ func readOutput() controlRow {
 }
 
 // explainType implements control.ExplainType. It may run the type's file, so it requires LevelAll.
+// Clients also send it before they refuse a property that the type seems to lack.
 func explainType() controlRow {
 	return controlRow{code: control.ExplainType, run: none, then: func(x *controlOp) ([]byte, error) {
 		name, _ := proplist.Text(x.in) // no type has the empty name
+		x.RereadType(name)
 		why := ""
 		if _, err := x.engine.FindType(name); err != nil && !errors.Is(err, engine.ErrUnknownType) && !errors.Is(err, win32.ErrNotSupported) {
 			why = "on node " + x.nodeName + ", " + output.Escape(err.Error())
 		}
-		return registry.EncodeSZ(why), nil
+		err := x.View(func(tx *registry.Tx) error {
+			why = cmp.Or(why, x.suggestType(tx, name))
+			return nil
+		})
+		return registry.EncodeSZ(why), err
 	}}
 }

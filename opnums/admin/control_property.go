@@ -320,6 +320,11 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	if err != nil {
 		return nil, nil, err
 	}
+	if s == property.Private && x.class == schema.ClassResource {
+		if wanted, err = splitAddress(x.kind, wanted); err != nil {
+			return nil, nil, err
+		}
+	}
 	p, err := x.properties()
 	if err == nil && x.opts.Version2 && s == property.Common {
 		wanted, err = x.withoutSubstitutes(p, wanted)
@@ -418,18 +423,34 @@ func (x *controlOp) applyClusterName(list []property.Assignment) error {
 // after the change. The client gets ERROR_INVALID_PARAMETER. The explanation goes to the log, and
 // to a client that uses control.ExplainPrivate.
 func (x *controlOp) validateWithType(p *property.Object, list []property.Assignment) error {
+	merged, failed := mergedValues(p, list)
+	if failed != nil {
+		return failed
+	}
+	if err := x.checkOCFTimeouts(x.kind, merged); err != nil {
+		return err
+	}
+	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
+		return refusef(win32.ErrInvalidParameter, "%w", withoutPasswords(err, merged, list))
+	}
+	return nil
+}
+
+// mergedValues returns the private properties of a resource after a change, by folded name. They
+// include the defaults of its type.
+func mergedValues(p *property.Object, list []property.Assignment) (map[string]registry.Value, error) {
 	key, err := p.Parameters()
 	if err != nil && p.Key != 0 { // a planned resource has no key
-		return err
+		return nil, err
 	}
 	merged := map[string]registry.Value{}
 	for _, from := range []registry.KeyID{p.TypeParameters, key} {
 		if from == 0 {
 			continue
 		}
-		for v, err := range x.tx.Values(from) {
+		for v, err := range p.Tx.Values(from) {
 			if err != nil {
-				return err
+				return nil, err
 			}
 			merged[registry.FoldName(v.Name)] = v
 		}
@@ -440,13 +461,7 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 			merged[registry.FoldName(a.Name)] = registry.Value{Name: a.Name, Type: a.Type, Data: a.Data}
 		}
 	}
-	if err := x.checkOCFTimeouts(x.kind, merged); err != nil {
-		return err
-	}
-	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
-		return refusef(win32.ErrInvalidParameter, "%w", withoutPasswords(err, merged, list))
-	}
-	return nil
+	return merged, nil
 }
 
 // explain implements control.ExplainCommon and control.ExplainPrivate.

@@ -160,14 +160,19 @@ func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, node
 		return refusef(win32.ErrInvalidParameter, "the directory to adopt is on %q, which is not a node of the database: name one of its nodes", adopter)
 	}
 	// It is judged as a new holder, so that old claims are compared on added nodes too.
-	change := claimindex.Change{Name: c.Name, Type: c.Type, Clone: c.Name, Owners: []string{}, Set: map[string]string{
-		postgres.PropPort:          strconv.FormatUint(uint64(e.footprint.Port), 10),
-		postgres.PropDataDirectory: e.footprint.DataDirectory, postgres.PropAdopt: e.footprint.Adopt,
-	}}
+	change := claimindex.Change{Name: c.Name, Type: c.Type, Clone: c.Name, Owners: []string{}, Set: footprintClaims(e.footprint)}
 	for _, n := range e.hosts {
 		change.Owners = append(change.Owners, NodeNumber(n))
 	}
 	return e.takeClaims(tx, change)
+}
+
+// footprintClaims returns the properties from which the claims of a database follow.
+func footprintClaims(f postgres.SurveyRequest) map[string]string {
+	return map[string]string{
+		postgres.PropPort:          strconv.FormatUint(uint64(f.Port), 10),
+		postgres.PropDataDirectory: f.DataDirectory, postgres.PropAdopt: f.Adopt,
+	}
 }
 
 // ensureReplicationPassword generates the secret of a database that has none, or has lost it in a

@@ -17,6 +17,8 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/routed"
+	"clusd/internal/cluster/claimindex"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/resmon/types"
@@ -42,9 +44,14 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	if err := s.commit(d.store, true); err != nil {
 		return nil, err
 	}
+	d.clone.footprint.Address = d.address.Addr()
 	found, err := d.clone.survey()
 	if err != nil {
 		return nil, err
+	}
+	// All nodes must agree, because a cloud answers the others for an address that it gives to one.
+	if len(found) > 0 && !slices.ContainsFunc(found, func(n nodeSurvey) bool { return n.AddressHolder == "" }) {
+		return nil, refusef(win32.ErrInvalidParameter, "%s is in use by another machine (%s): choose a free address", d.address.Addr(), found[0].AddressHolder)
 	}
 	if err = d.keepClients(found); err != nil {
 		return nil, err
@@ -270,5 +277,15 @@ func (s *Session) commit(fn func(tx *registry.Tx) error, dryRun bool) error {
 	if errors.Is(err, errDryRun) {
 		return nil
 	}
+	return err
+}
+
+// addDatabaseClaims gives a planned database its port and its directory, which have defaults.
+func addDatabaseClaims(tx *registry.Tx, change *claimindex.Change, list []property.Assignment) error {
+	if !postgres.IsType(change.Type) {
+		return nil
+	}
+	f, err := footprintOf(tx, change.Clone, 0, list)
+	change.Set = footprintClaims(f)
 	return err
 }

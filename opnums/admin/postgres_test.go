@@ -104,7 +104,10 @@ func TestCreatePostgreSQL(t *testing.T) {
 	if result.Password == "" || result.Command != "PGPASSWORD="+instanceSecret(t, s, postgres.PropPassword)+" psql -h 192.0.2.100 -U postgres" {
 		t.Errorf("the result is %+v", result)
 	}
-	if want := (postgres.SurveyRequest{Clone: "Shop", Node: "NODE1", Port: 5432, DataDirectory: "/var/lib/postgresql/clusd/shop", User: "postgres"}); e.asked != want {
+	if want := (postgres.SurveyRequest{
+		Clone: "Shop", Node: "NODE1", Port: 5432, DataDirectory: "/var/lib/postgresql/clusd/shop", User: "postgres",
+		Address: netip.MustParseAddr("192.0.2.100"),
+	}); e.asked != want {
 		t.Errorf("the node was asked %+v", e.asked)
 	}
 	list, err := s.Clones()
@@ -154,6 +157,9 @@ func TestSurveyPrecedesDatabase(t *testing.T) {
 	e.survey.Faults = []string{"it lacks PostgreSQL"}
 	create(`database "shop" was not created: NODE1: it lacks PostgreSQL`)
 	wantRefusal(t, s.ChangeClone(change), "NODE1: it lacks PostgreSQL")
+
+	e.survey = postgres.Survey{Major: 15, AddressHolder: "02:00:00:00:00:01"}
+	create("192.0.2.100 is in use by another machine (02:00:00:00:00:01)")
 
 	e.survey = postgres.Survey{Major: 15, Managed: true}
 	create("NODE1: /var/lib/postgresql/clusd/shop holds an earlier database")

@@ -62,7 +62,8 @@ func (s *Session) SetWitness(req quorumsetup.Request) (result quorumsetup.Result
 		return result, refusef(win32.ErrInvalidParameter, "%s", fit.Change)
 	}
 	if req.DryRun {
-		return result, nil
+		change := func(tx *registry.Tx) error { return clusdb.ChangeWitness(tx, witnessStore(l, fit.Budget)) }
+		return result, witnessError(l, nil, s.commit(change, true))
 	}
 	if r != nil {
 		result.Resource, err = r.name, s.commitWitness(r, l, fit.Budget, func(tx *registry.Tx) error { return writePrivate(tx, r, assignments(l)) })
@@ -187,6 +188,10 @@ func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) 
 	return refusef(win32.ErrQuorumDiskNotFound, "cannot use %s as the witness: %s", l, strings.Join(causes, "; "))
 }
 
+func witnessStore(l location.Location, budget time.Duration) clusdb.WitnessStore {
+	return clusdb.WitnessStore{Name: l.String(), Location: l.Encode(), LatencyBudget: budget, ProbeInterval: l.ProbeInterval()}
+}
+
 // commitWitness formats the store, and makes r the quorum resource in the update that gives the store
 // its place in the cluster. prepare runs first in that update.
 func (s *Session) commitWitness(r *entry, l location.Location, budget time.Duration, prepare func(*registry.Tx) error) error {
@@ -195,8 +200,7 @@ func (s *Session) commitWitness(r *entry, l location.Location, budget time.Durat
 	}
 	condition := s.condition
 	s.condition = nil // later updates only clean up, whether this one succeeds or not
-	store := clusdb.WitnessStore{Name: l.String(), Location: l.Encode(), LatencyBudget: budget, ProbeInterval: l.ProbeInterval()}
-	probes, err := s.db.SetWitness(s.ctx, s.who(), store, func(tx *registry.Tx) error {
+	probes, err := s.db.SetWitness(s.ctx, s.who(), witnessStore(l, budget), func(tx *registry.Tx) error {
 		if condition != nil {
 			if err := condition(tx); err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/output"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -62,4 +63,29 @@ func (c *Client) ExplainType(name string, err error) error {
 		return fmt.Errorf("%s: %w", why, err)
 	}
 	return err
+}
+
+// RereadFormats has clusd ask an OCF agent for its meta-data again, and returns the ResourceFormats
+// of its type. It returns nil for another type, and if the server cannot do that.
+func (c *Client) RereadFormats(kind string) (formats []Property) {
+	if !restypes.IsAgent(kind) {
+		return nil
+	}
+	if _, err := c.Cluster().Control(control.ExplainType, proplist.AppendText(nil, kind)); err != nil {
+		return nil
+	}
+	_ = c.With(Types, kind, func(o *Object) (err error) { // formats stays nil after an error
+		formats, err = o.ResourceFormats()
+		return err
+	})
+	return formats
+}
+
+// RereadFormats is Client.RereadFormats for the type of a resource. It returns nil for other objects.
+func (o *Object) RereadFormats() []Property {
+	if o.Class != Resources {
+		return nil
+	}
+	kind, _ := o.Text(GetResourceType) // no agent has the empty name
+	return o.c.RereadFormats(kind)
 }

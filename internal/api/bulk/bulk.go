@@ -101,12 +101,15 @@ type CheckRequest struct {
 	Deletions   []string     `json:"deletions,omitempty"` // groups that no relation may name, nor their roles
 	// Claims lists the resources that get another address, disk or other thing that only one may
 	// have. ClaimsApart says that such a list covers Objects, which are otherwise checked for that
-	// too.
+	// too. Claims may also list new clones, with their nodes as Owners.
 	Claims      []Object `json:"claims,omitempty"`
 	ClaimsApart bool     `json:"claimsApart,omitempty"`
 	// Secrets lists resources and clones with values to compare with their secrets. The server
 	// ignores it unless the caller has full access.
 	Secrets []Object `json:"secrets,omitempty"`
+	// Starts lists resources and clones that are to run, with their types and changed properties.
+	// They must have all required properties. Older servers ignore it.
+	Starts []Object `json:"starts,omitempty"`
 }
 
 // CreateRequest lists new objects, each group before its resources. The server creates all of them

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"fmt"
+	"net/netip"
 	"regexp"
 	"strings"
 
@@ -19,6 +20,8 @@ type SurveyRequest struct {
 	BinDirectory  string `json:"binDirectory,omitempty"`
 	User          string `json:"user,omitempty"`
 	Adopt         string `json:"adopt,omitempty"`
+
+	Address netip.Addr `json:"address,omitzero"` // of the database, if it gets one
 }
 
 // CreateRequest is the input of control.CreatePostgreSQL. Only Name and Address are required.

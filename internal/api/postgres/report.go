@@ -110,4 +110,6 @@ type Survey struct {
 	Managed bool     `json:"managed,omitempty"` // the directory to adopt has belonged to a clone before
 	Allow   []string `json:"allow,omitempty"`   // the networks that an earlier clone admitted to that directory
 	Faults  []string `json:"faults,omitempty"`  // clauses that say why the node cannot run the database
+
+	AddressHolder string `json:"addressHolder,omitempty"` // the MAC of a machine with the address
 }

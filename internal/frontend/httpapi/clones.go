@@ -149,6 +149,7 @@ func updateClone(c *call) (any, error) {
 
 // storeClone creates or updates a clone, and answers with it.
 func (c *call) storeClone(verb clones.Verb, clone *clones.Clone, in *cloneSettings) (any, error) {
+	c.rereadIfUnknown(clone.Type, in.Private)
 	properties, err := typedProperties(in.Common, in.Private, func(scope property.Scope) []propertyInfo { return c.cloneProperties(clone, scope) })
 	if err != nil {
 		return nil, err

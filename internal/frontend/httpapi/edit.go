@@ -113,6 +113,7 @@ func (c *call) appendResource(objects []bulk.Object, in *newResource) ([]bulk.Ob
 // plannedProperties converts the values for an object that does not exist yet. o has only a class and
 // a type.
 func (c *call) plannedProperties(o admin.Named, common, private values) ([]bulk.Property, error) {
+	c.rereadIfUnknown(o.Type, private)
 	return typedProperties(common, private, func(scope property.Scope) []propertyInfo {
 		return describe(classes[o.Class], scope, nil, c.definitions(o, scope))
 	})

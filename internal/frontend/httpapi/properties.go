@@ -186,11 +186,23 @@ func setProperties(c *call, o admin.Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.rereadIfUnknown(o.Type, in.Private)
 	private, err := c.propertyList(o, property.Private, in.Private)
 	if err != nil {
 		return nil, err
 	}
 	return outcomeOf(c.ChangeProperties(o.Object, common, private))
+}
+
+// rereadIfUnknown reads the description of a resource type again if it lacks one of the properties.
+func (c *call) rereadIfUnknown(resourceType string, private values) {
+	defined := c.PrivateSchema(resourceType)
+	for name := range private {
+		if _, found := defined.Find(name); defined != nil && !found && !strings.Contains(name, ":") {
+			c.RereadType(resourceType)
+			return
+		}
+	}
 }
 
 // propertyList converts values to properties of an object.

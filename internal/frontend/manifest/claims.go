@@ -6,6 +6,7 @@ import (
 
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/clones"
 	"clusd/opnums/client"
 )
 
@@ -19,6 +20,13 @@ func (p *planner) noteClaims(g *groupSpec, r *resourceSpec, change *bulk.Object)
 		p.check.Claims = append(p.check.Claims, bulk.Object{Ref: change.Ref, Type: r.Type, Group: g.Name, Owners: r.PossibleOwners, Properties: list})
 	}
 	return len(list) > 0
+}
+
+// noteCloneClaims queues a new clone. Its own dry run does not see the other objects of the plan.
+func (p *planner) noteCloneClaims(spec *cloneSpec, change *clones.Change) {
+	if change.Verb == clones.Create {
+		p.check.Claims = append(p.check.Claims, bulk.Object{Ref: spec.ref(), Type: spec.Type, Owners: spec.Nodes, Properties: change.Properties})
+	}
 }
 
 // maxClaimBytes limits the estimated size of one request, of which a server accepts 4 MiB.

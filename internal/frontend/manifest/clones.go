@@ -135,7 +135,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		change.NeedsAttributes, shown = &spec.NeedsAttributes, append(shown, "needsAttributes="+listOrNone(spec.NeedsAttributes))
 	}
 	stored := fromBulk(have.Stored)
-	known := slices.Concat(stored, p.typeOf(spec.Type).formats)
+	known := slices.Concat(stored, p.formatsFor(spec.Type, spec.Properties))
 	for _, key := range slices.Sorted(maps.Keys(spec.Properties)) {
 		want := p.typed(&spec.object, key, spec.Properties[key], known)
 		if want == nil || p.hasSecret(spec.ref(), have.Concealed, want) {
@@ -147,6 +147,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		change.Properties = append(change.Properties, ops.ToBulk([]client.Property{*want})...)
 		shown = append(shown, key+"="+display(key, spec.Properties[key], want, have.Concealed))
 	}
+	p.noteCloneStart(spec, have, change.Properties)
 	if len(shown) == 0 {
 		return
 	}
@@ -154,6 +155,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		p.of(&spec.object, "%v", err)
 	} else if p.failure.err == nil {
 		p.failure.err = err
+		p.noteCloneClaims(spec, &change)
 	}
 	p.add(phaseRelease, cloneStep(change, fmt.Sprintf("%s clone %q: %s", change.Verb, spec.Name, strings.Join(shown, " "))))
 	p.expectInstances(spec.Name, nodes)

@@ -18,7 +18,10 @@ import (
 
 // Plan validates a manifest against the cluster and returns the missing steps in a valid order. It
 // changes nothing. Its error lists the problems with their files and lines.
-func Plan(c *client.Client, m *Manifest) ([]Step, error) {
+func Plan(c *client.Client, m *Manifest) ([]Step, error) { return planSteps(c, m, false) }
+
+// planSteps is Plan. A restore accepts incomplete resources, because the backup cannot be corrected.
+func planSteps(c *client.Client, m *Manifest, restores bool) ([]Step, error) {
 	existing, err := m.declareRoles(c)
 	if err != nil {
 		return nil, err
@@ -53,6 +56,9 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	}
 	p.startOrder(m)
 	p.topology(m)
+	if restores {
+		p.check.Starts = nil
+	}
 	p.askServer()
 	if err = cmp.Or(p.failure.err, p.err()); err != nil {
 		return nil, err
@@ -116,6 +122,9 @@ func (p *planner) askServer() {
 	requests := []bulk.CheckRequest{{Checkpoints: p.check.Checkpoints, StartOrder: p.check.StartOrder, Relations: p.check.Relations}}
 	for part := range slices.Chunk(p.check.Objects, bulk.MaxObjects) {
 		requests = append(requests, bulk.CheckRequest{Objects: part, ClaimsApart: true})
+	}
+	for part := range slices.Chunk(p.check.Starts, bulk.MaxObjects) {
+		requests = append(requests, bulk.CheckRequest{Starts: part})
 	}
 	requests = append(requests, p.claimRequests()...)
 	releases := map[bulk.Ref]bool{}
@@ -211,7 +220,11 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec) {
 	case fold(from) != fold(g.Name):
 		p.add(phaseConfigure, p.moveStep(r.Name, from, g.Name))
 	}
-	set := p.properties(&change, client.Resources, r.Properties, func() []client.Property { return p.typeOf(r.Type).formats })
+	problemsBefore := p.count
+	set := p.properties(&change, client.Resources, withSplitAddress(r), func() []client.Property { return p.formatsFor(r.Type, r.Properties) })
+	if p.count == problemsBefore { // a refused value would count as missing too
+		p.noteStart(g, r, &change)
+	}
 	if !p.noteClaims(g, r, &change) {
 		p.add(phaseConfigure, set...)
 		set = nil
@@ -317,6 +330,7 @@ func setOf(names []string, key func(string) string) map[string]bool {
 type resourceType struct {
 	formats         []client.Property
 	characteristics uint32
+	reread          bool // the server has read the description again
 }
 
 func (p *planner) typeOf(name string) *resourceType {

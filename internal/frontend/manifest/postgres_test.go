@@ -41,6 +41,13 @@ func TestDatabase(t *testing.T) {
 		return errors.Join(schema.CreateObject(tx, schema.KeyResourceTypes, postgres.Type), schema.CreateObject(tx, schema.KeyResourceTypes, clones.RoleType),
 			schema.Touch(tx, schema.ClassResourceType))
 	}))
+	const two = "clones: [{name: a, type: PostgreSQL, state: online}, {name: b, type: PostgreSQL"
+	if _, err := n.plan(t, two+"}]"); err == nil || !strings.Contains(err.Error(), "5432") {
+		t.Errorf("two new databases with one port: %v", err)
+	}
+	if _, err := n.plan(t, two+", properties: {Port: 5433}}]"); err != nil {
+		t.Error(err)
+	}
 	if _, err := parse("clones: [{name: shop, type: PostgreSQL, promotable: false}]"); err == nil {
 		t.Error("a database without a primary is accepted")
 	}

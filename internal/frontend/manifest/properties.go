@@ -188,3 +188,41 @@ func (p *planner) formatsOfGroups() []client.Property {
 	}
 	return p.groupFormats
 }
+
+// formatsFor returns the properties that a type defines. If the declared ones name another, the
+// server reads the type's description again, once in a plan.
+func (p *planner) formatsFor(kind string, declared map[string]value) []client.Property {
+	t := p.typeOf(kind)
+	if !t.reread && ops.LacksProperty(t.formats, slices.Collect(maps.Keys(declared))...) {
+		t.reread = true
+		t.formats = append(t.formats, p.c.RereadFormats(kind)...)
+	}
+	return t.formats
+}
+
+// withSplitAddress returns the properties of a resource as the server stores an Address that has a
+// prefix length. It leaves a contradiction for the server to refuse.
+func withSplitAddress(r *resourceSpec) map[string]value {
+	for key, v := range r.Properties {
+		name, _, _ := ops.CutType(key)
+		address, length, ok := proptable.SplitAddress(r.Type, name, v.text)
+		if !ok {
+			continue
+		}
+		text := textOf(bulk.Property{Syntax: length.Values[0].Syntax, Data: length.Values[0].Data})
+		split := maps.Clone(r.Properties)
+		for other, given := range r.Properties {
+			if bare, _, _ := ops.CutType(other); fold(bare) != fold(length.Name) {
+				continue
+			}
+			if given.text != text {
+				return r.Properties
+			}
+			delete(split, other)
+		}
+		split[key] = value{text: address}
+		split[length.Name] = value{text: text}
+		return split
+	}
+	return r.Properties
+}

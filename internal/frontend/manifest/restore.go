@@ -38,7 +38,7 @@ func (s *Saved) PlanRestore(c *client.Client, selection Selection) (steps []Step
 	if selection.ClusterProperties {
 		r.declareNodes()
 	}
-	if steps, err = Plan(c, &r.manifest); err != nil {
+	if steps, err = planSteps(c, &r.manifest, true); err != nil {
 		return nil, nil, err
 	}
 	if selection.ClusterProperties {

@@ -92,7 +92,7 @@ func PlannedProperties(c *client.Client, o *bulk.Object, args []string) ([]bulk.
 	if err != nil {
 		return nil, err
 	}
-	list, err := typed(settings, formats)
+	list, err := typed(settings, formats, func() []client.Property { return c.RereadFormats(o.Type) })
 	return ToBulk(list), err
 }
 

@@ -90,7 +90,7 @@ func TypedProperties(o *client.Object, settings []Setting) (list, have []client.
 	if err != nil {
 		return nil, nil, err
 	}
-	list, err = typed(settings, append(have, known...))
+	list, err = typed(settings, append(have, known...), o.RereadFormats)
 	return list, have, err
 }
 
@@ -105,9 +105,13 @@ func parseSettings(args []string) (settings []Setting, err error) {
 	return settings, nil
 }
 
-// typed parses the values of settings according to the types of the known properties.
-func typed(settings []Setting, known []client.Property) (list []client.Property, err error) {
+// typed parses the values of settings according to the types of the known properties. It calls
+// reread before it refuses a name.
+func typed(settings []Setting, known []client.Property, reread func() []client.Property) (list []client.Property, err error) {
 	for _, s := range settings {
+		if LacksProperty(known, s.Name) {
+			known = slices.Concat(known, reread())
+		}
 		p, failed := FindProperty(s.Name, known)
 		if failed != nil {
 			return nil, failed
@@ -136,6 +140,13 @@ func CutType(name string) (bare, kind string, typed bool) {
 		return name, "", false
 	}
 	return name[:i], name[i+1:], true
+}
+
+// LacksProperty reports whether one of the names has no type, and is not among the known properties.
+func LacksProperty(known []client.Property, wanted ...string) bool {
+	return slices.ContainsFunc(wanted, func(name string) bool {
+		return !strings.Contains(name, ":") && !slices.ContainsFunc(known, func(p client.Property) bool { return names.Equal(p.Name, name) })
+	})
 }
 
 // FindProperty returns an empty writable property with the name and type of its entry in have. For

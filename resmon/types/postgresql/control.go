@@ -7,6 +7,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
+	"clusd/resmon/types/address"
 )
 
 // Win32 codes of TypeControl.
@@ -16,7 +17,7 @@ const (
 )
 
 // TypeControl implements control.SurveyPostgreSQL.
-func (code) TypeControl(_ context.Context, sent uint32, in []byte) ([]byte, uint32) {
+func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
 	if sent != control.SurveyPostgreSQL {
 		return nil, statusBadFunction
 	}
@@ -24,9 +25,14 @@ func (code) TypeControl(_ context.Context, sent uint32, in []byte) ([]byte, uint
 	if json.Unmarshal(in, &r) != nil {
 		return nil, statusBadParameter
 	}
-	out, _ := json.Marshal(Survey(r.Clone, r.Node, types.Properties{ //nolint:errchkjson // all fields can be encoded
+	found := Survey(r.Clone, r.Node, types.Properties{
 		postgres.PropPort: r.Port, postgres.PropDataDirectory: r.DataDirectory, postgres.PropBinDirectory: r.BinDirectory,
 		postgres.PropUser: r.User, postgres.PropAdopt: r.Adopt,
-	}))
+	})
+	if r.Address.IsValid() {
+		holder, _ := address.Holder(ctx, r.Address) // the start of the address reports such an error
+		found.AddressHolder = holder.String()
+	}
+	out, _ := json.Marshal(found) //nolint:errchkjson // all fields can be encoded
 	return out, 0
 }
