@@ -18,6 +18,7 @@ import (
 
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/logstore"
+	"clusd/resmon/internal/seal"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
@@ -108,6 +109,9 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		m.events.close()
 		return nil, fmt.Errorf("start the guardian: %w", err)
 	}
+	if err := m.sealAdopted(ctx, g); err != nil {
+		m.o.Log("warn", "secrets may stay in the journal in clear text until their resources stop", map[string]string{"error": err.Error()})
+	}
 	if err := errors.Join(m.adopt(ctx, g), m.readJournal(g.welcome.Left)); err != nil {
 		g.link.Close()
 		m.end()
@@ -197,13 +201,13 @@ func (m *Monitor) readJournal(left []guard.Result) error {
 		s, ran := m.slot(e.ID), &pb.Resource{}
 		s.dirty = true
 		if protojson.Unmarshal(e.Resource, ran) == nil {
-			s.ran = new(pb.ToResource(ran))
+			s.ran = new(seal.Open(pb.ToResource(ran)))
 			s.ran.Group, s.ran.StopTime = e.Group, time.Duration(e.StopTime)
 		}
 		// It failed, and the previous clusd did not notice or did not finish handling that.
 		if at < 0 && !s.online && e.Number != 0 {
 			if s.host == nil {
-				s.spec = pb.ToResource(ran)
+				s.spec = seal.Open(pb.ToResource(ran))
 			}
 			s.online, s.number, s.last = true, e.Number, max(s.last, e.Number)
 			s.fail("its resource host had died, or could not stop it, when clusd was replaced")

@@ -2,7 +2,6 @@ package resmon
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,13 +9,11 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"clusd/resmon/guard"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
 	"clusd/resmon/types"
-	"clusd/resmon/types/stonith"
 )
 
 // slot is a Monitor's state for one resource, guarded by Monitor.mu. One goroutine runs the slot's
@@ -425,17 +422,13 @@ func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error 
 			return err
 		}
 	}
-	stored := spec
-	if stonith.IsType(spec.Type) {
-		stored.Properties = nil // they hold passwords, and a device is stopped without them
-	}
-	b, err := protojson.Marshal(pb.FromResource(stored))
+	b, err := encodeForJournal(spec)
 	if err != nil {
 		return err
 	}
 	kind, _ := s.m.o.Types.Find(spec.Type) // an unknown type is neither contained nor suspendable
 	e := guard.Entry{
-		ID: s.id, Resource: json.RawMessage(b), Bare: kind.Contained, Host: host, Number: number,
+		ID: s.id, Resource: b, Bare: kind.Contained, Host: host, Number: number,
 		Group: spec.Group, Suspend: kind.Suspends(spec.Properties), StopTime: stopTime(spec),
 	}
 	if err := g.link.Call(ctx, guard.OpStart, e, nil); err != nil {

@@ -38,4 +38,5 @@ func TestFailover(t *testing.T) {
 	t.Logf("the next commit came after %.1f s", c.commit().End.Sub(began).Seconds())
 	c.check(second.Service.Start())
 	c.verify()
+	c.wantNoPasswordOnDisk()
 }

@@ -16,6 +16,12 @@ type journal struct{ dir string }
 
 func openJournal(dir string) (*journal, error) {
 	j := &journal{filepath.Join(dir, JournalOf)}
+	files, _ := os.ReadDir(j.dir) // ReadJournal reports a failure
+	for _, f := range files {
+		if strings.HasSuffix(f.Name(), ".new") { // one of release 0.3.0 may hold a secret
+			_ = j.remove(f.Name()) // a read-only disk must not prevent a stop
+		}
+	}
 	return j, os.MkdirAll(j.dir, 0o700)
 }
 

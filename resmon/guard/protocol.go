@@ -107,7 +107,7 @@ type HostReply struct {
 // Entry is the journal record of a resource that may be running.
 type Entry struct {
 	ID       string
-	Resource json.RawMessage // a pb.Resource in JSON
+	Resource json.RawMessage // a pb.Resource in JSON, with encrypted secrets
 	Bare     bool            // the type is Contained
 	Host     string          `json:",omitempty"` // the host that starts it; other hosts' reports are ignored
 	Number   uint64          `json:",omitempty"` // number of the Online command; 0 from an older clusd

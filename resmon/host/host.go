@@ -33,6 +33,7 @@ import (
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/internal/grace"
+	"clusd/resmon/internal/seal"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
@@ -236,7 +237,7 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 // specOf decodes the resource in a call. All resources have the same networks, which list every
 // node's addresses, so they share one copy.
 func (s *server) specOf(in *pb.CallRequest) types.Resource {
-	spec := pb.ToResource(in.GetResource())
+	spec := seal.Open(pb.ToResource(in.GetResource())) // the guardian sends what its journal has
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !reflect.DeepEqual(spec.Networks, s.networks) {
