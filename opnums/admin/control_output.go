@@ -71,7 +71,9 @@ func readOutput() controlRow {
 func explainType() controlRow {
 	return controlRow{code: control.ExplainType, run: none, then: func(x *controlOp) ([]byte, error) {
 		name, _ := proplist.Text(x.in) // no type has the empty name
-		x.RereadType(name)
+		if err := x.RereadType(name); err != nil {
+			return nil, err
+		}
 		why := ""
 		if _, err := x.engine.FindType(name); err != nil && !errors.Is(err, engine.ErrUnknownType) && !errors.Is(err, win32.ErrNotSupported) {
 			why = "on node " + x.nodeName + ", " + output.Escape(err.Error())

@@ -10,14 +10,15 @@ import (
 )
 
 // RereadType reads the description of a resource type again, if it can change while the type's file
-// does not. That runs the file, so it does nothing without LevelAll.
-func (s *Session) RereadType(name string) {
-	if s.requireAll() != nil {
-		return
+// does not. That runs the file, so it requires LevelAll.
+func (s *Session) RereadType(name string) error {
+	if err := s.requireAll(); err != nil {
+		return err
 	}
 	if info, err := s.engine.FindType(name); err == nil && info.Reread != nil {
 		info.Reread(s.ctx)
 	}
+	return nil
 }
 
 // suggestType returns advice for an unknown type that has one of Pacemaker's spellings, or "".

@@ -199,7 +199,7 @@ func (c *call) rereadIfUnknown(resourceType string, private values) {
 	defined := c.PrivateSchema(resourceType)
 	for name := range private {
 		if _, found := defined.Find(name); defined != nil && !found && !strings.Contains(name, ":") {
-			c.RereadType(resourceType)
+			_ = c.RereadType(resourceType) // without the access for that, the change is refused too
 			return
 		}
 	}
