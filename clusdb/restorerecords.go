@@ -41,7 +41,7 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	err := tx.EachHidden("", func(name string, _ []byte) error {
 		switch {
 		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
-		case r.o.NewIdentity && name == registry.HiddenRotation:
+		case r.o.NewIdentity && (name == registry.HiddenRotation || name == registry.HiddenProblems):
 		case r.o.NewIdentity && !plain[name]:
 			r.Lost = append(r.Lost, secretName(name))
 		default:

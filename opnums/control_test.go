@@ -168,6 +168,7 @@ func mute() []uint32 {
 		0x00004d, 0x0000d5, 0x000291, 0x4000d2, 0x4000f2, 0x40030a, 0x600546, 0x600906, // of the cluster
 		0x2004c1, 0x2004c5, 0x2004c9, 0x6004d2, 0x6004d6, // of backups, whose output depends on earlier calls
 		0x200701, 0x600736, 0x600792, 0x6007d6, 0x60088a, 0x60088e, 0x6008c6, // need the name of an object
+		0x600a06, 0x600a0a, 0x600a0e, // need an alert receiver
 		0x600456, 0x600802, // change a clone, and create a database
 		0x200581,                               // validation, which needs the probes of a real node
 		0x600402, 0x600406, 0x6005c2, 0x402d86, // of nodes and groups

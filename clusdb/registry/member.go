@@ -22,6 +22,7 @@ const (
 	HiddenToken     = `token\`    // plus the token ID in hex: peer.TokenRecord
 	HiddenNetworks  = "networks"  // removed networks, as JSON
 	HiddenRotation  = "rotation"  // the state of the key rotation, as JSON
+	HiddenProblems  = "problems"  // those that alerts have announced, as JSON
 
 	HiddenAPITokens   = `api token\` // begins the names of all records about API tokens
 	HiddenCloneRecord = `clone\`     // plus the folded name: what the type of a clone knows of its data

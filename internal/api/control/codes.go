@@ -5,6 +5,7 @@ package control
 
 import (
 	"clusd/internal/api/access"
+	"clusd/internal/api/alert"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/balance"
 	"clusd/internal/api/bulk"
@@ -47,6 +48,11 @@ var (
 	PlanRebalance     = JSON[None, *balance.Plan]{Code: 0x072008c1, Access: Read}
 	Rebalance         = JSON[balance.Move, int]{Code: 0x076008c6, Access: All} // begins one move of the plan; returns 1
 	ReadKeys          = JSON[None, Keys]{Code: 0x07200901, Access: AllUnaudited}
+
+	ListReceivers  = JSON[None, []alert.Summary]{Code: 0x07200a01, Access: AllUnaudited}
+	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1
+	RemoveReceiver = JSON[alert.Request, int]{Code: 0x07600a0a, Access: All} // returns 1
+	TestReceivers  = JSON[alert.Test, []alert.Result]{Code: 0x07600a0e, Access: All}
 )
 
 // The other codes of the cluster.

@@ -71,6 +71,10 @@ func TestReleasedJSONCodesKeepNumberAndAccess(t *testing.T) {
 		0x07200711: {Row(Health), Read},
 		0x07200701: {Row(ListConcealed), Read},
 		0x07200901: {Row(ReadKeys), AllUnaudited},
+		0x07200a01: {Row(ListReceivers), AllUnaudited},
+		0x07600a06: {Row(SetReceiver), All},
+		0x07600a0a: {Row(RemoveReceiver), All},
+		0x07600a0e: {Row(TestReceivers), All},
 	} {
 		if want.row.Code != number || want.row.Access != want.access {
 			t.Errorf("%#08x: row %+v; want access %d", number, want.row, want.access)

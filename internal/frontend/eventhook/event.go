@@ -1,9 +1,13 @@
-// Package eventhook sends the cluster's events to a webhook or a script.
+// Package eventhook sends the cluster's events to webhooks, scripts and mail servers.
 //
 // Every node derives the same events, with the same IDs, from the changes of the database, and queues
 // them. Only the leader sends. It records the last event that it has dealt with in a volatile record,
 // and the other nodes drop theirs up to that one. A new leader therefore continues where the old one
 // stopped. It repeats an event only if the old leader could not record it.
+//
+// The leader also writes the beginning and the end of each problem of status to the database, so
+// that they become events in the same way. A node that cannot do that, such as one without quorum,
+// sends an event about that by itself.
 package eventhook
 
 import (
@@ -19,6 +23,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
+	"clusd/internal/api/health"
 	"clusd/internal/api/output"
 	"clusd/internal/frontend/wording"
 	"clusd/opnums/client"
@@ -33,18 +38,20 @@ const (
 
 // Event is what a receiver gets, in JSON.
 type Event struct {
-	ID        string    `json:"id"` // the same on every node and in every attempt
-	Time      time.Time `json:"time"`
-	Cluster   string    `json:"cluster"`
-	Kind      string    `json:"kind"`
-	Severity  string    `json:"severity"` // info, warning or error
-	Text      string    `json:"text"`     // one line for people
-	Node      string    `json:"node,omitempty"`
-	From      string    `json:"from,omitempty"` // the node that a group has left
-	Group     string    `json:"group,omitempty"`
-	Resource  string    `json:"resource,omitempty"`
-	Interface string    `json:"interface,omitempty"`
-	Reason    string    `json:"reason,omitempty"`
+	ID        string      `json:"id"` // the same on every node and in every attempt
+	Time      time.Time   `json:"time"`
+	Cluster   string      `json:"cluster"`
+	Kind      string      `json:"kind"`
+	Severity  string      `json:"severity"` // info, warning or error
+	Text      string      `json:"text"`     // one line for people
+	Node      string      `json:"node,omitempty"`
+	From      string      `json:"from,omitempty"` // the node that a group has left
+	Group     string      `json:"group,omitempty"`
+	Resource  string      `json:"resource,omitempty"`
+	Interface string      `json:"interface,omitempty"`
+	Reason    string      `json:"reason,omitempty"`
+	Problem   health.Kind `json:"problem,omitempty"`
+	Key       string      `json:"key,omitempty"` // the same for the beginning and the end of a problem
 
 	at position
 }
@@ -128,6 +135,9 @@ func (s *source) ofRecord(n names, name string, data []byte) *Event {
 	}
 	if id, ok := strings.CutPrefix(name, schema.VolatileInterface); ok {
 		return s.ofInterface(n, id, data)
+	}
+	if strings.HasPrefix(name, problemRecord) {
+		return ofProblem(data)
 	}
 	if strings.HasPrefix(name, historyRecord) {
 		return ofDecision(n, data)

@@ -1,12 +1,15 @@
 package eventhook
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +21,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/internal/api/alert"
 	"clusd/internal/testkit/testnode"
 )
 
@@ -41,6 +45,25 @@ func receive(t *testing.T, events <-chan Event) Event {
 	}
 }
 
+// webhook returns a receiver that answers with the status that handle returns.
+func webhook(t *testing.T, name string, handle func(context.Context, Event) int) alert.Receiver {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var e Event
+		if body, err := io.ReadAll(r.Body); err == nil && json.Unmarshal(body, &e) == nil {
+			w.WriteHeader(handle(r.Context(), e))
+		}
+	}))
+	t.Cleanup(server.Close)
+	return alert.Receiver{Name: name, Settings: alert.Settings{Webhook: server.URL}}
+}
+
+func collector(t *testing.T, name string) (alert.Receiver, <-chan Event) {
+	t.Helper()
+	events := make(chan Event, 100)
+	return webhook(t, name, func(_ context.Context, e Event) int { events <- e; return http.StatusOK }), events
+}
+
 // Records in the engine's formats become events, once each, although another receiver hangs.
 func TestEvents(t *testing.T) {
 	db := testnode.OpenDB(t)
@@ -54,12 +77,9 @@ func TestEvents(t *testing.T) {
 		testnode.Update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile(name, data) })
 	}
 	set(groupRecord+"old", failover.GroupLive{State: failover.GroupFailed})
-	events := make(chan Event, 100)
-	stop := Start(t.Context(), Config{DB: db, Timeout: time.Hour, Receivers: []Receiver{
-		{"hangs", func(ctx context.Context, _ *Event) error { <-ctx.Done(); return ctx.Err() }},
-		{"works", func(_ context.Context, e *Event) error { events <- *e; return nil }},
-	}})
-	defer stop()
+	works, events := collector(t, "works")
+	hangs := webhook(t, "hangs", func(ctx context.Context, _ Event) int { <-ctx.Done(); return http.StatusOK })
+	defer Start(t.Context(), Config{DB: db, Timeout: time.Hour, InFile: []alert.Receiver{hangs, works}}).Stop()
 	moved := func(from uint32) engine.Entry {
 		return engine.Entry{GroupName: "a\nb", NodeNames: map[uint32]string{2: "N2"}, Action: failover.Action{
 			Kind: failover.ActionMoved, Move: &failover.Record{From: from, To: 1, Kind: failover.MoveNodeLoss},
@@ -95,14 +115,13 @@ func TestEvents(t *testing.T) {
 // A new leader skips what the old one has recorded. The queue is bounded, and attempts are too.
 func TestSender(t *testing.T) {
 	db := testnode.OpenDB(t)
-	var sent []uint64
-	s := &sender{Config: Config{DB: db, Timeout: patience, Retries: []time.Duration{0, 0}}}
-	s.Receiver = Receiver{"test", func(_ context.Context, e *Event) error {
-		sent = append(sent, e.at[1])
-		return map[uint64]error{maxQueued + 7: errors.New("down"), maxQueued + 8: errRejected}[e.at[1]]
-	}}
+	var sent []string
+	s := newSender(Config{DB: db, Timeout: patience, Retries: []time.Duration{0, 0}}, webhook(t, "test", func(_ context.Context, e Event) int {
+		sent = append(sent, e.ID)
+		return cmp.Or(map[string]int{"4103": http.StatusBadGateway, "4104": http.StatusNotFound}[e.ID], http.StatusOK)
+	}))
 	for i := range uint64(maxQueued + 10) {
-		s.observe(&registry.Change{}, []Event{{Time: time.Now(), at: position{1, i}}})
+		s.observe(&registry.Change{}, []Event{{ID: fmt.Sprint(i), Time: time.Now(), at: position{1, i}}})
 	}
 	if len(s.queue) != maxQueued || s.queue[0].at[1] != 10 {
 		t.Errorf("%d events from %v", len(s.queue), s.queue[0].at)
@@ -115,6 +134,48 @@ func TestSender(t *testing.T) {
 	s.observe(&registry.Change{}, []Event{{Time: time.Now(), at: position{1, maxQueued + 9}}, {at: position{2}}})
 	if e := s.next(); e != nil {
 		t.Errorf("a recorded or an old event would be sent: %v", e.at)
+	}
+	if got := fmt.Sprint(s.conditions()); !strings.Contains(got, `events for receiver "test" were lost`) {
+		t.Errorf("after later deliveries, the conditions are %s", got)
+	}
+}
+
+// An event outlasts its retries while the receiver is unreachable, and follows a corrected setting.
+func TestUnreachableReceiver(t *testing.T) {
+	closed := httptest.NewServer(nil)
+	closed.Close()
+	s := newSender(Config{DB: testnode.OpenDB(t), Timeout: patience, Retries: []time.Duration{time.Millisecond}},
+		alert.Receiver{Settings: alert.Settings{Webhook: closed.URL}})
+	corrected, events := collector(t, "")
+	attempts := 0
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GetConn: func(string) {
+		if attempts++; attempts == 5 {
+			s.receiver.Store(&corrected)
+		}
+	}})
+	s.deliver(ctx, &Event{Time: time.Now()})
+	if len(events) != 1 || s.conditions() != nil {
+		t.Errorf("%d events after %d attempts; conditions %v", len(events), attempts, s.conditions())
+	}
+}
+
+func TestChecks(t *testing.T) {
+	db := testnode.OpenDB(t)
+	script := alert.Receiver{Name: alert.FileScript, Settings: alert.Settings{Script: filepath.Join(t.TempDir(), "absent")}}
+	s := Start(t.Context(), Config{DB: db, InFile: []alert.Receiver{script}})
+	defer s.Stop()
+	s.checkScripts()
+	testnode.Wait(t, func() error {
+		if got := fmt.Sprint(db.Conditions().List()); !strings.Contains(got, "absent: no such file") {
+			return fmt.Errorf("the conditions are %s", got)
+		}
+		return nil
+	})
+	db.OnAsked(s.Handler(nil))
+	check(t, s.compareFiles())
+	db.OnAsked(new(Service).Handler(nil))
+	if err := s.compareFiles(); fmt.Sprint(err) != "events.script differs on N1" {
+		t.Errorf("a node without the script: %v", err)
 	}
 }
 
@@ -130,46 +191,50 @@ func TestWebhook(t *testing.T) {
 	mux.HandleFunc("/busy", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 	mux.HandleFunc("/hang-secret", func(http.ResponseWriter, *http.Request) { <-release })
 	mux.Handle("/moved", http.RedirectHandler("/ok", http.StatusTemporaryRedirect))
+	mux.HandleFunc("/echo-secret", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Location", "%"+r.URL.Path)
+		w.WriteHeader(http.StatusFound)
+	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	defer close(release)
 	e := &Event{Text: `"},{"x`}
-	check(t, Webhook(server.URL+"/ok").Send(t.Context(), e))
+	check(t, post(t.Context(), server.URL+"/ok", e))
 	if got := receive(t, events); got.Text != e.Text {
 		t.Errorf("got %q", got.Text)
 	}
-	for path, final := range map[string]bool{"/busy": false, "/moved": true, "/absent": true} {
-		if err := Webhook(server.URL+path).Send(t.Context(), e); err == nil || errors.Is(err, errRejected) != final {
+	for path, final := range map[string]bool{"/busy": false, "/moved": true, "/absent": true, "/echo-secret": false} {
+		if err := post(t.Context(), server.URL+path, e); err == nil || errors.Is(err, errRejected) != final || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := Webhook(server.URL+"/hang-secret").Send(ctx, e); err == nil || strings.Contains(err.Error(), "secret") {
+	if err := post(ctx, server.URL+"/hang-secret", e); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("a webhook that hangs: %v", err)
 	}
 }
 
 func TestScript(t *testing.T) {
 	dir := t.TempDir()
-	script := func(name, text string) Receiver {
+	script := func(name, text string) string {
 		path := filepath.Join(dir, name)
 		check(t, os.WriteFile(path, []byte("#!/bin/sh\ncd '"+dir+"'\n"+text), 0o700))
-		return Script(path)
+		return path
 	}
 	e := &Event{Kind: "decision", Text: `$(touch run); "x`}
-	check(t, script("works", `{ echo "$# $CLUSD_EVENT_KIND $CLUSD_EVENT_TEXT"; cat; } >out`).Send(t.Context(), e))
+	check(t, runScript(t.Context(), script("works", `{ echo "$# $CLUSD_EVENT_KIND $CLUSD_EVENT_TEXT"; cat; } >out`), e))
 	line, err := json.Marshal(e)
 	check(t, err)
 	if got, want := testnode.ReadFile(t, filepath.Join(dir, "out")), "0 decision "+e.Text+"\n"+string(line)+"\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if err = script("fails", "exit 3").Send(t.Context(), e); err == nil || !strings.Contains(err.Error(), "exit status 3") {
+	if err = runScript(t.Context(), script("fails", "exit 3"), e); err == nil || !strings.Contains(err.Error(), "exit status 3") {
 		t.Errorf("a script that fails: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err = script("hangs", "sleep 1000").Send(ctx, e); !errors.Is(err, context.DeadlineExceeded) {
+	if err = runScript(ctx, script("hangs", "sleep 1000"), e); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a script that hangs: %v", err)
 	}
 }

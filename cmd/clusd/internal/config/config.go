@@ -18,8 +18,10 @@ import (
 
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/api/alert"
 	"clusd/internal/cluster/netmon"
 	"clusd/internal/host/controlsock"
+	"clusd/internal/text/redact"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
@@ -212,6 +214,9 @@ func (r *reader) value(k key, f yamltext.Field) {
 	text := strings.Join(items, ",")
 	mayBeEmpty := strings.Contains(k.allowed, "or nothing") || k.fallback == "" && !k.required
 	if text == "" && !mayBeEmpty || !k.set(r.c, text) && !k.set(r.c, strings.ToLower(text)) {
+		if k.name == alert.FileWebhook {
+			text = redact.Hidden
+		}
 		r.errorf(f.Line, "%s: %q is not allowed; allowed: %s", k.name, text, k.allowed)
 	}
 }

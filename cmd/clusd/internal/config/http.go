@@ -2,9 +2,9 @@ package config
 
 import (
 	"cmp"
-	"net/url"
 	"path/filepath"
 
+	"clusd/internal/api/alert"
 	"clusd/internal/text/yamltext"
 )
 
@@ -26,8 +26,7 @@ func httpKeys() []key {
 		}},
 		{"events.webhook", "", false, "a URL that begins with https:// or http://, or nothing", func(c *Config, v string) bool {
 			c.EventWebhook = v
-			u, err := url.Parse(v)
-			return v == "" || err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != ""
+			return v == "" || alert.CheckURL(v) == nil
 		}},
 		{"events.script", "", false, "the absolute path of a program, or nothing", func(c *Config, v string) bool {
 			c.EventScript = v

@@ -21,6 +21,7 @@ import (
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/validate/probe"
+	"clusd/internal/frontend/eventhook"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/types/all"
@@ -39,6 +40,7 @@ type nodeEngine struct {
 	engine      *engine.Engine
 	monitor     *resmon.Monitor
 	validator   *probe.Agent
+	events      *eventhook.Service
 	log         zerolog.Logger
 	reloads     chan chan error
 	next        *engine.Succession // set during a reload: state for the next process

@@ -92,7 +92,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	}()
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
-	defer startEvents(ctx, c, db, logs.For("failover"))()
+	defer node.startEvents(ctx, c)()
 	defer node.startChecks(ctx, c, svc.accounts, logs)()
 	node.answerQuestions(c, backups.Stats, logs)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
@@ -129,6 +129,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
+	node.events.WatchProblems(objects.Problems)
 	defer svc.attachCIM(c, db, objects, logs)()
 	if err = svc.metrics.Instrument(interfaces); err != nil {
 		return err
@@ -177,7 +178,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 func newInterfaces(c *config.Config, db *clusdb.DB, node *nodeEngine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
 	ask := newQueryEngine(node, self.Name, logs.Recent)
 	cfg := opnums.Config{
-		DB: db, Engine: validatingEngine{ask, node.validator}, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
+		DB: db, Engine: validatingEngine{ask, node.validator, node.events}, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
 		Version2: c.Version2, BackupDir: c.BackupDir(), Unsupported: lacks.clusAPI,
 	}
 	var err error

@@ -18,6 +18,7 @@ import (
 	"clusd/internal/api/report"
 	"clusd/internal/cluster/validate"
 	"clusd/internal/cluster/validate/probe"
+	"clusd/internal/frontend/eventhook"
 	"clusd/opnums/win32"
 )
 
@@ -42,7 +43,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 			return b
 		},
 	})
-	n.db.OnAsked(n.validator.Handler(source.Handler(queries.logServer(engine.OutputServer(n.monitor.Output)))))
+	n.db.OnAsked(n.validator.Handler(source.Handler(queries.logServer(n.events.Handler(engine.OutputServer(n.monitor.Output))))))
 }
 
 // clientPorts lists the fixed TCP ports on which this node serves clients.
@@ -54,10 +55,11 @@ func clientPorts(c *config.Config) []validate.Port {
 	return slices.DeleteFunc(ports, func(p validate.Port) bool { return p.Number == 0 })
 }
 
-// validatingEngine adds cluster validation to the engine of package admin.
+// validatingEngine adds cluster validation and the test of alerts to the engine of package admin.
 type validatingEngine struct {
 	*queryEngine
-	agent *probe.Agent
+	agent  *probe.Agent
+	events *eventhook.Service
 }
 
 // ValidateCluster validates the cluster, with this node as the coordinator.

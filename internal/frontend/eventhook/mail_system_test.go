@@ -1,0 +1,110 @@
+//go:build system || long
+
+package eventhook
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusd/internal/api/alert"
+	"clusd/internal/testkit/need"
+	"clusd/internal/text/printable"
+)
+
+// startSMTP runs testdata/smtpd.py. next returns its next line.
+func startSMTP(t *testing.T) (roots *x509.CertPool, next func() map[string]string) {
+	t.Helper()
+	need.Files(t, "/usr/lib/python3/dist-packages/aiosmtpd")
+	donor := httptest.NewTLSServer(nil) // it has a certificate for 127.0.0.1
+	donor.Close()
+	roots = x509.NewCertPool()
+	roots.AddCert(donor.Certificate())
+	key, err := x509.MarshalPKCS8PrivateKey(donor.TLS.Certificates[0].PrivateKey)
+	check(t, err)
+	path := filepath.Join(t.TempDir(), "server.pem")
+	check(t, os.WriteFile(path, append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: donor.Certificate().Raw})...), 0o600))
+	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/smtpd.py", path)
+	out, err := cmd.StdoutPipe()
+	check(t, err)
+	check(t, cmd.Start())
+	t.Cleanup(func() { cmd.Wait() })
+	lines := json.NewDecoder(out)
+	return roots, func() (line map[string]string) {
+		check(t, lines.Decode(&line))
+		return line
+	}
+}
+
+func TestMail(t *testing.T) {
+	roots, next := startSMTP(t)
+	servers := next()
+	settings := func(mode string) *alert.Mail {
+		m := &alert.Mail{Server: servers[mode], TLS: mode, From: "Cluster <c@example.com>", To: []string{"ops@example.com"}}
+		if mode != alert.NoTLS {
+			m.User, m.Password = "robot", "right-secret"
+		}
+		return m
+	}
+	for mode, text := range map[string]string{
+		alert.NoTLS: "a\r\nBcc: other@example.com\r\n.\r\n", alert.StartTLS: "Größe 日本", alert.ImplicitTLS: "=?utf-8?q?all_is_well?=",
+	} {
+		check(t, sendMail(t.Context(), settings(mode), roots, &Event{Cluster: "C1", Severity: "error", Text: text, Reason: "it rains"}))
+		got := next()
+		title := strings.TrimPrefix(got["Subject"], " ") // Python keeps the space of a folded line
+		if title != "[C1] error: "+printable.String(text) || got["Bcc"] != "" || !strings.Contains(got["body"], "Reason: it rains") {
+			t.Errorf("%s: %q", mode, got)
+		}
+	}
+	fails := func(m *alert.Mail, trusted *x509.CertPool, want string, final bool) {
+		err := sendMail(t.Context(), m, trusted, &Event{})
+		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "secret") || errors.Is(err, errRejected) != final {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+	fails(settings(alert.StartTLS), x509.NewCertPool(), "unknown authority", false)
+	fails(settings(alert.ImplicitTLS), x509.NewCertPool(), "unknown authority", false)
+	m := settings(alert.StartTLS)
+	m.Password = "wrong-secret"
+	fails(m, roots, "SMTP status 535", true)
+	m.Server = servers[alert.NoTLS]
+	fails(m, roots, "does not support STARTTLS", false)
+	m = settings(alert.NoTLS)
+	m.To = []string{"gone@example.com", "second@example.com"}
+	fails(m, roots, "gone@example.com", true)
+	if got := next(); got["recipients"] != "second@example.com" {
+		t.Errorf("after a refused recipient: %q", got)
+	}
+}
+
+func TestSilentMailServer(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	defer l.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		ended <- sendMail(ctx, &alert.Mail{Server: l.Addr().String(), TLS: alert.ImplicitTLS}, nil, &Event{})
+	}()
+	conn, err := l.Accept()
+	check(t, err)
+	defer conn.Close()
+	_, err = conn.Read(make([]byte, 1))
+	check(t, err)
+	cancel()
+	if err = <-ended; !errors.Is(err, net.ErrClosed) {
+		t.Errorf("the attempt has not ended with its context: %v", err)
+	}
+}
