@@ -107,7 +107,8 @@ func (c *creation) leaveToPlanner(o *newObject) error {
 // awaitPlacement waits up to SettleTime until the groups that are to be spread have an owner, so
 // that the client's next read names it. The groups exist however the wait ends.
 func (c *creation) awaitPlacement() {
-	if c.joined != nil || !slices.ContainsFunc(c.objects, c.spreads) {
+	_, neverPlaces := c.engine.(NoEngine)
+	if neverPlaces || c.joined != nil || !slices.ContainsFunc(c.objects, c.spreads) {
 		return
 	}
 	changes := c.db.Watch(0)
