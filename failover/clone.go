@@ -350,6 +350,7 @@ func (s *State) setCloneState(r *Request) answer {
 		}
 		s.persistGroup(g, true)
 		s.permit(s.members(g)...)
+		s.resetFailovers(g, s.members(g)...)
 		for _, m := range s.members(g) {
 			s.persistResource(m, true)
 			s.requestOnline(m, WishNone, nil)

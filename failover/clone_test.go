@@ -151,6 +151,16 @@ func TestCloneFailures(t *testing.T) {
 	c.want("offline:address@3 offline:role@3 terminate:role@3 terminate:i3@3 terminate:role@3 online:role@1 online:address@1")
 }
 
+func TestCloneOnlineResetsFailovers(t *testing.T) {
+	c := newCloneCase(t, false)
+	c.request(Request{Kind: RequestOfflineGroup, Object: "primary"})
+	c.s.Live.Groups["primary"].Failovers = remember(nil, c.s.Now)
+	c.request(Request{Kind: RequestOnlineClone, Object: "db"})
+	if l := c.s.Live.Groups["primary"]; l.Failovers != nil {
+		t.Errorf("the failovers are %v", l.Failovers)
+	}
+}
+
 // An agent may refuse a promotion and name a better instance.
 func TestCloneOutvoted(t *testing.T) {
 	c := newCloneCase(t, false)

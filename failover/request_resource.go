@@ -261,6 +261,9 @@ func (s *State) restartResource(id string, _ *Request) answer {
 	if group.idle() && c.Online && l.Wish == WishOnline {
 		wish = WishOnline // a client started it in a group that does not start automatically
 	}
+	if c.Online {
+		s.resetFailovers(c.Group, id)
+	}
 	s.requestOnline(id, wish, nil)
 	s.permit(append(s.allProviders(id), id)...)
 	for _, d := range s.above(id, s.relies) {

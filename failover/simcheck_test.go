@@ -438,7 +438,12 @@ func (c *checker) forgive(s *State, g string) {
 // forgiveFailovers resets the failover count of a group in which a client starts a resource.
 func (c *checker) forgiveFailovers(before snapshot, request *Request, s *State) {
 	for id, r := range s.Config.Resources {
-		named := request.Kind == RequestOnlineResource && request.Object == id || request.Kind == RequestOnlineGroup && request.Object == r.Group
+		named := map[RequestKind]bool{ //nolint:exhaustive // the others start nothing
+			RequestOnlineResource:  request.Object == id,
+			RequestRestartResource: request.Object == id,
+			RequestOnlineGroup:     request.Object == r.Group,
+			RequestOnlineClone:     s.roleOf(r.Group) != "",
+		}[request.Kind]
 		if named && before.states[id] != ResourceOnline {
 			c.failovers[r.Group] = nil
 		}
