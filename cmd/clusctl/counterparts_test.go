@@ -11,9 +11,11 @@ func TestCounterparts(t *testing.T) {
 		if cmd, _, err := root.Find(strings.Fields(meant)); err != nil || cmd.CommandPath() != "clusctl "+meant {
 			t.Errorf("%q is no command", meant)
 		}
-		cmd, args, _ := root.Find(strings.Fields(typed + " name")[1:])
-		if err := cmd.ValidateArgs(args); err == nil || !strings.Contains(err.Error(), "did you mean clusctl "+meant+"?") {
-			t.Errorf("%s: %v", typed, err)
+		for _, rest := range []string{" name", " name --wait"} {
+			root.SetArgs(strings.Fields(typed + rest)[1:])
+			if err := root.Execute(); err == nil || !strings.Contains(err.Error(), "did you mean clusctl "+meant+"?") {
+				t.Errorf("%s: %v", typed+rest, err)
+			}
 		}
 	}
 }

@@ -56,6 +56,9 @@ on a node administers that node's cluster without a password.`,
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if args := cmd.Flags().Args(); len(args) > 0 && counterparts[cmd.CommandPath()+" "+args[0]] != "" {
+			return noArgs(cmd, args) // the flag belongs to the command that was meant
+		}
 		return exit.Usagef("%w; see %s --help", err, cmd.CommandPath())
 	})
 	flags := root.PersistentFlags()

@@ -63,7 +63,7 @@ func checkHelp(t *testing.T, file, dir, command string) {
 	t.Helper()
 	words := regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`).FindAllString(command, -1)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(dir, "bin", words[0]), append(words[1:], "--help")...).CombinedOutput()
-	m := regexp.MustCompile(`(?m)^Usage:\n  ((?:[a-z-]+ ?)+)`).FindSubmatch(out)
+	m := regexp.MustCompile(`(?m)^Usage:\n  ((?:[a-z][a-z-]* ?)+)`).FindSubmatch(out)
 	if strings.Contains(string(out), "invalid argument") { // a bad value, so the flag exists
 		return
 	}

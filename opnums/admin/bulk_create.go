@@ -176,10 +176,7 @@ func (c *creation) placeResource(o *newObject, resources *catalog) error {
 	}
 	kind, err := c.lookup(c.tx, schema.ClassResourceType, o.Type)
 	if err != nil {
-		if advice := c.suggestType(c.tx, o.Type); advice != "" {
-			return refusef(win32.ErrClusterResourceTypeNotFound, "there is no resource type %.256q: %s", o.Type, advice)
-		}
-		return fmt.Errorf("type %.256q: %w", o.Type, err)
+		return fmt.Errorf("type %.256q: %w", o.Type, c.withTypeAdvice(c.tx, o.Type, err))
 	}
 	if o.kind, o.group = kind.id, c.newGroups[registry.FoldName(o.Group)]; o.group == nil {
 		if o.group, err = c.lookup(c.tx, schema.ClassGroup, o.Group); err != nil {

@@ -93,7 +93,7 @@ func (s *Session) Find(class schema.Class, name string) (o Named, err error) {
 		if failed == nil {
 			o = named(class, e)
 		}
-		return failed
+		return s.withTypeAdvice(tx, name, failed)
 	})
 	return o, err
 }

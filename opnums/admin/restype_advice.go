@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/opnums/win32"
 )
 
 // RereadType reads the description of a resource type again, if it can change while the type's file
@@ -19,6 +21,17 @@ func (s *Session) RereadType(name string) error {
 		info.Reread(s.ctx)
 	}
 	return nil
+}
+
+// withTypeAdvice adds the advice of suggestType to the error for an unknown type.
+func (s *Session) withTypeAdvice(tx *registry.Tx, name string, err error) error {
+	if !errors.Is(err, win32.ErrClusterResourceTypeNotFound) {
+		return err
+	}
+	if advice := s.suggestType(tx, name); advice != "" {
+		return refusef(win32.ErrClusterResourceTypeNotFound, "there is no such resource type: %s", advice)
+	}
+	return err
 }
 
 // suggestType returns advice for an unknown type that has one of Pacemaker's spellings, or "".

@@ -1,6 +1,7 @@
 package logins
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strings"
@@ -67,6 +68,7 @@ func (s *Set) dropSharedName(l *Login) {
 		if !namesake || !l.differs(other) {
 			continue
 		}
+		other.Cluster = cmp.Or(other.Cluster, l.Cluster) // so that Named knows both
 		for _, each := range []*Login{l, other} {
 			if rest := slices.DeleteFunc(slices.Clone(each.Hosts), l.isClusterName); len(rest) > 0 {
 				each.Hosts = rest

@@ -61,6 +61,9 @@ func TestPutKeepsOtherClusters(t *testing.T) {
 		if c.old.has("SHOP") || c.next.has("SHOP") {
 			t.Errorf("%s: a name that can lead to either cluster stays a host", name)
 		}
+		if l, err := s.Named("shop", nil); err == nil {
+			t.Errorf("%s: the name of both clusters leads to %+v", name, l)
+		}
 		forced := *c.next
 		forced.Name = strings.ToLower(c.old.Name)
 		if s.Put(&forced) == nil {
