@@ -64,7 +64,7 @@ func (s *session) relateGroups(t *testing.T) {
 	s.c.WaitGroup(t, "Mail", "Offline")
 	s.b.do(t, "fitPhone", "resources", "resources/Web service", "rules", "groups/Web")
 	s.b.do(t, "createContainer", "Web café")
-	s.c.WaitProperty(t, "Web café service", "Name", func(v string) bool { return v == "Web-cafue9" })
+	s.b.do(t, "seeContainerName", "Web café service", "Web-cafue9")
 
 	s.b.do(t, "logOut")
 	s.b.do(t, "logIn", reader, nodes.Password)

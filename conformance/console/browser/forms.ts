@@ -57,6 +57,14 @@ export async function createContainer(page: Page, name: string) {
   await finishDialog(page, "Create role");
 }
 
+export async function seeContainerName(page: Page, resource: string, want: string) {
+  const list: { name: string; private?: boolean; value?: unknown }[] = await page.evaluate(
+    async (path) => (await fetch(path, { headers: { "X-Requested-With": "test" } })).json(),
+    `api/v1/resources/${encodeURIComponent(resource)}/properties`,
+  );
+  assert.equal(list.find((p) => p.private && p.name === "Name")?.value, want);
+}
+
 export async function searchFor(page: Page, text: string, result: string) {
   await button(page, "Search").click();
   await dialog(page).getByRole("combobox").fill(text);
