@@ -97,7 +97,7 @@ func TestListings(t *testing.T) {
 				}
 			}
 			view(t, db, func(tx *registry.Tx) error {
-				counted := registry.NewTx(tx.Revision(), "", countingHost{txHost{db}, &relisted})
+				counted := registry.NewTx(tx.Revision(), "", countingHost{txHost{db: db}, &relisted})
 				defer counted.Discard()
 				for range counted.SubKeys(top) {
 					break // who stops early leaves no part of a listing

@@ -28,18 +28,29 @@ func (db *DB) begin() (*registry.Tx, func(), error) {
 }
 
 func (db *DB) beginOf(s *store.Store, g *store.Generation) (*registry.Tx, func()) {
-	tx := registry.NewTx(s.Current.Load(), db.o.Dir, txHost{db})
+	tx := registry.NewTx(s.Current.Load(), db.o.Dir, txHost{db: db})
 	return tx, func() { tx.Discard(); g.End() }
 }
 
 // txHost implements registry.Host.
-type txHost struct{ db *DB }
+type txHost struct {
+	db    *DB
+	draft *Draft // nil for a transaction on the database itself
+}
 
 func (h txHost) CommandVersion() uint32 { return h.db.members.Load().Version }
 
-func (h txHost) Listings() *registry.Listings { return &h.db.listings }
+func (h txHost) Listings() *registry.Listings {
+	if h.draft != nil {
+		return &h.draft.listings
+	}
+	return &h.db.listings
+}
 
 func (h txHost) Changes(from, to uint64) ([]*registry.Change, bool) {
+	if h.draft != nil {
+		return h.draft.between(from, to)
+	}
 	return h.db.feed.between(from, to)
 }
 
@@ -204,6 +215,9 @@ func (db *DB) Settled(ctx context.Context) error {
 
 // commit repeats attempt until there is no conflict.
 func (db *DB) commit(ctx context.Context, who registry.Who, vital bool, fn func(tx *registry.Tx) error) (seen, wrote uint64, err error) {
+	if ctx.Value(readOnlyKey{}) != nil {
+		return 0, 0, ErrReadOnly
+	}
 	for range maxAttempts {
 		if seen, wrote, err = db.attempt(ctx, who, vital, fn); !errors.Is(err, errRetry) {
 			return seen, wrote, err

@@ -238,3 +238,24 @@ func list(names []string, last string) string {
 	}
 	return strings.Join(names[:len(names)-1], ", ") + " " + last + " " + names[len(names)-1]
 }
+
+// Settled returns the votes at which the leader would arrive if nothing else happened.
+func (q Quorum) Settled() Quorum {
+	changed := Quorum{Dynamic: q.Dynamic}
+	for _, v := range q.Votes {
+		if !v.Leaving {
+			v.Ready = v.Ready || v.Up // a replica that is up catches up
+			changed.Votes = append(changed.Votes, v)
+		}
+	}
+	wanted := changed.WantedVoters()
+	settled := Quorum{Dynamic: q.Dynamic}
+	for _, v := range changed.Votes {
+		v.Votes = slices.Contains(wanted, v.Copy)
+		settled.Votes = append(settled.Votes, v)
+	}
+	if !settled.Has() { // the leader takes no vote away that the majority needs
+		return changed
+	}
+	return settled
+}

@@ -67,6 +67,8 @@ type Revision struct {
 	Mark    *pb.Mark // its Digest is the sum of the checksums in the catalog
 	Catalog *btree.BTreeG[catalogEntry]
 	cloning sync.Mutex // Clone may run beside readers of the catalog, but not beside another Clone
+
+	readLarge func(key []byte) ([]byte, error) // nil unless it is a fork
 }
 
 // loadRevision reads all records at a mark and builds their catalog. It returns ErrDamaged if they
@@ -122,6 +124,9 @@ func scanRecords(bdb *badger.DB, index uint64, visit func(key, val []byte, sum u
 // Each visits all replicated records in order. The caller must not act on them until Each has
 // returned nil.
 func (r *Revision) Each(visit func(key, val []byte) error) error {
+	if r.readLarge != nil {
+		return errors.New("a fork has no stored records")
+	}
 	digest, err := scanRecords(r.Store.Badger, r.Mark.Index, func(key, val []byte, _ uint64) error { return visit(key, val) })
 	switch {
 	case errors.Is(err, disk.ErrUnreadable):
@@ -174,6 +179,9 @@ func (t *Txn) Get(key []byte) (val []byte, ok bool, err error) {
 func (t *Txn) value(key []byte, e catalogEntry) (val []byte, err error) {
 	if pending, ok := t.pending[e.key]; ok {
 		return pending, nil
+	}
+	if e.value == "" && t.base.readLarge != nil {
+		return t.base.forkedValue(key, e)
 	}
 	if e.value != "" {
 		val = []byte(e.value)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -19,10 +18,15 @@ import (
 // LiveFunc returns the live state of a resource, or nil.
 type LiveFunc func(tx *registry.Tx, id string) (*failover.ResourceLive, error)
 
+// Database is a node's replica, or the copy of a dry run.
+type Database interface {
+	Local(fn func(tx *registry.Tx) error) error
+}
+
 // Index caches the claims of a node's replica. It reads all resources on first use, and afterwards
 // only those that have changed. It is safe for concurrent use.
 type Index struct {
-	db   *clusdb.DB
+	db   Database
 	live LiveFunc
 
 	noting   sync.Mutex // guards the next two; never held while the database is read
@@ -35,7 +39,7 @@ type Index struct {
 }
 
 // New returns an Index of db.
-func New(db *clusdb.DB, live LiveFunc) *Index { return &Index{db: db, live: live} }
+func New(db Database, live LiveFunc) *Index { return &Index{db: db, live: live} }
 
 // edits lists what has to be read again. The maps are keyed by lower-case ID.
 type edits struct {
