@@ -1,6 +1,9 @@
 package failover
 
-import "clusd/internal/api/reason"
+import (
+	"clusd/internal/api/forecast"
+	"clusd/internal/api/reason"
+)
 
 // planNodes ends quarantines, moves groups off nodes that are being vacated, and reports when a
 // node is empty.
@@ -145,9 +148,34 @@ func (s *State) drained(n uint32, staying int) {
 	if staying > 0 {
 		event, l.Drain = NodeDrainFailed, DrainFailed
 		why.Rule, why.Considered = "groups that remain on the node: "+itoa(uint32(staying)), s.pinnedOn(n)
+		why.Considered = or(why.Considered, forecast.Some(s.stayingOn(n)))
 		s.relocateWaiting(n)
 	}
+	if stopped := s.stoppedByDrain(n); stopped != nil {
+		why.Rule += "; stopped, because their new node is no possible owner: " + forecast.Some(stopped)
+	}
 	s.recordNode(n, event, why)
+}
+
+// stayingOn names the groups that a node owns, except those of its instances.
+func (s *State) stayingOn(n uint32) (names []string) {
+	for _, g := range s.index.groups {
+		if s.Live.Groups[g].Owner == n && !s.isBound(g) {
+			names = append(names, s.groupName(g))
+		}
+	}
+	return names
+}
+
+// stoppedByDrain names the groups that should run, and that the drain of a node has moved to a node
+// which is no possible owner.
+func (s *State) stoppedByDrain(n uint32) (names []string) {
+	for _, g := range s.index.groups {
+		if l := s.Live.Groups[g]; l.DrainedBy == n && l.Parked && l.Move == nil && s.wantsOnline(g) && s.impossible(g, l.Owner) > 0 {
+			names = append(names, s.groupName(g))
+		}
+	}
+	return names
 }
 
 // endDrain abandons a drain. Groups that have not moved yet stay.

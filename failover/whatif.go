@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
+
+	"clusd/internal/api/forecast"
 )
 
 // Forecast predicts the effect of events. It names only the groups that end otherwise than they
@@ -17,6 +18,8 @@ type Forecast struct {
 	Settled bool                 `json:"settled"` // false if work was still pending at the end
 
 	Effects map[string]Effect `json:"effects,omitempty"` // one for each group in Moves or States
+
+	Summary *forecast.Forecast `json:"summary,omitempty"` // what users are shown
 }
 
 // Effect explains the outcome for one group of a forecast.
@@ -28,24 +31,46 @@ type Effect struct {
 	Outage bool `json:"outage,omitempty"`
 }
 
-// Limits on how far WhatIf looks ahead.
-const (
-	horizon  = time.Hour
-	maxSteps = 100_000
-)
-
 // WhatIf predicts the effect of events. It runs Step on two copies of the state, with the events and
 // without, and reports the differences. That may take many steps. If enough is not nil, WhatIf calls
 // it before each follow-up step, and returns an unsettled forecast when it returns true.
 func WhatIf(s *State, enough func() bool, events ...Event) *Forecast {
-	f := &Forecast{Moves: map[string][2]uint32{}, States: map[string]uint32{}, Effects: map[string]Effect{}}
-	with, without := s.Clone(), s.Clone()
-	var anyway []Action
-	if f.Actions, f.Settled = with.play(enough, events); f.Settled {
-		anyway, f.Settled = without.play(enough, nil)
+	run := NewForecaster(s.Clone())
+	run.Enough = enough
+	for _, e := range events {
+		run.Step(e)
 	}
-	s.derive()
-	without.derive()
+	return run.Forecast()
+}
+
+// twoRuns holds the ends of a forecast with its events and without, and the facts of its start.
+type twoRuns struct {
+	with, without *State
+	start         map[string]standing
+	broken        map[string]bool // see State.broken
+}
+
+// Forecast lets the state settle, and compares it with a run that lacks the events. It ends the use
+// of Step.
+func (f *Forecaster) Forecast() *Forecast {
+	other := newRun(f.unchanged)
+	other.Enough = f.Enough
+	c := &twoRuns{with: f.State, without: other.State, start: map[string]standing{}, broken: other.State.broken()}
+	for g := range c.without.Live.Groups {
+		c.start[g] = c.without.standing(g, nil)
+	}
+	out := &Forecast{Moves: map[string][2]uint32{}, States: map[string]uint32{}, Effects: map[string]Effect{}}
+	out.Settled = f.Settle(always) && other.Settle(always)
+	out.Actions = f.Actions
+	c.compare(out)
+	out.dropUnrelated(c.with, other.Actions)
+	out.Summary = c.summarize(out)
+	return out
+}
+
+// compare adds the groups that end differently to a forecast.
+func (c *twoRuns) compare(f *Forecast) {
+	with := c.with
 	moved := map[string]Reason{}
 	for i := range f.Actions {
 		if a := &f.Actions[i]; a.Move != nil {
@@ -53,8 +78,8 @@ func WhatIf(s *State, enough func() bool, events ...Event) *Forecast {
 		}
 	}
 	for g := range with.Live.Groups {
-		now, end, other := s.standing(g, nil), with.standing(g, s), without.standing(g, s)
-		if end == other {
+		now, end, other := c.start[g], with.standing(g, c.broken), c.without.standing(g, c.broken)
+		if end == other || c.without.Live.Groups[g] == nil && !with.wantsOnline(g) {
 			continue
 		}
 		if end.owner != now.owner {
@@ -67,65 +92,23 @@ func WhatIf(s *State, enough func() bool, events ...Event) *Forecast {
 		if end.state != GroupOnline {
 			served := other.state == GroupOnline || other.state == GroupPartialOnline && end.state != other.state
 			effect.Outage = served && (with.up(end.owner) || !with.isBound(g))
-			effect.NotOnline = with.whyNotOnline(g, s)
+			effect.NotOnline = with.whyNotOnline(g, c.broken)
 			effect.Why = strings.TrimPrefix(effect.Why+"; "+effect.NotOnline, "; ")
 		}
 		f.Effects[g] = effect
 	}
-	f.dropUnrelated(with, anyway)
-	return f
-}
-
-// play applies events, and then lets every action succeed at once until nothing is pending. Events
-// that only the passing of time would bring stay out: retries of failed resources, the ends of
-// quarantines, and the opening of failback windows.
-func (s *State) play(enough func() bool, events []Event) (actions []Action, settled bool) {
-	end := s.Now + horizon
-	for _, l := range s.Live.Resources {
-		if l.State == ResourceFailed && l.RestartAt > s.Now {
-			l.RestartAt += horizon
-		}
-	}
-	for _, l := range s.Live.Nodes {
-		if l.Quarantine > s.Now {
-			l.Quarantine += horizon
-		}
-	}
-	take := func(e Event) {
-		e.At, e.Local = max(e.At, s.Now), s.Local
-		actions = append(actions, Step(s, e)...)
-	}
-	s.derive()
-	for _, e := range events {
-		take(e)
-	}
-	for range maxSteps {
-		if enough != nil && enough() {
-			break
-		}
-		next, ok := goodResult(s)
-		if !ok {
-			next.Kind = EventTick
-			if next.At, ok = s.Next(); !ok || next.At > end {
-				return actions, true
-			}
-		}
-		take(next)
-	}
-	return actions, false
 }
 
 // standing is the owner and the state of a group.
 type standing struct{ owner, state uint32 }
 
-// standing returns the owner and the state of a group. If s is the end of a forecast that began at
-// start, a resource that was broken then does not count as repaired.
-func (s *State) standing(g string, start *State) standing {
+// standing returns the owner and the state of a group. A broken resource does not count as repaired.
+func (s *State) standing(g string, broken map[string]bool) standing {
 	l := s.Live.Groups[g]
 	switch {
 	case l == nil:
 		return standing{state: GroupOffline}
-	case start != nil && s.unproven(g, start) != "":
+	case s.unproven(g, broken) != "":
 		return standing{l.Owner, GroupFailed}
 	}
 	return standing{l.Owner, l.State}
@@ -133,29 +116,42 @@ func (s *State) standing(g string, start *State) standing {
 
 // unproven returns a member of a group that is online only by the assumption of a forecast: at its
 // start, the member had failed and had not recovered. It returns "" if there is none.
-func (s *State) unproven(g string, start *State) string {
+func (s *State) unproven(g string, broken map[string]bool) string {
 	for _, r := range s.members(g) {
-		l := start.Live.Resources[r]
-		if l == nil || !s.online(r) || l.Refused || l.ForeignOn != NodeNone || start.spared(r) {
-			continue // it has not failed by itself
-		}
-		retrying := l.State == ResourceOnlinePending && l.Failure != "" && (len(l.Restarts) > 0 || len(start.Live.Groups[l.Group].Tried) > 0)
-		if l.State == ResourceFailed || retrying {
+		if broken[r] && s.online(r) {
 			return r
 		}
 	}
 	return ""
 }
 
-// whyNotOnline says why a group is not online at the end of a forecast that began at start.
-func (s *State) whyNotOnline(g string, start *State) string {
+// broken returns the resources that have failed by themselves, and have not recovered.
+func (s *State) broken() map[string]bool {
+	set := map[string]bool{}
+	for r, c := range s.Config.Resources {
+		l := s.Live.Resources[r]
+		if l == nil {
+			continue
+		}
+		retrying := l.State == ResourceOnlinePending && l.Failure != "" && (len(l.Restarts) > 0 || len(s.Live.Groups[c.Group].Tried) > 0)
+		if (l.State == ResourceFailed || retrying) && !l.Refused && l.ForeignOn == NodeNone && !s.spared(r) {
+			set[r] = true
+		}
+	}
+	return set
+}
+
+// whyNotOnline says why a group is not online at the end of a forecast.
+func (s *State) whyNotOnline(g string, broken map[string]bool) string {
 	l := s.Live.Groups[g]
-	if r := s.unproven(g, start); r != "" {
+	if r := s.unproven(g, broken); r != "" {
 		return s.resourceName(r) + " has failed, and nothing shows that it would start"
 	}
 	switch {
 	case !slices.ContainsFunc(s.members(g), func(r string) bool { return s.Config.Resources[r].Online }):
 		return "it is not meant to be online"
+	case s.Live.Cluster.Shutdown != nil:
+		return "the cluster is shut down"
 	case !s.up(l.Owner) && s.isBound(g):
 		return "it holds the instance of a clone that runs only on " + s.nodeName(l.Owner)
 	case !s.up(l.Owner) && s.pinned(g):
@@ -208,52 +204,6 @@ func (f *Forecast) dropUnrelated(s *State, anyway []Action) {
 		_, named := f.Effects[of.group]
 		return busy[of] && !named && a.Kind != ActionReply
 	})
-}
-
-// goodResult returns a successful result for the pending action with the lowest number.
-func goodResult(s *State) (Event, bool) {
-	var best *ResourceLive
-	var id string
-	for r, l := range s.Live.Resources { // in any order: numbers are unique
-		if l.Op != nil && l.Blocked == "" && (best == nil || l.Op.Number < best.Op.Number) {
-			best, id = l, r
-		}
-	}
-	if best == nil {
-		return goodReport(s)
-	}
-	e := Event{
-		Kind: EventResult, Resource: id, Number: best.Op.Number, Node: best.Op.Place.Node, Incarnation: best.Op.Place.Incarnation,
-		Outcome: OutcomeStopped,
-	}
-	if best.Op.Kind == ActionOnline {
-		e.Outcome = OutcomeOnline
-	}
-	return e, true
-}
-
-// goodReport returns the next report that the plan waits for, from a node that has found nothing.
-func goodReport(s *State) (Event, bool) {
-	for _, n := range slices.Sorted(maps.Keys(s.Live.Nodes)) {
-		if l := s.Live.Nodes[n]; l.Unchecked {
-			return Event{Kind: EventChecked, Node: n, Incarnation: l.Incarnation}, true
-		}
-	}
-	for _, name := range sortedKeys(s.Live.Clones) {
-		if t := s.Live.Clones[name].Transition; t != nil && len(t.Pending) > 0 {
-			to := t.Pending[0]
-			return Event{Kind: EventNotified, Node: to.Place.Node, Incarnation: to.Place.Incarnation, Resource: to.Resource, Number: t.Number}, true
-		}
-	}
-	for _, r := range sortedKeys(s.Config.Resources) {
-		for _, at := range s.unanswered(r) {
-			l := s.Live.Resources[r]
-			if _, stuck := l.strayOn(at.Node); !stuck {
-				return Event{Kind: EventAbsent, Node: at.Node, Incarnation: at.Incarnation, Resource: r, Number: l.Probe.Number}, true
-			}
-		}
-	}
-	return Event{}, false
 }
 
 // Clone returns a deep copy of the state.

@@ -24,3 +24,43 @@ func TestWhatIfEnds(t *testing.T) {
 		t.Errorf("after %d steps: %+v", steps, f)
 	}
 }
+
+// play applies events, and then lets every action succeed until nothing is pending.
+func (s *State) play(enough func() bool, events []Event) (actions []Action, settled bool) {
+	f := newRun(s)
+	f.Enough = enough
+	for _, e := range events {
+		f.Step(e)
+	}
+	settled = f.Settle(always)
+	return f.Actions, settled
+}
+
+// goodResult returns a successful result for the pending action with the lowest number.
+func goodResult(s *State) (Event, bool) {
+	var first *Op
+	var id string
+	for r, l := range s.Live.Resources {
+		if l.Op != nil && l.Blocked == "" && (first == nil || l.Op.Number < first.Number) {
+			first, id = l.Op, r
+		}
+	}
+	if first == nil {
+		return goodReport(s)
+	}
+	return *success(id, first), true
+}
+
+// goodReport returns the next report that the plan waits for.
+func goodReport(s *State) (Event, bool) {
+	f := &Forecaster{State: s, waiting: map[string]bool{}}
+	for r, l := range s.Live.Resources {
+		if l.Probe != nil {
+			f.waiting[r] = true
+		}
+	}
+	if reports := f.reports(); len(reports) > 0 {
+		return *reports[0], true
+	}
+	return Event{}, false
+}

@@ -21,6 +21,8 @@ type question struct {
 	Event *failover.Event `json:"event,omitempty"`
 	// Groups repeats the request of Event for each of these IDs, which also identify the requests.
 	Groups []string `json:"groups,omitempty"`
+	// Brief asks for only the Summary of a forecast. Earlier releases ignore it, and have no Summary.
+	Brief bool `json:"brief,omitempty"`
 }
 
 // changed returns the key of an object in loader.instead.
@@ -74,7 +76,12 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrQuestion, err)
 	}
 	var a Answer
-	var supposed *scenario
+	if q.Kind == control.AskWhatIf || q.Kind == control.AskRebalance {
+		if err := e.suppose(ctx, &q, &a); err != nil {
+			return nil, err
+		}
+		return json.Marshal(a)
+	}
 	var running runningResources
 	err := e.db.View(ctx, func(tx *registry.Tx) (err error) {
 		running = runningResources{}
@@ -88,10 +95,6 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 			if err == nil && q.Node != failover.NodeNone {
 				a.Down, err = e.down(tx, q.Node)
 			}
-		case control.AskWhatIf:
-			supposed, err = e.loadScenario(tx, q)
-		case control.AskRebalance:
-			supposed, err = e.loadScenario(tx, question{Question: query.Question{Kind: q.Kind}})
 		case control.AskTrace:
 			a.Trace = e.trace.read()
 		default:
@@ -103,84 +106,82 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	a.Unsuspendable = e.unsuspendable(running)
-	if supposed != nil { // outside of the transaction, so that a long forecast does not block the database
-		cancelled := func() bool { return ctx.Err() != nil }
-		if q.Kind == control.AskRebalance {
-			a.Rebalance = failover.Rebalance(supposed.state, cancelled)
-		} else {
-			a.Forecast = failover.WhatIf(supposed.state, cancelled, supposed.events...)
-		}
-		if err = ctx.Err(); err != nil {
-			return nil, err
-		}
-	}
 	return json.Marshal(a)
 }
 
-// scenario is the current state and the hypothetical events of a what-if question.
-type scenario struct {
-	state  *failover.State
-	events []failover.Event
-}
-
-// loadScenario builds the input of a forecast. A question can override properties but not supply a
-// whole configuration, so a forecast costs no more than planning the real cluster.
-func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
+// suppose answers a question in a dry run. A question can override properties but not supply a whole
+// configuration, so a forecast costs no more than planning the real cluster.
+func (e *Engine) suppose(ctx context.Context, q *question, a *Answer) error {
 	switch {
 	case q.Kind == control.AskWhatIf && q.Event == nil && len(q.Set) == 0:
-		return nil, fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)
+		return fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)
 	case q.Event != nil && (q.Event.Kind == failover.EventConfig || q.Event.Config != nil):
-		return nil, fmt.Errorf("%w: use set to change properties in a whatif question", ErrQuestion)
+		return fmt.Errorf("%w: use set to change properties in a whatif question", ErrQuestion)
 	}
-	other, err := instead(slices.DeleteFunc(slices.Clone(q.Set), isAttributeSetting))
+	d, err := e.BeginDryRun(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	p := &planner{e: e}
-	if err = p.read(tx); err != nil {
-		return nil, err
+	if q.Kind == control.AskRebalance {
+		a.Rebalance = failover.Rebalance(d.planner.state, func() bool { return ctx.Err() != nil })
+		return ctx.Err()
 	}
-	wall := e.wall()
-	p.state.Local = wall.Hour()*60 + wall.Minute()
-	c, err := p.loader.config(tx)
-	if err != nil {
-		return nil, err
+	if err = d.guard(ctx, func() error { return d.supposeSettings(q.Set) }); err != nil {
+		return err
 	}
-	strays, rules := e.db.AllKnow(registry.RideThroughVersion), e.db.AllKnow(registry.AffinityVersion)
-	c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
-	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
-	s := &scenario{state: p.state}
-	if len(other) > 0 {
-		l := loader{instead: other}
-		if c, err = l.config(tx); err != nil {
-			return nil, err
-		}
-		c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
-		s.events = append(s.events, failover.Event{Kind: failover.EventConfig, Config: c})
+	if err = d.guard(ctx, func() error { return d.supposeEvents(ctx, q) }); err != nil {
+		return err
 	}
-	if set := slices.DeleteFunc(slices.Clone(q.Set), func(x query.Setting) bool { return !isAttributeSetting(x) }); len(set) > 0 {
-		supposed, invalid := supposeAttributes(c, set)
-		if invalid != nil {
-			return nil, invalid
-		}
-		s.events = append(s.events, supposed)
+	if a.Forecast, err = d.Forecast(ctx); err == nil && q.Brief {
+		a.Forecast = &failover.Forecast{Settled: a.Forecast.Settled, Summary: a.Forecast.Summary}
 	}
-	if len(q.Groups) > 0 {
-		each, invalid := q.eventPerGroup()
-		s.events = append(s.events, each...)
-		return s, invalid
+	return err
+}
+
+// supposeSettings gives properties and attributes the values of a question.
+func (d *DryRun) supposeSettings(set []query.Setting) (err error) {
+	l := &d.planner.loader
+	if l.instead, err = instead(slices.DeleteFunc(slices.Clone(set), isAttributeSetting)); err != nil {
+		return err
 	}
-	if q.Event != nil {
-		ev := *q.Event
-		if l := p.state.Live.Nodes[ev.Node]; l != nil && ev.Kind == failover.EventNodeDown && ev.Incarnation == 0 {
-			ev.Incarnation, ev.Expired = l.Incarnation, true
-			if ev.Writes, err = p.writes(tx, failover.Place{Node: ev.Node, Incarnation: ev.Incarnation}); err != nil {
-				return nil, err
+	if len(l.instead) > 0 {
+		for id, o := range l.objects {
+			if l.instead[changed(id.class.Container(), o.id)] != nil {
+				delete(l.seen, o.key)
 			}
 		}
-		s.events = append(s.events, ev)
+		l.stale = true
+		if err = d.reload(); err != nil {
+			return err
+		}
 	}
-	return s, nil
+	attributes := slices.DeleteFunc(slices.Clone(set), func(s query.Setting) bool { return !isAttributeSetting(s) })
+	if len(attributes) == 0 {
+		return nil
+	}
+	event, err := supposeAttributes(&d.planner.state.Config, attributes)
+	if err != nil {
+		return err
+	}
+	d.forecaster.Step(event)
+	return nil
+}
+
+func (d *DryRun) supposeEvents(ctx context.Context, q *question) error {
+	switch {
+	case len(q.Groups) > 0:
+		events, err := q.eventPerGroup()
+		for i := range events {
+			d.forecaster.Step(events[i])
+		}
+		return err
+	case q.Event == nil:
+	case q.Event.Kind == failover.EventNodeDown && q.Event.Incarnation == 0:
+		return d.LoseNode(ctx, q.Event.Node, false)
+	default:
+		d.forecaster.Step(*q.Event)
+	}
+	return nil
 }
 
 // maxForecastGroups limits the groups that one forecast starts, stops or moves.

@@ -421,7 +421,7 @@ func (b *batch) write(tx *registry.Tx) error {
 		return err
 	}
 	for _, a := range b.persists {
-		if err := b.persist(tx, a); err != nil {
+		if err := b.p.persist(tx, a); err != nil {
 			return err
 		}
 	}
@@ -494,14 +494,14 @@ func (p *planner) same(tx *registry.Tx, now registry.KeyInfo) (bool, error) {
 }
 
 // persist writes the registry value of an ActionPersist.
-func (b *batch) persist(tx *registry.Tx, a failover.Action) error {
+func (p *planner) persist(tx *registry.Tx, a failover.Action) error {
 	if a.Name == failover.ValueMaintenance && a.Value == failover.MaintenanceOwn {
 		tx.Requires(registry.MaintenanceVersion)
 	}
 	var path string
 	switch {
 	case a.Lineage != nil:
-		return persistLineage(tx, b.p.state.Config.Clones[a.Clone], a.Lineage)
+		return persistLineage(tx, p.state.Config.Clones[a.Clone], a.Lineage)
 	case a.Resource != "":
 		path = schema.KeyResources + `\` + a.Resource
 	case a.Group != "":

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -104,6 +105,23 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 		return nil, err
 	}
 	return c, l.addPrivate(tx, c)
+}
+
+// clone returns a loader that shares only the immutable objects with l.
+func (l *loader) clone() loader {
+	c := loader{
+		seen: maps.Clone(l.seen), objects: maps.Clone(l.objects), holders: maps.Clone(l.holders), referrers: maps.Clone(l.referrers),
+		private: maps.Clone(l.private), cloneNeeds: maps.Clone(l.cloneNeeds), cloneConditions: maps.Clone(l.cloneConditions),
+		nodes: maps.Clone(l.nodes), keys: maps.Clone(l.keys), known: maps.Clone(l.known), dirty: maps.Clone(l.dirty), clones: maps.Clone(l.clones),
+		networks: l.networks, index: l.index, cluster: l.cluster, stale: l.stale,
+	}
+	for id, groups := range c.holders {
+		c.holders[id] = slices.Clone(groups)
+	}
+	for id, objects := range c.referrers {
+		c.referrers[id] = maps.Clone(objects)
+	}
+	return c
 }
 
 // tooLong reports whether an id does not fit into a record name. No plan with that object could be
