@@ -1,7 +1,12 @@
 // Package restart holds the rule by which a group is restarted, one resource at a time.
 package restart
 
-import "slices"
+import (
+	"errors"
+	"slices"
+
+	"clusd/opnums/win32"
+)
 
 // Order returns the resources of a group that must be restarted, so that all of them restart.
 // providers has the dependencies of each: a resource needs one provider of each set.
@@ -19,4 +24,24 @@ func Order(members []string, providers map[string][][]string) []string {
 		}
 	}
 	return append(first, last...)
+}
+
+// Group begins the restart of a group: it passes the resources of Order to request. It returns the
+// refusal if none has begun, as during a move.
+func Group(members []string, providers map[string][][]string, request func(resource string) error) (refusal error) {
+	begun := false
+	for _, resource := range Order(members, providers) {
+		switch err := request(resource); {
+		case errors.Is(err, win32.ErrInvalidState): // it is starting or stopping already
+			refusal = err
+		case err != nil && !errors.Is(err, win32.ErrIOPending):
+			return err
+		default:
+			begun = true
+		}
+	}
+	if begun {
+		return nil
+	}
+	return refusal
 }
