@@ -15,7 +15,7 @@ import (
 // method and its objects. The resulting writes are in the history of the database.
 func (c *call) audit(f framed, code win32.Status) {
 	failed := code != 0 && code != win32.ErrIOPending // a pending request was accepted, and its work goes on
-	outcome := audit.OutcomeOf(c.changes || c.action != "", failed, code == win32.ErrAccessDenied)
+	outcome := audit.OutcomeOf((c.changes || c.action != "") && !c.session.InDryRun(), failed, code == win32.ErrAccessDenied)
 	if outcome == "" {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"clusd/internal/api/reason"
 
 	"clusd/clusdb/registry"
+	"clusd/internal/api/forecast"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
@@ -72,6 +73,10 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if o == nil {
 		return msrpc.FaultOpRange
 	}
+	inDryRun := rpc.Object.TimeLow == forecast.IDPrefix && o.access != wait // a wait would hold up the dry run
+	if inDryRun && rpc.Inline {
+		return msrpc.ErrBlocks
+	}
 	var whole *registry.Tx
 	if rpc.Inline && o.access.reads() {
 		tx, end := s.db.Complete()
@@ -94,6 +99,13 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if err := o.shape.guard(f); err != nil {
 		return err
 	}
+	if inDryRun {
+		leave, err := c.session.JoinDryRun(rpc.Object.String())
+		if err != nil {
+			return c.answer(f, err)
+		}
+		defer leave()
+	}
 	err := c.resolve(f)
 	if err == nil && o.access != byCode {
 		err = c.admit()
@@ -109,6 +121,10 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 		err, c.keepOutput = whole.Err(), false
 	}
 	return c.answer(f, err)
+}
+
+func (c *call) wantsReasons() bool {
+	return c.rpc.Object == wantsReasons || c.rpc.Object.TimeLow == forecast.IDPrefix
 }
 
 // releaseReserved frees the reserved handle if the method did not use it.
@@ -157,7 +173,7 @@ func (c *call) answer(f framed, err error) error {
 		code = v2Codes(c.op.opnum, code)
 	}
 	why := reason.Of(err)
-	if why != nil && code != win32.ErrAccessDenied { // Windows' clients see only the code; the audit log has the denials
+	if why != nil && code != win32.ErrAccessDenied && !c.session.InDryRun() { // Windows' clients see only the code; the audit log has the denials
 		c.log.Info().Err(err).Str("status", code.Name()).Str("method", c.op.name).Str("user", c.rpc.Identity.User).Msg("refused")
 	}
 	if !known {
@@ -166,7 +182,7 @@ func (c *call) answer(f framed, err error) error {
 	if c.unsupported != nil && (code == win32.ErrInvalidFunction || code == win32.ErrNotSupported || code == win32.ErrCallNotImplemented) {
 		c.unsupported(c.rpc.Remote, c.op.name, c.code)
 	}
-	if err != nil && why == nil && c.rpc.Object == wantsReasons {
+	if err != nil && why == nil && c.wantsReasons() {
 		why = reason.Of(c.session.ExplainNoQuorum(err))
 	}
 	c.audit(f, code)
@@ -175,7 +191,7 @@ func (c *call) answer(f framed, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.op.name, err)
 	}
-	if why != nil && c.rpc.Object == wantsReasons {
+	if why != nil && c.wantsReasons() {
 		reply = why.Append(reply)
 	}
 	c.rpc.Reply = reply

@@ -23,12 +23,13 @@ The machine's disk keeps the cluster's keys. Replace them with clusctl keys rota
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())
+	force := cmd.Flags().Bool("force", false, "even if the node has the only current copy of a clone's data")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := config.Load(*path)
 		if err != nil {
 			return err
 		}
-		e, err := node.Evict(cmd.Context(), c, cmd.ErrOrStderr(), "")
+		e, err := node.Evict(cmd.Context(), c, cmd.ErrOrStderr(), "", *force)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,7 @@ var controlActions = map[uint32]func(target string, in []byte) string{
 	control.SetLocked & control.Function: describeSwitch("locked mode"),
 	control.ClearQuarantine & control.Function: describeAs("clear the quarantine of %s"),
 	control.CancelDrain & control.Function:     describeAs("cancel the drain of %s"),
+	control.ForceEvict & control.Function:      describeAs("evict %s by force"),
 	control.Fence & control.Function:           describeAs("fence %s"),
 	0x00004d:                                   describeAs("shut the %s down"),
 	0x4001be:                                   describeAs("renew the DHCP lease of %s"),

@@ -22,6 +22,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
+	"clusd/failover/engine"
 	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/property"
 )
@@ -44,6 +45,7 @@ type Config struct {
 // for concurrent use.
 type Cluster struct {
 	db        *clusdb.DB
+	data      transactor // db, or dryRun
 	engine    Engine
 	nodeName  string
 	version   schema.Version
@@ -56,6 +58,10 @@ type Cluster struct {
 	claims   *claimindex.Index
 
 	downloads downloads
+
+	dryRun      *engine.DryRun // nil unless this is the copy of a dry run
+	dryRunSlots chan struct{}  // semaphore
+	dryRuns     remoteDryRuns
 
 	security    memo[*sd.Descriptor] // the cluster's security descriptor
 	name        memo[string]         // the cluster's name
@@ -74,6 +80,7 @@ func New(cfg Config) (*Cluster, error) {
 	c := &Cluster{
 		db: cfg.DB, engine: cfg.Engine, nodeName: cfg.NodeName, version: cfg.Version, log: cfg.Logger,
 		onUpgrade: cfg.OnUpgrade, controls: newControlTable(), stale: make(chan struct{}, 1),
+		data: cfg.DB, dryRunSlots: make(chan struct{}, maxDryRuns), dryRuns: remoteDryRuns{byID: map[string]*remoteDryRun{}},
 	}
 	if c.engine == nil {
 		c.engine = NoEngine{}

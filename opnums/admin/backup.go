@@ -98,7 +98,7 @@ func (s *Session) editRecipients(call string, edit func([]string) ([]string, err
 	if err := s.requireAll(); err != nil {
 		return err
 	}
-	return s.db.Update(s.ctx, s.whoFor(call), func(tx *registry.Tx) error {
+	return s.data.Update(s.ctx, s.whoFor(call), func(tx *registry.Tx) error {
 		if s.condition != nil {
 			if err := s.condition(tx); err != nil {
 				return err

@@ -194,7 +194,7 @@ func updateCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, ot
 // refreshCatalogs brings the catalogs of the large classes up to date after an update. The
 // database keeps changes only briefly, and a later call would have to read all objects.
 func (s *Session) refreshCatalogs() {
-	_ = s.db.Local(func(tx *registry.Tx) error { // after an error, the next call reads the catalog
+	_ = s.data.Local(func(tx *registry.Tx) error { // after an error, the next call reads the catalog
 		for _, class := range largeClasses {
 			valid, top, err := s.current(tx, class)
 			if err != nil || valid != nil {

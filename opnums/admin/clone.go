@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
@@ -28,6 +29,9 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	action := describeClone(&change)
 	if change.NeedsClones != nil {
 		action += ", " + describeRelations(e.relations())
+	}
+	if change.Force {
+		action += ", by force"
 	}
 	s.ask("%s", action)
 	if err := s.requireAll(); err != nil {
@@ -251,7 +255,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
+	if err = cmp.Or(err, e.keepsData(tx, c, surplus), e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
 	if err = e.configureDatabase(tx, c, nodes); err != nil {
@@ -274,6 +278,20 @@ func nodeIDs(nodes []schema.Node, names []string) (ids []uint32, err error) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), nil
+}
+
+// keepsData refuses to delete the instances that the data of a clone needs, unless that is forced.
+func (e *cloneEdit) keepsData(tx *registry.Tx, c *clonestore.Clone, instances []clonestore.Instance) error {
+	if e.Force {
+		return nil
+	}
+	var nodes []uint32
+	for _, i := range instances {
+		if !c.Wants(i.Node) {
+			nodes = append(nodes, i.Node)
+		}
+	}
+	return refuseOnlyCopy(engine.CheckCopies(tx, c, nodes...))
 }
 
 // mayDelete refuses to delete instances that may be running, or that other resources depend on.
@@ -348,7 +366,7 @@ func (e *cloneEdit) deleteClone(tx *registry.Tx, c *clonestore.Clone) error {
 			return err
 		}
 	}
-	if !e.DryRun {
+	if !e.Change.DryRun {
 		e.deleted = append(e.deleted, c.Name)
 	}
 	return c.Delete(tx)

@@ -8,6 +8,7 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 )
 
 // CloneObserver follows a clone over several calls of Session.ObserveClone.
@@ -16,9 +17,7 @@ type CloneObserver struct {
 	Goal clones.Goal
 
 	moving *Observer // the group of the primary role, until it has settled
-	last   []clones.Member
-	seen   health.Progress
-	since  time.Time // when last or seen has changed
+	judge  progress.CloneObserver
 }
 
 // ObserveClone judges the present state of the observer's clone.
@@ -36,27 +35,19 @@ func (s *Session) ObserveClone(w *CloneObserver) (Progress, error) {
 	if err != nil {
 		return Progress{}, err
 	}
-	seen, failure := w.Goal(c)
-	if members := c.Members(); seen != w.seen || !slices.Equal(members, w.last) {
-		w.last, w.seen, w.since = members, seen, time.Now()
-	}
-	p := cloneProgress(c, failure.Text)
-	seen.Lasted = time.Since(w.since)
-	p.Result = health.Outcome(seen)
-	seen.Lasted = health.Final
-	p.Confirming = health.Outcome(seen) != p.Result
-	return p, nil
+	r, _ := w.judge.Observe(c, w.Goal, time.Now())
+	return cloneProgress(c, r), nil
 }
 
-// cloneProgress describes a clone whose action is pending. cause may be "".
-func cloneProgress(c *clones.Clone, cause string) Progress {
+// cloneProgress describes a clone with the verdict on its action.
+func cloneProgress(c *clones.Clone, r progress.Report) Progress {
 	const maxCauses = 5
 	causes := c.Troubles()
-	if cause != "" {
-		causes = slices.Insert(causes, 0, cause)
+	if r.Cause != "" {
+		causes = slices.Insert(causes, 0, r.Cause)
 	}
 	return Progress{
 		Subject: fmt.Sprintf("clone %q", c.Name), State: c.State, Node: strings.Join(c.Promoted, ", "),
-		Cause: strings.Join(causes[:min(len(causes), maxCauses)], "; "),
+		Cause: strings.Join(causes[:min(len(causes), maxCauses)], "; "), Result: r.Result, Confirming: r.Confirming,
 	}
 }

@@ -38,7 +38,7 @@ func (e *cloneEdit) setPromoteByScore(tx *registry.Tx, c *clonestore.Clone) erro
 // namePrimary carries out clones.Promote. The planner checks the state of the instance.
 func (e *cloneEdit) namePrimary() error {
 	r, err := e.promotion()
-	if err != nil || e.DryRun {
+	if err != nil || e.Change.DryRun {
 		return err
 	}
 	return e.do(r)

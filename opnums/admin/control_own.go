@@ -45,6 +45,7 @@ func ownControls(class schema.Class) []controlRow {
 			{code: 0x04000041, name: "NODE_GET_CLUSTER_SERVICE_ACCOUNT_NAME", run: stringOutput(func(*controlOp) (string, error) { return "LocalSystem", nil })},
 			request(failover.RequestClearQuarantine, nil).at(control.ClearQuarantine, ""),
 			request(failover.RequestCancelDrain, nil).at(control.CancelDrain, ""),
+			{code: control.ForceEvict, run: none, then: func(x *controlOp) ([]byte, error) { return nil, x.ForceEvictNode(x.target) }},
 		}
 	case schema.ClassNetwork:
 		return []controlRow{

@@ -62,6 +62,9 @@ func (s *Session) startFencing(tx *registry.Tx, node Object) (refusal string, _ 
 	if refusal, err = fencing.Request(tx, n.ID); err != nil || refusal != "" {
 		return refusal, err
 	}
+	if s.InDryRun() {
+		return "", s.dryRun.LoseNode(s.ctx, n.ID, true)
+	}
 	return "", tx.Asked(n.Key) // for the history
 }
 

@@ -129,7 +129,7 @@ func (w *NameWrites) claim(s *Session, tx *registry.Tx, class schema.Class, key 
 	// update runs again if the container has changed in between.
 	var holder *entry
 	viewer := Session{Cluster: s.Cluster, ctx: s.ctx, client: s.client}
-	err := s.db.Local(func(now *registry.Tx) error {
+	err := s.data.Local(func(now *registry.Tx) error {
 		cat, failed := viewer.catalog(now, class)
 		if failed == nil {
 			holder, _ = cat.find(name)

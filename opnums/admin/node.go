@@ -11,6 +11,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/internal/api/forecast"
 	"clusd/opnums/win32"
 )
 
@@ -193,9 +195,37 @@ func (s *Session) ClearQuarantine(node Object) error {
 var errDryRun = errors.New("dry run succeeded")
 
 // EvictNode removes a node from the cluster. The node's groups are moved away first. That cannot be
-// undone, so a dry run checks beforehand that the node may be evicted.
+// undone, so a dry run checks beforehand that the node may be evicted. It refuses a node that may
+// have the only current copy of a clone's data.
 func (s *Session) EvictNode(node Object) error {
 	s.ask("evict %s", s.Label(node))
+	return s.evictNode(node, false)
+}
+
+// ForceEvictNode is EvictNode for an administrator who accepts the loss of data.
+func (s *Session) ForceEvictNode(node Object) error {
+	s.ask("evict %s by force", s.Label(node))
+	return s.evictNode(node, true)
+}
+
+// ForecastEviction predicts the effects of EvictNode, or returns its refusal. Read access is enough.
+func (s *Session) ForecastEviction(node Object) (*forecast.Forecast, error) {
+	return s.DryRun(func() error {
+		inCopy := *s
+		inCopy.admittedState, inCopy.admittedLevel = clusdb.StateReadWrite, LevelAll
+		return inCopy.EvictNode(node)
+	})
+}
+
+// refuseOnlyCopy converts an error of engine.CheckCopies.
+func refuseOnlyCopy(err error) error {
+	if errors.Is(err, engine.ErrOnlyCopy) {
+		return refusef(win32.ErrClusterInvalidRequest, "%w", err)
+	}
+	return err
+}
+
+func (s *Session) evictNode(node Object, force bool) error {
 	if err := s.requireAll(node); err != nil {
 		return err
 	}
@@ -206,14 +236,14 @@ func (s *Session) EvictNode(node Object) error {
 			return err
 		}
 		id, s.deleted = n.ID, []string{n.Name}
-		switch err = clusdb.EvictNode(tx, id); {
+		switch err = engine.EvictNode(tx, id, force); {
 		case errors.Is(err, clusdb.ErrLastNode):
 			return refusef(win32.ErrCantEvictActiveNode, "%w: to remove the cluster for good, "+
 				"run systemctl disable --now clusd on %s and delete its database", clusdb.ErrLastNode, n.Name)
 		case errors.Is(err, clusdb.ErrQuorum):
 			return refusef(win32.ErrClusterNoQuorum, "without node %q, %w: start the voters that are down first", n.Name, clusdb.ErrQuorum)
 		}
-		return err
+		return refuseOnlyCopy(err)
 	}
 	err := s.Update(func(tx *registry.Tx) error { return cmp.Or(evict(tx), errDryRun) })
 	if !errors.Is(err, errDryRun) {

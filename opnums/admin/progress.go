@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/internal/api/output"
+	"clusd/internal/api/progress"
 	"clusd/internal/api/reason"
 )
 
@@ -35,64 +37,53 @@ type Observer struct {
 	Object   Named
 	Goal     health.Goal
 	Deadline time.Time // a failure is not final if the cluster retries before this time
+	Move     progress.Move
 
-	last  observation
-	since time.Time // when last was first seen
-}
-
-// observation is what must stay the same while an outcome is confirmed. The sequence number reveals
-// a restart between two observations.
-type observation struct {
-	state    string
-	sequence uint32
-	busy     bool
+	judge progress.Observer
 }
 
 // Observe judges the present state of the observer's object.
 func (s *Session) Observe(w *Observer) (Progress, error) {
 	o := w.Object
-	p := Progress{
-		Subject: fmt.Sprintf("%s %q", nouns[o.Class], o.Name),
-		Next:    reason.Step{Action: reason.Why, Class: nouns[o.Class], Name: o.Name},
-	}
-	group, sequence, err := s.locate(o.Object, &p)
-	if err != nil {
-		return p, err
-	}
-	if p.Busy = !health.Steady(p.State); p.Busy {
-		return p, nil
-	}
-	var why engine.Answer
-	err = s.askInto(query.Question{Kind: control.AskWhy, Group: group}, &why)
-	if errors.Is(err, engine.ErrQuestion) { // the leader has not planned the group yet
-		return p, nil
-	}
-	if err != nil {
-		return p, err
-	}
-	p.Busy, p.Cause = why.Detail.Busy, trouble(&why)
-	// The answer is of no use if the state has changed since it was read.
-	if _, again, failed := s.StateSequence(o.Object); failed != nil || again != sequence {
-		return p, failed
-	}
-	if p.Busy && w.Goal == health.GoalSettled { // it stays online until its dependents have stopped
-		w.last = observation{}
-		return p, nil
-	}
-	busy := p.State != "Online" && (p.Busy || retriesWithin(&why, time.Until(w.Deadline)))
-	if now := (observation{p.State, sequence, busy}); now != w.last {
-		w.last, w.since = now, time.Now()
-	}
-	seen := health.Progress{Goal: w.Goal, State: p.State, Busy: busy, Lasted: time.Since(w.since)}
-	p.Result = health.Outcome(seen)
-	seen.Lasted = health.Final
-	p.Confirming = health.Outcome(seen) != p.Result
-	return p, nil
+	source := &observed{Session: s, object: o.Object}
+	w.judge.Goal, w.judge.Deadline, w.judge.Move = w.Goal, w.Deadline, w.Move
+	r, err := w.judge.Observe(source, time.Now())
+	r.Cause = cmp.Or(r.Cause, source.trouble)
+	return newProgress(r, reason.Step{Action: reason.Why, Class: nouns[o.Class], Name: o.Name}), err
 }
 
-// locate stores the state and node of a group or resource in p. It returns the ID of the group and
-// the sequence number of the state.
-func (s *Session) locate(o Object, p *Progress) (group string, sequence uint32, err error) {
+// newProgress describes the object that next names.
+func newProgress(r progress.Report, next reason.Step) Progress {
+	return Progress{r.Result, fmt.Sprintf("%s %q", next.Class, next.Name), r.State, r.Node, r.Cause, next, r.Busy, r.Confirming}
+}
+
+// observed reads the facts about a group or resource from the database. It is a progress.Source.
+type observed struct {
+	*Session
+	object  Object
+	group   string // set by Position
+	trouble string // set by Work
+}
+
+func (s *observed) Work() (work progress.Work, err error) {
+	var why engine.Answer
+	err = s.askInto(query.Question{Kind: control.AskWhy, Group: s.group}, &why)
+	if errors.Is(err, engine.ErrQuestion) { // the leader has not planned the group yet
+		return progress.Work{Busy: true}, nil
+	}
+	if err != nil {
+		return work, err
+	}
+	s.trouble = trouble(&why)
+	work.Busy = why.Detail.Busy
+	for _, f := range why.Failed {
+		work.Retries = append(work.Retries, f.Again)
+	}
+	return work, nil
+}
+
+func (s *observed) Position() (p progress.Position, err error) {
+	o := s.object
 	err = s.readEntry(o, func(tx *registry.Tx, e *entry) (failed error) {
 		g := e
 		if o.Class == schema.ClassResource {
@@ -103,14 +94,14 @@ func (s *Session) locate(o Object, p *Progress) (group string, sequence uint32, 
 		if p.State, failed = s.stateName(tx, o.Class, e); failed != nil {
 			return failed
 		}
-		if sequence, failed = s.sequence(tx, o.Class, e); failed != nil {
+		if p.Sequence, failed = s.sequence(tx, o.Class, e); failed != nil {
 			return failed
 		}
 		n, failed := s.owner(tx, g)
-		group, p.Node = g.id, n.Name
+		s.group, p.Node = g.id, n.Name
 		return failed
 	})
-	return group, sequence, err
+	return p, err
 }
 
 // askInto sends a question to the engine and decodes the answer.
@@ -123,15 +114,6 @@ func (s *Session) askInto(question, answer any) error {
 		return err
 	}
 	return json.Unmarshal(data, answer)
-}
-
-func retriesWithin(why *engine.Answer, limit time.Duration) bool {
-	for _, f := range why.Failed {
-		if 0 < f.Again && f.Again <= limit {
-			return true
-		}
-	}
-	return false
 }
 
 // trouble says in one line what keeps a group from starting or stopping, or returns "".
@@ -158,7 +140,7 @@ func trouble(why *engine.Answer) string {
 
 // ObserveDrain judges the drain of a node.
 func (s *Session) ObserveDrain(node Named) (Progress, error) {
-	p := Progress{Subject: fmt.Sprintf("node %q", node.Name), State: "Paused", Result: health.Failed, Next: reason.Why.Node(node.Name)}
+	var r progress.Report
 	err := s.read(func(tx *registry.Tx) error {
 		n, err := s.node(tx, node.Object)
 		if err != nil {
@@ -169,21 +151,8 @@ func (s *Session) ObserveDrain(node Named) (Progress, error) {
 			return err
 		}
 		live, err := s.engine.ViewNode(tx, n.ID)
-		switch {
-		case err != nil:
-			return err
-		case state == NodeUp:
-			p.State, p.Cause = "Up", "it was resumed during the drain"
-		case state != NodePaused || live == nil:
-			p.State, p.Cause = "Down", "it went down during the drain"
-		case live.Drain == failover.DrainInProgress:
-			p.State, p.Result = "Draining", health.Pending
-		case live.Drain == failover.DrainCompleted:
-			p.Result = health.Reached
-		default:
-			p.Cause = "the drain has failed or was cancelled"
-		}
-		return nil
+		r = progress.Drain(map[uint32]string{NodeUp: "Up", NodePaused: "Paused"}[state], cmp.Or(live, &failover.NodeLive{}).Drain)
+		return err
 	}, node.Object)
-	return p, err
+	return newProgress(r, reason.Why.Node(node.Name)), err
 }

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/opnums/win32"
 )
 
@@ -98,7 +99,7 @@ func (s *Session) settle(r failover.Request, o Object, goal health.Goal) error {
 	changes := s.db.Watch(0)
 	defer changes.Close()
 	err := s.request(r, o)
-	if !errors.Is(err, win32.ErrIOPending) {
+	if !errors.Is(err, win32.ErrIOPending) || s.InDryRun() {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, SettleTime)
@@ -122,7 +123,7 @@ func (s *Session) Outcome(o Object, goal health.Goal) (result health.Result, err
 	err = s.readEntry(o, func(tx *registry.Tx, e *entry) error {
 		state, failed := s.stateName(tx, o.Class, e)
 		if failed == nil {
-			result = health.Outcome(health.Progress{Goal: goal, State: state, Lasted: health.Final})
+			result = progress.Instant(goal, state)
 		}
 		return failed
 	})

@@ -80,6 +80,9 @@ type Session struct {
 
 // Session starts a session whose operations run on behalf of by and end when ctx is done.
 func (c *Cluster) Session(ctx context.Context, by Caller) *Session {
+	if c.InDryRun() {
+		ctx = clusdb.ReadOnly(ctx)
+	}
 	s := c.ClientSession(ctx, directClient{by}, Options{})
 	return &s
 }
@@ -100,9 +103,9 @@ func (s *Session) View(fn func(tx *registry.Tx) error) error {
 		return fn(tx)
 	}
 	if s.opts.AllowStale && s.db.State() == clusdb.StateReadOnly {
-		return s.db.Local(fn)
+		return s.data.Local(fn)
 	}
-	return s.db.View(s.ctx, fn)
+	return s.data.View(s.ctx, fn)
 }
 
 // local runs fn on the session's snapshot, or else on this node's replica as it is. It never waits.
@@ -110,7 +113,7 @@ func (s *Session) local(fn func(tx *registry.Tx) error) error {
 	if s.opts.Snapshot != nil {
 		return fn(s.opts.Snapshot)
 	}
-	return s.db.Local(fn)
+	return s.data.Local(fn)
 }
 
 // maxStaleRetries limits how often an update reloads a stale catalog. Each retry means that
@@ -126,7 +129,7 @@ func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	end := func() {}
 	defer func() { end() }()
 	for try := range maxStaleRetries {
-		err := s.db.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
+		err := s.data.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
 			s.updating, s.usedCatalog, s.deleted = true, false, nil
 			defer func() {
 				s.updating = false

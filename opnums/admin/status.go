@@ -51,6 +51,7 @@ var statusTable = []struct {
 	{registry.ErrRefused, win32.ErrInvalidState},
 	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
 	{clusdb.ErrClocksDisagree, win32.ErrInvalidState},
+	{clusdb.ErrReadOnly, win32.ErrNotSupported},
 	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
 	{clusdb.ErrQuorum, win32.ErrClusterNoQuorum},
 	{sd.ErrDenied, win32.ErrAccessDenied},

@@ -50,24 +50,11 @@ func (s *Session) MayStillVote(node uint32) bool {
 
 // settledVotes changes one voter, and returns the votes at which the leader would arrive.
 func settledVotes(now quorum.Quorum, node uint32, change func(*quorum.Vote)) quorum.Quorum {
-	changed := quorum.Quorum{Dynamic: now.Dynamic}
-	for _, v := range now.Votes {
-		if v.Node == node {
-			change(&v)
-		}
-		if !v.Leaving {
-			v.Ready = v.Ready || v.Up // a replica that is up catches up
-			changed.Votes = append(changed.Votes, v)
+	now.Votes = slices.Clone(now.Votes)
+	for i := range now.Votes {
+		if now.Votes[i].Node == node {
+			change(&now.Votes[i])
 		}
 	}
-	wanted := changed.WantedVoters()
-	settled := quorum.Quorum{Dynamic: now.Dynamic}
-	for _, v := range changed.Votes {
-		v.Votes = slices.Contains(wanted, v.Copy)
-		settled.Votes = append(settled.Votes, v)
-	}
-	if !settled.Has() { // the leader takes no vote away that the majority needs
-		return changed
-	}
-	return settled
+	return now.Settled()
 }

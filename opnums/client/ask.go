@@ -207,12 +207,14 @@ func (c *Client) WhatIf(set []Setting, event *Event) (*Forecast, error) {
 	return &answer.Forecast, err
 }
 
-func (c *Client) question(q, answer any) error {
+func (c *Client) question(q, answer any) error { return c.questionSized(q, answer, 4096) }
+
+func (c *Client) questionSized(q, answer any, size uint32) error {
 	in, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	b, err := c.Cluster().Control(control.Ask, in)
+	b, err := c.Cluster().ControlSized(control.Ask, in, size)
 	if err == invalidFunction || err == nil && len(b) == 0 { //nolint:errorlint // as Control returns it
 		return fmt.Errorf("this server does not answer such questions, only clusd does: %w", invalidFunction)
 	}

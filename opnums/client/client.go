@@ -60,6 +60,7 @@ type Client struct {
 	cluster wire.HCluster
 	root    wire.HKey // registry root, opened on first use
 	stub    []byte
+	dryRun  *uuid.UUID // set inside WithinDryRun
 }
 
 // Dial connects to the first node that answers.
@@ -297,6 +298,9 @@ var wantsReasons = uuid.MustParse(reason.Wanted)
 
 // object returns the object UUID of the client's requests, or nil for none.
 func (c *Client) object() *uuid.UUID {
+	if c.InDryRun() {
+		return c.dryRun
+	}
 	if c.cfg.Reasons {
 		return wantsReasons
 	}

@@ -1,13 +1,11 @@
 package client
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 	"time"
 
 	"clusd/internal/api/control"
-	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 )
 
 // idlePollInterval is the time between two attempts of WhenIdle.
@@ -51,21 +49,10 @@ func (o *Object) groupID() (id string, err error) {
 // is the case, for at most the given time.
 func (o *Object) WhenIdle(limit time.Duration, request func() error) error {
 	deadline := time.Now().Add(limit)
-	for idle := 0; ; time.Sleep(idlePollInterval) {
-		refusal := request()
-		if !errors.Is(refusal, invalidState) || time.Now().After(deadline) {
-			return refusal
-		}
-		busy, err := o.busy()
-		if err != nil {
-			return err
-		}
-		if busy {
-			idle = 0
-		} else if idle++; idle == 3 { // it may have become idle just after the refusal
-			return refusal
-		}
-	}
+	return progress.WhenIdle(request, o.busy, func() (bool, error) {
+		time.Sleep(idlePollInterval)
+		return time.Now().Before(deadline), nil
+	})
 }
 
 // busy reports whether the cluster is working on a group or resource. The state alone does not show
@@ -77,36 +64,6 @@ func (o *Object) busy() (bool, error) {
 	}
 	answer, err := o.Why()
 	return answer != nil && answer.Detail != nil && answer.Detail.Busy, err
-}
-
-// stop takes a group offline and waits for that. A resource that fails while it stops leaves the
-// group Failed, which another request clears.
-func (o *Object) stop() error {
-	const maxRequests = 3
-	deadline := time.Now().Add(offlineTimeout)
-	for range maxRequests {
-		if err := o.WhenIdle(time.Until(deadline), o.Offline); err != nil && !errors.Is(err, Pending) {
-			return err
-		}
-		for ; ; time.Sleep(idlePollInterval) {
-			state, _, err := o.State()
-			seen := health.Progress{Goal: health.GoalOffline, State: state, Lasted: health.Final}
-			if err == nil && state == "Failed" {
-				seen.Busy, err = o.busy()
-			}
-			result := health.Outcome(seen)
-			if err != nil || result == health.Reached {
-				return err
-			}
-			if result == health.Failed {
-				break
-			}
-			if time.Now().After(deadline) {
-				return fmt.Errorf("it is still %s after %s, so nothing was deleted", state, offlineTimeout)
-			}
-		}
-	}
-	return errors.New("it has failed to stop, so nothing was deleted: clusctl why gives the cause")
 }
 
 // offlineTimeout is how long DeleteWhole waits for resources to stop.

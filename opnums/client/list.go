@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
 	"clusd/msrpc/ndr"
@@ -243,6 +244,13 @@ func (o *Object) Pause(drain bool) error {
 	return err
 }
 
+// DrainOrFail pauses and drains a node. A group that no other node can run stays, and the drain fails.
+func (o *Object) DrainOrFail() error {
+	const remainOnMoveError = 1
+	_, err := call[wire.Result](o.c, 126, &wire.PauseNodeExIn{Node: wire.HNode(o.h), Drain: 1, PauseFlags: remainOnMoveError})
+	return err
+}
+
 // Resume resumes a paused node. failback selects the groups that move back: 0 none, 1 the drained
 // groups, 2 the groups whose failback policy allows it.
 func (o *Object) Resume(failback uint32) error {
@@ -254,6 +262,15 @@ func (o *Object) Resume(failback uint32) error {
 // left it.
 func (o *Object) Evict() error {
 	_, err := callWithin[wire.Result](o.c, 0, 71, &handleIn{o.h})
+	return err
+}
+
+// ForceEvict is Evict for a node that may have the only current copy of a clone's data.
+func (o *Object) ForceEvict() error {
+	_, err := callWithin[wire.ControlResult](o.c, 0, Nodes.control, &controlIn{Handle: o.h, Code: control.ForceEvict})
+	if errors.Is(err, win32.ErrInvalidFunction) { // such a server does not protect the copy
+		return o.Evict()
+	}
 	return err
 }
 
@@ -401,53 +418,13 @@ func (o *Object) Missed() (bool, error) {
 	return len(members) > 0, err
 }
 
-// checkNotCore returns ERROR_CORE_RESOURCE for a core object, which must not be deleted.
-func (o *Object) checkNotCore() error {
-	own, err := o.Core()
-	if own {
-		return coreResource
-	}
-	return err
-}
-
-// DeleteWhole takes a group offline and deletes it with its resources. It deletes dependents before
-// their providers.
+// DeleteWhole takes a group offline and deletes it with its resources. The server checks everything
+// before it stops anything.
 func (c *Client) DeleteWhole(group *Object) error {
-	members, err := group.Members()
-	if err == nil {
-		err = group.checkNotCore()
-	}
-	for _, name := range members { // before anything is stopped
-		if err == nil {
-			err = c.With(Resources, name, (*Object).checkNotCore)
-		}
-	}
-	if err != nil {
+	return group.WhenIdle(offlineTimeout, func() error {
+		_, err := callWithin[wire.Result](c, offlineTimeout, Groups.remove, &wire.DeleteGroupIn{Group: wire.HGroup(group.h), Force: 1})
 		return err
-	}
-	if err := group.stop(); err != nil {
-		return err
-	}
-	for {
-		members, err := group.Members()
-		if err != nil {
-			return err
-		}
-		if len(members) == 0 {
-			return group.Delete()
-		}
-		deleted := false
-		for _, name := range members {
-			err = c.With(Resources, name, (*Object).Delete)
-			if err != nil && !errors.Is(err, dependentExists) {
-				return err
-			}
-			deleted = deleted || err == nil
-		}
-		if !deleted {
-			return err
-		}
-	}
+	})
 }
 
 // CancelMove cancels the group's pending move.

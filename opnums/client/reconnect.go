@@ -123,6 +123,9 @@ func inDomainOf(host, name string) string {
 // again ([MS-CMRP] 3.2.4.6). fn must therefore be safe to repeat, or handle errors such as
 // ERROR_OBJECT_ALREADY_EXISTS.
 func (c *Client) Do(ctx context.Context, fn func() error) error {
+	if c.InDryRun() {
+		return fn()
+	}
 	for left := 2 * len(c.hosts); ; left-- {
 		if c.rpc == nil {
 			if err := c.connect(ctx); err != nil {

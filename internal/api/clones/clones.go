@@ -144,6 +144,9 @@ type Change struct {
 
 	Node string `json:"node,omitempty"` // for Promote
 
+	// Force lets an Update of Nodes delete the instance with the only current copy of the data.
+	Force bool `json:"force,omitempty"`
+
 	// For Create and Update. A nil field is not changed.
 	Notify     *bool           `json:"notify,omitempty"`
 	Nodes      *[]string       `json:"nodes,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/disks"
+	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/quorumsetup"
@@ -53,6 +54,10 @@ var (
 	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1
 	RemoveReceiver = JSON[alert.Request, int]{Code: 0x07600a0a, Access: All} // returns 1
 	TestReceivers  = JSON[alert.Test, []alert.Result]{Code: 0x07600a0e, Access: All}
+
+	BeginDryRun  = JSON[None, forecast.DryRun]{Code: 0x07200b01, Access: AllUnaudited}
+	ReadForecast = JSON[forecast.DryRun, *forecast.Forecast]{Code: 0x07200b05, Access: AllUnaudited}
+	EndDryRun    = JSON[forecast.DryRun, int]{Code: 0x07200b09, Access: AllUnaudited} // returns 1
 )
 
 // The other codes of the cluster.
@@ -75,6 +80,7 @@ const (
 	CancelDrain     = 0x04600406 // the node keeps its remaining groups and stays paused
 	Fence           = 0x046005c2 // asks the cluster to switch the node off
 	ReadFence       = 0x042005c5
+	ForceEvict      = 0x04600b0e // evicts the node even if it has the only current copy of a clone's data
 )
 
 // Codes of a resource. They set both user bits, because the vendors of types use one or the other.
@@ -112,6 +118,7 @@ var Table = []Row{
 	{Code: RotateKeys, Access: All},
 	{Code: ClearQuarantine, Access: All},
 	{Code: CancelDrain, Access: All},
+	{Code: ForceEvict, Access: All},
 	{Code: Fence, Access: All, Reply: "fence.Status", Action: "fence a node"},
 	{Code: ReadFence, Access: Read, Reply: "fence.Status"},
 	{Code: SetLocked, Access: All, Request: "DWORD"},

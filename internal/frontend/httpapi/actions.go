@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
+	"strings"
 
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
@@ -17,6 +19,8 @@ type outcome struct {
 	Status string `json:"status"`
 	State  string `json:"state,omitempty"`
 	Node   string `json:"node,omitempty"`
+
+	Warning string `json:"warning,omitempty"`
 }
 
 var (
@@ -91,14 +95,8 @@ func moveGroup(c *call, group admin.Named) (any, error) {
 		}
 		return c.MoveGroup(group.Object, how)
 	})
-	settled := c.follow(group, health.GoalSettled)
-	return c.conclude(err, func() (admin.Progress, error) {
-		p, failed := settled()
-		if p.Result == health.Reached && (p.Node == from.Node || to != nil && p.Node != to.Name) {
-			p.Result, p.Cause = health.Failed, "the move was cancelled, or the group did not stay on its target"
-		}
-		return p, failed
-	})
+	move := progress.Move{From: from.Node, To: cmp.Or(to, &admin.Named{}).Name}
+	return c.conclude(err, c.followTo(group, health.GoalSettled, move))
 }
 
 func cancelMove(c *call, group admin.Named) (any, error) {
@@ -121,30 +119,60 @@ func failResource(c *call, o admin.Named) (any, error) { return outcomeOf(c.Fail
 func awaitOutcome(c *call, o admin.Named) (any, error) {
 	goals := map[string]health.Goal{"settled": health.GoalSettled, "online": health.GoalOnline, "offline": health.GoalOffline}
 	goal := cmp.Or(c.r.URL.Query().Get("goal"), "settled")
-	switch {
-	case goals[goal] == 0:
+	if goals[goal] == 0 {
 		return nil, invalid("goal takes settled, online or offline, not %.40q", goal)
-	case c.wait == 0:
+	}
+	to, err := c.target(c.r.URL.Query().Get("node"))
+	if err != nil {
+		return nil, err
+	}
+	return c.onlyAwait(c.followTo(o, goals[goal], progress.Move{To: cmp.Or(to, &admin.Named{}).Name}))
+}
+
+func awaitDrain(c *call, node admin.Named) (any, error) {
+	return c.onlyAwait(func() (admin.Progress, error) { return c.ObserveDrain(node) })
+}
+
+// onlyAwait answers a request that only waits for an outcome.
+func (c *call) onlyAwait(probe func() (admin.Progress, error)) (any, error) {
+	if c.wait == 0 {
 		return nil, invalid("the query needs the parameter wait, as in ?wait=60")
 	}
-	return c.await(done, c.follow(o, goals[goal]))
+	return c.await(done, probe)
 }
 
 func pauseNode(c *call, node admin.Named) (any, error) { return outcomeOf(c.PauseNode(node.Object)) }
 
 func drainNode(c *call, node admin.Named) (any, error) {
-	var in struct{ Node string }
+	var in struct {
+		Node        string
+		KeepRunning bool
+	}
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
-	drained := func() (admin.Progress, error) { return c.ObserveDrain(node) }
-	switch to, err := c.target(in.Node); {
-	case err != nil:
+	to, err := c.target(in.Node)
+	if err != nil {
 		return nil, err
-	case to != nil:
-		return c.conclude(c.DrainNodeTo(node.Object, to.Object, 0), drained)
 	}
-	return c.conclude(c.DrainNode(node.Object, 0), drained)
+	var flags uint32
+	if in.KeepRunning {
+		flags = failover.PauseRemainOnMoveError
+	}
+	drain := func(c *call) (any, error) {
+		if to != nil {
+			return outcomeOf(c.DrainNodeTo(node.Object, to.Object, flags))
+		}
+		return outcomeOf(c.DrainNode(node.Object, flags))
+	}
+	begun := pending
+	if f, failed := c.dryRun(drain); failed == nil { // the drain does not depend on its forecast
+		begun.Warning = strings.Join(f.Stops(), "; ")
+	}
+	if _, err = drain(c); err != nil {
+		return nil, err
+	}
+	return c.await(begun, func() (admin.Progress, error) { return c.ObserveDrain(node) })
 }
 
 func resumeNode(c *call, node admin.Named) (any, error) {

@@ -131,6 +131,9 @@ func (c *call) holding(slots chan struct{}, fn func() error) error {
 
 // admit starts a session of package admin for the client that has logged on.
 func (c *call) admit(need admin.Level) error {
+	if c.Session != nil && c.InDryRun() { // a new session would act on the cluster itself
+		return c.Admit(clusdb.StateReadWrite, need)
+	}
 	id := c.logon.identity
 	c.caller.Who = audit.Caller(id, nil, c.route.name)
 	c.caller.Who.Remote = c.r.RemoteAddr
@@ -181,13 +184,13 @@ func (c *call) audit(failure *apiError) {
 // respond writes the result of a handler.
 func (c *call) respond(body any) {
 	status := http.StatusOK
-	switch {
+	switch result, _ := body.(outcome); {
 	case body == nil:
 		write(c.w, http.StatusNoContent, nil)
 		return
 	case c.route.created:
 		status = http.StatusCreated
-	case body == any(pending):
+	case result.Status == pending.Status:
 		status = http.StatusAccepted
 	}
 	encoded, ok := body.(json.RawMessage)

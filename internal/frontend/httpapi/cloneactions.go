@@ -6,6 +6,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/forecast"
 	"clusd/internal/api/reason"
 	"clusd/opnums/admin"
 )
@@ -14,6 +15,15 @@ import (
 func (c *call) followClone(name string, goal clones.Goal) func() (admin.Progress, error) {
 	observer := &admin.CloneObserver{Name: name, Goal: goal}
 	return func() (admin.Progress, error) { return c.ObserveClone(observer) }
+}
+
+func awaitClone(c *call) (any, error) {
+	name := c.r.URL.Query().Get("goal")
+	goal := map[string]clones.Goal{"online": clones.Started, "offline": clones.Stopped}[name]
+	if goal == nil {
+		return nil, invalid("goal takes online or offline, not %.40q", name)
+	}
+	return c.onlyAwait(c.followClone(c.pathName(), goal))
 }
 
 // actOnClone starts an action that has a goal.
@@ -68,8 +78,8 @@ func promoteClone(c *call) (any, error) {
 
 // cloneForecast is the schema CloneForecast.
 type cloneForecast struct {
-	Forecast *forecast `json:"forecast"`
-	Warning  string    `json:"warning,omitempty"`
+	Forecast *forecastBody `json:"forecast"`
+	Warning  string        `json:"warning,omitempty"`
 }
 
 func whatIfClone(c *call) (any, error) {
@@ -87,7 +97,7 @@ func whatIfClone(c *call) (any, error) {
 	}
 	r, err := c.SupposeClone(clone, in.Action, to)
 	if why := reason.Of(err); why != nil && httpStatus(why.Status) == http.StatusConflict {
-		return cloneForecast{Forecast: &forecast{Groups: []effect{}, KeepsQuorum: true, Refused: refusal(err)}}, nil
+		return cloneForecast{Forecast: &forecastBody{forecast.New(), refusal(err)}}, nil
 	}
 	if err != nil {
 		return nil, err

@@ -27,12 +27,13 @@ func (s *Server) cloneRoutes() []route {
 		creates("POST /clones", "createClone", createClone).rehearsable(),
 		cloneItem.reads("GET /clones/{id}", "getClone"),
 		item{cloneTag, readCloneProperties}.reads("GET /clones/{id}/properties", "getCloneProperties"),
-		cloneItem.changes("PATCH /clones/{id}", "updateClone", updateClone).withBody(),
+		cloneItem.changes("PATCH /clones/{id}", "updateClone", updateClone).withBody().withQuery("force"),
 		cloneItem.changes("DELETE /clones/{id}", "deleteClone", deleteClone).withQuery("force").waiting(),
 		cloneItem.changes("POST /clones/{id}/online", "onlineClone", setCloneState(clones.BringOnline, clones.Started)).waiting(),
 		cloneItem.changes("POST /clones/{id}/offline", "offlineClone", setCloneState(clones.TakeOffline, clones.Stopped)).waiting(),
 		cloneItem.changes("POST /clones/{id}/switchover", "switchoverClone", switchoverClone).withBody().waiting(),
 		cloneItem.changes("POST /clones/{id}/promote", "promoteClone", promoteClone).withBody().waiting(),
+		reads("GET /clones/{id}/outcome", "awaitClone", awaitClone).withQuery("goal").waiting(),
 		reads("POST /clones/{id}/whatif", "whatIfClone", whatIfClone).withBody(),
 		creates("POST /postgresql", "createPostgreSQL", createPostgreSQL).rehearsable(),
 		cloneItem.changes("POST /postgresql/{id}/restart", "restartPostgreSQL", restartPostgreSQL).waiting(),
@@ -157,9 +158,13 @@ func (c *call) storeClone(verb clones.Verb, clone *clones.Clone, in *cloneSettin
 	if properties, err = appendSecrets(properties, clone, in.Secrets); err != nil {
 		return nil, err
 	}
+	force, err := c.flag("force")
+	if err != nil {
+		return nil, err
+	}
 	return cloneItem.after(c, clone.Name, c.ChangeClone(clones.Change{
 		Verb: verb, Name: clone.Name, Type: clone.Type, PromotedMax: clone.PromotedMax, Notify: in.Notify, PromoteByScore: in.PromoteByScore,
-		Nodes: in.Nodes, NeedsClones: in.NeedsClones, NeedsAttributes: in.NeedsAttributes, Properties: properties,
+		Nodes: in.Nodes, NeedsClones: in.NeedsClones, NeedsAttributes: in.NeedsAttributes, Properties: properties, Force: force,
 	}))
 }
 

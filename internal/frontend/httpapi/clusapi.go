@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/clusdb"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -24,6 +25,9 @@ import (
 func (c *call) withClient(ctx context.Context, fn func(*client.Client) error) error {
 	if c.s.cfg.ClusAPI == nil {
 		return errors.New("this node does not serve ClusAPI")
+	}
+	if c.InDryRun() {
+		return clusdb.ErrReadOnly
 	}
 	rpc, err := client.Dial(ctx, client.Config{Nodes: []string{c.NodeName()}, Reasons: true, Local: c.dialClusAPI})
 	if err != nil {

@@ -17,7 +17,7 @@ type groupsSupposition struct {
 
 // groupsForecast is the schema GroupsForecast.
 type groupsForecast struct {
-	Forecast *forecast      `json:"forecast"`
+	Forecast *forecastBody  `json:"forecast"`
 	Refusals []groupRefusal `json:"refusals"`
 }
 
@@ -57,11 +57,8 @@ func whatIfGroups(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, err := c.s.state.Current(c.Session)
-	if err != nil {
-		return nil, err
-	}
-	return groupsForecast{newForecast(now, answer), refusedGroups(answer, names)}, nil
+	answer.Summary.Refused = nil // each group has its own
+	return groupsForecast{newForecast(answer.Summary), refusedGroups(answer, names)}, nil
 }
 
 // supposeForGroups returns the request that each group would get.

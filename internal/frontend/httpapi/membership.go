@@ -2,13 +2,12 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"clusd/clusdb/schema"
-	"clusd/failover"
+	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
 	"clusd/opnums/admin"
 )
@@ -20,7 +19,7 @@ func (s *Server) membershipRoutes() []route {
 		changesObject(0, "PUT /cluster/timing", "setTiming", setTiming).withBody().rehearsable(),
 		changesObject(0, "PUT /cluster/name", "renameCluster", renameCluster).withBody().rehearsable(),
 		changesObject(0, "POST /cluster/shutdown", "shutDownCluster", shutDownCluster).withDryRun(),
-		changesObject(node, "POST /nodes/{id}/evict", "evictNode", evictNode).detached().withDryRun(),
+		changesObject(node, "POST /nodes/{id}/evict", "evictNode", evictNode).withQuery("force").detached().withDryRun(),
 		reads("GET /nodes/{id}/fence", "getFencing", on(node, getFencing)),
 		changesObject(node, "POST /nodes/{id}/fence", "fenceNode", fenceNode).rehearsable().waiting(),
 		changesObject(node, "POST /nodes/{id}/cancel-drain", "cancelDrain", cancelDrain),
@@ -64,22 +63,8 @@ func (r route) detached() route {
 
 // membershipForecast is the schema MembershipForecast.
 type membershipForecast struct {
-	Groups      []effect        `json:"groups"`
-	KeepsQuorum bool            `json:"keepsQuorum"`
-	Quorum      *quorumForecast `json:"quorum,omitempty"`
-}
-
-// effectsOf predicts how a request would affect the groups. A refusal is an error.
-func (c *call) effectsOf(r failover.Request) ([]effect, error) {
-	r.ID, r.Who = supposedRequest, c.caller.Who.User
-	f, err := c.predict(nil, &failover.Event{Kind: failover.EventRequest, Request: &r})
-	if err != nil {
-		return nil, err
-	}
-	if f.Refused != nil {
-		return nil, f.Refused
-	}
-	return f.Groups, nil
+	*forecast.Forecast
+	Quorum *quorumForecast `json:"quorum,omitempty"`
 }
 
 func renameCluster(c *call, _ admin.Named) (any, error) {
@@ -95,8 +80,12 @@ func renameCluster(c *call, _ admin.Named) (any, error) {
 
 func shutDownCluster(c *call, _ admin.Named) (any, error) {
 	if c.rehearsal {
-		groups, err := c.effectsOf(failover.Request{Kind: failover.RequestShutdown})
-		return &membershipForecast{Groups: groups}, err
+		f, err := c.DryRun(c.ShutDown)
+		if err != nil {
+			return nil, err
+		}
+		f.KeepsQuorum = false
+		return &membershipForecast{Forecast: f}, nil
 	}
 	if err := c.leaveTurn(); err != nil {
 		return nil, err
@@ -111,16 +100,24 @@ func numberOf(node admin.Named) uint32 {
 }
 
 func evictNode(c *call, node admin.Named) (any, error) {
-	evict := func() error { return c.EvictNode(node.Object) }
+	force, err := c.flag("force")
+	if err != nil {
+		return nil, err
+	}
+	evict := func() error {
+		if force {
+			return c.ForceEvictNode(node.Object)
+		}
+		return c.EvictNode(node.Object)
+	}
 	if !c.rehearsal {
 		return c.removal(numberOf(node), evict())
 	}
-	if err := c.Rehearse(evict); err != nil {
+	votes, err := c.VotesWithout(numberOf(node))
+	if err != nil {
 		return nil, err
 	}
-	groups, errGroups := c.effectsOf(failover.Request{Kind: failover.RequestEvictNode, Node: numberOf(node)})
-	votes, err := c.VotesWithout(numberOf(node))
-	return newMembershipForecast(votes, groups...), errors.Join(errGroups, err)
+	return c.predictMembership(evict, votes)
 }
 
 // removal returns the answer to the removal of a voter.

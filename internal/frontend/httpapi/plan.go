@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/forecast"
 	"clusd/internal/frontend/httpapi/state"
 	"clusd/internal/frontend/manifest"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -54,6 +56,8 @@ type planReport struct {
 	Revision string     `json:"revision"`
 	Steps    []planStep `json:"steps"`
 	Notes    []string   `json:"notes"`
+
+	Forecast *forecast.Forecast `json:"forecast,omitempty"`
 }
 
 // planStep is the schema PlanStep.
@@ -158,7 +162,18 @@ func (c *call) previewPlan(request planRequest, report *planReport) error {
 	return c.holding(c.s.plans.readers, func() error {
 		steps, err := c.makePlan(request, report)
 		report.Changed = slices.ContainsFunc(steps, func(s manifest.Step) bool { return s.Changes() })
-		return err
+		if err != nil || !report.Changed || c.Recheck(admin.LevelAll) != nil {
+			return err
+		}
+		err = c.withClient(c.ctx, func(rpc *client.Client) (failed error) {
+			report.Forecast, failed = ops.DryRun(rpc, manifest.Rehearsal(c.ctx, steps))
+			return failed
+		})
+		if errors.Is(err, ops.ErrNoDryRun) {
+			report.Notes = append(report.Notes, err.Error())
+			return nil
+		}
+		return fromClient(err)
 	})
 }
 

@@ -37,8 +37,11 @@ func createPostgreSQL(c *call) (any, error) {
 
 func restartPostgreSQL(c *call) (any, error) {
 	restart, err := c.BeginRestart(c.pathName())
-	if err != nil || c.rehearsal {
+	if err != nil {
 		return nil, err
+	}
+	if c.InDryRun() {
+		return c.AdvanceRestart(restart)
 	}
 	if err = c.alwaysWait(); err != nil {
 		return nil, err

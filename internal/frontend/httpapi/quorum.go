@@ -62,8 +62,14 @@ func newTally(q quorum.Quorum) tally {
 	return t
 }
 
-func newMembershipForecast(after quorum.Quorum, groups ...effect) *membershipForecast {
-	return &membershipForecast{append([]effect{}, groups...), after.Has(), &quorumForecast{newTally(after), after.NextFailure()}}
+// predictMembership answers the dry run of a change that leads to other votes.
+func (c *call) predictMembership(change func() error, after quorum.Quorum) (*membershipForecast, error) {
+	f, err := c.DryRun(change)
+	if err != nil {
+		return nil, err
+	}
+	f.KeepsQuorum = after.Has()
+	return &membershipForecast{f, &quorumForecast{newTally(after), after.NextFailure()}}, nil
 }
 
 func getQuorum(c *call) (any, error) {
@@ -95,9 +101,9 @@ func setVote(c *call, node admin.Named) (any, error) {
 	if !c.rehearsal {
 		return nil, set()
 	}
-	if err := c.Rehearse(set); err != nil {
+	votes, err := c.VotesWithWeight(numberOf(node), *in.Enabled)
+	if err != nil {
 		return nil, err
 	}
-	votes, err := c.VotesWithWeight(numberOf(node), *in.Enabled)
-	return newMembershipForecast(votes), err
+	return c.predictMembership(set, votes)
 }

@@ -71,8 +71,7 @@ func (r route) withQuery(names ...string) route {
 // waiting adds the parameter wait. The handler must end with await.
 func (r route) waiting() route { return r.withQuery("wait") }
 
-// rehearsable adds the parameter dryRun to a route whose handler makes its change in one update. A
-// dry run that finds no objection has no body.
+// rehearsable adds the parameter dryRun to a route. A dry run that finds no objection has no body.
 func (r route) rehearsable() route {
 	handle := r.handle
 	r.handle = func(c *call) (body any, err error) {
@@ -82,10 +81,7 @@ func (r route) rehearsable() route {
 		if !c.rehearsal {
 			return handle(c)
 		}
-		err = c.Rehearse(func() error {
-			_, failed := handle(c)
-			return failed
-		})
+		_, err = c.dryRun(handle)
 		return nil, err
 	}
 	return r.withQuery("dryRun")
@@ -133,6 +129,7 @@ func (s *Server) clusterRoutes() []route {
 		reads("GET /history", "getHistory", getHistory).withQuery("group", "node", "limit", "moves").within(s.questions),
 		reads("POST /whatif", "whatIf", whatIf).withBody(),
 		reads("POST /whatif/groups", "whatIfGroups", whatIfGroups).withBody(),
+		{pattern: "POST /whatif/request", name: "whatIfRequest", need: admin.LevelAll, handle: whatIfRequest, body: true, unaudited: true},
 		reads("GET /addresses", "listAddresses", listAddresses),
 		changes("POST /validation", "validate", validate),
 	}
@@ -151,7 +148,7 @@ func (s *Server) groupRoutes() []route {
 		changesObject(class, "POST /groups/{id}/move", "moveGroup", moveGroup).withBody().waiting(),
 		changesObject(class, "POST /groups/{id}/cancel", "cancelMove", cancelMove),
 		changesObject(class, "POST /groups/{id}/restart", "restartGroup", restarts((*admin.Session).RestartGroup)).waiting(),
-		reads("GET /groups/{id}/outcome", "awaitGroup", on(class, awaitOutcome)).withQuery("goal").waiting(),
+		reads("GET /groups/{id}/outcome", "awaitGroup", on(class, awaitOutcome)).withQuery("goal", "node").waiting(),
 		changesObject(class, "PUT /groups/{id}/maintenance", "setGroupMaintenance", setMaintenance).withBody(),
 		reads("GET /groups/{id}/why", "explainGroup", on(class, explainGroup)).within(s.questions),
 	)
@@ -189,6 +186,7 @@ func (s *Server) nodeRoutes() []route {
 		objectRoutes("/nodes", "Node", class, (*state.Reader).Node, func(s *state.Snapshot) *state.Table[state.Node] { return s.Nodes }),
 		changesObject(class, "POST /nodes/{id}/pause", "pauseNode", pauseNode),
 		changesObject(class, "POST /nodes/{id}/drain", "drainNode", drainNode).withBody().waiting(),
+		reads("GET /nodes/{id}/outcome", "awaitDrain", on(class, awaitDrain)).waiting(),
 		changesObject(class, "POST /nodes/{id}/resume", "resumeNode", resumeNode).withBody(),
 		reads("GET /nodes/{id}/why", "explainNode", on(class, explainNode)).within(s.questions),
 	)

@@ -58,6 +58,8 @@ type Server struct {
 	questions, backups chan struct{}
 	plans              planSlots
 
+	predictable *http.ServeMux // see whatIfRequest
+
 	stopping context.Context // ends the event streams
 	stop     context.CancelFunc
 }
@@ -71,6 +73,7 @@ func NewServer(cfg Config) *Server {
 		plans: newPlanSlots(),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.predictable = predictableMux(s.routes())
 	s.http = httpauth.NewServer(cfg.HTTP, withSecurityHeaders(s.newMux()))
 	return s
 }

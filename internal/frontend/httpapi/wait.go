@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
@@ -62,14 +62,19 @@ func (c *call) pause() error {
 
 // follow returns a probe for await that judges a group or resource.
 func (c *call) follow(o admin.Named, goal health.Goal) func() (admin.Progress, error) {
-	observer := &admin.Observer{Object: o, Goal: goal, Deadline: c.deadline}
+	return c.followTo(o, goal, progress.Move{})
+}
+
+// followTo is follow for a group that must also make a move.
+func (c *call) followTo(o admin.Named, goal health.Goal, move progress.Move) func() (admin.Progress, error) {
+	observer := &admin.Observer{Object: o, Goal: goal, Deadline: c.deadline, Move: move}
 	return func() (admin.Progress, error) { return c.Observe(observer) }
 }
 
 // await answers a request that the cluster has accepted. If the client waits, it calls probe until
 // there is an outcome. It returns body, or the final state if body is an outcome.
 func (c *call) await(body any, probe func() (admin.Progress, error)) (any, error) {
-	if c.wait == 0 {
+	if c.wait == 0 || c.InDryRun() {
 		return body, nil
 	}
 	c.audit(nil) // the change is made, however the wait ends
@@ -85,8 +90,8 @@ func (c *call) await(body any, probe func() (admin.Progress, error)) (any, error
 	case p.Result != health.Reached:
 		return nil, notReached(&p)
 	}
-	if _, plain := body.(outcome); plain {
-		return outcome{Status: done.Status, State: p.State, Node: p.Node}, nil
+	if begun, plain := body.(outcome); plain {
+		return outcome{Status: done.Status, State: p.State, Node: p.Node, Warning: begun.Warning}, nil
 	}
 	return body, nil
 }
@@ -147,31 +152,21 @@ func (c *call) interrupted(err error) error {
 // whenIdle sends a request about a group or resource. The cluster refuses most requests while the
 // group starts, stops or moves. If the client waits, whenIdle repeats the request until that ends.
 func (c *call) whenIdle(o admin.Named, request func() error) error {
-	const maxIdleTries = 3 // the group may have become idle just after a refusal
 	if c.wait == 0 {
 		return request()
 	}
 	c.endTurn()
-	for idle := 0; ; {
-		refused := request()
-		if !errors.Is(refused, win32.ErrInvalidState) || time.Now().After(c.deadline) || c.s.stopping.Err() != nil {
-			return refused
-		}
+	busy := func() (bool, error) {
 		p, err := c.Observe(&admin.Observer{Object: o})
-		if err != nil {
-			return err
-		}
-		if idle++; p.Busy {
-			idle = 0
-		}
-		if idle == maxIdleTries {
-			return refused
-		}
-		if err = c.pause(); err != nil {
-			return err
-		}
-		if err = c.requireMatch(o); err != nil {
-			return err
-		}
+		return p.Busy, err
 	}
+	return progress.WhenIdle(request, busy, func() (bool, error) {
+		if time.Now().After(c.deadline) || c.s.stopping.Err() != nil {
+			return false, nil
+		}
+		if err := c.pause(); err != nil {
+			return false, err
+		}
+		return true, c.requireMatch(o)
+	})
 }

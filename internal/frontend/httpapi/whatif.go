@@ -11,10 +11,9 @@ import (
 	"clusd/failover"
 	"clusd/failover/query"
 	"clusd/internal/api/attribute"
+	"clusd/internal/api/forecast"
 	"clusd/internal/api/reason"
-	"clusd/internal/frontend/httpapi/state"
 	"clusd/opnums/admin"
-	"clusd/opnums/client"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
@@ -29,22 +28,17 @@ type supposition struct {
 	Attributes                         map[string]string
 }
 
-// forecast is the schema Forecast.
-type forecast struct {
-	Groups      []effect  `json:"groups"`
-	KeepsQuorum bool      `json:"keepsQuorum"`
-	Refused     *apiError `json:"refused,omitempty"`
+// forecastBody is the schema Forecast.
+type forecastBody struct {
+	*forecast.Forecast
+	Refused *apiError `json:"refused,omitempty"`
 }
 
-type effect struct {
-	ID    string `json:"id"`
-	Group string `json:"group"`
-	From  string `json:"from"`
-	To    string `json:"to"`
-	State string `json:"state"`
-	Why   string `json:"why,omitempty"`
-
-	Outage bool `json:"outage"`
+func newForecast(f *forecast.Forecast) *forecastBody {
+	if f.Refused != nil {
+		return &forecastBody{f, refusal(f.Refused)}
+	}
+	return &forecastBody{Forecast: f}
 }
 
 func whatIf(c *call) (any, error) {
@@ -66,22 +60,27 @@ func whatIf(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := c.predict(nil, event)
+	if in.Event == "evict" {
+		return c.predictEviction(in.Node)
+	}
+	return c.predict(nil, event)
+}
+
+func (c *call) predictEviction(name string) (*forecastBody, error) {
+	node, err := c.find(schema.ClassNode, name)
 	if err != nil {
 		return nil, err
 	}
-	votes, err := c.s.cfg.DB.Quorum()
-	switch in.Event {
-	case "node-down":
-		f.KeepsQuorum = votes.SurvivesDown(event.Node)
-	case "evict":
-		f.KeepsQuorum = votes.SurvivesEvict(event.Request.Node)
+	f, err := c.forecastOrRefusal(c.ForecastEviction(node.Object))
+	if err != nil {
+		return nil, err
 	}
+	votes, err := c.Votes()
+	f.KeepsQuorum = votes.SurvivesEvict(numberOf(node))
 	return f, err
 }
 
-// predict asks the planner, which assumes that the cluster keeps quorum.
-func (c *call) predict(set []query.Setting, event *failover.Event) (*forecast, error) {
+func (c *call) predict(set []query.Setting, event *failover.Event) (*forecastBody, error) {
 	var answer *failover.Forecast
 	err := c.holding(c.s.questions, func() (failed error) {
 		answer, failed = c.Forecast(set, event)
@@ -90,14 +89,10 @@ func (c *call) predict(set []query.Setting, event *failover.Event) (*forecast, e
 	if err != nil {
 		return nil, err
 	}
-	now, err := c.s.state.Current(c.Session)
-	if err != nil {
-		return nil, err
-	}
-	return newForecast(now, answer), nil
+	return newForecast(answer.Summary), nil
 }
 
-func (c *call) predictProperties(in *supposition) (*forecast, error) {
+func (c *call) predictProperties(in *supposition) (*forecastBody, error) {
 	given := map[schema.Class]string{ //nolint:exhaustive // the other classes do not affect placement
 		schema.ClassNode: in.Node, schema.ClassGroup: in.Group, schema.ClassResource: in.Resource, schema.ClassResourceType: in.Type,
 	}
@@ -121,12 +116,12 @@ func (c *call) predictProperties(in *supposition) (*forecast, error) {
 		return nil, err
 	}
 	if len(set) == 0 { // each value is the one that the cluster derives anyway
-		return &forecast{Groups: []effect{}, KeepsQuorum: true}, nil
+		return newForecast(forecast.New()), nil
 	}
 	return c.predict(set, nil)
 }
 
-func (c *call) predictAttributes(in *supposition) (*forecast, error) {
+func (c *call) predictAttributes(in *supposition) (*forecastBody, error) {
 	if in.Node == "" || len(in.Attributes) == 0 || len(in.Attributes) > maxValues {
 		return nil, invalid("the event attribute needs the field node, and 1 to %d attributes", maxValues)
 	}
@@ -144,7 +139,7 @@ func (c *call) predictAttributes(in *supposition) (*forecast, error) {
 	return c.predict(set, nil)
 }
 
-func (c *call) predictWitnessDown() (*forecast, error) {
+func (c *call) predictWitnessDown() (*forecastBody, error) {
 	votes, err := c.s.cfg.DB.Quorum()
 	if err != nil {
 		return nil, err
@@ -152,7 +147,7 @@ func (c *call) predictWitnessDown() (*forecast, error) {
 	if !slices.ContainsFunc(votes.Votes, func(v quorum.Vote) bool { return v.Witness }) {
 		return nil, reason.Witness.Cluster().Errorf(win32.ErrResourceNotFound, "the cluster has no witness")
 	}
-	return &forecast{Groups: []effect{}, KeepsQuorum: votes.SurvivesDown(quorum.WitnessNode)}, nil
+	return newForecast(&forecast.Forecast{Groups: []forecast.Group{}, KeepsQuorum: votes.SurvivesDown(quorum.WitnessNode)}), nil
 }
 
 // suppose converts a supposition to an event of the planner.
@@ -195,30 +190,4 @@ func (c *call) suppose(in supposition) (*failover.Event, error) {
 			"resource-offline, resource-fail, set or attribute, not %.40q", in.Event)
 	}
 	return event, err
-}
-
-func newForecast(now *state.Snapshot, from *failover.Forecast) *forecast {
-	f, node := &forecast{Groups: []effect{}, KeepsQuorum: true}, nodeNamer(now, nil)
-	for i := range from.Actions {
-		a := &from.Actions[i]
-		if code := win32.Status(a.Code); a.Request == supposedRequest && code != 0 && code != win32.ErrIOPending {
-			f.Refused = refusal(a.Next.Errorf(code, "%s", cmp.Or(a.Reason.Rule, code.Error())))
-		}
-	}
-	for g := range now.Groups.All() {
-		e := effect{ID: g.ID, Group: g.Name, From: g.Owner, To: g.Owner, State: g.State, Why: from.Effects[g.ID].Why, Outage: from.Effects[g.ID].Outage}
-		owners, moves := from.Moves[g.ID]
-		if moves {
-			e.From, e.To = node(owners[0]), node(owners[1])
-		}
-		next, changes := from.States[g.ID]
-		if changes {
-			e.State = client.Groups.StateName(next)
-		}
-		if moves || changes {
-			f.Groups = append(f.Groups, e)
-		}
-	}
-	slices.SortFunc(f.Groups, func(a, b effect) int { return cmp.Compare(a.Group, b.Group) })
-	return f
 }

@@ -159,9 +159,9 @@ func removeWitness(c *call) (any, error) {
 	if !c.rehearsal {
 		return c.removal(quorum.WitnessNode, remove())
 	}
-	if err = c.Rehearse(remove); err != nil {
+	votes, err := c.VotesWithout(quorum.WitnessNode)
+	if err != nil {
 		return nil, err
 	}
-	votes, err := c.VotesWithout(quorum.WitnessNode)
-	return newMembershipForecast(votes), err
+	return c.predictMembership(remove, votes)
 }

@@ -33,6 +33,8 @@ type Applier struct {
 	// creating lets one step at a time create an object. Creations through different nodes conflict,
 	// and the cluster would commit each of them several times until it succeeds.
 	creating sync.Mutex
+
+	rehearses bool // the steps run in a dry run
 }
 
 // workers is the number of groups that are processed concurrently. The cluster commits concurrent
@@ -56,7 +58,7 @@ func (a *Applier) Apply(ctx context.Context, steps []Step) error {
 		}
 		err = cmp.Or(err, a.runPhase(ctx, now, p))
 	}
-	if err != nil && p.done > 0 {
+	if err != nil && p.done > 0 && !a.rehearses {
 		err = fmt.Errorf("%w\n%d of %d steps are done: remove the cause and run the command again", err, p.done, len(steps))
 	}
 	return err
@@ -153,6 +155,9 @@ func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
 		return err
 	}
 	err := c.Do(ctx, try)
+	if a.rehearses && errors.Is(err, s.early) { // a dry run finishes the pending work at once
+		err = try()
+	}
 	for err != nil && (client.Unready(err) || errors.Is(err, client.Busy) || errors.Is(err, s.early)) && time.Since(began) < a.RetryTimeout && ctx.Err() == nil {
 		ops.Sleep(ctx, a.RetryTimeout/100)
 		err = c.Do(ctx, try)

@@ -12,6 +12,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
+	outcome "clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
@@ -22,7 +23,7 @@ const confirmTime = 2 * time.Second
 // observation is the latest state of a group or clone.
 type observation struct {
 	health.Progress
-	since time.Time
+	judge outcome.Confirmation
 	text  string // describes a group that has not reached its state
 	id    string
 }
@@ -44,18 +45,12 @@ func newObservation(want string, matches, broken bool) observation {
 
 // follow records how long the state has lasted, and reports whether it is an outcome.
 func (o *observation) follow(before observation, now time.Time) bool {
-	if o.since = now; o.State == before.State {
-		o.since = before.since
-	}
-	o.Lasted = now.Sub(o.since)
-	return health.Outcome(o.Progress) != health.Pending
+	o.judge = before.judge
+	return o.judge.Judge(o.Progress, now) != health.Pending
 }
 
 // final returns the outcome when the wait is over.
-func (o observation) final() health.Result {
-	o.Lasted = health.Final
-	return health.Outcome(o.Progress)
-}
+func (o observation) final() health.Result { return o.judge.Final() }
 
 // Waiter follows the groups of a manifest until each has its declared state or has failed.
 type Waiter struct {

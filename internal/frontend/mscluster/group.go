@@ -5,6 +5,7 @@ import (
 
 	"clusd/clusdb/schema"
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -78,14 +79,15 @@ func moveGroup(m *invocation, a admin.Action) error {
 
 func groupMoved(m *invocation) error {
 	status, err := m.GroupState(m.self.Object)
-	moved := status.Node != m.self.data
+	from, _ := m.self.data.(string)
+	move := progress.Move{From: from}
 	if wanted := arg[string](m, "NodeName"); wanted != "" && err == nil {
 		var node admin.Named
 		node, err = m.Find(schema.ClassNode, wanted)
-		moved = status.Node == node.Name
+		move.To = node.Name
 	}
-	result := health.Outcome(health.Progress{Goal: health.GoalSettled, State: health.GroupStates[status.State], Lasted: health.Final})
-	if result == health.Reached && !moved {
+	result := progress.Instant(health.GoalSettled, health.GroupStates[status.State])
+	if result == health.Reached && !move.Arrived(status.Node) {
 		result = health.Failed
 	}
 	return outcome(result, err,

@@ -93,7 +93,7 @@ func actOnNode(s *admin.Session, a sequence.Action, name string) error {
 	moved := roleName()
 	switch a.Verb { //nolint:exhaustive // the others take no node
 	case sequence.Evict:
-		return s.EvictNode(node)
+		return s.ForceEvictNode(node)
 	case sequence.Drain:
 		return begun(s.DrainNode(node, 0))
 	case sequence.Undrain:

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -59,15 +60,15 @@ type EvictionProgress struct {
 const progressDelay = 3 * time.Second
 
 // Evict asks the running node to evict the named node, or itself if name is "". It writes to
-// progress what the eviction is waiting for.
-func Evict(ctx context.Context, c *config.Config, progress io.Writer, name string) (e EvictionProgress, err error) {
+// progress what the eviction is waiting for. force accepts the loss of a clone's only current copy.
+func Evict(ctx context.Context, c *config.Config, progress io.Writer, name string, force bool) (e EvictionProgress, err error) {
 	asking, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(requestTimeout, func() {
 		cancel(exit.Errorf(exit.Database, "the node with its state in %s has not answered for %s", c.Dir, requestTimeout))
 	})
 	defer silence.Stop()
-	answer, err := send(asking, c, http.MethodPost, "/evict", name)
+	answer, err := send(asking, c, http.MethodPost, "/evict?force="+strconv.FormatBool(force), name)
 	if silent := (*exit.Error)(nil); err != nil && errors.As(context.Cause(asking), &silent) {
 		return e, silent
 	} else if err != nil {
@@ -123,6 +124,7 @@ type eviction struct {
 	replica clusdb.CopyStatus
 	line    EvictionProgress
 	self    bool
+	force   bool
 	out     atomic.Bool
 }
 
@@ -135,7 +137,7 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 	return func(w http.ResponseWriter, r *http.Request) {
 		var name string
 		err := json.NewDecoder(r.Body).Decode(&name)
-		e := &eviction{db: db, eng: eng}
+		e := &eviction{db: db, eng: eng, force: r.URL.Query().Get("force") == "true"}
 		if err == nil {
 			err = e.find(r.Context(), name)
 		}
@@ -197,10 +199,15 @@ var errDryRun = errors.New("tried")
 // run moves the node's groups off, evicts it, and returns when its vote is not needed any more.
 func (e *eviction) run(ctx context.Context) error {
 	node := e.replica.Node
-	evict := func() error { return e.db.Evict(ctx, evictor(), node) }
+	evict := func() error {
+		if err := e.db.Commit(ctx, evictor(), e.remove); err != nil {
+			return err
+		}
+		return e.db.Settled(ctx)
+	}
 	if node != quorum.WitnessNode {
 		err := e.db.Patiently(ctx, func() error { // a refusal must come before groups move
-			return e.db.Update(ctx, evictor(), func(tx *registry.Tx) error { return cmp.Or(clusdb.EvictNode(tx, node), errDryRun) })
+			return e.db.Update(ctx, evictor(), func(tx *registry.Tx) error { return cmp.Or(e.remove(tx), errDryRun) })
 		})
 		if !errors.Is(err, errDryRun) {
 			return err
@@ -220,6 +227,11 @@ func (e *eviction) run(ctx context.Context) error {
 	}
 	e.out.Store(true)
 	return e.awaitVoteTransfer(ctx)
+}
+
+// remove is the update that evicts the node.
+func (e *eviction) remove(tx *registry.Tx) error {
+	return engine.EvictNode(tx, e.replica.Node, e.force)
 }
 
 // cancelDrain lets a node host groups again after a failed eviction. It returns why, the cause of

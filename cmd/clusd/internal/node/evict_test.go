@@ -140,7 +140,7 @@ func TestEvictWaits(t *testing.T) {
 	})
 	evict := func(ctx context.Context) chan error {
 		progress, ended := make(progressLines, 10), make(chan error, 1)
-		go func() { _, terr := Evict(ctx, b.c, progress, "n1"); ended <- terr }()
+		go func() { _, terr := Evict(ctx, b.c, progress, "n1", false); ended <- terr }()
 		select {
 		case text := <-progress:
 			if !strings.HasPrefix(text, "waiting for: group Web on N1 ") {

@@ -620,7 +620,7 @@ paths:
       summary: Pause a node and move its groups away
       parameters: [{$ref: '#/components/parameters/ifMatch'}, {$ref: '#/components/parameters/wait'}]
       requestBody:
-        content: {application/json: {schema: {$ref: '#/components/schemas/Target'}}}
+        content: {application/json: {schema: {$ref: '#/components/schemas/Drain'}}}
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -864,6 +864,7 @@ components:
         status: {type: string, enum: [done, pending, stored], description: Stored properties take effect when the resource next comes online}
         state: {type: string, description: 'After a wait, the state of the object'}
         node: {type: string, description: 'After a wait, the node of the object'}
+        warning: {type: string, description: The groups that a drain stops}
     Login:
       type: object
       required: [user, password]
@@ -1392,6 +1393,8 @@ components:
       properties:
         groups: {type: array, items: {$ref: '#/components/schemas/Effect'}, description: The groups that would move or change state}
         keepsQuorum: {type: boolean}
+        unprotected: {type: array, items: {$ref: '#/components/schemas/Unprotected'}}
+        warnings: {type: array, items: {type: string}, description: 'Sentences, such as those about unprotected'}
         refused: {$ref: '#/components/schemas/Error'}
     Effect:
       type: object
@@ -1403,6 +1406,7 @@ components:
         to: {type: string}
         state: {type: string}
         why: {type: string, description: 'Why it would move, and why it would not be online'}
+        notOnline: {type: string, description: Why it would not be online}
         outage: {type: boolean, description: 'The event keeps it from being online. False for an instance on the lost node, and for a group that has failed.'}
     BackupStatus:
       type: object

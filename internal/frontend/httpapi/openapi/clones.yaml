@@ -32,6 +32,7 @@ paths:
       operationId: updateClone
       summary: Change the given settings of a clone, all or none
       parameters:
+        - {name: force, in: query, schema: {type: boolean}, description: Even if that removes the only current copy of a clone's data}
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/rehearse'}
       requestBody:

@@ -61,6 +61,7 @@ components:
         revision: {type: string, description: 'For If-Match; it includes its quotes'}
         steps: {type: array, items: {$ref: '#/components/schemas/PlanStep'}}
         notes: {type: array, items: {type: string}, description: 'Remarks, such as that a setting takes effect at the next start'}
+        forecast: {$ref: '#/components/schemas/Forecast'}
     PlanStep:
       type: object
       required: [action, kind, name, description, status]

@@ -123,7 +123,10 @@ paths:
       operationId: evictNode
       summary: 'Move the groups off a node, and remove it from the cluster'
       description: It goes on if the client disconnects. While groups move, cancelDrain stops it.
-      parameters: [{$ref: '#/components/parameters/ifMatch'}, {$ref: '#/components/parameters/forecastOnly'}]
+      parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/forecastOnly'}
+        - {name: force, in: query, schema: {type: boolean}, description: Even if that removes the only current copy of a clone's data}
       responses:
         "200": {$ref: '#/components/responses/Foreseen'}
         "202":
@@ -205,6 +208,8 @@ components:
       properties:
         groups: {type: array, items: {$ref: '#/components/schemas/Effect'}, description: The groups that would move or change state}
         keepsQuorum: {type: boolean}
+        unprotected: {type: array, items: {$ref: '#/components/schemas/Unprotected'}}
+        warnings: {type: array, items: {type: string}, description: 'Sentences, such as those about unprotected'}
         quorum: {$ref: '#/components/schemas/QuorumForecast'}
     QuorumForecast:
       description: 'The votes after the change. Of an even number of nodes, another one may be left without a vote.'

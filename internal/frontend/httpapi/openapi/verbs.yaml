@@ -21,12 +21,34 @@ paths:
       responses:
         "200": {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}/outcome:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: awaitDrain
+      summary: Wait for the drain of a node; the parameter wait is required
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+  /clones/{id}/outcome:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: awaitClone
+      summary: Wait for a clone; the parameter wait is required
+      parameters:
+        - {name: goal, in: query, required: true, schema: {type: string, enum: [online, offline]}}
+        - {$ref: '#/components/parameters/wait'}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
   /groups/{id}/outcome:
     parameters: [{$ref: '#/components/parameters/id'}]
     get:
       operationId: awaitGroup
       summary: Wait for a group; the parameter wait is required
       parameters:
+        - {name: node, in: query, schema: {type: string}, description: The node on which the group must end}
         - {$ref: '#/components/parameters/goal'}
         - {$ref: '#/components/parameters/wait'}
       responses:
