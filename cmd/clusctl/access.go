@@ -78,34 +78,28 @@ func accountNames(c *client.Client) (names []access.Name, err error) {
 }
 
 func (a *app) setAccessCommand(verb, short string, level client.Access) *cobra.Command {
-	var yes, read bool
+	var read bool
 	cmd := &cobra.Command{Use: verb + " ACCOUNT", Short: short, Args: takes("ACCOUNT")}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	if verb == "grant" {
 		cmd.Flags().BoolVar(&read, "read", false, "grant read-only access")
 	} else {
-		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+		yesFlag(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		sid, err := a.resolveAccount(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		name := printable.String(args[0])
-		if *dry {
-			fmt.Fprintf(cmd.OutOrStdout(), "would %s %s\n", verb, name)
-			return nil
-		}
-		if verb != "grant" && !yes {
-			if err = confirm(cmd.Context(), fmt.Sprintf("Revoke the access of %s?", name)); err != nil {
-				return err
-			}
+		name, question := printable.String(args[0]), ""
+		if verb != "grant" {
+			question = fmt.Sprintf("Revoke the access of %s?", name)
 		}
 		if read {
 			level = client.AccessRead
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
-			if failed := c.SetAccess(sid.String(), level, verb == "block"); failed != nil || level == client.AccessFull {
+		return a.change(cmd, question, described("would "+verb+" "+name, func(c *client.Client) error {
+			if failed := c.SetAccess(sid.String(), level, verb == "block"); failed != nil || level == client.AccessFull || c.InDryRun() {
 				return failed
 			}
 			names, _ := accountNames(c) // the change is made, and the warning is optional
@@ -113,7 +107,7 @@ func (a *app) setAccessCommand(verb, short string, level client.Access) *cobra.C
 				fmt.Fprintf(cmd.ErrOrStderr(), "clusctl: warning: %s still has full access through a group\n", name)
 			}
 			return nil
-		})
+		}))
 	}
 	return cmd
 }

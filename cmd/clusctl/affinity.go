@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -147,30 +148,28 @@ func (t typedTable) print(s *screen, format string) error {
 // changesTopology makes cmd send the change that build returns. An error of build is a usage error.
 // If question is not empty, the command asks it first, with its first argument.
 func (a *app) changesTopology(cmd *cobra.Command, question string, build func(args []string) (*topology.Change, error)) *cobra.Command {
-	dry, yes := dryRun(cmd), question == ""
-	if !yes {
-		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	if dryRun(cmd); question != "" {
+		yesFlag(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		change, err := build(args)
-		switch {
-		case err != nil:
-			return exit.With(exit.Usage, err)
-		case *dry:
-			return a.run(cmd.Context(), func(c *client.Client) error {
-				_, failed := ops.CheckTopology(c, change)
-				if failed == nil {
-					fmt.Fprintln(cmd.OutOrStdout(), "would run", cmd.Parent().Name(), cmd.Name(), printable.String(strings.Join(args, " ")))
-				}
-				return failed
-			})
-		case !yes:
-			err = confirm(cmd.Context(), fmt.Sprintf(question, args[0]))
-		}
 		if err != nil {
-			return err
+			return exit.With(exit.Usage, err)
 		}
-		return a.run(cmd.Context(), ops.TopologyChanger(change))
+		if question != "" {
+			question = fmt.Sprintf(question, args[0])
+		}
+		send := ops.TopologyChanger(change)
+		return a.change(cmd, question, func(c *client.Client, out io.Writer, dry bool) error {
+			if !dry {
+				return send(c)
+			}
+			_, failed := ops.CheckTopology(c, change)
+			if failed == nil {
+				fmt.Fprintln(out, "would run", cmd.Parent().Name(), cmd.Name(), printable.String(strings.Join(args, " ")))
+			}
+			return failed
+		})
 	}
 	return cmd
 }

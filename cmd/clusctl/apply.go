@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/internal/api/forecast"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/manifest"
 	"clusd/internal/frontend/ops"
@@ -26,9 +27,9 @@ the same files again changes nothing.
 
 // applyFlags holds the flags of apply.
 type applyFlags struct {
-	paths          []string
-	dry, yes, wait bool
-	waitTimeout    time.Duration
+	paths       []string
+	dry, wait   bool
+	waitTimeout time.Duration
 }
 
 func (a *app) applyCommand() *cobra.Command {
@@ -44,8 +45,8 @@ func (a *app) applyCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVarP(&f.paths, "file", "f", nil, "YAML file, or - for standard input; may be repeated")
-	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "only validate the files and print the steps")
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "only validate the files, and print the steps and their effects")
+	yesFlag(cmd)
 	cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until each group has its declared state, and fail if one does not")
 	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", 5*time.Minute, "time limit of --wait; implies --wait")
 	return cmd
@@ -68,34 +69,44 @@ func (a *app) apply(cmd *cobra.Command, f *applyFlags) error {
 	if len(steps) > 0 {
 		warnOfAgents(cmd, m)
 	}
-	if err = a.runSteps(cmd, steps, f.dry, f.yes); err != nil || f.dry || !f.wait {
+	if err = a.runSteps(cmd, steps); err != nil || f.dry || !f.wait {
 		return err
 	}
 	return a.awaitManifest(ctx, cmd.ErrOrStderr(), m, f.waitTimeout)
 }
 
 // runSteps prints the steps, asks for confirmation, and runs them.
-func (a *app) runSteps(cmd *cobra.Command, steps []manifest.Step, dry, yes bool) error {
-	if err := a.printSteps(cmd.OutOrStdout(), steps); err != nil || dry {
+func (a *app) runSteps(cmd *cobra.Command, steps []manifest.Step) error {
+	rehearsal := manifest.Rehearsal(cmd.Context(), steps)
+	if len(steps) > 0 && isSet(cmd, "dry-run") {
+		_, err := a.preview(cmd, "", described("", rehearsal), func(_ *client.Client, f *forecast.Forecast) (view, error) {
+			return withForecast{stepsView{steps, f}, forecastView{f, cmd.ErrOrStderr()}}, nil
+		})
 		return err
 	}
-	if len(steps) > 0 && !yes {
-		if err := confirm(cmd.Context(), fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
-			return err
-		}
+	if err := (stepsView{Steps: append([]manifest.Step{}, steps...)}).print(a.screen(cmd), a.format); err != nil || len(steps) == 0 {
+		return err
+	}
+	if err := a.ask(cmd, fmt.Sprintf("Do these %d steps?", len(steps)), rehearsal); err != nil {
+		return err
 	}
 	return a.applier(cmd.ErrOrStderr()).Apply(cmd.Context(), steps)
 }
 
-func (a *app) printSteps(out io.Writer, steps []manifest.Step) error {
-	if a.format == "json" || a.format == "yaml" {
-		return encode(out, a.format, map[string][]manifest.Step{"steps": append([]manifest.Step{}, steps...)})
+type stepsView struct {
+	Steps    []manifest.Step    `json:"steps"`
+	Forecast *forecast.Forecast `json:"forecast,omitempty"`
+}
+
+func (v stepsView) print(s *screen, format string) error {
+	if format == "json" || format == "yaml" {
+		return encode(s, format, v)
 	}
-	for i := range steps {
-		fmt.Fprintln(out, "+", printable.String(steps[i].Description))
+	for i := range v.Steps {
+		fmt.Fprintln(s, "+", printable.String(v.Steps[i].Description))
 	}
-	if len(steps) == 0 {
-		fmt.Fprintln(out, "Nothing to do.")
+	if len(v.Steps) == 0 {
+		fmt.Fprintln(s, "Nothing to do.")
 	}
 	return nil
 }

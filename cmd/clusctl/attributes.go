@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -72,10 +73,10 @@ func takesNodeAnd(more string) cobra.PositionalArgs {
 
 func (a *app) changeAttributesCommand(verb, argument, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " NODE " + argument + "...", Short: short, Args: takesNodeAnd(argument), ValidArgsFunction: a.complete(client.Nodes)}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	lifetime := cmd.Flags().String("lifetime", string(attribute.Forever), "forever, or reboot: until the node goes down; a reboot attribute hides a forever one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		change := attribute.Change{Node: args[0], Lifetime: attribute.Lifetime(*lifetime), Values: map[string]*string{}, DryRun: *dry}
+		change := attribute.Change{Node: args[0], Lifetime: attribute.Lifetime(*lifetime), Values: map[string]*string{}}
 		for _, arg := range args[1:] {
 			switch name, value, assigns := strings.Cut(arg, "="); {
 			case assigns != (verb == "set"):
@@ -86,18 +87,20 @@ func (a *app) changeAttributesCommand(verb, argument, short string) *cobra.Comma
 				change.Values[name] = nil
 			}
 		}
-		var result attribute.Result
-		err := a.run(cmd.Context(), func(c *client.Client) (failed error) {
-			result, failed = ops.ChangeAttributes(c, change)
-			return failed
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			change.DryRun = dry
+			result, err := ops.ChangeAttributes(c, change)
+			if err != nil || c.InDryRun() {
+				return err
+			}
+			for _, warning := range result.Warnings {
+				fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", printable.String(warning))
+			}
+			if dry {
+				fmt.Fprintln(out, printable.String("would run node attribute "+verb+" "+strings.Join(args, " ")))
+			}
+			return nil
 		})
-		for _, warning := range result.Warnings {
-			fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", printable.String(warning))
-		}
-		if err == nil && *dry {
-			fmt.Fprintln(cmd.OutOrStdout(), printable.String("would run node attribute "+verb+" "+strings.Join(args, " ")))
-		}
-		return err
 	}
 	return cmd
 }
@@ -129,6 +132,6 @@ func (a *app) whatifAttributeCommand() *cobra.Command {
 			}
 			set = append(set, client.Setting{Object: query.NodeAttribute, ID: strconv.FormatUint(uint64(number), 10), Name: name, Data: []byte(value)})
 		}
-		return forecast(c, set, nil)
+		return suppose(c, set, nil)
 	})
 }

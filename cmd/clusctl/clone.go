@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -71,7 +73,8 @@ func (a *app) completeClone(cmd *cobra.Command, args []string, typed string) (na
 
 // cloneSettingsCommand adds the settings of a clone to the command that creates or updates one.
 func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.Command {
-	change, promotable, dry := clones.Change{Verb: verb}, false, dryRun(cmd)
+	change, promotable := clones.Change{Verb: verb}, false
+	dryRun(cmd)
 	notify := cmd.Flags().Bool("notify", false, "tell the instances of each start, stop, promotion and demotion (a new promotable clone does)")
 	nodes := cmd.Flags().StringSlice("nodes", nil, `the nodes that run an instance, separated by commas; "" is all nodes`)
 	needs := cmd.Flags().StringSlice("needs-attributes", nil, `the conditions that the node of an instance must meet, separated by commas; "" is none`)
@@ -81,6 +84,8 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 		cmd.Flags().BoolVar(&promotable, "promotable", false, "promote one instance to primary")
 		cmd.Flags().Uint32Var(&change.PromotedMax, "promoted-max", 0, "number of primaries; implies --promotable")
 		a.completeFlag(cmd, "type", client.Types)
+	} else {
+		cmd.Flags().BoolVar(&change.Force, "force", false, "remove an instance even if it has the only current copy of the data")
 	}
 	a.completeFlag(cmd, "nodes", client.Nodes)
 	cmd.Args = takesName
@@ -104,7 +109,7 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 			return err
 		}
 		warnOfAgent(cmd, change.Type, change.PromotedMax > 0)
-		return a.changeClone(cmd, change, *dry)
+		return a.changeClone(cmd, "", change)
 	}
 	return cmd
 }
@@ -147,20 +152,21 @@ func addCloneProperties(c *client.Client, change *clones.Change, args []string) 
 	return nil
 }
 
-func (a *app) changeClone(cmd *cobra.Command, change clones.Change, dry bool) error {
-	if !dry {
-		return a.run(cmd.Context(), ops.CloneChanger(change))
-	}
-	err := a.run(cmd.Context(), func(c *client.Client) error { return ops.CheckClone(c, change) })
-	if err == nil {
-		fmt.Fprintf(cmd.OutOrStdout(), "would run clone %s %s\n", cmd.Name(), printable.String(change.Name))
-	}
-	return err
+func (a *app) changeClone(cmd *cobra.Command, question string, change clones.Change) error {
+	send := described("would run clone "+cmd.Name()+" "+change.Name, ops.CloneChanger(change))
+	return a.change(cmd, question, func(c *client.Client, out io.Writer, dry bool) error {
+		if dry {
+			if err := ops.CheckClone(c, change); err != nil {
+				return err
+			}
+		}
+		return send(c, out, dry)
+	})
 }
 
 // cloneFlags adds the flags of a verb that interrupts service, or that only starts if asks is false.
 func cloneFlags(cmd *cobra.Command, asks bool) *verbFlags {
-	f := &verbFlags{yes: !asks}
+	f := &verbFlags{}
 	cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until the operation has finished")
 	cmd.Flags().DurationVar(&f.limit, "wait-timeout", 5*time.Minute, "maximum time to wait; implies --wait")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
@@ -170,25 +176,20 @@ func cloneFlags(cmd *cobra.Command, asks bool) *verbFlags {
 	return f
 }
 
-// begin asks for confirmation, unless the flags say otherwise.
-func (f *verbFlags) begin(cmd *cobra.Command, question, clone string) error {
-	if f.wait = !f.dry && (f.wait || cmd.Flags().Changed("wait-timeout")); f.yes || f.dry {
-		return nil
-	}
-	return confirm(cmd.Context(), fmt.Sprintf(question, clone))
+// waits reports whether a command of a clone waits for its outcome.
+func (f *verbFlags) waits(cmd *cobra.Command) bool {
+	return !f.dry && (f.wait || cmd.Flags().Changed("wait-timeout"))
 }
 
 func (a *app) cloneStateCommand(verb clones.Verb, cmd *cobra.Command) *cobra.Command {
-	f, goal := cloneFlags(cmd, verb == clones.TakeOffline), clones.Started
-	if verb == clones.TakeOffline {
-		goal = clones.Stopped
-	}
+	f := cloneFlags(cmd, verb == clones.TakeOffline)
 	cmd.Args = takes("NAME")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := f.begin(cmd, "Take offline clone %q?", args[0]); err != nil {
-			return err
+		goal, question := clones.Started, ""
+		if verb == clones.TakeOffline {
+			goal, question = clones.Stopped, fmt.Sprintf("Take offline clone %q?", args[0])
 		}
-		if err := a.changeClone(cmd, clones.Change{Verb: verb, Name: args[0]}, f.dry); err != nil || !f.wait {
+		if err := a.changeClone(cmd, question, clones.Change{Verb: verb, Name: args[0]}); err != nil || !f.waits(cmd) {
 			return err
 		}
 		return a.awaitClone(cmd.Context(), args[0], f.limit, goal)
@@ -210,21 +211,25 @@ func (a *app) cloneRemoveCommand() *cobra.Command {
 			}
 			return failed
 		})
-		if err == nil {
-			err = f.begin(cmd, "Delete clone %q?", args[0])
+		if err != nil {
+			return err
 		}
-		if err == nil && running {
-			if err = a.changeClone(cmd, clones.Change{Verb: clones.TakeOffline, Name: args[0], InstancesOnly: true}, f.dry); f.dry {
-				return err
-			}
+		question := fmt.Sprintf("Delete clone %q?", args[0])
+		if !running {
+			return a.changeClone(cmd, question, remove)
 		}
-		if err == nil && running {
+		stop := ops.CloneChanger(clones.Change{Verb: clones.TakeOffline, Name: args[0], InstancesOnly: true})
+		both := func(c *client.Client) error { return cmp.Or(stop(c), ops.CloneChanger(remove)(c)) }
+		if proceed, refusal := a.preview(cmd, question, described("would run clone rm "+args[0], both), nil); !proceed {
+			return refusal
+		}
+		if err = a.run(cmd.Context(), stop); err == nil {
 			err = a.awaitClone(cmd.Context(), args[0], f.limit, clones.Stopped)
 		}
 		if err != nil {
 			return err
 		}
-		return a.changeClone(cmd, remove, f.dry)
+		return a.changeClone(cmd, "", remove)
 	}
 	return cmd
 }
@@ -248,16 +253,13 @@ func (a *app) switchoverCommand() *cobra.Command {
 			}
 			return failed
 		})
-		if err == nil {
-			err = f.begin(cmd, "Switch the primary of clone %q over?", args[0])
-		}
 		if err != nil {
 			return err
 		}
 		verbs := groupVerbs()
 		move := verbs[slices.IndexFunc(verbs, func(v verb) bool { return strings.HasPrefix(v.use, "move ") })]
-		f.yes = true
-		if err = a.doVerb(cmd, noun{class: client.Groups}, &move, f, append([]string{role.Group}, args[1:]...)); err != nil || !f.wait {
+		move.ask = fmt.Sprintf("Switch the primary of clone %q over, and move", args[0])
+		if err = a.doVerb(cmd, noun{class: client.Groups}, &move, f, append([]string{role.Group}, args[1:]...)); err != nil || !f.waits(cmd) {
 			return err
 		}
 		return a.awaitClone(cmd.Context(), args[0], f.limit, clones.SwitchedFrom(role.Node, target))
@@ -292,7 +294,8 @@ func cloneFailure(c *clones.Clone, f clones.Failure) error {
 func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, goal clones.Goal) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	began, since := time.Now(), time.Now()
+	began := time.Now()
+	var observer progress.CloneObserver
 	last := &clones.Clone{Name: name, State: "unknown"}
 	var result health.Result
 	var failure clones.Failure
@@ -302,14 +305,11 @@ func (a *app) awaitClone(ctx context.Context, name string, limit time.Duration, 
 			return !client.Unready(err), err
 		}
 		if cloneSummary(now) != cloneSummary(last) {
-			since = time.Now()
 			fmt.Fprintf(os.Stderr, "%6.1fs  %s\n", time.Since(began).Seconds(), printable.String(cloneSummary(now)))
 		}
-		last = now
-		var seen health.Progress
-		seen, failure = goal(now)
-		seen.Lasted = time.Since(since)
-		result = health.Outcome(seen)
+		var r progress.Report
+		r, failure = observer.Observe(now, goal, time.Now())
+		last, result = now, r.Result
 		return result != health.Pending, nil
 	})
 	switch {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -31,48 +32,43 @@ func (a *app) clusterCommand() *cobra.Command {
 
 func (a *app) renameClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "rename NAME", Short: "Rename the cluster; take the resource Cluster Name offline first", Args: takes("NAME")}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *client.Client) error {
-			if *dry {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			if dry {
 				if err := client.Clusters.CheckName(args[0]); err != nil {
 					return err
 				}
 				now, _, err := c.ClusterName()
-				fmt.Fprintf(cmd.OutOrStdout(), "would rename cluster %s to %s\n", now, printable.String(args[0]))
+				fmt.Fprintf(out, "would rename cluster %s to %s\n", now, printable.String(args[0]))
 				return err
 			}
-			return noteLater(cmd.OutOrStdout(), c.RenameCluster(args[0]))
+			return noteLater(out, c.RenameCluster(args[0]))
 		})
 	}
 	return cmd
 }
 
 func (a *app) shutdownCommand() *cobra.Command {
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "shutdown",
 		Short: "Take all groups offline and stop the cluster service on all nodes",
 		Args:  noArgs,
 	}
-	dry := dryRun(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	dryRun(cmd)
+	yesFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		name := ""
 		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 			name, _, err = c.ClusterName()
 			return err
 		})
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case *dry:
-			fmt.Fprintf(cmd.OutOrStdout(), "would shut down cluster %s\n", name)
-			return nil
-		case !yes:
-			if err := confirm(cmd.Context(), fmt.Sprintf("Shut down cluster %s and stop all its groups?", name)); err != nil {
-				return err
-			}
+		}
+		question := fmt.Sprintf("Shut down cluster %s and stop all its groups?", name)
+		if proceed, err := a.preview(cmd, question, described("would shut down cluster "+name, (*client.Client).Shutdown), nil); !proceed {
+			return err
 		}
 		down := ops.Repeatable(win32.ErrShutdownCluster, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
 		// The cluster's address goes offline before the response arrives, so the client must know
@@ -115,11 +111,11 @@ func (a *app) depChange(use, arg, short string, do ops.Action) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use + " RESOURCE " + arg, Short: short, Args: takes("RESOURCE", arg), ValidArgsFunction: a.complete(client.Resources, client.Resources),
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 			return c.With(client.Resources, args[0], func(o *client.Object) error {
-				if !*dry {
+				if !dry {
 					return do(c, o, args[1:])
 				}
 				if arg != "EXPRESSION" {
@@ -129,7 +125,7 @@ func (a *app) depChange(use, arg, short string, do ops.Action) *cobra.Command {
 				}
 				now, err := o.Dependencies()
 				if err == nil {
-					fmt.Fprintln(cmd.OutOrStdout(), printable.String(fmt.Sprintf("would %s %s: %q depends on %q now", use, args[1], args[0], now)))
+					fmt.Fprintln(out, printable.String(fmt.Sprintf("would %s %s: %q depends on %q now", use, args[1], args[0], now)))
 				}
 				return err
 			})

@@ -72,13 +72,13 @@ func (a *app) diskAddCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.Name, "name", "", `the name of the resource (default "Cluster Disk N")`)
 	cmd.Flags().StringVar(&req.Group, "group", "", `the group of the resource (default "Available Storage")`)
 	cmd.Flags().StringVar(&req.MountPoint, "mount-point", "", "where to mount the disk (default "+disks.MountPoint("UUID")+")")
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		req.Disk = disks.FullName(args[0])
-		if *dry {
-			return a.run(cmd.Context(), func(c *client.Client) error { return wouldAddDisk(c, cmd.OutOrStdout(), req) })
-		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			if dry {
+				return wouldAddDisk(c, out, req)
+			}
 			var result disks.AddResult
 			if err := diskControl(c, control.AddDisk, req, &result); err != nil {
 				return err

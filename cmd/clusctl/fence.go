@@ -7,6 +7,8 @@ import (
 
 	"clusd/internal/api/control"
 	fencing "clusd/internal/api/fence"
+	"clusd/internal/api/health"
+	"clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -14,13 +16,10 @@ import (
 	"clusd/opnums/win32"
 )
 
-const stateFencing = "being fenced"
-
 func fenceVerb() verb {
 	return verb{
 		use: "fence NAME", short: "Switch a node off and on with its fencing device (clusd only)", ask: "Cut the power of", always: true,
-		do: requestFence(), state: fenceState, until: func(state string) bool { return state != stateFencing },
-		forecast: survival(client.CheckVoterDown),
+		do: requestFence(), observe: observeFencing, present: survival(client.CheckVoterDown),
 	}
 }
 
@@ -28,28 +27,28 @@ func fenceVerb() verb {
 // was lost, because that could switch the node off twice.
 func requestFence() ops.Action {
 	lost := false
-	return func(_ *client.Client, o *client.Object, _ []string) error {
+	return func(c *client.Client, o *client.Object, _ []string) error {
 		if lost {
 			return exit.Errorf(exit.Failure, "the response was lost: before you retry, check in clusctl history whether the node was fenced")
 		}
 		s, err := fenceControl(o, control.Fence)
-		if lost = client.Lost(err); s.Refusal != "" {
+		if lost = ops.InDoubt(c, err); s.Refusal != "" {
 			return exit.Errorf(exit.Failure, "node %q was not fenced: %s", o.Name, printable.String(s.Refusal))
 		}
 		return err
 	}
 }
 
-// fenceState returns how far the fencing of a node is, or an error if it has failed.
-func fenceState(_ *client.Client, o *client.Object) (string, error) {
+// observeFencing returns how far the fencing of a node is, or an error if it has failed.
+func observeFencing(o *client.Object) (progress.Report, error) {
 	s, err := fenceControl(o, control.ReadFence)
 	if err != nil || s.Running {
-		return stateFencing, err
+		return progress.Report{State: "being fenced"}, err
 	}
 	if problem := s.Problem(); problem != "" {
-		return "", exit.Errorf(exit.Failure, "node %q %s", o.Name, printable.String(problem))
+		return progress.Report{}, exit.Errorf(exit.Failure, "node %q %s", o.Name, printable.String(problem))
 	}
-	return "fenced by " + printable.String(s.Device), nil
+	return progress.Report{Result: health.Reached, State: "fenced by " + printable.String(s.Device)}, nil
 }
 
 func fenceControl(o *client.Object, function uint32) (s fencing.Status, _ error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -83,9 +84,9 @@ func removeFromSet(set, group *client.Object) error {
 
 func (a *app) createGroupSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group set and set its properties", Args: takesName}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.create(cmd, client.GroupSets, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateGroupSet(args[0]) })
+		return a.create(cmd, client.GroupSets, bulk.Object{}, args, nil, func(c *client.Client) error { return c.CreateGroupSet(args[0]) })
 	}
 	return cmd
 }
@@ -109,15 +110,15 @@ func (a *app) dependCommand(class *client.Class) *cobra.Command {
 		cmd.Flags().StringVar(&set, "set", "", "group set that starts before the group; - clears it")
 		a.completeFlag(cmd, "set", client.GroupSets)
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	show := a.shows(cmd, func(c *client.Client, args []string) (view, error) { return listProviders(c, class, args[0]) }).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 && set == "" {
 			return show(cmd, args)
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 			return c.With(class, args[0], func(o *client.Object) error {
-				if !*dry {
+				if !dry {
 					return setProviders(o, args[1:], set)
 				}
 				err := ops.CheckExist(c, class, exceptDash(args[1:]...))
@@ -126,7 +127,7 @@ func (a *app) dependCommand(class *client.Class) *cobra.Command {
 				}
 				if err == nil {
 					providers := strings.TrimSpace(strings.Join(args[1:], " ") + " " + set)
-					fmt.Fprintf(cmd.OutOrStdout(), "would set the dependencies of %s %q: %s\n", class.Noun, o.Name, printable.String(providers))
+					fmt.Fprintf(out, "would set the dependencies of %s %q: %s\n", class.Noun, o.Name, printable.String(providers))
 				}
 				return err
 			})

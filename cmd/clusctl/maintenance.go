@@ -7,7 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/internal/api/forecast"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
@@ -48,45 +50,45 @@ func (a *app) maintenanceCommand(class *client.Class) *cobra.Command {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		},
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		mode := strings.Join(args[len(operands):], "")
-		return a.run(cmd.Context(), func(c *client.Client) error {
-			do := func(o *client.Object) error { return a.doMaintenance(cmd, c, o, mode, *dry) }
-			if class == client.Clusters {
-				return do(c.Cluster())
-			}
-			return c.With(class, args[0], do)
-		})
+		return a.doMaintenance(cmd, class, args, strings.Join(args[len(operands):], ""))
 	}
 	return cmd
 }
 
 // doMaintenance sets the mode of an object to "on" or "off", or shows it if mode is empty.
-func (a *app) doMaintenance(cmd *cobra.Command, c *client.Client, o *client.Object, mode string, dry bool) error {
-	set := mode != "" && !dry
-	if set {
-		if err := o.SetMaintenance(mode == "on"); err != nil || mode == "on" {
+func (a *app) doMaintenance(cmd *cobra.Command, class *client.Class, args []string, mode string) error {
+	var m *maintenanceState
+	read := func(c *client.Client, f *forecast.Forecast) (view, error) {
+		err := ops.OnObject(c, class, args, func(o *client.Object, _ []string) (failed error) {
+			m, failed = maintenanceOf(c, o)
+			return failed
+		})
+		return withForecast{&document{m, "", func(s *screen, _ bool) { fmt.Fprintln(s, m.text()) }}, forecastView{f, cmd.ErrOrStderr()}}, err
+	}
+	set := func(c *client.Client) error {
+		return ops.OnObject(c, class, args, func(o *client.Object, _ []string) error { return o.SetMaintenance(mode == "on") })
+	}
+	if mode != "" {
+		if proceed, err := a.preview(cmd, "", described("would turn maintenance mode "+mode+" for the "+class.Noun, set), read); !proceed {
+			return err
+		}
+		if err := a.run(cmd.Context(), set); err != nil || mode == "on" {
 			return err
 		}
 	}
-	m, err := maintenanceOf(c, o)
-	switch {
-	case err != nil:
-		return err
-	case set: // another mode may still apply
-		if m.Maintenance || len(m.Groups)+len(m.Resources) > 0 {
+	return a.run(cmd.Context(), func(c *client.Client) error {
+		switch now, err := read(c, nil); {
+		case err != nil:
+			return err
+		case mode == "":
+			return now.print(a.screen(cmd), a.format)
+		case m.Maintenance || len(m.Groups)+len(m.Resources) > 0: // another mode still applies
 			fmt.Fprintln(cmd.ErrOrStderr(), m.text())
 		}
 		return nil
-	case mode != "":
-		out := cmd.OutOrStdout()
-		if a.format != "table" && a.format != "wide" {
-			out = cmd.ErrOrStderr() // keep stdout machine-readable
-		}
-		fmt.Fprintf(out, "would turn maintenance mode %s for the %s\n", mode, o.Class.Noun)
-	}
-	return (&document{m, "", func(s *screen, _ bool) { fmt.Fprintln(s, m.text()) }}).print(a.screen(cmd), a.format)
+	})
 }
 
 // maintenanceState is the maintenance mode of one object.

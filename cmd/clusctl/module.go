@@ -148,11 +148,11 @@ func describeForModule(c *client.Client, o *client.Object, _ *moduleRequest) (an
 	default:
 		d["name"], d["type"] = ops.ValueOf(list, "Name"), ops.ValueOf(list, "Type")
 	}
-	now, err := readPosition(o)
+	now, group, err := ops.ReadPosition(o)
 	if err != nil {
 		return nil, err
 	}
-	d["state"], d["owner"], d["node"], d["group"] = now.state, now.node, now.node, now.group
+	d["state"], d["owner"], d["node"], d["group"] = now.State, now.Node, now.Node, group
 	if o.Class == client.Groups || o.Class == client.Resources {
 		if d["core"], err = o.Core(); err != nil {
 			return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
 	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/ops"
@@ -26,27 +27,32 @@ type noun struct {
 type verb struct {
 	use, short string
 	alias      string
-	args       []string                                                 // after the object's name
-	do         ops.Action                                               // for each object
-	other      *other                                                   // optional flag that selects another action
-	anyway     *other                                                   // likewise; it overrides a policy
-	always     bool                                                     // waits even without --wait
-	removes    bool                                                     // the name no longer exists afterwards
-	check      func(class *client.Class, args []string) error           // validates args for --dry-run
-	ask        string                                                   // confirmation prompt, for verbs that interrupt service
-	note       string                                                   // advice after a success
-	classes    []*client.Class                                          // classes of args, for completion and --dry-run
-	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run
-	until      func(state string) bool                                  // reports the states that end --wait
-	goal       health.Goal                                              // if 0, all of those states except Failed mean success at once
-	then       ops.Action                                               // final check after --wait
-	state      func(c *client.Client, o *client.Object) (string, error) // state that --wait polls; nil for the object's own
+	args       []string                                       // after the object's name
+	do         ops.Action                                     // for each object
+	other      *other                                         // optional flag that selects another action
+	anyway     *other                                         // likewise; it overrides a policy
+	always     bool                                           // waits even without --wait
+	removes    bool                                           // the name no longer exists afterwards
+	check      func(class *client.Class, args []string) error // validates args for --dry-run
+	ask        string                                         // confirmation prompt, for verbs that interrupt service
+	note       string                                         // advice after a success
+	classes    []*client.Class                                // classes of args, for completion and --dry-run
+	warns      bool                                           // it names the groups that it stops, also with --yes
+
+	// present returns the output of --dry-run. f is nil if the server makes no forecast.
+	present func(c *client.Client, o *client.Object, f *forecast.Forecast) (view, error)
+
+	// A verb with --wait has a goal for a group or resource, or an observer for a node.
+	goal    health.Goal
+	moves   bool // the group must also end on its target
+	observe observer
 }
 
 // other is a flag that replaces verb.do with another action.
 type other struct {
 	flag, help string
 	do         ops.Action
+	waits      bool // it implies --wait
 }
 
 func nouns() []noun {

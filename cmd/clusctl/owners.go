@@ -42,15 +42,15 @@ func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	if class == client.Types {
 		return cmd
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	show := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			return show(cmd, args)
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
-			if *dry {
-				return wouldOwn(c, cmd.OutOrStdout(), class, args[0], args[1:])
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			if dry {
+				return wouldOwn(c, out, class, args[0], args[1:])
 			}
 			return setOwners(c, class, args[0], args[1:])
 		})

@@ -39,7 +39,7 @@ func TestEveryCommandHasAnOperation(t *testing.T) {
 		}
 		delete(commands, command)
 		for _, name := range names {
-			if !operations[name] {
+			if operations[name] == "" {
 				t.Errorf("%s: the API lacks the operation %s of %q", parityFile, name, command)
 			}
 		}
@@ -60,7 +60,8 @@ func collectCommands(all map[string]bool, parent *cobra.Command) {
 	}
 }
 
-func apiOperations(t *testing.T) map[string]bool {
+// apiOperations returns the HTTP method of each operation.
+func apiOperations(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := openapi.Document()
 	if err != nil {
@@ -70,10 +71,10 @@ func apiOperations(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]bool{}
+	all := map[string]string{}
 	for _, path := range doc.Paths.Map() {
-		for _, op := range path.Operations() {
-			all[op.OperationID] = true
+		for method, op := range path.Operations() {
+			all[op.OperationID] = method
 		}
 	}
 	return all

@@ -17,6 +17,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -84,8 +85,10 @@ func (a *app) postgresCreateCommand() *cobra.Command {
 		case err != nil:
 			return err
 		case f.dry:
-			fmt.Fprintln(cmd.OutOrStdout(), "would create database", printable.String(req.Name))
-			return nil
+			return a.change(cmd, "", described("would create database "+req.Name, func(c *client.Client) error {
+				_, failed := sendDatabase(c, &req)
+				return failed
+			}))
 		case planned.Unconfirmed != "" && !f.yes:
 			err = confirm(cmd.Context(), fmt.Sprintf("The directory has belonged to a replicated database, and another node may have newer data. "+
 				"Every write that %[1]s lacks is left out. Make %[1]s the primary?", printable.String(planned.Unconfirmed)))
@@ -155,7 +158,7 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 	}
 	if err == nil {
 		result.Unconfirmed = ""
-		err = w.untilReady(cmd.Context())
+		err = w.until(cmd.Context(), new(progress.Database).Ready)
 	}
 	line := &document{result, result.Name, func(s *screen, _ bool) { fmt.Fprintln(s, printable.String(result.Command)) }}
 	return errors.Join(err, line.print(a.screen(cmd), a.format))
@@ -176,25 +179,25 @@ func (a *app) databaseWait(cmd *cobra.Command, name string, limit time.Duration)
 	return &databaseWait{app: a, name: name, progress: cmd.ErrOrStderr(), began: now, deadline: now.Add(limit), last: &clones.Clone{}}
 }
 
-// until polls until reached returns true.
-func (w *databaseWait) until(ctx context.Context, reached func(c *client.Client, db *clones.Clone) (bool, error)) error {
+// until polls until observe reports an outcome.
+func (w *databaseWait) until(ctx context.Context, observe func(progress.Cluster, *clones.Clone, time.Time) (progress.Report, error)) error {
 	limited, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
-	done, hopeful := false, time.Now()
+	done := false
 	err := w.repeat(limited, pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
+		var r progress.Report
 		db, err := ops.Clone(c, w.name)
 		if err == nil {
 			w.show(db)
-			done, err = reached(c, db)
+			r, err = observe(remoteCluster{c}, db, time.Now())
 		}
 		switch {
 		case err != nil:
 			return !client.Unready(err) && !client.Lost(err), err
-		case done || !db.Stuck():
-			hopeful = time.Now()
-		case time.Since(hopeful) > clones.GiveUpTime:
-			return true, exit.Errorf(exit.Failure, "database %q is %s%s", db.Name, db.State, databaseTrouble(db))
+		case r.Result == health.Failed:
+			return true, exit.Errorf(exit.Failure, "database %q is %s: %s%s", db.Name, db.State, r.Cause, databaseTrouble(db))
 		}
+		done = r.Result == health.Reached
 		return done, nil
 	})
 	switch {
@@ -240,31 +243,14 @@ func databaseTrouble(db *clones.Clone) string {
 	return text
 }
 
-// untilReady waits until every standby can take over, and the group of the primary is online.
-func (w *databaseWait) untilReady(ctx context.Context) error {
-	hopeful := time.Now()
-	return w.until(ctx, func(c *client.Client, db *clones.Clone) (bool, error) {
-		if !db.Replicated() {
-			hopeful = time.Now()
-			return false, nil
-		}
-		group, state := db.Roles[0].Group, ""
-		err := c.With(client.Groups, group, func(o *client.Object) (failed error) {
-			state, _, failed = o.State()
-			return failed
-		})
-		if err == nil && state != clones.Online && health.Steady(state) && time.Since(hopeful) > clones.GiveUpTime {
-			err = exit.Errorf(exit.Failure, "database %q runs, but the group with its address is %s: see clusctl why %s", db.Name, state, group)
-		}
-		return state == clones.Online, err
-	})
-}
-
 // namePrimary promotes the instance on a node as soon as it is online.
 func (w *databaseWait) namePrimary(ctx context.Context, node string) error {
-	err := w.until(ctx, func(_ *client.Client, db *clones.Clone) (bool, error) {
-		i := db.InstanceOn(node)
-		return i != nil && i.State == clones.Online && i.Database != nil && i.Database.State != postgres.Starting, nil
+	var database progress.Database
+	err := w.until(ctx, func(_ progress.Cluster, db *clones.Clone, now time.Time) (progress.Report, error) {
+		if i := db.InstanceOn(node); i != nil && i.State == clones.Online && i.Database != nil && i.Database.State != postgres.Starting {
+			return progress.Report{Result: health.Reached}, nil
+		}
+		return database.Waiting("the server on "+node+" has not started", db.Stuck(), now), nil
 	})
 	if err != nil {
 		return err

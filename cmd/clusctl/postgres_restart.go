@@ -1,14 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"clusd/internal/api/clones"
+	"clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -36,19 +36,18 @@ func (a *app) postgresRestartCommand() *cobra.Command {
 			}
 			return failed
 		})
-		if err == nil {
-			err = f.begin(cmd, "Restart database %q? Its clients lose their connections once.", args[0])
-		}
 		if err != nil {
 			return err
 		}
-		if f.dry {
-			fmt.Fprintln(cmd.OutOrStdout(), "would restart database", printable.String(db.Name))
-			return nil
+		restart := progress.DatabaseRestart{Plan: plan}
+		question := fmt.Sprintf("Restart database %q? Its clients lose their connections once.", args[0])
+		rehearse := func(c *client.Client) error { return restart.Rehearse(remoteCluster{c}, db) }
+		if proceed, err := a.preview(cmd, question, described("would restart database "+db.Name, rehearse), nil); !proceed {
+			return err
 		}
 		w := a.databaseWait(cmd, db.Name, f.limit)
-		w.last = db
-		return w.restart(cmd.Context(), plan, func(step string) { fmt.Fprintln(cmd.OutOrStdout(), printable.String(step)) })
+		restart.Done = func(i *clones.Instance, switchedOver bool) { printRestart(cmd.OutOrStdout(), w.last, i, switchedOver) }
+		return w.until(cmd.Context(), restart.Advance)
 	}
 	return cmd
 }
@@ -67,67 +66,26 @@ func planRestart(db *clones.Clone) (*clones.Restart, error) {
 	return plan, nil
 }
 
-// restart takes the steps of a plan, and calls done after each.
-func (w *databaseWait) restart(ctx context.Context, plan *clones.Restart, done func(step string)) error {
-	for {
-		i, switchOver := plan.Next(w.last)
-		step, server := w.restartInstance, "standby"
-		switch {
-		case i == nil:
-			return nil
-		case switchOver:
-			step, server = w.switchOver, "former primary"
-		case i.Promoted:
-			server = "primary"
-		}
-		if err := step(ctx, i); err != nil {
-			return err
-		}
-		if switchOver {
-			done("switched over to " + w.last.Promoted[0])
-		}
-		done("restarted the " + server + " on " + i.Node)
+func printRestart(out io.Writer, db *clones.Clone, i *clones.Instance, switchedOver bool) {
+	server := "standby"
+	if switchedOver {
+		server = "former primary"
+		fmt.Fprintln(out, "switched over to", printable.String(db.Promoted[0]))
+	} else if i.Promoted {
+		server = "primary"
 	}
+	fmt.Fprintln(out, "restarted the", server, "on", printable.String(i.Node))
 }
 
-func (w *databaseWait) restartInstance(ctx context.Context, i *clones.Instance) error {
-	return w.renew(ctx, i, client.Resources, i.Resource, ops.AtMostOnce((*client.Object).Restart))
+// remoteCluster is a progress.Cluster over ClusAPI.
+type remoteCluster struct{ c *client.Client }
+
+func (r remoteCluster) GroupState(group string) (string, error) { return ops.GroupState(r.c, group) }
+
+func (r remoteCluster) MoveGroup(group string) error {
+	return r.c.With(client.Groups, group, func(o *client.Object) error { return o.MoveGroup(nil, 0) })
 }
 
-// switchOver moves the primary role away from an instance, whose server then starts as a standby.
-func (w *databaseWait) switchOver(ctx context.Context, i *clones.Instance) error {
-	err := w.until(ctx, func(_ *client.Client, db *clones.Clone) (bool, error) {
-		_, obstacle := db.SwitchableRole("") // a restarted standby may not have its score yet
-		return obstacle == nil, nil
-	})
-	if err == nil {
-		err = w.renew(ctx, i, client.Groups, w.last.Roles[0].Group, ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)))
-	}
-	if err == nil && slices.Contains(w.last.Promoted, i.Node) {
-		err = exit.Errorf(exit.Failure, "all servers were restarted, but the primary is still on %s: see clusctl history", i.Node)
-	}
-	return err
-}
-
-// renew acts on an object, and waits until the server of an instance has restarted and the database
-// is ready.
-func (w *databaseWait) renew(ctx context.Context, i *clones.Instance, class *client.Class, name string, do ops.Action) error {
-	do = whenIdle(do, w.deadline)
-	err := w.run(ctx, func(c *client.Client) error {
-		failed := c.With(class, name, func(o *client.Object) error { return do(c, o, nil) })
-		if errors.Is(failed, client.Pending) {
-			return nil
-		}
-		return failed
-	})
-	if err != nil {
-		return err
-	}
-	err = w.until(ctx, func(_ *client.Client, db *clones.Clone) (bool, error) {
-		return db.Restarted(i), nil
-	})
-	if err != nil {
-		return err
-	}
-	return w.untilReady(ctx)
+func (r remoteCluster) RestartResource(resource string) error {
+	return r.c.With(client.Resources, resource, (*client.Object).Restart)
 }

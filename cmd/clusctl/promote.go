@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -8,6 +9,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
+	"clusd/internal/text/printable"
 	"clusd/opnums/client"
 )
 
@@ -35,11 +37,11 @@ func (a *app) promoteCommand() *cobra.Command {
 		if i == nil {
 			return exit.Errorf(exit.NotFound, "clone %q has no instance on a node %q", have.Name, change.Node)
 		}
-		question := strings.ReplaceAll(have.PromotionRisk(i)+" Promote "+i.Node, "%", "%%") + " in clone %q?"
-		if err = f.begin(cmd, question, have.Name); err != nil {
-			return err
+		question := fmt.Sprintf("%s Promote %s in clone %q?", have.PromotionRisk(i), i.Node, have.Name)
+		if f.dry {
+			fmt.Fprintln(a.prose(cmd), printable.String(have.PromotionRisk(i)))
 		}
-		if err = a.changeClone(cmd, change, f.dry); err != nil || !f.wait {
+		if err = a.changeClone(cmd, question, change); err != nil || !f.waits(cmd) {
 			return err
 		}
 		return a.awaitClone(cmd.Context(), have.Name, f.limit, clones.PromotedOn(i.Node))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -125,14 +126,14 @@ func (a *app) voteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "vote NODE on|off", Short: "Give a node a vote, or take it away", Args: takes("NODE", "on|off"), ValidArgsFunction: a.complete(client.Nodes),
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[1] != "on" && args[1] != "off" {
 			return exit.Usagef("a vote is on or off, not %q", args[1])
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 			return c.With(client.Nodes, args[0], func(o *client.Object) error {
-				return changeProperties(cmd.OutOrStdout(), o, []string{"NodeWeight=" + args[1]}, *dry)
+				return changeProperties(out, o, []string{"NodeWeight=" + args[1]}, dry)
 			})
 		})
 	}

@@ -81,13 +81,9 @@ func (a *app) makeMove(ctx context.Context, m *balance.Move, f *verbFlags) error
 		return err
 	}
 	for _, name := range m.Groups() {
-		if err := a.wait(ctx, client.Groups, name, &verb{until: health.Steady, goal: health.GoalSettled}, f.limit); err != nil {
-			return err
-		}
-		err := a.run(ctx, func(c *client.Client) error {
-			return c.With(client.Groups, name, func(o *client.Object) error { return arrived(c, o, []string{m.To}) })
-		})
-		if err != nil {
+		w := newWaiter(&verb{goal: health.GoalSettled}, f.limit)
+		w.Move.To = m.To
+		if err := a.wait(ctx, client.Groups, name, w); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -46,21 +47,21 @@ access.`,
 // changesRecipient makes cmd call change for its argument, and print the result. again is true if
 // an earlier attempt may have succeeded.
 func (a *app) changesRecipient(cmd *cobra.Command, change func(c *client.Client, recipient string, again bool) (string, error)) *cobra.Command {
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.Args = takes("RECIPIENT")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := archive.CheckRecipient(args[0]); err != nil { // a private key must not leave this machine
 			return exit.With(exit.Usage, err)
 		}
-		if *dry {
-			fmt.Fprintf(cmd.OutOrStdout(), "would %s recipient %s\n", cmd.Name(), args[0])
-			return nil
-		}
 		again := false
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			if dry {
+				fmt.Fprintf(out, "would %s recipient %s\n", cmd.Name(), args[0])
+				return nil
+			}
 			text, err := change(c, args[0], again)
-			if again = true; err == nil {
-				fmt.Fprintln(cmd.OutOrStdout(), printable.Lines(text))
+			if again = !c.InDryRun(); err == nil {
+				fmt.Fprintln(out, printable.Lines(text))
 			}
 			return err
 		})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -97,7 +98,6 @@ func valueNamed(k *client.Key, args []string) (*client.Value, error) {
 
 func (a *app) regSetCommand() *cobra.Command {
 	var kind string
-	var dry bool
 	cmd := &cobra.Command{
 		Use:   "set KEY [VALUE DATA]",
 		Short: "Set a value, or create a key",
@@ -115,9 +115,9 @@ func (a *app) regSetCommand() *cobra.Command {
 					return exit.With(exit.Usage, err)
 				}
 			}
-			return a.run(cmd.Context(), func(c *client.Client) error {
+			return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 				if dry {
-					fmt.Fprintln(cmd.OutOrStdout(), printable.String("would set "+strings.Join(args, " ")))
+					fmt.Fprintln(out, printable.String("would set "+strings.Join(args, " ")))
 					return nil
 				}
 				k, err := c.CreateKey(keyPath(args[0]))
@@ -129,12 +129,11 @@ func (a *app) regSetCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&kind, "type", "string", "string, expand, list, dword, qword or binary")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be done, without doing it")
+	dryRun(cmd)
 	return cmd
 }
 
 func (a *app) regRemoveCommand() *cobra.Command {
-	var yes, dry bool
 	cmd := &cobra.Command{
 		Use:   "rm KEY [VALUE]",
 		Short: "Delete a value, or a key that has no sub-keys",
@@ -145,12 +144,8 @@ func (a *app) regRemoveCommand() *cobra.Command {
 			return takes("KEY")(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !yes && !dry {
-				if err := confirm(cmd.Context(), fmt.Sprintf("Delete %q of the registry?", strings.Join(args, " "))); err != nil {
-					return err
-				}
-			}
-			return a.run(cmd.Context(), func(c *client.Client) error {
+			question := fmt.Sprintf("Delete %q of the registry?", strings.Join(args, " "))
+			return a.change(cmd, question, func(c *client.Client, out io.Writer, dry bool) error {
 				if len(args) == 1 && !dry {
 					return c.DeleteKey(keyPath(args[0]))
 				}
@@ -166,13 +161,13 @@ func (a *app) regRemoveCommand() *cobra.Command {
 						return err
 					}
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), printable.String("would delete "+strings.Join(args, " ")))
+				fmt.Fprintln(out, printable.String("would delete "+strings.Join(args, " ")))
 				return nil
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be done, without doing it")
+	yesFlag(cmd)
+	dryRun(cmd)
 	return cmd
 }
 

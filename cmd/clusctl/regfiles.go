@@ -101,7 +101,6 @@ func checkStorable(v regfile.Value) error {
 }
 
 func (a *app) regImportCommand() *cobra.Command {
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import a registry file atomically",
@@ -110,8 +109,8 @@ and values that are not in the file stay unchanged. The keys of objects are impo
 registry data: use apply to create groups and resources.`,
 		Args: takes("FILE"),
 	}
-	dry := dryRun(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	dryRun(cmd)
+	yesFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		keys, err := readRegFile(cmd.InOrStdin(), args[0], checkStorable)
 		if err != nil {
@@ -124,26 +123,18 @@ registry data: use apply to create groups and resources.`,
 		}); err != nil {
 			return err
 		}
-		return a.changeRegistry(cmd, &d, *dry, yes)
+		return a.changeRegistry(cmd, &d)
 	}
 	return cmd
 }
 
 // changeRegistry prints the changes, asks for confirmation, and makes them atomically.
-func (a *app) changeRegistry(cmd *cobra.Command, d *regDiff, dry, yes bool) error {
-	d.print(cmd.OutOrStdout())
-	switch {
-	case len(d.commands) == 0:
+func (a *app) changeRegistry(cmd *cobra.Command, d *regDiff) error {
+	if d.print(cmd.OutOrStdout()); len(d.commands) == 0 {
 		fmt.Fprintln(cmd.OutOrStdout(), "Nothing to do.")
 		return nil
-	case dry:
-		return nil
-	case !yes:
-		if err := confirm(cmd.Context(), fmt.Sprintf("Make these %d changes?", len(d.lines))); err != nil {
-			return err
-		}
 	}
-	return a.run(cmd.Context(), func(c *client.Client) error { return c.Batch(d.commands) })
+	return a.change(cmd, fmt.Sprintf("Make these %d changes?", len(d.lines)), described("", func(c *client.Client) error { return c.Batch(d.commands) }))
 }
 
 func (a *app) regDiffCommand() *cobra.Command {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,7 +36,7 @@ func (a *app) followCommand() *cobra.Command {
 // relationCommand completes a command for the list of bulk.Relations that list selects.
 func (a *app) relationCommand(cmd *cobra.Command, class bulk.Class, heading column, list func(*bulk.Relations) **[]string) *cobra.Command {
 	cmd.Args = takesName
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	show := a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		now, err := readRelations(c, class, args[0])
 		if err != nil {
@@ -51,13 +52,16 @@ func (a *app) relationCommand(cmd *cobra.Command, class bulk.Class, heading colu
 		if len(args) == 1 {
 			return show(cmd, args)
 		}
-		change := bulk.Relations{Ref: bulk.Ref{Class: class, Name: args[0]}, DryRun: *dry}
+		change := bulk.Relations{Ref: bulk.Ref{Class: class, Name: args[0]}}
 		*list(&change) = new(append([]string{}, exceptDash(args[1:]...)...))
-		err := a.run(cmd.Context(), func(c *client.Client) error { return ops.SetRelations(c, change) })
-		if err == nil && *dry {
-			fmt.Fprintln(cmd.OutOrStdout(), printable.String(fmt.Sprintf("would run %s %s %s", class, cmd.Name(), strings.Join(args, " "))))
-		}
-		return err
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			change.DryRun = dry
+			err := ops.SetRelations(c, change)
+			if err == nil && dry {
+				fmt.Fprintln(out, printable.String(fmt.Sprintf("would run %s %s %s", class, cmd.Name(), strings.Join(args, " "))))
+			}
+			return err
+		})
 	}
 	return cmd
 }

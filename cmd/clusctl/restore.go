@@ -78,8 +78,6 @@ setting that has changed. The exit code is %d when there is a difference.`, exit
 type restoreFlags struct {
 	manifest.Selection
 	key, identity string
-	yes           bool
-	dry           *bool
 }
 
 func (a *app) backupRestoreCommand() *cobra.Command {
@@ -106,13 +104,13 @@ To restore the whole cluster, see "clusd restore cluster".`,
 			return a.restoreKey(cmd, args[0], &f)
 		},
 	}
-	f.dry = dryRun(cmd)
+	dryRun(cmd)
 	cmd.Flags().StringArrayVar(&f.Groups, "group", nil, "restore this group with its resources; may be repeated")
 	cmd.Flags().StringArrayVar(&f.Resources, "resource", nil, "restore this resource; may be repeated")
 	cmd.Flags().BoolVar(&f.ClusterProperties, "cluster-properties", false, "restore the cluster's properties, except its access list, and the attributes of nodes")
 	cmd.Flags().StringVar(&f.key, "key", "", "restore the values and sub-keys of this registry key, atomically")
 	cmd.Flags().StringVar(&f.identity, "identity", "", encryptedBackupHelp)
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	yesFlag(cmd)
 	return cmd
 }
 
@@ -133,7 +131,7 @@ func (a *app) restoreObjects(cmd *cobra.Command, file string, f *restoreFlags) e
 		return err
 	}
 	printNotes(cmd, notes)
-	return a.runSteps(cmd, steps, *f.dry, f.yes)
+	return a.runSteps(cmd, steps)
 }
 
 func (a *app) restoreKey(cmd *cobra.Command, file string, f *restoreFlags) error {
@@ -171,7 +169,7 @@ func (a *app) restoreKey(cmd *cobra.Command, file string, f *restoreFlags) error
 		return err
 	}
 	printNotes(cmd, notes)
-	return a.changeRegistry(cmd, &d, *f.dry, f.yes)
+	return a.changeRegistry(cmd, &d)
 }
 
 // checkRestorable refuses the keys that define the cluster's objects. They refer to each other and

@@ -59,25 +59,20 @@ func (a *app) sddlCommands(s *securable) []*cobra.Command {
 		Use: "set " + strings.Join(names, " "), Short: "Set the security descriptor, or only the parts that the SDDL contains",
 		Long: "Set the security descriptor, or only the parts that the SDDL contains.\n" + sddlHelp, Args: takes(names...), ValidArgsFunction: a.complete(),
 	}
-	dry := dryRun(set)
-	yes := set.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	dryRun(set)
+	yesFlag(set)
 	set.RunE = func(cmd *cobra.Command, args []string) error {
 		change, err := accesslist.ParseSDDL(args[len(s.args)])
 		if err != nil {
 			return exit.Usagef("%w, see --help", err)
 		}
-		if !*dry && !*yes {
-			of := strings.Join(append([]string{s.what}, args[:len(s.args)]...), " ")
-			if err := confirm(cmd.Context(), fmt.Sprintf("Change who has access to %s?", of)); err != nil {
-				return err
-			}
-		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		question := fmt.Sprintf("Change who has access to %s?", strings.Join(append([]string{s.what}, args[:len(s.args)]...), " "))
+		return a.change(cmd, question, func(c *client.Client, out io.Writer, dry bool) error {
 			o, err := s.open(c, args)
 			if err != nil {
 				return err
 			}
-			return secure(cmd.OutOrStdout(), o, change, s.rights, *dry)
+			return secure(out, o, change, s.rights, dry)
 		})
 	}
 	return []*cobra.Command{show, set}

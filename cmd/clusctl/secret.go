@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -106,22 +107,24 @@ func (a *app) setSecretCommand(of secretOwner) *cobra.Command {
 		return nil
 	}
 	file, dry := cmd.Flags().String("file", "-", "file with the value; - is standard input"), dryRun(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *dry {
-			return a.run(cmd.Context(), func(c *client.Client) error {
-				_, err := of.secrets(c, args[0])
-				if err == nil {
-					of.would(cmd, "set", args)
-				}
-				return err
-			})
-		}
-		text, err := secretValue(cmd, *file, args[1])
-		if err != nil {
-			return exit.With(exit.Usage, err)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		text := "notgiven" // a dry run asks for no secret
+		if !*dry || *file != "-" {
+			if text, err = secretValue(cmd, *file, args[1]); err != nil {
+				return exit.With(exit.Usage, err)
+			}
 		}
 		p := client.Property{Name: args[1], Private: true, Syntax: proplist.SyntaxSecret, Data: proplist.AppendText(nil, text)}
-		err = a.run(cmd.Context(), func(c *client.Client) error { return noteLater(cmd.OutOrStdout(), of.store(c, args[0], p)) })
+		err = a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+			if !dry {
+				return noteLater(out, of.store(c, args[0], p))
+			}
+			_, failed := of.secrets(c, args[0])
+			if failed == nil {
+				of.would(out, "set", args)
+			}
+			return failed
+		})
 		if errors.Is(err, win32.ErrInvalidData) {
 			return fmt.Errorf("%w; the node may run a version without secrets: upgrade all nodes first", err)
 		}
@@ -131,8 +134,8 @@ func (a *app) setSecretCommand(of secretOwner) *cobra.Command {
 }
 
 // would prints what a command with the arguments NAME and PROPERTY would do.
-func (of *secretOwner) would(cmd *cobra.Command, verb string, args []string) {
-	fmt.Fprintln(cmd.OutOrStdout(), printable.String(fmt.Sprintf("would %s the secret %s of %s %q", verb, args[1], of.noun, args[0])))
+func (of *secretOwner) would(out io.Writer, verb string, args []string) {
+	fmt.Fprintln(out, printable.String(fmt.Sprintf("would %s the secret %s of %s %q", verb, args[1], of.noun, args[0])))
 }
 
 // secretValue reads a secret from a file, or asks for it if the file is a terminal's input.
@@ -149,10 +152,10 @@ func secretValue(cmd *cobra.Command, file, property string) (string, error) {
 
 func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
 	cmd := &cobra.Command{Use: "rm NAME PROPERTY", Aliases: []string{"remove"}, Short: "Remove a secret", Args: takes("NAME", "PROPERTY")}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		found := false // by an earlier attempt too, whose response may have been lost
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 			list, err := of.secrets(c, args[0])
 			if err != nil {
 				return err
@@ -160,11 +163,11 @@ func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
 			if found = found || slices.ContainsFunc(list, func(s bulk.Concealed) bool { return naming.Equal(s.Name, args[1]) }); !found {
 				return exit.Errorf(exit.NotFound, "%s %q has no secret %q", of.noun, args[0], args[1])
 			}
-			if *dry {
-				of.would(cmd, "remove", args)
+			if dry {
+				of.would(out, "remove", args)
 				return nil
 			}
-			return noteLater(cmd.OutOrStdout(), of.store(c, args[0], client.Property{Name: args[1], Private: true, Syntax: proplist.SyntaxSecret}))
+			return noteLater(out, of.store(c, args[0], client.Property{Name: args[1], Private: true, Syntax: proplist.SyntaxSecret}))
 		})
 	}
 	return cmd

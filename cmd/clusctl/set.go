@@ -27,7 +27,7 @@ Quote a list item that contains a comma: 'Environment=A=1,"NO_PROXY=a,b"'.
 Types: string, expand, list, dword, long, word, qword, binary.`
 
 func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
-	var list, dry bool
+	var list bool
 	names, object := 1, "NAME "
 	if class == client.Clusters {
 		names, object = 0, ""
@@ -44,24 +44,26 @@ func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !list {
+				return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+					return ops.OnObject(c, class, args, func(o *client.Object, args []string) error { return changeProperties(out, o, args, dry) })
+				})
+			}
 			var t *table
 			err := a.run(cmd.Context(), func(c *client.Client) error {
-				return ops.OnObject(c, class, args, func(o *client.Object, args []string) (err error) {
-					if list {
-						t, err = settable(o)
-						return err
-					}
-					return changeProperties(cmd.OutOrStdout(), o, args, dry)
+				return ops.OnObject(c, class, args, func(o *client.Object, _ []string) (err error) {
+					t, err = settable(o)
+					return err
 				})
 			})
-			if err != nil || t == nil {
+			if err != nil {
 				return err
 			}
 			return t.print(a.screen(cmd), a.format)
 		},
 	}
 	cmd.Flags().BoolVar(&list, "list", false, "list the properties that can be set, with their types")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "print the changes without making them")
+	cmd.Flags().Bool("dry-run", false, "print the changes without making them")
 	return cmd
 }
 
@@ -109,16 +111,11 @@ func noteLater(out io.Writer, err error) error {
 	return err
 }
 
-// dryRun adds the flag --dry-run.
-func dryRun(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool("dry-run", false, "print what would be done, without doing it")
-}
-
 func (a *app) createGroupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group and set its properties", Args: takesName}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.create(cmd, client.Groups, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
+		return a.create(cmd, client.Groups, bulk.Object{}, args, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
 	}
 	return cmd
 }
@@ -126,14 +123,14 @@ func (a *app) createGroupCommand() *cobra.Command {
 // create creates an object with its properties, in one transaction if the server can. Otherwise it
 // calls do, and deletes the object again if the properties are rejected. planned has the group and
 // type of a resource. In a dry run it calls check, if not nil, to verify the prerequisites.
-func (a *app) create(cmd *cobra.Command, class *client.Class, planned bulk.Object, args []string, dry bool, check, do func(c *client.Client) error) error {
+func (a *app) create(cmd *cobra.Command, class *client.Class, planned bulk.Object, args []string, check, do func(c *client.Client) error) error {
 	if err := class.CheckName(args[0]); err != nil {
 		return err
 	}
 	tries, free := 0, false // free: the name was unused before the first attempt
-	return a.run(cmd.Context(), func(c *client.Client) error {
+	return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 		if dry {
-			return wouldCreate(c, cmd.OutOrStdout(), class, args[0], check)
+			return wouldCreate(c, out, class, args[0], check)
 		}
 		if tries++; tries == 1 {
 			free = client.Gone(c.With(class, args[0], func(o *client.Object) error {
@@ -199,7 +196,7 @@ func (a *app) createResourceCommand() *cobra.Command {
 		Use:   "create NAME --group GROUP --type TYPE [PROPERTY=VALUE...]",
 		Short: "Create a resource and set its properties",
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || group == "" || kind == "" {
 			return exit.Usagef("%s takes a name, --group and --type; see %s --help", cmd.CommandPath(), cmd.CommandPath())
@@ -213,11 +210,11 @@ func (a *app) createResourceCommand() *cobra.Command {
 			}
 			return c.With(client.Types, kind, func(o *client.Object) error {
 				_, err := o.Properties()
-				return err
+				return c.ExplainType(kind, err)
 			})
 		}
 		warnOfAgent(cmd, kind, false)
-		return a.create(cmd, client.Resources, bulk.Object{Group: group, Type: kind}, args, *dry, check,
+		return a.create(cmd, client.Resources, bulk.Object{Group: group, Type: kind}, args, check,
 			func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
 	}
 	cmd.Flags().StringVar(&group, "group", "", "group to create the resource in")
@@ -235,7 +232,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 		Short: "Create a resource type; its handler must be installed on all nodes",
 		Args:  takes("NAME"),
 	}
-	dry := dryRun(cmd)
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if library == "" {
 			return exit.Usagef("%s takes --handler; see %s --help", cmd.CommandPath(), cmd.CommandPath())
@@ -243,7 +240,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 		if display == "" {
 			display = args[0]
 		}
-		return a.create(cmd, client.Types, bulk.Object{}, args, *dry, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
+		return a.create(cmd, client.Types, bulk.Object{}, args, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
 	}
 	f := cmd.Flags()
 	f.StringVar(&library, "handler", "", "program or library that handles the resources (the type's DllName)")

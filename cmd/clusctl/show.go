@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
 
@@ -74,8 +75,8 @@ func (d *description) readState(c *client.Client, o *client.Object) (err error) 
 		}
 		return err
 	}
-	now, err := readPosition(o)
-	d.State, d.Node, d.Group = now.state, now.node, now.group
+	now, group, err := ops.ReadPosition(o)
+	d.State, d.Node, d.Group = now.State, now.Node, group
 	if err != nil || o.Class != client.Groups && o.Class != client.Resources {
 		return err
 	}
@@ -109,12 +110,12 @@ func explainObject(c *client.Client, o *client.Object) (*explanation, error) {
 	if err != nil || o.Class == client.Groups {
 		return x, err
 	}
-	now, err := readPosition(o)
+	_, group, err := ops.ReadPosition(o)
 	if err != nil {
 		return nil, err
 	}
 	id, err := o.ID()
-	x.Group = now.group
+	x.Group = group
 	return x.only(id), err
 }
 

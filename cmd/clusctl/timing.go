@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -119,7 +120,9 @@ func (a *app) timingCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = a.run(cmd.Context(), func(c *client.Client) error { return changeProperties(cmd.OutOrStdout(), c.Cluster(), settings, *dry) })
+			err = a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+				return changeProperties(out, c.Cluster(), settings, dry)
+			})
 			if err != nil || *dry {
 				return err
 			}

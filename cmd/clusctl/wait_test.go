@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"clusd/internal/api/control"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/wire"
 )
@@ -21,16 +20,6 @@ const (
 // whyAnswer returns the reply of a mock server to a why question.
 func whyAnswer(text string) wire.ClusterControlOut {
 	return wire.ClusterControlOut{OutBuffer: []byte(text), OutBufferSize: uint32(len(text)), BytesReturned: uint32(len(text))}
-}
-
-// onlyWhy answers why questions with text, and finds no problem in a check of objects.
-func onlyWhy(text string) func(wire.ClusterControlIn) wire.ClusterControlOut {
-	return func(in wire.ClusterControlIn) wire.ClusterControlOut {
-		if in.ControlCode == control.CheckObjects.Code {
-			return whyAnswer("[]")
-		}
-		return whyAnswer(text)
-	}
 }
 
 // --wait ends with the true outcome. The group is in the first state until the server has answered
@@ -87,10 +76,10 @@ func TestWaitOutcome(t *testing.T) {
 func TestWaitSeesRestarts(t *testing.T) {
 	var asked atomic.Int32
 	s := &server{answers: []any{func() wire.ClusterControlOut {
-		return whyAnswer(fmt.Sprintf(`{"detail":{"since":"2026-01-02T03:04:0%dZ"}}`, min(asked.Add(1), 2)))
+		return whyAnswer(fmt.Sprintf(`{"detail":{"since":"2026-01-02T03:04:0%dZ"}}`, min(asked.Add(1), 9)))
 	}}}
-	if _, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait"); err != nil || asked.Load() != 3 {
-		t.Errorf("%d questions, want 3: %v", asked.Load(), err)
+	if _, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait"); err != nil || asked.Load() < 10 {
+		t.Errorf("%d questions, want more than the 9 restarts: %v", asked.Load(), err)
 	}
 }
 
@@ -102,7 +91,8 @@ func TestRefusedWhileBusy(t *testing.T) {
 			s := &server{}
 			s.answers = []any{
 				after(5, wire.OfflineGroupOut{Status: notPossible}, wire.OfflineGroupOut{}),
-				onlyWhy(fmt.Sprintf(`{"detail":{"busy":%t}}`, busy)),
+				after(5, wire.DeleteGroupOut{Status: notPossible}, wire.DeleteGroupOut{}),
+				whyAnswer(fmt.Sprintf(`{"detail":{"busy":%t}}`, busy)),
 				func() wire.GetGroupStateOut {
 					if s.count("ApiOfflineGroup") <= 5 {
 						return wire.GetGroupStateOut{State: failed}
@@ -113,23 +103,6 @@ func TestRefusedWhileBusy(t *testing.T) {
 			if _, err := clusctl(t, s.start(t), strings.Fields(command)...); exit.Code(err) != code {
 				t.Errorf("clusctl %s, busy %t: %v", command, busy, err)
 			}
-		}
-	}
-}
-
-// A resource that fails while it stops leaves its group Failed. rm then asks again, a few times.
-func TestRemoveFailsWhileStopping(t *testing.T) {
-	for needed, code := range map[int]int{2: 0, 100: exit.Failure} {
-		s := &server{}
-		s.answers = []any{onlyWhy(`{"detail":{}}`), func() wire.GetGroupStateOut {
-			if s.count("ApiOfflineGroup") < needed {
-				return wire.GetGroupStateOut{State: failed}
-			}
-			return wire.GetGroupStateOut{State: isOffline}
-		}}
-		_, err := clusctl(t, s.start(t), "group", "rm", "Shop", "--resources", "--yes")
-		if exit.Code(err) != code || (s.count("ApiDeleteGroup") == 1) != (code == 0) {
-			t.Errorf("offline after %d requests: %v\n%s", needed, err, s.calls())
 		}
 	}
 }

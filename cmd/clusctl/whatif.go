@@ -1,9 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,49 +21,15 @@ func (a *app) whatifCommand() *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	add := func(use, short string, predict func(c *client.Client, node string) (view, error)) {
+	add := func(use, short string, event func(node uint32) *client.Event) {
 		sub := &cobra.Command{Use: use + " NODE", Short: short, Args: takes("NODE"), ValidArgsFunction: a.complete(client.Nodes)}
-		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return predict(c, args[0]) }))
+		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return whatif(c, args[0], event) }))
 	}
-	add("down", "Predict the effects of a node failure", whatifDown)
-	add("drain", "Predict the effects of draining a node", func(c *client.Client, node string) (view, error) { return whatif(c, node, drainEvent) })
+	add("down", "Predict the effects of a node failure", func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
+	add("drain", "Predict the effects of draining a node", drainEvent)
 	store := &cobra.Command{Use: "witness", Short: "Predict the effects of losing the share, disk or cloud witness", Args: noArgs}
 	cmd.AddCommand(a.shows(store, whatifWitness), a.whatifSetCommand(), a.whatifAttributeCommand())
 	return cmd
-}
-
-// whatifDown forecasts the failure of a node. The engine's forecast assumes that the cluster keeps
-// quorum, so a note follows it if that is not so.
-func whatifDown(c *client.Client, node string) (view, error) {
-	moves, err := whatif(c, node, func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
-	if err != nil {
-		return nil, err
-	}
-	id, err := idOf(c, client.Nodes, node)
-	if err != nil {
-		return nil, err
-	}
-	if ok, err := c.Survives(client.CheckVoterDown, id); ok || err != nil {
-		return moves, err
-	}
-	moves.notes = append(moves.notes, "But the cluster would lose quorum, so all groups would stop until it is back: see clusctl quorum.")
-	return moves, nil
-}
-
-// forecastView is the table of a forecast, with the sentences that follow it in text output.
-type forecastView struct {
-	*table
-	notes []string
-}
-
-func (f *forecastView) print(s *screen, format string) error {
-	err := f.table.print(s, format)
-	if format == "table" || format == "wide" {
-		for _, note := range f.notes {
-			s.sentence("%s", note)
-		}
-	}
-	return err
 }
 
 func whatifWitness(c *client.Client, _ []string) (v view, err error) {
@@ -76,7 +41,7 @@ func whatifWitness(c *client.Client, _ []string) (v view, err error) {
 		return nil, exit.Errorf(exit.NotFound, "the cluster has no share, disk or cloud witness")
 	}
 	err = c.With(client.Resources, q.Resource, func(o *client.Object) (failed error) {
-		v, failed = survival(client.CheckVoterDown)(c, o)
+		v, failed = survival(client.CheckVoterDown)(c, o, nil)
 		return failed
 	})
 	return v, err
@@ -87,12 +52,12 @@ func drainEvent(n uint32) *client.Event {
 }
 
 // whatif forecasts the effects of a node event.
-func whatif(c *client.Client, node string, event func(uint32) *client.Event) (*forecastView, error) {
+func whatif(c *client.Client, node string, event func(uint32) *client.Event) (view, error) {
 	number, err := nodeNumber(c, node)
 	if err != nil {
 		return nil, err
 	}
-	return forecast(c, nil, event(number))
+	return suppose(c, nil, event(number))
 }
 
 // nodeNumber returns the ID of a node as the planner knows it.
@@ -149,47 +114,12 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 		if err != nil {
 			return nil, err
 		}
-		return forecast(c, set, nil)
+		return suppose(c, set, nil)
 	})
 }
 
-// forecast asks which groups would move or change state.
-func forecast(c *client.Client, set []client.Setting, event *client.Event) (*forecastView, error) {
-	n, err := namesOf(c)
-	if err != nil {
-		return nil, err
-	}
-	f, err := c.WhatIf(set, event)
-	if err != nil {
-		return nil, err
-	}
-	t := &forecastView{table: &table{
-		columns: []column{{"GROUP", "group", false}, {"FROM", "from", false}, {"TO", "to", false}, {"STATE", "state", false}, {"WHY", "why", true}},
-		empty:   "No group would move or change its state.",
-	}}
-	why := map[string]string{} // for a server of an earlier version
-	for i := range f.Actions {
-		if x := &f.Actions[i]; x.Move != nil {
-			why[x.Group] = x.Reason.String()
-		}
-	}
-	changed := slices.Collect(maps.Keys(f.States))
-	changed = slices.AppendSeq(changed, maps.Keys(f.Moves))
-	slices.SortFunc(changed, func(a, b string) int { return strings.Compare(n.groups[a], n.groups[b]) })
-	for _, g := range slices.Compact(changed) {
-		now := n.now[g]
-		from, to, state := now.Owner, now.Owner, now.State
-		if m, moves := f.Moves[g]; moves {
-			from, to = n.node(m[0]), n.node(m[1])
-		}
-		if s, changes := f.States[g]; changes {
-			state = s
-		}
-		name, stateName, effect := nameOr(n.groups, g), client.Groups.StateName(state), f.Effects[g]
-		t.add(name, from, to, stateName, cmp.Or(effect.Why, why[g]))
-		if effect.Outage || effect.NotOnline != "" && stateName == "Failed" {
-			t.notes = append(t.notes, fmt.Sprintf("Group %q would be %s: %s.", name, stateName, effect.NotOnline))
-		}
-	}
-	return t, nil
+// suppose forecasts the effects of settings or an event.
+func suppose(c *client.Client, set []client.Setting, event *client.Event) (view, error) {
+	f, err := c.Predict(set, event)
+	return forecastRows{f, os.Stderr}, err
 }

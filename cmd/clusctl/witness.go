@@ -40,7 +40,6 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 	f.BoolVar(&req.Remove, "remove", false, "remove the witness, and delete its resource and credentials")
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		out := cmd.OutOrStdout()
 		choices := []bool{store.Share != "", store.Disk != "", store.Cloud != "", req.Remove, len(args) > 0}
 		switch {
 		case len(slices.DeleteFunc(choices, func(given bool) bool { return !given })) != 1:
@@ -48,10 +47,10 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 		case (req.Remove || len(args) > 0) && (store.Account != "" || store.SecretFile != "" || req.AdjustTiming):
 			return exit.Usagef("--account, --secret-file and --adjust-timing require --share, --disk or --cloud")
 		case len(args) > 0:
-			return a.run(cmd.Context(), func(c *client.Client) error { return setQuorumResource(c, out, args[0], *dry) })
+			return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error { return setQuorumResource(c, out, args[0], dry) })
 		}
 		name := ""
-		if req.DryRun = *dry; !req.Remove {
+		if !req.Remove {
 			from := witness.Sources{Stdin: cmd.InOrStdin(), Getenv: a.getenv}
 			if term.IsTerminal(stdin()) {
 				from.Ask = func(prompt string) (string, error) { return askSecret(cmd.Context(), printable.String(prompt)) }
@@ -62,13 +61,18 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 			}
 			name, req.Type, req.Properties = l.String(), l.ResourceType(), l.Properties()
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error {
+		set := func(c *client.Client, out io.Writer, dry bool) error {
+			req.DryRun = dry
 			report, err := witness.Set(c, req, name)
 			for _, line := range report {
 				fmt.Fprintln(out, printable.String(line))
 			}
 			return err
-		})
+		}
+		if req.Remove {
+			return a.change(cmd, "", set)
+		}
+		return a.run(cmd.Context(), func(c *client.Client) error { return set(c, cmd.OutOrStdout(), *dry) })
 	}
 	return cmd
 }

@@ -77,7 +77,7 @@ func CloneChanger(change clones.Change) func(c *client.Client) error {
 		in, err := json.Marshal(change)
 		if err == nil {
 			_, err = c.Cluster().Control(control.ChangeClone.Code, in)
-			lost = lost || client.Lost(err)
+			lost = lost || InDoubt(c, err)
 		}
 		return err
 	}

@@ -4,7 +4,6 @@ package ops
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"clusd/internal/api/names"
@@ -63,11 +62,6 @@ func Sleep(ctx context.Context, d time.Duration) {
 	case <-ctx.Done():
 	case <-time.After(d):
 	}
-}
-
-// StateIn returns a function that reports whether a state is one of states.
-func StateIn(states ...string) func(string) bool {
-	return func(s string) bool { return slices.Contains(states, s) }
 }
 
 // CheckCheckpoint refuses a relative path. The cluster would take it for a Windows registry key and

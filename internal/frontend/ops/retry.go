@@ -9,6 +9,10 @@ import (
 	"clusd/opnums/win32"
 )
 
+// InDoubt reports whether the cluster may have carried out a request whose response is missing.
+// The wrappers below remember nothing of a dry run, so that the real run can follow it.
+func InDoubt(c *client.Client, err error) bool { return client.Lost(err) && !c.InDryRun() }
+
 // Repeatable wraps an action that is safe to repeat. A response can be lost, for example when the
 // client is connected to the cluster's address and that address moves. If the retry then returns
 // done, the first attempt succeeded and the error is dropped.
@@ -19,7 +23,7 @@ func Repeatable(done win32.Status, call Action) Action {
 		if asked && errors.Is(err, done) {
 			return nil
 		}
-		asked = asked || client.Lost(err)
+		asked = asked || InDoubt(c, err)
 		return err
 	}
 }
@@ -28,7 +32,10 @@ func Repeatable(done win32.Status, call Action) Action {
 // retried. A pending object shows that the server received it; otherwise the action fails.
 func AtMostOnce(call func(o *client.Object) error) Action {
 	var lost, done bool
-	return func(_ *client.Client, o *client.Object, _ []string) error {
+	return func(c *client.Client, o *client.Object, _ []string) error {
+		if c.InDryRun() {
+			return call(o)
+		}
 		if done {
 			return nil
 		}
@@ -82,7 +89,9 @@ func MoveGroup(flags uint32) Action {
 		if err != nil || from != "" && !strings.EqualFold(from, now.NodeName) {
 			return err
 		}
-		from = now.NodeName
+		if !c.InDryRun() {
+			from = now.NodeName
+		}
 		return o.MoveGroup(nil, flags)
 	}
 }

@@ -78,7 +78,7 @@ func TopologyChanger(change *topology.Change) func(c *client.Client) error {
 		}
 		if err == nil {
 			err = ChangeTopology(c, change)
-			lost = lost || client.Lost(err)
+			lost = lost || InDoubt(c, err)
 		}
 		return err
 	}

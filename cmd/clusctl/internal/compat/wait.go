@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	verdicts "clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -52,36 +53,30 @@ func (x *call) await(request func(o *client.Object) error, judge outcome) error 
 	return x.poll(ctx, judge, pending)
 }
 
-// poll returns the outcome of a request. After a pending request, it reads a state again after
-// health.ConfirmTime if that is not yet an outcome. When ctx ends, the last state decides.
+// poll returns the outcome of a request. After a pending request, the outcome must last. When ctx
+// ends, the last state decides.
 func (x *call) poll(ctx context.Context, judge outcome, pending bool) error {
-	for candidate := ""; ; {
-		state, busy := "", false
+	observer := verdicts.Observer{Goal: health.GoalSettled}
+	for {
+		state, final := "", true
 		verdict := x.named(func(o *client.Object) (err error) {
-			if state, _, err = o.State(); err != nil {
+			if pending && o.Class != client.Nodes {
+				var r verdicts.Report
+				r, err = observer.Observe(&ops.Source{Client: x.c, Object: o}, time.Now())
+				state, final = r.State, r.Result != health.Pending || err != nil
+			} else {
+				state, _, err = o.State()
+			}
+			if err != nil {
 				return err
 			}
-			err = judge(o, state, pending)
-			busy = pending && isFailure(err) && recovering(o)
-			return err
+			return judge(o, state, pending)
 		})
 		unsettled := errors.Is(verdict, errUnsettled)
-		seen, pause := health.Progress{State: state}, health.ConfirmTime
-		if isFailure(verdict) {
-			seen.State = "Failed"
-		}
-		if !pending || state == candidate {
-			seen.Lasted = health.Final
-		}
-		switch {
-		case unsettled, busy:
-			candidate, pause = "", pollInterval
-		case verdict != nil && !isFailure(verdict), x.noun.class == client.Nodes, health.Outcome(seen) != health.Pending:
+		if final && !unsettled {
 			return x.tries.Note(verdict)
-		default:
-			candidate = state
 		}
-		switch ops.Sleep(ctx, pause); {
+		switch ops.Sleep(ctx, pollInterval); {
 		case x.context.Err() != nil:
 			return x.context.Err()
 		case ctx.Err() != nil && unsettled:
@@ -91,19 +86,6 @@ func (x *call) poll(ctx context.Context, judge outcome, pending bool) error {
 			return verdict
 		}
 	}
-}
-
-// isFailure reports whether err is a judged failure, and not the error of a call.
-func isFailure(err error) bool {
-	var failure *statusError
-	return errors.As(err, &failure)
-}
-
-// recovering reports whether the cluster is still working on the object's group. The state does not
-// show that: a group with a failed resource is Failed even while it moves. Only clusd can tell.
-func recovering(o *client.Object) bool {
-	answer, err := o.Why()
-	return err == nil && answer != nil && answer.Detail != nil && answer.Detail.Busy
 }
 
 var errFailed = failf(win32.ErrResourceFailed, "its state is Failed; clusctl why shows the cause")
@@ -125,7 +107,7 @@ func (x *call) online() error {
 // judged returns the outcome of a state for a goal. failure is the error for a state other than
 // Failed that misses the goal.
 func judged(goal health.Goal, state string, failure error) error {
-	switch result := health.Outcome(health.Progress{Goal: goal, State: state, Lasted: health.Final}); {
+	switch result := verdicts.Instant(goal, state); {
 	case result == health.Pending:
 		return errUnsettled
 	case result == health.Reached:
