@@ -49,7 +49,7 @@ export function cloneActions({ name, wanted, instances }: Clone) {
       title: verb === "online" ? `Bring ${name} online` : `Take ${name} offline`,
       link: href("clones"),
       request: () => call(api.POST(`/clones/{id}/${verb}`, byId(name))),
-      check: cloneReaches(name, verb === "online" ? "Online" : "Offline"),
+      check: cloneReaches(name, verb),
     });
   const confirmOffline = () =>
     openDialog(

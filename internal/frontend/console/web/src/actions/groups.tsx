@@ -40,7 +40,7 @@ export const onlineGroup = (g: Group): Action => ({
       title: `Bring ${g.name} online`,
       link: href("groups", g.id),
       request: () => call(api.POST("/groups/{id}/online", byId(g.id))),
-      check: groupReaches(g.id, { state: "Online" }),
+      check: groupReaches(g.id, { goal: "online" }),
     }),
 });
 
@@ -50,13 +50,13 @@ export const moveGroup = ({ id, name }: Group, node?: string) =>
     title: node ? `Move ${name} to ${node}` : `Move ${name}`,
     link: href("groups", id),
     request: () => call(api.POST("/groups/{id}/move", { ...byId(id), body: { node } })),
-    check: node ? groupReaches(id, { owner: node }) : undefined,
+    check: groupReaches(id, { node }),
   });
 
 function confirmOffline(g: Group) {
   const title = `Take ${g.name} offline`;
   const request = () => call(api.POST("/groups/{id}/offline", byId(g.id)));
-  const check = groupReaches(g.id, { state: "Offline" });
+  const check = groupReaches(g.id, { goal: "offline" });
   openDialog(
     <ForecastDialog
       title={title}
@@ -87,7 +87,11 @@ function confirmDelete(g: Group) {
       then={href("groups")}
       request={() => change(g, { resources: g.resources }, remove)}
       effects={<Dependents of={[g]} />}
-      disruptive={g.resources.length > 0 ? { event: "group-offline", group: g.id } : undefined}
+      disruptive={
+        g.resources.length > 0
+          ? { method: "DELETE", path: `/groups/${g.id}?force=true` }
+          : undefined
+      }
     >
       This deletes the group
       {g.resources.length > 0 &&

@@ -1,57 +1,84 @@
-// The checks that tell how far a request has got. Each reads the object from the API, because the
-// event stream may not yet have delivered the effect of the request.
+// The checks that tell how far a request has got. The server gives the verdict. The text comes from
+// the API too, because the event stream may not yet have delivered the effect of the request.
 
-import { api, byId, call } from "../api/client";
+import { api, byId, call, RequestError } from "../api/client";
 import { groupsOn, resources } from "../state/cluster";
 import type { Progress } from "../state/tasks";
 import { stateLabel } from "../ui/Status";
 import { count } from "../ui/text";
-import { toneOf } from "../ui/tone";
+import { sleep } from "../ui/time";
 
-/** Waits until a group has a state, or has settled on a node without failing. */
-export const groupReaches =
-  (id: string, goal: { state: string } | { owner: string }) => async (): Promise<Progress> => {
-    const g = await call(api.GET("/groups/{id}", byId(id)));
-    if (g.state === "Pending") {
-      const online = resources.each(g.resources).filter((r) => r.state === "Online").length;
-      const share = online / (g.resources.length || 1);
-      const text = `${online} of ${count(g.resources.length, "resource")} online on ${g.owner}`;
-      if ("state" in goal) {
-        return { status: "running", text, fraction: goal.state === "Offline" ? 1 - share : share };
-      }
-      const fraction = (g.owner === goal.owner ? 1 + share : 1 - share) / 2;
-      return { status: "running", text, fraction };
-    }
-    const reached =
-      "state" in goal ? g.state === goal.state : g.owner === goal.owner && g.state !== "Failed";
-    const text = stateLabel(g.state) + (g.owner && ` on ${g.owner}`);
-    return { status: reached ? "done" : "stalled", text };
-  };
+type Status = Progress["status"];
+type Goal = "online" | "offline";
 
-export const resourceReaches = (id: string, goal: string) => async (): Promise<Progress> => {
-  const r = await call(api.GET("/resources/{id}", byId(id)));
-  const text = stateLabel(r.state);
-  if (r.state === goal) return { status: "done", text };
-  // A resource waits unchanged while its providers start or its dependents stop.
-  const group = await call(api.GET("/groups/{id}", byId(r.groupId)));
-  const busy = toneOf(r.state) === "busy" || group.state === "Pending";
-  return { status: busy ? "running" : "stalled", text };
-};
+/** The length of one wait for an outcome, in seconds. */
+const wait = 300;
+const verdictMs = 100;
 
-export function nodeDrains(id: string, name: string) {
-  const total = groupsOn(name).length;
+/** Returns a check that keeps one request for the outcome open, and describes the object meanwhile. */
+function judged(
+  outcome: () => Promise<unknown>,
+  describe: (status: Status) => Promise<Omit<Progress, "status">>,
+) {
+  let verdict: Promise<Status> | undefined;
+  function ofError(error: unknown): Status {
+    if (error instanceof RequestError && error.body?.wait === "failed") return "failed";
+    verdict = undefined;
+    throw error;
+  }
   return async (): Promise<Progress> => {
-    const { drain } = await call(api.GET("/nodes/{id}", byId(id)));
-    const left = groupsOn(name).length;
-    const text = `${count(left, "group")} left on the node`;
-    if (drain === "Completed") return { status: "done", text: "The node is paused and empty" };
-    if (drain !== "InProgress") return { status: "stalled", text };
-    return { status: "running", text, fraction: 1 - left / Math.max(total, left, 1) };
+    verdict ??= outcome().then((): Status => "done", ofError);
+    const status = await Promise.race([verdict, sleep(verdictMs).then((): Status => "running")]);
+    return { status, ...(await describe(status)) };
   };
 }
 
-export const cloneReaches = (name: string, goal: string) => async (): Promise<Progress> => {
-  const state = (await call(api.GET("/clones"))).find((c) => c.name === name)?.state ?? "Deleted";
-  const status = state === goal ? "done" : state === "Pending" ? "running" : "stalled";
-  return { status, text: stateLabel(state) };
-};
+const waiting = <Query>(id: string, query: Query) => ({
+  params: { path: { id }, query: { ...query, wait } },
+});
+
+/** Waits until a group has reached a goal, or has moved to a node. */
+export const groupReaches = (id: string, query: { goal?: Goal; node?: string }) =>
+  judged(
+    () => call(api.GET("/groups/{id}/outcome", waiting(id, query))),
+    async () => {
+      const g = await call(api.GET("/groups/{id}", byId(id)));
+      if (g.state !== "Pending")
+        return { text: stateLabel(g.state) + (g.owner && ` on ${g.owner}`) };
+      const online = resources.each(g.resources).filter((r) => r.state === "Online").length;
+      const share = online / (g.resources.length || 1);
+      const text = `${online} of ${count(g.resources.length, "resource")} online on ${g.owner}`;
+      if (query.goal) return { text, fraction: query.goal === "offline" ? 1 - share : share };
+      return { text, fraction: (g.owner === query.node ? 1 + share : 1 - share) / 2 };
+    },
+  );
+
+export const resourceReaches = (id: string, goal: Goal | "settled") =>
+  judged(
+    () => call(api.GET("/resources/{id}/outcome", waiting(id, { goal }))),
+    async () => ({ text: stateLabel((await call(api.GET("/resources/{id}", byId(id)))).state) }),
+  );
+
+export function nodeDrains(id: string, name: string) {
+  const total = groupsOn(name).length;
+  return judged(
+    () => call(api.GET("/nodes/{id}/outcome", waiting(id, {}))),
+    async (status) => {
+      if (status === "done") return { text: "The node is paused and empty" };
+      const left = groupsOn(name).length;
+      const text = `${count(left, "group")} left on the node`;
+      return status === "failed"
+        ? { text }
+        : { text, fraction: 1 - left / Math.max(total, left, 1) };
+    },
+  );
+}
+
+export const cloneReaches = (name: string, goal: Goal) =>
+  judged(
+    () => call(api.GET("/clones/{id}/outcome", waiting(name, { goal }))),
+    async () => {
+      const clone = (await call(api.GET("/clones"))).find((c) => c.name === name);
+      return { text: stateLabel(clone?.state ?? "Deleted") };
+    },
+  );

@@ -20,7 +20,7 @@ const request = (r: Resource, title: string, verb: "online" | "offline" | "resta
     title,
     link: href("resources", r.id),
     request: () => call(api.POST(`/resources/{id}/${verb}`, byId(r.id))),
-    check: resourceReaches(r.id, verb === "offline" ? "Offline" : "Online"),
+    check: resourceReaches(r.id, verb === "restart" ? "settled" : verb),
   });
 
 export const onlineResource = (r: Resource): Action => ({

@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import type { WhatIf } from "../api/types";
 import { Prediction } from "../parts/Prediction";
+import type { Supposed } from "../parts/useForecast";
 import { go, route } from "../state/route";
 import { FormDialog } from "../ui/FormDialog";
 import { TextField } from "../ui/TextField";
@@ -11,15 +11,15 @@ interface Props {
   request: () => Promise<unknown>;
   /** The page to show afterwards. */
   then: string;
-  /** The event that the deletion starts with. If it is set, the user must type a word to confirm. */
-  disruptive?: WhatIf;
+  /** The request whose forecast is shown. If it is set, the user must type a word to confirm. */
+  disruptive?: Supposed;
   /** What the deletion means for other objects. */
   effects?: ComponentChildren;
   children: ComponentChildren;
 }
 
 /**
- * Confirms a deletion. It makes no dry run: during an upgrade the page can reach an older node, which
+ * Confirms a deletion. It never sends dryRun: during an upgrade the page can reach an older node, which
  * ignores that parameter and deletes the object.
  */
 export function DeleteDialog({

@@ -22,7 +22,7 @@ const columns: Column<Forecast["groups"][number]>[] = [
   { title: "Afterwards", cell: (e) => <Status state={e.state} /> },
 ];
 
-function describe({ groups, keepsQuorum, refused }: Forecast) {
+function describe({ groups, keepsQuorum, refused, warnings }: Forecast) {
   if (refused) return <Notice tone="bad">The cluster would refuse this: {refused.message}</Notice>;
   if (!keepsQuorum) {
     return <Notice tone="bad">The cluster would lose quorum, and all groups would stop.</Notice>;
@@ -32,7 +32,7 @@ function describe({ groups, keepsQuorum, refused }: Forecast) {
   const online = groups.filter((e) => e.state === "Online").length;
   return (
     <>
-      <Notice tone={down > 0 ? "warn" : "good"}>
+      <Notice tone={down > 0 || warnings ? "warn" : "good"}>
         {down > 0
           ? `${count(down, "group")} would not be online afterwards.`
           : online > 0
@@ -56,6 +56,11 @@ export function ForecastView({ loaded, heading }: { loaded: Loaded<Forecast>; he
     <section class="forecast" aria-live="polite">
       <h3>{heading ?? "What would happen"}</h3>
       <Await loaded={loaded}>{describe}</Await>
+      {loaded.data?.warnings?.map((text) => (
+        <Notice key={text} tone="warn">
+          {text}
+        </Notice>
+      ))}
     </section>
   );
 }

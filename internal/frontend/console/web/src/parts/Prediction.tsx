@@ -1,8 +1,7 @@
-import type { WhatIf } from "../api/types";
 import { ForecastView } from "./ForecastView";
-import { useForecast } from "./useForecast";
+import { useForecast, type Supposed } from "./useForecast";
 
 /** Loads and shows the forecast for an event. */
-export function Prediction({ event }: { event: WhatIf }) {
+export function Prediction({ event }: { event: Supposed }) {
   return <ForecastView loaded={useForecast(event)} />;
 }

@@ -1,7 +1,11 @@
 import { api, call } from "../api/client";
-import type { WhatIf } from "../api/types";
+import type { Schemas, WhatIf } from "../api/types";
 import { useLoad } from "../state/useLoad";
 
-/** Asks what an event would cause, and asks again when the cluster changes. */
-export const useForecast = (event: WhatIf) =>
-  useLoad(JSON.stringify(event), () => call(api.POST("/whatif", { body: event })));
+export type Supposed = WhatIf | Schemas["SupposedRequest"];
+
+/** Asks what an event or a request would cause, and asks again when the cluster changes. */
+export const useForecast = (body: Supposed) =>
+  useLoad(JSON.stringify(body), () =>
+    call("method" in body ? api.POST("/whatif/request", { body }) : api.POST("/whatif", { body })),
+  );

@@ -2,7 +2,7 @@ import { X } from "lucide-preact";
 import { dismiss, tasks } from "../state/tasks";
 import { ToneIcon } from "../ui/ToneIcon";
 
-const tones = { running: "busy", stalled: "busy", done: "good", failed: "bad" } as const;
+const tones = { running: "busy", done: "good", failed: "bad" } as const;
 
 /** The progress of the user's requests. A failure stays until it is dismissed. */
 export function TaskList() {

@@ -5,8 +5,7 @@ import { messageOf, RequestError } from "../api/client";
 import { sleep } from "../ui/time";
 
 export interface Progress {
-  /** "stalled" means that nothing is in progress, although the goal is not reached. */
-  status: "running" | "stalled" | "done" | "failed";
+  status: "running" | "done" | "failed";
   text: string;
   /** From 0 to 1, if it is known. */
   fraction?: number;
@@ -20,8 +19,6 @@ export interface Task extends Progress {
 }
 
 const pollMs = 300;
-/** A task fails when it has stalled for this many polls. A restart may follow a failure. */
-const stalledPolls = 10;
 const showDoneMs = 5000;
 
 export const tasks = signal<Task[]>([]);
@@ -57,10 +54,8 @@ export async function runTask(options: {
   }
   if (!check) return show({ status: "done", text: "Done" });
 
-  for (let stalls = 0; tasks.value.some((t) => t.id === id); await sleep(pollMs)) {
+  for (; tasks.value.some((t) => t.id === id); await sleep(pollMs)) {
     const p = await check().catch(progressOfError);
-    stalls = p.status === "stalled" ? stalls + 1 : 0;
-    if (stalls >= stalledPolls) return show({ ...p, status: "failed" });
     show(p);
     if (p.status === "done" || p.status === "failed") return;
   }
