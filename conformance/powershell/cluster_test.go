@@ -183,6 +183,11 @@ func (l *lab) whatIf(t *testing.T) {
 	if n := strings.Count(out, "What if:"); n != len(commands) {
 		t.Errorf("%d of %d cmdlets said what they would do:\n%s", n, len(commands), out)
 	}
+	for _, forecast := range []string{`Group "Shop" would be Offline: it would be deleted`, "This would fail: "} {
+		if !strings.Contains(out, forecast) {
+			t.Errorf("no cmdlet said %s:\n%s", forecast, out)
+		}
+	}
 }
 
 // hostileNames uses names and values that a shell, PowerShell or clusctl would take for commands.
@@ -242,6 +247,16 @@ func (l *lab) moveAndDrain(t *testing.T) {
 	l.expect(t, "group list --owner node1 --owner node2", "Shop Online")
 	l.onNode(t, `Get-ClusterNode | Where-Object State -eq Paused | Resume-ClusterNode -Failback Immediate`)
 	l.expect(t, "node list", "node3 Up")
+	nodes.Wait(t, func() error { return l.check([]string{"group", "list"}, "Shop Online node3") })
+
+	equal(t, l.onNode(t, `
+		Set-ClusterOwnerNode -Resource slow -Owners node3
+		try { $null = Suspend-ClusterNode node3 -Drain -Wait } catch { "failed, $((Get-ClusterGroup Shop).State)" }
+		$null = Suspend-ClusterNode node3 -ForceDrain -Wait -WarningAction SilentlyContinue
+		"$((Get-ClusterResource slow).State)"
+		Set-ClusterOwnerNode -Resource slow -Owners node1, node2, node3
+		$null = Start-ClusterGroup Shop
+		$null = Resume-ClusterNode node3 -Failback Immediate`), "failed, Online\nOffline")
 	nodes.Wait(t, func() error { return l.check([]string{"group", "list"}, "Shop Online node3") })
 }
 

@@ -101,22 +101,44 @@ function Get-ClusdTarget {
     }
 }
 
-# Applies -WhatIf and -Confirm. With -Ask it also asks, unless -Force or -Confirm is given.
-function Confirm-ClusdChange {
-    param([Management.Automation.PSCmdlet] $Caller, [string] $Subject, [string] $Action, [switch] $Ask)
-    if (-not $Caller.ShouldProcess($Subject, $Action)) { return $false }
-    $bound = $Caller.MyInvocation.BoundParameters
-    -not $Ask -or $bound['Force'] -or $bound.ContainsKey('Confirm') -or $Caller.ShouldContinue("$Action '$Subject'?", $Caller.MyInvocation.MyCommand.Name)
+# Prints the forecast of a command of clusctl. A refusal is a warning, because an earlier step of a
+# script may be missing under -WhatIf.
+function Show-ClusdForecast {
+    param([string[]] $Arguments, [string] $Connection)
+    try {
+        $text = Invoke-Clusctl (@('--dry-run=true') + $Arguments) -Cluster $Connection -Text
+        foreach ($line in $text -split '\r?\n' -ne '' | Select-Object -Skip 1) { $Host.UI.WriteLine("  $line") } # the first names the command
+    } catch {
+        Write-Warning "This would fail: $($_.Exception.Message)"
+    }
 }
 
-# Is the body of a cmdlet that changes each of its objects.
+# Applies -WhatIf and -Confirm. With -Ask it also asks, unless -Force or -Confirm is given. All three
+# show the forecast of the arguments of clusctl in -Forecast.
+function Confirm-ClusdChange {
+    param([Management.Automation.PSCmdlet] $Caller, [string] $Subject, [string] $Action, [switch] $Ask, [string[]] $Forecast, [string] $Connection)
+    $bound = $Caller.MyInvocation.BoundParameters
+    $asks = $Ask -and -not $bound['Force'] -and -not $bound.ContainsKey('Confirm')
+    if ($Forecast -and -not $WhatIfPreference -and ($asks -or $ConfirmPreference -in 'Low', 'Medium')) { Show-ClusdForecast $Forecast $Connection }
+    if (-not $Caller.ShouldProcess($Subject, $Action)) {
+        if ($Forecast -and $WhatIfPreference) { Show-ClusdForecast $Forecast $Connection }
+        return $false
+    }
+    -not $asks -or $Caller.ShouldContinue("$Action '$Subject'?", $Caller.MyInvocation.MyCommand.Name)
+}
+
+# Is the body of a cmdlet that changes each of its objects. Its forecast is that of
+# "clusctl LIKE -- NAME LIKEOPERAND".
 function Invoke-ClusdChange {
     param(
         [Management.Automation.PSCmdlet] $Caller, [string] $TargetKind, [string] $Action, [scriptblock] $Change,
-        [string] $NameParameter = 'Name', [switch] $Ask
+        [string] $NameParameter = 'Name', [switch] $Ask, [string] $Like, [string[]] $LikeOperand = @()
     )
     foreach ($changed in @(Get-ClusdTarget $Caller $TargetKind $NameParameter)) {
-        Invoke-ClusdStep $Caller { if (Confirm-ClusdChange $Caller $changed.Name $Action -Ask:$Ask) { & $Change $changed } } $changed
+        $dryRun = @(if ($Like) { -split $Like; '--'; $changed.Name; $LikeOperand })
+        Invoke-ClusdStep $Caller {
+            if (Confirm-ClusdChange $Caller $changed.Name $Action -Ask:$Ask -Forecast $dryRun -Connection $changed.Connection) { & $Change $changed }
+        } $changed
     }
 }
 

@@ -46,7 +46,7 @@ function Stop-Cluster {
         Deny-ClusdParameter $PSCmdlet @{ Wait = 'The cmdlet waits until the groups have stopped. The property ShutdownTimeoutInMinutes limits that.' }
         Invoke-ClusdStep $PSCmdlet {
             $target = Get-ClusdCluster $PSCmdlet
-            if (Confirm-ClusdChange $PSCmdlet $target.Name 'Stop the cluster' -Ask) {
+            if (Confirm-ClusdChange $PSCmdlet $target.Name 'Stop the cluster' -Ask -Forecast cluster, shutdown -Connection $target.Connection) {
                 $null = Invoke-Clusctl 'cluster', 'shutdown', '--yes' -Cluster $target.Connection
             }
         }

@@ -57,7 +57,7 @@ function Add-ClusterResourceDependency {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Add the dependency' -NameParameter Resource {
+        Invoke-ClusdChange $PSCmdlet resource 'Add the dependency' -Like 'dep add' -LikeOperand $Provider -NameParameter Resource {
             param($target)
             $null = Invoke-Clusctl 'dep', 'add', '--', $target.Name, (Get-ClusdRequired $PSCmdlet Provider) -Cluster $target.Connection
             $target
@@ -88,7 +88,7 @@ function Remove-ClusterResourceDependency {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Remove the dependency' -NameParameter Resource {
+        Invoke-ClusdChange $PSCmdlet resource 'Remove the dependency' -Like 'dep rm' -LikeOperand $Provider -NameParameter Resource {
             param($target)
             $null = Invoke-Clusctl 'dep', 'rm', '--', $target.Name, (Get-ClusdRequired $PSCmdlet Provider) -Cluster $target.Connection
             $target
@@ -119,7 +119,7 @@ function Set-ClusterResourceDependency {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Set the dependency' -NameParameter Resource {
+        Invoke-ClusdChange $PSCmdlet resource 'Set the dependency' -Like 'dep set' -LikeOperand $Dependency -NameParameter Resource {
             param($target)
             $null = Invoke-Clusctl 'dep', 'set', '--', $target.Name, (Get-ClusdRequired $PSCmdlet Dependency) -Cluster $target.Connection
             $target

@@ -99,7 +99,7 @@ function Remove-ClusterGroup {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ VMId = 'There are no Hyper-V machines. Use -Name.' }
-        Invoke-ClusdChange $PSCmdlet group 'Delete the group' -Ask {
+        Invoke-ClusdChange $PSCmdlet group 'Delete the group' -Like "group rm --resources=$RemoveResources" -Ask {
             param($target)
             Invoke-ClusdVerb $target rm @('--yes'; if ($RemoveResources) { '--resources' })
         }
@@ -136,7 +136,7 @@ function Start-ClusterGroup {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ IgnoreLocked = 'Clear the property LockedFromMoving of the group instead.' }
-        Invoke-ClusdChange $PSCmdlet group 'Start the group' { param($target) Start-ClusdObject $PSCmdlet $target }
+        Invoke-ClusdChange $PSCmdlet group 'Start the group' -Like 'group online --wait' { param($target) Start-ClusdObject $PSCmdlet $target }
     }
 }
 
@@ -167,7 +167,7 @@ function Stop-ClusterGroup {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ IgnoreLocked = 'Clear the property LockedFromMoving of the group instead.' }
-        Invoke-ClusdChange $PSCmdlet group 'Stop the group' { param($target) Invoke-ClusdOperation $PSCmdlet $target offline '--yes' }
+        Invoke-ClusdChange $PSCmdlet group 'Stop the group' -Like 'group offline --wait' { param($target) Invoke-ClusdOperation $PSCmdlet $target offline '--yes' }
     }
 }
 
@@ -201,7 +201,7 @@ function Move-ClusterGroup {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ IgnoreLocked = 'Clear the property LockedFromMoving of the group instead.' }
-        Invoke-ClusdChange $PSCmdlet group 'Move the group' {
+        Invoke-ClusdChange $PSCmdlet group 'Move the group' -Like 'group move --wait' -LikeOperand @(if ($Node) { $Node }) {
             param($target)
             Invoke-ClusdOperation $PSCmdlet $target move '--yes' @(if ($Node) { $Node })
         }

@@ -31,9 +31,9 @@ function Suspend-ClusterNode {
     .PARAMETER TargetNode
     Not available with clusd.
     .PARAMETER Drain
-    Also moves the groups of the node away.
+    Also moves the groups of the node away. A group that no other node can run stays, and the drain fails.
     .PARAMETER ForceDrain
-    Not available with clusd.
+    Drains the node, and stops the groups that no other node can run.
     .PARAMETER Wait
     With -Drain, waits until the groups have left the node and are no longer pending.
     .PARAMETER InputObject
@@ -54,20 +54,18 @@ function Suspend-ClusterNode {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Deny-ClusdParameter $PSCmdlet @{
-            TargetNode = 'Move the groups with Move-ClusterGroup -Node, and then drain.'
-            ForceDrain = 'Stop the groups that cannot move with Stop-ClusterGroup, and then use -Drain.'
-        }
-        Invoke-ClusdChange $PSCmdlet node ($Drain ? 'Drain the node' : 'Pause the node') {
+        Deny-ClusdParameter $PSCmdlet @{ TargetNode = 'Move the groups with Move-ClusterGroup -Node, and then drain.' }
+        $drains, $keep = ($Drain -or $ForceDrain), "--keep-running=$(-not $ForceDrain)"
+        Invoke-ClusdChange $PSCmdlet node ($drains ? 'Drain the node' : 'Pause the node') -Like ($drains ? "node drain $keep" : 'node pause') {
             param($target)
-            if (-not $Drain) {
+            if (-not $drains) {
                 Invoke-ClusdVerb $target pause
             } elseif ($Wait) {
                 $moved = @(Get-ClusdRelated group $target)
-                Invoke-ClusdVerb $target drain '--yes', "--wait-timeout=$([int]::MaxValue)s"
+                Invoke-ClusdVerb $target drain '--yes', $keep, "--wait-timeout=$([int]::MaxValue)s"
                 Wait-ClusdGroup $moved $target.Connection # a drain ends when the last group has left
             } else {
-                Invoke-ClusdVerb $target drain '--yes'
+                Invoke-ClusdVerb $target drain '--yes', $keep, '--wait=false'
             }
             $target.Update()
             $target
@@ -99,7 +97,7 @@ function Resume-ClusterNode {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet node 'Resume the node' {
+        Invoke-ClusdChange $PSCmdlet node 'Resume the node' -Like ($Failback -eq 'Immediate' ? 'node resume' : '') {
             param($target)
             $number = @{ Immediate = 1; Policy = 2 }[$Failback] ?? 0
             $null = Invoke-ClusdRequest resume @{ class = 'node'; name = $target.Name; failback = $number } $target.Connection
@@ -122,7 +120,7 @@ function Remove-ClusterNode {
     .PARAMETER CleanupDisks
     Not available with clusd.
     .PARAMETER IgnoreStorageConnectivityLoss
-    Has no effect: clusd does not check the storage before an eviction.
+    Evicts the node even if it has the only current copy of a clone's data.
     .PARAMETER InputObject
     The node, from Get-ClusterNode.
     .PARAMETER Cluster
@@ -145,7 +143,8 @@ function Remove-ClusterNode {
             Wait = 'Omit it: the cmdlet waits until the groups have left the node.'
             CleanupDisks = 'There is no storage pool. Remove disks with Remove-ClusterResource.'
         }
-        Invoke-ClusdChange $PSCmdlet node 'Evict the node' -Ask { param($target) Invoke-ClusdVerb $target evict '--yes' }
+        $risk = "--force=$IgnoreStorageConnectivityLoss"
+        Invoke-ClusdChange $PSCmdlet node 'Evict the node' -Ask -Like "node evict $risk" { param($target) Invoke-ClusdVerb $target evict '--yes', $risk }
     }
 }
 

@@ -68,7 +68,10 @@ function Set-ClusterOwnerNode {
             foreach ($target in Get-ClusdOwned $PSCmdlet @{ Group = 'group'; Resource = 'resource' }) {
                 $nodes = @($Owners -ne '')
                 if (-not $nodes -and $target.Kind -eq 'resource') { throw (New-ClusdError "The resource '$target' needs a possible owner. Name a node.") }
-                if ($PSCmdlet.ShouldProcess($target.Name, 'Set the owners')) { Invoke-ClusdVerb $target owners -Operands ($nodes ? $nodes : '-') }
+                $command = @($target.Kind, 'owners', '--', $target.Name) + ($nodes ? $nodes : '-')
+                if (Confirm-ClusdChange $PSCmdlet $target.Name 'Set the owners' -Forecast $command -Connection $target.Connection) {
+                    $null = Invoke-Clusctl $command -Cluster $target.Connection
+                }
             }
         }
     }

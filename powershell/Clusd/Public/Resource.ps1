@@ -87,7 +87,7 @@ function Remove-ClusterResource {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Delete the resource' -Ask { param($target) Invoke-ClusdVerb $target rm '--yes' }
+        Invoke-ClusdChange $PSCmdlet resource 'Delete the resource' -Like 'resource rm' -Ask { param($target) Invoke-ClusdVerb $target rm '--yes' }
     }
 }
 
@@ -121,7 +121,7 @@ function Start-ClusterResource {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ IgnoreLocked = 'Clear the property LockedFromMoving of the group instead.' }
-        Invoke-ClusdChange $PSCmdlet resource 'Start the resource' { param($target) Start-ClusdObject $PSCmdlet $target }
+        Invoke-ClusdChange $PSCmdlet resource 'Start the resource' -Like 'resource online --wait' { param($target) Start-ClusdObject $PSCmdlet $target }
     }
 }
 
@@ -152,7 +152,7 @@ function Stop-ClusterResource {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ IgnoreLocked = 'Clear the property LockedFromMoving of the group instead.' }
-        Invoke-ClusdChange $PSCmdlet resource 'Stop the resource' { param($target) Invoke-ClusdOperation $PSCmdlet $target offline '--yes' }
+        Invoke-ClusdChange $PSCmdlet resource 'Stop the resource' -Like 'resource offline --wait' { param($target) Invoke-ClusdOperation $PSCmdlet $target offline '--yes' }
     }
 }
 
@@ -179,7 +179,7 @@ function Move-ClusterResource {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Move the resource' {
+        Invoke-ClusdChange $PSCmdlet resource 'Move the resource' -Like 'resource regroup' -LikeOperand $Group {
             param($target)
             Invoke-ClusdVerb $target regroup -Operands (Get-ClusdRequired $PSCmdlet Group)
             $target.Update()
@@ -221,7 +221,7 @@ function Suspend-ClusterResource {
             RedirectedAccess = 'There are no cluster shared volumes. Name a resource.'
             VolumeName = 'There are no cluster shared volumes. Name a resource.'
         }
-        Invoke-ClusdChange $PSCmdlet resource 'Turn maintenance mode on' {
+        Invoke-ClusdChange $PSCmdlet resource 'Turn maintenance mode on' -Like 'resource maintenance' -LikeOperand on {
             param($target)
             Invoke-ClusdVerb $target maintenance -Operands on
             $target.Update()
@@ -254,7 +254,7 @@ function Resume-ClusterResource {
     )
     process {
         Deny-ClusdParameter $PSCmdlet @{ VolumeName = 'There are no cluster shared volumes. Name a resource.' }
-        Invoke-ClusdChange $PSCmdlet resource 'Turn maintenance mode off' {
+        Invoke-ClusdChange $PSCmdlet resource 'Turn maintenance mode off' -Like 'resource maintenance' -LikeOperand off {
             param($target)
             Invoke-ClusdVerb $target maintenance -Operands off
             $target.Update()
@@ -283,7 +283,7 @@ function Test-ClusterResourceFailure {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet resource 'Make the resource fail' {
+        Invoke-ClusdChange $PSCmdlet resource 'Make the resource fail' -Like 'resource fail' {
             param($target)
             Invoke-ClusdVerb $target fail '--yes'
             $target.Update()

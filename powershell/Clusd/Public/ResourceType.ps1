@@ -77,6 +77,6 @@ function Remove-ClusterResourceType {
         [ValidateNotNullOrEmpty()] [string] $Cluster
     )
     process {
-        Invoke-ClusdChange $PSCmdlet type 'Delete the resource type' { param($target) Invoke-ClusdVerb $target rm '--yes' }
+        Invoke-ClusdChange $PSCmdlet type 'Delete the resource type' -Like 'type rm' { param($target) Invoke-ClusdVerb $target rm '--yes' }
     }
 }
