@@ -3,6 +3,7 @@
 package postgresql
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -18,19 +19,16 @@ func TestEvictOnlyCopy(t *testing.T) {
 	c.must("resource", "offline", name+"-"+standbys[1].Name, "--yes", "--wait")
 	c.must("clone", "set", name, "--nodes", pair)
 	c.check(standby.Service.Stop())
-	c.commit()
-
+	c.await(func() error {
+		if out, err := c.Output(patience(), "", "node", "list", standby.Name); !strings.Contains(out, "Down") {
+			return errors.Join(errors.New("the standby is still up"), err)
+		}
+		return c.ask("node", "evict", primary.Name, "--force", "--dry-run") // the votes must allow it
+	})
 	for _, flag := range []string{"--dry-run", "--yes"} {
-		c.await(func() error { // until the votes allow an eviction
-			err := c.ask("node", "evict", primary.Name, flag)
-			if err == nil {
-				t.Fatalf("node evict %s accepts the only current copy", flag)
-			}
-			if strings.Contains(err.Error(), "only current copy") {
-				return nil
-			}
-			return err
-		})
+		if err := c.ask("node", "evict", primary.Name, flag); err == nil || !strings.Contains(err.Error(), "only current copy") {
+			t.Fatalf("node evict %s: %v", flag, err)
+		}
 	}
 	c.commit()
 	if out := c.must("node", "evict", primary.Name, "--force", "--dry-run"); !strings.Contains(out, name+`-primary" would be`) {

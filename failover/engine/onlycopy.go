@@ -32,19 +32,23 @@ func EvictNode(tx *registry.Tx, node uint32, force bool) error {
 }
 
 // CheckCopies refuses to remove a clone's instances from some nodes if one of them has current data,
-// unless the remaining nodes that are up have all of it. A node that is down may never return.
+// unless the remaining nodes that are up have all of it. A node that is down may never return, and
+// a stopped instance is about to fall behind a running one.
 func CheckCopies(tx *registry.Tx, c *clonestore.Clone, removed ...uint32) error {
 	if c.PromotedMax == 0 || len(removed) == 0 {
 		return nil
 	}
 	nodes, nodesErr := schema.Nodes(tx)
 	states, statesErr := tx.NodeStates()
-	copies, err := currentCopies(tx, c, nodes)
-	if err = errors.Join(nodesErr, statesErr, err); err != nil {
+	online, onlineErr := onlineInstances(tx, c)
+	copies, err := currentCopies(tx, c, nodes, online)
+	if err = errors.Join(nodesErr, statesErr, onlineErr, err); err != nil {
 		return err
 	}
+	running := slices.ContainsFunc(removed, func(n uint32) bool { return online[n] })
 	lacking := func(n uint32) bool {
-		return slices.Contains(removed, n) || !slices.ContainsFunc(states, func(s registry.NodeState) bool { return s.Node == n && s.Up })
+		return slices.Contains(removed, n) || running && !online[n] ||
+			!slices.ContainsFunc(states, func(s registry.NodeState) bool { return s.Node == n && s.Up })
 	}
 	if slices.ContainsFunc(copies, func(holders []uint32) bool { return !slices.ContainsFunc(holders, lacking) }) {
 		return nil
@@ -62,8 +66,21 @@ func CheckCopies(tx *registry.Tx, c *clonestore.Clone, removed ...uint32) error 
 		"or use the option force and risk that data", strings.Join(needed, " or "), ErrOnlyCopy, c.Name)
 }
 
+// onlineInstances returns the nodes on which a clone's instance is online.
+func onlineInstances(tx *registry.Tx, c *clonestore.Clone) (map[uint32]bool, error) {
+	online := map[uint32]bool{}
+	for _, i := range c.Instances {
+		l, err := peek[failover.ResourceLive](tx, resourceRecord(i.Resource))
+		if err != nil {
+			return nil, err
+		}
+		online[i.Node] = l != nil && l.State == failover.ResourceOnline
+	}
+	return online, nil
+}
+
 // currentCopies returns sets of nodes, each of which has every acknowledged write of a clone.
-func currentCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) (copies [][]uint32, err error) {
+func currentCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
 	if c.KeepsRecord() {
 		return recordedCopies(tx, c, nodes)
 	}
@@ -73,13 +90,9 @@ func currentCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) (c
 	}
 	known := len(c.Lineage) > 0 && c.Lineage[0] != failover.PrimaryUnknown
 	for _, i := range c.Instances {
-		l, err := peek[failover.ResourceLive](tx, resourceRecord(i.Resource))
-		if err != nil {
-			return nil, err
-		}
 		// Beside a running primary, the planner would switch over to any instance with a score.
 		score, scored := live.Scores[i.Node]
-		fit := l != nil && l.State == failover.ResourceOnline && scored && score >= 0 && (!known || len(live.Roles) > 0)
+		fit := online[i.Node] && scored && score >= 0 && (!known || len(live.Roles) > 0)
 		if fit || slices.Contains(c.Lineage, i.Resource) {
 			copies = append(copies, []uint32{i.Node})
 		}
