@@ -209,7 +209,7 @@ func TestForecastOfRandomClusters(t *testing.T) {
 			g, r := DefaultGroup(), DefaultResource()
 			r.Group, r.Online, c.Groups["X"], c.Resources["x"] = "X", true, &g, &r
 			Step(s, Event{Kind: EventConfig, At: s.Now, Local: s.Local, Config: &c})
-			if actions, _ := s.Clone().play(nil, nil); slices.ContainsFunc(actions, func(a Action) bool { return a.Resource != "" && a.Resource != "x" }) {
+			if actions := s.Clone().play(nil, nil); slices.ContainsFunc(actions, func(a Action) bool { return a.Resource != "" && a.Resource != "x" }) {
 				busy++
 			}
 			ask := func(kind RequestKind, object string) Event {

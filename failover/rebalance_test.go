@@ -44,7 +44,7 @@ func (e *estate) configure() { e.run(Event{Kind: EventConfig, Config: &e.config}
 // run applies an event and lets all actions succeed. It returns the reply and the number of moves.
 func (e *estate) run(event Event) (reply Action, moves int) {
 	event.At = e.Now + time.Second
-	actions, _ := e.play(nil, []Event{event})
+	actions := e.play(nil, []Event{event})
 	for _, a := range actions {
 		if moves += costIf(a.Kind == ActionMoved); a.Kind == ActionReply {
 			reply = a

@@ -26,14 +26,14 @@ func TestWhatIfEnds(t *testing.T) {
 }
 
 // play applies events, and then lets every action succeed until nothing is pending.
-func (s *State) play(enough func() bool, events []Event) (actions []Action, settled bool) {
+func (s *State) play(enough func() bool, events []Event) []Action {
 	f := newRun(s)
 	f.Enough = enough
 	for _, e := range events {
 		f.Step(e)
 	}
-	settled = f.Settle(always)
-	return f.Actions, settled
+	f.Settle(always)
+	return f.Actions
 }
 
 // goodResult returns a successful result for the pending action with the lowest number.

@@ -72,7 +72,7 @@ func TestLocalDirectories(t *testing.T) {
 	parent := storetest.Directory(t).Address
 	c := &cluster{nodes.StartForFaults(t, nodes.FaultOptions{Nodes: 2, Timing: "standard", Services: true}), t}
 	for _, n := range c.Nodes {
-		dir, err := os.MkdirTemp(parent, "")
+		dir, err := os.MkdirTemp(parent, "") //nolint:usetesting // it must be on the file system of parent
 		c.check(err)
 		c.attach(n, dir)
 	}

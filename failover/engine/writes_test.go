@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -54,13 +55,14 @@ func TestUnfencedDisk(t *testing.T) {
 				return errors.Join(err, tx.SetString(disk, schema.ValType, c.kind), tx.SetDWord(at, "PersistentReservations", c.reserved),
 					tx.SetString(at, "fstype", c.fstype), put(tx, detect.RecordsAt+"2", c.report))
 			})
-			w.must(first.db.View(t.Context(), func(tx *registry.Tx) error {
-				s, err := first.e.loadScenario(tx, question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
-				if err == nil && (s.events[0].Writes != nil) != c.waits {
-					t.Errorf("%s: writes to %v", c.name, s.events[0].Writes)
-				}
-				return err
-			}))
+			d, err := first.e.BeginDryRun(t.Context())
+			w.must(err)
+			w.must(d.LoseNode(t.Context(), 2, false))
+			f, err := d.Forecast(t.Context())
+			w.must(err)
+			if stops := f.Summary.Stops(); strings.Contains(strings.Join(stops, " "), "not fenced") != c.waits {
+				t.Errorf("%s: the forecast is %q", c.name, stops)
+			}
 		}
 		for _, c := range []struct {
 			name   string

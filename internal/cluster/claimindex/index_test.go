@@ -19,6 +19,7 @@ import (
 type fixture struct {
 	*testing.T
 	*Index
+	db    *clusdb.DB
 	state map[string]*failover.ResourceLive
 }
 
@@ -31,6 +32,7 @@ func newFixture(t *testing.T) *fixture {
 	f.must(err)
 	t.Cleanup(func() { f.must(db.Close()) })
 	f.must(db.WaitReady(t.Context()))
+	f.db = db
 	f.Index = New(db, func(_ *registry.Tx, id string) (*failover.ResourceLive, error) { return f.state[id], nil })
 	return f
 }

@@ -70,7 +70,7 @@ func (d debouncer) step(open announced, problems []health.Problem) (due []Event)
 
 // limited returns the event that would begin each problem, within maxOfKind.
 func limited(open announced, problems []health.Problem) map[string]Event {
-	ofKind := map[health.Kind]int{}
+	ofKind := make(map[health.Kind]int)
 	for _, e := range open {
 		ofKind[e.Problem]++
 	}
