@@ -169,9 +169,10 @@ func mute() []uint32 {
 		0x2004c1, 0x2004c5, 0x2004c9, 0x6004d2, 0x6004d6, // of backups, whose output depends on earlier calls
 		0x200701, 0x600736, 0x600792, 0x6007d6, 0x60088a, 0x60088e, 0x6008c6, // need the name of an object
 		0x600a06, 0x600a0a, 0x600a0e, // need an alert receiver
+		0x200b01, 0x200b05, 0x200b09, // of dry runs, each of which has a new ID
 		0x600456, 0x600802, // change a clone, and create a database
-		0x200581,                               // validation, which needs the probes of a real node
-		0x600402, 0x600406, 0x6005c2, 0x402d86, // of nodes and groups
+		0x200581,                                         // validation, which needs the probes of a real node
+		0x600402, 0x600406, 0x6005c2, 0x600b0e, 0x402d86, // of nodes and groups
 		0x0020e1, 0x4020e6, // of cloud witnesses
 		0x000185, 0x4000a2, 0x4000a6, 0x4000ae, 0x4000b2, 0x4000ba, 0x4000be, 0x4000c2, 0x4001e6, 0xe00402, 0x600004, 0x600008, // of resources
 		0x000201, 0x000205, 0x000209, 0x000229, 0x000231, 0x000235, 0x000239, 0x40020e, // of types

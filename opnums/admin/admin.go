@@ -80,7 +80,7 @@ func New(cfg Config) (*Cluster, error) {
 	c := &Cluster{
 		db: cfg.DB, engine: cfg.Engine, nodeName: cfg.NodeName, version: cfg.Version, log: cfg.Logger,
 		onUpgrade: cfg.OnUpgrade, controls: newControlTable(), stale: make(chan struct{}, 1),
-		data: cfg.DB, dryRunSlots: make(chan struct{}, maxDryRuns), dryRuns: remoteDryRuns{byID: map[string]*remoteDryRun{}},
+		data: transactor{db: cfg.DB}, dryRunSlots: make(chan struct{}, maxDryRuns), dryRuns: remoteDryRuns{byID: map[string]*remoteDryRun{}},
 	}
 	if c.engine == nil {
 		c.engine = NoEngine{}

@@ -23,11 +23,32 @@ const (
 	maxDryRunWait = 10 * time.Second // for one of them to end
 )
 
-// transactor runs the transactions of a Cluster: the database, or the copy of a dry run.
-type transactor interface {
-	Local(fn func(tx *registry.Tx) error) error
-	View(ctx context.Context, fn func(tx *registry.Tx) error) error
-	Update(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error
+// transactor runs the transactions of a Cluster on the copy of a dry run, or else on the database.
+// An interface would make the closure of every read escape to the heap.
+type transactor struct {
+	db  *clusdb.DB
+	run *engine.DryRun
+}
+
+func (t transactor) Local(fn func(tx *registry.Tx) error) error {
+	if t.run != nil {
+		return t.run.Local(fn)
+	}
+	return t.db.Local(fn)
+}
+
+func (t transactor) View(ctx context.Context, fn func(tx *registry.Tx) error) error {
+	if t.run != nil {
+		return t.run.View(ctx, fn)
+	}
+	return t.db.View(ctx, fn)
+}
+
+func (t transactor) Update(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
+	if t.run != nil {
+		return t.run.Update(ctx, who, fn)
+	}
+	return t.db.Update(ctx, who, fn)
 }
 
 // dryRunner is an Engine that can copy the cluster.
@@ -80,7 +101,7 @@ func (s *Session) copyCluster() (*Cluster, error) {
 		return nil, err
 	}
 	return &Cluster{ // with empty caches, because those of the cluster must not see the copy
-		db: s.db, data: run, dryRun: run, engine: dryRunEngine{s.engine, run}, nodeName: s.nodeName, version: s.version, log: s.log,
+		db: s.db, data: transactor{run: run}, dryRun: run, engine: dryRunEngine{s.engine, run}, nodeName: s.nodeName, version: s.version, log: s.log,
 		schemas: s.schemas, types: s.types, controls: &controlTable{rows: s.controls.rows},
 		claims: claimindex.New(run, s.engine.ViewResource), stale: make(chan struct{}, 1),
 	}, nil

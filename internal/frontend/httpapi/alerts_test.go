@@ -14,6 +14,7 @@ func TestAlertReceivers(t *testing.T) {
 	const script = `{"script":"/bin/true"}`
 	reader.want(403, "PUT /alerts/receivers/ops", script)
 	reader.want(403, "POST /alerts/test", "")
+	u.served["testAlerts"] = true // it needs a real node; see TestFrontEndsAgree of clusctl
 	u.want(400, "PUT /alerts/receivers/ops", `{"script":"true"}`, "absolute path")
 	u.want(204, "PUT /alerts/receivers/ops?dryRun=true", script)
 	u.want(404, "DELETE /alerts/receivers/ops", "")

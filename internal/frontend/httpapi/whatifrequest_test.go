@@ -24,6 +24,7 @@ func TestOutcomeOfDrainAndClone(t *testing.T) {
 	t.Parallel()
 	u := withShop(t)
 	u.want(409, "GET /nodes/N1/outcome?wait=30", "", `"wait":"failed"`)
+	u.served["awaitDrain"] = true // it needs two nodes; see conformance/console
 	u.want(201, "POST /clones", cloneBody("cache", ""))
 	u.want(202, "POST /clones/cache/online", "")
 	u.as("reader").want(200, "GET /clones/cache/outcome?goal=online&wait=30", "", `"state":"Online"`)
