@@ -27,7 +27,7 @@ type Effect struct {
 	Why       string `json:"why,omitempty"`       // why it would move, followed by NotOnline
 	NotOnline string `json:"notOnline,omitempty"` // why it would not be online
 	// Outage means that the event keeps the group from being online. The instance of a clone on a
-	// node that is down is no outage, and neither is a group that has failed already.
+	// node that is down is no outage, and neither is a failed group, unless its last resources stop.
 	Outage bool `json:"outage,omitempty"`
 }
 
@@ -90,7 +90,8 @@ func (c *twoRuns) compare(f *Forecast) {
 		}
 		effect := Effect{Why: moved[g].text()}
 		if end.state != GroupOnline {
-			served := other.state == GroupOnline || other.state == GroupPartialOnline && end.state != other.state
+			served := other.state == GroupOnline || other.state == GroupPartialOnline && end.state != other.state ||
+				other.state == GroupFailed && c.without.anyOnline(g) && !with.anyOnline(g)
 			effect.Outage = served && (with.up(end.owner) || !with.isBound(g))
 			effect.NotOnline = with.whyNotOnline(g, c.broken)
 			effect.Why = strings.TrimPrefix(effect.Why+"; "+effect.NotOnline, "; ")

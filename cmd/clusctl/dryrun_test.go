@@ -19,6 +19,7 @@ import (
 
 const dryRunObjects = "group create Gone; backup create old.clusbak; group rm Gone -y; group create Spare; " +
 	"resource create spare --group Spare --type ocf:heartbeat:Dummy; resource create second --group Spare --type ocf:heartbeat:Dummy; " +
+	`group create Bare; resource create bare --group Bare --type "Generic Application"; ` +
 	"dep add second spare; checkpoint add spare /nowhere/file; resource secret set spare fake --file secret; " +
 	"clone create idle --type ocf:heartbeat:Dummy; clone secret set idle fake --file secret; affinity create rule --type SameNode Slow; " +
 	"backup recipient add age1jkajmtkpkmjsly9euv0797dehhcyd9ern7u7at3jhzw9w9m58q8qmjxv4v; cluster access grant S-1-5-32-545 --read; " +

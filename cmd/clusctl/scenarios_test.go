@@ -67,6 +67,7 @@ var scenarios = []scenario{
 		name: "a drain keeps groups running", given: "resource owners slow NODE3", command: "node drain NODE3 -y --keep-running",
 		request: `POST /nodes/NODE3/drain?wait=60 {"keepRunning":true}`, fails: true, says: "failed", ends: "Slow +Online +NODE3",
 	},
+	{name: "test an alert", given: "alert set ops --script /bin/true --problems-only", command: "alert test", request: "POST /alerts/test {}", says: "ops.*NODE3"},
 	{
 		name: "evict the only copy", given: "resource offline db-NODE1 -y --wait", command: "node evict NODE2 -y", request: "POST /nodes/NODE2/evict",
 		fails: true, says: "only current copy",

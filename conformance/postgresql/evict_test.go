@@ -4,8 +4,10 @@ package postgresql
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"clusd/internal/testkit/sequence"
 )
@@ -41,5 +43,23 @@ func TestEvictOnlyCopy(t *testing.T) {
 	c.must("clone", "set", name, "--nodes", pair)
 	c.commit()
 	c.must("clone", "set", name, "--nodes", "")
-	c.verify()
+	c.check(c.awaitWhole())
+	_, lost := c.checkRows()
+	c.check(lost, c.checkPrimaries(time.Time{}))
+}
+
+func TestDryRuns(t *testing.T) {
+	c := form(t, options{})
+	forecasts := func(args ...string) {
+		if out := c.must(append(args, "--dry-run")...); !regexp.MustCompile(name + `-primary .* Online\n`).MatchString(out) {
+			t.Errorf("%v does not forecast a primary:\n%s", args, out)
+		}
+	}
+	forecasts(c.creation()...)
+	c.create()
+	c.serve()
+	defer c.undisturbed(c.Members...)()
+	primary, _ := c.roles()
+	forecasts("postgres", "restart", name)
+	forecasts("node", "evict", primary.Name)
 }

@@ -235,7 +235,7 @@ func (d *DryRun) Forecast(ctx context.Context) (f *failover.Forecast, err error)
 			f.Summary = d.noQuorum
 			return nil
 		}
-		return errors.Join(d.addUnprotected(ctx, f.Summary), d.addVotes(f.Summary))
+		return errors.Join(d.failIncomplete(f), d.addUnprotected(ctx, f.Summary), d.addVotes(f.Summary))
 	})
 	d.failure = errors.New("the dry run has ended")
 	return f, err
