@@ -14,7 +14,7 @@ import (
 // on. It may be abandoned at any time, because the cluster completes each step itself.
 type DatabaseRestart struct {
 	name  string
-	steps progress.DatabaseRestart
+	steps *progress.DatabaseRestart
 }
 
 // BeginRestart checks that a database can be restarted. It changes nothing yet.
@@ -31,7 +31,7 @@ func (s *Session) BeginRestart(name string) (*DatabaseRestart, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &DatabaseRestart{name: db.Name, steps: progress.DatabaseRestart{Plan: plan}}, nil
+	return &DatabaseRestart{name: db.Name, steps: &progress.DatabaseRestart{Plan: plan}}, nil
 }
 
 // AdvanceRestart starts the next step if the previous one is complete and every standby can take
