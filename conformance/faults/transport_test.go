@@ -84,6 +84,9 @@ func TestBlockedConnections(t *testing.T) {
 		nodes.Sleep(t.Context(), outage)
 		noError(t, c.Network.SetPorts(0, nodes.PortFault{NoConnect: true}))
 		c.undisturbed(t)
+		// A write succeeds before the new leader has renewed every lease. Until then, the next outage
+		// would only prolong this one.
+		nodes.Sleep(t.Context(), time.Second)
 	}
 	c.pauseLeader(t, 800*time.Millisecond)
 	c.undisturbed(t)
