@@ -50,7 +50,10 @@ func (o *observation) follow(before observation, now time.Time) bool {
 }
 
 // final returns the outcome when the wait is over.
-func (o observation) final() health.Result { return o.judge.Final() }
+func (o observation) final() health.Result {
+	o.judge.Judge(o.Progress, time.Time{})
+	return o.judge.Final()
+}
 
 // Waiter follows the groups of a manifest until each has its declared state or has failed.
 type Waiter struct {
