@@ -3,7 +3,9 @@
 package postgresql
 
 import (
+	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"clusd/conformance/internal/rig"
@@ -33,7 +35,13 @@ func TestUpdateWithFaults(t *testing.T) {
 		c.check(m.Service.Start())
 	}, 6, "another node, NODE3, is down", "--continue", "--force", "--run", requestReboot)
 	c.check(third.Service.Start())
-	c.verify()
+	c.await(func() error {
+		out, err := c.Output(rig.CheckTimeout, "", "status")
+		if text := fmt.Sprint(out, err); !strings.Contains(text, ": 1 problem\n  ! cluster update has stopped") {
+			return fmt.Errorf("the stopped update is not the only problem:\n%s", text)
+		}
+		return c.checkReports()
+	})
 
 	c.must("node", "pause", third.Name)
 	c.update(c.reboot, 0, "NODE3: stays paused", "--continue", "--run", "test $NODE = NODE3 && "+requestReboot)
