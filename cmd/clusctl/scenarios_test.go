@@ -160,7 +160,8 @@ func (b *bench) await(t *testing.T, command, pattern string) {
 // state shows the objects of the scenarios. The history reveals a stop that was undone.
 func (b *bench) state(t *testing.T) string {
 	t.Helper()
-	return b.must(t, "group wait Slow; group wait db-primary; group list Slow Picky db-primary db-NODE1 db-NODE2; node list; export; history db-NODE2; history Slow")
+	b.must(t, "group wait Slow; group wait db-primary") // their output has the elapsed time
+	return b.must(t, "group list Slow Picky db-primary db-NODE1 db-NODE2; node list; export; history db-NODE2; history Slow")
 }
 
 func (b *bench) reset(t *testing.T) {
