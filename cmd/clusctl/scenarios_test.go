@@ -106,7 +106,7 @@ func newBench(t *testing.T) *bench {
 	b := &bench{dir: t.TempDir()}
 	b.devCluster = startCluster(t, testnode.Program(t, "clusd"))
 	b.write(t, "groups.yaml", scenarioGroups)
-	b.write(t, "slow.sh", "trap 'until test -e gate; do sleep 0.05; done; exit' TERM\nwhile :; do sleep 100 & wait; done\n")
+	b.write(t, "slow.sh", "trap 'touch stopped; until test -e gate; do sleep 0.05; done; exit' TERM\nwhile :; do sleep 100 & wait; done\n")
 	b.write(t, "picky.sh", "test $DEMO_NODE = NODE1 && exec sleep 10000\n")
 	b.write(t, "gate", "")
 	b.must(t, "apply -y --wait -f groups.yaml; clone create db --type ocf:heartbeat:Stateful --promotable --nodes NODE1,NODE2; "+
@@ -157,11 +157,18 @@ func (b *bench) await(t *testing.T, command, pattern string) {
 	})
 }
 
-// state shows the objects of the scenarios. The history reveals a stop that was undone.
+// state shows the objects of the scenarios. The times of the resources' files reveal a stop that was
+// undone, and the history reveals such a move.
 func (b *bench) state(t *testing.T) string {
 	t.Helper()
 	b.must(t, "group wait Slow; group wait db-primary") // their output has the elapsed time
-	return b.must(t, "group list Slow Picky db-primary db-NODE1 db-NODE2; node list; export; history db-NODE2; history Slow")
+	state := b.must(t, "group list Slow Picky db-primary db-NODE1 db-NODE2; node list; export; history db-primary; history Slow")
+	for _, name := range []string{"1", "2", "stopped"} {
+		if info, err := os.Stat(filepath.Join(b.dir, name)); err == nil {
+			state += fmt.Sprintln(name, info.ModTime())
+		}
+	}
+	return state
 }
 
 func (b *bench) reset(t *testing.T) {
@@ -212,6 +219,12 @@ func (b *bench) api(t *testing.T) func(request string) (string, error) {
 func TestFrontEndsAgree(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
+	for _, undone := range []string{"group restart Slow -y --wait", "group restart db-primary -y --wait"} {
+		before := b.state(t)
+		if b.must(t, undone); b.state(t) == before {
+			t.Errorf("the state does not reveal %s", undone)
+		}
+	}
 	api := b.api(t)
 	for _, s := range scenarios {
 		t.Log(s.name)
