@@ -51,6 +51,19 @@ func buildDriver(tb testing.TB) string {
 	return driver
 }
 
+// awaitAddresses waits until IPv6 has confirmed the link-local addresses of the clients' namespace.
+// Chromium aborts its requests whenever an address appears.
+func awaitAddresses(tb testing.TB, c *nodes.Cluster) {
+	tb.Helper()
+	nodes.Wait(tb, func() error {
+		out, err := exec.CommandContext(tb.Context(), "ip", "-n", c.Network.Clients, "-6", "-o", "addr", "show", "tentative").CombinedOutput()
+		if len(out) > 0 {
+			return fmt.Errorf("tentative addresses: %s", out)
+		}
+		return err
+	})
+}
+
 // startBrowser runs Chromium in the clients' namespace, from which it can reach only the nodes.
 func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser {
 	tb.Helper()
@@ -77,6 +90,7 @@ func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser 
 	must(err)
 	out, err := cmd.StdoutPipe()
 	must(err)
+	awaitAddresses(tb, c)
 	must(c.Network.Do(cmd.Start))
 	tb.Cleanup(func() { _ = cmd.Wait() }) // the status is that of the signal
 	return &browser{json.NewEncoder(in), json.NewDecoder(out)}
