@@ -31,6 +31,9 @@ func PositionRecord(name string) string {
 	return `eventhook\cluster\` + strings.ToLower(name)
 }
 
+// DelayRecord returns the name of the hidden record with the event that a receiver has not accepted.
+func DelayRecord(name string) string { return registry.HiddenAlertDelay + strings.ToLower(name) }
+
 // Changed reports whether a change has set or removed a receiver.
 func Changed(change *registry.Change) bool {
 	return slices.ContainsFunc(change.Ops, func(op registry.ChangeOp) bool {
@@ -75,7 +78,7 @@ func Remove(tx *registry.Tx, name string) error {
 	if len(rest) == len(list) {
 		return Missing(name)
 	}
-	return errors.Join(write(tx, rest), tx.SetVolatile(PositionRecord(name), nil))
+	return errors.Join(write(tx, rest), tx.SetVolatile(PositionRecord(name), nil), tx.SetHidden(DelayRecord(name), nil))
 }
 
 // Missing returns the error for a name that no receiver has.

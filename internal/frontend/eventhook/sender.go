@@ -2,7 +2,6 @@ package eventhook
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net"
 	"slices"
@@ -34,6 +33,7 @@ type sender struct {
 	wake           chan struct{}
 	stop           context.CancelFunc
 	trouble        trouble
+	knownDelay     position // the last delay that run has recorded or checked
 
 	mu      sync.Mutex // guards the following
 	queue   []Event    // the cluster's events, which only the leader sends
@@ -84,12 +84,6 @@ func (s *sender) enqueue(events ...Event) {
 
 func (e *Event) isOwn() bool { return e.at == position{} }
 
-// decodePosition returns the zero position for invalid data.
-func decodePosition(data []byte) (p position) {
-	_ = json.Unmarshal(data, &p)
-	return p
-}
-
 func (s *sender) dropUpTo(done position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,14 +111,7 @@ func (s *sender) next() *Event {
 	if e := s.takeOwn(); e != nil || !s.leads() {
 		return e
 	}
-	// A new leader has applied the record of the old one, but follow may not have seen it yet.
-	_ = s.DB.Local(func(tx *registry.Tx) error {
-		data, err := tx.Volatile(s.positionRecord)
-		if err == nil {
-			s.dropUpTo(decodePosition(data))
-		}
-		return err
-	})
+	_ = s.DB.Local(s.resume) // a damaged store is a finding of its own
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.queue) > 0 && s.tooOld(&s.queue[0]) {
@@ -205,6 +192,7 @@ func (s *sender) deliver(ctx context.Context, e *Event) bool {
 			s.trouble.lose(1, err)
 			return true
 		}
+		s.recordDelay(ctx, e)
 		select {
 		case <-ctx.Done():
 			return false
@@ -221,15 +209,4 @@ func (s *sender) deliver(ctx context.Context, e *Event) bool {
 func unreachable(err error) bool {
 	network, ok := errors.AsType[*net.OpError](err)
 	return ok && (network.Op == "dial" || network.Op == "proxyconnect")
-}
-
-// record tells the other nodes how far this one has got.
-func (s *sender) record(ctx context.Context, done position) {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	data, _ := json.Marshal(done) // numbers cannot fail
-	err := s.DB.Commit(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetVolatile(s.positionRecord, data) })
-	if err != nil {
-		s.Logger.Debug().Err(err).Msg("failed to record the last event; the next leader may send it again")
-	}
 }
