@@ -132,6 +132,8 @@ func TestDevKeepsDirectory(t *testing.T) {
 func TestDevNodeDies(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	d := startDev(t, "--addr", testnode.Address(5), "--dir", dir)
+	log := filepath.Join(dir, "node1", "clusd.log")
+	earlier := strings.TrimSpace(testnode.ReadFile(t, log))
 	if err := syscall.Kill(d.nodePID(t), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -139,8 +141,10 @@ func TestDevNodeDies(t *testing.T) {
 		t.Errorf("exit code %d, want %d", code, exit.Failure)
 	}
 	want := `clusd: the node in ` + dir + `/node1 has ended (signal: killed); the end of its log:`
-	if got := d.stderr.String(); !strings.Contains(got, want) || !strings.Contains(got, "serving") {
-		t.Errorf("got\n%s\nwant\n%s\n... serving ...", got, want)
+	_, quoted, _ := strings.Cut(strings.TrimSpace(d.stderr.String()), want+"\n")
+	// The guardian may write after the node's death, so the quote need only reach the earlier end.
+	if head, _, found := strings.Cut(testnode.ReadFile(t, log), quoted); !found || len(head+quoted) < len(earlier) {
+		t.Errorf("got\n%s\nwant\n%s\nand at least the end of\n%s", d.stderr.String(), want, earlier)
 	}
 	if again := startDev(t, "--addr", testnode.Address(5), "--dir", dir); again.Name != "DEMO" {
 		t.Errorf("after kill -9: %s", again.Printed)
