@@ -26,7 +26,7 @@ const (
 
 	HiddenAPITokens   = `api token\` // begins the names of all records about API tokens
 	HiddenCloneRecord = `clone\`     // plus the folded name: what the type of a clone knows of its data
-	HiddenAlertDelay  = `delay\`     // plus a receiver's name: the event that waits for it, as JSON
+	HiddenAlertDelay  = `delay\`     // plus a receiver's name: the position of its waiting event
 )
 
 // MemberName returns the name of a replica's hidden record.

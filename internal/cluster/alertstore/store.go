@@ -31,7 +31,8 @@ func PositionRecord(name string) string {
 	return `eventhook\cluster\` + strings.ToLower(name)
 }
 
-// DelayRecord returns the name of the hidden record with the event that a receiver has not accepted.
+// DelayRecord returns the name of the hidden record with the position of the event that a receiver
+// has not accepted.
 func DelayRecord(name string) string { return registry.HiddenAlertDelay + strings.ToLower(name) }
 
 // Changed reports whether a change has set or removed a receiver.

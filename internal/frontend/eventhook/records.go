@@ -10,8 +10,8 @@ import (
 	"clusd/internal/cluster/alertstore"
 )
 
-// The leader keeps two records for each receiver. One has the last event that it has dealt with.
-// The other has the event whose delivery is failing, and outlasts a restart of the whole cluster.
+// The leader records the positions of two events for each receiver: the last one that it has dealt
+// with, and the one whose delivery is failing. Only the second outlasts a restart of the cluster.
 
 var errForgotten = errors.New("it was waiting when this node restarted, and later events may be lost too")
 
