@@ -39,6 +39,8 @@ type Report struct {
 	PendingRestart bool   `json:"pendingRestart,omitempty"` // a changed setting waits for a restart
 	Kept           string `json:"kept,omitempty"`           // a directory with data that may exist nowhere else
 	Run            string `json:"run,omitempty"`            // differs for each start of the server
+
+	Findings []Finding `json:"findings,omitempty"` // sorted by kind
 }
 
 // ReportAttribute returns the name of the node attribute that holds the Report of an instance.

@@ -39,7 +39,7 @@ func TestCloneHasReportOfDatabase(t *testing.T) {
 
 	all := postgres.Report{State: postgres.Streaming, Detail: "<b>", LagBytes: 5, Strict: true, PendingRestart: true, Kept: "/d/k", Run: "1"}
 	report(nil, all)
-	if i := clone(`"streaming"`).Instances[0]; *i.Database != all || !i.Behind || !maps.Equal(i.Attributes, map[string]string{"shop-rack": "1"}) {
+	if i := clone(`"streaming"`).Instances[0]; i.Database.Encode() != all.Encode() || !i.Behind || !maps.Equal(i.Attributes, map[string]string{"shop-rack": "1"}) {
 		t.Errorf("a standby is %+v with %+v", i, i.Database)
 	}
 	report(nil, postgres.Report{State: postgres.Waiting, Synchronous: true})

@@ -122,7 +122,7 @@ func (i *instance) Reload(_ context.Context, r types.Resource) (bool, error) {
 	if err != nil || s == nil || next.replicationPassword == "" {
 		return false, err
 	}
-	if now := s.latest.Load(); next.port != now.port || next.dir != now.dir || next.user != now.user || next.bin != now.bin {
+	if now := s.latest.Load(); next.port != now.port || next.dir != now.dir || next.user != now.user || next.bin != now.bin || next.storage != now.storage {
 		return false, nil
 	}
 	i.resource = r

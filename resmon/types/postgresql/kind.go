@@ -14,6 +14,7 @@ import (
 	"math"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"clusd/internal/api/postgres"
@@ -25,14 +26,14 @@ import (
 func Kind() types.Kind {
 	return types.Kind{Code: code{}, Info: types.Info{
 		Name: postgres.Type, LooksAlive: types.DefaultLooksAlive, IsAlive: types.DefaultIsAlive,
-		Suspendable: true, Promotable: true, Check: validate, Properties: []types.Property{
+		Suspendable: true, Promotable: true, Check: validate, Properties: slices.Concat([]types.Property{
 			{Name: postgres.PropPort, Format: types.DWORD, Default: uint32(postgres.DefaultPort), Min: 1024, Max: math.MaxUint16},
 			{Name: postgres.PropUser, Format: types.SZ, Default: postgres.DefaultUser},
 			{Name: postgres.PropDurability, Format: types.SZ, Default: postgres.Available},
 			types.Text(postgres.PropDataDirectory), types.Text(postgres.PropBinDirectory), types.Text(postgres.PropAdopt),
 			types.List(postgres.PropAllow), types.List(postgres.PropParameters),
 			types.Text(postgres.PropPassword), types.Must(postgres.PropReplicationPassword),
-		},
+		}, storageProperties, backupProperties),
 	}}
 }
 
@@ -50,6 +51,9 @@ type config struct {
 	parameters  []postgres.Setting
 
 	password, replicationPassword string
+
+	storage storageConfig
+	backup  backupConfig
 }
 
 func (c *config) adopts() bool { return c.adopter == c.node }
@@ -100,6 +104,9 @@ func parseConfig(clone, node string, p types.Properties) (*config, error) {
 		return nil, err
 	}
 	if c.parameters, err = parseList(p, postgres.PropParameters, postgres.ParseParameter); err != nil {
+		return nil, err
+	}
+	if err = errors.Join(c.parseStorage(p), c.parseBackup(p)); err != nil {
 		return nil, err
 	}
 	return c, nil

@@ -43,7 +43,7 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	}
 	p, err := s.ask(ctx)
 	if err == nil {
-		err = errors.Join(s.setPasswords(ctx), s.keepSlots(ctx, s.view.Peers), s.keepStandbys(ctx, p))
+		err = errors.Join(s.setPasswords(ctx), s.updateSlots(ctx, p), s.keepStandbys(ctx, p))
 	}
 	r := postgres.Report{State: postgres.Primary, Alone: len(s.record.Standbys) == 0 || s.config.strict && s.leader.deserted, PendingRestart: p.pendingRestart}
 	if err = cmp.Or(err, s.checkReload(p)); err != nil {
@@ -79,30 +79,6 @@ func (s *supervisor) setPasswords(ctx context.Context) error {
 			return fmt.Errorf("set the password of %s: %w", role[0], err)
 		}
 		s.leader.passwords[i] = role[1]
-	}
-	return nil
-}
-
-// keepSlots makes the server keep WAL for the other nodes among peers, and for no former ones. It
-// ends the streams to nodes that are down, for which a shutdown would wait.
-func (s *supervisor) keepSlots(ctx context.Context, peers []types.PeerView) error {
-	var names, up []string
-	for _, p := range peers {
-		if p.Node != s.config.node {
-			names = append(names, slotOf(p))
-		}
-		if p.Up {
-			up = append(up, slotOf(p))
-		}
-	}
-	_, err := s.local.rows(ctx, fmt.Sprintf(`select pg_terminate_backend(active_pid) from pg_replication_slots
-		where slot_name ~ '^clusd_\d+$' and active and slot_name <> all ('{%[2]s}');
-		select pg_drop_replication_slot(slot_name) from pg_replication_slots
-		where slot_name ~ '^clusd_\d+$' and not active and (slot_name <> all ('{%[1]s}') or wal_status = 'lost');
-		select pg_create_physical_replication_slot(name, true) from unnest('{%[1]s}'::name[]) name
-		where name not in (select slot_name from pg_replication_slots)`, strings.Join(names, ","), strings.Join(up, ",")))
-	if err != nil {
-		return fmt.Errorf("update the replication slots: %w", err)
 	}
 	return nil
 }

@@ -132,7 +132,7 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	}
 	s.leader.began, s.voice.abstainUntil = parseLSN(row[0]), time.Time{}
 	err = s.dir.write(standbyFile, "")
-	return errors.Join(err, s.dir.remove("promote"))
+	return errors.Join(err, s.dir.remove("promote"), s.resumeArchiving())
 }
 
 // signalPromotion does what pg_ctl promote does. A postmaster handles the signal once it has

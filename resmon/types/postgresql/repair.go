@@ -115,7 +115,7 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 		return err
 	}
 	staged := s.dir.beside(stagedEnding)
-	if err := errors.Join(checkUnused(s.dir), staged.renew()); err != nil {
+	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), staged.renew()); err != nil {
 		return err
 	}
 	defer s.discardStaged()
@@ -178,7 +178,7 @@ func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
 		return err
 	}
 	m := marker{System: s.self.System, Epoch: s.self.Epoch}
-	if err := errors.Join(checkUnused(s.dir), s.keepDiverged(ctx, from, at)); err != nil {
+	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), s.keepDiverged(ctx, from, at)); err != nil {
 		return err
 	}
 	if err := s.dir.mark(m); err != nil {

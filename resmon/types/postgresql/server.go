@@ -2,13 +2,9 @@ package postgresql
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,7 +12,7 @@ import (
 	"clusd/internal/api/postgres"
 )
 
-// This file starts, watches and stops the postmaster.
+// This file watches and stops the postmaster.
 
 const (
 	// standbyFile makes a server start as a standby. A primary has it too, so that nobody can start
@@ -49,52 +45,6 @@ func checkUnused(d directory) error {
 	return nil
 }
 
-// start starts the server as a standby. Nothing runs in the scope.
-func (s *supervisor) start(blind bool) error {
-	if err := errors.Join(checkUnused(s.dir), checkPort(s.config.port)); err != nil {
-		return err
-	}
-	s.replication.told = nil
-	if err := s.configure(true); err != nil {
-		return err
-	}
-	if err := s.dir.write(standbyFile, ""); err != nil {
-		return err
-	}
-	// No server has the directory or the port. PostgreSQL would believe a lock whose process ID is
-	// in use again.
-	lock := fmt.Sprintf(".s.PGSQL.%d.lock", s.config.port)
-	if err := errors.Join(s.dir.remove("postmaster.pid"), s.dir.remove("recovery.signal"),
-		ignoreMissing(os.Remove(filepath.Join(s.run.sockets(), lock))), ignoreMissing(os.Remove(filepath.Join(systemSockets, lock)))); err != nil {
-		return err
-	}
-	var extra []postgres.Setting
-	if blind {
-		extra = []postgres.Setting{{Name: "hot_standby", Value: "off"}}
-	} else if s.failedStarts > 0 {
-		extra = s.raisedLimits()
-	}
-	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path}, arguments(append(s.fixedSettings(), extra...))...), "")
-	if err != nil {
-		return err
-	}
-	s.server, s.heard = &server{process: p, id: newID(), raised: !blind && extra != nil, blind: blind}, time.Now()
-	return nil
-}
-
-// raisedLimits returns the limits that the configuration has lower than the last primary had them.
-// A standby that answers queries refuses to start with those.
-func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
-	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // the start reports the fault
-	for _, limit := range control.primaryLimits() {
-		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path)
-		if err == nil && number(strings.TrimSpace(own)) < number(limit.Value) {
-			settings = append(settings, limit)
-		}
-	}
-	return settings
-}
-
 // checkSpace refuses a disk on which a promotion would fail. After that failure, no other member
 // could be promoted.
 func (s *supervisor) checkSpace() error {
@@ -104,18 +54,6 @@ func (s *supervisor) checkSpace() error {
 		}
 	}
 	return nil
-}
-
-// ensureServer starts the server unless it runs. After a start has failed, it returns that failure
-// for a while.
-func (s *supervisor) ensureServer() error {
-	if s.server != nil {
-		return nil
-	}
-	if time.Now().Before(s.nextStart) {
-		return s.lastEnd
-	}
-	return s.start(false)
 }
 
 // noteEnd cleans up after a server that has ended by itself, or hangs.
@@ -133,8 +71,7 @@ func (s *supervisor) noteEnd(ctx context.Context) error {
 	}
 	s.log("%v", s.lastEnd)
 	if !v.answered {
-		s.nextStart = time.Now().Add(min(time.Duration(s.failedStarts)*time.Second/2, maxStartPause))
-		s.failedStarts++
+		s.noteFailedStart()
 	}
 	if v.promoted {
 		s.noteCrash(v.running())

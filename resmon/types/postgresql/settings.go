@@ -39,6 +39,14 @@ var defaults = []postgres.Setting{
 	{Name: "wal_retrieve_retry_interval", Value: "500ms"},
 }
 
+// configuration is the state of the files of settings.
+type configuration struct {
+	written    string             // the configuration that is in the files
+	offered    []postgres.Setting // the parameters that were checked last
+	parameters []postgres.Setting // those that PostgreSQL accepts
+	refused    string             // why it refuses another
+}
+
 // replication is the part of the configuration that follows the record.
 type replication struct {
 	upstream string // a connection string, or ""
@@ -168,7 +176,7 @@ func allowedNetworks(text string) (networks []string) {
 // files that administrators edit are read only if thorough is set, or if something has changed.
 func (s *supervisor) configure(thorough bool) error {
 	s.acceptParameters()
-	settings := settingsText(slices.Concat(defaults, s.parameters, s.fixedSettings(), []postgres.Setting{
+	settings := settingsText(slices.Concat(defaults, s.parameters, s.archiveSettings(), s.slotSettings(), s.fixedSettings(), []postgres.Setting{
 		{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
 		{Name: "primary_conninfo", Value: s.replication.upstream},
 		{Name: "primary_slot_name", Value: s.replication.slot},

@@ -36,7 +36,7 @@ type session struct {
 }
 
 func (s *supervisor) localSession() *session {
-	return &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.config.port)}
+	return &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.latest.Load().port)}
 }
 
 // sessionOn returns a session with the server on another node, at its own address.

@@ -41,8 +41,8 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	if failed != nil {
 		return statement{}, failed
 	}
-	if p.streaming && p.slots {
-		_ = s.keepSlots(ctx, nil) // those of its time as a primary; the next step sees them again
+	if p.id != "" {
+		_ = s.updateSlots(ctx, p) // the next step tries again
 	}
 	return s.standbyStatement(ctx, p), nil
 }
@@ -72,7 +72,7 @@ func (s *supervisor) aim() error {
 		s.self = next
 	case s.self.Epoch == s.record.Epoch && s.record.Primary.Node != s.config.node:
 		if p := s.peer(s.record.Primary.Node); len(p.Addresses) > 0 {
-			s.replication.upstream = s.connectionString(p, streamPatience) + " application_name=" + s.self.ID
+			s.replication.upstream = s.connectionString(p, streamPatience) + " dbname=postgres application_name=" + s.self.ID
 			s.replication.slot = slotOf(s.peer(s.config.node))
 		}
 	}

@@ -31,6 +31,8 @@ type supervisor struct {
 	run        runDirectory
 	dir        directory
 	latest     atomic.Pointer[config]
+	situation  atomic.Pointer[situation]
+	findings   findings
 	suspended  atomic.Bool
 	lastBeat   atomic.Pointer[time.Time]
 	cancelTick atomic.Pointer[context.CancelFunc]
@@ -55,14 +57,13 @@ type supervisor struct {
 	nextStart    time.Time
 
 	replication replication
-	written     string             // the configuration that is in the files
-	offered     []postgres.Setting // the parameters that were checked last
-	parameters  []postgres.Setting // those that PostgreSQL accepts
-	refused     string             // why it refuses another
+	configuration
 
-	leader leadership
-	repair repairs
-	voice  voice
+	leader  leadership
+	repair  repairs
+	voice   voice
+	slots   slots
+	backups backups
 }
 
 // newSupervisor checks that this node can run the database.
@@ -108,6 +109,9 @@ func (s *supervisor) begin() error {
 		defer close(s.ended)
 		var wg sync.WaitGroup
 		wg.Go(func() { s.listen(s.lifetime, l) })
+		for _, task := range s.tasks() {
+			wg.Go(func() { task(s.lifetime) })
+		}
 		s.loop()
 		s.endConfirmation()
 		s.local.close()

@@ -35,6 +35,10 @@ type statement struct {
 	score, objection string
 }
 
+func (s statement) equals(other statement) bool {
+	return s.score == other.score && s.objection == other.objection && s.report.Encode() == other.report.Encode()
+}
+
 // voice is what the supervisor has said.
 type voice struct {
 	last         statement
@@ -83,6 +87,10 @@ func (s *supervisor) clause(text string) string {
 func (s *supervisor) publish(ctx context.Context, now statement) error {
 	v, r := &s.voice, &now.report
 	r.Detail, r.Strict, r.Kept = s.clause(cmp.Or(r.Detail, s.refused)), s.config.strict, s.dir.kept()
+	r.Findings = s.findings.list()
+	for i := range r.Findings {
+		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)
+	}
 	now.objection = s.clause(now.objection)
 	if s.server != nil {
 		r.Run = s.server.id
@@ -90,8 +98,8 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	old := now
 	old.report.LagBytes = v.last.report.LagBytes
 	switch {
-	case now == v.last:
-	case old != v.last:
+	case now.equals(v.last):
+	case !old.equals(v.last):
 		v.changed, v.figured = time.Now(), time.Now()
 	case time.Since(v.figured) < figureInterval:
 		now = old
@@ -101,10 +109,11 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	if now.report.State != v.last.report.State || now.report.State == postgres.Broken && now.report.Detail != v.last.report.Detail {
 		s.log("the instance is now: %s", now.report.Summary())
 	}
-	if now != v.last {
+	if !now.equals(v.last) {
 		s.env.Status(now.report.Summary(), 0)
 	}
 	v.last = now
+	s.share()
 	return s.setAttributes(ctx, now.report.Encode(), now.score, now.objection)
 }
 

@@ -1,0 +1,5 @@
+package postgresql
+
+import "context"
+
+func (s *supervisor) runInspections(context.Context) {}

@@ -1,0 +1,34 @@
+package postgresql
+
+import (
+	"context"
+
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+)
+
+// situation is what the supervisor's loop knew after its last tick. The tasks that run beside the
+// loop read it, and must not change it.
+type situation struct {
+	config   *config
+	programs programs
+	view     *types.CloneView
+	record   *postgres.Record // nil if the clone has none
+	self     marker
+	report   postgres.Report // its Run is "" while no server runs
+	primary  bool            // the server has been promoted
+}
+
+// share passes the state of the loop to the tasks.
+func (s *supervisor) share() {
+	s.situation.Store(&situation{
+		config: s.config, programs: s.programs, view: s.view, record: s.record, self: s.self,
+		report: s.voice.last.report, primary: s.server != nil && s.server.promoted,
+	})
+}
+
+// tasks returns the work that runs beside the loop, so that it cannot delay a failover. Each task
+// returns when its context ends.
+func (s *supervisor) tasks() []func(context.Context) {
+	return []func(context.Context){s.runBackups, s.runInspections}
+}

@@ -1,0 +1,76 @@
+package postgresql
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// start starts the server as a standby. Nothing runs in the scope.
+func (s *supervisor) start(blind bool) error {
+	if err := errors.Join(checkUnused(s.dir), checkPort(s.config.port)); err != nil {
+		return err
+	}
+	s.replication.told = nil
+	if err := s.configure(true); err != nil {
+		return err
+	}
+	if err := s.dir.write(standbyFile, ""); err != nil {
+		return err
+	}
+	// No server has the directory or the port. PostgreSQL would believe a lock whose process ID is
+	// in use again.
+	lock := fmt.Sprintf(".s.PGSQL.%d.lock", s.config.port)
+	if err := errors.Join(s.dir.remove("postmaster.pid"), s.dir.remove("recovery.signal"),
+		ignoreMissing(os.Remove(filepath.Join(s.run.sockets(), lock))), ignoreMissing(os.Remove(filepath.Join(systemSockets, lock)))); err != nil {
+		return err
+	}
+	var extra []postgres.Setting
+	if blind {
+		extra = []postgres.Setting{{Name: "hot_standby", Value: "off"}}
+	} else if s.failedStarts > 0 {
+		extra = s.raisedLimits()
+	}
+	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path}, arguments(append(s.fixedSettings(), extra...))...), "")
+	if err != nil {
+		return err
+	}
+	s.server, s.heard = &server{process: p, id: newID(), raised: !blind && extra != nil, blind: blind}, time.Now()
+	return nil
+}
+
+// raisedLimits returns the limits that the configuration has lower than the last primary had them.
+// A standby that answers queries refuses to start with those.
+func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
+	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // the start reports the fault
+	for _, limit := range control.primaryLimits() {
+		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path)
+		if err == nil && number(strings.TrimSpace(own)) < number(limit.Value) {
+			settings = append(settings, limit)
+		}
+	}
+	return settings
+}
+
+// ensureServer starts the server unless it runs. After a start has failed, it returns that failure
+// for a while.
+func (s *supervisor) ensureServer() error {
+	if s.server != nil {
+		return nil
+	}
+	if time.Now().Before(s.nextStart) {
+		return s.lastEnd
+	}
+	return s.start(false)
+}
+
+// noteFailedStart is called for a server that has ended before it answered. lastEnd says why.
+func (s *supervisor) noteFailedStart() {
+	s.nextStart = time.Now().Add(min(time.Duration(s.failedStarts)*time.Second/2, maxStartPause))
+	s.failedStarts++
+}
