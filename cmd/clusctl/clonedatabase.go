@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
@@ -33,6 +34,7 @@ func addDatabaseColumns(t *table, c *clones.Clone) {
 func databaseNotes(c *clones.Clone) (text string) {
 	add := func(format string, args ...any) { text += "\n" + printable.String(fmt.Sprintf(format, args...)) }
 	var pending []string
+	var findings []postgres.SharedFinding
 	for i := range c.Instances {
 		node, r := c.Instances[i].Node, c.Instances[i].Database
 		if r == nil {
@@ -47,6 +49,10 @@ func databaseNotes(c *clones.Clone) (text string) {
 		if r.PendingRestart {
 			pending = append(pending, node)
 		}
+		findings = postgres.MergeFindings(findings, node, r)
+	}
+	for _, f := range findings {
+		add("%s: %s", strings.Join(f.Nodes, ", "), strings.TrimSuffix(f.Detail+"; "+f.Advice, "; "))
 	}
 	if pending != nil {
 		add("A changed setting waits for a restart on %s: run clusctl postgres restart %s", listOr(pending, ", ", ""), reason.ShellQuote(c.Name))

@@ -10,9 +10,10 @@ import (
 
 func TestDatabaseText(t *testing.T) {
 	c := &clones.Clone{Name: "shop", Type: postgres.Type, Promotable: true}
+	full := []postgres.Finding{{Kind: postgres.LowSpace, Detail: "the disk is nearly full", Advice: "enlarge it"}}
 	for i, r := range []*postgres.Report{
-		{State: postgres.Primary, PendingRestart: true},
-		{State: postgres.Streaming, Synchronous: true, LagBytes: 16 << 10},
+		{State: postgres.Primary, PendingRestart: true, Findings: full},
+		{State: postgres.Streaming, Synchronous: true, LagBytes: 16 << 10, Findings: full},
 		{State: postgres.Copying, Detail: "40%", Kept: "/d/shop~kept\x1b"},
 		{State: postgres.Broken, Detail: "no\nspace"},
 		nil,
@@ -34,6 +35,7 @@ N5    shop-N5   Online  replica
 shop-N4 is broken: no space
 N3: copying: 40%
 N3 keeps the directory /d/shop~kept�, which may hold commits that exist nowhere else.
+N1, N2: the disk is nearly full; enlarge it
 A changed setting waits for a restart on N1: run clusctl postgres restart shop`
 	if got := out.String() + cloneTrouble(c) + databaseNotes(c); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -150,6 +150,9 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 			g.Instance = clone.Name
 		} else if clone != nil && m.inspector.Expected(member) {
 			g.Role = clone.Name
+			if l.State == failover.GroupPending && live.State != failover.ResourceOnline {
+				g.RolePending = m.now - l.Since
+			}
 		}
 		if g.Lacking {
 			node, err := awaited(tx, c, member, live)

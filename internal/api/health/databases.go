@@ -70,6 +70,7 @@ func (a *assessment) judgeDatabase(d *Database) *Problem {
 			cause = cmp.Or(cause, p)
 		}
 	}
+	a.addDatabaseFindings(d)
 	a.addDatabaseNotes(d)
 	if !d.Alone() || len(d.Instances) == 1 && !primary.Report.Strict { // one instance is a chosen risk
 		return nil
@@ -121,6 +122,21 @@ func (a *assessment) judgeInstance(d *Database, i *DatabaseInstance, led bool) *
 	return p
 }
 
+// addDatabaseFindings adds what the instances have found. A kind of a later release is a warning.
+func (a *assessment) addDatabaseFindings(d *Database) {
+	var list []postgres.SharedFinding
+	for _, i := range d.Instances {
+		list = postgres.MergeFindings(list, i.Node, i.Report)
+	}
+	for _, f := range list {
+		kind := Kind(f.Kind)
+		if _, known := kinds[kind]; !known {
+			kind = Other
+		}
+		a.add(kind, d.object(), fmt.Sprintf("database %q on %s", d.Name, join(", ", f.Nodes...)), f.Detail, f.Advice)
+	}
+}
+
 func (a *assessment) addDatabaseNotes(d *Database) {
 	if nodes := d.nodesThat(func(r *postgres.Report) bool { return r.PendingRestart }); nodes != nil {
 		a.add(RestartPending, d.object(), fmt.Sprintf("restart pending: %q on %s", d.Name, join(", ", nodes...)),
@@ -153,4 +169,27 @@ func (a *assessment) stalledWithout(node string, known []Casualty) (list []Casua
 		})
 	}
 	return list
+}
+
+// databaseDoubt says why a database may not outlast a node, whatever its promotion scores promise,
+// or returns "". known are the casualties that are certain.
+func (a *assessment) databaseDoubt(node string, known []Casualty) string {
+	for i := range a.Databases {
+		d := &a.Databases[i]
+		switch p := d.primary(); {
+		case a.roles[d.Name] == "" || slices.ContainsFunc(known, func(c Casualty) bool { return c.Primary == d.Name }):
+		case p == nil:
+			return fmt.Sprintf("clone %q has no primary now", d.Name)
+		case p.Node == node && d.nodesThat(couldServe) == nil:
+			return fmt.Sprintf("no standby of clone %q is fit to take over", d.Name)
+		}
+	}
+	return ""
+}
+
+// couldServe reports whether a standby could be promoted, and would then serve all clients.
+func couldServe(r *postgres.Report) bool {
+	unfit := []postgres.FindingKind{postgres.NoCommits, postgres.DataDamaged, postgres.MissingOnNode}
+	return r.Synchronous && r.State != postgres.Broken &&
+		!slices.ContainsFunc(r.Findings, func(f postgres.Finding) bool { return slices.Contains(unfit, f.Kind) })
 }

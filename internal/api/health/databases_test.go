@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusd/internal/api/postgres"
 )
@@ -106,6 +107,57 @@ func TestOutlookOfStrictDatabase(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want || r.SurvivesAny != (want == "") {
 			t.Errorf("%q, not %q: %s", got, want, r.NextFailure)
+		}
+	}
+}
+
+func reporting(r *postgres.Report, kinds ...postgres.FindingKind) *postgres.Report {
+	with := *r
+	for _, kind := range kinds {
+		with.Findings = append(with.Findings, postgres.Finding{Kind: kind, Detail: "cause", Advice: "cure"})
+	}
+	return &with
+}
+
+func TestDatabaseFindings(t *testing.T) {
+	r := Assess(*database(reporting(leading, postgres.NoCommits, postgres.LowSpace, postgres.Unsupported),
+		reporting(following, "of-a-later-release"), reporting(following, postgres.LowSpace, postgres.DataDamaged)))
+	want := []string{
+		`database-not-committing critical: database "pg" on N1: cause; cure$`,
+		`database-disk-low warning: database "pg" on N1, N3: cause; cure$`,
+		`other warning: database "pg" on N2: cause; cure$`,
+		`data-damaged critical: database "pg" on N3: cause; cure$`,
+	}
+	if got := problemLines(r); !slices.Equal(got, want) || len(r.Notes) != 1 || r.Notes[0].Kind != "unsupported-feature" {
+		t.Errorf("problems %q, notes %v", got, r.Notes)
+	}
+}
+
+func TestPendingRole(t *testing.T) {
+	for pending, want := range map[time.Duration][]string{
+		2 * time.Second: nil,
+		6 * time.Second: {`no-primary critical: clone "pg" lacks its primary: group "DB" has been Pending`},
+	} {
+		s := database(waiting, waiting, waiting)
+		s.Databases[0].Instances[0].Promoted = false
+		s.Groups[1].State, s.Groups[1].Lacking, s.Groups[1].RolePending = "Pending", true, pending
+		if got := problemLines(Assess(*s)); !slices.EqualFunc(got, want, strings.HasPrefix) {
+			t.Errorf("after %v: %q", pending, got)
+		}
+	}
+}
+
+// The planner predicts no casualty here, as if the scores were out of date.
+func TestOutlookNeedsFitStandby(t *testing.T) {
+	lacking := reporting(following, postgres.MissingOnNode)
+	for want, s := range map[string]*Snapshot{
+		"survives the loss of any one node":                  database(leading, lacking, following),
+		"may not survive the loss of N1, because no standby": database(leading, lacking, joining),
+		`because clone "pg" has no primary now`:              database(waiting, waiting, waiting),
+	} {
+		s.Losses = []Loss{{Node: "N1"}, {Node: "N2"}, {Node: "N3"}}
+		if got := Assess(*s).NextFailure; !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
 		}
 	}
 }

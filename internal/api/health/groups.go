@@ -20,6 +20,9 @@ const (
 	loopQuiet    = 2 * time.Minute
 )
 
+// roleGrace is how long a primary role may be pending before that is an outage.
+const roleGrace = 5 * time.Second
+
 func (g *Group) object() Object    { return Object{ClassGroup, g.ID, g.Name} }
 func (r *Resource) object() Object { return Object{ClassResource, r.ID, r.Name} }
 
@@ -110,6 +113,9 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 		p.Output = lines
 	case g.Lacking && g.State != "Pending":
 		return a.offline(g)
+	case g.RolePending > roleGrace:
+		return a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
+			join(": ", fmt.Sprintf("group %q has been Pending for more than %v, now on %s", g.Name, roleGrace, g.Owner), g.Waits), "")
 	default:
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
 )
 
@@ -196,6 +197,12 @@ var kinds = map[Kind]struct {
 	ConnectionsBlocked: {Warning, false}, PacketLoss: {Warning, false}, LargePacketsLost: {Warning, false}, UDPBlocked: {Warning, false},
 	SlowDisk: {Warning, false}, OutOfFiles: {Critical, false}, FailoverImpaired: {Critical, false},
 	DNSFailing: {Warning, false}, Elections: {Warning, false}, Suspensions: {Warning, false}, AlertsDiffer: {Warning, false},
+
+	Kind(postgres.NoCommits): {Critical, false}, Kind(postgres.DataDamaged): {Critical, false}, Kind(postgres.Unsupported): {Note, false},
+	Kind(postgres.Busy): {Warning, false}, Kind(postgres.PrimaryUnreachable): {Warning, false}, Kind(postgres.ForeignStream): {Warning, false},
+	Kind(postgres.ArchiveFailing): {Warning, false}, Kind(postgres.BackupFailing): {Warning, false}, Kind(postgres.BackupOld): {Warning, false},
+	Kind(postgres.SettingIgnored): {Warning, false}, Kind(postgres.TLSFailing): {Warning, false}, Kind(postgres.LowSpace): {Warning, false},
+	Kind(postgres.WALRetained): {Warning, false}, Kind(postgres.MissingOnNode): {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

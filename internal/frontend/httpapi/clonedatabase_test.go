@@ -38,6 +38,7 @@ func TestCloneHasReportOfDatabase(t *testing.T) {
 	}
 
 	all := postgres.Report{State: postgres.Streaming, Detail: "<b>", LagBytes: 5, Strict: true, PendingRestart: true, Kept: "/d/k", Run: "1"}
+	all.Findings = []postgres.Finding{{Kind: postgres.LowSpace, Detail: "full", Advice: "enlarge it"}}
 	report(nil, all)
 	if i := clone(`"streaming"`).Instances[0]; i.Database.Encode() != all.Encode() || !i.Behind || !maps.Equal(i.Attributes, map[string]string{"shop-rack": "1"}) {
 		t.Errorf("a standby is %+v with %+v", i, i.Database)

@@ -1125,6 +1125,16 @@ components:
         pendingRestart: {type: boolean, description: A changed setting waits for a restart}
         kept: {type: string, description: A directory with data that may exist nowhere else}
         run: {type: string, description: Differs for each start of the server}
+        findings:
+          type: array
+          description: Troubles that do not change the state
+          items:
+            type: object
+            required: [kind, detail]
+            properties:
+              kind: {type: string, description: As for a problem of the cluster}
+              detail: {type: string}
+              advice: {type: string}
     ResourceType:
       type: object
       required: [id, name, displayName, description, available]
