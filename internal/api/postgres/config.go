@@ -47,7 +47,7 @@ const (
 	Superuser   = "postgres" // the first role of a new database
 	Role        = "clusd"    // the role that replicates and supervises
 	OldestMajor = 14
-	MaxListed   = 256 // entries of PropAllow, and of PropParameters
+	MaxListed   = 256 // entries of each list
 )
 
 // DefaultDirectory returns the data directory of a clone that names none.
@@ -117,7 +117,9 @@ func ParseParameter(text string) (Setting, error) {
 	}
 	is := func(values ...string) bool { return slices.Contains(values, strings.ToLower(s.Value)) }
 	switch {
-	case !ok || !settingName.MatchString(s.Name):
+	case !ok:
+		return s, fmt.Errorf(`%q is not of the form NAME=VALUE: in a list, put an entry with commas in double quotes, as in '"NAME=a,b"'`, text)
+	case !settingName.MatchString(s.Name):
 		return s, fmt.Errorf("%q is not of the form NAME=VALUE", text)
 	case strings.ContainsAny(s.Value, "\x00\r\n"):
 		return s, fmt.Errorf("the value of %s contains a line break or a NUL", s.Name)
