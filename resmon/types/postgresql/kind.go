@@ -32,6 +32,8 @@ func Kind() types.Kind {
 			{Name: postgres.PropDurability, Format: types.SZ, Default: postgres.Available},
 			types.Text(postgres.PropDataDirectory), types.Text(postgres.PropBinDirectory), types.Text(postgres.PropAdopt),
 			types.List(postgres.PropAllow), types.List(postgres.PropParameters),
+			types.List(postgres.PropAccessRules), types.Text(postgres.PropTLS), types.List(postgres.PropTLSNames), types.Text(postgres.PropTLSSecret),
+			types.Text(postgres.PropDatabase), types.Text(postgres.PropOwner), types.Text(postgres.PropOwnerPassword),
 			types.Text(postgres.PropPassword), types.Must(postgres.PropReplicationPassword),
 		}, storageProperties, backupProperties),
 	}}
@@ -51,6 +53,10 @@ type config struct {
 	parameters  []postgres.Setting
 
 	password, replicationPassword string
+
+	rules       []string // lines of pg_hba.conf
+	tls         tlsConfig
+	application application
 
 	storage storageConfig
 	backup  backupConfig
@@ -106,10 +112,37 @@ func parseConfig(clone, node string, p types.Properties) (*config, error) {
 	if c.parameters, err = parseList(p, postgres.PropParameters, postgres.ParseParameter); err != nil {
 		return nil, err
 	}
-	if err = errors.Join(c.parseStorage(p), c.parseBackup(p)); err != nil {
+	if err = errors.Join(c.parseAccess(p), c.parseStorage(p), c.parseBackup(p)); err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// tlsConfig is the part of the configuration that concerns TLS.
+type tlsConfig struct {
+	mode, secret string
+	names        []string
+}
+
+// application is a database and its owner. It is zero if none is wanted.
+type application struct{ database, owner, password string }
+
+func (c *config) parseAccess(p types.Properties) (err error) {
+	if c.rules, err = parseList(p, postgres.PropAccessRules, postgres.ParseAccessRule); err != nil {
+		return err
+	}
+	c.tls.secret = p.Text(postgres.PropTLSSecret)
+	if c.tls.names, err = parseList(p, postgres.PropTLSNames, postgres.ParseTLSName); err != nil {
+		return err
+	}
+	if c.tls.mode, err = postgres.ParseTLS(p.Text(postgres.PropTLS)); err != nil {
+		return propertyError(postgres.PropTLS, err)
+	}
+	database, owner := p.Text(postgres.PropDatabase), p.Text(postgres.PropOwner)
+	if database != "" {
+		c.application = application{database, cmp.Or(owner, database), p.Text(postgres.PropOwnerPassword)}
+	}
+	return postgres.CheckApplication(database, owner)
 }
 
 func propertyError(name string, err error) error { return fmt.Errorf("property %s: %w", name, err) }

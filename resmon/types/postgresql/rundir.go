@@ -20,6 +20,7 @@ func (d runDirectory) path(names ...string) string {
 
 func (d runDirectory) sockets() string      { return d.path("server") }
 func (d runDirectory) passwordFile() string { return d.path("server", "pgpass") }
+func (d runDirectory) settings() string     { return d.path("server", settingsFile) }
 func (d runDirectory) requests() string     { return d.path("role", "requests") }
 
 // The role creates the grant before it asks for a promotion, and the supervisor promotes only while

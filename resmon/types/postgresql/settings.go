@@ -39,9 +39,21 @@ var defaults = []postgres.Setting{
 	{Name: "wal_retrieve_retry_interval", Value: "500ms"},
 }
 
+// safeWrites also apply when pg_rewind recovers a directory.
+var safeWrites = []postgres.Setting{{Name: "fsync", Value: "on"}, {Name: "full_page_writes", Value: "on"}, {Name: "wal_log_hints", Value: "on"}}
+
+// portable returns the settings that suit a copy of the directory outside the cluster.
+func portable(settings []postgres.Setting) []postgres.Setting {
+	return slices.DeleteFunc(slices.Clone(settings), func(s postgres.Setting) bool {
+		return strings.HasPrefix(s.Name, "archive_") || strings.HasPrefix(s.Name, "ssl") || slices.Contains(postgres.ArchiveReaders, s.Name)
+	})
+}
+
 // configuration is the state of the files of settings.
 type configuration struct {
 	written    string             // the configuration that is in the files
+	stored     string             // the part of it that is in the data directory
+	rescuer    string             // a superuser as which root may log on, while postgres.Role is being repaired
 	offered    []postgres.Setting // the parameters that were checked last
 	parameters []postgres.Setting // those that PostgreSQL accepts
 	refused    string             // why it refuses another
@@ -75,7 +87,7 @@ func (s *supervisor) fixedSettings() []postgres.Setting {
 	if _, err := os.Stat(systemSockets); err == nil {
 		sockets += "," + systemSockets
 	}
-	return []postgres.Setting{
+	settings := []postgres.Setting{
 		{Name: "data_directory", Value: s.dir.path},
 		{Name: "hba_file", Value: filepath.Join(s.dir.path, "pg_hba.conf")},
 		{Name: "ident_file", Value: filepath.Join(s.dir.path, "pg_ident.conf")},
@@ -83,13 +95,14 @@ func (s *supervisor) fixedSettings() []postgres.Setting {
 		{Name: "listen_addresses", Value: "*"},
 		{Name: "port", Value: strconv.Itoa(s.config.port)},
 		{Name: "unix_socket_directories", Value: sockets},
-		{Name: "fsync", Value: "on"},
-		{Name: "full_page_writes", Value: "on"},
-		{Name: "wal_log_hints", Value: "on"},
 		{Name: "recovery_min_apply_delay", Value: "0"},
 		{Name: "recovery_target_timeline", Value: "latest"},
 		{Name: "restart_after_crash", Value: "off"}, // it would come back as a standby, unnoticed
 	}
+	for _, name := range postgres.ArchiveReaders {
+		settings = append(settings, postgres.Setting{Name: name})
+	}
+	return append(settings, safeWrites...)
 }
 
 func arguments(settings []postgres.Setting) (args []string) {
@@ -176,36 +189,43 @@ func allowedNetworks(text string) (networks []string) {
 // files that administrators edit are read only if thorough is set, or if something has changed.
 func (s *supervisor) configure(thorough bool) error {
 	s.acceptParameters()
-	settings := settingsText(slices.Concat(defaults, s.parameters, s.archiveSettings(), s.slotSettings(), s.fixedSettings(), []postgres.Setting{
+	include := []postgres.Setting{{Name: "include", Value: filepath.Join(s.dir.path, "postgresql.conf")}}
+	settings := settingsText(slices.Concat(include, defaults, s.parameters, s.archiveSettings(), s.slotSettings(), s.fixedSettings(), []postgres.Setting{
 		{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
 		{Name: "primary_conninfo", Value: s.replication.upstream},
 		{Name: "primary_slot_name", Value: s.replication.slot},
 		{Name: "synchronous_standby_names", Value: standbyNames(s.replication.told, s.config.strict)},
 	}))
-	access := accessRules(s.view.Peers, s.config.allow)
-	written := settings + access + s.config.replicationPassword
-	if written == s.written && !thorough {
+	access, accounts := accessRules(s.view.Peers, s.config.allow), "clusd root "+postgres.Role+"\n"
+	if s.rescuer != "" && !strings.ContainsAny(s.rescuer, "\r\n") {
+		access = "local all " + quoteName(s.rescuer) + " peer map=clusd\n" + access
+		accounts += fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", quoteName(s.rescuer), quoteName(s.dir.owner.name))
+	}
+	shared := settingsText(slices.Concat(defaults, portable(s.parameters), safeWrites))
+	stored := shared + access
+	written := settings + stored + s.config.replicationPassword
+	if thorough = thorough || s.written == ""; written == s.written && !thorough {
 		return nil
 	}
 	s.written = ""
-	settingsErr := s.dir.write(settingsFile, settings)
-	errs := []error{settingsErr, s.run.writePassword(s.dir.owner, s.config.replicationPassword)}
-	for name, change := range map[string]func(string) string{
-		"postgresql.conf":      withInclude,
-		"postgresql.auto.conf": without(func(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" }),
-		"pg_hba.conf":          withBlock(access),
-		"pg_ident.conf":        withBlock("clusd root " + postgres.Role + "\n"),
-	} {
-		err := s.dir.edit(name, change)
-		errs = append(errs, err)
+	errs := []error{
+		directory{s.run.sockets(), s.dir.owner}.write(settingsFile, settings), s.run.writePassword(s.dir.owner, s.config.replicationPassword),
+	}
+	if thorough || stored != s.stored {
+		errs = append(errs, s.dir.write(settingsFile, shared), s.dir.edit("postgresql.conf", withInclude),
+			s.dir.edit("postgresql.auto.conf", without(func(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" })),
+			s.dir.edit("pg_hba.conf", withBlock(access)), s.dir.edit("pg_ident.conf", withBlock(accounts)))
 	}
 	s.server.reload()
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	s.written = written
+	s.written, s.stored = written, stored
 	return nil
 }
+
+// quoteName quotes a name for SQL, pg_hba.conf or pg_ident.conf.
+func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // acceptParameters leaves out the parameters that PostgreSQL refuses. One of them would keep all
 // servers from starting, and from reloading the settings of replication.

@@ -36,7 +36,7 @@ func (s *supervisor) start(blind bool) error {
 	} else if s.failedStarts > 0 {
 		extra = s.raisedLimits()
 	}
-	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path}, arguments(append(s.fixedSettings(), extra...))...), "")
+	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path, "--config-file=" + s.run.settings()}, arguments(append(s.fixedSettings(), extra...))...), "")
 	if err != nil {
 		return err
 	}
@@ -67,6 +67,12 @@ func (s *supervisor) ensureServer() error {
 		return s.lastEnd
 	}
 	return s.start(false)
+}
+
+// misconfigured reports whether the configuration keeps the server from starting. No copy cures that.
+func (s *supervisor) misconfigured() bool {
+	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path)
+	return err != nil
 }
 
 // noteFailedStart is called for a server that has ended before it answered. lastEnd says why.
