@@ -17,6 +17,9 @@ import (
 // diskSize holds a new database and clusd's free-space reserve of 512 MiB.
 const diskSize = 1500 << 20
 
+// dataDiskSize is that of a Node.DataDisk. Only the blocks that are written take space on the host.
+const dataDiskSize = 8 << 30
+
 // Requests of ioctl(2), from linux/fs.h and linux/ext4.h.
 const (
 	ioctlFreeze     = 0xc0045877 // FIFREEZE
@@ -41,9 +44,20 @@ type Disk struct {
 // unique among the disks of this process.
 func NewDisk(tb testing.TB, dir, name string) *Disk {
 	tb.Helper()
+	return newDisk(tb, dir, name, diskSize)
+}
+
+// NewDataDisk is like NewDisk, but the disk is large enough for an application's data.
+func NewDataDisk(tb testing.TB, dir, name string) *Disk {
+	tb.Helper()
+	return newDisk(tb, dir, name, dataDiskSize)
+}
+
+func newDisk(tb testing.TB, dir, name string, size int64) *Disk {
+	tb.Helper()
 	d := &Disk{Dir: dir, group: filepath.Join(Blkio, Prefix()+name)}
 	image := dir + ".img"
-	err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, diskSize), os.Mkdir(dir, 0o700))
+	err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size), os.Mkdir(dir, 0o700))
 	if err == nil {
 		err = Command("", "mkfs.ext4", "-q", "-F", "-m", "0", "-E", "nodiscard", image)
 	}

@@ -27,6 +27,7 @@ type FaultOptions struct {
 	Program  string // a binary to install on the nodes; the default is Clusd()
 
 	Interconnects int  // the default is two
+	DataDisks     bool // with Services: give each node a DataDisk
 	Quarantine    bool // keep the default QuarantineThreshold; otherwise no node is quarantined
 }
 
@@ -58,6 +59,9 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 		}
 		if o.Disks || o.Services {
 			n.Disk = NewDisk(tb, filepath.Join(n.Dir, "disk"), filepath.Base(filepath.Dir(n.Dir))+n.Name)
+		}
+		if o.DataDisks {
+			n.DataDisk = NewDataDisk(tb, filepath.Join(n.Dir, "data"), filepath.Base(filepath.Dir(n.Dir))+n.Name+"data")
 		}
 		if err := os.Mkdir(n.StateDir(), 0o700); err != nil {
 			tb.Fatal(err)

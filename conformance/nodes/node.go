@@ -27,6 +27,9 @@ type Node struct {
 	Disk  *Disk  // nil unless FaultOptions.Disks is set
 	Dir   string // holds the configuration file, the log and StateDir
 
+	// DataDisk is mounted at Dir/data. It is nil unless FaultOptions.DataDisks is set.
+	DataDisk *Disk
+
 	// Program is the path of the node's clusd binary. The default is Clusd().
 	Program string
 

@@ -95,12 +95,19 @@ func Supervise(tb testing.TB, n *Node) *Service {
 	s.wg.Go(s.watch)
 	tb.Cleanup(func() {
 		cancel()
-		if err := errors.Join(n.Disk.Thaw(), n.Disk.Unthrottle()); err != nil {
+		if err := errors.Join(n.Disk.Thaw(), n.thawData(), n.Disk.Unthrottle()); err != nil {
 			tb.Error(err)
 		}
 		s.wg.Wait()
 	})
 	return s
+}
+
+func (n *Node) thawData() error {
+	if n.DataDisk == nil {
+		return nil
+	}
+	return n.DataDisk.Thaw()
 }
 
 // watch follows the node's process and its successors until the service is idle.
@@ -269,7 +276,7 @@ func (s *Service) Throttle(writes int) error {
 }
 
 // PowerOff ends all processes of the machine, so that no packet reports it, and drops all that they
-// have not synced. The next start sees a new boot ID, but the same clock.
+// have not synced. The next start sees a new boot ID, but the same clock. A DataDisk is thawed.
 func (s *Service) PowerOff() error {
 	h := s.node.Host
 	s.mu.Lock()
@@ -278,10 +285,13 @@ func (s *Service) PowerOff() error {
 		return nil
 	}
 	s.off, s.wanted, s.sent = true, false, syscall.SIGKILL
-	err := errors.Join(h.unplug(), os.WriteFile(filepath.Join(h.Group, "cgroup.kill"), []byte("1"), 0))
+	err := errors.Join(h.unplug(), os.WriteFile(filepath.Join(h.Group, "cgroup.kill"), []byte("1"), 0), s.node.thawData())
 	s.mu.Unlock()
 	if err == nil {
 		err = s.node.Disk.LosePower()
+	}
+	if err == nil && s.node.DataDisk != nil {
+		err = s.node.DataDisk.LosePower()
 	}
 	if err == nil && !s.AwaitIdle(Patience) {
 		err = fmt.Errorf("%s has not exited after a loss of power", s.node.Name)

@@ -31,6 +31,7 @@ const (
 // client connects to the servers from the clients' network, which no partition affects.
 type client struct {
 	dial     func(ctx context.Context, network, address string) (net.Conn, error)
+	network  *nodes.Network
 	password string
 
 	running      sync.WaitGroup

@@ -72,8 +72,9 @@ type options struct {
 	timing   string        // a profile; without one, the lease is that of lease
 	lease    time.Duration // the default is short, but outlasts a busy moment
 	programs string        // a directory named bin
-	onDisk   bool          // the data is not in memory, and a loss of power drops what was not synced
+	onDisk   bool          // the data has a disk of its own, where a loss of power drops what was not synced
 	config   string        // extra lines for the configuration files
+	release  string        // the binary of clusd that the nodes begin with
 
 	networks   int  // see sequence.Shape
 	quarantine bool // see nodes.FaultOptions
@@ -127,14 +128,16 @@ func boot(tb testing.TB, o options) *cluster {
 	// The last argument of a node's command is its configuration file.
 	script := "for config; do :; done\nown=" + c.memory + "/$(basename $(dirname $config))\n"
 	if o.onDisk {
-		script += "own=$(dirname $config)/disk/own\n"
+		script += "own=$(dirname $config)/data\n"
 	}
 	if o.programs != "" { // the account postgres may be unable to reach the original
 		script += fmt.Sprintf("mkdir -p %s; mount --bind -o ro '%s' %[1]s\n", filepath.Dir(mountedPrograms), filepath.Dir(filepath.Clean(o.programs)))
 	}
 	names := rig.Names{Clone: name, Group: func(n int) string { return clones.InstanceName(name, fmt.Sprint("NODE", n)) }}
-	c.Rig = rig.Start(tb, o.shape(), names, nodes.FaultOptions{Furnish: script + furnish, Config: o.config, Quarantine: o.quarantine})
-	c.dial = c.Members[0].DialContext
+	c.Rig = rig.Start(tb, o.shape(), names, nodes.FaultOptions{
+		Furnish: script + furnish, Config: o.config, Quarantine: o.quarantine, DataDisks: o.onDisk, Program: o.release,
+	})
+	c.dial, c.network = c.Members[0].DialContext, c.Cluster.Network
 	tb.Cleanup(func() {
 		c.running.Wait()
 		if tb.Failed() {
@@ -174,7 +177,7 @@ const memorySize = "3g"
 // own returns the path by which the test reaches a file below one of a node's own directories.
 func (c *cluster) own(m *rig.Member, path string) string {
 	if c.options.onDisk {
-		return m.Disk.Dir + "/own" + path
+		return m.DataDisk.Dir + path
 	}
 	return c.memory + "/" + m.Name + path
 }

@@ -24,9 +24,8 @@ import (
 // One member of etcd serves them and is never killed, which favors Patroni.
 type patroni struct {
 	client
-	network *nodes.Network
-	memory  string
-	web     http.Client
+	memory string
+	web    http.Client
 }
 
 const patroniConfig = `scope: bench
@@ -53,7 +52,8 @@ watchdog: {mode: "off"}
 func startPatroni(tb testing.TB) *patroni {
 	tb.Helper()
 	need.Programs(tb, "patroni", "etcd", "setpriv", "unshare")
-	p := &patroni{memory: newMemory(tb, 4), network: nodes.NewNetwork(tb, 3, 1)}
+	p := &patroni{memory: newMemory(tb, 4)}
+	p.network = nodes.NewNetwork(tb, 3, 1)
 	p.password, p.dial = "bench", (&nodes.Node{Host: p.network.Hosts[0]}).DialContext
 	p.web = http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: p.dial, DisableKeepAlives: true}}
 	etcd := nodes.ClientAddress(0).String() + ":2379"

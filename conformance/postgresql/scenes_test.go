@@ -165,7 +165,7 @@ const token = "token"
 
 func (c *cluster) mark(m *rig.Member) {
 	c.tb.Helper()
-	c.check(os.WriteFile(filepath.Join(c.data(m), token), nil, 0o644))
+	c.check(os.WriteFile(filepath.Join(c.data(m), token), nil, 0o644), c.sync(m))
 }
 
 // wantMarked checks that the marked directory exists under its name plus one of the suffixes, which

@@ -49,8 +49,8 @@ type Member struct {
 	logRead int      // the length of the part of its log that was checked
 }
 
-// Start forms a cluster. Of the options, the suite sets only Config, Furnish, Program and
-// Quarantine.
+// Start forms a cluster. Of the options, the suite sets only Config, DataDisks, Furnish, Program
+// and Quarantine.
 func Start(tb testing.TB, shape sequence.Shape, names Names, o nodes.FaultOptions) *Rig {
 	tb.Helper()
 	need.Programs(tb, "ip", "nft", "mkfs.ext4")
