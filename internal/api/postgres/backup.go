@@ -1,0 +1,89 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// BackupAction is what a BackupCall asks of a node.
+type BackupAction string
+
+// The type answers these actions for any repository, and an instance also for its own.
+const (
+	// WriteProof writes a file named after Token and Node. It refuses a pgBackRest that is missing or
+	// too old. A running instance also refuses the repository of another database.
+	WriteProof BackupAction = "write-proof"
+	// ReadProofs checks that the node sees the files that Nodes have written.
+	ReadProofs   BackupAction = "read-proofs"
+	RemoveProofs BackupAction = "remove-proofs"
+	ListBackups  BackupAction = "list"
+)
+
+// Only the instance of the primary answers these. Repeat the call with the same Token while the
+// answer is Pending.
+const (
+	BackUpNow BackupAction = "back-up"
+	// FlushArchive makes every moment before the call one to which the database can be restored.
+	FlushArchive BackupAction = "flush"
+)
+
+// BackupCallTime is the longest that a node takes to answer a BackupCall.
+const BackupCallTime = 20 * time.Second
+
+// BackupCall is the input of the control code by which the server asks one node about backups.
+type BackupCall struct {
+	Action BackupAction `json:"action"`
+	// Repository is a result of ParseRepository. An instance takes its own if this is zero, and its
+	// own keys if this has none and the same endpoint.
+	Repository Repository `json:"repository,omitzero"`
+	// User and BinDirectory are the properties of the clone. An instance takes its own.
+	User         string `json:"user,omitempty"`
+	BinDirectory string `json:"binDirectory,omitempty"`
+
+	Token string   `json:"token,omitempty"` // up to 64 letters and digits, new for each operation
+	Node  string   `json:"node,omitempty"`  // the name of the node that is asked
+	Nodes []string `json:"nodes,omitempty"`
+	Full  bool     `json:"full,omitempty"` // otherwise the schedule decides the kind of the backup
+}
+
+// BackupAnswer is the output of that code.
+type BackupAnswer struct {
+	Fault   string   `json:"fault,omitempty"` // a clause that says why the action has failed
+	Pending bool     `json:"pending,omitempty"`
+	Backups []Backup `json:"backups,omitempty"` // the oldest first; BackUpNow returns the new one
+}
+
+// Backup is one backup in a repository.
+type Backup struct {
+	Label string `json:"label"`
+	Kind  string `json:"kind"` // full, or incr for the changes since the last backup
+	// Stanza is pgBackRest's name for a series of backups. A forced promotion begins a new one.
+	Stanza      string    `json:"stanza"`
+	Major       int       `json:"major"`
+	Began       time.Time `json:"began"`
+	Ended       time.Time `json:"ended"`             // the earliest time to which it can be restored
+	Bytes       uint64    `json:"bytes"`             // of the database
+	StoredBytes uint64    `json:"storedBytes"`       // that it adds to the repository
+	Damaged     bool      `json:"damaged,omitempty"` // it has pages with wrong checksums
+	FirstWAL    string    `json:"firstWal"`
+}
+
+// ChooseBackup returns the backup from which a restore to a time begins. The zero time is the end
+// of the archive.
+func ChooseBackup(list []Backup, target, now time.Time) (Backup, error) {
+	switch {
+	case len(list) == 0:
+		return Backup{}, errors.New("the repository has no backup")
+	case target.After(now):
+		return Backup{}, fmt.Errorf("%s is in the future: give no time to restore all that is archived", target.Format(time.RFC3339))
+	}
+	for _, b := range slices.Backward(list) {
+		if target.IsZero() || !target.Before(b.Ended) {
+			return b, nil
+		}
+	}
+	return Backup{}, fmt.Errorf("%s is before the oldest backup: the earliest time to restore is %s",
+		target.Format(time.RFC3339), list[0].Ended.Format(time.RFC3339))
+}
