@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -53,4 +55,11 @@ func sets(name string) func(entry string) bool {
 		own, _, _ := strings.Cut(entry, "=")
 		return strings.EqualFold(strings.TrimSpace(own), strings.TrimSpace(name))
 	}
+}
+
+// Digest identifies the entries of PropParameters and PropAccessRules. An instance reports it when
+// it has applied or refused each of them.
+func Digest(parameters, rules []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", parameters, rules))
+	return hex.EncodeToString(sum[:8])
 }

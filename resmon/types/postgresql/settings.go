@@ -1,6 +1,7 @@
 package postgresql
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -51,12 +52,13 @@ func portable(settings []postgres.Setting) []postgres.Setting {
 
 // configuration is the state of the files of settings.
 type configuration struct {
-	written    string             // the configuration that is in the files
-	stored     string             // the part of it that is in the data directory
-	rescuer    string             // a superuser as which root may log on, while postgres.Role is being repaired
-	offered    []postgres.Setting // the parameters that were checked last
-	parameters []postgres.Setting // those that PostgreSQL accepts
-	refused    string             // why it refuses another
+	written           string             // the configuration that is in the files
+	stored            string             // the part of it that is in the data directory
+	rescuer           string             // a superuser as which root may log on, while postgres.Role is being repaired
+	authority, judged string             // for the report
+	offered           []postgres.Setting // the parameters that were checked last
+	parameters        []postgres.Setting // those that PostgreSQL accepts
+	refused           string             // why it refuses another
 }
 
 // replication is the part of the configuration that follows the record.
@@ -251,3 +253,9 @@ func (s *supervisor) acceptParameters() {
 		}
 	}
 }
+
+func (s *supervisor) runTrials(context.Context) {}
+
+func (s *supervisor) runApplication(context.Context) {}
+
+func (s *supervisor) sslMode() string { return "prefer" }
