@@ -55,7 +55,11 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = MachineVersion
+const CommandVersion = DatabaseVersion
+
+// DatabaseVersion is the first version whose nodes back up PostgreSQL, and obey its properties for
+// TLS, access rules and the WAL directory. See AllKnow.
+const DatabaseVersion = 11
 
 // MachineVersion is the first version whose nodes tell a copy of a node from its original. The
 // other features of the same release share the number. See AllKnow.

@@ -41,6 +41,15 @@ func (tx *Tx) OpenSecret(name string, data []byte) ([]byte, error) {
 	return tx.unseal(hiddenSecret+name, data)
 }
 
+// SealSecret encrypts data for OpenSecret, and stores nothing.
+func (tx *Tx) SealSecret(name string, data []byte) ([]byte, error) {
+	c, err := SecretsCipher(tx.home)
+	if err != nil {
+		return nil, err
+	}
+	return c.Seal(nil, nil, data, []byte(hiddenSecret+name)), nil
+}
+
 // SecretsFile returns the path of the key that encrypts the cluster's secrets. It is beside the
 // database directory, not in it. All nodes have the same key, and receive it when they join.
 func SecretsFile(dir string) string { return filepath.Clean(dir) + ".key" }

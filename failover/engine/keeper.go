@@ -119,10 +119,11 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	nodes, nodesErr := schema.Nodes(tx)
 	states, statesErr := tx.NodeStates()
 	addresses, addressesErr := nodeAddresses(tx, nodes)
-	if err := errors.Join(recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
+	names, namesErr := clientNames(tx, live)
+	if err := errors.Join(namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
-	view, suffix := &types.CloneView{Record: record}, strings.ToLower(c.Name)
+	view, suffix := &types.CloneView{Record: record, Names: names}, strings.ToLower(c.Name)
 	for _, n := range nodes {
 		if _, at := c.On(n.ID); at < 0 {
 			continue
@@ -142,6 +143,53 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 		view.Peers = append(view.Peers, peer)
 	}
 	return view, nil
+}
+
+// clientNames returns the addresses and host names by which clients reach the primary, sorted.
+func clientNames(tx *registry.Tx, clone *failover.CloneLive) (names []string, err error) {
+	for _, role := range clone.Roles {
+		members, failed := groupMates(tx, role)
+		err = errors.Join(err, failed)
+		for _, id := range members {
+			if p, _, unread := Provider(tx, id); !errors.Is(unread, registry.ErrNotFound) {
+				names, err = append(names, namesOf(p)...), errors.Join(err, unread)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// groupMates returns the IDs of the resources in the group of a resource.
+func groupMates(tx *registry.Tx, id string) ([]string, error) {
+	l, err := peek[failover.ResourceLive](tx, resourceRecord(id))
+	if err != nil || l == nil || l.Group == "" {
+		return nil, err
+	}
+	key, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\`+l.Group)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return tx.Strings(key, schema.ValContains)
+}
+
+// namesOf returns the address or the host names that a resource provides.
+func namesOf(p types.Provider) []string {
+	text := func(name string) string { return strings.ToLower(strings.Trim(p.Properties.Text(name), " .")) }
+	switch strings.ToLower(p.Type) {
+	case "ip address", "ipv6 address":
+		if address, err := netip.ParseAddr(text("Address")); err == nil && !address.IsUnspecified() {
+			return []string{address.WithZone("").String()}
+		}
+	case "network name":
+		if host := cmp.Or(text("DnsName"), text("Name")); host != "" {
+			return []string{host, strings.TrimSuffix(host+"."+text("DnsZone"), ".")}
+		}
+	}
+	return nil
 }
 
 // roleNodes returns the nodes on which a role of a clone may be running.

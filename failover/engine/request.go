@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/control"
 	"clusd/resmon"
 )
 
@@ -98,6 +99,21 @@ type controlCall struct {
 	Type        string `json:"type,omitempty"`
 	Code        uint32 `json:"code"`
 	In          []byte `json:"in,omitempty"`
+	Sealed      bool   `json:"sealed,omitempty"` // In is encrypted
+}
+
+// sealedInput names the encrypted input of a controlCall.
+const sealedInput = "control"
+
+// store writes the call as a record. The log of the database keeps that on every node's disk.
+func (c controlCall) store(tx *registry.Tx, record string) (err error) {
+	if row, _ := control.Find(c.Code); row.Secret {
+		if c.In, err = tx.SealSecret(sealedInput, c.In); err != nil {
+			return err
+		}
+		c.Sealed = true
+	}
+	return put(tx, record, c)
 }
 
 // controlAnswer is the result of a controlCall.
@@ -139,7 +155,7 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 		if down := c.find(tx); down != nil || c.Incarnation != was { // it went down before the wait was registered
 			return cmp.Or(down, ErrNoOwner)
 		}
-		return put(tx, record, c)
+		return c.store(tx, record)
 	})
 	if err != nil {
 		if record != "" {
@@ -167,6 +183,15 @@ func (c *controlCall) find(tx *registry.Tx) error {
 
 func (e *Engine) controlHere(ctx context.Context, c controlCall) ([]byte, uint32, error) {
 	r := resmon.ControlRequest{Code: c.Code, In: c.In, Resource: resmon.Resource{Type: c.Type}}
+	if c.Sealed {
+		err := e.db.Local(func(tx *registry.Tx) (err error) {
+			r.In, err = tx.OpenSecret(sealedInput, c.In)
+			return err
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+	}
 	if c.Resource != "" {
 		err := e.db.Local(func(tx *registry.Tx) (err error) {
 			r.Resource, err = loadResource(tx, c.Resource, &nodeInfo{node: e.node})

@@ -52,7 +52,7 @@ func (c *checker) valuesAtStart(o *bulk.Object) ([]registry.Value, error) {
 	setSecret := func(name string) {
 		merged[registry.FoldName(name)] = registry.Value{Name: name, Type: registry.TypeSZ, Data: registry.EncodeSZ(name)}
 	}
-	if generated := restypes.Find(e.kind).GeneratedSecret; generated != "" {
+	for _, generated := range restypes.Find(e.kind).GeneratedSecrets {
 		setSecret(generated)
 	}
 	stored, err := e.asOwner().List(c.tx)

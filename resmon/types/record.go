@@ -46,6 +46,8 @@ type CloneView struct {
 	Record string     `json:"record,omitempty"`
 	Peers  []PeerView `json:"peers"`           // all instances, by node ID
 	Named  string     `json:"named,omitempty"` // the node that an administrator has named as the primary
+	// Names are the addresses and host names in the groups of the primary role, online or not.
+	Names []string `json:"names,omitempty"`
 }
 
 // PeerView describes an instance of a clone.

@@ -50,6 +50,13 @@ var (
 	Rebalance         = JSON[balance.Move, int]{Code: 0x076008c6, Access: All} // begins one move of the plan; returns 1
 	ReadKeys          = JSON[None, Keys]{Code: 0x07200901, Access: AllUnaudited}
 
+	// CreateDatabase is like CreatePostgreSQL, where older servers ignore the newer fields.
+	CreateDatabase      = JSON[postgres.CreateRequest, *postgres.CreateResult]{Code: 0x0760080e, Access: All}
+	ChangeSettings      = JSON[postgres.SettingsChange, int]{Code: 0x07600812, Access: All} // returns 1
+	SetDatabaseBackup   = JSON[postgres.BackupPolicy, int]{Code: 0x07600816, Access: All}   // returns 1
+	ListDatabaseBackups = JSON[string, postgres.BackupList]{Code: 0x07200819, Access: Read} // takes the name of the clone
+	BackUpDatabase      = JSON[postgres.BackupRequest, postgres.BackupAnswer]{Code: 0x0760081e, Access: All}
+
 	ListReceivers  = JSON[None, []alert.Summary]{Code: 0x07200a01, Access: AllUnaudited}
 	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1
 	RemoveReceiver = JSON[alert.Request, int]{Code: 0x07600a0a, Access: All} // returns 1
@@ -97,6 +104,13 @@ const (
 	SurveyPostgreSQL = 0x02000801 // asks the type PostgreSQL whether one node can run a new database
 )
 
+// Codes that ask one node about the backups of a database. They lack the user bits, so no client
+// can send them.
+const (
+	CallPostgreSQLRepository = 0x02000805 // to the type PostgreSQL
+	CallPostgreSQLBackup     = 0x01000809 // to an instance
+)
+
 // Codes of several classes. The sender adds the class in the top byte.
 const (
 	ExplainCommon  = 0x00a00409 // says why SET_COMMON_PROPERTIES would refuse a list
@@ -127,6 +141,8 @@ var Table = []Row{
 	{Code: ReadOutput, Access: AllUnaudited, Request: "output.Query", Reply: "output.Page"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
+	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
+	{Code: CallPostgreSQLBackup, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: SetMaintenance, Classes: withMaintenance, Access: All, Request: "DWORD"},

@@ -47,6 +47,7 @@ type Row struct {
 	Request, Reply string
 
 	Action string // if set, the code is audited under this name
+	Secret bool   // the request is encrypted while the database carries it to another node
 }
 
 // JSON describes a code of the cluster with the types that it exchanges as JSON.

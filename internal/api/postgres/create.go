@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 
 	"clusd/internal/api/bulk"
@@ -20,6 +22,7 @@ type SurveyRequest struct {
 	BinDirectory  string `json:"binDirectory,omitempty"`
 	User          string `json:"user,omitempty"`
 	Adopt         string `json:"adopt,omitempty"`
+	WALDirectory  string `json:"walDirectory,omitempty"`
 
 	Address netip.Addr `json:"address,omitzero"` // of the database, if it gets one
 }
@@ -38,6 +41,52 @@ type CreateRequest struct {
 	Password   string          `json:"password,omitempty"`
 	Properties []bulk.Property `json:"properties,omitempty"` // further properties of the clone
 	DryRun     bool            `json:"dryRun,omitempty"`
+	// EmptyUnlogged accepts that the adoption empties the unlogged tables.
+	EmptyUnlogged bool `json:"emptyUnlogged,omitempty"`
+
+	CreateOptions
+}
+
+// CreateOptions are the fields of a CreateRequest that need control.CreateDatabase.
+type CreateOptions struct {
+	Database string `json:"database,omitempty"` // of an application
+	Owner    string `json:"owner,omitempty"`
+	// OwnerPassword is generated like CreateRequest.Password.
+	OwnerPassword string   `json:"ownerPassword,omitempty"`
+	TLS           string   `json:"tls,omitempty"`
+	WALDirectory  string   `json:"walDirectory,omitempty"`
+	Restore       *Restore `json:"restore,omitempty"`
+}
+
+// Restore says from which backups a new database is made. It has either From or Repository.
+type Restore struct {
+	From       string     `json:"from,omitempty"` // the clone whose repository and settings are taken
+	Repository Repository `json:"repository,omitzero"`
+	Time       string     `json:"time,omitempty"` // see ParseRestoreTime
+}
+
+// Has reports whether Properties has one of some names.
+func (r *CreateRequest) Has(names ...string) bool {
+	return slices.ContainsFunc(r.Properties, func(p bulk.Property) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.Name) })
+	})
+}
+
+// GeneratePasswords fills in the passwords that a new database lacks, and returns those. The roles
+// of an adopted or restored database keep theirs.
+func (r *CreateRequest) GeneratePasswords() (superuser, owner string) {
+	if r.Adopt != "" || r.Restore != nil || r.Has(PropAdopt, PropRestoreRepository) {
+		return "", ""
+	}
+	if r.Password == "" && !r.Has(PropPassword) {
+		superuser = rand.Text()
+		r.Password = superuser
+	}
+	if (r.Database != "" || r.Has(PropDatabase)) && r.OwnerPassword == "" && !r.Has(PropOwnerPassword) {
+		owner = rand.Text()
+		r.OwnerPassword = owner
+	}
+	return superuser, owner
 }
 
 // CreateResult is the output of control.CreatePostgreSQL.
@@ -52,6 +101,15 @@ type CreateResult struct {
 	// Another node may have newer data, so the database waits until an administrator names its
 	// primary.
 	Unconfirmed string `json:"unconfirmed,omitempty"`
+	Unlogged    bool   `json:"unlogged,omitempty"` // the adoption empties unlogged tables
+
+	// These are like Password and Command, for the database of an application.
+	Database      string `json:"database,omitempty"`
+	Owner         string `json:"owner,omitempty"`
+	OwnerPassword string `json:"ownerPassword,omitempty"`
+	OwnerCommand  string `json:"ownerCommand,omitempty"`
+
+	Warning string `json:"warning,omitempty"`
 }
 
 // AddressName returns the name of the resource that holds the address of a database.
@@ -59,18 +117,36 @@ func AddressName(clone string) string { return clone + "-address" }
 
 var plainWord = regexp.MustCompile(`^[\w.:-]+$`)
 
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
 // SetPassword sets Password, which may be "", and derives Command.
 func (r *CreateResult) SetPassword(password string) {
-	r.Password, r.Command = password, "psql -h "+r.Address
+	r.Password, r.Command = password, r.psql(Superuser, password)
+}
+
+// SetOwnerPassword is SetPassword for the Owner, if there is a Database.
+func (r *CreateResult) SetOwnerPassword(password string) {
+	switch command := r.psql(r.Owner, password); {
+	case r.Database == "":
+	case plainWord.MatchString(r.Database):
+		r.OwnerPassword, r.OwnerCommand = password, command+" -d "+r.Database
+	default: // -d could take the name for a connection string
+		r.OwnerPassword, r.OwnerCommand = password, "PGDATABASE="+shellWord(r.Database)+" "+command
+	}
+}
+
+func (r *CreateResult) psql(role, password string) string {
+	command := "psql -h " + r.Address
 	if r.Port != DefaultPort {
-		r.Command += fmt.Sprint(" -p ", r.Port)
+		command += fmt.Sprint(" -p ", r.Port)
 	}
-	r.Command += " -U " + Superuser
-	if password == "" {
-		return
+	if password != "" {
+		command = "PGPASSWORD=" + shellWord(password) + " " + command
 	}
-	if !plainWord.MatchString(password) {
-		password = "'" + strings.ReplaceAll(password, "'", `'\''`) + "'"
-	}
-	r.Command = "PGPASSWORD=" + password + " " + r.Command
+	return command + " -U " + shellWord(role)
 }

@@ -33,7 +33,7 @@ type Facts struct {
 	ReportsReplication bool     // each instance publishes the state of its copy
 	Witness            bool     // the cluster database uses its secrets, and the resource does not
 	Secrets            []string // the properties that are always secrets
-	GeneratedSecret    string   // the secret that the cluster generates if it is missing
+	GeneratedSecrets   []string // the secrets that the cluster generates if they are missing
 	LinuxProperties    []string // a resource that is imported from Windows needs one of these
 
 	Status Status

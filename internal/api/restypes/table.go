@@ -45,7 +45,10 @@ var table = []Facts{
 	{Type: "Cloud Witness", BuiltIn: true, Single: true, Witness: true, Secrets: []string{"PrimaryKey", "PrimaryToken"}},
 	{
 		Type: postgres.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, ReportsReplication: true, PromoteByScore: true,
-		Secrets: []string{postgres.PropPassword, postgres.PropReplicationPassword}, GeneratedSecret: postgres.PropReplicationPassword,
+		Secrets: append([]string{
+			postgres.PropPassword, postgres.PropReplicationPassword, postgres.PropOwnerPassword, postgres.PropTLSSecret,
+		}, postgres.RepositorySecrets...),
+		GeneratedSecrets: []string{postgres.PropReplicationPassword, postgres.PropTLSSecret},
 	},
 
 	{Type: "ocf:heartbeat:Filesystem", WritesDisk: true, TextParameter: "force_unmount"},

@@ -121,7 +121,7 @@ func (m *Manifest) omissions() (notes []note) {
 
 // isGenerated reports whether the cluster gives a clone that lacks a secret a new one.
 func isGenerated(kind, secret string) bool {
-	return secret != "" && fold(secret) == fold(restypes.Find(kind).GeneratedSecret)
+	return slices.ContainsFunc(restypes.Find(kind).GeneratedSecrets, func(name string) bool { return fold(name) == fold(secret) })
 }
 
 // secrets reads the markers of a resource or of a clone's template.

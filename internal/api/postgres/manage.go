@@ -1,0 +1,42 @@
+package postgres
+
+// This file has the requests by which clients manage an existing database.
+
+// SettingsChange changes single entries of PropParameters and PropAccessRules, all or none.
+type SettingsChange struct {
+	Name  string   `json:"name"`            // of the clone
+	Set   []string `json:"set,omitempty"`   // as NAME=VALUE
+	Reset []string `json:"reset,omitempty"` // the names of settings that are set
+
+	RemoveRules []string `json:"removeRules,omitempty"`
+	AddRules    []string `json:"addRules,omitempty"` // they follow the other rules
+	First       bool     `json:"first,omitempty"`    // they precede the others instead
+}
+
+// BackupPolicy says where and when a database is backed up. A zero field is not changed.
+type BackupPolicy struct {
+	Name         string     `json:"name"` // of the clone
+	Repository   Repository `json:"repository,omitzero"`
+	Schedule     string     `json:"schedule,omitempty"`
+	FullSchedule string     `json:"fullSchedule,omitempty"`
+	Keep         uint32     `json:"keep,omitempty"`
+
+	Force bool `json:"force,omitempty"` // the proof may leave out the nodes that are down
+	Off   bool `json:"off,omitempty"`   // the clone forgets its repository and the keys
+}
+
+// BackupList describes the backups of a database. It is empty while backups are off.
+type BackupList struct {
+	Repository   string   `json:"repository,omitempty"`
+	Schedule     string   `json:"schedule,omitempty"`
+	FullSchedule string   `json:"fullSchedule,omitempty"`
+	Keep         uint32   `json:"keep,omitempty"`
+	Backups      []Backup `json:"backups"` // the oldest first
+}
+
+// BackupRequest begins a backup. Repeat it with the same Token while the answer is Pending.
+type BackupRequest struct {
+	Name  string `json:"name"`  // of the clone
+	Token string `json:"token"` // see BackupCall
+	Full  bool   `json:"full,omitempty"`
+}
