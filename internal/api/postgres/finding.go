@@ -16,6 +16,7 @@ const (
 	Busy               FindingKind = "database-busy"           // no free connection, or a slow disk
 	PrimaryUnreachable FindingKind = "primary-unreachable"     // a standby cannot connect to it
 	ForeignStream      FindingKind = "foreign-stream"          // a replica uses the name of a member
+	CommitsMissing     FindingKind = "commits-missing"         // a kept directory has WAL that the primary has lost
 	ArchiveFailing     FindingKind = "archive-failing"
 	BackupFailing      FindingKind = "database-backup-failing"
 	BackupOld          FindingKind = "database-backup-old"

@@ -41,6 +41,15 @@ type Report struct {
 	Run            string `json:"run,omitempty"`            // differs for each start of the server
 
 	Findings []Finding `json:"findings,omitempty"` // sorted by kind
+	Position *Position `json:"position,omitempty"` // set while the database has no primary
+}
+
+// Position says where the WAL of a member ends. It was read after the primary of Term had stopped.
+type Position struct {
+	Member string `json:"member"` // the ID
+	Epoch  string `json:"epoch"`
+	Term   uint64 `json:"term"`
+	Point
 }
 
 // ReportAttribute returns the name of the node attribute that holds the Report of an instance.
@@ -112,6 +121,9 @@ type Survey struct {
 	Managed bool     `json:"managed,omitempty"` // the directory to adopt has belonged to a clone before
 	Allow   []string `json:"allow,omitempty"`   // the networks that an earlier clone admitted to that directory
 	Faults  []string `json:"faults,omitempty"`  // clauses that say why the node cannot run the database
+
+	Unlogged     bool   `json:"unlogged,omitempty"`     // the directory to adopt has unlogged tables
+	WALDirectory string `json:"walDirectory,omitempty"` // where its link pg_wal points
 
 	AddressHolder string `json:"addressHolder,omitempty"` // the MAC of a machine with the address
 }

@@ -8,6 +8,12 @@ import (
 // LSN is a position in the write-ahead log (WAL).
 type LSN uint64
 
+// Point is the end of a complete record of the WAL. Timeline is 0 if it is unknown.
+type Point struct {
+	Timeline uint64 `json:"timeline"`
+	LSN      LSN    `json:"lsn"`
+}
+
 // Member is one data directory. A directory gets a new ID when it is created, copied or rewound.
 type Member struct {
 	Node string `json:"node"` // in lower case
