@@ -20,7 +20,10 @@ const (
 	ArchiveFailing     FindingKind = "archive-failing"
 	BackupFailing      FindingKind = "database-backup-failing"
 	BackupOld          FindingKind = "database-backup-old"
-	SettingIgnored     FindingKind = "setting-ignored" // refused, rolled back or overridden
+	SettingIgnored     FindingKind = "setting-ignored"     // clusd overrides it
+	SettingRefused     FindingKind = "setting-refused"     // left out or rolled back
+	SettingsDiffer     FindingKind = "settings-differ"     // ALTER SYSTEM has changed one node
+	ApplicationMissing FindingKind = "application-missing" // its database or role cannot be created
 	TLSFailing         FindingKind = "database-tls-failing"
 	LowSpace           FindingKind = "database-disk-low"
 	WALRetained        FindingKind = "wal-retained"        // by a slot that nobody reads

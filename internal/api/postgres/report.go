@@ -40,6 +40,9 @@ type Report struct {
 	Kept           string `json:"kept,omitempty"`           // a directory with data that may exist nowhere else
 	Run            string `json:"run,omitempty"`            // differs for each start of the server
 
+	Authority string `json:"authority,omitempty"` // the certificate that signs the server's, as PEM
+	Settings  string `json:"settings,omitempty"`  // the digest of the settings that it has judged
+
 	Findings []Finding `json:"findings,omitempty"` // sorted by kind
 	Position *Position `json:"position,omitempty"` // set while the database has no primary
 }
