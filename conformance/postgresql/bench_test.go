@@ -7,9 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/timing"
 )
@@ -23,36 +26,113 @@ type contender interface {
 	switchover(from, to int) error
 	// commitOn returns when a client has committed on one of the members.
 	commitOn(members ...int) error
+	member(number int) *rig.Member
+	// hosts returns what a client must know to find the primary.
+	hosts() string
+
+	// These are the methods of client.
+	query(host, sql string, results ...any) error
+	probe(limit time.Duration, hosts ...string) error
+	pgbench(ctx context.Context, hosts string, args ...string) (string, error)
+	populate(ctx context.Context, hosts string, megabytes int) error
+	startLoad(ctx context.Context, hosts string, more ...string) *load
 }
 
 // times are the results of the rounds, in seconds.
 type times struct{ failover, rejoin, switchover []float64 }
 
-// BenchmarkBesidePatroni measures both databases in ROUNDS rounds. A round takes about 80 s.
+// benchSettings are those of both databases. All but the last are PostgreSQL's defaults.
+var benchSettings = []string{
+	"shared_buffers=128MB", "max_connections=100", "autovacuum=on", "min_wal_size=80MB", "max_wal_size=1GB", "wal_keep_size=256MB",
+}
+
+const (
+	benchSize = 150 // megabytes
+	// benchRate is the load during the faults, so that both have equally much to recover.
+	benchRate = "--rate=500"
+	// hungLimit ends the wait for the replacement of a hung primary.
+	hungLimit = 45 * time.Second
+)
+
+// BenchmarkBesidePatroni measures both databases under pgbench. Each has its default timing, and a
+// disk for each member. It takes two minutes, and 80 s for each of ROUNDS rounds.
 func BenchmarkBesidePatroni(b *testing.B) {
 	rounds := number(b, "ROUNDS", 3)
-	var ours, theirs times
-	var pauses []float64
-	b.Run("clusd", func(b *testing.B) {
-		c := start(b, options{timing: timing.Standard})
-		ours = measure(b, measured{c}, rounds)
-		for range rounds {
-			pauses = append(pauses, c.pauseWithoutStandby().Seconds())
-		}
-		c.verify()
-		b.ReportMetric(slices.Max(pauses), "worst-pause-s")
-	})
-	b.Run("Patroni", func(b *testing.B) { theirs = measure(b, startPatroni(b), rounds) })
-	if b.Failed() || pauses == nil || theirs.failover == nil { // -bench may select one
-		return
+	c := form(b, options{timing: timing.Standard, onDisk: true})
+	c.create(parameters(benchSettings...))
+	both := [2]contender{measured{c}, startPatroni(b)}
+	if own, other := prepare(b, both[0]), prepare(b, both[1]); own != other {
+		b.Fatalf("the conditions differ:\nclusd:   %s\nPatroni: %s", own, other)
 	}
-	compare := func(what string, own, other []float64, target float64) {
-		b.Logf("%s: clusd %.2f s, Patroni %.2f s, ratio %.2f, target at most %.2f", what, median(own), median(other), median(own)/median(other), target)
+	compare := func(what string, own, other []float64, target string) {
+		b.Logf("%s: clusd %.2f %.2f, Patroni %.2f %.2f, ratio %.2f, target %s", what, median(own), own, median(other), other, median(own)/median(other), target)
 	}
-	compare("primary's node killed, to the next commit", ours.failover, theirs.failover, 0.2)
-	compare("switchover, to the next commit", ours.switchover, theirs.switchover, 0.5)
-	compare("old primary started, to three members", ours.rejoin, theirs.rejoin, 0.5)
-	b.Logf("longest pause of commits when one of two standbys is lost: clusd %.2f s, target under 1 s", slices.Max(pauses))
+	var rates [2][]float64
+	for _, i := range slices.Repeat([]int{0, 1, 1, 0}, rounds) { // so that a drift of the machine favors neither
+		out, err := both[i].pgbench(b.Context(), both[i].hosts(), "--no-vacuum", "--client=8", "--time=5")
+		c.check(err)
+		rates[i] = append(rates[i], figure(out, "tps = "))
+	}
+	compare("transactions per second", rates[0], rates[1], "at least 1")
+	ours, theirs := measure(b, both[0], rounds), measure(b, both[1], rounds)
+	compare("primary's node killed, seconds to the next commit", ours.failover, theirs.failover, "at most 0.2")
+	compare("switchover, seconds to the next commit", ours.switchover, theirs.switchover, "at most 0.5")
+	compare("old primary started, seconds to three members", ours.rejoin, theirs.rejoin, "at most 0.5")
+
+	var hung [2]string
+	var errs [2]error
+	var wg sync.WaitGroup
+	for i, db := range both { // both mostly wait
+		wg.Go(func() { hung[i], errs[i] = replaceHung(b.Context(), db) })
+	}
+	wg.Wait()
+	c.check(errs[:]...)
+	b.Logf("postmaster stopped, to the next commit of a new session: clusd %s, Patroni %s, target at most 30 s", hung[0], hung[1])
+	c.serve()
+	b.Logf("longest pause of commits when one of two standbys is lost: clusd %.2f s, target under 1 s", c.pauseWithoutStandby().Seconds())
+	c.verify()
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(median(rates[0]), "tps")
+	b.ReportMetric(median(ours.failover), "failover-s")
+}
+
+// prepare fills a database, and returns the conditions on which its speed depends.
+func prepare(b *testing.B, db contender) (conditions string) {
+	b.Helper()
+	const sql = `SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) || ' streams with TLS: ' ||
+		(SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl) FROM pg_settings
+		WHERE name ~ '^(server_version|shared_buffers|max_connections|autovacuum|m.._wal_size|wal_(level|log_hints|keep_size|compression))$'
+		OR name IN ('fsync', 'synchronous_commit', 'full_page_writes', 'data_checksums', 'archive_mode', 'ssl')`
+	primary, _, err := db.whole()
+	if err == nil {
+		host := db.member(primary).Address()
+		err = errors.Join(db.populate(b.Context(), host, benchSize), db.query(host, "CHECKPOINT"), db.query(host, sql, &conditions))
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return conditions
+}
+
+// replaceHung stops the primary's postmaster, and says when a new session commits again.
+func replaceHung(ctx context.Context, db contender) (string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	db.startLoad(ctx, db.hosts(), benchRate)
+	primary, _, err := db.whole()
+	if err != nil {
+		return "", err
+	}
+	time.Sleep(calm)
+	began := time.Now()
+	if err = stopPostmaster(db.member(primary)); err != nil {
+		return "", err
+	}
+	result := fmt.Sprint("not within ", hungLimit)
+	if db.probe(hungLimit, strings.Split(db.hosts(), ",")...) == nil {
+		result = fmt.Sprintf("%.1f s", time.Since(began).Seconds())
+	}
+	return result, continueServer(db.member(primary))
 }
 
 func median(list []float64) float64 {
@@ -62,6 +142,9 @@ func median(list []float64) float64 {
 
 func measure(b *testing.B, db contender, rounds int) (t times) {
 	b.Helper()
+	ctx, cancel := context.WithCancel(b.Context())
+	defer cancel()
+	l := db.startLoad(ctx, db.hosts(), benchRate)
 	var primary, standby int
 	whole := func() (err error) {
 		primary, standby, err = db.whole()
@@ -77,7 +160,7 @@ func measure(b *testing.B, db contender, rounds int) (t times) {
 		return time.Since(began).Seconds()
 	}
 	for range rounds {
-		timed(whole, func() error { return db.commitOn(primary) })
+		timed(whole, l.awaitProgress, l.awaitProgress) // the first may be that of the last round
 		old := primary
 		t.failover = append(t.failover, timed(func() error { return db.kill(old) }, func() error { return db.commitOn((old+1)%3, (old+2)%3) }))
 		t.rejoin = append(t.rejoin, timed(func() error { return db.start(old) }, whole))
@@ -86,17 +169,13 @@ func measure(b *testing.B, db contender, rounds int) (t times) {
 		t.switchover = append(t.switchover, timed(func() error { return db.commitOn(standby) }))
 		timed(func() error { return <-answered })
 	}
-	b.Logf("failover %.2f, rejoin %.2f, switchover %.2f", t.failover, t.rejoin, t.switchover)
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(median(t.failover), "failover-s")
-	b.ReportMetric(median(t.rejoin), "rejoin-s")
-	b.ReportMetric(median(t.switchover), "switchover-s")
+	timed(func() error { return l.check(db.member(standby).Address()) })
 	return t
 }
 
 // probe returns when one of the hosts has acknowledged a commit.
-func (c *client) probe(hosts ...string) error {
-	return nodes.Poll(context.Background(), patience(), func() (err error) {
+func (c *client) probe(limit time.Duration, hosts ...string) error {
+	return nodes.Poll(context.Background(), limit, func() (err error) {
 		for _, host := range hosts {
 			failed := c.query(host, "CREATE TABLE IF NOT EXISTS probes (n int); INSERT INTO probes VALUES (1)")
 			if failed == nil {
@@ -112,6 +191,9 @@ func (c *client) probe(hosts ...string) error {
 // measured is a cluster as a contender.
 type measured struct{ *cluster }
 
+func (m measured) hosts() string                 { return floating }
+func (m measured) member(number int) *rig.Member { return m.Members[number] }
+
 func (m measured) kill(member int) error  { return m.Members[member].Service.PowerOff() }
 func (m measured) start(member int) error { return m.Members[member].Service.Start() }
 
@@ -122,11 +204,11 @@ func (m measured) switchover(_, to int) error {
 // commitOn also waits for the floating address, which is all that a client knows.
 func (m measured) commitOn(members ...int) error {
 	if len(members) == 1 {
-		if err := m.probe(m.Members[members[0]].Address()); err != nil {
+		if err := m.probe(patience(), m.Members[members[0]].Address()); err != nil {
 			return err
 		}
 	}
-	return m.probe(floating)
+	return m.probe(patience(), floating)
 }
 
 func (m measured) whole() (primary, standby int, err error) {

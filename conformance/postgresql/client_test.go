@@ -3,6 +3,7 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type client struct {
 	dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	network  *nodes.Network
 	password string
+	database string // the default is postgres
 
 	running      sync.WaitGroup
 	last         atomic.Int64 // the last row that was sent
@@ -41,7 +43,7 @@ type client struct {
 }
 
 func (c *client) connect(ctx context.Context, host string) (*pgx.Conn, error) {
-	config, err := pgx.ParseConfig("port=5432 user=postgres dbname=postgres sslmode=disable host=" + host)
+	config, err := pgx.ParseConfig("port=5432 user=postgres sslmode=disable host=" + host + " dbname=" + cmp.Or(c.database, "postgres"))
 	if err != nil {
 		return nil, err
 	}

@@ -74,6 +74,7 @@ type options struct {
 	programs string        // a directory named bin
 	onDisk   bool          // the data has a disk of its own, where a loss of power drops what was not synced
 	config   string        // extra lines for the configuration files
+	furnish  string        // commands that run on a node before clusd; all nodes see the directory $shared
 	release  string        // the binary of clusd that the nodes begin with
 
 	networks   int  // see sequence.Shape
@@ -86,6 +87,12 @@ func (o options) shape() sequence.Shape {
 		s.Witness = sequence.MachineWitness
 	}
 	return s
+}
+
+// mountPrograms returns the commands that provide mountedPrograms. The account postgres may be unable
+// to reach the original.
+func (o options) mountPrograms() string {
+	return fmt.Sprintf("mkdir -p %s; mount --bind -o ro '%s' %[1]s\n", filepath.Dir(mountedPrograms), filepath.Dir(filepath.Clean(o.programs)))
 }
 
 const defaultLease = 2500 * time.Millisecond
@@ -126,16 +133,16 @@ func boot(tb testing.TB, o options) *cluster {
 	need.Files(tb, "/etc/postgresql", "/var/lib/postgresql", "/var/log/postgresql")
 	c := &cluster{tb: tb, options: o, memory: newMemory(tb, o.shape().Nodes+1)}
 	// The last argument of a node's command is its configuration file.
-	script := "for config; do :; done\nown=" + c.memory + "/$(basename $(dirname $config))\n"
+	script := "for config; do :; done\nshared=" + c.memory + "\nown=$shared/$(basename $(dirname $config))\n"
 	if o.onDisk {
 		script += "own=$(dirname $config)/data\n"
 	}
-	if o.programs != "" { // the account postgres may be unable to reach the original
-		script += fmt.Sprintf("mkdir -p %s; mount --bind -o ro '%s' %[1]s\n", filepath.Dir(mountedPrograms), filepath.Dir(filepath.Clean(o.programs)))
+	if o.programs != "" {
+		script += o.mountPrograms()
 	}
 	names := rig.Names{Clone: name, Group: func(n int) string { return clones.InstanceName(name, fmt.Sprint("NODE", n)) }}
 	c.Rig = rig.Start(tb, o.shape(), names, nodes.FaultOptions{
-		Furnish: script + furnish, Config: o.config, Quarantine: o.quarantine, DataDisks: o.onDisk, Program: o.release,
+		Furnish: script + o.furnish + furnish, Config: o.config, Quarantine: o.quarantine, DataDisks: o.onDisk, Program: o.release,
 	})
 	c.dial, c.network = c.Members[0].DialContext, c.Cluster.Network
 	tb.Cleanup(func() {

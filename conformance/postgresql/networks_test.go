@@ -15,7 +15,7 @@ import (
 // TestNetworkRounds is TestRandom with the default timing, one network or two, and faults of
 // switch ports, firewalls and disks.
 func TestNetworkRounds(t *testing.T) {
-	playRounds(t, options{timing: timing.Standard, networks: sequence.MaxNetworks}, 8)
+	playRounds(t, options{timing: timing.Standard, networks: sequence.MaxNetworks}, 8, 0)
 }
 
 // drawWithNetworks puts a round of draw before, into or after a fault of the infrastructure.

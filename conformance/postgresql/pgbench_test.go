@@ -4,6 +4,7 @@ package postgresql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -48,13 +49,14 @@ func figure(out, label string) (n float64) {
 type load struct {
 	client       *client
 	acknowledged atomic.Int64 // transactions of the runs that have ended
+	noted        int64        // their number at the last awaitProgress
 }
 
 // startLoad runs four clients on the tables of populate until ctx ends. more are arguments for
 // pgbench, such as --rate=100.
 func (c *client) startLoad(ctx context.Context, hosts string, more ...string) *load {
 	l := &load{client: c}
-	args := append([]string{"--no-vacuum", "--client=4", "--time=5"}, more...)
+	args := append([]string{"--no-vacuum", "--client=4", "--time=3"}, more...)
 	c.running.Go(func() {
 		for ctx.Err() == nil {
 			limited, cancel := context.WithTimeout(ctx, patient) // a hung server keeps its connections
@@ -67,6 +69,17 @@ func (c *client) startLoad(ctx context.Context, hosts string, more ...string) *l
 		}
 	})
 	return l
+}
+
+// awaitProgress waits until a run has had commits since the last call.
+func (l *load) awaitProgress() error {
+	before := l.noted
+	return poll(func() error {
+		if l.noted = l.acknowledged.Load(); l.noted == before {
+			return errors.New("pgbench commits nothing")
+		}
+		return nil
+	})
 }
 
 // check returns an error unless a server has as many transactions as were acknowledged, and all

@@ -21,14 +21,18 @@ import (
 
 	"clusd/conformance/internal/judge"
 	"clusd/conformance/internal/rig"
+	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/sequence"
 )
 
 // TestRandom runs the rounds that SEED, ROUNDS and NODES select, or those of SOAK or SEQUENCE.
-func TestRandom(t *testing.T) { playRounds(t, options{}, 15) }
+func TestRandom(t *testing.T) { playRounds(t, options{}, 18, 0) }
+
+// TestUnderLoad runs the rounds on three nodes while pgbench works on MEGABYTES of data.
+func TestUnderLoad(t *testing.T) { playRounds(t, options{nodes: 3}, 50, number(t, "MEGABYTES", 500)) }
 
 // TestNewest runs a few rounds with the PostgreSQL of `make newest-postgresql`.
-func TestNewest(t *testing.T) { playRounds(t, options{programs: newestPrograms(t)}, 5) }
+func TestNewest(t *testing.T) { playRounds(t, options{programs: newestPrograms(t)}, 5, 0) }
 
 func newestPrograms(t *testing.T) string {
 	t.Helper()
@@ -60,21 +64,21 @@ func number(tb testing.TB, variable string, otherwise int) int {
 }
 
 // tally counts what has happened in some rounds.
-type tally struct{ rounds, rows, lost, helped, overlaps int }
+type tally struct{ rounds, rows, lost, helped, overlaps, kept int }
 
 func (t *tally) String() string {
-	return fmt.Sprintf("%d rounds, %d rows acknowledged, %d rows lost, %d rounds needed help, %d had two primaries",
-		t.rounds, t.rows, t.lost, t.helped, t.overlaps)
+	return fmt.Sprintf("%d rounds, %d rows acknowledged, %d rows lost, %d rounds needed help, %d had two primaries, %d directories kept",
+		t.rounds, t.rows, t.lost, t.helped, t.overlaps, t.kept)
 }
 
-func playRounds(t *testing.T, o options, rounds int) {
+// playRounds runs pgbench too, unless megabytes is 0.
+func playRounds(t *testing.T, o options, rounds, megabytes int) {
 	t.Helper()
 	total := &tally{}
 	t.Cleanup(func() { t.Log(total) })
 	o.lease = time.Duration(number(t, "LEASE_MS", int(defaultLease.Milliseconds()))) * time.Millisecond
-	o.onDisk = os.Getenv("DISK") != ""
-	o.quarantine = true
-	size := number(t, "NODES", 0)
+	o.onDisk, o.quarantine, o.furnish = true, true, troubledArchiver
+	size := number(t, "NODES", o.nodes)
 	suite := rig.Suite{
 		Draw: func(seed uint64) sequence.Sequence {
 			shaped := o
@@ -87,7 +91,7 @@ func playRounds(t *testing.T, o options, rounds int) {
 			if shaped.nodes = size; size == 0 {
 				shaped.nodes = []int{2, 3, 2, 3, 5}[seed%5]
 			}
-			return draw(seed, shaped.shape(), o.lease)
+			return drawWithTroubles(seed, shaped.shape(), o.lease)
 		},
 		Form: func(t *testing.T, shape sequence.Shape) rig.Player {
 			t.Helper()
@@ -95,7 +99,7 @@ func playRounds(t *testing.T, o options, rounds int) {
 			if shaped.nodes, shaped.networks = shape.Nodes, shape.Networks; shaped.shape() != shape {
 				t.Fatalf("the sequence must begin with %s", shaped.shape())
 			}
-			return (&arena{cluster: start(t, shaped), total: total}).play
+			return newArena(t, shaped, megabytes, total).play
 		},
 	}
 	if os.Getenv("SOAK")+os.Getenv("SEQUENCE") != "" {
@@ -160,6 +164,7 @@ func drawFault(random *rand.Rand, shape sequence.Shape, first bool) (sequence.St
 	add(2, sequence.Drain, sequence.Undrain, likely)
 	add(3, sequence.KillServer, "", likely)
 	add(2, sequence.KillBackend, "", likely)
+	add(2, sequence.EndSessions, "", likely)
 	add(2, sequence.Kill, sequence.Start, likely)
 	add(2, sequence.Stop, sequence.Start, likely)
 	add(4, sequence.PowerOff, sequence.Start, likely)
@@ -182,6 +187,60 @@ type arena struct {
 	total   *tally
 	counted int       // the rows that total has
 	checked time.Time // the answers before it have been checked
+
+	parameters   string   // the property
+	releases     []func() // of the troublesome clients
+	load         *load    // nil without pgbench
+	backups      string   // the repository, if there is one
+	archivedFrom int64    // a position in the WAL
+}
+
+func newArena(t *testing.T, o options, megabytes int, total *tally) *arena {
+	t.Helper()
+	need.Files(t, "/usr/bin/pgbackrest")
+	settings := []string{"max_standby_streaming_delay=-1"}
+	if megabytes > 0 {
+		settings = append(settings, "shared_buffers=128MB", "autovacuum=on", "max_wal_size=256MB", "wal_keep_size=256MB")
+	}
+	a := &arena{cluster: form(t, o), total: total, parameters: parameters(settings...)}
+	a.create(a.parameters, admitReplicas)
+	a.check(a.query(floating, "CREATE TABLE scratch (filler text)"))
+	if megabytes > 0 {
+		a.check(a.populate(t.Context(), floating, megabytes))
+		a.load = a.startLoad(t.Context(), floating, "--rate=100")
+	}
+	a.serve()
+	if a.options.programs == "" { // Debian's pgBackRest may not know other versions
+		a.beginBackups()
+		t.Cleanup(func() {
+			if a.running.Wait(); !t.Failed() {
+				a.checkRestore()
+			}
+		})
+	}
+	return a
+}
+
+// checkData checks the tables of pgbench and the archive. Then it deletes the directories that clusd
+// leaves to an administrator, which would fill the disks.
+func (a *arena) checkData() (err error) {
+	if a.load != nil {
+		err = errors.Join(a.load.awaitProgress(), a.load.check(floating))
+		for _, m := range a.Members {
+			err = errors.Join(err, poll(func() error { return a.load.check(m.Address()) }))
+		}
+	}
+	if a.backups != "" {
+		err = errors.Join(err, a.checkArchive())
+	}
+	for _, m := range a.Members {
+		kept, _ := filepath.Glob(a.data(m) + "~kept-*") // the pattern is valid
+		for _, dir := range kept {
+			a.total.kept++
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}
+	return err
 }
 
 // Find returns the leader, or the node whose server has last been writable.
@@ -193,27 +252,20 @@ func (a *arena) Find(target sequence.Target) int {
 	return answers[len(answers)-1].Value + 1
 }
 
-// Do carries out an action. A switchover or wipe that names the primary takes the next node.
+// Do carries out an action. One that needs a standby but names the primary takes the next node.
 func (a *arena) Do(action sequence.Action) error {
-	if action.Verb == sequence.Switchover || action.Verb == sequence.Wipe {
+	if slices.Contains([]sequence.Verb{sequence.Switchover, sequence.Wipe, sequence.Overflow, sequence.BlockReplay}, action.Verb) {
 		if primary := a.Find(sequence.Primary); action.Nodes[0] == primary {
 			action.Nodes[0] = primary%len(a.Members) + 1 // also for the log
 		}
 	}
-	switch action.Verb { //nolint:exhaustive // the rig knows the others
-	case sequence.KillServer:
-		return killProcess(a.Members[action.Nodes[0]-1], isPostmaster)
-	case sequence.KillBackend:
-		return killProcess(a.Members[action.Nodes[0]-1], isBackend)
-	case sequence.Wipe:
-		m := a.Members[action.Nodes[0]-1]
-		return errors.Join(m.Service.PowerOff(), a.wipe(m), m.Service.Start())
-	}
-	return a.Rig.Do(action)
+	return a.trouble(action)
 }
 
 // wipe removes all data of PostgreSQL from a node that is off.
-func (c *cluster) wipe(m *rig.Member) error { return os.RemoveAll(c.own(m, "/var/lib/postgresql")) }
+func (c *cluster) wipe(m *rig.Member) error {
+	return errors.Join(os.RemoveAll(c.own(m, "/var/lib/postgresql")), c.sync(m))
+}
 
 func isPostmaster(title string) bool { return filepath.Base(title) == "postgres" }
 
@@ -242,8 +294,12 @@ func killProcess(m *rig.Member, is func(title string) bool) error {
 	return err
 }
 
+// judgedSession is how long the judge uses a session. So it notices a server that admits no new one.
+const judgedSession = time.Second
+
 // commitRows is the judge's client. Only an acknowledged commit counts as an answer.
 func (a *arena) commitRows(ctx context.Context, answered func(judge.Answer)) {
+	renewed := time.Now()
 	a.repeat(ctx, floating, watchPause, time.Second, func(ctx context.Context, conn *pgx.Conn) error {
 		const insert = "INSERT INTO numbers VALUES (%d) RETURNING pg_postmaster_start_time()::text"
 		var started string
@@ -252,6 +308,9 @@ func (a *arena) commitRows(ctx context.Context, answered func(judge.Answer)) {
 		if err == nil {
 			a.acknowledged.Add(row, begin)
 			answered(judge.Answer{Process: started})
+		}
+		if time.Since(renewed) > judgedSession {
+			renewed, err = time.Now(), errors.New("the session is old")
 		}
 		return err
 	})
@@ -280,7 +339,7 @@ func (a *arena) play(t *testing.T, s sequence.Sequence) (log []string, err error
 	a.total.rows, a.counted = a.total.rows+len(rows)-a.counted, len(rows)
 	if err == nil {
 		lost, failed := a.checkRows()
-		a.total.lost, err = a.total.lost+len(lost), failed
+		a.total.lost, err = a.total.lost+len(lost), errors.Join(failed, a.checkData())
 	} else {
 		a.total.helped++
 		lost, failed := a.missing(floating, rows)

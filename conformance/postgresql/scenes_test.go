@@ -161,7 +161,7 @@ func (c *cluster) digest(dir string) string {
 }
 
 // token is a file by which a test recognizes a data directory after it was renamed.
-const token = "token"
+const token = "pg_token" // a copy carries other names over
 
 func (c *cluster) mark(m *rig.Member) {
 	c.tb.Helper()
@@ -226,4 +226,27 @@ func (c *cluster) slowCopy(m *rig.Member) {
 		return err
 	})
 	c.awaitState(m, postgres.Copying)
+}
+
+// passRole switches over to a node unless it is the primary, and verifies the database.
+func (c *cluster) passRole(to *rig.Member) {
+	c.tb.Helper()
+	if primary, _ := c.roles(); primary == to {
+		return
+	}
+	c.must("clone", "switchover", name, to.Name, "--yes", "--wait")
+	c.verify()
+	if primary, _ := c.roles(); primary != to {
+		c.tb.Fatalf("%s is the primary after a switchover to %s", primary.Name, to.Name)
+	}
+}
+
+// losePrimary turns the primary off until another commits, and verifies the database.
+func (c *cluster) losePrimary() {
+	c.tb.Helper()
+	old, _ := c.roles()
+	c.check(old.Service.PowerOff())
+	c.commit()
+	c.check(old.Service.Start())
+	c.verify()
 }

@@ -125,3 +125,12 @@ func (c *cluster) useUpConnections(host string, statements ...string) (release f
 		<-done
 	}, err
 }
+
+// powerOffAll turns all nodes off at once.
+func (c *cluster) powerOffAll() error {
+	return nodes.Each(c.Cluster.Nodes, func(n *nodes.Node) error { return c.Members[n.Index].Service.PowerOff() })
+}
+
+func (c *cluster) startAll() error {
+	return nodes.Each(c.Cluster.Nodes, func(n *nodes.Node) error { return c.Members[n.Index].Service.Start() })
+}

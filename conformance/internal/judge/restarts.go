@@ -30,7 +30,9 @@ func (f fault) effect() effect {
 		return weakens
 	}
 	switch f.Verb { //nolint:exhaustive // the others end processes, or ask for that
-	case sequence.Copy, sequence.CopyWithID, sequence.BlockConnections, sequence.BlockUDP:
+	case sequence.Copy, sequence.CopyWithID, sequence.BlockConnections, sequence.BlockUDP,
+		sequence.EndSessions, sequence.ChangePassword, sequence.OutsideReplica, sequence.UseUpConnections, sequence.BlockReplay,
+		sequence.FailArchiver, sequence.HangArchiver, sequence.BreakSetting:
 		return noEffect
 	case sequence.StallDisk, sequence.SlowDisk, sequence.CutWitness, sequence.MTUHole:
 		return weakens

@@ -91,6 +91,28 @@ const (
 	KillServer  Verb = "kill-server"  // SIGKILL to the postmaster
 	KillBackend Verb = "kill-backend" // SIGKILL to the process of one session
 	Wipe        Verb = "wipe"         // the machine boots with an empty disk for the database
+	RollBack    Verb = "roll-back"    // all machines lose power, and the primary boots with an older snapshot
+
+	FreezeData   Verb = "freeze-data" // no write to the server's own disk completes
+	ThawData     Verb = "thaw-data"
+	HangServer   Verb = "hang-server" // SIGSTOP to the postmaster
+	ResumeServer Verb = "resume-server"
+
+	EndSessions    Verb = "end-sessions"    // those of the clients and of clusd
+	ChangePassword Verb = "change-password" // of the role clusd
+	ForbidLogin    Verb = "forbid-login"    // likewise
+
+	OutsideReplica   Verb = "outside-replica"    // a base backup streams from the floating address
+	UseUpConnections Verb = "use-up-connections" // a pool takes all, including those of clusd
+	Overflow         Verb = "overflow"           // a standby restarts amid too many subtransactions to admit queries
+	BlockReplay      Verb = "block-replay"       // a reader on a standby holds a lock that the replay needs
+	Disconnect       Verb = "disconnect"         // ends the clients of these four
+
+	FailArchiver   Verb = "fail-archiver" // on all nodes
+	HangArchiver   Verb = "hang-archiver"
+	RepairArchiver Verb = "repair-archiver"
+	BreakSetting   Verb = "break-setting" // a setting with which no server starts
+	RepairSetting  Verb = "repair-setting"
 )
 
 // Faults of the disk that holds a node's database. They add up until RepairDisk.
@@ -151,6 +173,9 @@ const ofSwitch = ofNetwork | ofPort | needsNetworks
 
 // ofStoreView has the traits of the verbs that change how a node sees the witness store.
 const ofStoreView = harmless | needsStore | neverDrawn | simulatedOnly
+
+// ofDatabase has the traits of the faults of a database server.
+const ofDatabase = neverDrawn | realOnly
 
 // definition is what the parser, the generator and Run know of a verb.
 type definition struct {
@@ -216,9 +241,27 @@ var vocabulary = []definition{
 	{Reload, oneNode, 0, "", 3},
 	{SkewClock, oneNode, harmless | simulatedOnly, "", 2},
 	{Fail, noNode, ofGroup | crashes, "", 2},
-	{KillServer, oneNode, crashes | neverDrawn | realOnly, "", 0},
-	{KillBackend, oneNode, crashes | neverDrawn | realOnly, "", 0},
-	{Wipe, oneNode, neverDrawn | realOnly, "", 0},
+	{KillServer, oneNode, ofDatabase | crashes, "", 0},
+	{KillBackend, oneNode, ofDatabase | crashes, "", 0},
+	{Wipe, oneNode, ofDatabase, "", 0},
+	{RollBack, noNode, ofDatabase, "", 0},
+	{FreezeData, oneNode, ofDatabase, ThawData, 0},
+	{ThawData, oneNode, ofDatabase, "", 0},
+	{HangServer, oneNode, ofDatabase, ResumeServer, 0},
+	{ResumeServer, oneNode, ofDatabase, "", 0},
+	{EndSessions, oneNode, ofDatabase, "", 0},
+	{ChangePassword, noNode, ofDatabase, "", 0},
+	{ForbidLogin, noNode, ofDatabase, "", 0},
+	{OutsideReplica, noNode, ofDatabase, Disconnect, 0},
+	{UseUpConnections, oneNode, ofDatabase, Disconnect, 0},
+	{Overflow, oneNode, ofDatabase, Disconnect, 0},
+	{BlockReplay, oneNode, ofDatabase, Disconnect, 0},
+	{Disconnect, noNode, ofDatabase, "", 0},
+	{FailArchiver, noNode, ofDatabase, RepairArchiver, 0},
+	{HangArchiver, noNode, ofDatabase, RepairArchiver, 0},
+	{RepairArchiver, noNode, ofDatabase, "", 0},
+	{BreakSetting, noNode, ofDatabase, RepairSetting, 0},
+	{RepairSetting, noNode, ofDatabase, "", 0},
 
 	{Evict, oneNode, byAdmin, Join, 2},
 	{Join, someNodes, byAdmin, "", 0},
