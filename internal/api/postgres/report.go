@@ -42,6 +42,7 @@ type Report struct {
 
 	Authority string `json:"authority,omitempty"` // the certificate that signs the server's, as PEM
 	Settings  string `json:"settings,omitempty"`  // the digest of the settings that it has judged
+	Altered   string `json:"altered,omitempty"`   // the digest of what ALTER SYSTEM has set
 
 	Findings []Finding `json:"findings,omitempty"` // sorted by kind
 	Position *Position `json:"position,omitempty"` // set while the database has no primary
