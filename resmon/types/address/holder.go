@@ -33,7 +33,7 @@ func Holder(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
 	if err != nil || l.mac == nil {
 		return nil, err
 	}
-	ask, family := l.probe, netlink.FAMILY_V4
+	ask, family := l.probeHolder, netlink.FAMILY_V4
 	if ip.Is6() {
 		ask, family = l.solicit, netlink.FAMILY_V6
 	}

@@ -19,6 +19,19 @@ import (
 // probe sends ARP probes for an IPv4 address (RFC 5227 2.1). It returns the hardware address of a
 // machine that has the address or is also probing for it, or nil.
 func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
+	return l.probeFor(ctx, ip, conflictingSender)
+}
+
+// probeHolder is probe for a node that does not want the address. Other nodes may ask at the same
+// time, so their probes do not count.
+func (l *link) probeHolder(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
+	return l.probeFor(ctx, ip, holdingSender)
+}
+
+// senderTest returns the hardware address of a frame's sender if that is the one sought.
+type senderTest func(frame []byte, ip netip.Addr) net.HardwareAddr
+
+func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest) (net.HardwareAddr, error) {
 	if l.mac == nil {
 		return nil, nil
 	}
@@ -31,7 +44,7 @@ func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, erro
 		if err := l.sendARP(conn, arp.OperationRequest, netip.IPv4Unspecified(), ip); err != nil {
 			return nil, err
 		}
-		mac, err := l.awaitConflict(ctx, conn, ip, time.Now().Add(probeEvery))
+		mac, err := l.awaitConflict(ctx, conn, ip, sought, time.Now().Add(probeEvery))
 		if mac != nil || err != nil {
 			return mac, err
 		}
@@ -40,7 +53,7 @@ func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, erro
 }
 
 // awaitConflict reads ARP packets until one shows that another machine has or wants the address.
-func (l *link) awaitConflict(ctx context.Context, conn *packet.Conn, ip netip.Addr, until time.Time) (net.HardwareAddr, error) {
+func (l *link) awaitConflict(ctx context.Context, conn *packet.Conn, ip netip.Addr, sought senderTest, until time.Time) (net.HardwareAddr, error) {
 	if err := conn.SetReadDeadline(until); err != nil {
 		return nil, err
 	}
@@ -53,7 +66,7 @@ func (l *link) awaitConflict(ctx context.Context, conn *packet.Conn, ip netip.Ad
 		if err != nil {
 			return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 		}
-		if mac := conflictingSender(buf[:n], ip); mac != nil && mac.String() != l.mac.String() {
+		if mac := sought(buf[:n], ip); mac != nil && mac.String() != l.mac.String() {
 			return mac, nil
 		}
 	}
@@ -63,16 +76,28 @@ func (l *link) awaitConflict(ctx context.Context, conn *packet.Conn, ip netip.Ad
 // conflictingSender returns the hardware address of a frame's sender if the sender has the address or is
 // probing for it.
 func conflictingSender(frame []byte, ip netip.Addr) net.HardwareAddr {
-	var f ethernet.Frame
-	var p arp.Packet
-	if f.UnmarshalBinary(frame) != nil || f.EtherType != ethernet.EtherTypeARP || p.UnmarshalBinary(f.Payload) != nil {
-		return nil // ignore other and malformed frames
-	}
+	p := parseARP(frame)
 	probes := p.Operation == arp.OperationRequest && p.SenderIP.IsUnspecified() && p.TargetIP == ip
 	if p.SenderIP == ip || probes {
 		return p.SenderHardwareAddr
 	}
 	return nil
+}
+
+func holdingSender(frame []byte, ip netip.Addr) net.HardwareAddr {
+	if p := parseARP(frame); p.SenderIP == ip {
+		return p.SenderHardwareAddr
+	}
+	return nil
+}
+
+// parseARP returns a zero packet for other and malformed frames.
+func parseARP(frame []byte) (p arp.Packet) {
+	var f ethernet.Frame
+	if f.UnmarshalBinary(frame) != nil || f.EtherType != ethernet.EtherTypeARP || p.UnmarshalBinary(f.Payload) != nil {
+		return arp.Packet{}
+	}
+	return p
 }
 
 var broadcast = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
