@@ -13,19 +13,26 @@ import (
 
 // rule is what the model executes. A mutant replaces a function or sets a flag.
 type rule struct {
-	judge        func(Record, Member, map[Member]LSN) Verdict
+	judge        func(Record, Member, map[Member]Point) Verdict
 	next         func([]Member, Quorum, []Member, bool) Step
-	promoted     func(Record, Member) Record
+	promoted     func(Record, Member, Point) Record
+	fate         func(Record, Member, Point) Fate
+	heir         func(Record, Member, map[Member]Point) (Member, bool)
+	withExposed  func(Record, string) Record
 	withStandbys func(Record, []Member) Record
 
 	skipSenders   bool // Confirm does not wait for the walsenders
 	skipFlag      bool // Confirm does not wait for the checkpointer
 	unconditional bool // a write replaces any record
 	skipRewind    bool // a standby that has diverged connects
+	ownFloor      bool // the floor is always the position of the primary
 }
 
 func realRule() rule {
-	return rule{judge: Judge, next: Next, promoted: Record.Promoted, withStandbys: Record.WithStandbys}
+	return rule{
+		judge: Judge, next: Next, promoted: Record.Promoted, withStandbys: Record.WithStandbys,
+		fate: Record.Fate, heir: Record.Heir, withExposed: Record.WithExposed,
+	}
 }
 
 // entry is a record of the WAL. Its id is unique, so logs that share it share all before it.
@@ -41,9 +48,11 @@ func (l wal) has(prefix wal) bool {
 }
 
 type directory struct {
-	member Member
-	wal    wal
-	lost   bool
+	member  Member
+	wal     wal
+	lost    bool
+	had     wal  // set if it was rolled back as the primary
+	unsound bool // only a copy makes it a standby
 }
 
 type node struct {
@@ -77,7 +86,7 @@ type candidate struct {
 	*node
 	record    Record
 	unread    []*node
-	positions map[Member]LSN
+	positions map[Member]Point
 	verdict   *Verdict
 	stored    bool
 }
@@ -92,15 +101,17 @@ type world struct {
 	seen   map[string]int
 	err    error
 
-	nodes     []*node
-	dirs      map[Member]*directory // also those that are gone, as they were last
-	record    Record
-	late      []write
-	primary   *primary
-	candidate *candidate
-	acked     wal // up to the last acknowledged commit
-	timelines []int
-	ids       int
+	nodes      []*node
+	dirs       map[Member]*directory // also those that are gone, as they were last
+	record     Record
+	late       []write
+	primary    *primary
+	candidate  *candidate
+	acked      wal // up to the last acknowledged commit
+	timelines  []int
+	orphans    map[entry]bool // acknowledged commits that a primary has lost unnoticed
+	rolledBack bool
+	ids        int
 }
 
 var (
@@ -113,7 +124,9 @@ var (
 func (w *world) oneIn(n int) bool { return w.random.IntN(n) == 0 }
 
 func (w *world) newDirectory(n *node, content wal) {
-	w.ids++
+	if w.ids++; n.dir != nil {
+		n.dir.lost = true
+	}
 	n.dir = &directory{member: Member{n.name, fmt.Sprint(w.ids)}, wal: slices.Clip(content)}
 	n.knows, n.inFlight, n.sender = false, nil, nil
 	w.dirs[n.dir.member] = n.dir
@@ -253,7 +266,9 @@ func (w *world) follow(n *node) {
 	case n.dir == nil:
 		w.seen["copy"]++
 		w.newDirectory(n, p.dir.wal[:1+w.random.IntN(len(p.dir.wal))])
+	case w.meetFate(n):
 	case !p.dir.wal.has(n.dir.wal) && !w.skipRewind:
+		w.discard(n.dir)
 		w.seen["rewind"]++
 		common := n.dir.wal
 		for !p.dir.wal.has(common) {
@@ -261,6 +276,7 @@ func (w *world) follow(n *node) {
 		}
 		w.newDirectory(n, common)
 	default:
+		n.dir.had = nil
 		n.inFlight, n.sender = nil, &sender{synchronous: slices.Contains(p.loaded, n.dir.member)}
 	}
 }
@@ -275,7 +291,7 @@ func (w *world) lead(*node) {
 	for _, n := range w.nodes {
 		if n.sender != nil {
 			p.quorum.Flushed[n.dir.member] = n.sender.flushed
-			if n.reachable() {
+			if n.reachable() && !slices.Contains(w.record.Exposed, n.dir.member.ID) {
 				wanted = append(wanted, n.dir.member)
 			}
 		}
@@ -304,11 +320,11 @@ func (w *world) elect(n *node) {
 	case w.primary != nil:
 	case c == nil:
 		if n.reachable() && n.dir != nil {
-			w.candidate = &candidate{node: n, record: w.record, unread: w.nodes, positions: map[Member]LSN{}}
+			w.candidate = &candidate{node: n, record: w.record, unread: w.nodes, positions: map[Member]Point{}}
 		}
 	case len(c.unread) > 0:
 		if peer := c.unread[0]; peer.answers() {
-			c.positions[peer.dir.member] = peer.dir.wal.end()
+			c.positions[peer.dir.member] = peer.dir.point()
 		}
 		c.unread = c.unread[1:]
 	case c.verdict == nil:
@@ -316,11 +332,13 @@ func (w *world) elect(n *node) {
 	case !c.verdict.Promote && c.dir.wal.end() < c.verdict.Position:
 		w.catchUp(c)
 	case !c.stored:
-		if c.stored = !c.cut && w.swap(c.record, w.promoted(c.record, c.dir.member)); !c.stored {
+		if c.stored = !c.cut && w.swap(c.record, w.promoted(c.record, c.dir.member, c.dir.point())); !c.stored {
 			w.candidate = nil
 		}
+	case !w.calm && w.oneIn(8):
+		w.failPromotion(c)
 	default:
-		w.promote(c.node)
+		w.promote(c)
 	}
 }
 
@@ -328,6 +346,9 @@ func (w *world) decide(c *candidate) {
 	v := w.judge(c.record, c.dir.member, c.positions)
 	c.verdict = &v
 	switch {
+	case v.Lost:
+		w.suspect("WAL is lost")
+		w.candidate = nil
 	case v.Promote && c.dir.member == c.record.Primary:
 		w.seen["promote the primary"]++
 	case v.Promote && c.record.Final != 0 && c.dir.wal.end() >= c.record.Final:
@@ -349,7 +370,7 @@ func (w *world) decide(c *candidate) {
 
 func (w *world) catchUp(c *candidate) {
 	i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.answers() && n.dir.member == c.verdict.Source })
-	if i < 0 || c.cut {
+	if i < 0 || c.cut || w.nodes[i].dir.wal.end() < c.verdict.Position {
 		w.candidate = nil
 		return
 	}
@@ -357,7 +378,9 @@ func (w *world) catchUp(c *candidate) {
 	w.receive(c.node)
 }
 
-func (w *world) promote(n *node) {
+func (w *world) promote(c *candidate) {
+	n := c.node
+	w.excuse(c)
 	timeline := n.dir.timeline() + 1
 	switch {
 	case !n.dir.wal.has(w.acked):
@@ -365,8 +388,15 @@ func (w *world) promote(n *node) {
 	case slices.Contains(w.timelines, timeline):
 		w.err = errTimeline
 	}
-	w.timelines = append(w.timelines, timeline)
 	w.appendEntry(n.dir, timeline) // the end of recovery
+	if !w.swap(w.record, w.record.WithFloor(n.dir.wal.end())) {
+		w.crash(n)
+		return
+	}
+	w.timelines = append(w.timelines, timeline)
+	if old := w.dirs[c.record.Primary]; old.had != nil && old.wal.end() < c.positions[n.dir.member].LSN {
+		old.unsound = true
+	}
 	n.inFlight, n.knows = nil, true
 	w.candidate = nil
 	w.primary = &primary{node: n, alone: w.commitsAlone(nil), quorum: Quorum{Flushed: map[Member]LSN{}}}
@@ -433,9 +463,12 @@ func (*world) repair(n *node)     { n.off, n.cut = false, false }
 func (w *world) check() {
 	r := w.record
 	own := w.dirs[r.Primary].wal
+	if had := w.dirs[r.Primary].had; had != nil {
+		own = had
+	}
 	holds := len(r.Standbys) == 0
 	for _, m := range r.Standbys {
-		holds = holds || w.dirs[m].wal.has(w.acked)
+		holds = holds || w.dirs[m].wal.has(w.acked) && w.dirs[m].wal.end() >= r.Floor
 		if !own.has(w.dirs[m].wal) {
 			w.err = fmt.Errorf("%w: %v has diverged in %+v", errInvariant, m, r)
 			return
@@ -462,6 +495,7 @@ var (
 		{16, (*world).follow},
 		{16, (*world).lead},
 		{30, (*world).elect},
+		{2, (*world).raiseFloor},
 		{2, (*world).landLate},
 		{10, (*world).repair},
 	}
@@ -492,7 +526,7 @@ func (w *world) deck() []func(*world, *node) {
 	}
 	add(work, 1, 4, 4, 8)
 	add(faults, 0, 1, 4)
-	add([]event{{1, (*world).blackout}}, 0, 0, 1)
+	add([]event{{1, (*world).blackout}, {2, (*world).rollBack}, {1, (*world).impersonate}}, 0, 0, 1)
 	return deck
 }
 
@@ -508,7 +542,7 @@ func (w *world) play(steps int, done func() bool) {
 func simulate(r rule, seed uint64, seen map[string]int) error {
 	w := &world{
 		rule: r, random: rand.New(rand.NewPCG(seed, 0)), strict: seed%2 == 1, seen: seen,
-		dirs: map[Member]*directory{},
+		dirs: map[Member]*directory{}, orphans: map[entry]bool{},
 	}
 	for i := range []int{2, 3, 5}[seed%3] {
 		w.nodes = append(w.nodes, &node{name: fmt.Sprint("node", i)})
@@ -524,7 +558,9 @@ func simulate(r rule, seed uint64, seen map[string]int) error {
 	before := len(w.acked)
 	settled := func() bool {
 		if w.primary == nil {
-			return w.dirs[w.record.Primary].lost // it may take an administrator
+			last, r := w.dirs[w.record.Primary], w.record
+			helpless := len(r.Standbys) == 0 || slices.ContainsFunc(r.Standbys, func(m Member) bool { return w.dirs[m].lost })
+			return last.lost || last.had != nil && helpless // it may take an administrator
 		}
 		gone := func(m Member) bool { return w.primary.quorum.Flushed[m] == 0 }
 		return len(w.record.Standbys) == len(w.nodes)-1 && !slices.ContainsFunc(w.record.Standbys, gone) &&

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"maps"
+	"math"
 	"slices"
 	"strings"
 )
@@ -29,7 +31,7 @@ type Record struct {
 	// of acknowledged commits, and its timelines may have the same numbers as the new ones.
 	Epoch string `json:"epoch"`
 	Term  uint64 `json:"term"` // counts the promotions
-	// Serial counts the changes of Standbys. So no record returns, and a write that was given up
+	// Serial counts the changes in a term. So no record returns, and a write that was given up
 	// cannot find its condition true again.
 	Serial uint64 `json:"serial,omitempty"`
 
@@ -38,11 +40,54 @@ type Record struct {
 	// Final is set once Primary has shut down cleanly. Every commit ends before it, and a server
 	// that has reached it has the shutdown checkpoint.
 	Final LSN `json:"final,omitempty"`
+
+	// Release 0.3.0 drops the following fields when it writes a record. That only weakens the checks.
+
+	// Floor is a position that Primary has flushed, and so has one of Standbys if there are any.
+	Floor LSN `json:"floor,omitempty"`
+	// Began says that Primary has begun a timeline, so nobody can have more of its newest one.
+	Began   bool         `json:"began,omitempty"`
+	Resumed []Resumption `json:"resumed,omitempty"` // the oldest first
+	Former  []Former     `json:"former,omitempty"`  // at most one for each node
+	// Exposed are the IDs that another replica has used. Such a member needs a new ID.
+	Exposed []string `json:"exposed,omitempty"`
 }
 
-// Promoted returns the record that must be stored before a member is promoted.
-func (r Record) Promoted(m Member) Record {
-	r.Primary, r.Standbys, r.Final = m, nil, 0
+// Promoted returns the record that must be stored before a member is promoted. end is that of the
+// member's WAL.
+func (r Record) Promoted(m Member, end Point) Record {
+	switch {
+	case m != r.Primary:
+		r.Former, r.Began = withFormer(r.Former, Former{r.Primary, end.LSN}), false
+	case r.began():
+		r.Resumed, r.Began = withResumption(r.Resumed, end), true
+	}
+	r.Primary, r.Standbys, r.Final, r.Floor = m, nil, 0, end.LSN
+	r.Term++
+	return r
+}
+
+// began is Began, also for a record of release 0.3.0.
+func (r Record) began() bool { return r.Began || len(r.Standbys) > 0 }
+
+// Heir returns another member that the rule would promote at once. ok is false if there is none.
+func (r Record) Heir(candidate Member, positions map[Member]Point) (heir Member, ok bool) {
+	for _, m := range append(slices.Clone(r.Standbys), r.Primary) {
+		if m != candidate && Judge(r, m, positions).Promote && (m != r.Primary || r.Final != 0) {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
+// HandedOver returns the record after a promotion that has failed before it accepted a commit.
+// The heir may reuse the number of a timeline that the failed member has begun, so that member is
+// replaced if it has.
+func (r Record) HandedOver(heir Member, end LSN, forked bool) Record {
+	if forked {
+		r.Former = withFormer(r.Former, Former{r.Primary, math.MaxUint64})
+	}
+	r.Primary, r.Floor, r.Began = heir, end, false
 	r.Term++
 	return r
 }
@@ -54,9 +99,19 @@ func (r Record) WithStandbys(members []Member) Record {
 	return r
 }
 
+// WithFloor returns the record of a running primary whose WAL has grown. floor is a position that
+// one of the told standbys has flushed, or the primary if it has told none.
+func (r Record) WithFloor(floor LSN) Record {
+	r.Floor, r.Began = max(r.Floor, floor), true
+	r.Serial++
+	return r
+}
+
 // Verdict says whether a member may be promoted.
 type Verdict struct {
 	Promote bool
+	// Lost says that WAL is gone, as after a rollback to a snapshot. Source has it, if that is set.
+	Lost bool
 	// If Source is set, the member may be promoted once it has received Source's WAL up to
 	// Position.
 	Source   Member
@@ -65,40 +120,66 @@ type Verdict struct {
 	Awaited []Member
 }
 
-// Judge decides whether a member may be promoted. positions has the end of the WAL of each server
+// Judge decides whether a member may be promoted. positions has the end of the WAL of each member
 // that knows it. They must have been read after the last primary was proved stopped.
-func Judge(r Record, self Member, positions map[Member]LSN) Verdict {
+func Judge(r Record, self Member, positions map[Member]Point) Verdict {
 	own, known := positions[self]
 	reach := func(source Member, position LSN) Verdict {
-		if own >= position {
+		if own.LSN >= position {
 			return Verdict{Promote: true}
 		}
 		return Verdict{Source: source, Position: position}
 	}
 	switch {
 	case self == r.Primary:
-		return Verdict{Promote: true}
+		return judgePrimary(r, positions)
 	case !slices.Contains(r.Standbys, self):
 		return Verdict{Awaited: append([]Member{r.Primary}, r.Standbys...)}
-	case known && r.Final != 0 && own >= r.Final:
+	case known && r.Final != 0 && own.LSN >= r.Final:
 		return Verdict{Promote: true}
-	}
-	if last, ok := positions[r.Primary]; ok && known && r.Final != 0 && last >= r.Final {
+	case known && r.Final != 0 && positions[r.Primary].LSN >= r.Final:
 		return reach(r.Primary, r.Final)
 	}
+	if silent := r.Silent(positions); silent != nil {
+		return Verdict{Awaited: silent}
+	}
 	best := self
-	var silent []Member
 	for _, m := range r.Standbys {
-		if position, ok := positions[m]; !ok {
-			silent = append(silent, m)
-		} else if position > positions[best] {
+		if positions[m].LSN > positions[best].LSN {
 			best = m
 		}
 	}
-	if silent != nil {
-		return Verdict{Awaited: silent}
+	if positions[best].LSN < r.Floor {
+		return Verdict{Lost: true}
 	}
-	return reach(best, positions[best])
+	return reach(best, positions[best].LSN)
+}
+
+// Silent returns the standbys whose positions are unknown.
+func (r Record) Silent(positions map[Member]Point) (silent []Member) {
+	for _, m := range r.Standbys {
+		if _, known := positions[m]; !known {
+			silent = append(silent, m)
+		}
+	}
+	return silent
+}
+
+// judgePrimary lets the last primary succeed itself, unless anything shows that it once had more.
+func judgePrimary(r Record, positions map[Member]Point) Verdict {
+	own, known := positions[r.Primary]
+	if !known {
+		return Verdict{Awaited: []Member{r.Primary}}
+	}
+	for _, m := range Sorted(slices.Collect(maps.Keys(positions))) {
+		p := positions[m]
+		followed := r.began() && own.Timeline != 0 && p.Timeline >= own.Timeline && r.Fate(m, p) != Replace
+		if p.LSN > own.LSN && (followed || slices.Contains(r.Standbys, m)) {
+			return Verdict{Lost: true, Source: m}
+		}
+	}
+	lost := own.LSN < max(r.Floor, r.Final)
+	return Verdict{Promote: !lost, Lost: lost}
 }
 
 // Quorum is what a primary knows of its own synchronous replication.

@@ -35,3 +35,7 @@ func (f *findings) list() []postgres.Finding {
 	defer f.mu.Unlock()
 	return slices.SortedFunc(maps.Values(f.byKind), func(a, b postgres.Finding) int { return cmp.Compare(a.Kind, b.Kind) })
 }
+
+func hasFinding(list []postgres.Finding, kind postgres.FindingKind) bool {
+	return slices.ContainsFunc(list, func(f postgres.Finding) bool { return f.Kind == kind })
+}

@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
-	"clusd/resmon/types"
 )
 
-// aloneTime is how long commits wait for the last standby before the primary commits alone.
-const aloneTime = time.Second
+const (
+	// aloneTime is how long commits wait for the last standby before the primary commits alone.
+	aloneTime = time.Second
+	// floorInterval is the least time between two writes of the record's floor.
+	floorInterval = 2 * time.Second
+)
 
 // leadership is the state of a primary since its promotion.
 type leadership struct {
@@ -31,7 +34,11 @@ type leadership struct {
 	reloaded     time.Time // when the server last had the told standbys
 	accompanied  time.Time // when a standby was last wanted
 
-	passwords [2]string // those that the database has
+	streams []stream
+	floored time.Time // when the floor was last raised
+
+	// The passwords that the database has, and the hash of the first.
+	replicationPassword, password, hash string
 }
 
 // lead is the step of the instance that has the role.
@@ -43,16 +50,49 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	}
 	p, err := s.ask(ctx)
 	if err == nil {
-		err = errors.Join(s.setPasswords(ctx), s.updateSlots(ctx, p), s.keepStandbys(ctx, p))
+		err = errors.Join(s.keepLogons(ctx, p), s.updateSlots(ctx, p), s.keepStandbys(ctx, p), s.raiseFloor(ctx))
+	} else {
+		err = errors.Join(err, s.configure(false)) // that may be the cure
 	}
 	r := postgres.Report{State: postgres.Primary, Alone: len(s.record.Standbys) == 0 || s.config.strict && s.leader.deserted, PendingRestart: p.pendingRestart}
 	if err = cmp.Or(err, s.checkReload(p)); err != nil {
 		r.Detail = err.Error()
 	}
-	if p.id == "" && time.Since(s.heard) > silentTime { // it keeps the role until hangTime
-		r.State, r.Detail = postgres.Broken, "the server does not answer"
+	if f := s.fault.Load(); f != nil && s.env.InMaintenance() {
+		r.State, r.Detail = postgres.Broken, f.cause.Error()
+	} else if p.id == "" && time.Since(s.heard) > hangTime {
+		r.State = postgres.Broken // it cannot be supervised
 	}
-	return statement{report: r, score: primaryScore}, nil
+	if !s.env.InMaintenance() && s.portBlocked(ctx) {
+		s.abstain(fmt.Sprintf("its port %d is blocked", s.config.port))
+	}
+	return s.offer(r, primaryScore), nil
+}
+
+// raiseFloor records how far the WAL has got, so that a rollback shows without another member.
+func (s *supervisor) raiseFloor(ctx context.Context) error {
+	l := &s.leader
+	if time.Since(l.floored) < floorInterval || l.unsure {
+		return nil
+	}
+	var floor postgres.LSN
+	for _, st := range l.streams {
+		if !st.foreign() && slices.Contains(s.replication.told, postgres.Member{Node: st.peer.Node, ID: st.name}) {
+			floor = max(floor, recordEnd(st.flushed))
+		}
+	}
+	if len(s.replication.told) == 0 {
+		row, err := s.local.row(ctx, 1, "select pg_current_wal_flush_lsn()")
+		if err != nil {
+			return err
+		}
+		floor = recordEnd(parseLSN(row[0]))
+	}
+	if floor <= s.record.Floor {
+		return nil
+	}
+	l.floored = time.Now()
+	return s.storeInTerm(ctx, s.record.WithFloor(floor))
 }
 
 // checkReload reports a server that has not taken the told standbys for a while.
@@ -65,47 +105,6 @@ func (s *supervisor) checkReload(p probe) error {
 	return nil
 }
 
-// setPasswords applies the secrets. It waits for no standby, which may need the new password.
-func (s *supervisor) setPasswords(ctx context.Context) error {
-	for i, role := range [][2]string{{postgres.Role, s.config.replicationPassword}, {postgres.Superuser, s.config.password}} {
-		if role[1] == "" || role[1] == s.leader.passwords[i] {
-			continue
-		}
-		hash, err := passwordHash(role[1])
-		if err == nil {
-			_, err = s.local.rows(ctx, fmt.Sprintf("set local synchronous_commit = local; alter role %s password '%s'", role[0], hash))
-		}
-		if err != nil {
-			return fmt.Errorf("set the password of %s: %w", role[0], err)
-		}
-		s.leader.passwords[i] = role[1]
-	}
-	return nil
-}
-
-// standbys returns the standbys that should be recorded, and the positions of all that are
-// connected. The slot tells the node of each.
-//
-// A standby that has diverged can connect for an earlier timeline, and then reports its own WAL as
-// flushed. It asks for this timeline only if it has not diverged, so only then is it wanted.
-func (s *supervisor) standbys(ctx context.Context) (wanted []postgres.Member, flushed map[postgres.Member]postgres.LSN, err error) {
-	rows, err := s.local.rows(ctx, `select slot_name, application_name, state, flush_lsn, sent_lsn
-		from pg_stat_replication join pg_replication_slots on active_pid = pid where usename = '`+postgres.Role+`'`)
-	flushed = map[postgres.Member]postgres.LSN{}
-	for _, row := range rows {
-		at := slices.IndexFunc(s.view.Peers, func(p types.PeerView) bool { return p.Up && slotOf(p) == row[0] })
-		if at < 0 || !memberID.MatchString(row[1]) {
-			continue
-		}
-		m := postgres.Member{Node: s.view.Peers[at].Node, ID: row[1]}
-		follows := row[2] == "streaming" && parseLSN(row[4]) >= s.leader.began
-		if flushed[m] = parseLSN(row[3]); follows || slices.Contains(s.replication.told, m) {
-			wanted = append(wanted, m)
-		}
-	}
-	return postgres.Sorted(wanted), flushed, err
-}
-
 // keepStandbys takes the steps that postgres.Next names, until it has to wait.
 func (s *supervisor) keepStandbys(ctx context.Context, p probe) error {
 	l := &s.leader
@@ -113,10 +112,14 @@ func (s *supervisor) keepStandbys(ctx context.Context, p probe) error {
 		return err
 	}
 	for {
-		wanted, flushed, err := s.standbys(ctx)
+		err := s.readStreams(ctx)
+		if err == nil {
+			err = s.policeStreams(ctx)
+		}
 		if err != nil {
 			return err
 		}
+		wanted, flushed := s.standbys()
 		if l.deserted = len(wanted) == 0; !l.deserted {
 			l.accompanied = time.Now()
 		} else if time.Since(l.accompanied) < aloneTime {
@@ -157,11 +160,18 @@ func (s *supervisor) settle(ctx context.Context, p probe) error {
 	return s.configure(false)
 }
 
-func (s *supervisor) storeStandbys(ctx context.Context, members []postgres.Member) error {
+// storeInTerm is store for a running primary, which must not wait long.
+func (s *supervisor) storeInTerm(ctx context.Context, next postgres.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	err := s.store(ctx, s.record.WithStandbys(members))
-	if s.leader.unsure = err != nil; err == nil {
+	err := s.store(ctx, next)
+	s.leader.unsure = err != nil
+	return err
+}
+
+func (s *supervisor) storeStandbys(ctx context.Context, members []postgres.Member) error {
+	err := s.storeInTerm(ctx, s.record.WithStandbys(members))
+	if err == nil {
 		var nodes []string
 		for _, m := range members {
 			nodes = append(nodes, s.peer(m.Node).Name)

@@ -8,30 +8,63 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
 
 // lastWords keeps the line of a program that best explains its failure. It is only shown.
 type lastWords struct {
-	mu    sync.Mutex // guards what follows
-	line  string
-	grave bool
+	mu      sync.Mutex // guards what follows
+	line    string
+	grave   bool
+	serving bool   // the server has started, so most errors concern only one session
+	fatal   string // the last error since then
 }
 
-var graveLine = regexp.MustCompile(`(FATAL|PANIC|error): +(.*)`)
+var (
+	graveLine = regexp.MustCompile(`(FATAL|PANIC|error): +(.*)`)
+	crashLine = regexp.MustCompile(`(?:PANIC: +(.*)|LOG: +(.* was terminated by signal .*|performing immediate shutdown .*))`)
+	// A standby goes on after these errors.
+	harmless = regexp.MustCompile(`^(the database system is|(streaming replication receiver \S+ )?could not (connect to the primary|receive data|start WAL))`)
+)
 
 func (w *lastWords) add(line string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	grave := graveLine.FindStringSubmatch(line)
 	switch {
-	case grave != nil && !strings.HasPrefix(grave[2], "the database system is"): // a client was turned away
+	case w.serving:
+		w.addCrash(line, grave)
+	case grave != nil && (grave[1] == "error" || !harmless.MatchString(grave[2])):
 		w.line, w.grave = grave[2], true
 	case !w.grave && strings.TrimSpace(line) != "":
 		w.line = strings.TrimSpace(line)
+	}
+}
+
+// addCrash keeps the first line that says why a whole server ends.
+func (w *lastWords) addCrash(line string, grave []string) {
+	switch crash := crashLine.FindStringSubmatch(line); {
+	case w.line != "":
+	case crash != nil && !strings.Contains(line, "archive command"):
+		w.line = crash[1] + crash[2]
+	case grave != nil:
+		w.fatal = grave[2]
+	case strings.Contains(line, "startup process") && strings.Contains(line, "exited with"):
+		w.line = w.fatal
+	}
+}
+
+// serve forgets what a server has said before it answered.
+func (w *lastWords) serve() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.serving {
+		w.serving, w.line = true, ""
 	}
 }
 
@@ -74,7 +107,7 @@ func (s *supervisor) launch(path string, args []string, input string) (*process,
 	env := slices.DeleteFunc(s.env.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") && !strings.HasPrefix(v, "PGBACKREST_") })
 	c := types.Command{
 		Path: path, Args: args, Dir: "/", Account: &owner.Credential, NoWait: true,
-		Env:    types.Override(env, "HOME="+owner.home, "USER="+owner.name, "LOGNAME="+owner.name),
+		Env:    types.Override(env, "HOME="+owner.home, "USER="+owner.name, "LOGNAME="+owner.name, "LC_ALL=", "LANGUAGE=", "LC_MESSAGES=C"),
 		Output: func(line string) { p.words.add(line); keep(line) },
 	}
 	if input != "" {
@@ -118,10 +151,25 @@ func (p *process) wait(ctx context.Context) error {
 type server struct {
 	*process
 	id       string
-	answered bool // it has answered a query
-	promoted bool // it was told to promote itself
-	raised   bool // it runs with higher limits than the configuration has
-	blind    bool // it answers no query before its promotion
+	answered bool         // it has answered a query
+	promoted bool         // it was told to promote itself
+	raised   bool         // it runs with higher limits than the configuration has
+	blind    bool         // it answers no query before its promotion
+	replayed postgres.LSN // how far it has said that it has got as a standby
+
+	stopping  atomic.Bool           // it was told to shut down
+	condemned atomic.Pointer[error] // why it counts as hung
+}
+
+// end returns why the server has ended or must be killed, or nil. Any goroutine may call it.
+func (v *server) end() error {
+	if why := v.condemned.Load(); why != nil {
+		return *why
+	}
+	if v.running() {
+		return nil
+	}
+	return v.words.explain("the server has stopped", v.how)
 }
 
 // reload has the server read its configuration, if there is one.

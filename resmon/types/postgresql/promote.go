@@ -1,8 +1,10 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"time"
 
@@ -16,17 +18,20 @@ const (
 	// A primary that crashes maxCrashes times within crashWindow leaves the role to others.
 	maxCrashes  = 3
 	crashWindow = time.Minute
+	// replayTime is how long a promotion may make no progress before the server is restarted without
+	// sessions.
+	replayTime = 10 * time.Second
 )
 
-var errRevoked = errors.New("the primary role has ended")
+var (
+	errRevoked      = errors.New("the primary role has ended")
+	errReplayStalls = errors.New("the promotion makes no progress")
+)
 
 // takeOver answers the role's Online. The last primary is proved stopped. If this instance is not
 // promoted, it withdraws its score, so that the planner counts no failure.
 func (s *supervisor) takeOver(ctx context.Context) error {
 	err := s.claim(ctx)
-	if err == nil {
-		err = s.promote(ctx)
-	}
 	if err == nil && s.voice.last.score == "" { // it was named
 		err = s.publish(ctx, statement{report: s.voice.last.report, score: primaryScore})
 	}
@@ -43,7 +48,7 @@ func (s *supervisor) takeOver(ctx context.Context) error {
 	return errors.Join(err, ignoreMissing(os.Remove(s.run.grant())), s.publish(s.lifetime, s.object(s.voice.last.report, err.Error())))
 }
 
-// claim stores the record that makes this member the primary.
+// claim promotes this member if the rule or an administrator allows it.
 func (s *supervisor) claim(ctx context.Context) error {
 	if err := s.look(ctx); err != nil {
 		return err
@@ -66,12 +71,17 @@ func (s *supervisor) claim(ctx context.Context) error {
 	if err = s.ensureServer(); err != nil {
 		return err
 	}
-	err = objection(noRecord)
-	if s.record != nil {
-		err = s.qualify(ctx)
+	var all map[postgres.Member]postgres.Point
+	switch {
+	case s.record == nil:
+		err = objection(noRecord)
+	case s.isRecordedPrimary():
+		all, err = s.requalify(ctx, s.voice.last.score == lastScore || s.view.Named == s.config.node)
+	default:
+		all, err = s.qualify(ctx)
 	}
 	if err == nil {
-		return s.store(ctx, s.record.Promoted(s.self.Member))
+		return s.succeed(ctx, all)
 	}
 	if s.view.Named != s.config.node || ctx.Err() != nil {
 		return err
@@ -81,7 +91,64 @@ func (s *supervisor) claim(ctx context.Context) error {
 	if s.record != nil {
 		forced.Term = s.record.Term
 	}
-	return s.store(ctx, forced.Promoted(s.self.Member))
+	if err = s.store(ctx, forced.Promoted(s.self.Member, postgres.Point{})); err != nil {
+		return err
+	}
+	return s.promote(ctx)
+}
+
+// succeed records and promotes a member that the rule allows with some positions.
+func (s *supervisor) succeed(ctx context.Context, all map[postgres.Member]postgres.Point) error {
+	before := *s.record
+	if err := s.store(ctx, before.Promoted(s.self.Member, all[s.self.Member])); err != nil {
+		return err
+	}
+	err := s.promote(ctx)
+	if err == nil {
+		return nil
+	}
+	if failed := s.handOver(before, all); failed != nil {
+		s.log("no other member can take over after the failed promotion: %v", failed)
+	}
+	return err
+}
+
+// handOver makes another member the recorded primary, if the failed promotion has accepted no
+// commit. Otherwise the sound standbys would wait for this member.
+func (s *supervisor) handOver(before postgres.Record, all map[postgres.Member]postgres.Point) error {
+	ctx, cancel := context.WithTimeout(s.lifetime, answerTime+callTime)
+	defer cancel()
+	if err := ignoreDying(s.kill(ctx)); err != nil {
+		return err
+	}
+	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	if err != nil {
+		return err
+	}
+	own := all[s.self.Member]
+	end, err := readWALEnd(ctx, s.dir, control, 0)
+	if err != nil {
+		return err
+	}
+	forked := end.newest != own.Timeline
+	if forked && !control.ofStandby() || end.transaction > own.LSN {
+		return errors.New("the server may have accepted commits")
+	}
+	// No commit has been acknowledged since, so the positions of the failed term count too.
+	if _, err = s.readPosition(ctx); err == nil {
+		err = s.publish(ctx, s.voice.last)
+	}
+	for began := time.Now(); err == nil && time.Since(began) < askTime; pause(ctx, quickTick) {
+		if err = s.look(ctx); err != nil || !s.isRecordedPrimary() {
+			break
+		}
+		maps.Copy(all, s.publishedPositions())
+		if heir, ok := before.Heir(s.self.Member, all); ok {
+			s.log("the promotion has accepted no commit, so %s may take over", s.peer(heir.Node).Name)
+			return s.store(ctx, s.record.HandedOver(heir, all[heir].LSN, forked || s.dying))
+		}
+	}
+	return cmp.Or(err, errors.New("none is known to have all commits"))
 }
 
 // promote promotes the server. The record names it, and has no standbys.
@@ -93,32 +160,48 @@ func (s *supervisor) promote(ctx context.Context) error {
 	if err := s.configure(false); err != nil {
 		return err
 	}
-	if s.server == nil || s.server.raised { // only a primary can lower the limits
-		if err := s.stop(ctx); err != nil {
+	if s.server != nil && !s.server.raised { // only a primary can lower the limits
+		if err := s.awaitPromotion(ctx); !errors.Is(err, errReplayStalls) {
 			return err
 		}
-		if err := s.start(true); err != nil {
+		s.log("%v, so the server is restarted without sessions", errReplayStalls)
+		if err := s.kill(ctx); err != nil {
 			return err
 		}
 	}
+	if err := s.stop(ctx); err != nil {
+		return err
+	}
+	if err := s.start(true); err != nil {
+		return err
+	}
+	return s.awaitPromotion(ctx)
+}
+
+func (s *supervisor) awaitPromotion(ctx context.Context) error {
 	v := s.server
 	v.promoted = true
-	for began := time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
+	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
 		s.beat()
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case !s.run.granted():
 			return errRevoked
-		case !v.running():
-			return v.words.explain("the server has stopped", v.how)
+		case v.end() != nil:
+			return v.end()
 		}
-		p, err := s.ask(ctx)
-		if err == nil && !p.standby {
+		replayed := v.replayed
+		switch p := s.unblockReplay(ctx); {
+		case p.id != "" && !p.standby:
 			s.log("the server is the primary")
 			return s.beginTerm(ctx)
+		case v.replayed != replayed || !v.answered || s.suspended.Load():
+			progressed = time.Now()
+		case time.Since(progressed) > replayTime:
+			return errReplayStalls
 		}
-		if err = s.signalPromotion(); err != nil {
+		if err := s.signalPromotion(); err != nil {
 			return err
 		}
 	}
@@ -130,8 +213,13 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.leader.began, s.voice.abstainUntil = parseLSN(row[0]), time.Time{}
-	err = s.dir.write(standbyFile, "")
+	began := parseLSN(row[0])
+	if began <= s.record.Floor {
+		return errors.New("the server has not replayed all of its WAL")
+	}
+	s.leader.began, s.voice.abstainUntil = began, time.Time{}
+	// The record that ends the recovery is flushed, and lies beyond the old floor.
+	err = errors.Join(s.dir.write(standbyFile, ""), s.store(ctx, s.record.WithFloor(s.record.Floor+1)))
 	return errors.Join(err, s.dir.remove("promote"), s.resumeArchiving())
 }
 
@@ -146,13 +234,13 @@ func (s *supervisor) signalPromotion() error {
 	return err
 }
 
-// noteCrash counts the crash of a primary. One that has hung is not tried again at once.
+// noteCrash counts the crash of a primary. One that has hung leaves the role to its standbys.
 func (s *supervisor) noteCrash(hung bool) {
 	l := &s.leader
 	for len(l.crashes) > 0 && time.Since(l.crashes[0]) > crashWindow {
 		l.crashes = l.crashes[1:]
 	}
-	if l.crashes = append(l.crashes, time.Now()); hung || len(l.crashes) >= maxCrashes {
+	if l.crashes = append(l.crashes, time.Now()); hung && s.record != nil && len(s.record.Standbys) > 0 || len(l.crashes) >= maxCrashes {
 		s.abstain(s.lastEnd.Error())
 	}
 }
@@ -166,14 +254,12 @@ func (s *supervisor) recoverInPlace(ctx context.Context) error {
 	if err == nil {
 		err = s.ensureServer()
 	}
+	var all map[postgres.Member]postgres.Point
 	if err == nil {
-		err = s.requalify(ctx, false)
+		all, err = s.requalify(ctx, false)
 	}
 	if err == nil {
-		err = s.store(ctx, s.record.Promoted(s.self.Member))
-	}
-	if err == nil {
-		err = s.promote(ctx)
+		err = s.succeed(ctx, all)
 	}
 	if err == nil {
 		return nil
@@ -185,50 +271,4 @@ func (s *supervisor) recoverInPlace(ctx context.Context) error {
 		err = errors.Join(err, s.kill(s.lifetime))
 	}
 	return err
-}
-
-// demote answers the role's Offline. The next step starts the server as a standby.
-func (s *supervisor) demote(ctx context.Context) error {
-	promoted := s.server != nil && s.server.promoted
-	if promoted {
-		if err := s.stop(ctx); err != nil {
-			return err
-		}
-		if err := s.storeFinal(ctx); err != nil {
-			s.log("the next primary must ask all standbys: %v", err)
-		}
-	}
-	s.leader.leads = false
-	return ignoreMissing(os.Remove(s.run.grant()))
-}
-
-// storeFinal records where the WAL of a primary ends that has shut down cleanly.
-func (s *supervisor) storeFinal(ctx context.Context) error {
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
-	if err != nil {
-		return err
-	}
-	if !control.stoppedAsPrimary() {
-		return errors.New("the server has written no shutdown checkpoint")
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
-	if err = s.look(ctx); err != nil || !s.isRecordedPrimary() {
-		return err
-	}
-	next := *s.record
-	next.Final = control.checkpoint().lsn + 1
-	return s.store(ctx, next)
-}
-
-// resign kills a server that may be promoted. It leaves the grant to the role, which would
-// otherwise count as failed.
-func (s *supervisor) resign(ctx context.Context) error {
-	if s.server != nil && s.server.promoted {
-		if err := s.kill(ctx); err != nil {
-			return err
-		}
-	}
-	s.leader.leads = false
-	return nil
 }

@@ -7,136 +7,165 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
 
-// This file gathers what the rule needs to know before a promotion.
+// This file applies the rule before a promotion.
 
-// catchUpTime is how long a promotion waits for WAL from another standby that does not arrive.
-const catchUpTime = 10 * time.Second
+const (
+	// catchUpTime is how long a promotion waits for WAL from another standby that does not arrive.
+	// That standby can take the role instead.
+	catchUpTime = 3 * time.Second
+	// answerTime is how long a promotion waits for the position of a member whose node is up.
+	answerTime = 10 * time.Second
+)
 
 // objection is the error of a promotion that the rule does not allow yet.
 type objection string
 
 func (o objection) Error() string { return string(o) }
 
-// qualify returns when the rule allows the promotion. If another standby has more WAL, it streams
-// that first, so that the planner's choice of a node stands.
-func (s *supervisor) qualify(ctx context.Context) error {
-	if s.isRecordedPrimary() {
-		return s.requalify(ctx, s.voice.last.score == lastScore || s.view.Named == s.config.node)
-	}
+// qualify returns the positions with which the rule allows a standby's promotion. If another member
+// has more WAL, it streams that first, so that the planner's choice of a node stands.
+func (s *supervisor) qualify(ctx context.Context) (map[postgres.Member]postgres.Point, error) {
 	var reached postgres.LSN
-	for began, deadline := time.Now(), time.Now().Add(catchUpTime); ; pause(ctx, types.Pause(time.Since(began))) {
-		s.beat()
-		p, err := s.ask(ctx)
-		v := postgres.Verdict{Awaited: []postgres.Member{s.self.Member}}
-		if err == nil {
-			v = s.judge(ctx, p)
+	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
+		_ = s.unblockReplay(ctx) // a standby receives nothing new while its replay waits
+		own, err := s.readPosition(ctx)
+		if err != nil {
+			return nil, err
 		}
-		switch {
+		all := s.gatherPositions(ctx)
+		v := postgres.Judge(*s.record, s.self.Member, all)
+		switch why := s.objectionTo(v); {
 		case v.Promote:
-			return nil
-		case v.Awaited != nil && s.worthWaiting(v.Awaited) && time.Now().Before(deadline) && ctx.Err() == nil:
-			continue
-		case v.Awaited != nil:
-			return objection(s.awaitedText(v.Awaited))
-		case p.position > reached:
-			reached, deadline = p.position, time.Now().Add(catchUpTime)
-		case time.Now().After(deadline):
-			return fmt.Errorf("it lacks WAL that %s has, and cannot receive it", s.peer(v.Source.Node).Name)
+			return all, nil
+		case v.Awaited != nil && s.isRecordedStandby() && s.expectsAll(v.Awaited) && time.Since(began) < answerTime:
+		case why != "":
+			return nil, objection(why)
+		case own.LSN > reached:
+			reached, progressed = own.LSN, time.Now()
+			s.replication = replication{upstream: s.connectionString(s.peer(v.Source.Node), streamPatience)}
+			err = s.configure(false)
+		case time.Since(progressed) > catchUpTime:
+			return nil, fmt.Errorf("it lacks WAL that %s has, and cannot receive it", s.peer(v.Source.Node).Name)
 		}
-		s.replication = replication{upstream: s.connectionString(s.peer(v.Source.Node), streamPatience)}
-		if err = s.configure(false); err != nil {
+		if err = cmp.Or(err, s.look(ctx)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// expects reports whether the instance on a node may yet publish a position.
+func (s *supervisor) expects(node string) bool {
+	peer := s.peer(node)
+	r := reportOf(peer, s.config.clone)
+	answered := r.Position != nil && r.Position.Term == s.record.Term
+	return peer.Up && !answered && !slices.Contains([]postgres.State{postgres.Empty, postgres.Copying, postgres.Rewinding}, r.State)
+}
+
+func (s *supervisor) expectsAll(members []postgres.Member) bool {
+	return !slices.ContainsFunc(members, func(m postgres.Member) bool { return !s.expects(m.Node) })
+}
+
+// requalify is qualify for the recorded primary. It first hears the members that could show that
+// it has lost WAL. It leaves the role to the standbys if it may fail, unless it is the last resort.
+func (s *supervisor) requalify(ctx context.Context, lastResort bool) (map[postgres.Member]postgres.Point, error) {
+	began := time.Now()
+	if _, err := s.readPosition(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.publish(ctx, s.voice.last); err != nil {
+		return nil, err
+	}
+	if len(s.record.Standbys) > 0 && !lastResort {
+		if err := cmp.Or(s.awaitReplay(ctx), s.checkSpace()); err != nil {
+			return nil, err
+		}
+	}
+	for ; ; pause(ctx, types.Pause(time.Since(began))) {
+		if err := s.look(ctx); err != nil {
+			return nil, err
+		}
+		all := s.gatherPositions(ctx)
+		if v := postgres.Judge(*s.record, s.self.Member, all); !v.Promote {
+			return nil, objection(cmp.Or(s.objectionTo(v), "another member has become the primary"))
+		}
+		if time.Since(began) >= s.patienceWith(all) {
+			return all, nil
+		}
+	}
+}
+
+// patienceWith returns how long the recorded primary waits for further positions.
+func (s *supervisor) patienceWith(all map[postgres.Member]postgres.Point) time.Duration {
+	r := s.record
+	switch {
+	case r.Final != 0: // it has all that it ever had
+		return 0
+	case slices.ContainsFunc(r.Silent(all), func(m postgres.Member) bool { return s.expects(m.Node) }):
+		return answerTime
+	case len(r.Standbys) == 0 && r.Began && slices.ContainsFunc(s.view.Peers, func(p types.PeerView) bool { return s.expects(p.Node) }):
+		return askTime // they may have streamed without being recorded
+	}
+	return 0
+}
+
+// awaitReplay returns when the server has replayed its own WAL.
+func (s *supervisor) awaitReplay(ctx context.Context) error {
+	for began := time.Now(); time.Since(began) < blindTime && ctx.Err() == nil; pause(ctx, types.Pause(time.Since(began))) {
+		if err := s.noteEnd(ctx); err != nil {
 			return err
 		}
-	}
-}
-
-// worthWaiting reports whether a forced promotion should give the awaited members a moment, in
-// which they may make it an ordinary one.
-func (s *supervisor) worthWaiting(awaited []postgres.Member) bool {
-	return s.view.Named == s.config.node && s.isRecordedStandby() &&
-		!slices.ContainsFunc(awaited, func(m postgres.Member) bool { return !s.peer(m.Node).Up })
-}
-
-// requalify checks the recorded primary, which the rule always allows. Its promotion empties the
-// set, so it leaves the role to the standbys if it may fail, unless it is the last resort. It also
-// does so if it has lost WAL, as a disk from a snapshot has.
-func (s *supervisor) requalify(ctx context.Context, lastResort bool) error {
-	if len(s.record.Standbys) == 0 {
-		return nil
-	}
-	own, err := s.awaitPosition(ctx)
-	if err = cmp.Or(err, s.checkSpace()); err != nil && !lastResort {
-		return err
-	}
-	for m, p := range s.probeAll(ctx, s.record.Standbys) {
-		if own != 0 && p.replayed > own {
-			return fmt.Errorf("it has lost WAL that %s has", s.peer(m.Node).Name)
+		if err := s.ensureServer(); err != nil {
+			return err
+		}
+		if p := s.unblockReplay(ctx); p.position != 0 {
+			return nil
 		}
 	}
-	return ctx.Err()
+	return errors.New("its server is still recovering")
 }
 
-// awaitPosition returns the end of the local WAL, once the server has read it.
-func (s *supervisor) awaitPosition(ctx context.Context) (postgres.LSN, error) {
-	for began := time.Now(); time.Since(began) < blindTime && ctx.Err() == nil; pause(ctx, types.Pause(time.Since(began))) {
-		if err := errors.Join(s.noteEnd(ctx), s.ensureServer()); err != nil {
-			return 0, err
-		}
-		if p, err := s.ask(ctx); err == nil && p.position != 0 {
-			return p.position, nil
-		}
+// unblockReplay probes a server that is about to be promoted, and ends the sessions of its clients
+// if its replay waits for one of them.
+func (s *supervisor) unblockReplay(ctx context.Context) probe {
+	p, _ := s.ask(ctx) // a silent server is restarted
+	if p.standby && (p.blocked || p.paused) {
+		_, _ = s.local.rows(ctx, `select pg_terminate_backend(pid) from pg_stat_activity
+			where backend_type = 'client backend' and pid <> pg_backend_pid(); select pg_wal_replay_resume()`) // likewise
 	}
-	return 0, errors.New("its server is still recovering")
+	return p
 }
 
-// judge applies the rule. It asks the other servers only if their positions matter.
-func (s *supervisor) judge(ctx context.Context, own probe) postgres.Verdict {
-	positions := map[postgres.Member]postgres.LSN{}
-	if own.position != 0 {
-		positions[s.self.Member] = own.position
+// objectionTo says why a verdict leads to no promotion, or returns "".
+func (s *supervisor) objectionTo(v postgres.Verdict) string {
+	source := s.peer(v.Source.Node)
+	switch {
+	case v.Lost && v.Source.ID != "":
+		return "it has lost WAL that " + source.Name + " has"
+	case v.Lost:
+		return "it lacks WAL that the database has had, as if its disk had been rolled back"
+	case v.Awaited != nil:
+		return s.awaitedText(v.Awaited)
+	case !v.Promote && !source.Up:
+		return s.awaitedText([]postgres.Member{v.Source})
 	}
-	if v := postgres.Judge(*s.record, s.self.Member, positions); v.Promote || !s.isRecordedStandby() {
-		return v
-	}
-	others := slices.Clone(s.record.Standbys)
-	if s.record.Final != 0 {
-		others = append(others, s.record.Primary)
-	}
-	for m, p := range s.probeAll(ctx, others) {
-		if p.position != 0 {
-			positions[m] = p.position
-		}
-	}
-	return postgres.Judge(*s.record, s.self.Member, positions)
+	return ""
 }
 
-// probeAll returns the answers of the members on other nodes that are up.
-func (s *supervisor) probeAll(ctx context.Context, members []postgres.Member) map[postgres.Member]probe {
-	answers := map[postgres.Member]probe{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, m := range members {
-		if peer := s.peer(m.Node); peer.Up && m.Node != s.config.node {
-			wg.Go(func() {
-				c := s.sessionOn(peer)
-				defer c.close()
-				if p, err := c.probe(ctx); err == nil && p.id == m.ID {
-					mu.Lock()
-					defer mu.Unlock()
-					answers[m] = p
-				}
-			})
-		}
+// unchecked says why a strict primary waits that has returned alone, or returns "". It could
+// acknowledge no commit anyway, and its promotion would outrank the standbys if it had lost WAL.
+func (s *supervisor) unchecked() string {
+	r := s.record
+	if !s.config.strict || !s.isRecordedPrimary() || r.Final != 0 || len(r.Standbys) == 0 ||
+		slices.ContainsFunc(s.view.Peers, func(p types.PeerView) bool { return p.Up && p.Node != s.config.node }) {
+		return ""
 	}
-	wg.Wait()
-	return answers
+	return "its Durability is strict, so it waits to compare its WAL with that of " + s.peer(r.Standbys[0].Node).Name
 }
 
 // awaitedText says for which nodes this instance waits.
@@ -152,7 +181,7 @@ func (s *supervisor) awaitedText(awaited []postgres.Member) string {
 	case others != nil:
 		return fmt.Sprintf("it may lack commits, so it waits for %s or for the last primary, %s", strings.Join(others, " and "), last)
 	case slices.Contains(awaited, s.self.Member):
-		return "its server does not know yet where its WAL ends"
+		return "it cannot tell where its WAL ends"
 	}
 	return "it may lack commits, so it waits for the last primary, " + last
 }

@@ -88,7 +88,7 @@ func (r *role) Terminate(ctx context.Context) error {
 	if active, err := r.Active(ctx); err != nil || !active {
 		return err
 	}
-	if err := r.scope.Kill(ctx); err != nil {
+	if err := ignoreDying(killScope(ctx, r.scope)); err != nil {
 		return err
 	}
 	return ignoreMissing(os.Remove(r.run.revoked()))
@@ -173,19 +173,33 @@ func (s *supervisor) serve(ctx context.Context, conn net.Conn) {
 		_ = in.Decode(new(string)) // ends with the connection
 		cancel()
 	})
-	select {
-	case s.requests <- r:
-		s.interrupt()
-	case <-ctx.Done():
-		return
+	var answer reply
+	if err := s.forward(r); err != nil {
+		answer.Error = err.Error()
 	}
-	select {
-	case err := <-r.done:
-		var answer reply
-		if err != nil {
-			answer.Error = err.Error()
+	_ = json.NewEncoder(conn).Encode(answer) // on failure, the role has given up
+}
+
+// forward passes a request to the loop, and returns its result. It ends the role itself if the loop
+// waits for a dead disk.
+func (s *supervisor) forward(r request) error {
+	for queue := s.requests; ; {
+		select {
+		case queue <- r:
+			queue = nil
+			s.interrupt()
+		case err := <-r.done:
+			return err
+		case <-r.ctx.Done():
+			return r.ctx.Err()
+		case <-time.After(slowTick):
+			if fault := s.fault.Load(); fault != nil && fault.final && s.heldUp() {
+				err := (&role{run: s.run, scope: s.env.Scope()}).Terminate(r.ctx)
+				if r.op == opPromote {
+					err = errors.Join(fault.cause, err)
+				}
+				return err
+			}
 		}
-		_ = json.NewEncoder(conn).Encode(answer) // on failure, the role has given up
-	case <-ctx.Done():
 	}
 }

@@ -2,6 +2,7 @@ package postgresql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
 )
 
 // This file watches and stops the postmaster.
@@ -18,10 +20,11 @@ const (
 	// standbyFile makes a server start as a standby. A primary has it too, so that nobody can start
 	// it as one by mistake.
 	standbyFile = "standby.signal"
-	// silentTime is how long a primary may leave all queries unanswered before it is reported.
-	silentTime = 5 * time.Second
-	// hangTime is how long a server may leave all queries unanswered.
-	hangTime = 30 * time.Second
+	// The phases of a shutdown have these limits; see stopLimit.
+	sessionsTime   = 5 * time.Second
+	checkpointTime = 20 * time.Second
+	// killTime is how long killed processes may take to exit before the role goes on without them.
+	killTime = 3 * time.Second
 	// stopTime limits a clean shutdown. Killing the server afterwards loses nothing.
 	stopTime = 2 * time.Minute
 	// promotionRoom is the free space that a promotion needs, in bytes: a few files of WAL.
@@ -58,53 +61,107 @@ func (s *supervisor) checkSpace() error {
 
 // noteEnd cleans up after a server that has ended by itself, or hangs.
 func (s *supervisor) noteEnd(ctx context.Context) error {
+	if s.dying {
+		if empty, err := s.env.Scope().Empty(); err != nil || !empty {
+			return errDying
+		}
+		return s.kill(ctx)
+	}
 	v := s.server
-	switch {
-	case v == nil:
-		return nil
-	case !v.running():
-		s.lastEnd = v.words.explain("the server has stopped", v.how)
-	case v.answered && time.Since(s.heard) > hangTime:
-		s.lastEnd = fmt.Errorf("the server has not answered for %v", hangTime)
-	default:
+	if v == nil || v.end() == nil {
 		return nil
 	}
+	s.lastEnd = v.end()
 	s.log("%v", s.lastEnd)
-	if !v.answered {
+	hung := v.condemned.Load() != nil
+	if !v.answered && !hung {
 		s.noteFailedStart()
 	}
 	if v.promoted {
-		s.noteCrash(v.running())
+		s.noteCrash(hung)
 	}
 	return s.kill(ctx)
+}
+
+// errDying says that killed processes are held in the kernel. They never run again, so they can
+// acknowledge no commit, and the role may move. No server may start in their directory.
+var errDying = errors.New("the killed server waits for its disk, which does not answer")
+
+func ignoreDying(err error) error {
+	if errors.Is(err, errDying) {
+		return nil
+	}
+	return err
+}
+
+func killScope(ctx context.Context, scope types.Scope) error {
+	limited, cancel := context.WithTimeout(ctx, killTime)
+	defer cancel()
+	err := scope.Kill(limited)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil && scope.Signal(unix.SIGKILL) == nil {
+		return errDying
+	}
+	return err
 }
 
 // kill ends all processes of the instance.
 func (s *supervisor) kill(ctx context.Context) error {
 	s.endConfirmation()
 	s.local.close()
-	if err := s.env.Scope().Kill(ctx); err != nil {
-		return err
+	err := killScope(ctx, s.env.Scope())
+	if ignoreDying(err) == nil {
+		s.server, s.dying = nil, err != nil
 	}
-	s.server = nil
-	return nil
+	return err
 }
 
 // stop shuts the server down cleanly if it can. A primary first sends all its WAL to the standbys.
 func (s *supervisor) stop(ctx context.Context) error {
-	if v := s.server; v != nil {
+	if v := s.server; v != nil && v.end() == nil {
 		s.endConfirmation()
 		s.local.close()
+		v.stopping.Store(true)
 		v.Signal(unix.SIGINT)
-		limit := stopTime
-		if !v.promoted { // a standby has little to write
-			limit /= 4
-		}
-		limited, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		if err := v.wait(limited); err != nil {
+		if err := s.awaitShutdown(ctx, v); err != nil {
 			s.log("the server did not shut down cleanly: %v", err)
 		}
 	}
 	return s.kill(ctx)
+}
+
+func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
+	var phase string
+	for since := time.Now(); v.condemned.Load() == nil; s.beat() {
+		limited, cancel := context.WithTimeout(ctx, slowTick)
+		err := v.wait(limited)
+		if cancel(); !v.running() || ctx.Err() != nil {
+			return err
+		}
+		now, limit := s.stopLimit(v)
+		if now != phase {
+			phase, since = now, time.Now()
+		}
+		if time.Since(since) >= limit {
+			return fmt.Errorf("it has waited %v for %s", limit, phase)
+		}
+	}
+	return v.end()
+}
+
+// stopLimit says what a shutdown waits for, and how long that may take. Killing a primary before
+// its checkpoint costs a recovery and a rewind. With standbys, no client waits for those.
+func (s *supervisor) stopLimit(v *server) (phase string, limit time.Duration) {
+	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // then the phase is unknown
+	replicated := s.record != nil && len(s.record.Standbys) > 0
+	switch state := control["Database cluster state"]; {
+	case state == "shut down" || state == "shut down in recovery":
+		return "its archiver or a replica", askTime
+	case state == "shutting down" && replicated:
+		return "its checkpoint", checkpointTime
+	case state == "shutting down":
+		return "its checkpoint", stopTime
+	case v.promoted && replicated:
+		return "a session, a stream or an earlier checkpoint", sessionsTime
+	}
+	return "a session, a stream or a checkpoint", checkpointTime
 }

@@ -16,6 +16,8 @@ type situation struct {
 	record   *postgres.Record // nil if the clone has none
 	self     marker
 	report   postgres.Report // its Run is "" while no server runs
+	server   *server         // nil while none runs; its plain fields belong to the loop
+	answered bool            // the server has answered a query
 	primary  bool            // the server has been promoted
 }
 
@@ -24,11 +26,12 @@ func (s *supervisor) share() {
 	s.situation.Store(&situation{
 		config: s.config, programs: s.programs, view: s.view, record: s.record, self: s.self,
 		report: s.voice.last.report, primary: s.server != nil && s.server.promoted,
+		server: s.server, answered: s.server != nil && s.server.answered,
 	})
 }
 
 // tasks returns the work that runs beside the loop, so that it cannot delay a failover. Each task
 // returns when its context ends.
 func (s *supervisor) tasks() []func(context.Context) {
-	return []func(context.Context){s.runBackups, s.runInspections}
+	return []func(context.Context){s.checkHealth, s.checkPrimaryPort, s.runBackups, s.runInspections, s.runTrials, s.runApplication}
 }

@@ -1,20 +1,17 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/pbkdf2"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"strconv"
+	"io"
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/text/secure/precis"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
@@ -32,48 +29,112 @@ const (
 type session struct {
 	target   string // a connection string
 	password string
+	user     string        // "" for postgres.Role
+	major    int           // of the server, or 0
+	patience time.Duration // with a new connection; 0 for askTime
+	asClient bool          // the settings of the database apply as they do to clients
+
 	conn     *pgconn.PgConn
+	detoured time.Time // when conn was opened, unless that went the usual way
 }
 
+// localSession returns a session with this node's server. Any goroutine may call it.
 func (s *supervisor) localSession() *session {
-	return &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.latest.Load().port)}
+	c := &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.latest.Load().port)}
+	if now := s.situation.Load(); now != nil {
+		c.major = now.programs.major
+	}
+	return c
 }
 
 // sessionOn returns a session with the server on another node, at its own address.
 func (s *supervisor) sessionOn(p types.PeerView) *session {
-	return &session{target: s.target(p) + " require_auth=scram-sha-256", password: s.config.replicationPassword}
+	c := s.localSession()
+	c.target, c.password = s.target(p)+" require_auth=scram-sha-256", s.latest.Load().replicationPassword
+	return c
 }
 
 func (s *supervisor) target(p types.PeerView) string {
-	return fmt.Sprintf("host=%s port=%d", p.Addresses[0], s.config.port)
+	return fmt.Sprintf("host=%s port=%d sslmode=%s", p.Addresses[0], s.latest.Load().port, s.sslMode())
 }
 
 // connectionString is for the programs of PostgreSQL. They notice a dead source within 10 s. The
 // source gives up on them after patience: while it waits to send, it cannot release their slot, and
 // its checkpoints may wait for that.
 func (s *supervisor) connectionString(p types.PeerView, patience time.Duration) string {
-	return fmt.Sprintf("%s user=%s passfile=%s connect_timeout=2 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 options=-ctcp_user_timeout=%d",
+	return fmt.Sprintf("%s user=%s passfile=%s connect_timeout=2 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 "+
+		"tcp_user_timeout=10000 options=-ctcp_user_timeout=%d",
 		s.target(p), postgres.Role, s.run.passwordFile(), patience.Milliseconds())
 }
 
+// connect opens the connection. Users can take all ordinary connections, and can drop the database
+// postgres. So it takes a detour if it must, but only for a while.
 func (c *session) connect(ctx context.Context) error {
-	if c.conn != nil && !c.conn.IsClosed() {
+	if c.conn != nil && !c.conn.IsClosed() && (c.detoured.IsZero() || time.Since(c.detoured) < askTime) {
 		return nil
 	}
-	config, err := pgconn.ParseConfig(c.target + " dbname=postgres user=" + postgres.Role)
+	c.close()
+	config, err := c.connectionConfig()
 	if err != nil {
 		return err
 	}
-	config.Password, config.ConnectTimeout = c.password, askTime
-	for name, value := range map[string]string{
-		"application_name": "clusd", "search_path": "pg_catalog", "default_transaction_read_only": "off",
-		"default_transaction_isolation": "read committed", "statement_timeout": "0", "idle_session_timeout": "0",
-		"log_statement": "none",
-	} {
-		config.RuntimeParams[name] = value
+	for c.detoured = (time.Time{}); ; c.detoured = time.Now() {
+		c.conn, err = pgconn.ConnectConfig(ctx, config)
+		switch refused := refusalIn(err); {
+		case refused == nil:
+			return err
+		case refused.Code == "53300" && config.RuntimeParams["replication"] == "":
+			config.RuntimeParams["replication"] = "database" // it runs SQL, and counts as a sender of WAL
+		case (refused.Code == "3D000" || refused.Code == "55000") && config.Database == "postgres":
+			config.Database = "template1"
+		default:
+			return err
+		}
 	}
-	c.conn, err = pgconn.ConnectConfig(ctx, config)
-	return err
+}
+
+// connectionConfig overrides the settings with which users could disturb the session.
+func (c *session) connectionConfig() (*pgconn.Config, error) {
+	config, err := pgconn.ParseConfig("dbname=postgres " + c.target)
+	if err != nil {
+		return nil, err
+	}
+	config.User, config.Password, config.ConnectTimeout = cmp.Or(c.user, postgres.Role), c.password, cmp.Or(c.patience, askTime)
+	config.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
+		f := pgproto3.NewFrontend(r, w)
+		f.SetMaxBodyLen(2 * maxFileSize)
+		return f
+	}
+	set := map[string]string{
+		"application_name": "clusd", "search_path": "pg_catalog", "role": "none",
+		"default_transaction_isolation": "read committed", "statement_timeout": "0", "idle_session_timeout": "0",
+		"lock_timeout": "1s", "log_statement": "none", "standard_conforming_strings": "on", "jit": "off",
+	}
+	if c.major >= 17 {
+		set["transaction_timeout"], set["event_triggers"] = "0", "off" // a trigger on logons may write
+	}
+	if !c.asClient {
+		set["default_transaction_read_only"], set["session_preload_libraries"], set["local_preload_libraries"] = "off", "", ""
+	}
+	maps.Copy(set, config.RuntimeParams) // those of the target
+	config.RuntimeParams = set
+	return config, nil
+}
+
+// refusalIn returns the error that the server has sent, or nil.
+func refusalIn(err error) *pgconn.PgError {
+	refused, _ := errors.AsType[*pgconn.PgError](err)
+	return refused
+}
+
+// isAboutRole reports whether a role is missing, may not log on, or lacks a right.
+func isAboutRole(e *pgconn.PgError) bool {
+	return strings.HasPrefix(e.Code, "28") || e.Code == "42501" && !strings.HasPrefix(e.Message, "could not ") || e.Code == "42704"
+}
+
+// isAboutServer reports whether a server is shutting down, or its files are damaged.
+func isAboutServer(e *pgconn.PgError) bool {
+	return e.Code == "57P03" || strings.HasPrefix(e.Code, "58") || strings.HasPrefix(e.Code, "XX") || e.Code == "42501" && !isAboutRole(e)
 }
 
 func (c *session) close() {
@@ -121,71 +182,4 @@ func (c *session) row(ctx context.Context, columns int, sql string) ([]string, e
 		return nil, errors.New("the server's answer has the wrong shape")
 	}
 	return rows[0], nil
-}
-
-// probe is what a server says of itself.
-type probe struct {
-	id                 string
-	standby, streaming bool
-	replayed           postgres.LSN
-	// position is the end of a standby's WAL. It is 0 until the server has read all that it has.
-	position       postgres.LSN
-	sent           postgres.LSN // the end of the WAL of the server from which it streams
-	paused         bool
-	pendingRestart bool
-	standbyNames   string
-	slots          bool // it has slots that clusd has created
-	overridden     bool // another file overrides a setting of replication
-}
-
-// The server asks for a stream, or waits for more, only when it has read its own WAL to the end.
-// The positions are read after that is known, because the columns are evaluated in order.
-const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
-	pg_last_wal_receive_lsn() is not null or
-		exists (select from pg_stat_activity where backend_type = 'startup' and wait_event = 'RecoveryRetrieveRetryInterval'),
-	pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn(),
-	(select latest_end_lsn from pg_stat_wal_receiver where status = 'streaming' and last_msg_receipt_time is not null),
-	case when pg_is_in_recovery() then pg_is_wal_replay_paused() end,
-	bool_or(pending_restart),
-	bool_or(name in ('synchronous_standby_names', 'synchronous_commit', 'primary_conninfo', 'primary_slot_name')
-		and source = 'configuration file' and sourcefile not like '%/` + settingsFile + `'),
-	exists (select from pg_replication_slots where slot_name ~ '^clusd_\d+$'), current_setting('synchronous_standby_names')
-	from pg_settings`
-
-func (c *session) probe(ctx context.Context) (probe, error) {
-	row, err := c.row(ctx, 11, probeQuery)
-	if err != nil {
-		return probe{}, err
-	}
-	p := probe{
-		id: row[0], standby: row[1] == "t", replayed: parseLSN(row[3]), streaming: row[5] != "", sent: parseLSN(row[5]),
-		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", slots: row[9] == "t", standbyNames: row[10],
-	}
-	if p.standby && row[2] == "t" {
-		p.position = max(p.replayed, parseLSN(row[4]))
-	}
-	return p, nil
-}
-
-// passwordHash returns a password as PostgreSQL stores it (RFC 5803), so that no log can show it.
-func passwordHash(password string) (string, error) {
-	if prepared, err := precis.OpaqueString.String(password); err == nil {
-		password = prepared
-	}
-	const iterations = 4096
-	salt := make([]byte, 16)
-	rand.Read(salt)
-	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
-	if err != nil {
-		return "", err
-	}
-	key := func(name string) []byte {
-		h := hmac.New(sha256.New, salted)
-		h.Write([]byte(name))
-		return h.Sum(nil)
-	}
-	stored, encode := sha256.Sum256(key("Client Key")), base64.StdEncoding.EncodeToString
-	return strings.Join([]string{
-		"SCRAM-SHA-256", strconv.Itoa(iterations) + ":" + encode(salt), encode(stored[:]) + ":" + encode(key("Server Key")),
-	}, "$"), nil
 }

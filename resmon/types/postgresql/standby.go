@@ -1,6 +1,7 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,12 +10,20 @@ import (
 	"clusd/internal/api/postgres"
 )
 
-// blindTime is how long the recorded primary may take to answer as a standby. It may be promoted
-// without having answered, because some WAL lets a standby answer no query.
-const blindTime = 10 * time.Second
+const (
+	// blindTime is how long a member may take to answer as a standby. It may be promoted without
+	// having answered, because some WAL lets a standby answer no query.
+	blindTime = 10 * time.Second
+	// largeLag is the WAL, in bytes, whose replay would delay a promotion noticeably.
+	largeLag = 32 << 20
+)
 
 // follow is the step of a member that does not lead.
 func (s *supervisor) follow(ctx context.Context) (statement, error) {
+	s.findings.set(postgres.ForeignStream, "", "")
+	if changed, err := s.meetFate(ctx); changed || err != nil {
+		return s.object(postgres.Report{State: postgres.Starting}, "its server is restarting"), err
+	}
 	if err := s.aim(); err != nil {
 		return statement{}, err
 	}
@@ -24,7 +33,7 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 		if err := s.configure(false); err != nil {
 			return statement{}, err
 		}
-		p, _ = s.ask(ctx) // noteEnd judges a server that stays silent
+		p, _ = s.ask(ctx) // checkHealth judges a server that stays silent
 	}
 	if p.id != "" && (!p.standby || p.paused) {
 		s.log("the server was promoted by hand, or its replay is paused, so it is restarted")
@@ -87,6 +96,8 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 		r.State = postgres.Starting
 		if s.failedStarts > 1 {
 			r.State, r.Detail = postgres.Broken, s.lastEnd.Error()
+		} else if r.Synchronous && led && time.Since(s.heard) > blindTime {
+			r.Detail = "it confirms commits and can take over, but admits no query yet"
 		}
 	case p.streaming && led:
 		r.State, r.LagBytes = postgres.Streaming, uint64(max(p.sent, p.replayed)-p.replayed)
@@ -102,21 +113,33 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 	switch {
 	case s.record == nil:
 		return s.object(r, noRecord)
-	case s.isRecordedPrimary() && s.server.answered && full == nil:
-		return s.offer(r, primaryScore)
-	case s.isRecordedPrimary() && (s.server.answered || time.Since(s.heard) > blindTime):
-		return s.offer(r, lastScore)
-	case full != nil:
+	case full != nil && !s.isRecordedPrimary():
 		return s.object(r, full.Error())
-	case !s.server.answered:
+	case !s.server.answered && time.Since(s.heard) < blindTime:
 		return s.object(r, "its server is starting")
-	case led && r.Synchronous:
-		return s.offer(r, standbyScore)
-	case led:
+	case led && !r.Synchronous:
 		return s.object(r, "it has not caught up with the primary, "+primary.Name)
+	case !led:
+		if why := cmp.Or(s.unchecked(), s.foresee(ctx)); why != "" {
+			return s.object(r, why)
+		}
 	}
-	if v := s.judge(ctx, p); v.Awaited != nil {
-		return s.object(r, s.awaitedText(v.Awaited))
+	switch {
+	case full != nil || !s.server.answered:
+		return s.offer(r, lastScore)
+	case s.isRecordedPrimary():
+		return s.offer(r, primaryScore)
+	case p.blocked || max(p.sent, p.position) > p.replayed+largeLag || hasFinding(s.findings.list(), postgres.MissingOnNode):
+		return s.offer(r, lesserScore)
 	}
 	return s.offer(r, standbyScore)
+}
+
+// foresee returns the objection that a promotion would meet, or "".
+func (s *supervisor) foresee(ctx context.Context) string {
+	if !s.termEnded() && s.isRecordedStandby() { // the primary's node is down, but not proved stopped
+		return ""
+	}
+	s.notePosition(ctx)
+	return s.objectionTo(postgres.Judge(*s.record, s.self.Member, s.gatherPositions(ctx)))
 }

@@ -33,6 +33,7 @@ type supervisor struct {
 	latest     atomic.Pointer[config]
 	situation  atomic.Pointer[situation]
 	findings   findings
+	fault      atomic.Pointer[fault] // set by the health check
 	suspended  atomic.Bool
 	lastBeat   atomic.Pointer[time.Time]
 	cancelTick atomic.Pointer[context.CancelFunc]
@@ -50,6 +51,7 @@ type supervisor struct {
 	self     marker           // zero unless the directory is a member on this node
 
 	server       *server // nil unless one may run
+	dying        bool    // see errDying
 	local        *session
 	heard        time.Time // of the last answer of the server
 	lastEnd      error     // why the last server ended
@@ -59,11 +61,13 @@ type supervisor struct {
 	replication replication
 	configuration
 
-	leader  leadership
-	repair  repairs
-	voice   voice
-	slots   slots
-	backups backups
+	positions positions
+	rescue    rescue
+	leader    leadership
+	repair    repairs
+	voice     voice
+	slots     slots
+	backups   backups
 }
 
 // newSupervisor checks that this node can run the database.
@@ -133,6 +137,9 @@ func (s *supervisor) end(ctx context.Context) error {
 
 func (s *supervisor) beat() { s.lastBeat.Store(new(time.Now())) }
 
+// heldUp reports whether the loop has been silent for longer than any query takes.
+func (s *supervisor) heldUp() bool { return time.Since(*s.lastBeat.Load()) > reportTime }
+
 func (s *supervisor) alive() error {
 	if time.Since(*s.lastBeat.Load()) > stuckTime {
 		return fmt.Errorf("the supervisor of the server has been held up for %v: check the disk of %s", stuckTime, s.dir.path)
@@ -190,10 +197,13 @@ func (s *supervisor) loop() {
 // nothing: clusd is reloading, or the guardian is about to stop the server.
 func (s *supervisor) tick(ctx context.Context) {
 	if s.suspended.Load() || s.look(ctx) != nil {
-		s.heard = time.Now()
+		s.heard, s.leader.streams = time.Now(), nil
 		return
 	}
 	now, err := s.step(ctx)
+	if !s.env.InMaintenance() || !s.isRecordedPrimary() {
+		s.notePosition(ctx)
+	}
 	if ctx.Err() != nil || s.suspended.Load() {
 		return
 	}
@@ -210,6 +220,9 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 	}
 	if err := s.noteEnd(ctx); err != nil {
 		return statement{}, err
+	}
+	if f := s.fault.Load(); f != nil && (f.server == nil || f.server == s.server) {
+		return s.endure(f), nil
 	}
 	held, err := s.identifyRunning(ctx)
 	if err != nil {
@@ -250,6 +263,9 @@ func (s *supervisor) observe(ctx context.Context) (statement, error) {
 // answer carries out a request of the role.
 func (s *supervisor) answer(r request) error {
 	s.config = s.latest.Load()
+	if r.ctx.Err() != nil { // the role may have been granted again since
+		return r.ctx.Err()
+	}
 	switch r.op {
 	case opPromote:
 		return s.takeOver(r.ctx)
@@ -261,9 +277,11 @@ func (s *supervisor) answer(r request) error {
 
 // ask probes the local server.
 func (s *supervisor) ask(ctx context.Context) (probe, error) {
+	s.local.major = s.programs.major
 	p, err := s.local.probe(ctx)
-	if err == nil {
-		s.heard, s.server.answered, s.failedStarts = time.Now(), true, 0
+	if v := s.server; err == nil && v != nil {
+		s.heard, v.answered, v.replayed, s.failedStarts = time.Now(), true, p.replayed, 0
+		v.words.serve()
 	}
-	return p, err
+	return p, errors.Join(err, s.chooseRole(p, err))
 }

@@ -1,7 +1,6 @@
 package postgresql
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"strings"
@@ -18,7 +17,8 @@ import (
 const (
 	primaryScore = "1000" // it needs no other node
 	standbyScore = "100"
-	lastScore    = "1" // for a recorded primary whose promotion may fail
+	lesserScore  = "50" // for a standby that would serve later or worse than another
+	lastScore    = "1"  // for a member whose promotion may fail
 )
 
 const (
@@ -26,7 +26,8 @@ const (
 	figureInterval = 5 * time.Second
 	// abstainTime is how long an instance leaves the role to others after it has failed at it.
 	abstainTime = 10 * time.Second
-	maxClause   = 400 // bytes
+	maxClause   = 400  // bytes
+	maxReport   = 4000 // bytes; an attribute holds little more
 )
 
 // statement is a report, and a score or else the reason for its lack.
@@ -78,7 +79,11 @@ func (s *supervisor) offer(r postgres.Report, score string) statement {
 
 // clause makes a text fit for an attribute, which every account may read.
 func (s *supervisor) clause(text string) string {
-	text = redact.Filter{}.WithSecret(s.config.password).WithSecret(s.config.replicationPassword).Apply(text)
+	var filter redact.Filter
+	for _, secret := range []string{s.config.password, s.config.replicationPassword, s.config.application.password, s.config.tls.secret} {
+		filter = filter.WithSecret(secret)
+	}
+	text = filter.Apply(text)
 	text = strings.Join(strings.Fields(text), " ")
 	return strings.ToValidUTF8(text[:min(len(text), maxClause)], "")
 }
@@ -86,7 +91,11 @@ func (s *supervisor) clause(text string) string {
 // publish stores a statement in the attributes of this node, unless they have it.
 func (s *supervisor) publish(ctx context.Context, now statement) error {
 	v, r := &s.voice, &now.report
-	r.Detail, r.Strict, r.Kept = s.clause(cmp.Or(r.Detail, s.refused)), s.config.strict, s.dir.kept()
+	r.Detail, r.Strict, r.Kept = s.clause(r.Detail), s.config.strict, s.dir.kept()
+	if r.Kept == "" && (r.State == postgres.Streaming || r.State == postgres.Primary) {
+		s.findings.set(postgres.CommitsMissing, "", "")
+	}
+	r.Position, r.Authority, r.Settings = s.known().own, s.authority, s.judged
 	r.Findings = s.findings.list()
 	for i := range r.Findings {
 		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)
@@ -94,6 +103,9 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	now.objection = s.clause(now.objection)
 	if s.server != nil {
 		r.Run = s.server.id
+	}
+	for len(r.Findings) > 0 && len(r.Encode()) > maxReport {
+		r.Findings = r.Findings[:len(r.Findings)-1]
 	}
 	old := now
 	old.report.LagBytes = v.last.report.LagBytes

@@ -23,6 +23,16 @@ func parseLSN(text string) postgres.LSN {
 	return postgres.LSN(high<<32 | low)
 }
 
+// recordEnd returns a flushed position if it is the end of a record, and otherwise 0. PostgreSQL
+// flushes and sends up to the end of a record or of a page. The start of a page is left out too.
+func recordEnd(flushed postgres.LSN) postgres.LSN {
+	const smallestPage = 1 << 10
+	if flushed%smallestPage <= firstPageHeader {
+		return 0
+	}
+	return flushed
+}
+
 // number parses a decimal number. It returns 0 for other texts.
 func number(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 64)
