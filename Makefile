@@ -133,7 +133,7 @@ compat: releases
 sequences: $(if $(filter long,$(TAGS)),releases)
 powershell: pwsh
 management witness: witness-tools
-postgresql: $(if $(filter long,$(TAGS)),newest-postgresql)
+postgresql: $(if $(filter long,$(TAGS)),newest-postgresql releases)
 console-test: build deps console-deps ## drive the web console with headless Chromium on three nodes (Node.js)
 	$(SUITE_TEST) ./conformance/console
 race: race-core race-simulation ## the race detector on the most concurrent packages and on the simulation
