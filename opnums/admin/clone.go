@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/api/reason"
-
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -16,6 +14,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/api/reason"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 	"clusd/opnums/property"
@@ -84,6 +83,7 @@ type cloneEdit struct {
 	needs      []registry.Value         // the relations that apply has planned
 
 	// Set by configureDatabase.
+	values    databaseValues
 	footprint postgres.SurveyRequest
 	hosts     []schema.Node
 }
@@ -114,8 +114,13 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 		}
 	}
 	planned := &bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource}, Type: e.Type, Properties: e.Change.Properties}
+	blank := &entry{name: e.Change.Name, kind: e.Type}
+	holders := [2]*entry{blank, blank}                      // by scope
+	if postgres.IsType(e.Type) && e.Verb != clones.Create { // its properties are valid only in combination
+		holders[property.Private], err = databaseTemplate(tx, e.Change.Name)
+	}
 	for scope := 0; scope < len(e.properties) && err == nil; scope++ {
-		e.properties[scope], err = e.plannedValues(tx, planned, &entry{name: e.Change.Name, kind: e.Type}, property.Scope(scope))
+		e.properties[scope], err = e.plannedValues(tx, planned, holders[scope], property.Scope(scope))
 	}
 	if errors.As(err, new(win32.Status)) {
 		return refusef(win32.ErrInvalidParameter, "%v", err)
@@ -179,7 +184,7 @@ func (e *cloneEdit) apply(tx *registry.Tx) (err error) {
 			c.Online = online
 			err = c.Write(tx)
 		}
-		return cmp.Or(err, ensureReplicationPassword(tx, c))
+		return cmp.Or(err, e.ensureSecrets(tx, c))
 	case clones.Delete:
 		return e.deleteClone(tx, c)
 	}
@@ -261,7 +266,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 	if err = e.configureDatabase(tx, c, nodes); err != nil {
 		return err
 	}
-	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties), ensureReplicationPassword(tx, c)); err != nil {
+	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties), e.ensureSecrets(tx, c)); err != nil {
 		return err
 	}
 	return cmp.Or(c.Reconcile(tx, nodes, taken), writeRelations(tx, c.Key, e.needs))

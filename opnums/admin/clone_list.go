@@ -194,6 +194,8 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 	}
 	if restypes.Find(c.Type).ReportsReplication && out.State == clones.Online {
 		out.Database = postgres.DecodeReport(reboot[postgres.ReportAttribute(c.Name)])
+		out.SettingsPending, err = settingsPending(l.tx, r.key, out.Database)
+		l.ok(err)
 	}
 	return out
 }

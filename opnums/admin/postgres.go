@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -18,6 +20,7 @@ import (
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
 	"clusd/opnums/property"
+	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
@@ -52,29 +55,17 @@ func (e *cloneEdit) settleDatabase() error {
 
 // footprintOf returns what a database needs of its nodes after some private properties are stored.
 // key is that of a template or an instance, or 0.
-func footprintOf(tx *registry.Tx, clone string, key registry.KeyID, list []property.Assignment) (f postgres.SurveyRequest, err error) {
-	if key != 0 {
-		key, err = (&property.Object{Tx: tx, Key: key}).Parameters()
+func footprintOf(tx *registry.Tx, clone string, key registry.KeyID, list []property.Assignment) (postgres.SurveyRequest, error) {
+	values, err := databaseValuesOf(tx, key, list)
+	return values.footprint(clone), err
+}
+
+func (v databaseValues) footprint(clone string) postgres.SurveyRequest {
+	return postgres.SurveyRequest{
+		Clone: clone, Port: cmp.Or(v.number(postgres.PropPort), postgres.DefaultPort), User: cmp.Or(v.text(postgres.PropUser), postgres.DefaultUser),
+		DataDirectory: path.Clean(cmp.Or(v.text(postgres.PropDataDirectory), postgres.DefaultDirectory(clone))),
+		BinDirectory:  v.text(postgres.PropBinDirectory), Adopt: v.text(postgres.PropAdopt), WALDirectory: v.text(postgres.PropWALDirectory),
 	}
-	text := func(name string) string {
-		var v registry.Value
-		if a := assignmentOf(list, name); a != nil {
-			v.Type, v.Data = a.Type, a.Data
-		} else if key != 0 {
-			var failed error
-			if v, failed = tx.Value(key, name); !errors.Is(failed, registry.ErrNotFound) {
-				err = cmp.Or(err, failed)
-			}
-		}
-		return claimindex.Text(v.Type, v.Data)
-	}
-	port, _ := strconv.ParseUint(text(postgres.PropPort), 10, 32) // 0 if it is unset
-	f = postgres.SurveyRequest{
-		Clone: clone, Port: cmp.Or(uint32(port), postgres.DefaultPort), User: cmp.Or(text(postgres.PropUser), postgres.DefaultUser),
-		DataDirectory: path.Clean(cmp.Or(text(postgres.PropDataDirectory), postgres.DefaultDirectory(clone))),
-		BinDirectory:  text(postgres.PropBinDirectory), Adopt: text(postgres.PropAdopt),
-	}
-	return f, err
 }
 
 // assignmentOf returns the last assignment to a property, or nil.
@@ -88,7 +79,7 @@ func assignmentOf(list []property.Assignment, name string) *property.Assignment 
 }
 
 // fixedWhileRunning lists the properties that a running database cannot follow.
-var fixedWhileRunning = []string{postgres.PropDataDirectory, postgres.PropAdopt, postgres.PropUser, postgres.PropPort}
+var fixedWhileRunning = []string{postgres.PropDataDirectory, postgres.PropAdopt, postgres.PropUser, postgres.PropPort, postgres.PropWALDirectory}
 
 // checkDatabaseProperties refuses new private properties that would break an existing database. key
 // is that of its template or of an instance. moves reports a change of fixedWhileRunning.
@@ -98,7 +89,10 @@ func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, 
 	}
 	was, errWas := footprintOf(tx, c.Name, key, nil)
 	will, errWill := footprintOf(tx, c.Name, key, list)
-	at := slices.Index([]bool{was.DataDirectory != will.DataDirectory, was.Adopt != will.Adopt, was.User != will.User, was.Port != will.Port}, true)
+	at := slices.Index([]bool{
+		was.DataDirectory != will.DataDirectory, was.Adopt != will.Adopt, was.User != will.User, was.Port != will.Port,
+		was.WALDirectory != will.WALDirectory,
+	}, true)
 	if err = cmp.Or(errWas, errWill); err != nil || at < 0 {
 		return false, err
 	}
@@ -119,16 +113,20 @@ func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, 
 
 // checkDatabaseStays applies checkDatabaseProperties to a single instance. It also refuses defaults
 // of the type that would move all databases at once.
-func (x *controlOp) checkDatabaseStays(list []property.Assignment) error {
+func (x *controlOp) checkDatabaseStays(p *property.Object, list []property.Assignment) error {
 	if x.class == schema.ClassResourceType && postgres.IsType(x.id) {
 		for _, a := range list {
-			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, restypes.Find(x.id).Secrets), a.Name) {
+			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, sharedProperties, restypes.Find(x.id).Secrets), a.Name) {
 				return refusef(win32.ErrInvalidParameter, "%s belongs to one database, so the type has no default for it: set it on the clone", a.Name)
 			}
 		}
 	}
-	if x.class != schema.ClassResource || x.key == 0 || !postgres.IsType(x.kind) {
+	if x.class != schema.ClassResource || !postgres.IsType(x.kind) {
 		return nil
+	}
+	ofClone := x.key == 0 || x.id == bulk.CloneOwner(x.name)
+	if err := x.checkNewerProperties(p, list, ofClone); err != nil || ofClone {
+		return err
 	}
 	name, errName := x.tx.String(x.key, clonestore.ValClone)
 	c, err := clonestore.Find(x.tx, name)
@@ -148,13 +146,17 @@ func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, node
 	if err == nil && e.Verb != clones.Create {
 		moves, err = e.checkDatabaseProperties(tx, c, template, list)
 	}
-	if err != nil || !moves && e.Change.Nodes == nil {
+	if err != nil {
 		return err
 	}
-	if e.footprint, err = footprintOf(tx, c.Name, template, list); err != nil {
+	if e.values, err = databaseValuesOf(tx, template, list); err != nil {
 		return err
 	}
+	e.footprint = e.values.footprint(c.Name)
 	e.hosts = slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !c.Wants(n.ID) })
+	if err = cmp.Or(e.checkSettings(tx, template), e.checkNeighbours(tx, moves)); err != nil || !moves && e.Change.Nodes == nil {
+		return err
+	}
 	adopter, _, _ := postgres.ParseAdopt(e.footprint.Adopt) // the type has checked it
 	if e.Verb == clones.Create && adopter != "" && !slices.ContainsFunc(e.hosts, func(n schema.Node) bool { return registry.SameName(n.Name, adopter) }) {
 		return refusef(win32.ErrInvalidParameter, "the directory to adopt is on %q, which is not a node of the database: name one of its nodes", adopter)
@@ -175,9 +177,39 @@ func footprintClaims(f postgres.SurveyRequest) map[string]string {
 	}
 }
 
-// ensureReplicationPassword generates the secret of a database that has none, or has lost it in a
-// restore. It follows the write of the given properties.
-func ensureReplicationPassword(tx *registry.Tx, c *clonestore.Clone) error {
+// checkNeighbours refuses the repository of another database, and WAL below a data directory, which
+// a copy replaces. moves says that the directories may have changed.
+func (e *cloneEdit) checkNeighbours(tx *registry.Tx, moves bool) error {
+	if !moves && !e.assignsRepository() {
+		return nil
+	}
+	others, err := otherDatabases(tx, e.Change.Name)
+	own, _ := postgres.ParseRepository(postgres.ForBackup, e.values.text) // the type has checked it
+	if holder := repositoryHolder(others, own); holder != "" {
+		return refusef(win32.ErrInvalidParameter, "%s is the repository of database %q: each database needs its own", own.Location, holder)
+	}
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		other := others[name].footprint(name)
+		if holdsWAL(other, e.footprint) || holdsWAL(e.footprint, other) {
+			return refusef(win32.ErrInvalidParameter, "of the databases %q and %q, one would keep its WAL in the data directory of the other: "+
+				"choose another directory", e.Change.Name, name)
+		}
+	}
+	return err
+}
+
+// holdsWAL reports whether a data directory of one database contains the WAL directory of another.
+func holdsWAL(one, other postgres.SurveyRequest) bool {
+	_, adopted, _ := postgres.ParseAdopt(one.Adopt)
+	return slices.ContainsFunc([]string{one.DataDirectory, adopted}, func(dir string) bool {
+		return dir != "" && strings.HasPrefix(path.Clean(other.WALDirectory)+"/", dir+"/")
+	})
+}
+
+// ensureSecrets generates the secrets that a database needs and lacks, or has lost in a restore. It
+// follows the write of the given properties. An existing or adopted database gets TLS only on
+// request, because it may have certificates of its own.
+func (e *cloneEdit) ensureSecrets(tx *registry.Tx, c *clonestore.Clone) error {
 	if !postgres.IsType(c.Type) {
 		return nil
 	}
@@ -185,11 +217,26 @@ func ensureReplicationPassword(tx *registry.Tx, c *clonestore.Clone) error {
 	if err != nil {
 		return err
 	}
+	values, unread := databaseValuesOf(tx, template, nil)
 	have, err := secrets.Owner{Key: template, ID: bulk.CloneOwner(c.Name), Type: c.Type}.List(tx)
-	if s := secrets.Find(have, postgres.PropReplicationPassword); err != nil || s != nil && !s.Lost {
+	isNew := e.Verb == clones.Create && values.text(postgres.PropAdopt) == "" && !e.fromClusterBackup()
+	needed := map[string]bool{
+		postgres.PropReplicationPassword: true,
+		postgres.PropTLSSecret:           values.text(postgres.PropTLS) != "" || isNew && e.db.AllKnow(registry.DatabaseVersion),
+	}
+	var list []property.Assignment
+	for _, name := range restypes.Find(c.Type).GeneratedSecrets {
+		if s := secrets.Find(have, name); s == nil && needed[name] || s != nil && s.Lost {
+			list = append(list, property.Assignment{Name: name, Type: registry.TypeSZ, Data: registry.EncodeSZ(rand.Text()), Secret: true})
+		}
+	}
+	if err = cmp.Or(err, unread); err != nil || list == nil {
 		return err
 	}
-	return writeCloneProperties(tx, c, [2][]property.Assignment{property.Private: {
-		{Name: postgres.PropReplicationPassword, Type: registry.TypeSZ, Data: registry.EncodeSZ(rand.Text()), Secret: true},
-	}})
+	return writeCloneProperties(tx, c, [2][]property.Assignment{property.Private: list})
+}
+
+// fromClusterBackup reports whether the change brings a clone back from a backup of the cluster.
+func (e *cloneEdit) fromClusterBackup() bool {
+	return slices.ContainsFunc(e.Change.Properties, func(p bulk.Property) bool { return p.Syntax == proplist.SyntaxSealed })
 }

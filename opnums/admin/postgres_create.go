@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -32,20 +31,15 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	if err := s.requireAll(); err != nil {
 		return nil, err
 	}
-	generated := ""
-	if req.Password == "" && req.Adopt == "" && !req.DryRun && !hasProperty(req.Properties, postgres.PropPassword, postgres.PropAdopt) {
-		generated = rand.Text()
-		req.Password = generated
+	var password, ownerPassword string
+	if !req.DryRun {
+		password, ownerPassword = req.GeneratePasswords()
 	}
 	d := &newDatabase{Session: s, req: &req}
-	if err := s.View(d.plan); err != nil {
-		return nil, err
+	found, err := d.try()
+	if err == nil && d.keepAdopted(found) {
+		found, err = d.try()
 	}
-	if err := s.commit(d.store, true); err != nil {
-		return nil, err
-	}
-	d.clone.footprint.Address = d.address.Addr()
-	found, err := d.clone.survey()
 	if err != nil {
 		return nil, err
 	}
@@ -53,18 +47,38 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	if len(found) > 0 && !slices.ContainsFunc(found, func(n nodeSurvey) bool { return n.AddressHolder == "" }) {
 		return nil, refusef(win32.ErrInvalidParameter, "%s is in use by another machine (%s): choose a free address", d.address.Addr(), found[0].AddressHolder)
 	}
-	if err = d.keepClients(found); err != nil {
-		return nil, err
+	database, unlogged := d.clone.values.text(postgres.PropDatabase), d.clone.refuseUnlogged(found)
+	result := &postgres.CreateResult{
+		Name: req.Name, Address: d.address.Addr().String(), Port: d.clone.footprint.Port, Unconfirmed: d.judgeLeftovers(found),
+		Unlogged: unlogged != nil, Database: database, Owner: cmp.Or(d.clone.values.text(postgres.PropOwner), database),
 	}
-	result := &postgres.CreateResult{Name: req.Name, Address: d.address.Addr().String(), Port: d.clone.footprint.Port, Unconfirmed: d.judgeLeftovers(found)}
-	if err = refuseUnfit(req.Name, found); err == nil && !req.DryRun {
+	if err = refuseUnfit(req.Name, found); err != nil || result.Unlogged && !req.EmptyUnlogged {
+		return nil, cmp.Or(err, unlogged)
+	}
+	if result.Warning, err = d.clone.prepareRepositories(found, req.DryRun); err == nil && !req.DryRun {
 		err = s.commit(d.store, false)
 	}
 	if err != nil {
 		return nil, err
 	}
-	result.SetPassword(generated)
+	if !s.db.AllKnow(registry.DatabaseVersion) && d.clone.footprint.Adopt == "" {
+		result.Warning = "the database has no TLS, because a node has an earlier release: set TLS=offered after the upgrade"
+	}
+	result.SetPassword(password)
+	result.SetOwnerPassword(ownerPassword)
 	return result, nil
+}
+
+// try makes the checks of the cluster, and then asks the nodes. It stores nothing.
+func (d *newDatabase) try() ([]nodeSurvey, error) {
+	if err := d.View(d.plan); err != nil {
+		return nil, err
+	}
+	if err := d.commit(d.store, true); err != nil {
+		return nil, err
+	}
+	d.clone.footprint.Address = d.address.Addr()
+	return d.clone.survey()
 }
 
 // describeDatabase leaves out the password and the properties.
@@ -72,6 +86,9 @@ func describeDatabase(r *postgres.CreateRequest) string {
 	details := []string{"address " + r.Address}
 	if r.Adopt != "" {
 		details = append(details, "adopt "+r.Adopt)
+	}
+	if r.Restore != nil {
+		details = append(details, "restore "+cmp.Or(r.Restore.From, "from a repository"))
 	}
 	if r.DryRun {
 		details = append(details, "dry run")
@@ -90,6 +107,9 @@ type newDatabase struct {
 	address netip.Prefix
 	clone   *cloneEdit
 	primary *creation // the group of the primary role
+	// defaults are the properties that it takes from an adopted directory, or from the original of a
+	// restore, unless the request has them.
+	defaults []bulk.Property
 }
 
 // plan turns the request into a clone and a group, and validates both.
@@ -99,11 +119,11 @@ func (d *newDatabase) plan(tx *registry.Tx) error {
 		return err
 	}
 	change := &clones.Change{Verb: clones.Create, Name: d.req.Name, Type: postgres.Type, InstancesOnly: true}
+	if change.Properties, err = d.cloneProperties(tx, subnet); err != nil {
+		return err
+	}
 	if len(d.req.Nodes) > 0 {
 		change.Nodes = &d.req.Nodes
-	}
-	if change.Properties, err = d.cloneProperties(subnet); err != nil {
-		return err
 	}
 	role, address := clones.RoleName(d.req.Name), postgres.AddressName(d.req.Name)
 	d.clone = &cloneEdit{Session: d.Session, Change: change, online: true, reserved: []string{role, address}}
@@ -188,38 +208,50 @@ func textProperty(name, text string) bulk.Property {
 
 // cloneProperties returns the properties of the clone. subnet is the default of Allow if the
 // address has no network of its own.
-func (d *newDatabase) cloneProperties(subnet netip.Prefix) ([]bulk.Property, error) {
-	r, allow := d.req, d.req.Allow
+func (d *newDatabase) cloneProperties(tx *registry.Tx, subnet netip.Prefix) ([]bulk.Property, error) {
+	list, err := d.givenProperties(tx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range d.defaults {
+		if !hasProperty(list, p.Name) {
+			list = append(list, p)
+		}
+	}
+	if hasProperty(list, postgres.PropAllow, postgres.PropAdopt) { // Allow would override the rules of an adopted database
+		return list, nil
+	}
 	if !d.address.IsSingleIP() {
 		subnet = d.address.Masked()
 	}
-	adopts := r.Adopt != "" || hasProperty(r.Properties, postgres.PropAdopt) // Allow would override its own rules
-	if len(allow) == 0 && !adopts && !hasProperty(r.Properties, postgres.PropAllow) {
-		if subnet.IsSingleIP() {
-			return nil, refusef(win32.ErrInvalidParameter,
-				"the nodes do not know the size of their subnet: add its prefix length, as in %s/24, or name the networks to allow", subnet.Addr())
-		}
-		allow = []string{subnet.String()}
+	if subnet.IsSingleIP() {
+		return nil, refusef(win32.ErrInvalidParameter,
+			"the nodes do not know the size of their subnet: add its prefix length, as in %s/24, or name the networks to allow", subnet.Addr())
 	}
-	list := slices.Clone(r.Properties)
-	for _, field := range []struct {
-		given bool
-		bulk.Property
-	}{
-		{len(allow) > 0, privateProperty(postgres.PropAllow, proplist.SyntaxMultiSZ, registry.EncodeMultiSZ(allow))},
-		{r.Adopt != "", textProperty(postgres.PropAdopt, r.Adopt)},
-		{r.Port != 0, privateProperty(postgres.PropPort, proplist.SyntaxDWord, registry.EncodeDWord(r.Port))},
-		{r.Durability != "", textProperty(postgres.PropDurability, r.Durability)},
-		{r.Password != "", privateProperty(postgres.PropPassword, proplist.SyntaxSecret, registry.EncodeSZ(r.Password))},
-	} {
-		if field.given && hasProperty(r.Properties, field.Name) {
-			return nil, refusef(win32.ErrInvalidParameter, "%s is given twice: leave the property out", field.Name)
-		}
-		if field.given {
-			list = append(list, field.Property)
+	return append(list, listProperty(postgres.PropAllow, []string{subnet.String()})), nil
+}
+
+// givenProperties returns the properties of the request, and those that its fields stand for.
+func (d *newDatabase) givenProperties(tx *registry.Tx) ([]bulk.Property, error) {
+	r := d.req
+	restore, refused := d.restoreProperties(tx)
+	fields, err := givenTexts(map[string]string{
+		postgres.PropAdopt: r.Adopt, postgres.PropDurability: r.Durability, postgres.PropPassword: r.Password,
+		postgres.PropDatabase: r.Database, postgres.PropOwner: r.Owner, postgres.PropOwnerPassword: r.OwnerPassword,
+		postgres.PropTLS: r.TLS, postgres.PropWALDirectory: r.WALDirectory,
+	})
+	if fields = append(fields, restore...); len(r.Allow) > 0 {
+		fields = append(fields, listProperty(postgres.PropAllow, r.Allow))
+	}
+	if r.Port != 0 {
+		fields = append(fields, privateProperty(postgres.PropPort, proplist.SyntaxDWord, registry.EncodeDWord(r.Port)))
+	}
+	for _, p := range fields {
+		if r.Has(p.Name) {
+			return nil, refusef(win32.ErrInvalidParameter, "%s is given twice: leave the property out", p.Name)
 		}
 	}
-	return list, nil
+	return slices.Concat(r.Properties, fields), cmp.Or(refused, err)
 }
 
 // store writes the clone and the group. It reads the catalogs for both before the first write.
@@ -241,15 +273,19 @@ func (d *newDatabase) store(tx *registry.Tx) error {
 	})
 }
 
-// keepClients plans again with the networks that an earlier clone admitted to the adopted directory,
-// unless the request names others. The new clone replaces that clone's rules.
-func (d *newDatabase) keepClients(list []nodeSurvey) error {
-	at := slices.IndexFunc(list, func(s nodeSurvey) bool { return s.adopts && len(s.Allow) > 0 })
-	if at < 0 || len(d.req.Allow) > 0 || hasProperty(d.req.Properties, postgres.PropAllow) {
-		return nil
+// keepAdopted takes as defaults the networks that an earlier clone admitted to the adopted directory,
+// and the place of its WAL. It reports whether there are any.
+func (d *newDatabase) keepAdopted(list []nodeSurvey) bool {
+	before := len(d.defaults)
+	for _, s := range list {
+		if s.adopts && len(s.Allow) > 0 {
+			d.defaults = append(d.defaults, listProperty(postgres.PropAllow, s.Allow))
+		}
+		if s.adopts && s.WALDirectory != "" {
+			d.defaults = append(d.defaults, textProperty(postgres.PropWALDirectory, s.WALDirectory))
+		}
 	}
-	d.req.Allow = list[at].Allow
-	return d.View(d.plan)
+	return len(d.defaults) > before
 }
 
 // judgeLeftovers handles the directories that have belonged to a clone before. If the one to adopt

@@ -12,11 +12,9 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
-	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
-	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
@@ -34,16 +32,71 @@ type nodeSurvey struct {
 
 // checkHosts refuses a new clone of type PostgreSQL that one of its nodes cannot run. It accepts
 // the directories of an earlier clone: the instances then wait until an administrator names the
-// primary.
+// primary. It also refuses a change after which a node could not use the repository.
 func (e *cloneEdit) checkHosts() error {
-	if e.Verb != clones.Create || !postgres.IsType(e.Type) {
+	updates := e.Verb == clones.Update && (e.assignsRepository() || e.Change.Nodes != nil)
+	if !postgres.IsType(e.Type) || e.Verb != clones.Create && !updates {
 		return nil
 	}
 	if err := e.commit(e.apply, true); err != nil { // the cluster's own refusals can name the other holder
 		return err
 	}
+	if updates {
+		return e.proveRepository(false)
+	}
 	list, err := e.survey()
-	return cmp.Or(err, refuseUnfit(e.Change.Name, list))
+	if err = cmp.Or(err, refuseUnfit(e.Change.Name, list), e.refuseUnlogged(list)); err != nil {
+		return err
+	}
+	warning, err := e.prepareRepositories(list, e.Change.DryRun)
+	if warning != "" {
+		e.log.Warn().Str("clone", e.Change.Name).Msg(warning)
+	}
+	return err
+}
+
+// refuseUnlogged refuses an adoption that would empty tables.
+func (e *cloneEdit) refuseUnlogged(list []nodeSurvey) error {
+	if !slices.ContainsFunc(list, func(s nodeSurvey) bool { return s.adopts && s.Unlogged }) {
+		return nil
+	}
+	return refusef(win32.ErrInvalidState, "%s has unlogged tables, which the adoption would empty, as would every restart or failover: "+
+		"keep their rows with ALTER TABLE ... SET LOGGED, or accept that with clusctl postgres create --adopt (emptyUnlogged over HTTP)",
+		e.footprint.Adopt)
+}
+
+// limitedContext is cancelled after a time, or with the session. It has no deadline, because a
+// resource host that misses the deadline of a control code is killed with its resources.
+func (s *Session) limitedContext(limit time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(s.ctx))
+	stop, timer := context.AfterFunc(s.ctx, cancel), time.AfterFunc(limit, cancel)
+	return ctx, func() {
+		stop()
+		timer.Stop()
+		cancel()
+	}
+}
+
+// askDatabaseNode exchanges JSON with an instance, or with the type if instance is "". It returns a
+// clause if there is no answer.
+func (s *Session) askDatabaseNode(ctx context.Context, node uint32, instance string, code uint32, request, answer any) string {
+	in, _ := json.Marshal(request) //nolint:errchkjson // all requests can be encoded
+	out, status, err := s.engine.Control(ctx, node, instance, postgres.Type, code, in)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return "it has not answered in time: check its disks and mounts"
+	case err != nil:
+	case win32.Status(status) == win32.ErrInvalidFunction:
+		return "its version of clusd lacks the type PostgreSQL, or this part of it: upgrade it"
+	case status != 0:
+		err = win32.Status(status)
+	default:
+		err = json.Unmarshal(out, answer)
+	}
+	if err != nil {
+		return fmt.Sprintf("it has not answered (%v): try again", err)
+	}
+	return ""
 }
 
 // survey asks the nodes that configureDatabase has found, in parallel. A restore does not need the
@@ -58,9 +111,8 @@ func (e *cloneEdit) survey() ([]nodeSurvey, error) {
 	}); err != nil {
 		return nil, err
 	}
-	restores := slices.ContainsFunc(e.Change.Properties, func(p bulk.Property) bool { return p.Syntax == proplist.SyntaxSealed })
 	adopter, _, _ := postgres.ParseAdopt(e.footprint.Adopt)
-	ctx, cancel := context.WithTimeout(e.ctx, surveyTimeout)
+	ctx, cancel := e.limitedContext(surveyTimeout)
 	defer cancel()
 	list := make([]nodeSurvey, len(e.hosts))
 	var wg sync.WaitGroup
@@ -69,7 +121,7 @@ func (e *cloneEdit) survey() ([]nodeSurvey, error) {
 		switch {
 		case states[i] == NodeUp:
 			wg.Go(func() { list[i].Survey = e.surveyNode(ctx, n) })
-		case restores:
+		case e.fromClusterBackup():
 		case states[i] == NodePaused:
 			list[i].Faults = []string{"it is paused: resume it, or leave it out of the nodes"}
 		default:
@@ -84,19 +136,8 @@ func (e *cloneEdit) survey() ([]nodeSurvey, error) {
 func (e *cloneEdit) surveyNode(ctx context.Context, n schema.Node) (found postgres.Survey) {
 	request := e.footprint
 	request.Node = n.Name
-	in, _ := json.Marshal(request) //nolint:errchkjson // all fields can be encoded
-	out, status, err := e.engine.Control(ctx, n.ID, "", postgres.Type, control.SurveyPostgreSQL, in)
-	switch {
-	case err != nil:
-	case win32.Status(status) == win32.ErrInvalidFunction:
-		return postgres.Survey{Faults: []string{"its version of clusd lacks the type PostgreSQL: upgrade it"}}
-	case status != 0:
-		err = win32.Status(status)
-	default:
-		err = json.Unmarshal(out, &found)
-	}
-	if err != nil {
-		return postgres.Survey{Faults: []string{fmt.Sprintf("it has not answered (%v): try again", err)}}
+	if fault := e.askDatabaseNode(ctx, n.ID, "", control.SurveyPostgreSQL, request, &found); fault != "" {
+		return postgres.Survey{Faults: []string{fault}}
 	}
 	return found
 }

@@ -53,6 +53,8 @@ type Instance struct {
 	Attributes map[string]string `json:"attributes,omitempty"` // those of its node that contain the clone's name
 	// Database is what an online instance of the type PostgreSQL says of itself.
 	Database *postgres.Report `json:"database,omitempty"`
+	// SettingsPending says that its server has yet to try a changed setting or access rule.
+	SettingsPending bool `json:"settingsPending,omitempty"`
 }
 
 // Broken reports whether the instance is online, but its database cannot run.
@@ -145,6 +147,7 @@ type Change struct {
 	Node string `json:"node,omitempty"` // for Promote
 
 	// Force lets an Update of Nodes delete the instance with the only current copy of the data.
+	// It also leaves the nodes that are down out of the proof of a repository.
 	Force bool `json:"force,omitempty"`
 
 	// For Create and Update. A nil field is not changed.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"clusd/internal/api/reason"
-	"clusd/internal/api/restypes"
 	"clusd/opnums/win32"
 )
 
@@ -27,9 +26,12 @@ type Restart struct {
 
 // NewRestart notes the present runs. It refuses a database that is short of a member.
 func NewRestart(db *Clone) (*Restart, error) {
-	switch {
-	case !restypes.Find(db.Type).ReportsReplication:
-		return nil, reason.Errorf(win32.ErrInvalidParameter, "clone %q has the type %s, not PostgreSQL", db.Name, db.Type)
+	if err := RequireDatabase(db.Name, db.Type); err != nil {
+		return nil, err
+	}
+	switch refused := db.RefusedSetting(); {
+	case refused != "":
+		return nil, reason.Errorf(win32.ErrInvalidState, "database %q has a setting that does not work on %s", db.Name, refused)
 	case len(db.Promoted) == 0:
 		return nil, reason.Errorf(win32.ErrResourceNotOnline, "database %q has no primary", db.Name)
 	case !db.Replicated():

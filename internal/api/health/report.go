@@ -202,7 +202,9 @@ var kinds = map[Kind]struct {
 	Kind(postgres.Busy): {Warning, false}, Kind(postgres.PrimaryUnreachable): {Warning, false}, Kind(postgres.ForeignStream): {Warning, false},
 	Kind(postgres.ArchiveFailing): {Warning, false}, Kind(postgres.BackupFailing): {Warning, false}, Kind(postgres.BackupOld): {Warning, false},
 	Kind(postgres.SettingIgnored): {Warning, false}, Kind(postgres.TLSFailing): {Warning, false}, Kind(postgres.LowSpace): {Warning, false},
-	Kind(postgres.WALRetained): {Warning, false}, Kind(postgres.MissingOnNode): {Warning, false},
+	Kind(postgres.WALRetained): {Warning, false}, Kind(postgres.MissingOnNode): {Warning, false}, Kind(postgres.CommitsMissing): {Critical, false},
+	Kind(postgres.SettingRefused): {Warning, false}, Kind(postgres.SettingsDiffer): {Warning, false},
+	Kind(postgres.ApplicationMissing): {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

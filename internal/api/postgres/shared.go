@@ -1,6 +1,9 @@
 package postgres
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // SharedFinding is a Finding with all the nodes that report it.
 type SharedFinding struct {
@@ -22,4 +25,9 @@ func MergeFindings(list []SharedFinding, node string, r *Report) []SharedFinding
 		}
 	}
 	return list
+}
+
+// String returns the nodes, the detail and the advice as one line.
+func (f SharedFinding) String() string {
+	return strings.Join(f.Nodes, ", ") + ": " + strings.TrimSuffix(f.Detail+"; "+f.Advice, "; ")
 }

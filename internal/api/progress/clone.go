@@ -65,6 +65,19 @@ func (d *Database) Ready(c Cluster, db *clones.Clone, now time.Time) (Report, er
 	return Report{Result: health.Reached}, nil
 }
 
+// Settings is reached when every running server has accepted the settings and the access rules.
+func Settings(db *clones.Clone) Report {
+	if refused := db.RefusedSetting(); refused != "" {
+		return Report{Result: health.Failed, Cause: "a setting is stored, but does not work on " + refused}
+	}
+	for _, i := range db.Instances {
+		if i.SettingsPending {
+			return Report{Cause: "the server on " + i.Node + " has not tried the settings yet"}
+		}
+	}
+	return Report{Result: health.Reached}
+}
+
 // DatabaseRestart restarts all servers of a database. It may be abandoned at any time, because the
 // cluster completes each step itself.
 type DatabaseRestart struct {
@@ -85,6 +98,9 @@ func (r *DatabaseRestart) Advance(c Cluster, db *clones.Clone, now time.Time) (R
 	}
 	if ready, err := r.database.Ready(c, db, now); ready.Result != health.Reached {
 		return ready, err
+	}
+	if tried := Settings(db); tried.Result != health.Reached {
+		return tried, nil
 	}
 	if r.switching && slices.Contains(db.Promoted, r.current.Node) {
 		return Report{Result: health.Failed, Cause: "all servers were restarted, but the primary is still on " + r.current.Node}, nil
