@@ -22,7 +22,7 @@ import (
 var cloneItem = item{cloneTag, readClone}
 
 func (s *Server) cloneRoutes() []route {
-	return slices.Concat(topologyRoutes(), attributeRoutes(), s.relationRoutes(), storageRoutes(), []route{
+	return slices.Concat(topologyRoutes(), attributeRoutes(), s.relationRoutes(), storageRoutes(), databaseRoutes(), []route{
 		reads("GET /clones", "listClones", listClones).within(s.questions),
 		creates("POST /clones", "createClone", createClone).rehearsable(),
 		cloneItem.reads("GET /clones/{id}", "getClone"),
@@ -35,8 +35,6 @@ func (s *Server) cloneRoutes() []route {
 		cloneItem.changes("POST /clones/{id}/promote", "promoteClone", promoteClone).withBody().waiting(),
 		reads("GET /clones/{id}/outcome", "awaitClone", awaitClone).withQuery("goal").waiting(),
 		reads("POST /clones/{id}/whatif", "whatIfClone", whatIfClone).withBody(),
-		creates("POST /postgresql", "createPostgreSQL", createPostgreSQL).rehearsable(),
-		cloneItem.changes("POST /postgresql/{id}/restart", "restartPostgreSQL", restartPostgreSQL).waiting(),
 	})
 }
 

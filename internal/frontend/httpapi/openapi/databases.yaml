@@ -1,0 +1,176 @@
+paths:
+  /postgresql/{id}/settings:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    patch:
+      operationId: changeDatabaseSettings
+      summary: Change single settings and access rules of a database, all or none
+      description: |
+        The other entries of the properties `Parameters` and `AccessRules` are kept. With `wait`, the
+        request fails if a server refuses a setting. That setting stays stored until you reset it.
+      parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/rehearse'}
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseSettingsChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        "204": {$ref: '#/components/responses/Valid'}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/certificate:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getDatabaseCertificate
+      summary: Get the certificate with which clients verify a running database
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseCertificate'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/backups:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: listDatabaseBackups
+      summary: Read the list of backups from the repository of a database
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseBackups'}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setDatabaseBackups
+      summary: Name the repository and the schedule of the backups
+      description: |
+        Nothing changes unless every node can use a new repository. A dry run makes that proof too, and
+        an empty object repeats it.
+      parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/rehearse'}
+        - {name: force, in: query, schema: {type: boolean}, description: Leave the nodes that are down out of the proof}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseBackupPolicy'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "204": {$ref: '#/components/responses/Valid'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: backUpDatabase
+      summary: Take a backup now
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseBackupRequest'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/backups/off:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: stopDatabaseBackups
+      summary: Stop the backups and the archiving
+      description: The clone forgets the repository and its keys. The repository keeps its files.
+      parameters:
+        - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/rehearse'}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "204": {$ref: '#/components/responses/Valid'}
+        default: {$ref: '#/components/responses/Error'}
+components:
+  schemas:
+    NewDatabase:
+      properties:
+        database: {type: string, description: A database for an application}
+        owner: {type: string, description: The role that owns it. The default is the name of the database.}
+        ownerPassword: {type: string, description: 'By default it is random, unless the data is adopted or restored.'}
+        tls: {type: string, enum: [offered, required], description: A database that is not adopted offers TLS by default.}
+        walDirectory: {type: string, description: The directory below which every node keeps the WAL}
+        emptyUnlogged: {type: boolean, description: 'Adopt a directory with unlogged tables, which loses their rows'}
+        restore:
+          type: object
+          description: Make the database from backups. Give either `from` or `repository`.
+          properties:
+            from: {type: string, description: 'The original, whose nodes, settings and access rules are the defaults'}
+            repository: {$ref: '#/components/schemas/DatabaseRepository'}
+            time: {type: string, description: A time with a zone. The default is the end of the archive.}
+    CreatedDatabase:
+      properties:
+        database: {type: string}
+        owner: {type: string}
+        ownerPassword: {type: string, description: Set if it was generated. It cannot be read later.}
+        ownerCommand: {type: string, description: A shell command that connects as the owner}
+        unlogged: {type: boolean, description: The adoption empties unlogged tables}
+        warning: {type: string}
+    CloneInstance:
+      properties:
+        settingsPending: {type: boolean, description: Its server has yet to try a changed setting or access rule}
+    DatabaseReport:
+      properties:
+        settings: {type: string, description: A digest of the settings and access rules that it has tried}
+        altered: {type: string, description: A digest of what ALTER SYSTEM has set}
+        position:
+          type: object
+          description: Where its WAL ends. The instances compare that while the database has no primary.
+          additionalProperties: true
+        authority: {type: string, description: The certificate in PEM that has signed that of the server}
+    DatabaseSettingsChange:
+      type: object
+      properties:
+        set: {type: array, items: {type: string}, description: 'Settings of PostgreSQL, as NAME=VALUE'}
+        reset: {type: array, items: {type: string}, description: The names of settings to remove}
+        addRules: {type: array, items: {type: string}, description: Lines of pg_hba.conf}
+        removeRules: {type: array, items: {type: string}}
+        first: {type: boolean, description: The added rules precede the others}
+    DatabaseCertificate:
+      type: object
+      required: [certificate]
+      properties:
+        certificate: {type: string, description: In PEM}
+    DatabaseRepository:
+      type: object
+      properties:
+        location: {type: string, description: 'A directory that all nodes share, or s3://BUCKET/PATH'}
+        endpoint: {type: string, description: 'The S3 service, as https://HOST[:PORT]'}
+        region: {type: string}
+        ca: {type: string, description: The certificates in PEM that verify the service}
+        accessKey: {type: string, description: It is stored as a secret.}
+        secretKey: {type: string, description: It is stored as a secret.}
+    DatabaseBackupPolicy:
+      type: object
+      description: A field that is left out or empty keeps its value.
+      properties:
+        repository: {$ref: '#/components/schemas/DatabaseRepository'}
+        schedule: {type: string, description: 'An interval such as 6h, or a time in UTC such as 02:30 or Sun 02:30'}
+        fullSchedule: {type: string, description: When a scheduled backup is a full one}
+        keep: {type: integer, description: The number of full backups to keep}
+    DatabaseBackupRequest:
+      type: object
+      properties:
+        full: {type: boolean, description: 'Copy all data, not only the changes since the last backup'}
+    DatabaseBackups:
+      type: object
+      required: [backups]
+      properties:
+        repository: {type: string, description: Absent while backups are off}
+        schedule: {type: string}
+        fullSchedule: {type: string}
+        keep: {type: integer}
+        backups: {type: array, items: {$ref: '#/components/schemas/DatabaseBackup'}, description: The oldest first}
+    DatabaseBackup:
+      type: object
+      required: [label, kind, stanza, major, began, ended, bytes, storedBytes, firstWal]
+      properties:
+        label: {type: string}
+        kind: {type: string, description: 'full, or incr for the changes since the last backup'}
+        stanza: {type: string, description: The name of its series in pgBackRest}
+        major: {type: integer, description: The version of PostgreSQL}
+        began: {type: string, format: date-time}
+        ended: {type: string, format: date-time, description: The earliest time to which it can be restored}
+        bytes: {type: integer, description: The size of the database}
+        storedBytes: {type: integer, description: What it adds to the repository}
+        damaged: {type: boolean, description: It has pages with wrong checksums}
+        firstWal: {type: string}
