@@ -85,7 +85,7 @@ func (a *app) cloneSettingsCommand(verb clones.Verb, cmd *cobra.Command) *cobra.
 		cmd.Flags().Uint32Var(&change.PromotedMax, "promoted-max", 0, "number of primaries; implies --promotable")
 		a.completeFlag(cmd, "type", client.Types)
 	} else {
-		cmd.Flags().BoolVar(&change.Force, "force", false, "remove an instance even if it has the only current copy of the data")
+		cmd.Flags().BoolVar(&change.Force, "force", false, "remove an instance even if it has the only current copy of the data, or name a repository while a node is down")
 	}
 	a.completeFlag(cmd, "nodes", client.Nodes)
 	cmd.Args = takesName

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
@@ -52,7 +51,7 @@ func databaseNotes(c *clones.Clone) (text string) {
 		findings = postgres.MergeFindings(findings, node, r)
 	}
 	for _, f := range findings {
-		add("%s: %s", strings.Join(f.Nodes, ", "), strings.TrimSuffix(f.Detail+"; "+f.Advice, "; "))
+		add("%s", f)
 	}
 	if pending != nil {
 		add("A changed setting waits for a restart on %s: run clusctl postgres restart %s", listOr(pending, ", ", ""), reason.ShellQuote(c.Name))

@@ -56,7 +56,15 @@ clusctl clone switchover cache NODE2 --wait
 clusctl clone promote cache NODE3 --wait
 clusctl postgres create shop --address 192.0.2.100/24
 clusctl postgres create shop --address 192.0.2.100/24 --adopt NODE1:/var/lib/postgresql/15/main
+clusctl postgres create shop --address 192.0.2.100/24 --database orders --tls required
 clusctl postgres restart shop
+clusctl postgres set shop work_mem=16MB shared_preload_libraries=pg_stat_statements,auto_explain
+clusctl postgres reset shop work_mem
+clusctl postgres access add shop 'hostssl orders orders 198.51.100.0/24 scram-sha-256'
+clusctl postgres certificate shop > root.crt
+clusctl postgres backup set shop --repository /mnt/backups/shop --schedule 02:30
+clusctl postgres backup set shop --repository s3://backups/shop --endpoint https://s3.example.com --key-file s3.key
+clusctl postgres restore shop2 --from shop --time 2030-01-31T14:05:00Z --address 192.0.2.101/24 --port 5433
 clusctl affinity create Controllers --type DifferentNode DC1 DC2
 clusctl affinity set Controllers --soft
 clusctl faultdomain create Berlin --type Site

@@ -1,18 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
@@ -25,7 +23,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-const postgresHelp = `Create and restart replicated PostgreSQL databases.
+const postgresHelp = `Create, configure, back up and restore replicated PostgreSQL databases.
 
 A database is a clone of the type PostgreSQL. The commands of clusctl clone show, switch over, stop and delete it.`
 
@@ -40,10 +38,11 @@ const databaseWaitTimeout = 30 * time.Minute
 
 func (a *app) postgresCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "postgres", Aliases: []string{"postgresql"}, Short: "Create and restart replicated PostgreSQL databases", Long: postgresHelp,
-		Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use: "postgres", Aliases: []string{"postgresql"}, Short: "Create, configure, back up and restore replicated PostgreSQL databases",
+		Long: postgresHelp, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand())
+	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand(), a.postgresBackupCommand(), a.postgresRestoreCommand())
+	cmd.AddCommand(a.postgresSettingsCommands()...)
 	return cmd
 }
 
@@ -62,43 +61,71 @@ func (a *app) postgresCreateCommand() *cobra.Command {
 		Long: postgresCreateHelp, Args: takesName, ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var req postgres.CreateRequest
+	cmd.Flags().StringVar(&req.Adopt, "adopt", "", "take over the data directory of a stopped server, as NODE:DIRECTORY")
+	cmd.Flags().StringVar(&req.Database, "database", "", "also make this database for an application, and a role that owns it")
+	cmd.Flags().StringVar(&req.Owner, "owner", "", "the name of that role (default: that of the database)")
+	return a.createsDatabase(cmd, &req, "that of the address; --adopt keeps the old rules")
+}
+
+// createsDatabase gives a command the flags of a new database, and makes it send the request.
+// allowed describes the default of --allow.
+func (a *app) createsDatabase(cmd *cobra.Command, req *postgres.CreateRequest, allowed string) *cobra.Command {
 	flags, f := cmd.Flags(), databaseFlags(cmd)
 	flags.StringVar(&req.Address, "address", "", "the address of the primary, such as 192.0.2.100/24")
-	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: that of the address; --adopt keeps the old rules)")
-	flags.StringVar(&req.Adopt, "adopt", "", "take over the data directory of a stopped server, as NODE:DIRECTORY")
+	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: "+allowed+")")
 	flags.StringSliceVar(&req.Nodes, "nodes", nil, "the nodes that run an instance, separated by commas (default: all)")
 	flags.Uint32Var(&req.Port, "port", 0, "the TCP port (default 5432)")
 	flags.StringVar(&req.Durability, "durability", "", "without a standby, commits go on (available, the default) or wait (strict)")
+	flags.StringVar(&req.TLS, "tls", "", "clients may use TLS (offered, the default of a new database) or must use it (required)")
+	flags.StringVar(&req.WALDirectory, "wal-directory", "", "the directory below which every node keeps the WAL")
 	passwordFile := flags.String("password-file", "", "file with the password of the role postgres; - is standard input")
 	a.completeFlag(cmd, "nodes", client.Nodes)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if req.Name = args[0]; req.Address == "" {
-			return exit.Usagef("postgres create takes --address, such as 192.0.2.100/24; see clusctl network list")
+			return exit.Usagef("postgres %s takes --address, such as 192.0.2.100/24; see clusctl network list", cmd.Name())
 		}
 		if *passwordFile != "" {
 			if req.Password, err = secretValue(cmd, *passwordFile, postgres.PropPassword); err != nil {
 				return exit.With(exit.Usage, err)
 			}
 		}
-		planned, err := a.planDatabase(cmd.Context(), &req, args[1:])
-		switch {
-		case err != nil:
+		planned, err := a.planDatabase(cmd.Context(), req, args[1:])
+		if err != nil {
 			return err
+		}
+		req.EmptyUnlogged = planned.Unlogged
+		switch question := adoptionQuestion(planned); {
 		case f.dry:
+			if question != "" {
+				fmt.Fprintln(a.prose(cmd), "would ask:", question)
+			}
 			return a.change(cmd, "", described("would create database "+req.Name, func(c *client.Client) error {
-				_, failed := sendDatabase(c, &req)
+				_, failed := sendDatabase(c, req)
 				return failed
 			}))
-		case planned.Unconfirmed != "" && !f.yes:
-			err = confirm(cmd.Context(), fmt.Sprintf("The directory has belonged to a replicated database, and another node may have newer data. "+
-				"Every write that %[1]s lacks is left out. Make %[1]s the primary?", printable.String(planned.Unconfirmed)))
+		case question != "" && !f.yes:
+			err = confirm(cmd.Context(), question)
 		}
 		if err != nil {
 			return err
 		}
-		return a.createDatabase(cmd, req, planned, f.limit)
+		return a.createDatabase(cmd, *req, planned, f.limit)
 	}
 	return cmd
+}
+
+// adoptionQuestion names the data that an adoption may lose, or returns "".
+func adoptionQuestion(planned *postgres.CreateResult) string {
+	var questions []string
+	if planned.Unlogged {
+		questions = append(questions, "The database has unlogged tables. The adoption empties them, as does every restart or failover. "+
+			"ALTER TABLE ... SET LOGGED would keep their rows. Empty them?")
+	}
+	if planned.Unconfirmed != "" {
+		questions = append(questions, fmt.Sprintf("The directory has belonged to a replicated database, and another node may have newer data. "+
+			"Every write that %[1]s lacks is left out. Make %[1]s the primary?", printable.String(planned.Unconfirmed)))
+	}
+	return strings.Join(questions, " ")
 }
 
 // planDatabase adds PROPERTY=VALUE arguments to a request, and has the server check it.
@@ -111,7 +138,7 @@ func (a *app) planDatabase(ctx context.Context, req *postgres.CreateRequest, arg
 			req.Properties = change.Properties
 		}
 		trial := *req
-		trial.DryRun = true
+		trial.DryRun, trial.EmptyUnlogged = true, true // the result says whether to ask
 		planned, failed = sendDatabase(c, &trial)
 		return failed
 	})
@@ -119,30 +146,33 @@ func (a *app) planDatabase(ctx context.Context, req *postgres.CreateRequest, arg
 }
 
 func sendDatabase(c *client.Client, req *postgres.CreateRequest) (*postgres.CreateResult, error) {
-	result := new(postgres.CreateResult)
-	switch err := ops.Call(c, control.CreatePostgreSQL, *req, &result); {
-	case errors.Is(err, ops.ErrNoBulk):
-		return nil, errors.New("the server lacks the type PostgreSQL: it needs a newer version of clusd")
-	case errors.Is(err, win32.ErrInvalidParameter), errors.Is(err, win32.ErrInvalidName):
-		return nil, exit.With(exit.Usage, err)
-	case err != nil:
-		return nil, err
+	code, result := control.CreateDatabase, new(postgres.CreateResult)
+	if req.CreateOptions == (postgres.CreateOptions{}) {
+		code = control.CreatePostgreSQL
 	}
-	return result, nil
+	err := callDatabase(c, code, *req, &result)
+	return result, err
+}
+
+// callDatabase is ops.Call with the exit codes and the advice of the commands for databases.
+func callDatabase[Request, Reply any](c *client.Client, code control.JSON[Request, Reply], request Request, out *Reply) error {
+	err := ops.Call(c, code, request, out)
+	if errors.Is(err, win32.ErrInvalidParameter) || errors.Is(err, win32.ErrInvalidName) {
+		return exit.With(exit.Usage, err)
+	}
+	return ops.IfUnsupported(err, errors.New("the server lacks the type PostgreSQL, or this part of it: it needs a newer version of clusd"))
 }
 
 // createDatabase sends a checked request, waits for the database and prints the result. It
-// generates the password itself, so that a lost response does not lose it.
+// generates the passwords itself, so that a lost response does not lose them.
 func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, result *postgres.CreateResult, limit time.Duration) error {
-	if req.Password == "" && req.Adopt == "" && !slices.ContainsFunc(req.Properties, func(p bulk.Property) bool {
-		return strings.EqualFold(p.Name, postgres.PropPassword) || strings.EqualFold(p.Name, postgres.PropAdopt)
-	}) {
-		req.Password = rand.Text()
-		result.SetPassword(req.Password)
-	}
+	password, ownerPassword := req.GeneratePasswords()
+	result.SetPassword(password)
+	result.SetOwnerPassword(ownerPassword)
 	lost := false
 	err := a.run(cmd.Context(), func(c *client.Client) error {
-		_, failed := sendDatabase(c, &req)
+		answer, failed := sendDatabase(c, &req)
+		result.Warning = cmp.Or(answer.Warning, result.Warning)
 		if lost && errors.Is(failed, win32.ErrObjectAlreadyExists) {
 			return nil
 		}
@@ -152,6 +182,9 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 	if err != nil && !lost && cmd.Context().Err() == nil {
 		return err
 	}
+	if result.Warning != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", printable.String(result.Warning))
+	}
 	w := a.databaseWait(cmd, req.Name, limit)
 	if err == nil && result.Unconfirmed != "" {
 		err = w.namePrimary(cmd.Context(), result.Unconfirmed)
@@ -160,7 +193,9 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 		result.Unconfirmed = ""
 		err = w.until(cmd.Context(), new(progress.Database).Ready)
 	}
-	line := &document{result, result.Name, func(s *screen, _ bool) { fmt.Fprintln(s, printable.String(result.Command)) }}
+	line := &document{result, result.Name, func(s *screen, _ bool) {
+		fmt.Fprintln(s, printable.Lines(strings.TrimSpace(result.Command+"\n"+result.OwnerCommand)))
+	}}
 	return errors.Join(err, line.print(a.screen(cmd), a.format))
 }
 
