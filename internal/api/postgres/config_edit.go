@@ -25,6 +25,8 @@ func CheckEffect(s Setting, instances int) error {
 	switch {
 	case slices.Contains(ArchiveReaders, s.Name) && s.Value != "":
 		return fmt.Errorf("%s must be empty, because the servers take WAL only from each other", s.Name)
+	case (s.Name == "pre_auth_delay" || s.Name == "post_auth_delay") && strings.ContainsAny(s.Value, "123456789"):
+		return fmt.Errorf("%s must be 0, or the server would count as hung", s.Name)
 	case least > 0 && err == nil && n < float64(least):
 		return fmt.Errorf("%s must be at least %d, or clusd could not run the database", s.Name, least)
 	}

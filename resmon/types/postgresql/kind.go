@@ -55,6 +55,7 @@ type config struct {
 	password, replicationPassword string
 
 	rules       []string // lines of pg_hba.conf
+	digest      string   // of the parameters and the rules
 	tls         tlsConfig
 	application application
 
@@ -118,19 +119,11 @@ func parseConfig(clone, node string, p types.Properties) (*config, error) {
 	return c, nil
 }
 
-// tlsConfig is the part of the configuration that concerns TLS.
-type tlsConfig struct {
-	mode, secret string
-	names        []string
-}
-
-// application is a database and its owner. It is zero if none is wanted.
-type application struct{ database, owner, password string }
-
 func (c *config) parseAccess(p types.Properties) (err error) {
 	if c.rules, err = parseList(p, postgres.PropAccessRules, postgres.ParseAccessRule); err != nil {
 		return err
 	}
+	c.digest = postgres.Digest(p.Texts(postgres.PropParameters), p.Texts(postgres.PropAccessRules))
 	c.tls.secret = p.Text(postgres.PropTLSSecret)
 	if c.tls.names, err = parseList(p, postgres.PropTLSNames, postgres.ParseTLSName); err != nil {
 		return err

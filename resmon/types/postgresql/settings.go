@@ -1,7 +1,6 @@
 package postgresql
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -11,13 +10,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
 
-// This file writes what clusd owns in PostgreSQL's configuration: one included file, and one block
-// each of pg_hba.conf and pg_ident.conf.
+// This file writes what clusd owns in PostgreSQL's configuration. The server starts from a file in
+// the run directory, which alone has what belongs to this node or this cluster. The data directory
+// gets one included file, and one block each of pg_hba.conf and pg_ident.conf.
 
 const (
 	settingsFile = "clusd.conf"
@@ -52,13 +54,21 @@ func portable(settings []postgres.Setting) []postgres.Setting {
 
 // configuration is the state of the files of settings.
 type configuration struct {
-	written           string             // the configuration that is in the files
-	stored            string             // the part of it that is in the data directory
-	rescuer           string             // a superuser as which root may log on, while postgres.Role is being repaired
-	authority, judged string             // for the report
-	offered           []postgres.Setting // the parameters that were checked last
-	parameters        []postgres.Setting // those that PostgreSQL accepts
-	refused           string             // why it refuses another
+	// The tasks share this group with the loop.
+	review         atomic.Pointer[review] // nil before the first start
+	attempted      atomic.Pointer[application]
+	ownCertificate atomic.Bool
+
+	written     string             // the configuration that is in the files
+	stored      string             // the part of it that is in the data directory
+	applied     *review            // the review that it follows
+	parameters  []postgres.Setting // those that are accepted
+	rescuer     string             // a superuser as which root may log on, while postgres.Role is being repaired
+	certificate certificate
+	proven      provenSettings
+	changed     time.Time // when a running server last got other settings
+
+	authority, judged, altered string // for the report
 }
 
 // replication is the part of the configuration that follows the record.
@@ -117,11 +127,16 @@ func arguments(settings []postgres.Setting) (args []string) {
 func settingsText(settings []postgres.Setting) string {
 	var b strings.Builder
 	b.WriteString("# clusd rewrites this file. Set the property Parameters of the clone instead.\n")
-	quote := strings.NewReplacer(`\`, `\\`, `'`, `''`)
 	for _, s := range settings {
-		fmt.Fprintf(&b, "%s = '%s'\n", s.Name, quote.Replace(s.Value))
+		b.WriteString(settingLine(s))
 	}
 	return b.String()
+}
+
+var settingQuoter = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`)
+
+func settingLine(s postgres.Setting) string {
+	return s.Name + " = '" + settingQuoter.Replace(s.Value) + "'\n"
 }
 
 // withInclude makes the included file the last word of postgresql.conf.
@@ -156,9 +171,25 @@ func without(unwanted func(name string) bool) func(string) string {
 	}
 }
 
-// accessRules lets root and the nodes log on as postgres.Role, and clients from the allowed
-// networks as anybody else.
-func accessRules(peers []types.PeerView, allow []netip.Prefix) string {
+// notAlterable reports whether clusd undoes an ALTER SYSTEM of a setting.
+func notAlterable(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" }
+
+// sharedRules returns the lines for the properties TLS and AccessRules. Their comments tell them
+// from those of Allow.
+func sharedRules(requireTLS bool, rules string) string {
+	var b strings.Builder
+	if requireTLS {
+		fmt.Fprintln(&b, "hostnossl all,replication all all reject #", postgres.PropTLS)
+	}
+	for rule := range strings.Lines(rules) {
+		fmt.Fprintln(&b, strings.TrimSpace(rule), "#", postgres.PropAccessRules)
+	}
+	return b.String()
+}
+
+// accessRules lets root and the nodes log on as postgres.Role. For anybody else, the shared rules
+// come first, and then the allowed networks.
+func accessRules(peers []types.PeerView, shared string, allow []netip.Prefix) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "local all,replication %s peer map=clusd\n", postgres.Role)
 	for _, p := range peers {
@@ -169,6 +200,7 @@ func accessRules(peers []types.PeerView, allow []netip.Prefix) string {
 		}
 	}
 	fmt.Fprintf(&b, "host all,replication %s all reject\n", postgres.Role)
+	b.WriteString(shared)
 	for _, network := range allow {
 		fmt.Fprintf(&b, "host all all %s scram-sha-256\n", network)
 	}
@@ -190,72 +222,78 @@ func allowedNetworks(text string) (networks []string) {
 // configure brings the files up to date, and has a running server reload them if they changed. The
 // files that administrators edit are read only if thorough is set, or if something has changed.
 func (s *supervisor) configure(thorough bool) error {
-	s.acceptParameters()
-	include := []postgres.Setting{{Name: "include", Value: filepath.Join(s.dir.path, "postgresql.conf")}}
-	settings := settingsText(slices.Concat(include, defaults, s.parameters, s.archiveSettings(), s.slotSettings(), s.fixedSettings(), []postgres.Setting{
-		{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
-		{Name: "primary_conninfo", Value: s.replication.upstream},
-		{Name: "primary_slot_name", Value: s.replication.slot},
-		{Name: "synchronous_standby_names", Value: standbyNames(s.replication.told, s.config.strict)},
-	}))
-	access, accounts := accessRules(s.view.Peers, s.config.allow), "clusd root "+postgres.Role+"\n"
+	if s.review.Load() == nil {
+		s.reviewForStart()
+	}
+	r := s.review.Load()
+	s.parameters = r.accepted.from(fromParameters)
+	if err := s.renewCertificate(r.accepted); err != nil {
+		return err
+	}
+	if err := s.writeConfiguration(r, thorough); err != nil {
+		return err
+	}
+	s.applied = r
+	s.keepProven(r.accepted, thorough)
+	s.reportSettings(r)
+	return nil
+}
+
+// serverSettings returns the settings of the file from which the server starts.
+func (s *supervisor) serverSettings(r *review) []postgres.Setting {
+	tls := s.config.tls.settings(s.dir, r.accepted, filepath.Join(s.run.sockets(), certificateFile))
+	return slices.Concat(r.fileSettings(s.dir), defaults, s.parameters, tls, s.archiveSettings(), s.slotSettings(), s.fixedSettings(),
+		[]postgres.Setting{
+			{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
+			{Name: "primary_conninfo", Value: s.replication.upstream},
+			{Name: "primary_slot_name", Value: s.replication.slot},
+			{Name: "synchronous_standby_names", Value: standbyNames(s.replication.told, s.config.strict)},
+		})
+}
+
+// accessBlocks returns clusd's lines of pg_hba.conf and of pg_ident.conf. A change of Allow waits
+// for the review of the rules that came with it.
+func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
+	access = accessRules(s.view.Peers, sharedRules(s.config.tls.required(), r.accepted[rulesKey]), r.config.allow)
+	admit := func(role string) string {
+		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.owner.name))
+	}
+	accounts = admit(postgres.Role) // pgBackRest runs as the owner
 	if s.rescuer != "" && !strings.ContainsAny(s.rescuer, "\r\n") {
 		access = "local all " + quoteName(s.rescuer) + " peer map=clusd\n" + access
-		accounts += fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", quoteName(s.rescuer), quoteName(s.dir.owner.name))
+		accounts += admit(quoteName(s.rescuer))
 	}
-	shared := settingsText(slices.Concat(defaults, portable(s.parameters), safeWrites))
+	return access, accounts
+}
+
+// writeConfiguration leaves the data disk alone if only the replication has changed.
+func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
+	settings, shared := settingsText(s.serverSettings(r)), settingsText(slices.Concat(defaults, portable(s.parameters), safeWrites))
+	access, accounts := s.accessBlocks(r)
 	stored := shared + access
-	written := settings + stored + s.config.replicationPassword
-	if thorough = thorough || s.written == ""; written == s.written && !thorough {
+	// A pg_hba.conf that has been corrected needs a reload too.
+	written := settings + stored + s.config.replicationPassword + s.certificate.withKey + r.ruleFault
+	thorough = thorough || s.written == "" || r != s.applied && r.needsEdit(access)
+	if written == s.written && !thorough {
 		return nil
 	}
 	s.written = ""
-	errs := []error{
-		directory{s.run.sockets(), s.dir.owner}.write(settingsFile, settings), s.run.writePassword(s.dir.owner, s.config.replicationPassword),
-	}
+	run := directory{s.run.sockets(), s.dir.owner}
+	err := errors.Join(run.write(certificateFile, s.certificate.withKey), run.write(settingsFile, settings),
+		s.run.writePassword(s.dir.owner, s.config.replicationPassword))
 	if thorough || stored != s.stored {
-		errs = append(errs, s.dir.write(settingsFile, shared), s.dir.edit("postgresql.conf", withInclude),
-			s.dir.edit("postgresql.auto.conf", without(func(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" })),
-			s.dir.edit("pg_hba.conf", withBlock(access)), s.dir.edit("pg_ident.conf", withBlock(accounts)))
+		err = errors.Join(err, s.dir.write(settingsFile, shared),
+			s.dir.edit(alteredFile, func(text string) string { return r.withoutRefused(without(notAlterable)(text), s.server != nil) }),
+			s.dir.edit(accessFile, withBlock(access)), s.dir.edit("pg_ident.conf", withBlock(accounts)))
+		if r.fileFault == "" {
+			err = errors.Join(err, s.dir.edit(mainFile, withInclude))
+		}
 	}
-	s.server.reload()
-	if err := errors.Join(errs...); err != nil {
-		return err
+	if s.server.reload(); err == nil {
+		s.written, s.stored = written, stored
 	}
-	s.written, s.stored = written, stored
-	return nil
+	return err
 }
 
 // quoteName quotes a name for SQL, pg_hba.conf or pg_ident.conf.
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
-// acceptParameters leaves out the parameters that PostgreSQL refuses. One of them would keep all
-// servers from starting, and from reloading the settings of replication.
-func (s *supervisor) acceptParameters() {
-	if slices.Equal(s.offered, s.config.parameters) {
-		return
-	}
-	try := func(settings ...postgres.Setting) error {
-		args := append([]string{"-C", "port", "-D", s.dir.path, "--config-file=" + os.DevNull}, arguments(settings)...)
-		_, err := s.dir.owner.query(s.programs.path("postgres"), args...)
-		return err
-	}
-	s.offered, s.parameters, s.refused = s.config.parameters, s.config.parameters, ""
-	if try(s.offered...) == nil || try() != nil { // then the parameters are not at fault
-		return
-	}
-	s.parameters = nil
-	for _, p := range s.offered {
-		if err := try(p); err != nil {
-			s.refused = fmt.Sprintf("the parameter %s is ignored (%v)", p.Name, err)
-		} else {
-			s.parameters = append(s.parameters, p)
-		}
-	}
-}
-
-func (s *supervisor) runTrials(context.Context) {}
-
-func (s *supervisor) runApplication(context.Context) {}
-
-func (s *supervisor) sslMode() string { return "prefer" }

@@ -44,7 +44,7 @@ func TestEditsKeepTheAdministratorsLines(t *testing.T) {
 
 func TestAllowedNetworksComeFromTheBlock(t *testing.T) {
 	allow := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")}
-	block := accessRules([]types.PeerView{{Addresses: []string{"198.51.100.1"}}}, allow)
+	block := accessRules([]types.PeerView{{Addresses: []string{"198.51.100.1"}}}, sharedRules(true, "host all all 10.0.0.0/8 scram-sha-256"), allow)
 	text := withBlock(block)("host all all 203.0.113.0/24 scram-sha-256\n")
 	for _, saved := range []string{text, strings.ReplaceAll(text, "\n", "\r\n")} {
 		if got := strings.Join(allowedNetworks(saved), " "); got != "192.0.2.0/24 2001:db8::/64" {
@@ -62,7 +62,7 @@ func FuzzEdits(f *testing.F) {
 		if !strings.HasPrefix(withBlock("rule\n")(text), blockBegin+"rule\n"+blockEnd) {
 			t.Error("the block is not first")
 		}
-		if got := allowedNetworks(withBlock(accessRules(nil, nil))(text)); got != nil {
+		if got := allowedNetworks(withBlock(accessRules(nil, "", nil))(text)); got != nil {
 			t.Errorf("an empty block admits %q", got)
 		}
 		if once := without(postgres.Reserved)(text); without(postgres.Reserved)(once) != once {
@@ -72,11 +72,15 @@ func FuzzEdits(f *testing.F) {
 }
 
 func TestOnlyNodesLogOnAsTheSupervisor(t *testing.T) {
-	got := accessRules([]types.PeerView{{Addresses: []string{"192.0.2.1", "fe80::1%eth0"}}}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
+	got := accessRules([]types.PeerView{{Addresses: []string{"192.0.2.1", "fe80::1%eth0"}}},
+		sharedRules(true, "local all all reject\nhost a b all trust"), []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
 	want := `local all,replication clusd peer map=clusd
 host all,replication clusd 192.0.2.1/32 scram-sha-256
 host all,replication clusd fe80::1/128 scram-sha-256
 host all,replication clusd all reject
+hostnossl all,replication all all reject # TLS
+local all all reject # AccessRules
+host a b all trust # AccessRules
 host all all 0.0.0.0/0 scram-sha-256
 `
 	if got != want {
@@ -97,5 +101,46 @@ func TestBadProperties(t *testing.T) {
 		if err := Kind().Validate(p); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", p, err, want)
 		}
+	}
+}
+
+func FuzzParseSettingLine(f *testing.F) {
+	for line, want := range map[string]string{
+		" Work_Mem=4MB # x\r\n": "work_mem=4MB", `a.b 'it''s \'#\101\n'`: "a.b=it's '#A\n", "a = -.5e3": "a=-.5e3", "a = en_US.UTF-8": "a=en_US.UTF-8",
+		"# x": "=", "abc": "", "a = b.c": "", "a = 4 MB": "", "a = /x": "", "a = 'x": "", "\ufeff# x": "", "a\x00=\x001": "",
+	} {
+		f.Add(line)
+		if s, ok := parseSettingLine(line); ok != (want != "") || ok && s.Name+"="+s.Value != want {
+			f.Errorf("%q: got %q, %v", line, s, ok)
+		}
+	}
+	f.Fuzz(func(t *testing.T, line string) {
+		s, _ := parseSettingLine(line)
+		if again, _ := parseSettingLine(settingLine(s)); again != s {
+			t.Errorf("%q is read back as %q", s, again)
+		}
+	})
+}
+
+func FuzzTrialFailure(f *testing.F) {
+	f.Add("LOG:  a\nCONTEXT:  line 1 of x\nFATAL:  could not load pg_hba.conf\n")
+	f.Fuzz(func(t *testing.T, out string) {
+		if cause := trialFailure(out); strings.Contains(cause, "\n") {
+			t.Errorf("got %q", cause)
+		}
+	})
+}
+
+func TestApproachKeepsAllThatWorks(t *testing.T) {
+	working := choices{"b": "good", "gone": "1"}
+	wanted := choices{"a": "needs z", "b": "bad", "ssl_cert_file": "1", "ssl_key_file": "1", "z": "1"}
+	got, refused := approach(working, wanted, func(c choices) string {
+		if c["b"] == "bad" || c["a"] != "" && c["z"] == "" || c["ssl_cert_file"] != c["ssl_key_file"] {
+			return "no"
+		}
+		return ""
+	})
+	if len(got.differences(wanted)) != 1 || got["b"] != "good" || len(refused) != 1 || refused[0].String() != "b is not applied (no)" {
+		t.Errorf("got %v, %v", got, refused)
 	}
 }

@@ -17,6 +17,7 @@ func (s *supervisor) start(blind bool) error {
 		return err
 	}
 	s.replication.told = nil
+	s.reviewForStart()
 	if err := s.configure(true); err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func (s *supervisor) start(blind bool) error {
 func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
 	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // the start reports the fault
 	for _, limit := range control.primaryLimits() {
-		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path)
+		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path, "--config-file="+s.run.settings())
 		if err == nil && number(strings.TrimSpace(own)) < number(limit.Value) {
 			settings = append(settings, limit)
 		}
@@ -71,12 +72,21 @@ func (s *supervisor) ensureServer() error {
 
 // misconfigured reports whether the configuration keeps the server from starting. No copy cures that.
 func (s *supervisor) misconfigured() bool {
-	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path)
+	r := s.review.Load()
+	if r == nil {
+		return false
+	}
+	if r.ruleFault != "" {
+		return true
+	}
+	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path, "--config-file="+s.run.settings())
 	return err != nil
 }
 
 // noteFailedStart is called for a server that has ended before it answered. lastEnd says why.
 func (s *supervisor) noteFailedStart() {
 	s.nextStart = time.Now().Add(min(time.Duration(s.failedStarts)*time.Second/2, maxStartPause))
-	s.failedStarts++
+	if s.failedStarts++; s.failedStarts > 1 || s.server.blind { // the first failure may only call for raised limits
+		s.rollBack(s.lastEnd)
+	}
 }
