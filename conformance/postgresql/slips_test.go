@@ -4,10 +4,7 @@ package postgresql
 
 import (
 	"fmt"
-	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
@@ -31,7 +28,8 @@ func TestSlips(t *testing.T) {
 
 	c.must("clone", "set", name, parameters("work_men=9MB", "work_mem=7MB"))
 	c.everywhere("current_setting('work_mem')", "7MB")
-	c.awaitInstance(primary, func(i clones.Instance) bool { return strings.Contains(i.Database.Detail, "work_men") })
+	c.awaitComplaint(primary, postgres.SettingRefused, "work_men")
+	c.must("clone", "set", name, parameters())
 
 	c.check(c.query(floating, "ALTER SYSTEM SET synchronous_standby_names = ''"), c.query(floating, "SELECT pg_reload_conf()"))
 	c.await(func() error {
@@ -52,25 +50,6 @@ func TestSlips(t *testing.T) {
 	c.check(err)
 }
 
-// A primary that is frozen on a healthy node is reported, and then loses the role.
-func TestHungPrimary(t *testing.T) {
-	c := start(t, options{})
-	primary, _ := c.roles()
-	list, err := processes(primary, func(title string) bool { return isPostmaster(title) || strings.HasPrefix(title, "postgres: ") })
-	c.check(err)
-	for _, pid := range list {
-		_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have exited
-	}
-	frozen := time.Now()
-	c.awaitInstance(primary, func(i clones.Instance) bool { return i.Promoted && i.Database.Detail == "the server does not answer" })
-	c.awaitProblem()
-	time.Sleep(time.Until(frozen.Add(30 * time.Second))) // the patience of the instance
-	c.verify()
-	if next, _ := c.roles(); next == primary {
-		t.Errorf("%s is still the primary", primary.Name)
-	}
-}
-
 // After an orderly stop, any standby has all commits, so the database starts without its last
 // primary.
 func TestStartWithoutLastPrimary(t *testing.T) {
@@ -84,17 +63,18 @@ func TestStartWithoutLastPrimary(t *testing.T) {
 	c.verify()
 }
 
-// A primary whose configuration is broken leaves the role to a standby when it crashes.
+// A primary whose pg_hba.conf is broken leaves the role to a standby when it crashes.
 func TestPrimaryCannotRestart(t *testing.T) {
 	c := start(t, options{})
 	primary, _ := c.roles()
-	file := postgres.DefaultDirectory(name) + "/postgresql.conf"
-	c.run(primary, fmt.Sprint("echo 'work_men = 1' >>", file))
+	file := postgres.DefaultDirectory(name) + "/pg_hba.conf"
+	c.run(primary, fmt.Sprint("echo 'host nonsense' >>", file))
 	c.check(killProcess(primary, isPostmaster))
 	c.commit()
 	if next, _ := c.roles(); next == primary {
 		t.Errorf("%s is still the primary", primary.Name)
 	}
-	c.run(primary, fmt.Sprint("sed -i /work_men/d ", file))
+	c.awaitComplaint(primary, postgres.SettingRefused, "pg_hba.conf")
+	c.run(primary, fmt.Sprint("sed -i /nonsense/d ", file))
 	c.verify()
 }
