@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"clusd/conformance/internal/rig"
-	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
 )
@@ -105,7 +104,6 @@ func TestPowerLossDuringCopy(t *testing.T) {
 	_, standbys := c.roles()
 	m := standbys[0]
 	c.leaveBehind(m)
-	c.check(nodes.Command("", "sync", "-f", m.Disk.Dir)) // for the mark
 	c.slowCopy(m)
 	c.check(m.Service.PowerOff())
 	c.wantMarked(m, "", "~old")

@@ -26,6 +26,7 @@ const (
 	oldEnding      = "~old"      // what the last copy replaced; the primary has all its commits
 	keptEnding     = "~kept-"    // and a time: may hold the only copy of something, so it is never deleted
 	divergedEnding = "~diverged" // the WAL that the last rewind dropped
+	ownEnding      = "~own"      // the node's own files during a rewind
 )
 
 const (
@@ -61,6 +62,16 @@ type directory struct {
 }
 
 func (d directory) beside(ending string) directory { return directory{d.path + ending, d.owner} }
+
+func (d directory) below(name string) directory {
+	return directory{filepath.Join(d.path, name), d.owner}
+}
+
+// owned reports whether the directory exists and belongs to the account.
+func (d directory) owned() bool {
+	root, err := d.open()
+	return err == nil && root.Close() == nil
+}
 
 func (d directory) open() (*os.Root, error) {
 	root, err := os.OpenRoot(d.path)
@@ -140,6 +151,25 @@ func (d directory) remove(name string) error {
 		return ignoreMissing(err)
 	}
 	return errors.Join(ignoreMissing(root.Remove(name)), root.Close())
+}
+
+func (d directory) removeAll(names ...string) error {
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		err = errors.Join(err, root.RemoveAll(name))
+	}
+	return errors.Join(err, root.Close())
+}
+
+// discard deletes the directory and its WAL.
+func (d directory) discard() error {
+	if err := errors.Join(d.removeLinkedWAL(walLink), d.removeLinkedWAL(spareLink)); err != nil {
+		return err
+	}
+	return os.RemoveAll(d.path)
 }
 
 func (d directory) has(name string) bool {
@@ -237,9 +267,13 @@ func (d directory) checkMovable() error {
 
 // renew replaces the directory with an empty one. It is only for those that hold nothing unique.
 func (d directory) renew() error {
-	if err := errors.Join(makeReachable(filepath.Dir(d.path)), os.RemoveAll(d.path)); err != nil {
+	if err := errors.Join(makeReachable(filepath.Dir(d.path)), d.discard()); err != nil {
 		return err
 	}
+	return d.make()
+}
+
+func (d directory) make() error {
 	if err := os.Mkdir(d.path, 0o700); err != nil {
 		return err
 	}
@@ -274,7 +308,7 @@ func (d directory) install(superseded bool) error {
 	case len(names) == 0:
 		err = ignoreMissing(syscall.Rmdir(d.path))
 	case superseded:
-		if err = os.RemoveAll(d.path + oldEnding); err == nil {
+		if err = d.beside(oldEnding).discard(); err == nil {
 			err = os.Rename(d.path, d.path+oldEnding)
 		}
 	default:

@@ -1,6 +1,7 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,15 +26,19 @@ const noRecord = "the cluster has no record of which instance has the latest dat
 // found is the step of an instance without a member, in a clone that never had a primary.
 func (s *supervisor) found(ctx context.Context, held holding) (statement, error) {
 	empty := postgres.Report{State: postgres.Empty}
+	creating := "creating the database"
+	if s.config.restores() {
+		creating = "restoring the database"
+	}
 	switch {
 	case held == holdsAdoptable:
 		return s.founded(ctx, "adopting the database", s.adopt)
 	case held == holdsRemains:
-		return statement{}, fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.path)
+		return statement{}, cmp.Or(s.dir.checkWALDisk(), fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.path))
 	case s.config.adopts():
 		return statement{}, fmt.Errorf("there is no database to adopt in %s", s.dir.path)
 	case s.record != nil:
-		return s.founded(ctx, "creating the database", s.create)
+		return s.founded(ctx, creating, s.create)
 	case s.config.adopter != "":
 		return s.object(empty, "it has no data, and waits for the database of "+s.peer(s.config.adopter).Name), nil
 	}
@@ -46,7 +51,7 @@ func (s *supervisor) found(ctx context.Context, held holding) (statement, error)
 	if s.view.Peers[0].Node != s.config.node {
 		return s.object(empty, "it has no data yet"), nil
 	}
-	return s.founded(ctx, "creating the database", s.create)
+	return s.founded(ctx, creating, s.create)
 }
 
 // founded runs a way to make the first member.
@@ -64,8 +69,7 @@ func (s *supervisor) create(ctx context.Context) error {
 	if err := staged.renew(); err != nil {
 		return err
 	}
-	if err := s.runTool(ctx, s.programs.path("initdb"), "", "--pgdata", staged.path, "--username", postgres.Superuser, "--data-checksums",
-		"--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=scram-sha-256"); err != nil {
+	if err := s.initialize(ctx, staged); err != nil {
 		return err
 	}
 	m, err := s.prepare(ctx, staged)
@@ -79,6 +83,17 @@ func (s *supervisor) create(ctx context.Context) error {
 		return err
 	}
 	return s.dir.install(false)
+}
+
+// initialize fills an empty directory with a database.
+func (s *supervisor) initialize(ctx context.Context, d directory) error {
+	if s.config.restores() {
+		return s.restore(ctx, d)
+	}
+	return s.withNewWAL(s.config.storage.wal, func(args ...string) error {
+		return s.runTool(ctx, s.programs.path("initdb"), "", append(args, "--pgdata", d.path, "--username", postgres.Superuser,
+			"--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=scram-sha-256")...)
+	})
 }
 
 // adopt makes an existing database the first member.
@@ -175,6 +190,10 @@ func adoptionFaults(d directory, p programs) (faults []string) {
 	add(p.major < postgres.OldestMajor, fmt.Sprintf("is of PostgreSQL %d: upgrade it to version %d or later", p.major, postgres.OldestMajor))
 	add(control.ofStandby() || d.has(standbyFile) || d.has("recovery.signal") || d.has("backup_label"),
 		"is a standby or a backup: adopt the directory of the primary")
+	add(d.lacksWAL(), "has no WAL in pg_wal: mount its disk")
+	if paths := d.unreadable(); paths != nil {
+		faults = append(faults, fmt.Sprintf("the account %s cannot read %s, so no standby could be copied: move it away", d.owner.name, paths[0]))
+	}
 	add(len(tablespaces) > 0, "has tablespaces, which a copy could not replace safely: move their tables into the default one")
 	add(control["wal_level setting"] == "minimal", "has wal_level minimal: start it once with wal_level replica")
 	add(debianConfiguration(d) == "" && (!d.has("postgresql.conf") || !d.has("pg_hba.conf")), "lacks postgresql.conf or pg_hba.conf: copy them into it")

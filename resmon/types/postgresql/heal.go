@@ -1,21 +1,25 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
 
-// This file decides when a directory is rewound or copied. repair.go does it.
+// This file decides when a directory is rewound or copied. rewind.go and copy.go do it.
 
 const (
-	// stallTime is how long a standby whose WAL is gone may take to find it in an archive.
+	// stallTime is how long a standby whose WAL is gone may take to go on with what it has.
 	stallTime = 3 * time.Second
-	// muteTime is how long a server may start without answering while a primary runs.
+	// startingTime is how long a primary may refuse this node before the cause is shown.
+	startingTime = 10 * time.Second
+	// muteTime is how long a server may neither stream nor replay while a primary runs.
 	muteTime = 10 * time.Minute
 	// hopelessStarts is the number of failed starts after which a directory is replaced.
 	hopelessStarts = 4
@@ -23,10 +27,12 @@ const (
 
 // repairs is the state of the healing since the server last streamed.
 type repairs struct {
-	replayed postgres.LSN // how far the server had got at since
-	since    time.Time
-	obstacle string // why the primary cannot be asked
-	copied   bool   // a server that does not start after a copy has another fault
+	replayed   postgres.LSN // how far the server had got at since
+	since      time.Time
+	obstacle   string    // why the primary cannot be asked
+	refused    time.Time // since when
+	checkpoint point     // how far a server that does not answer had got at since
+	copied     bool      // a server that does not start after a copy has another fault
 
 	failure  error // of the last attempt
 	failures int
@@ -40,13 +46,17 @@ type source struct {
 	history history
 	oldest  postgres.LSN // the start of its WAL
 	segment uint64       // bytes in a file of WAL
+	streams bool         // it sends WAL to this node
 }
 
 const sourceQuery = `select current_setting('cluster_name'), ('x' || t)::bit(32)::bigint,
 	pg_read_file('pg_wal/' || t || '.history', 0, 1 << 24, true),
 	(select t || min(substr(name, 9)) from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'),
-	(select setting from pg_settings where name = 'wal_segment_size')
+	(select setting from pg_settings where name = 'wal_segment_size'),
+	(select active from pg_replication_slots where slot_name = '%s')
 	from left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) t`
+
+const waitingForPrimary = "waiting for the primary"
 
 var errNoPrimary = errors.New("there is no primary")
 
@@ -58,16 +68,31 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 	}
 	c := s.sessionOn(peer)
 	defer c.close()
-	row, err := c.row(ctx, 5, sourceQuery)
+	row, err := c.row(ctx, 6, fmt.Sprintf(sourceQuery, slotOf(s.peer(s.config.node))))
 	if err == nil && row[0] != s.record.Primary.ID {
 		err = errors.New("another server answers there")
+	} else if err == nil && row[5] == "" {
+		err = errors.New("it has no replication slot for this node")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("it cannot use the primary on %s: %w", peer.Name, err)
 	}
 	from := &source{peer: peer, term: s.record.Term, history: parseHistory(number(row[1]), row[2]), segment: number(row[4])}
 	from.oldest, _ = segmentStart(row[3], from.segment)
+	from.streams = row[5] == "t"
 	return from, nil
+}
+
+// noteSource sets the obstacle after findSource. A primary that is just starting refuses logons.
+func (r *repairs) noteSource(err error) {
+	switch {
+	case err == nil || errors.Is(err, errNoPrimary):
+		r.obstacle, r.refused = "", time.Time{}
+	case r.refused.IsZero():
+		r.obstacle, r.refused = waitingForPrimary, time.Now()
+	case time.Since(r.refused) > startingTime:
+		r.obstacle = err.Error()
+	}
 }
 
 // heal repairs a member that cannot follow the primary. acted is false if it only has to wait.
@@ -80,28 +105,65 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 		return now, false, nil
 	}
 	from, err := s.findSource(ctx)
-	if r.obstacle = ""; err != nil {
-		if !errors.Is(err, errNoPrimary) && time.Since(r.since) > stallTime {
-			r.obstacle = err.Error()
-		}
+	if r.noteSource(err); err != nil {
+		r.since = time.Now() // the server is not to blame for this time
 		return now, false, nil
 	}
-	why := ""
-	switch at := s.reached(ctx, p); {
+	at, why := s.reached(ctx, p), ""
+	if from.streams && p.id == "" || at != r.checkpoint {
+		r.checkpoint, r.since = at, time.Now()
+	}
+	switch stalled := time.Since(r.since); {
 	case s.self.Epoch != s.record.Epoch:
 		why = "a promotion was forced"
 	case from.history.excludes(at):
 		now = s.object(postgres.Report{State: postgres.Rewinding}, "it is being rewound")
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })
-	case p.position != 0 && p.replayed < from.oldest && time.Since(r.since) > stallTime:
+	case from.streams && s.failedStarts == 0: // it may admit no query, but it is sound
+		return now, false, nil
+	case stalled > stallTime && s.needsRemovedWAL(p, from), stalled > muteTime && p.position != 0 && p.replayed < from.oldest:
 		why = "the primary has removed WAL that it needs"
-	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && time.Since(s.heard) > muteTime):
+	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.id == "" && stalled > muteTime) && !s.misconfigured():
 		why = "its server does not start"
 	default:
 		return now, false, nil
 	}
 	now, err = s.replace(ctx, from, why)
 	return now, true, err
+}
+
+// needsRemovedWAL reports whether the server needs WAL that neither it nor the primary has.
+func (s *supervisor) needsRemovedWAL(p probe, from *source) bool {
+	if p.id != "" {
+		return p.position != 0 && p.position < from.oldest
+	}
+	// Without an answer, only a missing file proves it.
+	next := s.dir.recoveryStart(s.programs)
+	names, err := s.dir.below(walLink).names()
+	if err != nil || next == 0 || from.segment == 0 {
+		return false
+	}
+	present, size := map[postgres.LSN]bool{}, postgres.LSN(from.segment)
+	for _, name := range names {
+		if start, ok := segmentStart(name, from.segment); ok {
+			present[start] = true
+		}
+	}
+	for next -= next % size; present[next]; {
+		next += size
+	}
+	return next < from.oldest
+}
+
+// recoveryStart returns where a server would begin to replay, or 0 if that is unknown.
+func (d directory) recoveryStart(p programs) postgres.LSN {
+	label, _ := d.read("backup_label") // only a directory that was just copied or rewound has it
+	if rest, ok := strings.CutPrefix(label, "START WAL LOCATION: "); ok {
+		position, _, _ := strings.Cut(rest, " ")
+		return parseLSN(position)
+	}
+	control, _ := readControlFile(d.owner, p, d.path) // then it is unknown
+	return parseLSN(control["Latest checkpoint's REDO location"])
 }
 
 // reached returns how far the data files have got, or a zero point if that is unknown.
@@ -126,14 +188,24 @@ func (s *supervisor) reached(ctx context.Context, p probe) point {
 
 // obtain is the step of an instance that needs a copy.
 func (s *supervisor) obtain(ctx context.Context, held holding) (statement, error) {
+	if err := s.dir.checkWALDisk(); err != nil {
+		return statement{}, err
+	}
+	why := "its directory is incomplete"
+	if held == holdsNothing {
+		why = "it has no data"
+	} else if s.dir.lacksWAL() {
+		why = "its WAL is gone"
+	}
 	from, err := s.findSource(ctx)
-	if err == nil && held == holdsNothing {
-		return s.replace(ctx, from, "it has no data")
+	if s.repair.noteSource(err); err == nil {
+		return s.replace(ctx, from, why)
 	}
-	if err == nil {
-		return s.replace(ctx, from, "its directory is incomplete")
+	r := postgres.Report{State: postgres.Empty, Detail: cmp.Or(s.repair.obstacle, waitingForPrimary)}
+	if held != holdsNothing {
+		r.Detail = why + "; " + r.Detail
 	}
-	return s.object(postgres.Report{State: postgres.Empty, Detail: err.Error()}, "it has no data to serve, and the last primary was "+s.peer(s.record.Primary.Node).Name), nil
+	return s.object(r, "it has no data to serve, and the last primary was "+s.peer(s.record.Primary.Node).Name), nil
 }
 
 func (s *supervisor) replace(ctx context.Context, from *source, why string) (statement, error) {

@@ -3,7 +3,6 @@ package postgresql
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"clusd/internal/api/postgres"
 )
@@ -35,10 +34,10 @@ func (s *supervisor) choosePrograms() (err error) {
 func (s *supervisor) identifyRunning(ctx context.Context) (holding, error) {
 	if s.server != nil {
 		m, err := s.dir.marker()
-		if err == nil && m == s.self && (s.record == nil || s.record.System == m.System) {
+		if err == nil && m == s.self && s.dir.reachesWAL() && (s.record == nil || s.record.System == m.System) {
 			return holdsMember, nil
 		}
-		s.log("%s is not the directory in which the server started, so the server is killed", s.dir.path)
+		s.log("%s is not the directory in which the server started, or has lost its WAL, so the server is killed", s.dir.path)
 		if err = s.kill(ctx); err != nil {
 			return holdsNothing, err
 		}
@@ -46,12 +45,19 @@ func (s *supervisor) identifyRunning(ctx context.Context) (holding, error) {
 	if err := s.choosePrograms(); err != nil {
 		return holdsNothing, err
 	}
-	return s.identify()
+	held, err := s.identify()
+	if held == holdsMember {
+		s.applyWALDirectory()
+	}
+	return held, err
 }
 
 // identify sets self. It refuses a directory that holds anything but this database.
 func (s *supervisor) identify() (holding, error) {
 	s.self = marker{}
+	if err := s.endInterruptedRewind(); err != nil {
+		return holdsNothing, err
+	}
 	names, err := s.dir.names()
 	if err != nil || len(names) == 0 {
 		return holdsNothing, err
@@ -67,6 +73,8 @@ func (s *supervisor) identify() (holding, error) {
 	case own && s.record != nil && s.record.System == m.System && m.Member != s.record.Primary && ranAlone(s.dir, control):
 		s.log("%s has run as a primary without the cluster, so it is kept aside", s.dir.path)
 		return holdsRemains, s.dir.mark(marker{System: m.System})
+	case own && (s.record == nil || s.record.System == m.System) && s.dir.lacksWAL(): // a member again if the WAL returns
+		return holdsRemains, nil
 	case own && (s.record == nil || s.record.System == m.System):
 		s.self = m
 		return holdsMember, nil
@@ -94,7 +102,7 @@ func ranAlone(d directory, control controlFile) bool {
 
 // discardStaged frees the room of a copy that has failed.
 func (s *supervisor) discardStaged() {
-	if err := os.RemoveAll(s.dir.path + stagedEnding); err != nil {
+	if err := s.dir.beside(stagedEnding).discard(); err != nil {
 		s.log("failed to remove an incomplete copy: %v", err)
 	}
 }

@@ -1,16 +1,22 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
+	"strings"
 	"time"
-
-	"clusd/internal/api/postgres"
 )
+
+// This file runs the programs that create and repair a directory.
+
+// toolPatience is how long such a program may make no progress.
+const toolPatience = time.Minute
 
 // maxRetryPause is the longest pause after a repair that has failed.
 const maxRetryPause = 30 * time.Second
@@ -43,7 +49,7 @@ func (s *supervisor) runTool(ctx context.Context, path, input string, args ...st
 	if err != nil {
 		return err
 	}
-	return s.await(ctx, p, func() error { return nil })
+	return s.await(ctx, p, s.watchProgress(p, toolPatience))
 }
 
 // await waits for a program. It calls meanwhile in each tick, and kills the program if that fails.
@@ -69,7 +75,59 @@ func (s *supervisor) await(ctx context.Context, p *process, meanwhile func() err
 
 var progressLine = regexp.MustCompile(`^ *\d+/(\d+) kB \((\d+)%\)`)
 
-// runFrom runs a program that reads from the primary, and reports its progress.
+// watchProgress returns a function for await. It fails once a program has done nothing for a while.
+func (s *supervisor) watchProgress(p *process, limit time.Duration) func() error {
+	last, since := "", time.Now()
+	return func() error {
+		// pg_basebackup has a child that receives WAL, even while the files make no progress.
+		done := progressLine.FindStringSubmatch(p.words.String())
+		work, onDisk := p.work(done == nil || done[2] == "100")
+		if work != last || onDisk || s.suspended.Load() {
+			last, since = work, time.Now()
+		} else if time.Since(since) > limit {
+			return fmt.Errorf("%s has made no progress for %v", p.name, limit)
+		}
+		return nil
+	}
+}
+
+// work returns a text that changes when a program prints, reads, writes or computes. onDisk says
+// that it waits for a local disk, as in a long fsync, which no signal would end.
+func (p *process) work(withChildren bool) (text string, onDisk bool) {
+	var pids []string
+	if known, ok := p.Process.(interface{ ID() int }); ok {
+		pids = []string{strconv.Itoa(known.ID())}
+	}
+	parts := []string{p.words.String()}
+	for ; len(pids) > 0; pids = pids[1:] {
+		read := func(name string) string {
+			content, _ := os.ReadFile(filepath.Join("/proc", pids[0], name)) // it may have ended
+			return string(content)
+		}
+		const state, userTime = 0, 11 // fields after the name
+		stat := read("stat")
+		if fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]); len(fields) > userTime {
+			parts, onDisk = append(parts, fields[userTime], read("io")), onDisk || fields[state] == "D"
+		}
+		if withChildren {
+			pids = append(pids, strings.Fields(read("task/"+pids[0]+"/children"))...)
+		}
+	}
+	return strings.Join(parts, " "), onDisk
+}
+
+// checkSource returns errSourceGone if the primary is known to have changed.
+func (s *supervisor) checkSource(ctx context.Context, from *source) error {
+	if s.suspended.Load() || s.look(ctx) != nil {
+		return nil
+	}
+	if _, led := s.primaryPeer(); !led || s.record.Term != from.term {
+		return errSourceGone
+	}
+	return nil
+}
+
+// runFrom runs a program that reads from another node, and reports its progress.
 func (s *supervisor) runFrom(ctx context.Context, from *source, program string, args ...string) error {
 	if err := s.run.writePassword(s.dir.owner, s.config.replicationPassword); err != nil {
 		return err
@@ -78,147 +136,39 @@ func (s *supervisor) runFrom(ctx context.Context, from *source, program string, 
 	if err != nil {
 		return err
 	}
+	progress := s.watchProgress(p, toolPatience)
 	return s.await(ctx, p, func() error {
-		if s.suspended.Load() || s.look(ctx) != nil {
-			return nil
-		}
-		if _, led := s.primaryPeer(); !led || s.record.Term != from.term {
-			return errSourceGone
-		}
-		if done := progressLine.FindStringSubmatch(p.words.String()); done != nil {
+		if done := progressLine.FindStringSubmatch(p.words.String()); done != nil && !s.suspended.Load() {
 			now := s.voice.last
 			now.report.Detail = fmt.Sprintf("%s%% of %d MiB", done[2], number(done[1])>>10)
 			_ = s.publish(ctx, now) // the next tick repeats it
 		}
-		return nil
+		return cmp.Or(s.checkSource(ctx, from), progress())
 	})
 }
 
 // onSource runs a statement on the primary that may take long.
-func (s *supervisor) onSource(ctx context.Context, from *source, sql string) ([][]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, stopTime)
+func (s *supervisor) onSource(ctx context.Context, from *source, sql string) (rows [][]string, err error) {
+	limited, cancel := context.WithTimeout(ctx, stopTime)
 	defer cancel()
-	c := s.sessionOn(from.peer)
+	c, done := s.sessionOn(from.peer), make(chan struct{})
 	defer c.close()
-	s.beat()
-	rows, err := c.run(ctx, sql)
-	if err != nil {
-		return nil, fmt.Errorf("ask the primary on %s: %w", from.peer.Name, err)
-	}
-	return rows, nil
-}
-
-// copy replaces the directory with a copy of the primary. The old one stays until the copy is
-// complete.
-func (s *supervisor) copy(ctx context.Context, from *source) error {
-	if err := s.stop(ctx); err != nil {
-		return err
-	}
-	staged := s.dir.beside(stagedEnding)
-	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), staged.renew()); err != nil {
-		return err
-	}
-	defer s.discardStaged()
-	if err := s.checkRoom(ctx, from, staged); err != nil {
-		return err
-	}
-	m := marker{Member: newMember(s.config.node), System: s.record.System, Epoch: s.record.Epoch}
-	if err := s.runFrom(ctx, from, "pg_basebackup", "--pgdata", staged.path, "--dbname", s.connectionString(from.peer, copyPatience), "--no-password",
-		"--checkpoint=fast", "--wal-method=stream", "--no-manifest", "--slot", slotOf(s.peer(s.config.node))); err != nil {
-		return err
-	}
-	if err := staged.mark(m); err != nil {
-		return err
-	}
-	// Check the directory again, because an administrator may have changed it during the copy.
-	if _, err := s.identify(); err != nil {
-		return err
-	}
-	old, err := s.dir.marker()
-	if err == nil {
-		err = s.dir.install(old.Epoch == m.Epoch)
-	}
-	if err == nil {
-		s.repair, s.failedStarts, s.nextStart = repairs{copied: true}, 0, time.Time{}
-	}
-	return err
-}
-
-func (s *supervisor) checkRoom(ctx context.Context, from *source, staged directory) error {
-	rows, err := s.onSource(ctx, from, `select sum(pg_database_size(oid)), (select count(*) from pg_tablespace where spcname !~ '^pg_') from pg_database`)
-	if err != nil {
-		return err
-	}
-	if number(rows[0][1]) != 0 {
-		return errors.New("the database has tablespaces, which a copy could not replace safely: move their tables into the default one")
-	}
-	size := number(rows[0][0])
-	need := size + size/10 + 2*from.segment
-	room, err := staged.room()
-	if err == nil && room < need { // the primary has all that is in there
-		if err = os.RemoveAll(s.dir.path + oldEnding); err == nil {
-			room, err = staged.room()
+	go func() {
+		defer close(done)
+		if rows, err = c.run(limited, sql); err != nil {
+			err = fmt.Errorf("ask the primary on %s: %w", from.peer.Name, err)
+		}
+	}()
+	for {
+		select {
+		case <-done:
+			return rows, err
+		case <-time.After(slowTick):
+		}
+		if gone := s.checkSource(ctx, from); gone != nil {
+			cancel()
+			<-done
+			return nil, gone
 		}
 	}
-	if err == nil && room < need {
-		err = fmt.Errorf("a copy needs %d MiB in %s, but %d MiB are free: make room", need>>20, filepath.Dir(s.dir.path), room>>20)
-	}
-	return err
-}
-
-// rewind takes the directory back to where the primary's history left it. If that fails, the
-// directory is no member, and the next step copies it.
-func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
-	s.log("rewinding to follow %s", from.peer.Name)
-	// pg_rewind reads the primary's timeline from its last checkpoint.
-	if _, err := s.onSource(ctx, from, "checkpoint"); err != nil {
-		return err
-	}
-	if err := s.stop(ctx); err != nil {
-		return err
-	}
-	m := marker{System: s.self.System, Epoch: s.self.Epoch}
-	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), s.keepDiverged(ctx, from, at)); err != nil {
-		return err
-	}
-	if err := s.dir.mark(m); err != nil {
-		return err
-	}
-	// pg_rewind recovers a server that has crashed, but not as a standby.
-	if err := errors.Join(s.dir.remove(standbyFile), s.dir.remove("postmaster.pid")); err != nil {
-		return err
-	}
-	if err := s.runFrom(ctx, from, "pg_rewind", "--target-pgdata", s.dir.path, "--source-server", s.connectionString(from.peer, copyPatience)+" dbname=postgres"); err != nil {
-		return err
-	}
-	if !s.dir.has("backup_label") {
-		return errors.New("pg_rewind found nothing to do, although the server cannot follow the primary")
-	}
-	m.Member, s.failedStarts, s.nextStart = newMember(s.config.node), 0, time.Time{}
-	return s.dir.mark(m)
-}
-
-// keepDiverged copies the WAL that a rewind drops. It holds no acknowledged commit, so a lack of
-// room does not hold the rewind up.
-func (s *supervisor) keepDiverged(ctx context.Context, from *source, at point) error {
-	wal, kept := directory{filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}, s.dir.beside(divergedEnding)
-	names, err := wal.names()
-	if err != nil {
-		return err
-	}
-	fork, size := from.history.ends[at.timeline], postgres.LSN(from.segment)
-	var files []string
-	for _, name := range names {
-		if start, ok := segmentStart(name, from.segment); ok && start+size > fork && start <= at.lsn {
-			files = append(files, filepath.Join(wal.path, name))
-		}
-	}
-	if err = kept.renew(); err == nil {
-		err = s.runTool(ctx, "/bin/cp", "", append([]string{"--target-directory", kept.path}, files...)...)
-	}
-	if err != nil {
-		s.log("failed to keep the WAL that the rewind drops: %v", err)
-		return os.RemoveAll(kept.path)
-	}
-	return nil
 }

@@ -28,6 +28,9 @@ func Survey(clone, node string, p types.Properties) (s postgres.Survey) {
 	if c.adopts() {
 		major = d.major()
 	}
+	if c.storage.wal != "" {
+		note(checkHome(directory{c.storage.wal, owner}))
+	}
 	found, err := findPrograms(owner, c.bin, major)
 	if s.Major = found.major; note(err) || note(d.checkMovable()) {
 		return s
@@ -50,10 +53,12 @@ func Survey(clone, node string, p types.Properties) (s postgres.Survey) {
 		note(fmt.Errorf("%s is incomplete, or was a member on another node: adopt another directory, or delete its file %s", d.path, markerFile))
 	default:
 		s.Faults = append(s.Faults, adoptionFaults(d, found)...)
+		s.Unlogged = new(unloggedScan).databases(d) != nil
 	}
 	if c.adopts() && s.Faults == nil {
 		rules, failed := d.read("pg_hba.conf")
 		note(ignoreMissing(failed)) // Debian keeps the file elsewhere
+		s.WALDirectory = d.walHome()
 		s.Allow = allowedNetworks(rules)
 	}
 	return s
