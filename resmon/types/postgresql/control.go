@@ -16,8 +16,13 @@ const (
 	statusBadParameter = 87
 )
 
-// TypeControl implements control.SurveyPostgreSQL.
+// TypeControl implements control.SurveyPostgreSQL and control.CallPostgreSQLRepository.
 func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
+	if sent == control.CallPostgreSQLRepository {
+		return answerBackupCall(ctx, in, func(ctx context.Context, call postgres.BackupCall) (postgres.BackupAnswer, error) {
+			return serveBackupCall(ctx, call, nil)
+		})
+	}
 	if sent != control.SurveyPostgreSQL {
 		return nil, statusBadFunction
 	}
@@ -27,7 +32,7 @@ func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, ui
 	}
 	found := Survey(r.Clone, r.Node, types.Properties{
 		postgres.PropPort: r.Port, postgres.PropDataDirectory: r.DataDirectory, postgres.PropBinDirectory: r.BinDirectory,
-		postgres.PropUser: r.User, postgres.PropAdopt: r.Adopt,
+		postgres.PropUser: r.User, postgres.PropAdopt: r.Adopt, postgres.PropWALDirectory: r.WALDirectory,
 	})
 	if r.Address.IsValid() {
 		holder, _ := address.Holder(ctx, r.Address) // the start of the address reports such an error
