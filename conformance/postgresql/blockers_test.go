@@ -120,3 +120,13 @@ func TestBlockerArchiver(t *testing.T) {
 	c.run(old, "rm /run/hang")
 	c.verify()
 }
+
+// The standbys inherit the lock of a dead session, so they admit nobody.
+func TestBlockerCatalogLock(t *testing.T) {
+	c := start(t, options{})
+	old, _ := c.roles()
+	_, err := c.hold(floating, "BEGIN", "LOCK pg_authid", "SELECT pg_switch_wal()")
+	c.check(err)
+	c.commit()
+	c.failOver(old)
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/conformance/internal/rig"
+	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
 )
 
@@ -112,4 +113,17 @@ func TestHealthOfBusyServer(t *testing.T) {
 	c.check(err)
 	c.serve()
 	unchanged()
+}
+
+// A standby whose disk has only just stopped does not become the only eligible member.
+func TestHealthOfSuccessor(t *testing.T) {
+	c := start(t, options{onDisk: true})
+	_, standbys := c.roles()
+	frozen := standbys[0]
+	c.check(c.freeze(frozen))
+	c.must("clone", "switchover", name, frozen.Name, "--yes")
+	c.awaitOutput("the instance is not promoted", "resource", "logs", clones.InstanceName(name, frozen.Name))
+	c.awaitSuccessor(frozen)
+	c.check(c.thaw(frozen))
+	c.verify()
 }

@@ -3,6 +3,7 @@
 package postgresql
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -106,5 +107,20 @@ func TestFailedPromotion(t *testing.T) {
 	c.awaitOutput("the promotion has accepted no commit", "resource", "logs", clones.InstanceName(name, old.Name))
 	c.awaitSuccessor(old)
 	block(old, "u+w")
+	c.verify()
+}
+
+// The timeline of a practice restore in the archive does not lead the members astray.
+func TestStrangerInArchive(t *testing.T) {
+	c := start(t, options{}, parameters("restore_command=cp /run/%f %p"))
+	var timeline int
+	c.check(c.query(floating, "SELECT timeline_id FROM pg_control_checkpoint()", &timeline))
+	for _, m := range c.Members {
+		c.run(m, fmt.Sprintf(`umask 022; printf '1\t0/1000100\tpractice\n' > /run/%08X.history`, timeline+1))
+	}
+	c.must("clone", "offline", name, "--yes", "--wait")
+	c.must("clone", "online", name, "--wait")
+	c.awaitOutput("restore_command", "status")
+	c.must("postgres", "reset", name, "restore_command")
 	c.verify()
 }

@@ -68,7 +68,7 @@ var errSilent = errors.New("the server does not answer")
 func (s *supervisor) checkHealth(ctx context.Context) {
 	var disk, session repeatedCheck
 	client := &clientCheck{}
-	errDisk := fmt.Errorf("the disk of %s, or of its WAL, does not answer", s.dir.path)
+	errDisk := s.silentDisk()
 	for ; ctx.Err() == nil; pause(ctx, slowTick) {
 		now := s.situation.Load()
 		v := now.server
@@ -98,6 +98,27 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 	}
 }
 
+func (s *supervisor) silentDisk() error {
+	return fmt.Errorf("the disk of %s, or of its WAL, does not answer", s.dir.path)
+}
+
+// checkDisks refuses a disk on which a promotion would hang while no other member is eligible.
+func (s *supervisor) checkDisks(ctx context.Context) error {
+	if len(s.record.Standbys) == 0 {
+		return nil
+	}
+	result := make(chan error, 1)
+	go func() { result <- s.touchDisks() }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(reportTime):
+		return s.silentDisk()
+	}
+}
+
 // touchDisks writes to the disks of the data and the WAL. It makes no file and no WAL.
 func (s *supervisor) touchDisks() error {
 	for _, d := range []directory{s.dir, {filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}} {
@@ -117,7 +138,9 @@ func (s *supervisor) touchDisks() error {
 
 // declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.
 func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
-	if f != nil && s.env.InMaintenance() {
+	// No restart cures a disk, so that kills only a server whose role another member can take.
+	replaceable := s.run.granted() && (!now.primary || now.record != nil && len(now.record.Standbys) > 0)
+	if f != nil && (s.env.InMaintenance() || f.server == nil && !replaceable) {
 		f.final = false
 	}
 	if f != nil && f.final && now.server != nil {
@@ -141,11 +164,15 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 }
 
 // endure is the step of an instance with a fault. A primary keeps the role until that is final.
-func (s *supervisor) endure(f *fault) statement {
+func (s *supervisor) endure(ctx context.Context, f *fault) statement {
 	s.heard, s.leader.streams = time.Now(), nil
 	r := postgres.Report{State: postgres.Broken, Detail: f.cause.Error()}
-	if s.leader.leads && !f.final {
+	switch {
+	case f.final:
+	case s.leader.leads:
 		return s.offer(r, primaryScore)
+	case f.server != nil && s.isRecordedStandby() && s.foresee(ctx) == "": // a promotion ends what blocks it
+		return s.offer(r, lastScore)
 	}
 	return s.object(r, r.Detail)
 }

@@ -19,7 +19,6 @@ type probe struct {
 	paused         bool
 	pendingRestart bool
 	standbyNames   string
-	slots          bool   // it has slots that clusd has created
 	overridden     bool   // another file overrides a setting of replication
 	soundRole      bool   // postgres.Role has its rights
 	superuser      string // another one that may log on
@@ -36,7 +35,7 @@ const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
 	bool_or(pending_restart),
 	bool_or(name in ('synchronous_standby_names', 'synchronous_commit', 'primary_conninfo', 'primary_slot_name')
 		and source = 'configuration file' and sourcefile not like '%/` + settingsFile + `'),
-	exists (select from pg_replication_slots where slot_name ~ '^clusd_\d+$'), current_setting('synchronous_standby_names'),
+	current_setting('synchronous_standby_names'),
 	exists (select from pg_stat_activity where backend_type = 'startup'
 		and (wait_event_type in ('Lock', 'BufferPin') or wait_event like 'RecoveryConflict%')),
 	exists (select from pg_authid where rolname = '` + postgres.Role + `' and rolsuper and rolreplication and rolcanlogin
@@ -45,14 +44,14 @@ const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
 	from pg_settings`
 
 func (c *session) probe(ctx context.Context) (probe, error) {
-	row, err := c.row(ctx, 14, probeQuery)
+	row, err := c.row(ctx, 13, probeQuery)
 	if err != nil {
 		return probe{}, err
 	}
 	p := probe{
 		id: row[0], standby: row[1] == "t", replayed: parseLSN(row[3]), streaming: row[5] != "", sent: parseLSN(row[5]),
-		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", slots: row[9] == "t", standbyNames: row[10],
-		starved: row[2] == "starved", blocked: row[11] == "t", soundRole: row[12] == "t", superuser: row[13],
+		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", standbyNames: row[9],
+		starved: row[2] == "starved", blocked: row[10] == "t", soundRole: row[11] == "t", superuser: row[12],
 	}
 	if p.standby && row[2] != "" {
 		p.position = max(p.replayed, parseLSN(row[4]))

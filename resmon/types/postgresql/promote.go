@@ -99,6 +99,9 @@ func (s *supervisor) claim(ctx context.Context) error {
 
 // succeed records and promotes a member that the rule allows with some positions.
 func (s *supervisor) succeed(ctx context.Context, all map[postgres.Member]postgres.Point) error {
+	if err := s.checkDisks(ctx); err != nil {
+		return err
+	}
 	before := *s.record
 	if err := s.store(ctx, before.Promoted(s.self.Member, all[s.self.Member])); err != nil {
 		return err
@@ -160,7 +163,8 @@ func (s *supervisor) promote(ctx context.Context) error {
 	if err := s.configure(false); err != nil {
 		return err
 	}
-	if s.server != nil && !s.server.raised { // only a primary can lower the limits
+	blind := !s.forbidsBlindStart()
+	if s.server != nil && (!s.server.raised || !blind) { // only a primary can lower the limits
 		if err := s.awaitPromotion(ctx); !errors.Is(err, errReplayStalls) {
 			return err
 		}
@@ -172,7 +176,7 @@ func (s *supervisor) promote(ctx context.Context) error {
 	if err := s.stop(ctx); err != nil {
 		return err
 	}
-	if err := s.start(true); err != nil {
+	if err := s.start(blind); err != nil {
 		return err
 	}
 	return s.awaitPromotion(ctx)
@@ -204,6 +208,7 @@ func (s *supervisor) awaitPromotion(ctx context.Context) error {
 		if err := s.signalPromotion(); err != nil {
 			return err
 		}
+		s.endSlotSync(ctx)
 	}
 }
 

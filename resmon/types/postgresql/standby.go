@@ -50,9 +50,6 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	if failed != nil {
 		return statement{}, failed
 	}
-	if p.id != "" {
-		_ = s.updateSlots(ctx, p) // the next step tries again
-	}
 	return s.standbyStatement(ctx, p), nil
 }
 
@@ -137,7 +134,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 
 // foresee returns the objection that a promotion would meet, or "".
 func (s *supervisor) foresee(ctx context.Context) string {
-	if !s.termEnded() && s.isRecordedStandby() { // the primary's node is down, but not proved stopped
+	if !s.termEnded() && s.isRecordedStandby() { // no position counts yet
 		return ""
 	}
 	s.notePosition(ctx)

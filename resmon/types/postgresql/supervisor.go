@@ -222,7 +222,7 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 		return statement{}, err
 	}
 	if f := s.fault.Load(); f != nil && (f.server == nil || f.server == s.server) {
-		return s.endure(f), nil
+		return s.endure(ctx, f), nil
 	}
 	held, err := s.identifyRunning(ctx)
 	if err != nil {

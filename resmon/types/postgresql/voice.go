@@ -95,7 +95,7 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	if r.Kept == "" && (r.State == postgres.Streaming || r.State == postgres.Primary) {
 		s.findings.set(postgres.CommitsMissing, "", "")
 	}
-	r.Position, r.Authority, r.Settings = s.known().own, s.authority, s.judged
+	r.Position, r.Authority, r.Settings, r.Altered = s.known().own, s.authority, s.judged, s.altered
 	r.Findings = s.findings.list()
 	for i := range r.Findings {
 		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)
