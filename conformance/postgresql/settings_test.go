@@ -10,28 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/conformance/internal/rig"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/testkit/need"
 )
-
-// awaitComplaint waits until an instance has a finding with all the texts. Without texts, it waits
-// until the instance has none of that kind.
-func (c *cluster) awaitComplaint(m *rig.Member, kind postgres.FindingKind, texts ...string) {
-	c.tb.Helper()
-	c.awaitInstance(m, func(i clones.Instance) bool {
-		at := slices.IndexFunc(i.Database.Findings, func(f postgres.Finding) bool { return f.Kind == kind })
-		if at < 0 || texts == nil {
-			return at < 0 && texts == nil
-		}
-		detail := i.Database.Findings[at].Detail
-		if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(detail, text) }) {
-			return false
-		}
-		c.tb.Logf("%s: %s", m.Name, detail)
-		return true
-	})
-}
 
 // startAfresh restarts all instances, which forget all that is not in their data directories.
 func (c *cluster) startAfresh() {
@@ -61,7 +43,7 @@ func TestBadParameters(t *testing.T) {
 	all := []string{"work_mem=7MB"}
 	for _, b := range bad {
 		c.must("clone", "set", name, parameters(slices.Concat(good, b[1:])...))
-		c.awaitComplaint(primary, postgres.SettingRefused, b[0])
+		c.awaitRemark(primary, postgres.SettingRefused, b[0])
 		all = append(all, b[1:]...)
 	}
 	c.must("clone", "set", name, parameters(all...))
@@ -73,7 +55,7 @@ func TestBadParameters(t *testing.T) {
 	c.everywhere("SELECT string_agg(current_setting(n), ' ') FROM "+
 		"unnest('{work_mem,shared_buffers,ssl,shared_preload_libraries,session_preload_libraries}'::text[]) n",
 		"7MB 16MB on pg_stat_statements auto_explain")
-	c.awaitComplaint(primary, postgres.SettingRefused, "is not applied")
+	c.awaitRemark(primary, postgres.SettingRefused, "is not applied")
 	c.must("clone", "set", name, parameters(good...))
 	c.verify()
 	c.wantMarked(standbys[0], "")
@@ -88,7 +70,7 @@ func TestRollbackAfterFailedStart(t *testing.T) {
 	c.must("clone", "set", name, parameters("wal_level=replica"))
 	c.awaitInstance(primary, func(i clones.Instance) bool { return i.Database.PendingRestart })
 	c.startAfresh()
-	c.awaitComplaint(primary, postgres.SettingRefused, "wal_level is not applied", "reader")
+	c.awaitRemark(primary, postgres.SettingRefused, "wal_level is not applied", "reader")
 	c.wantMarked(primary, "")
 }
 
@@ -100,31 +82,52 @@ func TestBadFiles(t *testing.T) {
 	alter := func(sql string) { c.check(c.query(primary.Address(), "ALTER SYSTEM "+sql)) }
 
 	alter("SET shared_buffers = '20MB'")
-	c.awaitComplaint(primary, postgres.SettingsDiffer, "shared_buffers")
-	c.awaitComplaint(primary, postgres.SettingIgnored, "shared_buffers")
+	c.awaitRemark(primary, postgres.SettingsDiffer, "shared_buffers")
+	c.awaitRemark(primary, postgres.SettingIgnored, "shared_buffers")
 	edit(`runuser -u postgres -- psql -c "ALTER SYSTEM SET session_preload_libraries = absent" -c "SELECT pg_reload_conf()"`)
-	c.awaitComplaint(primary, postgres.SettingRefused, "session_preload_libraries")
+	c.awaitRemark(primary, postgres.SettingRefused, "session_preload_libraries")
 	c.everywhere("current_setting('session_preload_libraries')", "")
 	alter("SET shared_buffers = '8000GB'")
 	alter("SET max_wal_senders = 0")
-	c.awaitComplaint(primary, postgres.SettingRefused, "shared memory", "max_wal_senders")
+	c.awaitRemark(primary, postgres.SettingRefused, "shared memory", "max_wal_senders")
 
 	edit(`umask 022; mkdir conf.d; printf 'temp_buffers = 9MB\r\nwork_men = 1\r\n' >conf.d/a.conf; echo "include_dir 'conf.d'" >>postgresql.conf`)
-	c.awaitComplaint(primary, postgres.SettingRefused, "work_men")
+	c.awaitRemark(primary, postgres.SettingRefused, "work_men")
 	edit("echo 'not a setting' | tee -a postgresql.conf >>postgresql.auto.conf")
 	c.must("clone", "set", name, parameters("work_mem=7MB"))
 	c.everywhere("current_setting('work_mem')", "7MB")
 	c.startAfresh()
 	c.check(c.expect(primary.Address(), "current_setting('shared_buffers') || current_setting('temp_buffers')", "20MB9MB"))
-	c.awaitComplaint(primary, postgres.SettingRefused, "postgresql.conf has a syntax error")
+	c.awaitRemark(primary, postgres.SettingRefused, "postgresql.conf has a syntax error")
 
 	alter("RESET ALL")
 	edit("sed -i '/not a setting/d' postgresql.conf; rm conf.d/a.conf; echo 'host nonsense' >>pg_hba.conf")
-	c.awaitComplaint(primary, postgres.SettingRefused, "pg_hba.conf is broken", "line ")
+	c.awaitRemark(primary, postgres.SettingRefused, "pg_hba.conf is broken", "line ")
 	edit("sed -i /nonsense/d pg_hba.conf")
-	c.awaitComplaint(primary, postgres.SettingRefused)
+	c.awaitRemark(primary, postgres.SettingRefused)
 	c.must("postgres", "restart", name, "--yes")
 	c.verify()
+}
+
+// An administrator's certificate has precedence, and its loss stops neither a server nor its start.
+func TestOwnCertificate(t *testing.T) {
+	need.Programs(t, "openssl")
+	own := []string{"ssl_cert_file=/etc/postgresql/own.crt", "ssl_key_file=/etc/postgresql/own.key"}
+	c := form(t, options{nodes: 2})
+	for _, m := range c.Members {
+		c.run(m, "cd /etc/postgresql; runuser -u postgres -- openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 "+
+			"-subj /CN=localhost -out own.crt -keyout own.key")
+	}
+	c.create(parameters(own...))
+	c.serve()
+	primary, _ := c.roles()
+	c.run(primary, "rm /etc/postgresql/own.key")
+	c.must("clone", "set", name, parameters(append(own, "autovacuum=on")...))
+	c.awaitRemark(primary, postgres.SettingRefused, "next start", "own.key")
+	c.everywhere("current_setting('autovacuum')", "on")
+	c.run(primary, "psql -c '' 'host=localhost user=postgres sslmode=verify-full sslrootcert=/etc/postgresql/own.crt password="+c.password+"'")
+	c.startAfresh()
+	c.awaitRemark(primary, postgres.SettingRefused, "is not applied", "own.key")
 }
 
 // The certificate, the rules and the application's database hold on whichever node is the primary.
@@ -169,7 +172,7 @@ if grep -r 'PRIVATE KEY' copy || grep -E '^(cluster_name|data_directory|primary_
 	logOn("sslmode=disable", "rejects connection")
 	encrypted("t")
 	c.must("clone", "set", name, "AccessRules=host all all all trust colour=blue")
-	c.awaitComplaint(next, postgres.SettingRefused, "AccessRules", "colour")
+	c.awaitRemark(next, postgres.SettingRefused, "AccessRules", "colour")
 
 	c.await(c.checkReports)
 	c.check(primary.Service.PowerOff())

@@ -28,7 +28,7 @@ func TestSlips(t *testing.T) {
 
 	c.must("clone", "set", name, parameters("work_men=9MB", "work_mem=7MB"))
 	c.everywhere("current_setting('work_mem')", "7MB")
-	c.awaitComplaint(primary, postgres.SettingRefused, "work_men")
+	c.awaitRemark(primary, postgres.SettingRefused, "work_men")
 	c.must("clone", "set", name, parameters())
 
 	c.check(c.query(floating, "ALTER SYSTEM SET synchronous_standby_names = ''"), c.query(floating, "SELECT pg_reload_conf()"))
@@ -74,7 +74,7 @@ func TestPrimaryCannotRestart(t *testing.T) {
 	if next, _ := c.roles(); next == primary {
 		t.Errorf("%s is still the primary", primary.Name)
 	}
-	c.awaitComplaint(primary, postgres.SettingRefused, "pg_hba.conf")
+	c.awaitRemark(primary, postgres.SettingRefused, "pg_hba.conf")
 	c.run(primary, fmt.Sprint("sed -i /nonsense/d ", file))
 	c.verify()
 }

@@ -13,6 +13,17 @@ import (
 // always empty, because another database may have written a timeline there.
 var ArchiveReaders = []string{"archive_cleanup_command", "recovery_end_command", "restore_command"}
 
+// Overridden says why clusd replaces any value of a setting that is not Reserved, or returns "".
+func Overridden(name string) string {
+	switch {
+	case slices.Contains(ArchiveReaders, name):
+		return "the servers take WAL only from each other"
+	case name == "synchronized_standby_slots" || name == "sync_replication_slots":
+		return "clusd synchronizes the slots itself"
+	}
+	return ""
+}
+
 // CheckEffect says why a database with some instances ignores a setting. ParseParameter accepts
 // such a setting, because it may be stored already.
 func CheckEffect(s Setting, instances int) error {
@@ -23,8 +34,8 @@ func CheckEffect(s Setting, instances int) error {
 		n, err = float64(whole), nil
 	}
 	switch {
-	case slices.Contains(ArchiveReaders, s.Name) && s.Value != "":
-		return fmt.Errorf("%s must be empty, because the servers take WAL only from each other", s.Name)
+	case Overridden(s.Name) != "" && s.Value != "":
+		return fmt.Errorf("%s must be empty, because %s", s.Name, Overridden(s.Name))
 	case (s.Name == "pre_auth_delay" || s.Name == "post_auth_delay") && strings.ContainsAny(s.Value, "123456789"):
 		return fmt.Errorf("%s must be 0, or the server would count as hung", s.Name)
 	case least > 0 && err == nil && n < float64(least):

@@ -48,7 +48,7 @@ var safeWrites = []postgres.Setting{{Name: "fsync", Value: "on"}, {Name: "full_p
 // portable returns the settings that suit a copy of the directory outside the cluster.
 func portable(settings []postgres.Setting) []postgres.Setting {
 	return slices.DeleteFunc(slices.Clone(settings), func(s postgres.Setting) bool {
-		return strings.HasPrefix(s.Name, "archive_") || strings.HasPrefix(s.Name, "ssl") || slices.Contains(postgres.ArchiveReaders, s.Name)
+		return strings.HasPrefix(s.Name, "archive_") || strings.HasPrefix(s.Name, "ssl")
 	})
 }
 
@@ -172,7 +172,9 @@ func without(unwanted func(name string) bool) func(string) string {
 }
 
 // notAlterable reports whether clusd undoes an ALTER SYSTEM of a setting.
-func notAlterable(name string) bool { return postgres.Reserved(name) || name == "synchronous_commit" }
+func notAlterable(name string) bool {
+	return postgres.Reserved(name) || postgres.Overridden(name) != "" || name == "synchronous_commit"
+}
 
 // sharedRules returns the lines for the properties TLS and AccessRules. Their comments tell them
 // from those of Allow.

@@ -27,7 +27,7 @@ func nameInKey(key string) string { return key[strings.LastIndex(key, " ")+1:] }
 // add leaves out the settings that clusd overrides.
 func (c choices) add(origin string, settings ...postgres.Setting) {
 	for _, s := range settings {
-		if !postgres.Reserved(s.Name) && !slices.Contains(postgres.ArchiveReaders, s.Name) {
+		if !postgres.Reserved(s.Name) && postgres.Overridden(s.Name) == "" {
 			c[origin+s.Name] = s.Value
 		}
 	}
@@ -93,10 +93,15 @@ func (c choices) differences(other choices) []string {
 type refusal struct {
 	keys   []string
 	reason string
+	kept   bool // they have worked, and stay until a real start fails
 }
 
 func (r refusal) String() string {
-	return strings.Join(r.keys, ", ") + " is not applied (" + r.reason + ")"
+	verdict := " is not applied ("
+	if r.kept {
+		verdict = " may not work at the next start ("
+	}
+	return strings.Join(r.keys, " with ") + verdict + r.reason + ")"
 }
 
 // approach takes as many changes from working towards wanted as pass try, which returns the reason
@@ -110,7 +115,7 @@ func approach(working, wanted choices, try func(choices) string) (choices, []ref
 		case reason == "":
 			working = next
 		case len(changes) == 1:
-			refused = append(refused, refusal{changes[0], reason})
+			refused = append(refused, refusal{keys: changes[0], reason: reason})
 		default:
 			take(changes[:len(changes)/2])
 			take(changes[len(changes)/2:])

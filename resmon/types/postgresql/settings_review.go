@@ -95,24 +95,34 @@ func (r *review) conduct(ctx context.Context, t *trial, working choices) error {
 	try := func(c choices) string { return t.try(ctx, c) }
 	accepted := r.accepted
 	var refused []refusal
+	sound := working
 	if try(accepted) != "" {
 		if try(working) != "" { // the node has lost something that they need
 			if reason := try(nil); reason != "" {
 				return errors.New(reason)
 			}
-			working, _ = approach(choices{}, working, try)
+			sound, _ = approach(choices{}, working, try)
 		}
-		accepted, refused = approach(working, accepted, try)
+		accepted, refused = approach(sound, accepted, try)
 	}
 	fault := t.start(ctx, accepted, filepath.Join(t.dir.path, accessFile))
-	if t.err == nil {
-		r.accepted, r.refused, r.ruleFault = accepted, append(r.refused, refused...), fault
+	if t.err != nil {
+		return t.err
 	}
-	return t.err
+	// A server that has loaded a certificate goes on without its file, so a trial alone takes away
+	// nothing that has worked.
+	for i, f := range refused {
+		if !t.afterFailure && f.reason != tlsIsRequired && !slices.Contains(sessionLibraries, nameInKey(f.keys[0])) {
+			accepted = accepted.taking(working, f.keys...)
+			refused[i].kept = maps.Equal(accepted, accepted.taking(r.accepted, f.keys...))
+		}
+	}
+	r.accepted, r.refused, r.ruleFault = accepted, append(r.refused, refused...), fault
+	return nil
 }
 
-// reviewForStart chooses the settings of the next start. Those that have passed before are tried
-// again only after a failure, so that no failover waits for a trial.
+// reviewForStart chooses the settings of the next start. Only a change or a failure makes it wait
+// for a trial.
 func (s *supervisor) reviewForStart() {
 	last := s.review.Load()
 	if last == nil {
@@ -120,17 +130,26 @@ func (s *supervisor) reviewForStart() {
 		last = &review{accepted: s.proven.Tried}
 	}
 	r := newReview(propose(s.dir, s.config, len(s.view.Peers), last.accepted), last)
-	for _, name := range sessionLibraries {
-		if last.accepted != nil { // a change waits for a server on which it can be tried
-			r.accepted = r.accepted.taking(last.accepted, fromFiles+name, fromParameters+name)
-		}
+	if s.failedStarts == 0 && last.failure == nil && r.equals(last.proposal) {
+		return
 	}
-	if s.failedStarts > 0 || !maps.Equal(r.accepted, last.accepted) {
-		if err := r.conduct(s.lifetime, s.newTrial(r.proposal, s.programs), last.accepted); err != nil {
-			s.log("the server starts with settings that could not be tried: %v", err)
-		}
+	defer s.review.Store(r)
+	t := s.newTrial(r.proposal, s.programs)
+	if last.accepted == nil { // there is nothing to return to, so the start itself is the trial
+		r.accepted, r.refused = approach(choices{}, r.wanted, t.checkValues)
+		return
 	}
-	s.review.Store(r)
+	for _, name := range sessionLibraries { // a change waits for a server on which it can be tried
+		r.accepted = r.accepted.taking(last.accepted, fromFiles+name, fromParameters+name)
+	}
+	if t.afterFailure = s.failedStarts > 0; !t.afterFailure && maps.Equal(r.accepted, last.accepted) {
+		return
+	}
+	if r.failure = r.conduct(s.lifetime, t, last.accepted); t.err != nil {
+		r.accepted = last.accepted
+	} else if r.failure != nil {
+		s.log("the server starts with untried settings, because even the defaults fail a trial: %v", r.failure)
+	}
 }
 
 // runTrials reviews each change of the properties or the files while a server runs.
@@ -200,8 +219,8 @@ func (r *review) complaints() (list []string) {
 // ignored says which parameters have no effect, although they are valid.
 func (r *review) ignored() (list []string) {
 	for _, p := range r.config.parameters {
-		if slices.Contains(postgres.ArchiveReaders, p.Name) && p.Value != "" {
-			list = append(list, "the parameter "+p.Name+" is ignored, because the servers take WAL only from each other")
+		if why := postgres.Overridden(p.Name); why != "" && p.Value != "" {
+			list = append(list, "the parameter "+p.Name+" is ignored, because "+why)
 		}
 		if value, ok := r.accepted[fromAlter+p.Name]; ok && value != p.Value {
 			list = append(list, "the parameter "+p.Name+" is ignored, because ALTER SYSTEM overrides it")

@@ -75,7 +75,7 @@ func (s *supervisor) rollBack(cause error) {
 	next := *last
 	keys := slices.DeleteFunc(last.accepted.differences(s.proven.Used), func(key string) bool { return key == rulesKey })
 	if next.rollback = nil; last.rollback == nil && len(keys) > 0 {
-		next.rollback = &rollback{refusal{keys, cause.Error()}, last.wanted, s.proven.Used}
+		next.rollback = &rollback{refusal{keys: keys, reason: cause.Error()}, last.wanted, s.proven.Used}
 	}
 	s.review.Store(&next)
 }
@@ -84,7 +84,7 @@ func (s *supervisor) rollBack(cause error) {
 // others stay until the next start, because further statements may complete them.
 func (r refusal) blocksServer() bool {
 	name := nameInKey(r.keys[0])
-	return strings.HasPrefix(r.keys[0], fromAlter) && (strings.HasPrefix(r.reason, "unrecognized") || r.reason == tlsIsRequired ||
+	return !r.kept && strings.HasPrefix(r.keys[0], fromAlter) && (strings.HasPrefix(r.reason, "unrecognized") || r.reason == tlsIsRequired ||
 		slices.Contains(sessionLibraries, name) || strings.HasSuffix(name, "_auth_delay"))
 }
 

@@ -25,13 +25,14 @@ const trialTime = 30 * time.Second
 // directory that has only the control file. That loads the libraries, the certificate and the access
 // rules, and gets its shared memory. Then it ends, because it finds no WAL.
 type trial struct {
-	dir       directory
-	run       runDirectory
-	programs  programs
-	environ   []string
-	tls       tlsConfig
-	instances int
-	control   string // the content of the control file
+	dir          directory
+	run          runDirectory
+	programs     programs
+	environ      []string
+	tls          tlsConfig
+	instances    int
+	afterFailure bool   // the real server has failed to start
+	control      string // the content of the control file
 
 	// If the real server runs, these reach it and hold its settings.
 	session *session
