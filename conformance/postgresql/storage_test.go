@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"clusd/conformance/internal/rig"
@@ -192,20 +193,35 @@ func TestRewindUnderLoad(t *testing.T) {
 	c.await(func() error { return l.check(m.Address()) })
 }
 
+const linkedPrograms = "/var/lib/postgresql/bin"
+
+// startWithLinkedPrograms is start for replaceProgram.
+func startWithLinkedPrograms(t *testing.T, more ...string) *cluster {
+	t.Helper()
+	c := form(t, options{})
+	for _, m := range c.Members {
+		c.run(m, "mkdir -m 755 "+linkedPrograms+"; ln -s "+debianPrograms+"/* "+linkedPrograms)
+	}
+	c.create(append(more, postgres.PropBinDirectory+"="+linkedPrograms)...)
+	c.serve()
+	return c
+}
+
+// replaceProgram puts a script in the place of a program. The original is in its PATH.
+func (c *cluster) replaceProgram(m *rig.Member, program, script string) {
+	c.tb.Helper()
+	path := c.own(m, linkedPrograms+"/"+program)
+	c.check(os.WriteFile(path+".new", []byte("#!/bin/sh\nexport PATH="+debianPrograms+":/bin\n"+script), 0o755), os.Rename(path+".new", path))
+}
+
 // A rewind that cannot connect is repeated. One that fails halfway is followed by a copy.
 func TestFailedRewind(t *testing.T) {
-	c := form(t, options{})
-	const bin = "/var/lib/postgresql/bin"
-	for _, m := range c.Members {
-		c.run(m, "mkdir -m 755 "+bin+"; ln -s "+debianPrograms+"/* "+bin)
-	}
-	c.create(postgres.PropBinDirectory + "=" + bin)
-	c.serve()
+	c := startWithLinkedPrograms(t)
 	rewindWith := func(script string) *rig.Member {
 		t.Helper()
 		m := c.failAhead(func() {})
-		program := c.own(m, bin+"/pg_rewind")
-		c.check(os.Remove(program), os.WriteFile(program, []byte("#!/bin/sh\nPATH="+debianPrograms+":/bin\n"+script), 0o755), m.Service.Start())
+		c.replaceProgram(m, "pg_rewind", script)
+		c.check(m.Service.Start())
 		c.verify()
 		return m
 	}
@@ -213,6 +229,26 @@ func TestFailedRewind(t *testing.T) {
 	c.wantBeside(m, "~diverged")
 	m = rewindWith(`pg_rewind "$@"; : >$2/clusd.member; exit 1`)
 	c.wantBeside(m, "~diverged", "~old")
+}
+
+// A rewind waits until the primary can read all its files. It recovers a server that has crashed.
+func TestRewindAfterCrash(t *testing.T) {
+	c := startWithLinkedPrograms(t, parameters("wal_keep_size=0", "max_slot_wal_keep_size=64MB", "max_wal_size=1GB"))
+	m := c.failAhead(func() {
+		for range 6 {
+			c.check(c.query(floating, "SET synchronous_commit = local; "+switchWAL))
+		}
+	})
+	primary, _ := c.roles()
+	private := c.data(primary) + "/private"
+	c.check(os.WriteFile(private, []byte("root's"), 0o600), m.Service.Start())
+	c.awaitInstance(m, func(i clones.Instance) bool { return strings.Contains(i.Database.Detail, `"private"`) })
+	// No server starts, and so none shuts down cleanly, until the recovery has run.
+	c.replaceProgram(m, "postgres", `[ "$1" = --single ] && mkdir /var/lib/postgresql/recovered
+		[ "$1" = -D ] && [ ! -e /var/lib/postgresql/recovered ] && exit 1; exec postgres "$@"`)
+	c.check(signalAll(m, isServer, syscall.SIGKILL), os.Remove(private))
+	c.verify()
+	c.wantBeside(m, "~diverged")
 }
 
 // A copy that meets a damaged page names the primary, and reads from a standby.

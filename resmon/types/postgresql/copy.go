@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -41,20 +42,34 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 		return err
 	}
 	// Check the directory again, because an administrator may have changed it during the copy.
-	if _, err := s.identify(); err != nil {
+	held, err := s.identify()
+	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.protectReceivedKeys(ctx, staged), s.dir.shareOwnFiles(staged)); err != nil {
+	if err = errors.Join(s.protectReceivedKeys(ctx, staged), s.dir.shareOwnFiles(staged)); err != nil {
 		s.log("failed to put the node's own files into the copy, so the old directory alone has some: %v", err)
 	}
 	old, err := s.dir.marker()
 	if err == nil {
-		err = s.dir.install(old.Epoch == m.Epoch)
+		err = s.dir.install(old.Epoch == m.Epoch && (held == holdsMember || !s.mayBeAhead(old)))
 	}
 	if err == nil {
 		s.repair, s.failedStarts, s.nextStart = repairs{copied: true}, 0, time.Time{}
 	}
 	return err
+}
+
+// mayBeAhead judges a member that has lost its WAL or its control file, and so has not met its fate.
+// Its tables may still have commits that the primary has lost.
+func (s *supervisor) mayBeAhead(m marker) bool {
+	if m.ID == "" {
+		return false
+	}
+	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	if err != nil {
+		return len(s.record.Resumed) > 0
+	}
+	return s.record.Fate(m.Member, postgres.Point{Timeline: control.reached().timeline, LSN: math.MaxUint64}) == postgres.Keep
 }
 
 // protectReceivedKeys closes the source's own files to other accounts. A key that belongs to root

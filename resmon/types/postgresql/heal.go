@@ -41,19 +41,20 @@ type repairs struct {
 
 // source is a running, recorded primary.
 type source struct {
-	peer    types.PeerView
-	term    uint64
-	history history
-	oldest  postgres.LSN // the start of its WAL
-	segment uint64       // bytes in a file of WAL
-	streams bool         // it sends WAL to this node
+	peer     types.PeerView
+	term     uint64
+	history  history
+	oldest   postgres.LSN // the start of its WAL
+	segment  uint64       // bytes in a file of WAL
+	streams  bool         // it sends WAL to this node
+	database string       // postgres, or template1 if users have dropped that
 }
 
 const sourceQuery = `select current_setting('cluster_name'), ('x' || t)::bit(32)::bigint,
 	pg_read_file('pg_wal/' || t || '.history', 0, 1 << 24, true),
 	(select t || min(substr(name, 9)) from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'),
 	(select setting from pg_settings where name = 'wal_segment_size'),
-	(select active from pg_replication_slots where slot_name = '%s')
+	(select active from pg_replication_slots where slot_name = '%s'), current_database()
 	from left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) t`
 
 const waitingForPrimary = "waiting for the primary"
@@ -68,7 +69,7 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 	}
 	c := s.sessionOn(peer)
 	defer c.close()
-	row, err := c.row(ctx, 6, fmt.Sprintf(sourceQuery, slotOf(s.peer(s.config.node))))
+	row, err := c.row(ctx, 7, fmt.Sprintf(sourceQuery, slotOf(s.peer(s.config.node))))
 	if err == nil && row[0] != s.record.Primary.ID {
 		err = errors.New("another server answers there")
 	} else if err == nil && row[5] == "" {
@@ -79,7 +80,7 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 	}
 	from := &source{peer: peer, term: s.record.Term, history: parseHistory(number(row[1]), row[2]), segment: number(row[4])}
 	from.oldest, _ = segmentStart(row[3], from.segment)
-	from.streams = row[5] == "t"
+	from.streams, from.database = row[5] == "t", row[6]
 	return from, nil
 }
 

@@ -46,7 +46,7 @@ func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
 	if err == nil {
 		_ = s.runTool(ctx, "/bin/chmod", "", "--recursive", "u+w", s.dir.path) // pg_rewind names a file that it cannot write
 		err = s.runFrom(ctx, from, "pg_rewind", "--target-pgdata", s.dir.path, "--no-ensure-shutdown",
-			"--source-server", s.connectionString(from.peer, copyPatience)+" dbname=postgres")
+			"--source-server", s.connectionString(from.peer, copyPatience)+" dbname="+from.database)
 	}
 	if ctx.Err() != nil { // pg_rewind may still run
 		return context.Cause(ctx)
@@ -82,7 +82,7 @@ func (s *supervisor) recoverForRewind(ctx context.Context, from *source) error {
 	}
 	settings := append(control.primaryLimits(), []postgres.Setting{{Name: "wal_keep_size", Value: "1TB"}, {Name: "wal_log_hints", Value: "on"}}...)
 	args := append([]string{"--single", "-D", s.dir.path}, arguments(settings)...)
-	return s.runTool(ctx, s.programs.path("postgres"), "\n", append(args, "postgres")...)
+	return s.runTool(ctx, s.programs.path("postgres"), "\n", append(args, from.database)...)
 }
 
 // endInterruptedRewind returns the node's own files to the directory, unless that has been replaced
