@@ -206,8 +206,11 @@ func (b *backupScope) exchangeProofs(ctx context.Context, hosts []backupHost) er
 		_, err = b.callAll(ctx, writers, call)
 	}
 	call.Action = postgres.RemoveProofs
-	_, kept := b.callAll(ctx, writers, call)
-	return cmp.Or(err, kept)
+	for one := range slices.Chunk(writers, 1) { // pgBackRest fails if another node removes a file first
+		_, kept := b.callAll(ctx, one, call)
+		err = cmp.Or(err, kept)
+	}
+	return err
 }
 
 // listFromAny returns the backups as the first node that can read them sees them. This node is asked
