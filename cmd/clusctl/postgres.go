@@ -193,6 +193,7 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 		result.Unconfirmed = ""
 		err = w.until(cmd.Context(), new(progress.Database).Ready)
 	}
+	w.warnOfOmissions()
 	line := &document{result, result.Name, func(s *screen, _ bool) {
 		fmt.Fprintln(s, printable.Lines(strings.TrimSpace(result.Command+"\n"+result.OwnerCommand)))
 	}}
@@ -263,6 +264,19 @@ func (w *databaseWait) show(db *clones.Clone) {
 		fmt.Fprintf(w.progress, "%6.1fs  %s\n", time.Since(w.began).Seconds(), printable.String(line))
 	}
 	w.last = db
+}
+
+// warnOfOmissions names the parts of a creation that the servers have left out.
+func (w *databaseWait) warnOfOmissions() {
+	var findings []postgres.SharedFinding
+	for _, i := range w.last.Instances {
+		findings = postgres.MergeFindings(findings, i.Node, i.Database)
+	}
+	for _, f := range findings {
+		if f.Kind == postgres.SettingRefused || f.Kind == postgres.ApplicationMissing || f.Kind == postgres.TLSFailing {
+			fmt.Fprintln(w.progress, "clusctl: warning:", printable.String(f.String()))
+		}
+	}
 }
 
 // databaseTrouble is cloneTrouble with a line for each instance that neither leads nor can take

@@ -2,14 +2,20 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
 	"clusd/internal/frontend/exit"
+	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
 
@@ -20,14 +26,18 @@ type fakeDatabase struct {
 	created     []postgres.CreateRequest // without the dry runs
 	named       string                   // the node that was named as the primary
 	onCreate    func()
+	unlogged    bool
+	requests    []string // about settings and backups, as JSON
 }
+
+var fakeBackups = []postgres.Backup{{Label: "1F", Kind: "full", Ended: time.Unix(0, 0), Bytes: 3 << 20, StoredBytes: 1 << 19}}
 
 func newFakeDatabase() *fakeDatabase {
 	d := &fakeDatabase{Clone: clones.Clone{Name: "shop", Type: postgres.Type, PromotedMax: 1, Wanted: true, State: clones.Online}, onCreate: func() {}}
 	for _, node := range []string{"A", "B", "C"} {
 		d.Instances = append(d.Instances, clones.Instance{
 			Member:    clones.Member{Node: node, Resource: "shop-" + node, State: clones.Online, Wanted: true},
-			Available: true, Score: new(int32(100)), Database: &postgres.Report{},
+			Available: true, Score: new(int32(100)), Database: &postgres.Report{Authority: "PEM of " + node + "\n"},
 		})
 	}
 	d.promote("A")
@@ -55,13 +65,23 @@ func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut 
 		if json.Unmarshal(in.InBuffer, &change) == nil && !change.DryRun {
 			d.named = change.Node
 		}
-	case control.CreatePostgreSQL.Code:
+	case control.ChangeSettings.Code, control.SetDatabaseBackup.Code:
+		d.requests, answer = append(d.requests, string(in.InBuffer)), 1
+	case control.ListDatabaseBackups.Code:
+		answer = postgres.BackupList{Repository: "/b", Schedule: "6h", FullSchedule: "7d", Keep: 2, Backups: fakeBackups}
+	case control.BackUpDatabase.Code:
+		if answer = (postgres.BackupAnswer{Pending: true}); slices.Contains(d.requests, string(in.InBuffer)) {
+			answer = postgres.BackupAnswer{Backups: fakeBackups}
+		}
+		d.requests = append(d.requests, string(in.InBuffer))
+	case control.CreatePostgreSQL.Code, control.CreateDatabase.Code:
 		var r postgres.CreateRequest
 		if json.Unmarshal(in.InBuffer, &r) == nil && !r.DryRun {
 			d.created = append(d.created, r)
 			d.onCreate()
 		}
 		result := postgres.CreateResult{Name: r.Name, Address: "192.0.2.100", Port: postgres.DefaultPort, Unconfirmed: d.unconfirmed}
+		result.Unlogged, result.Database, result.Owner = d.unlogged, r.Database, r.Owner
 		result.SetPassword("")
 		answer = result
 	}
@@ -132,4 +152,89 @@ func TestPostgresRestart(t *testing.T) {
 	if _, err = clusctl(t, host, "postgres", "restart", "shop", "--yes"); err == nil || !strings.Contains(err.Error(), "shop-C is streaming, not synchronous") {
 		t.Errorf("with a standby that cannot take over: %v", err)
 	}
+}
+
+func TestPostgresAsksBeforeEmptyingTables(t *testing.T) {
+	d := newFakeDatabase()
+	d.unlogged = true
+	host, adopt := d.server().start(t), append(createShop[:5:5], "--adopt", "a:/srv/shop")
+	if _, err := clusctl(t, host, adopt...); exit.Code(err) != exit.Usage || !strings.Contains(err.Error(), "unlogged") || d.created != nil {
+		t.Fatalf("without a confirmation: %v", err)
+	}
+	if _, err := clusctl(t, host, append(adopt, "--yes")...); err != nil || !d.created[0].EmptyUnlogged {
+		t.Errorf("sent %+v: %v", d.created, err)
+	}
+}
+
+func TestPostgresCreatesApplication(t *testing.T) {
+	d := newFakeDatabase()
+	d.Instances[0].Database.Findings = []postgres.Finding{{Kind: postgres.ApplicationMissing, Detail: "no space"}}
+	s := d.server()
+	out, err := clusctl(t, s.start(t), append(createShop[:5:5], "--database", "host=x", "--owner", "o'neil")...)
+	if err != nil || strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", control.CreatePostgreSQL.Code)) {
+		t.Fatalf("it has failed, or an older server would ignore the flags: %v", err)
+	}
+	want := "-U postgres\nPGDATABASE='host=x' PGPASSWORD=" + d.created[0].OwnerPassword + ` psql -h 192.0.2.100 -U 'o'\''neil'` + "\n"
+	if !strings.HasSuffix(out, want) || !strings.Contains(out, "warning: A: no space") {
+		t.Errorf("it has printed\n%s", out)
+	}
+}
+
+func TestPostgresSettingsAndBackups(t *testing.T) {
+	keys := t.TempDir() + "/keys"
+	if err := os.WriteFile(keys, []byte("\ufeffaccess\r\nse:cret\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const row = "1F      full  1970-01-01T00:00:00Z  3.0 MiB  0.5 MiB\n"
+	for _, c := range []struct{ command, sent, printed string }{
+		{"set shop search_path=a,b jit=off", `"set":["search_path=a,b","jit=off"]`, ""},
+		{"reset shop jit", `"reset":["jit"]`, ""},
+		{"settings shop", "", "search_path  a,b\n"},
+		{"access add shop rule --first", `"addRules":["rule"],"first":true`, ""},
+		{"access rm shop rule", `"removeRules":["rule"]`, ""},
+		{"certificate shop", "", "PEM of B\n"},
+		{"backup set shop --repository s3://b --key-file " + keys, `{"location":"s3://b","accessKey":"access","secretKey":"se:cret"}`, ""},
+		{"backup off shop --yes", `"off":true`, ""},
+		{"backup list shop", "", row},
+		{"backup now shop --full", `"full":true`, row},
+	} {
+		d := newFakeDatabase()
+		d.promote("B")
+		list := proplist.AppendText(proplist.AppendText(nil, "search_path=a,b"), "")
+		d.Stored = []bulk.Property{{Name: postgres.PropParameters, Private: true, Syntax: proplist.SyntaxMultiSZ, Data: list}}
+		out, err := clusctl(t, d.server().start(t), strings.Fields("postgres "+c.command)...)
+		if err != nil || !strings.Contains(strings.Join(d.requests, ""), c.sent) || !strings.HasSuffix(out, c.printed) {
+			t.Errorf("%s has sent %s: %v\n%s", c.command, d.requests, err, out)
+		}
+	}
+}
+
+func TestPostgresFailures(t *testing.T) {
+	d := newFakeDatabase()
+	d.Instances[1].Database.Findings = []postgres.Finding{{Kind: postgres.SettingRefused, Detail: "no such library"}}
+	host := d.server().start(t)
+	for command, want := range map[string]string{
+		"set shop a=b":                      "does not work on B: no such library",
+		"restart shop --yes":                "does not work on B: no such library",
+		"set shop":                          "takes NAME SETTING=VALUE",
+		"backup set shop --keep 0":          "--keep takes",
+		"backup off shop":                   "--yes",
+		"restore copy --from shop --time=":  "--time is empty",
+		"backup now shop --wait-timeout 0s": "the backup goes on",
+	} {
+		if _, err := clusctl(t, host, strings.Fields("postgres "+command)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+}
+
+func FuzzRepositoryKeys(f *testing.F) {
+	f.Add("access:se:cret\n")
+	f.Add("a\nb\nc")
+	f.Fuzz(func(t *testing.T, text string) {
+		access, secret, err := splitRepositoryKeys(text)
+		if a, s, again := splitRepositoryKeys(access + "\n" + secret); a != access || s != secret || (again == nil) != (err == nil) {
+			t.Errorf("%q yields %q and %q, and then %q and %q", text, access, secret, a, s)
+		}
+	})
 }

@@ -433,6 +433,18 @@ var fatal = []struct{ command, calls string }{
 	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk.Code)},
 	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL.Code)},
 	{"postgres restart shop --yes", `(?s)ApiRestartResource .*ApiRestartResource .*ApiMoveGroup `},
+	{"postgres set shop jit=off", fmt.Sprintf("Code:%d ", control.ChangeSettings.Code)},
+	{"postgres reset shop jit", fmt.Sprintf("Code:%d ", control.ChangeSettings.Code)},
+	{"postgres settings shop", fmt.Sprintf("Code:%d ", control.ListClones.Code)},
+	{"postgres access add shop rule", fmt.Sprintf("Code:%d ", control.ChangeSettings.Code)},
+	{"postgres access rm shop rule", fmt.Sprintf("Code:%d ", control.ChangeSettings.Code)},
+	{"postgres access list shop", fmt.Sprintf("Code:%d ", control.ListClones.Code)},
+	{"postgres certificate shop", fmt.Sprintf("Code:%d ", control.ListClones.Code)},
+	{"postgres backup set shop --repository /b", fmt.Sprintf("Code:%d ", control.SetDatabaseBackup.Code)},
+	{"postgres backup off shop --yes", fmt.Sprintf("Code:%d ", control.SetDatabaseBackup.Code)},
+	{"postgres backup list shop", fmt.Sprintf("Code:%d ", control.ListDatabaseBackups.Code)},
+	{"postgres backup now shop", fmt.Sprintf("Code:%d ", control.BackUpDatabase.Code)},
+	{"postgres restore shop --from old --address 192.0.2.100/24", fmt.Sprintf("Code:%d ", control.CreateDatabase.Code)},
 }
 
 func TestFatal(t *testing.T) {

@@ -66,6 +66,9 @@ func TestGuide(t *testing.T) {
 	}
 	out, err := r.follow(create)
 	r.check(err)
+	if strings.Contains(out, "FATAL") {
+		t.Errorf("a successful creation prints an error:\n%s", out)
+	}
 	r.env = append(r.env, regexp.MustCompile(`PGPASSWORD=\S+`).FindString(out), "PGHOST="+floating, "PGUSER=postgres")
 	r.see(show)
 

@@ -1,13 +1,17 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/internal/api/control"
+	"clusd/internal/api/postgres"
 	"clusd/resmon"
 )
 
@@ -60,6 +64,30 @@ func TestControl(t *testing.T) {
 		}
 		if _, _, err := a.e.Control(t.Context(), 0, "r9", "", 7, nil); !errors.Is(err, ErrNoOwner) {
 			t.Errorf("a resource without an owner: %v", err)
+		}
+	})
+}
+
+// The keys of a repository reach another node, but not the record that carries them there.
+func TestControlWithSecret(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		a, b := w.list[0], w.list[1]
+		inc, _ := a.db.RunLease()
+		record, stored := controlRecord(b.id, numbered("", inc, a.e.numbers.Load()+1)), make(chan *controlCall, 1)
+		b.mon.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
+			w.must(b.db.Local(func(tx *registry.Tx) error {
+				call, err := peek[controlCall](tx, record)
+				stored <- call
+				return err
+			}))
+			return r.In, 0
+		})
+		out, _, err := a.e.Control(t.Context(), b.id, "", postgres.Type, control.CallPostgreSQLRepository, []byte("the secret key"))
+		w.must(err)
+		if call := <-stored; string(out) != "the secret key" || call == nil || bytes.Contains(call.In, out) {
+			t.Errorf("the node has got %q from the record %+v", out, call)
 		}
 	})
 }

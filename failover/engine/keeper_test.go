@@ -173,3 +173,16 @@ func TestReportsCauseNoPlan(t *testing.T) {
 		}
 	})
 }
+
+func TestNamesForCertificates(t *testing.T) {
+	t.Parallel()
+	for want, p := range map[string]types.Provider{
+		"2001:db8::1":       {Type: "IPv6 Address", Properties: types.Properties{"Address": "2001:DB8::1"}},
+		"db db.example.com": {Type: "Network Name", Properties: types.Properties{"Name": "DB", "DnsZone": "example.com."}},
+		"":                  {Type: "IP Address", Properties: types.Properties{"Address": "0.0.0.0"}},
+	} {
+		if got := strings.Join(namesOf(p), " "); got != want {
+			t.Errorf("%+v has the names %q", p, got)
+		}
+	}
+}

@@ -89,6 +89,12 @@ func (s *Session) ChangeSettings(change postgres.SettingsChange) error {
 	if err := s.requireAll(); err != nil {
 		return err
 	}
+	for _, text := range change.Set {
+		name, _, _ := strings.Cut(text, "=")
+		if p, isProperty := s.privateOf(postgres.Type).Find(strings.TrimSpace(name)); isProperty {
+			return refusef(win32.ErrInvalidParameter, "%s is a property of the clone: change it with clusctl clone set, or clone secret set", p.Name)
+		}
+	}
 	return s.Update(func(tx *registry.Tx) error {
 		c, values, err := s.openDatabase(tx, change.Name)
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
@@ -32,9 +33,22 @@ type surveyEngine struct {
 	survey postgres.Survey
 	asked  postgres.SurveyRequest
 	state  uint32 // of all resources, or 0
+
+	calls   []postgres.BackupCall
+	answers map[postgres.BackupAction]postgres.BackupAnswer
 }
 
-func (e *surveyEngine) Control(_ context.Context, _ uint32, _, _ string, _ uint32, in []byte) ([]byte, uint32, error) {
+func (e *surveyEngine) Control(ctx context.Context, _ uint32, _, _ string, code uint32, in []byte) ([]byte, uint32, error) {
+	if _, has := ctx.Deadline(); has {
+		return nil, 0, errors.New("a deadline could kill the resource host")
+	}
+	if code != control.SurveyPostgreSQL {
+		var call postgres.BackupCall
+		invalid := json.Unmarshal(in, &call)
+		e.calls = append(e.calls, call)
+		out, err := json.Marshal(e.answers[call.Action])
+		return out, 0, errors.Join(invalid, err)
+	}
 	out, err := json.Marshal(e.survey)
 	return out, 0, errors.Join(err, json.Unmarshal(in, &e.asked))
 }
@@ -50,6 +64,18 @@ func (*surveyEngine) FindType(name string) (engine.TypeInfo, error) {
 	return engine.TypeInfo{}, win32.ErrNotSupported
 }
 
+func (*surveyEngine) Validate(kind string, values []registry.Value) error {
+	if !postgres.IsType(kind) {
+		return nil
+	}
+	byName := databaseValues{}
+	for _, v := range values {
+		byName[registry.FoldName(v.Name)] = v
+	}
+	_, err := byName.backupConfig()
+	return err
+}
+
 func (e *surveyEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	if e.state == 0 {
 		return nil, nil
@@ -60,7 +86,7 @@ func (e *surveyEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLiv
 // newDatabaseCluster returns a session of a cluster whose only node has the address 192.0.2.1/24.
 func newDatabaseCluster(t *testing.T) (*Session, *surveyEngine) {
 	t.Helper()
-	dir, e := t.TempDir(), &surveyEngine{survey: postgres.Survey{Major: 15}}
+	dir, e := t.TempDir(), &surveyEngine{survey: postgres.Survey{Major: 15}, answers: map[postgres.BackupAction]postgres.BackupAnswer{}}
 	succeed(t, clusdb.Form(dir, clusdb.FormOptions{
 		Cluster: "DEMO", Node: "NODE1", Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}},
 	}))
@@ -113,7 +139,7 @@ func TestCreatePostgreSQL(t *testing.T) {
 	list, err := s.Clones()
 	succeed(t, err)
 	c := list[0]
-	if c.PromotedMax != 1 || c.Notify || !*c.PromoteByScore || !c.Wanted || !c.Instances[0].Wanted || !c.Roles[0].Wanted || len(c.Concealed) != 2 {
+	if c.PromotedMax != 1 || c.Notify || !*c.PromoteByScore || !c.Wanted || !c.Instances[0].Wanted || !c.Roles[0].Wanted || len(c.Concealed) != 3 {
 		t.Errorf("the clone is %+v", c)
 	}
 	if len(c.Stored) != 1 || registry.DecodeMultiSZ(c.Stored[0].Data)[0] != "192.0.2.0/24" {

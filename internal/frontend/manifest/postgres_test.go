@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -30,7 +31,10 @@ func (fitEngine) FindType(name string) (engine.TypeInfo, error) {
 	return kind.Info, err
 }
 
-func (fitEngine) Control(context.Context, uint32, string, string, uint32, []byte) ([]byte, uint32, error) {
+func (fitEngine) Control(_ context.Context, _ uint32, _, _ string, _ uint32, in []byte) ([]byte, uint32, error) {
+	if bytes.Contains(in, []byte("/unshared")) {
+		return []byte(`{"fault":"it is not shared"}`), 0, nil
+	}
 	return []byte(`{"major":15,"managed":true}`), 0, nil
 }
 
@@ -57,6 +61,14 @@ func TestDatabase(t *testing.T) {
 		}
 	}
 	n.apply(t, `clones: [{name: shop, type: PostgreSQL, properties: {Allow: [192.0.2.0/24], Port: 5433}}]`)
+	if _, err := n.plan(t, `clones: [{name: shop, type: PostgreSQL, properties: {BackupRepository: /unshared}}]`); err == nil ||
+		!strings.Contains(err.Error(), "it is not shared") {
+		t.Errorf("a repository that a node cannot use: %v", err)
+	}
+	n.apply(t, `clones: [{name: shop, type: PostgreSQL, properties: {
+  BackupRepository: /mnt/shop, BackupSchedule: "02:30", BackupKeep: 2, TLS: required, Database: orders, WALDirectory: /mnt/wal,
+  AccessRules: ["hostssl a,b all all scram-sha-256"], Parameters: ["search_path=a,b"]}}]`)
+	n.apply(t, `clones: [{name: shop, type: PostgreSQL, properties: {Owner: app, TLSNames: []}}]`)
 	text := n.export(t)
 	if strings.ContainsAny(text, "#") || strings.Contains(text, "notify") || strings.Contains(text, "promoteByScore") || !strings.Contains(text, "shop-primary") {
 		t.Errorf("the export is\n%s", text)
@@ -74,6 +86,15 @@ func TestDatabase(t *testing.T) {
 	}
 	if again := n.export(t); again != text {
 		t.Errorf("the export after the restore is\n%s", again)
+	}
+	const withKeys = `clones: [{name: shop, type: PostgreSQL, properties: {
+  BackupRepository: "s3://b", BackupEndpoint: s3.invalid, BackupAccessKey: hush-1, BackupSecretKey: hush-2}}]`
+	if steps, err := n.plan(t, withKeys); err != nil || strings.Contains(steps[0].Description, "hush") {
+		t.Errorf("the plan with keys is %+v: %v", steps, err)
+	}
+	n.apply(t, withKeys)
+	if text = n.export(t); strings.Contains(text, "hush") || !strings.Contains(text, "BackupSecretKey is a secret") {
+		t.Errorf("the export with keys is\n%s", text)
 	}
 	n.apply(t, `clones: [{name: shop, type: PostgreSQL, properties: {"Password:secret": first-password}}]`)
 	if steps, err := n.plan(t, `clones: [{name: shop, type: PostgreSQL, properties: {Password: other-password}}]`); err != nil || len(steps) != 1 {
