@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb/archive" //nolint:depguard // a format that clients read too
+	"clusd/clusdb/archive"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )
@@ -183,6 +183,9 @@ func (s *session) database(t *testing.T) {
 	if _, err := s.c.Property(clones.InstanceName("orders", "NODE3"), "Port"); err == nil {
 		t.Error("the database has an instance on a node that was not chosen")
 	}
+	s.b.do(t, "seeBackups", "orders", "Turn them on")
+	repository := backUpDatabase(t, s.c, "orders")
+	s.b.do(t, "seeBackups", "orders", repository, "Backup ended", "MiB")
 }
 
 func (s *session) clone(t *testing.T) {

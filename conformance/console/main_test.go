@@ -12,6 +12,8 @@ import (
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/control"
+	"clusd/internal/api/postgres"
+	"clusd/internal/frontend/ops"
 	"clusd/internal/testkit/need"
 	"clusd/opnums/client"
 )
@@ -32,7 +34,7 @@ const (
 func start(tb testing.TB) (*nodes.Cluster, *browser) {
 	tb.Helper()
 	const administrators, users = "S-1-5-32-544", "S-1-5-32-545"
-	need.Programs(tb, "/usr/lib/postgresql/15/bin/initdb")
+	need.Programs(tb, "/usr/lib/postgresql/15/bin/initdb", "pgbackrest")
 	driver := buildDriver(tb)
 	address := nodes.Free(0, 100)
 	c := nodes.Start(tb, nodes.Options{
@@ -76,6 +78,26 @@ func createClone(tb testing.TB, c *nodes.Cluster, name string) {
 		_, err := cl.Cluster().Control(control.ChangeClone.Code, in)
 		return err
 	})
+}
+
+// backUpDatabase gives a database a repository, and returns that once it has a backup.
+func backUpDatabase(tb testing.TB, c *nodes.Cluster, name string) string {
+	tb.Helper()
+	dir, err := os.MkdirTemp(nodes.Dir(), "backups") //nolint:usetesting // the account postgres must reach it
+	if err = errors.Join(err, nodes.Command("", "chown", "postgres", dir)); err != nil {
+		tb.Fatal(err)
+	}
+	policy := postgres.BackupPolicy{Name: name, Repository: postgres.Repository{Location: dir}}
+	c.Must(tb, func(cl *client.Client) error { return ops.Call(cl, control.SetDatabaseBackup, policy, new(int)) })
+	nodes.Wait(tb, func() error {
+		var list postgres.BackupList
+		c.Must(tb, func(cl *client.Client) error { return ops.Call(cl, control.ListDatabaseBackups, name, &list) })
+		if len(list.Backups) == 0 {
+			return errors.New("there is no backup")
+		}
+		return nil
+	})
+	return dir
 }
 
 // application returns a resource that runs a command.

@@ -202,6 +202,12 @@ export async function createDatabase(
   await button(dialog(page), "Close").click();
 }
 
+export async function seeBackups(page: Page, database: string, ...texts: string[]) {
+  const card = page.getByRole("region", { name: database, exact: true });
+  await button(card, "Refresh backups").click();
+  await shows(card, ...texts);
+}
+
 export async function switchOver(page: Page, instance: string) {
   const row = page.getByRole("row", { name: instance });
   await button(row, "Make primary").click();

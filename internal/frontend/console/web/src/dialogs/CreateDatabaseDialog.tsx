@@ -19,7 +19,7 @@ export const createDatabase: Action = {
 };
 
 function Created({ database }: { database: components["schemas"]["CreatedDatabase"] }) {
-  const { name, command, password, unconfirmed } = database;
+  const { name, command, password, unconfirmed, warning } = database;
   return (
     <FormDialog title={`${name} is starting`}>
       <p>Once it has a primary, connect with:</p>
@@ -27,6 +27,7 @@ function Created({ database }: { database: components["schemas"]["CreatedDatabas
         {command}
       </pre>
       {password && <Notice tone="warn">Save the password. It is shown only here.</Notice>}
+      {warning && <Notice tone="warn">{warning}</Notice>}
       {unconfirmed && (
         <Notice tone="warn">
           The directory has belonged to a replicated database, and another node may have newer data.
@@ -44,6 +45,7 @@ function CreateDatabaseDialog() {
   const port = useSignal("");
   const chosen = useSignal<string[]>([]);
   const strict = useSignal(false);
+  const emptyUnlogged = useSignal(false);
 
   async function create() {
     const body = {
@@ -53,6 +55,7 @@ function CreateDatabaseDialog() {
       nodes: chosen.value,
       allow: allow.value.split(/[\s,]+/).filter(Boolean),
       adopt: adopt.value.trim(),
+      emptyUnlogged: emptyUnlogged.value,
       durability: strict.value ? ("strict" as const) : undefined,
     };
     openDialog(<Created database={await call(api.POST("/postgresql", { body }))} />);
@@ -99,6 +102,11 @@ function CreateDatabaseDialog() {
         placeholder="NODE:DIRECTORY"
         value={adopt}
       />
+      {adopt.value && (
+        <Checkbox checked={emptyUnlogged.value} onChange={(on) => (emptyUnlogged.value = on)}>
+          Accept that its unlogged tables are emptied
+        </Checkbox>
+      )}
       <Checkbox checked={strict.value} onChange={(on) => (strict.value = on)}>
         Strict durability: commits wait while no standby is left
       </Checkbox>

@@ -9,6 +9,7 @@ import { Facts } from "../ui/Facts";
 import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
+import { DatabaseBackups } from "./DatabaseBackups";
 import { DatabaseState, lagOf } from "./DatabaseState";
 import { NodeLink } from "./NodeLink";
 import { ProblemList } from "./ProblemList";
@@ -97,6 +98,7 @@ export function CloneCard({ clone }: { clone: Clone }) {
         rows={clone.instances}
         rowKey={(i) => i.resource}
       />
+      {clone.type.toLowerCase() === "postgresql" && <DatabaseBackups name={clone.name} />}
     </Card>
   );
 }

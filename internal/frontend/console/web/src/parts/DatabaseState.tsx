@@ -1,13 +1,14 @@
 import type { Clone } from "../api/types";
 import { Status } from "../ui/Status";
 import { Tag } from "../ui/Tag";
+import { bytes } from "../ui/text";
 
 type Instance = Clone["instances"][number];
 
 /** What an instance of a PostgreSQL clone says of itself. */
 export function DatabaseState({ instance: { database, behind } }: { instance: Instance }) {
   if (!database) return null;
-  const { state, detail, synchronous, alone, strict, pendingRestart, kept } = database;
+  const { state, detail, synchronous, alone, strict, pendingRestart, kept, findings } = database;
   return (
     <>
       <Status state={state} /> {synchronous && <Tag tone="good">Synchronous</Tag>}
@@ -17,15 +18,16 @@ export function DatabaseState({ instance: { database, behind } }: { instance: In
       {pendingRestart && <Tag>Restart pending</Tag>}
       {detail && <small>{detail}</small>}
       {kept && <small>Keeps {kept}, which may hold commits that exist nowhere else</small>}
+      {findings?.map((f) => (
+        <small key={f.kind} title={f.advice}>
+          {f.detail}
+        </small>
+      ))}
     </>
   );
 }
 
 /** Returns the lag with a unit, as clusctl shows it. It is known only while a standby streams. */
 export function lagOf({ database }: Instance) {
-  if (database?.state !== "streaming") return "";
-  const units = ["B", "KiB", "MiB", "GiB"];
-  let n = database.lagBytes ?? 0;
-  for (; n >= 10 * 1024 && units.length > 1; units.shift()) n = Math.floor(n / 1024);
-  return `${n} ${units[0]}`;
+  return database?.state === "streaming" ? bytes(database.lagBytes ?? 0) : "";
 }

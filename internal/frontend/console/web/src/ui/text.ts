@@ -28,3 +28,10 @@ export function matches(filter: string, ...texts: (string | undefined)[]) {
     .split(/\s+/)
     .every((word) => all.includes(word));
 }
+
+/** Returns a size with a unit, rounded down. */
+export function bytes(n: number) {
+  const units = ["B", "KiB", "MiB", "GiB"];
+  for (; n >= 10 * 1024 && units.length > 1; units.shift()) n = Math.floor(n / 1024);
+  return `${n} ${units[0]}`;
+}
