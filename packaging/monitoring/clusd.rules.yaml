@@ -72,6 +72,13 @@ groups:
         annotations:
           summary: 'Commits of {{ $labels.name }} wait for a standby.'
           description: clusctl status names the cause, and how to accept commits without a standby.
+      - alert: PostgreSQLNotCommitting
+        expr: max by (job, name) (clusd_problem{kind="database-not-committing"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Clients of {{ $labels.name }} cannot commit.'
+          description: clusctl status names the cause.
       - alert: PostgreSQLPrimaryAlone
         expr: max by (job, name) (clusd_problem{kind="primary-alone"} and on (job, instance) clusd_quorum == 1) == 1
         for: 2m
@@ -114,7 +121,7 @@ groups:
           summary: 'Some groups would stay down without node {{ $labels.node }}.'
           description: clusctl status names them and the cause.
       - alert: ClusterHasProblem
-        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica|primary-alone|commits-wait|instance-broken"} and on (job, instance) clusd_quorum == 1) > 0
+        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica|primary-alone|commits-wait|instance-broken|database-not-committing"} and on (job, instance) clusd_quorum == 1) > 0
         for: 5m
         annotations:
           summary: 'Cluster {{ $labels.job }} has a problem of the kind {{ $labels.kind }}.'

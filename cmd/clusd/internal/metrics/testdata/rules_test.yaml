@@ -427,6 +427,28 @@ tests:
       - alertname: PostgreSQLCommitsWait
         eval_time: 15m
         exp_alerts: []
+  - name: PostgreSQLNotCommitting fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="database-not-committing"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLNotCommitting
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, name: pg, severity: critical}
+            exp_annotations:
+              summary: Clients of pg cannot commit.
+              description: clusctl status names the cause.
+  - name: PostgreSQLNotCommitting is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="pg",kind="database-not-committing"}', values: 1x15}
+    alert_rule_test:
+      - alertname: PostgreSQLNotCommitting
+        eval_time: 15m
+        exp_alerts: []
   - name: PostgreSQLPrimaryAlone fires
     interval: 1m
     input_series:
