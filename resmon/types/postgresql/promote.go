@@ -225,7 +225,7 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	s.leader.began, s.voice.abstainUntil = began, time.Time{}
 	// The record that ends the recovery is flushed, and lies beyond the old floor.
 	err = errors.Join(s.dir.write(standbyFile, ""), s.store(ctx, s.record.WithFloor(s.record.Floor+1)))
-	return errors.Join(err, s.dir.remove("promote"), s.resumeArchiving())
+	return errors.Join(err, s.dir.remove("promote"))
 }
 
 // signalPromotion does what pg_ctl promote does. A postmaster handles the signal once it has
