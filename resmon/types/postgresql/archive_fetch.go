@@ -24,10 +24,7 @@ func (s *supervisor) walPeers(now *situation) walPeers {
 	for _, p := range now.view.Peers {
 		sameEpoch := p.Node == now.record.Primary.Node || ledgerOf(now, p).Epoch == now.record.Epoch
 		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.node && sameEpoch {
-			peers.sessions[p.Node] = &session{
-				target:   fmt.Sprintf("host=%s port=%d require_auth=scram-sha-256", p.Addresses[0], now.config.port),
-				password: now.config.replicationPassword,
-			}
+			peers.sessions[p.Node] = s.sessionOn(p)
 		}
 	}
 	return peers

@@ -45,6 +45,9 @@ func (a *archivist) report(now *situation, w *walListing, failed error) {
 		detail, advice = stuck, "repair the archive, because WAL fills the disks of all nodes until then"
 	case aside != "":
 		detail, advice = aside, "make sure that the archive has a whole copy, and then delete the file"
+	case w != nil && a.own.on && time.Since(time.Unix(l.Forced, 0)) < holeTime:
+		detail = "a promotion was forced, so your own archive may mix two histories"
+		advice = "point archive_command at a new archive, and take a base backup"
 	case w == nil || l.Hole.First == "":
 	case l.Place != "" && l.Backup.FirstWAL <= l.Hole.Last:
 		detail, advice = lacks, "wait for the new backup that clusd takes"

@@ -44,16 +44,22 @@ func (b backRest) read(ctx context.Context, name string) (string, error) {
 	return text, err
 }
 
+func (b backRest) readTenant(ctx context.Context) (found tenant, err error) {
+	text, err := b.read(ctx, tenantFile)
+	if text != "" && json.Unmarshal([]byte(text), &found) != nil {
+		err = fmt.Errorf("the file %s in %s is damaged", tenantFile, b.repository.Location)
+	}
+	return found, err
+}
+
 // admit refuses the repository of another database. It returns the tenant, which is zero for a new
 // repository. wasSetUp says that it cannot be new.
 func (b backRest) admit(ctx context.Context, self tenant, wasSetUp bool) (found tenant, err error) {
-	text, err := b.read(ctx, tenantFile)
+	found, err = b.readTenant(ctx)
 	switch where := b.repository.Location; {
-	case err != nil || text == "" && !wasSetUp:
-	case text == "":
+	case err != nil || found.Epoch == "" && !wasSetUp:
+	case found.Epoch == "":
 		err = fmt.Errorf("%s lacks the backups of this database: mount it, or turn backups off and on to begin anew", where)
-	case json.Unmarshal([]byte(text), &found) != nil:
-		err = fmt.Errorf("the file %s in %s is damaged", tenantFile, where)
 	case found.Epoch != self.Epoch && (found.System != self.System || found.Origin != self.Origin || found.Clone != self.Clone):
 		err = fmt.Errorf("%s belongs to another database, named %q: give each database its own directory or path", where, found.Clone)
 	}

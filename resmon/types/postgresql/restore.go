@@ -73,6 +73,13 @@ func (r *restoration) choose(ctx context.Context) error {
 	if r.backup, err = postgres.ChooseBackup(c.backups, r.target, time.Now()); err != nil {
 		return err
 	}
+	writer, err := r.tool.readTenant(ctx)
+	if err != nil {
+		return err
+	}
+	if r.target.IsZero() && writer.Epoch != "" && stanzaOf(writer.Epoch) != r.backup.Stanza {
+		return errors.New("there is no backup since the last forced promotion: take one, or give a time before that promotion")
+	}
 	found, err := findPrograms(r.dir.owner, r.s.config.bin, r.backup.Major)
 	if err != nil {
 		return err
@@ -109,7 +116,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 	if err = r.replay(ctx, control); err != nil {
 		return err
 	}
-	return r.detach(control)
+	return r.detach(ctx, control)
 }
 
 func (r *restoration) copyFiles(ctx context.Context, tablespaces directory) error {
@@ -140,8 +147,8 @@ func (r *restoration) show(ctx context.Context, progress string) error {
 }
 
 // detach makes the directory a database of its own. It keeps the original's limits, but neither its
-// Parameters nor its archive.
-func (r *restoration) detach(original controlFile) error {
+// Parameters nor its archive. Its subscriptions would take changes that the original needs.
+func (r *restoration) detach(ctx context.Context, original controlFile) error {
 	prepared, err := r.dir.beside("/pg_twophase").names()
 	if err != nil {
 		return err
@@ -157,6 +164,12 @@ func (r *restoration) detach(original controlFile) error {
 		}
 		lines += fmt.Sprintf("%s = %d\n", limit.Name, value)
 	}
-	return errors.Join(r.dir.edit("postgresql.conf", func(text string) string { return text + lines }),
+	err = errors.Join(r.dir.edit("postgresql.conf", func(text string) string { return text + lines }),
 		r.dir.write(settingsFile, ""), r.dir.write(originFile, newID()))
+	if err != nil {
+		return err
+	}
+	return r.s.runTool(ctx, r.s.programs.path("postgres"), "update pg_catalog.pg_subscription set subenabled = false\n",
+		"--single", "-D", r.dir.path, "-c", "exit_on_error=on", "-c", "synchronous_commit=local",
+		"-c", "default_transaction_read_only=off", "postgres")
 }
