@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/api/postgres"
 	"clusd/internal/api/restypes"
 	"clusd/opnums/client"
 )
@@ -42,11 +43,17 @@ func (s *Status) harmless(p *health.Problem) bool {
 	return p.Kind == health.NodePaused && (p.Severity != health.Critical || !slices.ContainsFunc(p.Explains, service))
 }
 
+// unrelated lists the problems that make no drain riskier. An update that edits clusd.yaml makes the
+// files differ until it has finished, and an upgraded node finds old flaws of a database.
+var unrelated = []health.Kind{
+	health.AlertsDiffer, health.Kind(postgres.SettingIgnored), health.Kind(postgres.SettingsDiffer), health.Kind(postgres.WALRetained),
+	health.Kind(postgres.BackupOld), health.Kind(postgres.BackupFailing), health.Kind(postgres.ApplicationMissing),
+}
+
 // checkWell returns the first problem or unfinished work of the cluster.
 func (s *Status) checkWell() error {
 	for i := range s.Problems {
-		// An update that edits clusd.yaml makes the files differ until it has finished.
-		if p := &s.Problems[i]; !s.harmless(p) && p.Kind != health.AlertsDiffer {
+		if p := &s.Problems[i]; !s.harmless(p) && !slices.Contains(unrelated, p.Kind) {
 			return errors.New(p.String())
 		}
 	}

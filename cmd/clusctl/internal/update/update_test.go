@@ -193,3 +193,14 @@ func TestUnreadableRecord(t *testing.T) {
 		})
 	}
 }
+
+func TestFindingsOfDatabases(t *testing.T) {
+	for kind, stops := range map[postgres.FindingKind]bool{ //nolint:exhaustive // examples
+		postgres.SettingIgnored: false, postgres.BackupOld: false, postgres.SettingRefused: true, postgres.ArchiveFailing: true,
+	} {
+		s := Status{Problems: []health.Problem{{Kind: health.Kind(kind)}}}
+		if err := s.checkWell(); (err != nil) != stops {
+			t.Errorf("%s: %v", kind, err)
+		}
+	}
+}
