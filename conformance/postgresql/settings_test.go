@@ -93,7 +93,7 @@ func TestBadFiles(t *testing.T) {
 
 	edit(`umask 022; mkdir conf.d; printf 'temp_buffers = 9MB\r\nwork_men = 1\r\n' >conf.d/a.conf; echo "include_dir 'conf.d'" >>postgresql.conf`)
 	c.awaitRemark(primary, postgres.SettingRefused, "work_men")
-	edit("echo 'not a setting' | tee -a postgresql.conf >>postgresql.auto.conf")
+	edit("echo 'not a setting' | tee -a postgresql.conf >>postgresql.auto.conf; chmod 775 .")
 	c.must("clone", "set", name, parameters("work_mem=7MB"))
 	c.everywhere("current_setting('work_mem')", "7MB")
 	c.startAfresh()

@@ -13,7 +13,7 @@ import (
 
 // start starts the server as a standby. Nothing runs in the scope.
 func (s *supervisor) start(blind bool) error {
-	if err := errors.Join(checkUnused(s.dir), checkPort(s.config.port)); err != nil {
+	if err := errors.Join(checkUnused(s.dir), checkPort(s.config.port), s.correctMode()); err != nil {
 		return err
 	}
 	s.replication.told = nil
@@ -43,6 +43,25 @@ func (s *supervisor) start(blind bool) error {
 	}
 	s.server, s.heard = &server{process: p, id: newID(), raised: !blind && extra != nil, blind: blind}, time.Now()
 	return nil
+}
+
+// correctMode gives the data directory a mode with which PostgreSQL starts.
+func (s *supervisor) correctMode() error {
+	root, err := s.dir.open()
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // a directory
+	info, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	mode := info.Mode()&^0o027 | 0o700
+	if mode == info.Mode() {
+		return nil
+	}
+	s.log("PostgreSQL refuses the mode %#o of %s, so it becomes %#o", info.Mode().Perm(), s.dir.path, mode.Perm())
+	return root.Chmod(".", mode)
 }
 
 // raisedLimits returns the limits that the configuration has lower than the last primary had them.
