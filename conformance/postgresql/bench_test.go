@@ -55,7 +55,7 @@ const (
 )
 
 // BenchmarkBesidePatroni measures both databases under pgbench. Each has its default timing, and a
-// disk for each member. It takes two minutes, and 80 s for each of ROUNDS rounds.
+// disk for each member. No connection uses TLS. It takes 90 s, and as much for each of ROUNDS rounds.
 func BenchmarkBesidePatroni(b *testing.B) {
 	rounds := number(b, "ROUNDS", 3)
 	c := form(b, options{timing: timing.Standard, onDisk: true})
@@ -102,7 +102,7 @@ func prepare(b *testing.B, db contender) (conditions string) {
 	const sql = `SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) || ' streams with TLS: ' ||
 		(SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl) FROM pg_settings
 		WHERE name ~ '^(server_version|shared_buffers|max_connections|autovacuum|m.._wal_size|wal_(level|log_hints|keep_size|compression))$'
-		OR name IN ('fsync', 'synchronous_commit', 'full_page_writes', 'data_checksums', 'archive_mode', 'ssl')`
+		OR name IN ('fsync', 'synchronous_commit', 'full_page_writes', 'data_checksums')`
 	primary, _, err := db.whole()
 	if err == nil {
 		host := db.member(primary).Address()

@@ -47,13 +47,13 @@ postgresql:
   authentication:
     superuser: {username: postgres, password: bench}
     replication: {username: replicator, password: bench}
-  parameters: {unix_socket_directories: "", ssl: "on", ssl_cert_file: %[3]s/../server.crt, ssl_key_file: %[3]s/../server.key}
+  parameters: {unix_socket_directories: ""}
 watchdog: {mode: "off"}
 `
 
 func startPatroni(tb testing.TB) *patroni {
 	tb.Helper()
-	need.Programs(tb, "patroni", "etcd", "openssl", "setpriv", "unshare")
+	need.Programs(tb, "patroni", "etcd", "setpriv", "unshare")
 	p := &patroni{memory: newMemory(tb, 4)}
 	for i := range 3 {
 		p.disks = append(p.disks, nodes.NewDataDisk(tb, p.dir(i)+"disk", fmt.Sprint("patroni", i)))
@@ -63,9 +63,7 @@ func startPatroni(tb testing.TB) *patroni {
 	p.password, p.dial = "bench", (&nodes.Node{Host: p.network.Hosts[0]}).DialContext
 	p.web = http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: p.dial, DisableKeepAlives: true}}
 	etcd := nodes.ClientAddress(0).String() + ":2379"
-	err := nodes.Command("", "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=bench",
-		"-keyout", p.memory+"/server.key", "-out", p.memory+"/server.crt")
-	err = errors.Join(err, os.Chmod(p.memory, 0o755), nodes.Command("", "chown", "-R", "postgres:", p.memory))
+	err := errors.Join(os.Chmod(p.memory, 0o755), nodes.Command("", "chown", "-R", "postgres:", p.memory))
 	if err == nil {
 		err = p.spawn(3, "etcd", "--data-dir", p.dir(3)+"/data", "--listen-client-urls", "http://"+etcd, "--advertise-client-urls", "http://"+etcd)
 	}
