@@ -12,7 +12,7 @@ import (
 
 // clonesHost names the shared host of clones. It is not the host of the other resources, which may
 // have been started by a release without clones.
-const clonesHost = "shared-clones"
+const clonesHost = "shared-clones" + hostGeneration
 
 var _ types.ClusterUser = (*Monitor)(nil)
 

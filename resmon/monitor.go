@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"google.golang.org/protobuf/encoding/protojson"
 	"hash/fnv"
 	"io/fs"
 	"os"
@@ -13,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/logstore"
@@ -373,7 +372,11 @@ func (m *Monitor) resourceHost(r Resource) (*host, error) {
 
 // typesHost names the host that answers control codes for types as a whole. A hang there affects no
 // resource.
-const typesHost = "types"
+const typesHost = "types" + hostGeneration
+
+// hostGeneration ends the names of the hosts of types and of clones. Raise it when such a type gets
+// a property that an earlier host would ignore. What starts after a reload then gets a new host.
+const hostGeneration = "2"
 
 // typeHost returns the host that answers for a type, or nil if the type has no control codes.
 func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
