@@ -193,7 +193,7 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 		result.Unconfirmed = ""
 		err = w.until(cmd.Context(), new(progress.Database).Ready)
 	}
-	w.warnOfOmissions()
+	err = errors.Join(err, w.reportOmissions())
 	line := &document{result, result.Name, func(s *screen, _ bool) {
 		fmt.Fprintln(s, printable.Lines(strings.TrimSpace(result.Command+"\n"+result.OwnerCommand)))
 	}}
@@ -266,17 +266,22 @@ func (w *databaseWait) show(db *clones.Clone) {
 	w.last = db
 }
 
-// warnOfOmissions names the parts of a creation that the servers have left out.
-func (w *databaseWait) warnOfOmissions() {
+// reportOmissions warns of the parts of a creation that the servers have left out. The lack of the
+// application's database is an error.
+func (w *databaseWait) reportOmissions() (err error) {
 	var findings []postgres.SharedFinding
 	for _, i := range w.last.Instances {
 		findings = postgres.MergeFindings(findings, i.Node, i.Database)
 	}
 	for _, f := range findings {
-		if f.Kind == postgres.SettingRefused || f.Kind == postgres.ApplicationMissing || f.Kind == postgres.TLSFailing {
+		if f.Kind == postgres.ApplicationMissing {
+			err = exit.Errorf(exit.Failure, "database %q runs, but is incomplete on %s", w.name, f)
+		}
+		if f.Kind == postgres.SettingRefused || f.Kind == postgres.TLSFailing {
 			fmt.Fprintln(w.progress, "clusctl: warning:", printable.String(f.String()))
 		}
 	}
+	return err
 }
 
 // databaseTrouble is cloneTrouble with a line for each instance that neither leads nor can take

@@ -168,7 +168,7 @@ func TestPostgresAsksBeforeEmptyingTables(t *testing.T) {
 
 func TestPostgresCreatesApplication(t *testing.T) {
 	d := newFakeDatabase()
-	d.Instances[0].Database.Findings = []postgres.Finding{{Kind: postgres.ApplicationMissing, Detail: "no space"}}
+	d.Instances[0].Database.Findings = []postgres.Finding{{Kind: postgres.SettingRefused, Detail: "no space"}}
 	s := d.server()
 	out, err := clusctl(t, s.start(t), append(createShop[:5:5], "--database", "host=x", "--owner", "o'neil")...)
 	if err != nil || strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", control.CreatePostgreSQL.Code)) {
@@ -212,15 +212,17 @@ func TestPostgresSettingsAndBackups(t *testing.T) {
 func TestPostgresFailures(t *testing.T) {
 	d := newFakeDatabase()
 	d.Instances[1].Database.Findings = []postgres.Finding{{Kind: postgres.SettingRefused, Detail: "no such library"}}
+	d.Instances[0].Database.Findings = []postgres.Finding{{Kind: postgres.ApplicationMissing, Detail: "no space"}}
 	host := d.server().start(t)
 	for command, want := range map[string]string{
-		"set shop a=b":                      "does not work on B: no such library",
-		"restart shop --yes":                "does not work on B: no such library",
-		"set shop":                          "takes NAME SETTING=VALUE",
-		"backup set shop --keep 0":          "--keep takes",
-		"backup off shop":                   "--yes",
-		"restore copy --from shop --time=":  "--time is empty",
-		"backup now shop --wait-timeout 0s": "the backup goes on",
+		"create shop --address 192.0.2.9/24": "incomplete on A: no space",
+		"set shop a=b":                       "does not work on B: no such library",
+		"restart shop --yes":                 "does not work on B: no such library",
+		"set shop":                           "takes NAME SETTING=VALUE",
+		"backup set shop --keep 0":           "--keep takes",
+		"backup off shop":                    "--yes",
+		"restore copy --from shop --time=":   "--time is empty",
+		"backup now shop --wait-timeout 0s":  "the backup goes on",
 	} {
 		if _, err := clusctl(t, host, strings.Fields("postgres "+command)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", command, err)

@@ -70,3 +70,41 @@ func TestManifestAndHTTP(t *testing.T) {
 	c.check(call("PATCH"+path+"/backups?force=true", "{}", ""))
 	c.check(call("POST"+path+"/backups/off", "", ""), call("GET"+path+"/backups", "", `{"backups":[]}`))
 }
+
+// Neither a node of the first release nor an instance that a reload has left running gets a property
+// that it would ignore. The advised restarts cure that.
+func TestNewPropertyAfterReloads(t *testing.T) {
+	c := startFirstRelease(t)
+	offerTLS := func() error { return c.ask("--host", c.Members[0].Endpoint(), "clone", "set", name, "TLS=offered") }
+	refused := func(text string) {
+		t.Helper()
+		c.await(func() error { // the version of the cluster rises a moment after the last reload
+			err := offerTLS()
+			if err == nil {
+				t.Fatal("the property was accepted")
+			}
+			if strings.Contains(err.Error(), text) {
+				return nil
+			}
+			return err
+		})
+	}
+	for i, m := range c.Members {
+		if i > 0 {
+			refused("upgrade all nodes first")
+		}
+		c.upgrade(m, func() {
+			_, err := m.Clusd("", "reload")
+			c.check(err)
+		})
+	}
+	_, standbys := c.roles()
+	c.passRole(standbys[0]) // a role of this release promotes an instance of the first
+	for range 2 {
+		refused("still runs an earlier release")
+		c.must("postgres", "restart", name, "--yes")
+	}
+	c.check(offerTLS())
+	c.await(func() error { return c.expect(floating, "current_setting('ssl')", "on") })
+	c.verify()
+}

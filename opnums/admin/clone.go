@@ -48,6 +48,9 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	if err := s.View(e.validateCheck); err != nil {
 		return err
 	}
+	if err := e.checkInstances(); err != nil {
+		return err
+	}
 	if err := e.checkHosts(); err != nil {
 		return err
 	}

@@ -154,7 +154,7 @@ func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, node
 	}
 	e.footprint = e.values.footprint(c.Name)
 	e.hosts = slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !c.Wants(n.ID) })
-	if err = cmp.Or(e.checkSettings(tx, template), e.checkNeighbours(tx, moves)); err != nil || !moves && e.Change.Nodes == nil {
+	if err = cmp.Or(e.checkTLSSecret(), e.checkNeighbours(tx, moves)); err != nil || !moves && e.Change.Nodes == nil {
 		return err
 	}
 	adopter, _, _ := postgres.ParseAdopt(e.footprint.Adopt) // the type has checked it

@@ -66,7 +66,7 @@ func TestRepositoryIsProved(t *testing.T) {
 func TestRestoreLeavesOriginalAlone(t *testing.T) {
 	t.Parallel()
 	s, e := newDatabaseCluster(t)
-	createShop(t, s, listProperty(postgres.PropParameters, []string{"Archive_Command=cp %p /a", "jit=off"}),
+	createShop(t, s, listProperty(postgres.PropParameters, []string{"Archive_Command=cp %p /a", "restore_command=cp /a/%f %p", "jit=off"}),
 		textProperty(postgres.PropTLS, postgres.TLSRequired), textProperty(postgres.PropDataDirectory, "/srv/shop"))
 	var result *postgres.CreateResult
 	restore := func(r postgres.Restore) (err error) {

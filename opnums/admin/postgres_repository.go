@@ -29,6 +29,7 @@ type backupHost struct {
 	schema.Node
 	instance string // the ID of its instance, if that is online
 	primary  bool
+	mayBeOld bool // its instance reports like one of an earlier release
 	added    bool // it has no instance yet
 	down     bool
 }
@@ -46,7 +47,7 @@ func (s *Session) backupHosts(tx *registry.Tx, c *clonestore.Clone, nodes []sche
 		h := backupHost{Node: n, added: i == nil, down: state != NodeUp && state != NodePaused}
 		if i != nil && i.Database != nil && !h.down {
 			stored, _ := c.On(n.ID)
-			h.instance, h.primary = stored.Resource, i.Promoted
+			h.instance, h.primary, h.mayBeOld = stored.Resource, i.Promoted, i.Database.Settings == ""
 		}
 		hosts, err = append(hosts, h), cmp.Or(err, failed)
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/progress"
+	"clusd/internal/api/reason"
 	"clusd/internal/cluster/claimindex"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -58,9 +60,8 @@ func (x *controlOp) checkNewerProperties(p *property.Object, list []property.Ass
 	return nil
 }
 
-// checkSettings refuses new settings that the instances would leave out, and a TLSSecret that is
-// missing or weak.
-func (e *cloneEdit) checkSettings(tx *registry.Tx, template registry.KeyID) error {
+// checkTLSSecret refuses a secret that is missing or weak.
+func (e *cloneEdit) checkTLSSecret() error {
 	switch a := assignmentOf(e.properties[property.Private], postgres.PropTLSSecret); {
 	case a == nil:
 	case a.Data == nil && e.values.text(postgres.PropTLS) != "":
@@ -68,15 +69,32 @@ func (e *cloneEdit) checkSettings(tx *registry.Tx, template registry.KeyID) erro
 	case a.Data != nil && len(registry.DecodeSZ(a.Data)) < minTLSSecret:
 		return refusef(win32.ErrInvalidParameter, "%s needs at least %d random characters, because a key derives from it", a.Name, minTLSSecret)
 	}
-	was, err := databaseValuesOf(tx, template, nil)
-	if err != nil || e.fromClusterBackup() {
+	return nil
+}
+
+// refuseOldInstances refuses a shared property while an instance would ignore it. A reload upgrades
+// a node, but leaves its running instances in the resource host of the earlier release.
+func (s *Session) refuseOldInstances(clone, name string) error {
+	b, err := s.storedScope(clone)
+	if err != nil {
 		return err
 	}
-	stored := was.list(postgres.PropParameters)
-	for _, text := range e.values.list(postgres.PropParameters) {
-		setting, _ := postgres.ParseParameter(text) // the type has checked it
-		if err = postgres.CheckEffect(setting, len(e.hosts)); err != nil && !slices.Contains(stored, text) {
-			return refusef(win32.ErrInvalidParameter, "%v", err)
+	ctx, cancel := s.limitedContext(surveyTimeout)
+	defer cancel()
+	for _, h := range b.hosts {
+		if h.mayBeOld && b.callOne(ctx, h, postgres.BackupCall{}).Fault == faultTooOld {
+			return refusef(win32.ErrClusterUpgradeIncompatible, "the instance on %s still runs an earlier release of clusd, and would ignore %s: "+
+				"finish the upgrade, and run clusctl postgres restart %s twice", h.Name, name, reason.ShellQuote(clone))
+		}
+	}
+	return nil
+}
+
+// checkInstances applies refuseOldInstances to a change of a clone.
+func (e *cloneEdit) checkInstances() error {
+	for _, a := range e.properties[property.Private] {
+		if postgres.IsType(e.Type) && e.Verb == clones.Update && contains(sharedProperties, a.Name) && claimindex.Text(a.Type, a.Data) != "" {
+			return e.refuseOldInstances(e.Change.Name, a.Name)
 		}
 	}
 	return nil
@@ -95,13 +113,18 @@ func (s *Session) ChangeSettings(change postgres.SettingsChange) error {
 			return refusef(win32.ErrInvalidParameter, "%s is a property of the clone: change it with clusctl clone set, or clone secret set", p.Name)
 		}
 	}
+	if len(change.AddRules) > 0 {
+		if err := s.refuseOldInstances(change.Name, postgres.PropAccessRules); err != nil {
+			return err
+		}
+	}
 	return s.Update(func(tx *registry.Tx) error {
 		c, values, err := s.openDatabase(tx, change.Name)
 		if err != nil {
 			return err
 		}
 		e := &cloneEdit{Session: s, Change: &clones.Change{Verb: clones.Update, Name: c.Name}}
-		if e.Change.Properties, err = editedLists(values, &change); err != nil {
+		if e.Change.Properties, err = editedLists(values, &change, len(c.Instances)); err != nil {
 			return err
 		}
 		if err = e.validate(tx); err != nil {
@@ -130,14 +153,14 @@ func describeSettings(change *postgres.SettingsChange) string {
 }
 
 // editedLists returns the properties that a change touches.
-func editedLists(values databaseValues, change *postgres.SettingsChange) (list []bulk.Property, err error) {
+func editedLists(values databaseValues, change *postgres.SettingsChange, instances int) (list []bulk.Property, err error) {
 	settings, rules := len(change.Set)+len(change.Reset), len(change.AddRules)+len(change.RemoveRules)
 	if n := settings + rules; n == 0 || n > postgres.MaxListed {
 		return nil, refusef(win32.ErrInvalidParameter, "name 1 to %d settings or access rules", postgres.MaxListed)
 	}
 	var items []string
 	if settings > 0 {
-		items, err = editedParameters(values.list(postgres.PropParameters), change)
+		items, err = editedParameters(values.list(postgres.PropParameters), change, instances)
 		list = append(list, listProperty(postgres.PropParameters, items))
 	}
 	if rules > 0 && err == nil {
@@ -147,7 +170,9 @@ func editedLists(values databaseValues, change *postgres.SettingsChange) (list [
 	return list, err
 }
 
-func editedParameters(list []string, change *postgres.SettingsChange) (_ []string, err error) {
+// editedParameters also refuses a setting that the servers would ignore. The property accepts those,
+// as it did in earlier releases.
+func editedParameters(list []string, change *postgres.SettingsChange, instances int) (_ []string, err error) {
 	for _, name := range change.Reset {
 		var found bool
 		if list, found = postgres.RemoveParameter(list, name); !found {
@@ -155,7 +180,9 @@ func editedParameters(list []string, change *postgres.SettingsChange) (_ []strin
 		}
 	}
 	for _, text := range change.Set {
-		if list, err = postgres.SetParameter(list, text); err != nil {
+		setting, _ := postgres.ParseParameter(text) // SetParameter returns the error
+		list, err = postgres.SetParameter(list, text)
+		if err = cmp.Or(err, postgres.CheckEffect(setting, instances)); err != nil {
 			return nil, refusef(win32.ErrInvalidParameter, "%v", err)
 		}
 	}
@@ -206,9 +233,13 @@ func (s *Session) ObserveSettings(name string) (Progress, error) {
 
 // settingsPending reports whether an instance has yet to try the settings that are stored for it.
 func settingsPending(tx *registry.Tx, instance registry.KeyID, r *postgres.Report) (bool, error) {
-	if r == nil || r.Settings == "" {
+	if r == nil {
 		return false, nil
 	}
 	values, err := databaseValuesOf(tx, instance, nil)
+	if r.Settings == "" { // a new primary first makes the application's database
+		refused := slices.ContainsFunc(r.Findings, func(f postgres.Finding) bool { return f.Kind == postgres.SettingRefused })
+		return r.State == postgres.Primary && !refused && values.text(postgres.PropDatabase) != "", err
+	}
 	return r.Settings != postgres.Digest(values.list(postgres.PropParameters), values.list(postgres.PropAccessRules)), err
 }

@@ -77,6 +77,8 @@ func (s *Session) limitedContext(limit time.Duration) (context.Context, context.
 	}
 }
 
+const faultTooOld = "its version of clusd lacks the type PostgreSQL, or this part of it: upgrade it"
+
 // askDatabaseNode exchanges JSON with an instance, or with the type if instance is "". It returns a
 // clause if there is no answer.
 func (s *Session) askDatabaseNode(ctx context.Context, node uint32, instance string, code uint32, request, answer any) string {
@@ -87,7 +89,7 @@ func (s *Session) askDatabaseNode(ctx context.Context, node uint32, instance str
 		return "it has not answered in time: check its disks and mounts"
 	case err != nil:
 	case win32.Status(status) == win32.ErrInvalidFunction:
-		return "its version of clusd lacks the type PostgreSQL, or this part of it: upgrade it"
+		return faultTooOld
 	case status != 0:
 		err = win32.Status(status)
 	default:

@@ -13,6 +13,9 @@ import (
 // InService reports whether a PostgreSQL instance is the primary, or a standby that can take over.
 func (i *Instance) InService() bool {
 	r := i.Database
+	if r != nil && i.SettingsPending && r.Settings == "" { // the application's database may be missing
+		return false
+	}
 	return r != nil && (i.Promoted && r.State == postgres.Primary || r.State == postgres.Streaming && r.Synchronous)
 }
 

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/opnums/win32"
 	"clusd/resmon"
 )
 
@@ -117,4 +118,13 @@ func TestDatabaseBackups(t *testing.T) {
 	}
 	u.guarded("/clones/pg", "POST"+path+"/off", "")
 	u.want(200, "GET"+path, "", `{"backups":[]}`)
+}
+
+func TestInstanceOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	u := simulatedDatabase(t)
+	u.monitor.Answer(func(resmon.ControlRequest) ([]byte, uint32) { return nil, uint32(win32.ErrInvalidFunction) })
+	u.inert(409, "PATCH /postgresql/pg/settings", `{"addRules":["local all all peer"]}`, "N1 still runs an earlier release")
+	u.inert(409, "PATCH /postgresql/pg/backups", `{"repository":{"location":"/b"}}`, "would ignore BackupRepository")
+	u.want(202, "PATCH /postgresql/pg/settings", `{"set":["jit=off"]}`)
 }
