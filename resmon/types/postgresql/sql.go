@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -127,9 +128,11 @@ func refusalIn(err error) *pgconn.PgError {
 	return refused
 }
 
-// isAboutRole reports whether a role is missing, may not log on, or lacks a right.
+// isAboutRole reports whether a role is missing, may not log on, or lacks a right. A file that the
+// server may not read has the same code as a missing right, but another source reports it.
 func isAboutRole(e *pgconn.PgError) bool {
-	return strings.HasPrefix(e.Code, "28") || e.Code == "42501" && !strings.HasPrefix(e.Message, "could not ") || e.Code == "42704"
+	checksRights := slices.Contains([]string{"aclchk.c", "guc.c", "guc_funcs.c", "miscinit.c", "postinit.c"}, e.File)
+	return strings.HasPrefix(e.Code, "28") || e.Code == "42501" && checksRights || e.Code == "42704"
 }
 
 // isAboutServer reports whether a server is shutting down, or its files are damaged.
