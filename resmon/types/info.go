@@ -35,7 +35,7 @@ func (p Property) valid(v any) error {
 	switch p.Format {
 	case SZ, ExpandSZ:
 		var s string
-		if s, ok = v.(string); ok && strings.ContainsAny(s, "\x00\n\r") {
+		if s, ok = v.(string); strings.Contains(s, "\x00") || !p.Lines && strings.ContainsAny(s, "\n\r") {
 			return errors.New("contains a line break or a NUL")
 		}
 	case DWORD:

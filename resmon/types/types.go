@@ -102,6 +102,7 @@ type Property struct {
 	Min, Max uint32
 	Required bool // a resource without it cannot come online
 	ReadOnly bool // set by the type only
+	Lines    bool // a text that may have line breaks
 }
 
 // Info describes a resource type.

@@ -36,7 +36,11 @@ var backupProperties = func() []types.Property {
 		types.Text(postgres.PropRestoreTime),
 	}
 	for _, field := range postgres.RepositoryFields {
-		list = append(list, types.Text(postgres.ForBackup+field), types.Text(postgres.ForRestore+field))
+		for _, use := range []string{postgres.ForBackup, postgres.ForRestore} {
+			p := types.Text(use + field)
+			p.Lines = field == postgres.FieldCA
+			list = append(list, p)
+		}
 	}
 	return list
 }()
@@ -244,6 +248,3 @@ func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, kind
 	k.s.log("a backup of the kind %s is complete", kind)
 	return k.visit(ctx, now, b)
 }
-
-// resumeArchiving has nothing to do, because the archivist notices a promotion.
-func (s *supervisor) resumeArchiving() error { return nil }
