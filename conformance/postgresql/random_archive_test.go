@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
+	"clusd/internal/testkit/sequence"
 )
 
 // This file backs up the database of the random rounds, and checks its archive.
@@ -25,6 +26,7 @@ mount --bind /usr/bin/pgbackrest /run/real/pgbackrest
 cat >/run/real/script <<END
 #!/bin/sh
 case "\$*" in *archive-push*)
+	if [ -w $shared/archiver ]; then echo met >>$shared/archiver; fi
 	while grep -qs hang $shared/archiver; do sleep 0.5; done
 	if grep -qs fail $shared/archiver; then echo 'ERROR: the archive is out of order' >&2; exit 1; fi
 esac
@@ -35,6 +37,16 @@ mount --bind /run/real/script /usr/bin/pgbackrest
 `
 
 func (a *arena) archiverFault() string { return a.memory + "/archiver" }
+
+// breakArchiver returns when the archiver has met the fault, with two segments to do.
+func (a *arena) breakArchiver(fault sequence.Verb) error {
+	file := a.archiverFault()
+	err := errors.Join(os.WriteFile(file, []byte(fault), 0o644), os.Chmod(file, 0o666), a.query(floating, switchWAL), a.query(floating, switchWAL))
+	if err != nil || a.backups == "" {
+		return err
+	}
+	return poll(func() error { return nodes.Command("", "grep", "met", file) })
+}
 
 // beginBackups makes the backup that checkRestore uses.
 func (a *arena) beginBackups() {

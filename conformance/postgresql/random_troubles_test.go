@@ -104,8 +104,7 @@ func (a *arena) trouble(action sequence.Action) error {
 		a.releases = nil
 		return nil
 	case sequence.FailArchiver, sequence.HangArchiver:
-		err := os.WriteFile(a.archiverFault(), []byte(action.Verb), 0o644)
-		return errors.Join(err, a.query(floating, switchWAL), a.query(floating, switchWAL))
+		return a.breakArchiver(action.Verb)
 	case sequence.RepairArchiver:
 		return os.RemoveAll(a.archiverFault())
 	case sequence.BreakSetting:
