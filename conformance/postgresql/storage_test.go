@@ -251,6 +251,29 @@ func TestRewindAfterCrash(t *testing.T) {
 	c.wantBeside(m, "~diverged")
 }
 
+// A standby that admits no query is rewound if it has diverged, and copied if its WAL is gone.
+func TestRepairWithoutQueries(t *testing.T) {
+	c := start(t, options{}, forgetful())
+	silence := func(m *rig.Member) (release func()) {
+		t.Helper()
+		release, err := c.hold(floating, overflow)
+		c.check(err, c.query(floating, "CHECKPOINT"), c.awaitWhole(), c.query(m.Address(), "CHECKPOINT"))
+		return release
+	}
+	m, _ := c.roles()
+	silence(m)
+	c.check(c.failAhead(func() {}).Service.Start())
+	c.verify()
+	c.wantBeside(m, "~diverged")
+
+	release := silence(m)
+	c.leaveBehind(m)
+	release()
+	c.check(m.Service.Start())
+	c.verify()
+	c.wantMarked(m, "~old")
+}
+
 // A copy that meets a damaged page names the primary, and reads from a standby.
 func TestDamagedPrimary(t *testing.T) {
 	c := start(t, options{})

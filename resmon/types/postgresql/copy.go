@@ -103,8 +103,8 @@ func (s *supervisor) fetchSoundCopy(ctx context.Context, from *source) error {
 	err = fmt.Errorf("the primary on %s has pages with wrong checksums, and no standby could be copied", from.peer.Name)
 	for _, m := range standbys {
 		peer := s.peer(m.Node)
-		r := postgres.DecodeReport(peer.Attributes[postgres.ReportAttribute(s.config.clone)])
-		if !peer.Up || m.Node == s.config.node || r == nil || r.State != postgres.Streaming || !r.Synchronous {
+		r := reportOf(peer, s.config.clone)
+		if !peer.Up || m.Node == s.config.node || r.State != postgres.Streaming || !r.Synchronous {
 			continue
 		}
 		s.log("copying the database from %s, because %s has pages with wrong checksums", peer.Name, from.peer.Name)

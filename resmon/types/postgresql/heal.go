@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ type repairs struct {
 	obstacle   string    // why the primary cannot be asked
 	refused    time.Time // since when
 	checkpoint point     // how far a server that does not answer had got at since
+	readAt     time.Time // when its WAL may be read again
 	copied     bool      // a server that does not start after a copy has another fault
 
 	failure  error // of the last attempt
@@ -114,6 +116,11 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 	if from.streams && p.id == "" || at != r.checkpoint {
 		r.checkpoint, r.since = at, time.Now()
 	}
+	end := point{lsn: p.position}
+	if p.id == "" && !from.history.excludes(at) {
+		end = s.muteEnd(ctx, from)
+		at = end
+	}
 	switch stalled := time.Since(r.since); {
 	case s.self.Epoch != s.record.Epoch:
 		why = "a promotion was forced"
@@ -122,7 +129,7 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })
 	case from.streams && s.failedStarts == 0: // it may admit no query, but it is sound
 		return now, false, nil
-	case stalled > stallTime && s.needsRemovedWAL(p, from), stalled > muteTime && p.position != 0 && p.replayed < from.oldest:
+	case stalled > stallTime && end.lsn != 0 && end.lsn < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest:
 		why = "the primary has removed WAL that it needs"
 	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.id == "" && stalled > muteTime) && !s.misconfigured():
 		why = "its server does not start"
@@ -133,38 +140,36 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 	return now, true, err
 }
 
-// needsRemovedWAL reports whether the server needs WAL that neither it nor the primary has.
-func (s *supervisor) needsRemovedWAL(p probe, from *source) bool {
-	if p.id != "" {
-		return p.position != 0 && p.position < from.oldest
+// muteEnd returns where the replay of a server that admits no query will end. Reading the WAL may
+// take long, so most calls return a zero point.
+func (s *supervisor) muteEnd(ctx context.Context, from *source) point {
+	began := time.Now()
+	if from.streams || s.server == nil || time.Since(s.heard) < stallTime || began.Before(s.repair.readAt) {
+		return point{}
 	}
-	// Without an answer, only a missing file proves it.
-	next := s.dir.recoveryStart(s.programs)
-	names, err := s.dir.below(walLink).names()
-	if err != nil || next == 0 || from.segment == 0 {
-		return false
+	if start := s.dir.missingStart(from.segment); start != 0 {
+		return point{lsn: start}
 	}
-	present, size := map[postgres.LSN]bool{}, postgres.LSN(from.segment)
-	for _, name := range names {
-		if start, ok := segmentStart(name, from.segment); ok {
-			present[start] = true
-		}
+	end, err := s.readWAL(ctx)
+	if s.repair.readAt = time.Now().Add(max(stallTime, 10*time.Since(began))); err != nil {
+		return point{}
 	}
-	for next -= next % size; present[next]; {
-		next += size
-	}
-	return next < from.oldest
+	return point{end.Timeline, end.LSN}
 }
 
-// recoveryStart returns where a server would begin to replay, or 0 if that is unknown.
-func (d directory) recoveryStart(p programs) postgres.LSN {
-	label, _ := d.read("backup_label") // only a directory that was just copied or rewound has it
-	if rest, ok := strings.CutPrefix(label, "START WAL LOCATION: "); ok {
-		position, _, _ := strings.Cut(rest, " ")
-		return parseLSN(position)
+// missingStart returns where the replay after a rewind begins, if the directory lacks that WAL.
+func (d directory) missingStart(segment uint64) postgres.LSN {
+	label, _ := d.read("backup_label") // without it, there is no such position
+	position, _, _ := strings.Cut(strings.TrimPrefix(label, "START WAL LOCATION: "), " ")
+	start := parseLSN(position)
+	names, err := d.below(walLink).names()
+	if err != nil || slices.ContainsFunc(names, func(name string) bool {
+		first, ok := segmentStart(name, segment)
+		return ok && first <= start && start < first+postgres.LSN(segment)
+	}) {
+		return 0
 	}
-	control, _ := readControlFile(d.owner, p, d.path) // then it is unknown
-	return parseLSN(control["Latest checkpoint's REDO location"])
+	return start
 }
 
 // reached returns how far the data files have got, or a zero point if that is unknown.
