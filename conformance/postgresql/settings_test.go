@@ -164,7 +164,8 @@ func TestAccess(t *testing.T) {
 	encrypted("f")
 
 	// A backup has no key, and nothing of the member.
-	c.run(primary, "PATH="+mountedPrograms+`:$PATH; cd /var/lib/postgresql; runuser -u postgres -- pg_basebackup -c fast -N -D copy
+	c.run(primary, "PATH="+mountedPrograms+`:$PATH; cd /var/lib/postgresql
+runuser -u postgres -- pg_basebackup -h /run/postgresql -c fast -N -D copy
 grep -q max_wal_senders copy/clusd.conf
 if grep -r 'PRIVATE KEY' copy || grep -E '^(cluster_name|data_directory|primary_|archive_|ssl)' copy/*.conf; then exit 1; fi`)
 
