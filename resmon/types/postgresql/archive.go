@@ -196,13 +196,16 @@ func (a *archivist) follow(ctx context.Context, now *situation, w *walListing) e
 		}
 	}
 	began := time.Now()
-	for name := range w.between(a.ledger.Archived, w.newest()) {
-		if time.Since(began) > askTime { // the ledger may have changed
+	for name := range w.between(a.ledger.Archived, boundAfter(w.newest())) {
+		if time.Since(began) > askTime || a.s.run.granted() { // the ledger may have changed, or the server may be promoted
 			break
 		}
-		if !inSorted(w.files, name) && peers.fetch(ctx, w, name) != nil { // it may just have been archived
+		switch has := inSorted(w.files, name); {
+		case !has && peers.fetch(ctx, w, name) != nil: // it may just have been archived
 			a.askAt = time.Now().Add(searchTime / 2)
-			break
+			return err
+		case has && !inSorted(w.done, name) && !inSorted(w.ready, name): // the others fetch only what has a status
+			err = cmp.Or(err, w.mark(name, false))
 		}
 	}
 	return err

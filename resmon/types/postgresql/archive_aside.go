@@ -60,13 +60,13 @@ func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, 
 		if ctx.Err() != nil || name > newest || name != w.name(w.index(name)) || !wanted(name) || aside.has(name) {
 			continue
 		}
-		if err := storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name) }); err != nil {
+		if err := storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) }); err != nil {
 			s.log("failed to keep the unarchived WAL %s: %v", name, err)
 		}
 	}
 }
 
-func copySegment(to io.Writer, from directory, name string) error {
+func copySegment(to io.Writer, from directory, name string, length uint64) error {
 	root, err := from.open()
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func copySegment(to io.Writer, from directory, name string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(to, f)
+	_, err = io.CopyN(to, f, int64(length))
 	_, recycled := root.Stat(name)
 	return errors.Join(err, recycled, f.Close())
 }

@@ -131,8 +131,8 @@ func heldMiB(w *walListing, bound string) uint64 {
 	if bound == "" {
 		return keepAllWAL
 	}
-	segments, first := uint64(4), w.first(bound)
-	for first+segments/2 < w.index(w.newest()) {
+	segments, first, last := uint64(4), w.first(bound), w.index(w.newest())
+	for first+segments/2 < last {
 		segments *= 2
 	}
 	return segments * w.size >> 20

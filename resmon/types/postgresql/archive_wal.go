@@ -1,7 +1,9 @@
 package postgresql
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -110,9 +112,25 @@ func (w *walListing) name(index uint64) string {
 	return fmt.Sprintf("%08X%08X%08X", timeline, index/perGroup, index%perGroup)
 }
 
-// newest returns the last segment that is complete, or "".
+// newest returns the last segment that is complete, or "". A copy or a crash may leave complete
+// segments without a status, so those count too whose successor has begun.
 func (w *walListing) newest() string {
-	return max(lastMatch(w.ready, segmentName), lastMatch(w.done, segmentName))
+	last := max(lastMatch(w.ready, segmentName), lastMatch(w.done, segmentName))
+	for _, name := range w.files {
+		if index := w.index(name); name > last && index > 0 && name == w.name(index) {
+			if !w.begun(name) {
+				break
+			}
+			last = max(last, w.name(index-1))
+		}
+	}
+	return last
+}
+
+// begun tells a segment with WAL from an empty or recycled one, by the address in its first page.
+func (w *walListing) begun(name string) bool {
+	var header bytes.Buffer
+	return copySegment(&header, w.dir, name, 16) == nil && binary.NativeEndian.Uint64(header.Bytes()[8:]) == w.index(name)*w.size
 }
 
 // first returns the number of the segment at a bound. The bound may lie beyond a fork, because a
