@@ -149,13 +149,16 @@ func (a *app) postgresBackupOffCommand() *cobra.Command {
 func (a *app) postgresBackupNowCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "now NAME", Short: "Take a backup, and wait until it is complete"}
 	full := cmd.Flags().Bool("full", false, "copy all data, not only the changes since the last backup")
-	limit := cmd.Flags().Duration("wait-timeout", 24*time.Hour, "maximum time to wait")
+	dry, limit := dryRun(cmd), cmd.Flags().Duration("wait-timeout", 24*time.Hour, "maximum time to wait")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		req, answer := postgres.BackupRequest{Name: args[0], Token: rand.Text(), Full: *full}, postgres.BackupAnswer{Pending: true}
+		send := func(c *client.Client) error { return callDatabase(c, control.BackUpDatabase, req, &answer) }
+		if *dry {
+			return a.change(cmd, "", described("would back up database "+req.Name, send))
+		}
 		for deadline := time.Now().Add(*limit); answer.Pending; { // a pending answer takes some seconds
 			answer = postgres.BackupAnswer{}
-			err := a.run(cmd.Context(), func(c *client.Client) error { return callDatabase(c, control.BackUpDatabase, req, &answer) })
-			if err != nil {
+			if err := a.run(cmd.Context(), send); err != nil {
 				return err
 			}
 			if answer.Pending && time.Now().After(deadline) {

@@ -189,22 +189,44 @@ func TestPostgresSettingsAndBackups(t *testing.T) {
 	for _, c := range []struct{ command, sent, printed string }{
 		{"set shop search_path=a,b jit=off", `"set":["search_path=a,b","jit=off"]`, ""},
 		{"reset shop jit", `"reset":["jit"]`, ""},
-		{"settings shop", "", "search_path  a,b\n"},
 		{"access add shop rule --first", `"addRules":["rule"],"first":true`, ""},
 		{"access rm shop rule", `"removeRules":["rule"]`, ""},
-		{"certificate shop", "", "PEM of B\n"},
 		{"backup set shop --repository s3://b --key-file " + keys, `{"location":"s3://b","accessKey":"access","secretKey":"se:cret"}`, ""},
 		{"backup off shop --yes", `"off":true`, ""},
-		{"backup list shop", "", row},
 		{"backup now shop --full", `"full":true`, row},
 	} {
 		d := newFakeDatabase()
-		d.promote("B")
-		list := proplist.AppendText(proplist.AppendText(nil, "search_path=a,b"), "")
-		d.Stored = []bulk.Property{{Name: postgres.PropParameters, Private: true, Syntax: proplist.SyntaxMultiSZ, Data: list}}
 		out, err := clusctl(t, d.server().start(t), strings.Fields("postgres "+c.command)...)
 		if err != nil || !strings.Contains(strings.Join(d.requests, ""), c.sent) || !strings.HasSuffix(out, c.printed) {
 			t.Errorf("%s has sent %s: %v\n%s", c.command, d.requests, err, out)
+		}
+	}
+}
+
+// databaseOutputs has the whole output of each command that shows a database.
+var databaseOutputs = map[string]string{
+	"settings":    "SETTING      VALUE\nsearch_path  a,b\n",
+	"access list": "RULE\nlocal all all peer\n",
+	"certificate": "PEM of B\n",
+	"backup list": `Repository  /b
+Schedule    6h; full: 7d; full backups kept: 2
+
+BACKUP  KIND  ENDED                 DATA     STORED
+1F      full  1970-01-01T00:00:00Z  3.0 MiB  0.5 MiB
+`,
+}
+
+func TestPostgresOutputs(t *testing.T) {
+	d := newFakeDatabase()
+	d.promote("B")
+	for name, item := range map[string]string{postgres.PropParameters: "search_path=a,b", postgres.PropAccessRules: "local all all peer"} {
+		list := proplist.AppendText(proplist.AppendText(nil, item), "")
+		d.Stored = append(d.Stored, bulk.Property{Name: name, Private: true, Syntax: proplist.SyntaxMultiSZ, Data: list})
+	}
+	host := d.server().start(t)
+	for command, want := range databaseOutputs {
+		if out, err := clusctl(t, host, strings.Fields("postgres "+command+" shop")...); err != nil || out != want {
+			t.Errorf("%s: %v\n%s", command, err, out)
 		}
 	}
 }

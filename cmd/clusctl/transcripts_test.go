@@ -54,6 +54,9 @@ func TestTranscripts(t *testing.T) {
 	for _, path := range []string{"cluster create", "cluster check", "node add", "module"} {
 		works["clusctl "+path] = true // conformance/setup and conformance/powershell run them on machines
 	}
+	for command := range databaseOutputs { // clusd dev cannot run a database
+		compared["clusctl postgres "+command] = true
+	}
 	last := ""
 	for file, line := range transcripts(t) {
 		if m := call.FindStringSubmatch(line); m != nil {

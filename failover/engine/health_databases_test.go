@@ -2,13 +2,18 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/failover/engine/fakemon"
+	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	"clusd/resmon"
 	"clusd/resmon/types"
 )
 
@@ -49,5 +54,24 @@ func TestHealthOfDatabase(t *testing.T) {
 		three.die()
 		report("NODE1", "1000", postgres.Report{State: postgres.Primary, Strict: true})
 		one.untilJudged(`node "NODE3" is Down: clone "Db" has no synchronous standby, so its commits wait`)
+	})
+}
+
+// A switchover whose demotion hangs is an outage, although nothing has failed.
+func TestHealthOfHangingSwitchover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newRecordWorld(t)
+		one, report := w.list[0], postgres.ReportAttribute("Db")
+		w.set(0, map[string]*string{"master-db": new("1000"), report: new(postgres.Report{State: postgres.Primary}.Encode())})
+		w.set(1, map[string]*string{"master-db": new("100"), report: new(postgres.Report{State: postgres.Streaming, Synchronous: true}.Encode())})
+		time.Sleep(10 * time.Second)
+		one.untilJudged()
+		s, err := one.e.Health(t.Context())
+		w.must(err)
+		role := s.Groups[slices.IndexFunc(s.Groups, func(g health.Group) bool { return g.Role != "" })]
+		one.mon.Script(func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: c.Kind == resmon.Offline} })
+		one.do(failover.Request{Kind: failover.RequestMoveGroup, Object: role.ID})
+		one.untilJudged(`clone "Db" lacks its primary: group "Db-primary" has been Pending`)
 	})
 }
