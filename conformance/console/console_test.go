@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb/archive"
+	"clusd/clusdb/archive" //nolint:depguard // a format that clients read too
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 )

@@ -21,7 +21,7 @@ import (
 // files "fail" and "hang" in the share trouble it.
 func startWithOwnArchive(t *testing.T) (c *cluster, awaitComplete func()) {
 	t.Helper()
-	c = startWithShare(t, 2, "archive_mode=on", fmt.Sprintf(
+	c = startWithShare(t, "archive_mode=on", fmt.Sprintf(
 		"archive_command=while test -e %[1]s/hang; do sleep 1; done; test ! -e %[1]s/fail && test ! -f %[1]s/%%f && cp '%%p' %[1]s/%%f", share))
 	var from, to, timeline int64
 	c.check(c.query(floating, "SELECT pg_current_wal_lsn() - '0/0'", &from))
@@ -113,7 +113,7 @@ func TestArchiveThatHangs(t *testing.T) {
 }
 
 // awaitBackups waits until the function accepts the list of backups, which is not empty.
-func (c *cluster) awaitBackups(accept func(first, last postgres.Backup) bool) []postgres.Backup {
+func (c *cluster) awaitBackups(accept func(first, last postgres.Backup) bool) {
 	c.tb.Helper()
 	var list postgres.BackupList
 	c.await(func() error {
@@ -126,13 +126,12 @@ func (c *cluster) awaitBackups(accept func(first, last postgres.Backup) bool) []
 		}
 		return nil
 	})
-	return list.Backups
 }
 
 // A hole that no running member can fill is reported, and a backup follows it. The old primary fills
 // it when it returns.
 func TestArchiveWithHole(t *testing.T) {
-	c := startWithShare(t, 2)
+	c := startWithShare(t)
 	old, standbys := c.roles()
 	heir := standbys[0]
 	c.must(backupCommand("set", "--repository", share)...)
@@ -164,7 +163,7 @@ func TestArchiveWithHole(t *testing.T) {
 
 // A repository is neither replaced by a mount point, nor shared by two histories or databases.
 func TestBackupRepositoryIdentity(t *testing.T) {
-	c := startWithShare(t, 2, "max_prepared_transactions=7")
+	c := startWithShare(t, "max_prepared_transactions=7")
 	primary, _ := c.roles()
 	unchanged := c.undisturbed(c.Members...)
 	c.check(c.failsWith("mount or create it", backupCommand("set", "--repository", share+"/missing")...))

@@ -48,7 +48,7 @@ func (c *cluster) startS3() (flags []string) {
 
 // The schedule and the retention go on after a switchover. A restore needs only the repository.
 func TestBackupToS3(t *testing.T) {
-	c := startWithShare(t, 2)
+	c := startWithShare(t)
 	_, standbys := c.roles()
 	s3 := c.startS3()
 	with := func(more ...string) []string { return slices.Concat(s3, more) }

@@ -23,11 +23,11 @@ const (
 )
 
 // startWithShare starts a database that keeps no more WAL than it must.
-func startWithShare(t *testing.T, count int, settings ...string) *cluster {
+func startWithShare(t *testing.T, settings ...string) *cluster {
 	t.Helper()
 	need.Programs(t, "pgbackrest")
 	mount := fmt.Sprintf("install -d -o postgres $shared/share %s; mount --bind $shared/share %[1]s\n", share)
-	return start(t, options{nodes: count, furnish: mount}, parameters(append(settings, "wal_keep_size=0")...))
+	return start(t, options{nodes: 2, furnish: mount}, parameters(append(settings, "wal_keep_size=0")...))
 }
 
 // shared returns the path by which the test reaches a file of the share.
@@ -76,7 +76,7 @@ func (c *cluster) databaseTime() (now string) {
 
 // The primary is lost for good while archiving fails. A restore still reaches a later time.
 func TestBackupAndRestore(t *testing.T) {
-	c := startWithShare(t, 2)
+	c := startWithShare(t)
 	old, standbys := c.roles()
 	c.check(c.failsWith("all nodes must share it", backupCommand("set", "--repository", "/var/log/postgresql")...))
 	c.must(backupCommand("set", "--repository", share)...)

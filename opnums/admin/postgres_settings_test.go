@@ -123,7 +123,7 @@ func TestNewerPropertiesWaitForUpgrade(t *testing.T) {
 	}
 	succeed(t, s.ChangeSettings(postgres.SettingsChange{Name: "shop", Set: []string{"jit=off"}}))
 	released := strings.Fields("Port User Durability DataDirectory BinDirectory Adopt Allow Parameters Password ReplicationPassword")
-	for _, p := range postgresql.Kind().Info.Properties {
+	for _, p := range postgresql.Kind().Properties {
 		value := textProperty(p.Name, "x")
 		if p.Format == types.DWORD {
 			value = privateProperty(p.Name, proplist.SyntaxDWord, registry.EncodeDWord(3))

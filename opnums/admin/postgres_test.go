@@ -86,7 +86,7 @@ func (e *surveyEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLiv
 // newDatabaseCluster returns a session of a cluster whose only node has the address 192.0.2.1/24.
 func newDatabaseCluster(t *testing.T) (*Session, *surveyEngine) {
 	t.Helper()
-	dir, e := t.TempDir(), &surveyEngine{survey: postgres.Survey{Major: 15}, answers: map[postgres.BackupAction]postgres.BackupAnswer{}}
+	dir, e := t.TempDir(), &surveyEngine{survey: postgres.Survey{Major: 15}, answers: make(map[postgres.BackupAction]postgres.BackupAnswer)}
 	succeed(t, clusdb.Form(dir, clusdb.FormOptions{
 		Cluster: "DEMO", Node: "NODE1", Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}},
 	}))

@@ -134,11 +134,11 @@ func TestDatabaseFindings(t *testing.T) {
 }
 
 func TestPendingRole(t *testing.T) {
-	for pending, want := range map[time.Duration][]string{
-		2 * time.Second: nil,
-		6 * time.Second: {`no-primary critical: clone "pg" lacks its primary: group "DB" has been Pending`},
+	for seconds, want := range map[int][]string{
+		2: nil,
+		6: {`no-primary critical: clone "pg" lacks its primary: group "DB" has been Pending`},
 	} {
-		s := database(waiting, waiting, waiting)
+		s, pending := database(waiting, waiting, waiting), time.Duration(seconds)*time.Second
 		s.Databases[0].Instances[0].Promoted = false
 		s.Groups[1].State, s.Groups[1].Lacking, s.Groups[1].RolePending = "Pending", true, pending
 		if got := problemLines(Assess(*s)); !slices.EqualFunc(got, want, strings.HasPrefix) {

@@ -58,7 +58,7 @@ func TestBackupConfigRefusals(t *testing.T) {
 }
 
 func TestChooseBackup(t *testing.T) {
-	at := func(hours time.Duration) time.Time { return aThursday.Add(hours * time.Hour) }
+	at := func(hours int) time.Time { return aThursday.Add(time.Duration(hours) * time.Hour) }
 	list := []Backup{{Label: "a", Ended: at(1)}, {Label: "b", Ended: at(3)}}
 	for target, want := range map[time.Time]string{{}: "b", at(0): "", at(1): "a", at(2): "a", at(4): "b", at(6): ""} {
 		if got, err := ChooseBackup(list, target, at(5)); got.Label != want || (err != nil) != (want == "") {

@@ -22,6 +22,9 @@ var mayReadMessages = map[string]string{
 	"internal/api/reason/reason.go":         "it only avoids naming the subject twice",
 	"resmon/blame.go":                       "the guardian of a release sends no flag",
 	"internal/frontend/manifest/restore.go": "the server of a release sends no flag",
+	"resmon/types/postgresql/copy.go":       "pg_basebackup has one exit status for all failures",
+	"resmon/types/postgresql/rewind.go":     "pg_rewind has one exit status for all failures",
+	"resmon/types/postgresql/inspect.go":    "postgres has one exit status for all failures",
 }
 
 var (

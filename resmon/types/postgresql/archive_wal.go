@@ -29,8 +29,6 @@ func timelineOfFile(name string) uint64 {
 	return timeline
 }
 
-func historyFileOf(timeline uint64) string { return fmt.Sprintf("%08X.history", timeline) }
-
 var historyFileName = regexp.MustCompile(`^[0-9A-F]{8}\.history$`)
 
 // walListing is the content of pg_wal at one moment. Its lists are sorted.

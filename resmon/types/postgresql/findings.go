@@ -25,7 +25,7 @@ func (f *findings) set(kind postgres.FindingKind, detail, advice string) {
 		return
 	}
 	if f.byKind == nil {
-		f.byKind = map[postgres.FindingKind]postgres.Finding{}
+		f.byKind = make(map[postgres.FindingKind]postgres.Finding)
 	}
 	f.byKind[kind] = postgres.Finding{Kind: kind, Detail: detail, Advice: advice}
 }

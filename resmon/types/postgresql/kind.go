@@ -5,6 +5,11 @@
 // An online instance runs one supervisor, which alone starts, promotes and repairs the server. Its
 // goroutines end before Offline, Terminate or Close returns. The role may run in another resource
 // host, so it reaches the supervisor through a socket and a file; see role.go.
+//
+// The supervisor's loop takes one step in each tick: found.go and restore.go make the first member,
+// standby.go follows, heal.go repairs, and primary.go leads. promote.go and demote.go answer the
+// role. Health checks, archiving, backups, trials of settings and inspections run beside the loop;
+// see situation.go.
 package postgresql
 
 import (

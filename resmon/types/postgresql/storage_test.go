@@ -67,8 +67,10 @@ func TestAdoptedLinkLosesOnlyItsWAL(t *testing.T) {
 func TestInterruptedRewindReturnsOwnFiles(t *testing.T) {
 	d := ownDirectory(t)
 	succeed(t, d.renew(), d.below("certs").make())
-	files := map[string]string{"server.key": "own", "certs/a.crt": "own", markerFile: "own", "pg_hba.conf": "own",
-		"postgresql.conf": "source", "clusd.origin": "source", "backup_label": "source"}
+	files := map[string]string{
+		"server.key": "own", "certs/a.crt": "own", markerFile: "own", "pg_hba.conf": "own",
+		"postgresql.conf": "source", "clusd.origin": "source", "backup_label": "source",
+	}
 	for name := range files {
 		succeed(t, d.write(name, "own"))
 	}
