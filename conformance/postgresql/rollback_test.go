@@ -112,7 +112,8 @@ func TestFailedPromotion(t *testing.T) {
 
 // The timeline of a practice restore in the archive does not lead the members astray.
 func TestStrangerInArchive(t *testing.T) {
-	c := start(t, options{}, parameters("restore_command=cp /run/%f %p"))
+	c := start(t, options{})
+	c.must("clone", "set", name, parameters("restore_command=cp /run/%f %p"))
 	var timeline int
 	c.check(c.query(floating, "SELECT timeline_id FROM pg_control_checkpoint()", &timeline))
 	for _, m := range c.Members {

@@ -105,6 +105,9 @@ func (s *supervisor) readWAL(ctx context.Context) (walEnd, error) {
 // that have published none. That saves a tick, and release 0.3.0 publishes none.
 func (s *supervisor) gatherPositions(ctx context.Context) map[postgres.Member]postgres.Point {
 	all := s.publishedPositions()
+	if !s.peer(s.record.Primary.Node).Up { // its position counts only as that of a source
+		delete(all, s.record.Primary)
+	}
 	if own := s.known().own; own != nil {
 		all[s.self.Member] = own.Point
 	}

@@ -30,8 +30,12 @@ func (o objection) Error() string { return string(o) }
 
 // qualify returns the positions with which the rule allows a standby's promotion. If another member
 // has more WAL, it streams that first, so that the planner's choice of a node stands.
+//
+// The rest of a primary that has shut down is worth a try even if the rule needs none of it. It
+// saves a rewind, and the commits that have not waited for a standby.
 func (s *supervisor) qualify(ctx context.Context) (map[postgres.Member]postgres.Point, error) {
 	var reached postgres.LSN
+	usePrimary := true
 	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
 		_ = s.unblockReplay(ctx) // a standby receives nothing new while its replay waits
 		own, err := s.readPosition(ctx)
@@ -39,8 +43,12 @@ func (s *supervisor) qualify(ctx context.Context) (map[postgres.Member]postgres.
 			return nil, err
 		}
 		all := s.gatherPositions(ctx)
+		if !usePrimary {
+			delete(all, s.record.Primary)
+		}
 		v := postgres.Judge(*s.record, s.self.Member, all)
 		switch why := s.objectionTo(v); {
+		case v.Promote && own.LSN < s.record.Final && s.expects(s.record.Primary.Node) && time.Since(began) < askTime:
 		case v.Promote:
 			return all, nil
 		case v.Awaited != nil && s.isRecordedStandby() && s.expectsAll(v.Awaited) && time.Since(began) < answerTime:
@@ -50,7 +58,10 @@ func (s *supervisor) qualify(ctx context.Context) (map[postgres.Member]postgres.
 			reached, progressed = own.LSN, time.Now()
 			s.replication = replication{upstream: s.connectionString(s.peer(v.Source.Node), streamPatience)}
 			err = s.configure(false)
-		case time.Since(progressed) > catchUpTime:
+		case time.Since(progressed) < catchUpTime:
+		case v.Source == s.record.Primary:
+			usePrimary, reached = false, 0
+		default:
 			return nil, fmt.Errorf("it lacks WAL that %s has, and cannot receive it", s.peer(v.Source.Node).Name)
 		}
 		if err = cmp.Or(err, s.look(ctx)); err != nil {
