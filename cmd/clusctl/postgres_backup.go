@@ -102,7 +102,7 @@ func splitRepositoryKeys(text string) (access, secret string, err error) {
 	if len(keys) == 2 {
 		access, secret = strings.TrimSpace(keys[0]), strings.TrimSpace(keys[1])
 	}
-	if access == "" || secret == "" {
+	if access == "" || secret == "" || strings.ContainsAny(access, " ,;=") { // such as a table's header, or NAME=VALUE
 		return "", "", errors.New("--key-file must hold ACCESS_KEY:SECRET_KEY, or the two keys on two lines")
 	}
 	return access, secret, nil

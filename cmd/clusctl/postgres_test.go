@@ -262,3 +262,12 @@ func FuzzRepositoryKeys(f *testing.F) {
 		}
 	})
 }
+
+// Other files of keys have two lines too. Their labels must not be taken for keys.
+func TestLabelledRepositoryKeys(t *testing.T) {
+	for _, text := range []string{"Access key ID,Secret access key\nA,B\n", "aws_access_key_id=A\naws_secret_access_key=B\n"} {
+		if access, _, err := splitRepositoryKeys(text); err == nil {
+			t.Errorf("%q yields the key %q", text, access)
+		}
+	}
+}
