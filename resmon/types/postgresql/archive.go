@@ -38,6 +38,7 @@ type archivist struct {
 	sentAt time.Time
 
 	opened    string    // the run of the server whose archiver may work
+	forks     string    // the run of the server whose forks have been restored
 	searching time.Time // since when this primary has missed a segment
 	askAt     time.Time // when this standby may ask the others again
 	rescued   hole      // the last that this standby has looked into
@@ -98,6 +99,12 @@ func runsPrimary(now *situation) bool {
 
 // step returns the WAL that it has seen, or nil.
 func (a *archivist) step(ctx context.Context, now *situation) (*walListing, error) {
+	if runsPrimary(now) && a.forks != now.report.Run {
+		a.forks = now.report.Run
+		if err := restoreForks(a.s.dir); err != nil {
+			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
+		}
+	}
 	if err := a.own.refresh(a.s.dir, now, *a.s.backups.parameters.Load()); err != nil && a.own.source == "" {
 		return nil, err
 	}

@@ -106,8 +106,7 @@ func (w *walListing) name(index uint64) string {
 		}
 		timeline = parent
 	}
-	perGroup := (1 << 32) / w.size
-	return fmt.Sprintf("%08X%08X%08X", timeline, index/perGroup, index%perGroup)
+	return segmentFile(timeline, index, w.size)
 }
 
 // newest returns the last segment that is complete, or "". A copy or a crash may leave complete

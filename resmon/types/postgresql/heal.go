@@ -129,7 +129,8 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })
 	case from.streams && s.failedStarts == 0: // it may admit no query, but it is sound
 		return now, false, nil
-	case stalled > stallTime && end.lsn != 0 && end.lsn < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest:
+	case stalled > stallTime && end.lsn != 0 && end.lsn < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest,
+		stalled > startingTime && s.cannotSend(ctx, from, end.lsn):
 		why = "the primary has removed WAL that it needs"
 	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.id == "" && stalled > muteTime) && !s.misconfigured():
 		why = "its server does not start"

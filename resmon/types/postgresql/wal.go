@@ -53,6 +53,12 @@ func segmentStart(name string, size uint64) (start postgres.LSN, ok bool) {
 	return parseLSN(parts[1]+"/0") + parseLSN("0/"+parts[2])*postgres.LSN(size), true
 }
 
+// segmentFile returns the name of the file of a segment.
+func segmentFile(timeline, index, size uint64) string {
+	perGroup := (1 << 32) / size
+	return fmt.Sprintf("%08X%08X%08X", timeline, index/perGroup, index%perGroup)
+}
+
 // point is a position on a timeline.
 type point struct {
 	timeline uint64

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
 	"io/fs"
@@ -260,7 +259,7 @@ func (r *walReader) openSegment(start postgres.LSN) error {
 		if timeline < oldest {
 			break
 		}
-		name := fmt.Sprintf("%08X%08X%08X", timeline, start>>32, start%(1<<32)/r.segmentSize)
+		name := segmentFile(timeline, uint64(start/r.segmentSize), uint64(r.segmentSize))
 		f, err := r.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if !errors.Is(err, fs.ErrNotExist) {
 			r.file, r.fileStart, r.fileTimeline = f, start, timeline
