@@ -70,6 +70,8 @@ func (w *world) suspect(what string) {
 func (w *world) meetFate(n *node) bool {
 	d := n.dir
 	switch fate := w.fate(w.record, d.member, d.point()); {
+	case fate == Keep && w.record.Resumed[0].First != w.record.Resumed[0].Last && d.point().Timeline <= w.record.Resumed[0].Last:
+		w.seen["keep for a merged entry"]++ // the record no longer knows where that timeline was left
 	case fate == Keep:
 		w.suspect("keep")
 	case fate == Replace:
