@@ -46,9 +46,12 @@ func TestBlockerRole(t *testing.T) {
 		c.check(c.query(floating, terminateClusd), c.query(floating, sql))
 		c.commit()
 		for _, m := range standbys {
-			c.check(c.query(m.Address(), terminateClusd))
+			c.check(c.query(m.Address(), terminateClusd), m.Host.Drop("ip saddr "+old.Address()+" tcp sport 5432"))
 		}
-		c.failOver(old)
+		// The old primary diverges, so it must be rewound while its role is unusable.
+		_, err := c.hold(floating, "SET synchronous_commit = local", "CREATE TABLE unconfirmed ()")
+		c.check(err)
+		c.failOver(old, func() { c.check(c.Cluster.Network.Heal()) })
 	}
 }
 

@@ -187,10 +187,14 @@ func (s *supervisor) reached(ctx context.Context, p probe) point {
 	c.target += " replication=true"
 	defer c.close()
 	row, err := c.row(ctx, 2, "IDENTIFY_SYSTEM")
-	if err != nil {
-		return point{}
+	if err == nil {
+		return point{number(row[1]), p.replayed}
 	}
-	return point{number(row[1]), p.replayed}
+	// A server that has diverged never receives the repair of postgres.Role.
+	if end, unread := s.readWAL(ctx); unread == nil && end.LSN == p.replayed {
+		return point{end.Timeline, end.LSN}
+	}
+	return point{}
 }
 
 // obtain is the step of an instance that needs a copy.
