@@ -161,15 +161,7 @@ func (o *Object) Restart() error {
 // OnlineAtBest brings a group or a resource online. If the group is not running, it starts on the
 // most suitable node. Otherwise a new group would start on the node that created it, regardless of
 // its preferred owners.
-func (o *Object) OnlineAtBest() error {
-	const bestForGroup, bestForResource = 4, 8
-	if o.Class == Groups {
-		_, err := call[wire.Result](o.c, 130, &wire.OnlineGroupExIn{Group: wire.HGroup(o.h), OnlineFlags: bestForGroup})
-		return err
-	}
-	_, err := call[wire.Result](o.c, 135, &wire.OnlineResourceExIn{Resource: wire.HRes(o.h), OnlineFlags: bestForResource})
-	return err
-}
+func (o *Object) OnlineAtBest() error { return o.OnlineWith(OnlineOptions{BestNode: true}) }
 
 // Offline takes a group or a resource offline. For a failed resource this stops recovery. The
 // server then returns ERROR_RESOURCE_FAILED, which Offline treats as success.
@@ -177,7 +169,10 @@ func (o *Object) Offline() error {
 	if o.Class == Groups {
 		return o.Do(opOfflineGroup)
 	}
-	err := o.Do(18)
+	return exceptFailed(o.Do(18))
+}
+
+func exceptFailed(err error) error {
 	if errors.Is(err, resourceFailed) {
 		return nil
 	}
@@ -245,11 +240,7 @@ func (o *Object) Pause(drain bool) error {
 }
 
 // DrainOrFail pauses and drains a node. A group that no other node can run stays, and the drain fails.
-func (o *Object) DrainOrFail() error {
-	const remainOnMoveError = 1
-	_, err := call[wire.Result](o.c, 126, &wire.PauseNodeExIn{Node: wire.HNode(o.h), Drain: 1, PauseFlags: remainOnMoveError})
-	return err
-}
+func (o *Object) DrainOrFail() error { return o.DrainTo(nil, true) }
 
 // Resume resumes a paused node. failback selects the groups that move back: 0 none, 1 the drained
 // groups, 2 the groups whose failback policy allows it.
@@ -285,6 +276,9 @@ func (c *Client) RenameCluster(name string) error {
 
 // Members lists the resources of a group.
 func (o *Object) Members() ([]string, error) { return o.enum(53, 1) }
+
+// Dependents lists the resources that depend directly on a resource.
+func (o *Object) Dependents() ([]string, error) { return o.enum(22, 2) }
 
 // Owners lists the possible owners of a resource, or the preferred owners of a group.
 func (o *Object) Owners() ([]string, error) {
