@@ -21,11 +21,15 @@ type jsonError struct {
 
 // printFailure prints the error of a command. With CLUSCTL_JSON_ERRORS=1, a line of JSON follows.
 func (a *app) printFailure(w io.Writer, err error) {
-	message := printable.Lines(err.Error())
-	fmt.Fprintln(w, "clusctl:", strings.ReplaceAll(message, "\n", "\n  "))
+	failure := describeFailure(err)
+	fmt.Fprintln(w, "clusctl:", strings.ReplaceAll(failure.Message, "\n", "\n  "))
 	if a.getenv("CLUSCTL_JSON_ERRORS") != "1" {
 		return
 	}
+	_ = json.NewEncoder(w).Encode(map[string]*jsonError{"error": failure}) // nobody is left to tell
+}
+
+func describeFailure(err error) *jsonError {
 	status, _ := errors.AsType[client.Status](err)
-	_ = json.NewEncoder(w).Encode(map[string]jsonError{"error": {message, exit.Code(err), uint32(status)}}) // nobody is left to tell
+	return &jsonError{printable.Lines(err.Error()), exit.Code(err), uint32(status)}
 }

@@ -11,8 +11,8 @@ import (
 
 	"clusd/cmd/clusctl/internal/logins"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
-	"clusd/opnums/proplist"
 )
 
 func (a *app) loginCommand() *cobra.Command {
@@ -78,20 +78,10 @@ func identifyLogin(c *client.Client, l *logins.Login) (err error) {
 	if l.Cluster, _, err = c.ClusterName(); err != nil {
 		return err
 	}
-	if l.ClusterID, err = clusterID(c); client.Refused(err) { // the registry has its own access list
+	if l.ClusterID, err = ops.ClusterID(c); client.Refused(err) { // the registry has its own access list
 		return nil
 	}
 	return err
-}
-
-func clusterID(c *client.Client) (string, error) {
-	values, err := c.ValuesOf("")
-	for _, v := range values {
-		if strings.EqualFold(v.Name, "ClusterInstanceID") {
-			return (&client.Property{Syntax: proplist.SyntaxSZ, Data: v.Data}).Text(), err
-		}
-	}
-	return "", err
 }
 
 // saveLogin stores a login as the current one, and returns the path of the profile. It writes a

@@ -5,13 +5,33 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/module"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
 
+type serviceRequest struct{ Hosts, Options []string }
+
+func (a *app) serviceOperations() map[string]moduleOperation {
+	control := func(start bool) moduleOperation {
+		return decoded(func(cmd *cobra.Command, r *serviceRequest) error { return a.controlService(cmd.Context(), start, r) })
+	}
+	return map[string]moduleOperation{"start-service": control(true), "stop-service": control(false), "survives-stop": answering(a, survivesStop)}
+}
+
+func survivesStop(c *client.Client, r *module.Ref) (bool, error) {
+	id, err := idOf(c, client.Nodes, r.Name)
+	if err != nil {
+		return false, err
+	}
+	return c.Survives(client.CheckVoterDown, id)
+}
+
 // controlService starts or stops the cluster service. r.Hosts are the addresses of one node, of
 // which the first that answers is used. Without them it acts on each configured host.
-func (a *app) controlService(ctx context.Context, start bool, r *moduleRequest) error {
+func (a *app) controlService(ctx context.Context, start bool, r *serviceRequest) error {
 	cfg, err := a.config(ctx)
 	if err != nil {
 		return err

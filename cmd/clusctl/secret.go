@@ -172,18 +172,3 @@ func (a *app) removeSecretCommand(of secretOwner) *cobra.Command {
 	}
 	return cmd
 }
-
-// markConcealed notes which properties of a resource are secrets. The properties of a closed
-// registry key are missing, so a row stands for them.
-func markConcealed(c *client.Client, resource string, list propertyList) (propertyList, error) {
-	concealed, err := ops.Concealed(c, resource)
-	for _, s := range concealed {
-		at := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == s.Private && naming.Equal(p.Name, s.Name) })
-		if at >= 0 {
-			list[at].Concealed = string(s.Reason)
-		} else if s.Reason == bulk.Closed {
-			list = append(list, client.Property{Name: "*", Private: true, Syntax: proplist.SyntaxSZ, Concealed: string(s.Reason)})
-		}
-	}
-	return list, err
-}

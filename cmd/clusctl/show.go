@@ -55,7 +55,7 @@ the state.`,
 		d := &description{Name: args[0], class: n.class, asObject: asObject}
 		return d, c.With(n.class, args[0], func(o *client.Object) (err error) {
 			if d.properties, err = o.Properties(); err == nil && o.Class == client.Resources {
-				d.properties, err = markConcealed(c, args[0], d.properties)
+				d.properties, err = ops.MarkConcealed(c, args[0], d.properties)
 			}
 			if err != nil || a.format != "table" && a.format != "wide" && !asObject {
 				return err

@@ -109,9 +109,6 @@ func TestDryRun(t *testing.T) {
 	looks := regexp.MustCompile(`^clusctl (events|export|log|login .*|logout|man|top|validate|version|cluster check|alert test|faultdomain export|completion .*|reg (diff|export|get)|resource logs|backup (create|show|verify|diff)|import|(group|resource) wait)$`)
 	var check func(cmd *cobra.Command)
 	check = func(cmd *cobra.Command) {
-		if cmd.CommandPath() == "clusctl module" { // only the PowerShell module calls it, and that has -WhatIf
-			return
-		}
 		sets := strings.HasSuffix(cmd.Use, "[NODE...]") // shows without
 		if !cmd.HasSubCommands() && !looks.MatchString(cmd.CommandPath()) && (cmd.Flags().Lookup("watch") == nil || sets) && cmd.Flags().Lookup("dry-run") == nil {
 			t.Errorf("%s has no --dry-run", cmd.CommandPath())

@@ -41,11 +41,11 @@ func pwsh(tb testing.TB, at place, script string, env ...string) *exec.Cmd {
 	if _, err := os.Stat(program); err != nil {
 		tb.Fatalf("needs %s, which `make pwsh` installs with micromamba", program)
 	}
-	cmd := at(program, "-NoProfile", "-NonInteractive", "-Command", "$ErrorActionPreference = 'Stop'\n"+script)
+	cmd := at(program, "-NoProfile", "-NonInteractive", "-Command", ". $env:ASSERT\n"+script)
 	home := filepath.Join(nodes.Dir(), "pwsh")
 	cmd.Env = append(cmd.Environ(), "PSModulePath="+inRepository(tb, "powershell"),
 		"POWERSHELL_TELEMETRY_OPTOUT=1", "POWERSHELL_UPDATECHECK=Off", "DOTNET_EnableDiagnostics=0", "NO_COLOR=1",
-		"XDG_CACHE_HOME="+home, "XDG_DATA_HOME="+home)
+		"XDG_CACHE_HOME="+home, "XDG_DATA_HOME="+home, "ASSERT="+inRepository(tb, "conformance/powershell/testdata/assert.ps1"))
 	cmd.Env = append(cmd.Env, env...)
 	return cmd
 }

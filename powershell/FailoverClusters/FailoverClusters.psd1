@@ -5,8 +5,8 @@
     Author            = 'The clusd authors'
     Description       = 'Offers the module Clusd to scripts that ask for FailoverClusters. Not for Windows.'
     PowerShellVersion = '7.5'
-    CmdletsToExport   = @()
+    CmdletsToExport   = '*'
     AliasesToExport   = @()
     VariablesToExport = @()
-    FunctionsToExport = '*'
+    FunctionsToExport = @()
 }

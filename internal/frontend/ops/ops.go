@@ -4,11 +4,13 @@ package ops
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
+	"clusd/opnums/proplist"
 )
 
 // OnObject opens the object that args[0] names and calls do with the remaining arguments. For the
@@ -102,4 +104,15 @@ func Rows(c *client.Client, class *client.Class, properties ...string) ([][]stri
 		return err
 	})
 	return rows, eachErr
+}
+
+// ClusterID returns the ID that tells the cluster from others of the same name.
+func ClusterID(c *client.Client) (string, error) {
+	values, err := c.ValuesOf("")
+	for _, v := range values {
+		if strings.EqualFold(v.Name, "ClusterInstanceID") {
+			return (&client.Property{Syntax: proplist.SyntaxSZ, Data: v.Data}).Text(), err
+		}
+	}
+	return "", err
 }

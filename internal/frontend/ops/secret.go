@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
+	"clusd/internal/api/names"
 	"clusd/internal/text/usertext"
 	"clusd/opnums/client"
+	"clusd/opnums/proplist"
 )
 
 // maxSecretFile limits the file that holds a secret, in bytes.
@@ -49,4 +52,19 @@ func SecretCommand(noun, name, property string) string {
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
 	return fmt.Sprintf("clusctl %s secret set %s %s", noun, quoted(name), quoted(property))
+}
+
+// MarkConcealed notes which properties of a resource are secrets. The properties of a closed
+// registry key are missing, so a row stands for them.
+func MarkConcealed(c *client.Client, resource string, list []client.Property) ([]client.Property, error) {
+	concealed, err := Concealed(c, resource)
+	for _, s := range concealed {
+		at := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == s.Private && names.Equal(p.Name, s.Name) })
+		if at >= 0 {
+			list[at].Concealed = string(s.Reason)
+		} else if s.Reason == bulk.Closed {
+			list = append(list, client.Property{Name: "*", Private: true, Syntax: proplist.SyntaxSZ, Concealed: string(s.Reason)})
+		}
+	}
+	return list, err
 }

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/module"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/health"
+	naming "clusd/internal/api/names"
+	"clusd/internal/frontend/ops"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+	"clusd/opnums/wire"
+)
+
+// verbRequest asks for a verb with options that only Microsoft's cmdlets have.
+type verbRequest struct {
+	module.Ref
+	client.OnlineOptions
+	Wait     *int32 // seconds; nil is no limit
+	Node     string // the target of a move or a drain
+	Force    bool   // a drain may stop groups
+	Failback uint32
+}
+
+func (a *app) verbOperations() map[string]moduleOperation {
+	operation := func(build func(*verbRequest) verb) moduleOperation {
+		return decoded(func(cmd *cobra.Command, r *verbRequest) error { return a.doModuleVerb(cmd, r, build(r)) })
+	}
+	return map[string]moduleOperation{
+		"start": operation(moduleStart), "stop": operation(moduleStop), "move": operation(moduleMove), "resume": operation(moduleResume),
+		"remove": operation(func(*verbRequest) verb { return verb{use: "rm", do: module.RemoveResource, removes: true} }),
+		"create-group": answering(a, func(c *client.Client, group *bulk.Object) (any, error) {
+			return nil, c.CreateGroup(group.Name, group.GroupType)
+		}),
+		"drain": decoded(a.drainForModule),
+	}
+}
+
+func (a *app) doModuleVerb(cmd *cobra.Command, r *verbRequest, v verb) error {
+	class, err := r.Kind()
+	if err != nil {
+		return err
+	}
+	f := &verbFlags{limit: math.MaxInt32 * time.Second}
+	if r.Wait != nil {
+		f.limit = time.Duration(*r.Wait) * time.Second
+	}
+	f.wait = f.limit > 0 && (v.goal != 0 || v.observe != nil)
+	args := []string{r.Name}
+	if r.Node != "" {
+		args = append(args, r.Node)
+	}
+	return a.doVerb(cmd, noun{class: class}, &v, f, args)
+}
+
+func moduleStart(r *verbRequest) verb {
+	start := onObject(func(o *client.Object) error { return o.OnlineWith(r.OnlineOptions) })
+	return verb{use: "online", do: ops.Repeatable(win32.ErrInvalidState, start), goal: health.GoalOnline}
+}
+
+func moduleStop(r *verbRequest) verb {
+	stop := offline
+	if r.IgnoreLocked {
+		stop = onObject((*client.Object).OfflineLocked)
+	}
+	return verb{use: "offline", do: ops.Repeatable(win32.ErrInvalidState, stop), goal: health.GoalOffline}
+}
+
+func moduleMove(r *verbRequest) verb {
+	const moveIgnoreLocked = 1
+	var flags uint32
+	if r.IgnoreLocked {
+		flags |= moveIgnoreLocked
+	}
+	if r.IgnoreAffinity {
+		flags |= ops.MoveIgnoreAffinity
+	}
+	return verb{use: "move", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(flags)), goal: health.GoalSettled, moves: true}
+}
+
+// moduleResume accepts a node that is up, because scripts resume all nodes.
+func moduleResume(r *verbRequest) verb {
+	return verb{use: "resume", do: onObject(func(o *client.Object) error {
+		err := o.Resume(r.Failback)
+		if !errors.Is(err, win32.ErrClusterNodeNotPaused) {
+			return err
+		}
+		if state, _, unread := o.State(); state == "Up" || unread != nil {
+			return unread
+		}
+		return err
+	})}
+}
+
+// drainForModule drains a node. A drain ends when the last group has left, but a script expects the
+// groups to have started too.
+func (a *app) drainForModule(cmd *cobra.Command, r *verbRequest) error {
+	moved := map[string]bool{} // by ID
+	drain := func(c *client.Client, o *client.Object, args []string) error {
+		groups, err := c.GroupList()
+		if err != nil {
+			return err
+		}
+		for _, g := range groups {
+			moved[g.ID] = moved[g.ID] || naming.Equal(g.Owner, r.Name)
+		}
+		if len(args) == 0 {
+			return o.DrainTo(nil, !r.Force)
+		}
+		return c.With(client.Nodes, args[0], func(target *client.Object) error { return o.DrainTo(target, !r.Force) })
+	}
+	v := verb{use: "drain", do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, drain), observe: observeDrain, warns: true}
+	if err := a.doModuleVerb(cmd, r, v); err != nil || r.Wait != nil || isSet(cmd, "dry-run") {
+		return err
+	}
+	err := a.repeat(cmd.Context(), pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
+		groups, err := c.GroupList()
+		pending := func(g wire.GroupEnumEntry) bool { return moved[g.ID] && client.Groups.StateName(g.State) == "Pending" }
+		return err == nil && !slices.ContainsFunc(groups, pending), err
+	})
+	return errors.Join(err, cmd.Context().Err())
+}

@@ -1,0 +1,84 @@
+namespace Microsoft.FailoverClusters.PowerShell;
+
+/// Selects one object, the resources of one group, or all objects of a class.
+internal sealed record Query(string Class, string Name = "", string Group = "", string Part = "");
+
+/// What clusctl has told about one object.
+internal sealed class Row : Dictionary<string, JsonElement>
+{
+    public Row(JsonElement facts) : base(StringComparer.OrdinalIgnoreCase)
+    {
+        foreach (JsonProperty fact in facts.EnumerateObject()) this[fact.Name] = fact.Value;
+    }
+
+    public string Text(string key) => this.GetValueOrDefault(key).ToString();
+}
+
+/// Lets one run of a cmdlet, and the objects that it returns, share their reads. After a few queries
+/// for single objects it lists the whole class, so a pipeline of any length costs a few calls. It
+/// forgets everything after a second, and whenever this process may have changed a cluster.
+internal sealed class RowCache
+{
+    const int MaxSingles = 4;
+    static long changes;
+
+    readonly Dictionary<Query, Row[]> answers = [];
+    readonly Dictionary<Query, int> singles = []; // by the query for the whole class
+    long seenChanges, expires;
+
+    public static void ExpireAll() => Interlocked.Increment(ref changes);
+
+    public Row[] All(Query all, Func<Query, Row[]> read)
+    {
+        lock (answers)
+        {
+            DropExpired();
+            return answers.GetValueOrDefault(all) ?? List(all, read);
+        }
+    }
+
+    public Row[] Select(Query query, Func<Query, Row[]> read)
+    {
+        lock (answers)
+        {
+            DropExpired();
+            var all = new Query(query.Class, Part: query.Part);
+            if (!answers.ContainsKey(query) && !answers.ContainsKey(all) && (singles[all] = singles.GetValueOrDefault(all) + 1) > MaxSingles) List(all, read);
+            if (answers.TryGetValue(query, out Row[]? known)) return known;
+            if (query.Group != "" && answers.ContainsKey(all)) return []; // the group is empty
+            return Read(query, read);
+        }
+    }
+
+    void DropExpired()
+    {
+        long now = Environment.TickCount64, counted = Interlocked.Read(ref changes);
+        if (now < expires && counted == seenChanges) return;
+        answers.Clear();
+        singles.Clear();
+        (seenChanges, expires) = (counted, now + 1000);
+    }
+
+    /// A slow read extends the life of the cache, so that reading takes a small part of the time.
+    Row[] Read(Query query, Func<Query, Row[]> read)
+    {
+        long began = Environment.TickCount64;
+        Row[] rows = answers[query] = read(query);
+        expires += 4 * (Environment.TickCount64 - began);
+        return rows;
+    }
+
+    Row[] List(Query all, Func<Query, Row[]> read)
+    {
+        Row[] rows = Read(all, read);
+        foreach (Row row in rows)
+        {
+            answers[all with { Name = row.Text("Name") }] = answers[all with { Name = row.Text("Id") }] = [row];
+        }
+        foreach (var members in rows.GroupBy(row => row.Text("OwnerGroup")).Where(members => members.Key != ""))
+        {
+            answers[all with { Group = members.Key }] = [.. members];
+        }
+        return rows;
+    }
+}
