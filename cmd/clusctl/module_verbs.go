@@ -18,6 +18,9 @@ import (
 	"clusd/opnums/wire"
 )
 
+// recoveryWait is how long a start or move without -Wait follows restarts and failovers.
+const recoveryWait = 30 * time.Second
+
 // verbRequest asks for a verb with options that only Microsoft's cmdlets have.
 type verbRequest struct {
 	module.Ref
@@ -50,6 +53,8 @@ func (a *app) doModuleVerb(cmd *cobra.Command, r *verbRequest, v verb) error {
 	f := &verbFlags{limit: math.MaxInt32 * time.Second}
 	if r.Wait != nil {
 		f.limit = time.Duration(*r.Wait) * time.Second
+	} else if v.goal != health.GoalOffline {
+		f.recovery = recoveryWait
 	}
 	f.wait = f.limit > 0 && (v.goal != 0 || v.observe != nil)
 	args := []string{r.Name}

@@ -22,6 +22,7 @@ import (
 type verbFlags struct {
 	wait, yes, dry, other, anyway bool
 	limit                         time.Duration
+	recovery                      time.Duration // no flag; see progress.Observer
 }
 
 func (a *app) verbCommand(n noun, v verb) *cobra.Command {
@@ -86,6 +87,7 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		return err
 	}
 	w := newWaiter(v, f.limit)
+	w.Recovery = f.recovery
 	if waits && v.moves {
 		do = w.notingMove(do)
 	}

@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -57,7 +58,11 @@ type Observer struct {
 	Goal     health.Goal
 	Move     Move
 	Deadline time.Time // a failure is not final if the cluster retries before this time
+	// Recovery, if set, limits how long the wait goes on after the first failure. A wait without a
+	// deadline needs that, because a restart policy may have no end.
+	Recovery time.Duration
 
+	failedAt     time.Time
 	last         Position
 	since        time.Time
 	confirmation Confirmation
@@ -94,6 +99,15 @@ func (o *Observer) Observe(source Source, now time.Time) (Report, error) {
 
 func (o *Observer) judge(r *Report, work Work, now time.Time) {
 	limit := min(o.Deadline.Sub(now), maxRetryWait)
+	if o.Recovery > 0 && r.State == "Failed" {
+		o.failedAt = cmp.Or(o.failedAt, now)
+		left := o.Recovery - now.Sub(o.failedAt)
+		if left <= 0 {
+			r.Result = health.Failed
+			return
+		}
+		limit = min(limit, left)
+	}
 	retries := slices.ContainsFunc(work.Retries, func(d time.Duration) bool { return 0 < d && d <= limit })
 	seen := health.Progress{Goal: o.Goal, State: r.State, Busy: r.State != "Online" && (work.Busy || retries)}
 	if work.Busy && o.Goal == health.GoalSettled { // it stays online until its dependents have stopped

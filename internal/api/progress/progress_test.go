@@ -49,3 +49,14 @@ func TestRestartBetweenObservationsIsNoSuccess(t *testing.T) {
 		}
 	}
 }
+
+func TestEndlessRestartsFail(t *testing.T) {
+	began := time.Now()
+	o := Observer{Goal: health.GoalOnline, Deadline: began.Add(time.Hour), Recovery: 3 * time.Second}
+	for i, want := range []health.Result{health.Pending, health.Pending, health.Pending, health.Failed} {
+		now := began.Add(time.Duration(i) * time.Second)
+		if r, _ := o.Observe(facts{Position{State: "Failed"}, Work{Busy: true, Since: now}}, now); r.Result != want {
+			t.Errorf("after %d s the verdict is %+v", i, r)
+		}
+	}
+}
