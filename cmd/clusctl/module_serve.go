@@ -21,7 +21,7 @@ const (
 	maxModuleCall = 16 << 20 // bytes
 	// keepConnections is how long an unused connection stays open. A later call could wait for its
 	// timeout on a connection whose node or address has gone.
-	keepConnections = time.Second
+	keepConnections = 250 * time.Millisecond
 )
 
 // moduleCall is one line from the module: a query, or a command of clusctl with its standard input.

@@ -4,53 +4,49 @@ package powershell
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"strings"
 	"testing"
-
-	"clusd/conformance/nodes"
 )
 
-// measure prints three times in milliseconds: the first call, which loads the module, and the
-// medians of five further calls and of five runs of clusctl.
-const measure = `
-	function Measure-Median([int] $Times, [scriptblock] $List) {
-		$all = foreach ($i in 1..$Times) {
-			$watch = [Diagnostics.Stopwatch]::StartNew()
-			if (@(& $List).Count -lt 1000) { throw 'groups are missing' }
-			$watch.ElapsedMilliseconds
-		}
-		@($all | Sort-Object)[($Times - 1) / 2]
+// BenchmarkPipelines reads 302 groups with 301 resources as a remote client. Each figure is the
+// first run in a new PowerShell. clusctl export reads the same objects, and is the peer.
+func BenchmarkPipelines(b *testing.B) {
+	client := remoteClient(b)
+	manifest := "groups:\n"
+	for g := range 300 {
+		manifest += fmt.Sprintf("- {name: G%03d, resources: [{name: R%03[1]d, type: Generic Application}]}\n", g)
 	}
-	Measure-Median 1 { Get-ClusterGroup }
-	Measure-Median 5 { Get-ClusterGroup }
-	Measure-Median 5 { & $env:CLUSCTL_PATH group list }`
-
-// BenchmarkGetClusterGroup lists 1,000 groups of three nodes, as a remote client.
-func BenchmarkGetClusterGroup(b *testing.B) {
-	c := nodes.StartForFaults(b, nodes.FaultOptions{Timing: "standard"})
-	clusctl, err := nodes.Clusctl()
-	must(b, err)
-	client := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command("ip", append([]string{"netns", "exec", c.Network.Clients, name}, args...)...)
-		cmd.Env = append(os.Environ(), "CLUSCTL_PATH="+clusctl, "CLUSCTL_PROFILE="+filepath.Join(nodes.Dir(), "no-profile"),
-			fmt.Sprint("CLUSCTL_HOST=", c.Nodes[0].Address(), ":", nodes.EndpointMapperPort),
-			"CLUSCTL_USER="+nodes.User, "CLUSCTL_PASSWORD="+nodes.Password)
-		return cmd
-	}
-	manifest, path := []byte("groups:\n"), filepath.Join(b.TempDir(), "groups.yaml")
-	for g := range 1000 {
-		manifest = fmt.Appendf(manifest, "- name: G%04d\n", g)
-	}
-	must(b, os.WriteFile(path, manifest, 0o600))
-	mustOutput(b, client(clusctl, "apply", "--yes", "-f", path))
-	for b.Loop() {
-		var first, further, direct float64
-		_, err = fmt.Sscan(mustOutput(b, pwsh(b, client, measure)), &first, &further, &direct)
-		must(b, err)
-		b.ReportMetric(first, "ms-first-call")
-		b.ReportMetric(further, "ms-further-call")
-		b.ReportMetric(direct, "ms-clusctl")
+	apply := client("clusctl", "apply", "--yes", "-f", "-")
+	apply.Stdin = strings.NewReader(manifest)
+	mustOutput(b, apply)
+	const imported = "Import-Module Clusd"
+	mustOutput(b, pwsh(b, client, imported))
+	for _, c := range []struct {
+		name, before, script string
+		objects              int
+	}{
+		{"first import", "$env:XDG_CACHE_HOME += '/' + (New-Guid)", imported, 0},
+		{"second import", "", imported, 0},
+		{"clusctl export", "", "clusctl export", 300},
+		{"State", imported, "Get-ClusterGroup | Where-Object State -eq Offline", 300},
+		{"GroupType", imported, "Get-ClusterGroup | Where-Object GroupType -eq Unknown", 300},
+		{"resources of groups", imported, "Get-ClusterGroup | Get-ClusterResource", 300},
+		{"Priority", imported, "(Get-ClusterGroup -Cluster (Get-Cluster).Name).Priority", 300},
+		{"CSV", imported, "Get-ClusterResource | ConvertTo-Csv", 300},
+		{"parameters", imported, "Get-ClusterResource | Get-ClusterParameter", 300},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			var total float64
+			for b.Loop() {
+				var ms float64
+				var objects int
+				script := fmt.Sprintf("%s\n(Measure-Command { $all = @(%s) }).TotalMilliseconds; $all.Count", c.before, c.script)
+				if _, err := fmt.Sscan(mustOutput(b, pwsh(b, client, script)), &ms, &objects); err != nil || objects < c.objects {
+					b.Fatalf("%d objects: %v", objects, err)
+				}
+				total += ms
+			}
+			b.ReportMetric(total/float64(b.N), "ms")
+		})
 	}
 }

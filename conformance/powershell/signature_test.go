@@ -8,13 +8,14 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
 // parameter has the columns of testdata/parameters.tsv.
-type parameter struct{ Type, Position, Aliases, Mandatory, Pipeline, Values string }
+type parameter struct{ Type, Position, Aliases, Mandatory, Pipeline, Help string }
 
 type cmdlet struct {
 	Synopsis   string
@@ -39,7 +40,7 @@ func reference(t *testing.T) map[string]map[string]parameter {
 		if all[f[0]] == nil {
 			all[f[0]] = map[string]parameter{}
 		}
-		all[f[0]][f[1]] = parameter{Type: f[2], Position: f[3], Aliases: f[4], Mandatory: f[5], Pipeline: f[6], Values: f[8]}
+		all[f[0]][f[1]] = parameter{Type: f[2], Position: f[3], Aliases: f[4], Mandatory: f[5], Pipeline: f[6]}
 	}
 	return all
 }
@@ -51,9 +52,9 @@ func sameList(a, b string) bool {
 }
 
 // sameType reports whether a script can pass the same arguments. An array of strings stands for a
-// StringCollection, and any type with the same words stands for an enum.
+// StringCollection. PowerShell has no CIM client on Linux, so other types stand for those of CIM.
 func sameType(got, want parameter) bool {
-	return got.Type == want.Type || got.Type == "String[]" && want.Type == "StringCollection" || sameList(got.Values, want.Values)
+	return got.Type == want.Type || got.Type == "String[]" && want.Type == "StringCollection" || strings.HasPrefix(want.Type, "Cim")
 }
 
 // differences compares the parameters of one cmdlet. Any cmdlet may add -WhatIf and -Confirm.
@@ -62,6 +63,9 @@ func differences(name string, ours, theirs map[string]parameter) (list []string)
 		return []string{name + " has no reference page"}
 	}
 	for p := range ours {
+		if ours[p].Help == "" {
+			list = append(list, fmt.Sprintf("%s -%s has no help", name, p))
+		}
 		if _, ok := theirs[p]; !ok && p != "WhatIf" && p != "Confirm" {
 			list = append(list, fmt.Sprintf("%s -%s is added", name, p))
 		}
@@ -119,9 +123,15 @@ func TestSignatures(t *testing.T) {
 		found = append(found, differences(name, c.Parameters, theirs[name])...)
 	}
 	sameLines(t, "differences.txt", found)
-	for _, name := range lines(t, "surveyed.txt") {
-		if _, ok := ours[name]; !ok {
-			t.Errorf("the module lacks %s", name)
+	table, err := os.ReadFile(inRepository(t, "internal/frontend/cmdlets/cmdlets.csv"))
+	must(t, err)
+	served := regexp.MustCompile(`(?m)^([\w-]+),\w*,yes,`).FindAllStringSubmatch(string(table), -1)
+	if len(served) < 81 {
+		t.Errorf("the server's table has only %d served cmdlets", len(served))
+	}
+	for _, row := range served {
+		if _, ok := ours[row[1]]; !ok {
+			t.Errorf("the module lacks %s", row[1])
 		}
 	}
 }

@@ -1,6 +1,6 @@
 namespace Microsoft.FailoverClusters.PowerShell;
 
-public sealed class ClusterResourceDependency(ClusterResource resource, string expression) : global::ClusterResourceDependency
+public sealed class ClusterResourceDependency(ClusterResource resource, string expression) : ShortNamed
 {
     public ClusterResource Resource => resource;
     public string DependencyExpression => expression;

@@ -1,6 +1,6 @@
 namespace Microsoft.FailoverClusters.PowerShell;
 
-public sealed class ClusterOwnerNodeList(ClusterObject clusterObject, ClusterNode[] ownerNodes) : global::ClusterOwnerNodeList
+public sealed class ClusterOwnerNodeList(ClusterObject clusterObject, ClusterNode[] ownerNodes) : ShortNamed
 {
     public ClusterObject ClusterObject => clusterObject;
     public ICollection<ClusterNode> OwnerNodes => ownerNodes;

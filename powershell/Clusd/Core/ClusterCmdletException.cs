@@ -13,8 +13,7 @@ public sealed class ClusterCmdletException : System.ComponentModel.Win32Exceptio
     internal int ExitCode { get; init; }
     internal string Output { get; init; } = "";
 
-    /// Scripts for the module of 0.3.0 expect an InvalidOperationException if there is no code. A
-    /// catch block also matches an inner exception, so both types work.
+    /// Scripts for the module of 0.3.0 expect an InvalidOperationException if there is no code.
     internal ErrorRecord ToRecord(object? target) =>
         new(NativeErrorCode == 0 ? new InvalidOperationException(Message, this) : this, $"Clusd{Category}", Category, target);
 }

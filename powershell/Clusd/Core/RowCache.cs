@@ -20,11 +20,13 @@ internal sealed class Row : Dictionary<string, JsonElement>
 internal sealed class RowCache
 {
     const int MaxSingles = 4;
+    const int Lifetime = 1000; // milliseconds
     static long changes;
 
     readonly Dictionary<Query, Row[]> answers = [];
     readonly Dictionary<Query, int> singles = []; // by the query for the whole class
     long seenChanges, expires;
+    ClusterCmdletException? unreachable; // kept, so that each further object does not wait again
 
     public static void ExpireAll() => Interlocked.Increment(ref changes);
 
@@ -56,16 +58,25 @@ internal sealed class RowCache
         if (now < expires && counted == seenChanges) return;
         answers.Clear();
         singles.Clear();
-        (seenChanges, expires) = (counted, now + 1000);
+        (seenChanges, expires, unreachable) = (counted, now + Lifetime, null);
     }
 
     /// A slow read extends the life of the cache, so that reading takes a small part of the time.
     Row[] Read(Query query, Func<Query, Row[]> read)
     {
+        if (unreachable != null) throw unreachable;
         long began = Environment.TickCount64;
-        Row[] rows = answers[query] = read(query);
-        expires += 4 * (Environment.TickCount64 - began);
-        return rows;
+        try
+        {
+            Row[] rows = answers[query] = read(query);
+            expires += 4 * (Environment.TickCount64 - began);
+            return rows;
+        }
+        catch (ClusterCmdletException e) when (e.Category == ErrorCategory.ConnectionError)
+        {
+            (unreachable, expires) = (e, Environment.TickCount64 + Lifetime);
+            throw;
+        }
     }
 
     Row[] List(Query all, Func<Query, Row[]> read)

@@ -19,7 +19,7 @@ internal sealed record Kind(string Noun, Type Type, Func<ClusterObject> Create)
 
 /// An object of a cluster. It keeps the values that it has read until Update. An assignment to a
 /// property changes the cluster at once.
-public abstract class ClusterObject : global::ClusterObject
+public abstract class ClusterObject : ShortNamed
 {
     string name = ""; // empty for a cluster that has not been read
     Row? row;         // null until more than the name is needed
@@ -61,7 +61,9 @@ public abstract class ClusterObject : global::ClusterObject
     void Rename(string to)
     {
         if (this is not (Cluster or ClusterGroup or ClusterResource or ClusterNetwork)) throw new ClusterCmdletException("Name is read-only.");
-        string[] old = this is Cluster ? [] : [Key];
+        FollowRename(Connection);
+        if (to == name) return;
+        string[] old = this is Cluster ? [] : [name];
         foreach (string note in Connection.Run([Kind.Noun, "rename", "--", .. old, to]).Lines()) Connection.Warn(note);
         name = to;
     }
@@ -82,12 +84,16 @@ public abstract class ClusterObject : global::ClusterObject
 
     private protected T Get<T>(string property) => (T)Values.Decode(Load().GetValueOrDefault(property), typeof(T));
 
-    private protected void Set(string property, object? value) => Store(Connection, [Setting.Of(property, value)]);
+    private protected void Set(string property, object? value)
+    {
+        FollowRename(Connection);
+        Store(Connection, [Setting.Of(property, value)]);
+    }
 
     /// Stores settings, all or none. The object keeps the state and the owners that it has read.
     internal void Store(Connection at, IReadOnlyList<Setting> settings)
     {
-        if (at.Request("set", new { Class = Kind.Noun, Name = Key, Properties = settings }).GetBoolean())
+        if (at.Request("set", new { Class = Kind.Noun, Name, Properties = settings }).GetBoolean())
         {
             at.Warn($"The properties of '{this}' are stored. Some take effect only when it next comes online.");
         }

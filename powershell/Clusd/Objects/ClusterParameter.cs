@@ -2,7 +2,7 @@ namespace Microsoft.FailoverClusters.PowerShell;
 
 /// A private property. Changing it changes the cluster only when it is piped to Set-ClusterParameter.
 public sealed class ClusterParameter(ClusterObject clusterObject, string name, object? value, bool isReadOnly, ClusterParameterType type)
-    : global::ClusterParameter
+    : ShortNamed
 {
     /// Each type with its name in clusctl and the type of its values.
     static readonly (ClusterParameterType Type, string Word, Type Value)[] types =

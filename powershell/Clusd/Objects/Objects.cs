@@ -3,7 +3,7 @@ namespace Microsoft.FailoverClusters.PowerShell;
 // The properties that are not in clusd's property table. Properties.g.cs has the others. A property
 // of Windows that the server lacks reads as 0 or empty, and cannot be assigned.
 
-public sealed partial class Cluster : global::Cluster
+public sealed partial class Cluster : ClusterObject
 {
     internal Cluster() { }
 
@@ -22,7 +22,7 @@ public sealed partial class Cluster : global::Cluster
     public uint RolloutAudience => Get<uint>("RolloutAudience");
 }
 
-public sealed partial class ClusterNode : global::ClusterNode
+public sealed partial class ClusterNode : ClusterMember
 {
     const uint FunctionFailed = 1627; // the cluster keeps no code for the cause
 
@@ -39,7 +39,7 @@ public sealed partial class ClusterNode : global::ClusterNode
     public uint HyperthreadingEnabled => Get<uint>("HyperthreadingEnabled");
 }
 
-public sealed partial class ClusterGroup : global::ClusterGroup
+public sealed partial class ClusterGroup : ClusterMember
 {
     internal ClusterGroup() { }
 
@@ -48,7 +48,7 @@ public sealed partial class ClusterGroup : global::ClusterGroup
     public bool IsCoreGroup => Get<bool>("IsCoreGroup");
 }
 
-public sealed partial class ClusterResource : global::ClusterResource
+public sealed partial class ClusterResource : ClusterMember
 {
     internal ClusterResource() { }
 
@@ -63,7 +63,7 @@ public sealed partial class ClusterResource : global::ClusterResource
     public bool MaintenanceMode => Get<bool>("MaintenanceMode");
 }
 
-public sealed partial class ClusterResourceType : global::ClusterResourceType
+public sealed partial class ClusterResourceType : ClusterMember
 {
     internal ClusterResourceType() { }
 
@@ -71,14 +71,14 @@ public sealed partial class ClusterResourceType : global::ClusterResourceType
     public ClusterResourceAndResourceTypeCharacteristics Characteristics => Get<ClusterResourceAndResourceTypeCharacteristics>("Characteristics");
 }
 
-public sealed partial class ClusterNetwork : global::ClusterNetwork
+public sealed partial class ClusterNetwork : ClusterMember
 {
     internal ClusterNetwork() { }
 
     public ClusterNetworkState State => Get<ClusterNetworkState>("State");
 }
 
-public sealed partial class ClusterNetworkInterface : global::ClusterNetworkInterface
+public sealed partial class ClusterNetworkInterface : ClusterMember
 {
     internal const string NodeMember = "ClusterNode";
 

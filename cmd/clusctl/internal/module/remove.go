@@ -20,9 +20,7 @@ func RemoveResource(c *client.Client, o *client.Object, _ []string) error {
 	if !errors.Is(err, win32.ErrResourceOnline) && !errors.Is(err, win32.ErrInvalidState) && !errors.Is(err, win32.ErrDependentResourceExists) {
 		return err
 	}
-	remove := func(c *client.Client) error {
-		return c.With(client.Resources, o.Name, func(r *client.Object) error { return stopAndDelete(c, r) })
-	}
+	remove := func(c *client.Client) error { return stopAndDelete(c, o) }
 	if !c.InDryRun() {
 		switch _, refusal := ops.DryRun(c, remove); {
 		case errors.Is(refusal, ops.ErrNoDryRun): // the server's refusal says what to do first
