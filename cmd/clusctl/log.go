@@ -56,11 +56,11 @@ func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Durat
 		return err
 	}
 	if dir != "" {
-		return writeLogs(out, dir, logs)
+		return writeLogs(out, dir, logs, time.UTC)
 	}
 	var all []logLine
 	for _, l := range logs {
-		all = append(all, linesOf(l, true)...)
+		all = append(all, linesOf(l, true, time.UTC)...)
 	}
 	slices.SortStableFunc(all, func(a, b logLine) int { return a.at.Compare(b.at) })
 	for _, l := range all {
@@ -167,7 +167,7 @@ type logLine struct {
 }
 
 // linesOf formats a node's log in the form of cluster.log.
-func linesOf(l *client.NodeLog, named bool) (list []logLine) {
+func linesOf(l *client.NodeLog, named bool, zone *time.Location) (list []logLine) {
 	prefix := ""
 	if named {
 		prefix = l.Node + ": "
@@ -175,19 +175,19 @@ func linesOf(l *client.NodeLog, named bool) (list []logLine) {
 	for _, fields := range l.Log {
 		entry := clusterlog.Entry(fields)
 		if at, ok := entry.Time(); ok {
-			list = append(list, logLine{at, entry.Line(l.Process, time.UTC, prefix)})
+			list = append(list, logLine{at, entry.Line(l.Process, zone, prefix)})
 		}
 	}
 	return list
 }
 
-func writeLogs(out io.Writer, dir string, logs []*client.NodeLog) error {
+func writeLogs(out io.Writer, dir string, logs []*client.NodeLog, zone *time.Location) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
 	for _, l := range logs {
 		var b strings.Builder
-		for _, line := range linesOf(l, false) {
+		for _, line := range linesOf(l, false, zone) {
 			b.WriteString(line.text + "\r\n")
 		}
 		path := filepath.Join(dir, filepath.Base(l.Node)+"_cluster.log")

@@ -18,7 +18,11 @@ func (a *app) serviceOperations() map[string]moduleOperation {
 	control := func(start bool) moduleOperation {
 		return decoded(func(cmd *cobra.Command, r *serviceRequest) error { return a.controlService(cmd.Context(), start, r) })
 	}
-	return map[string]moduleOperation{"start-service": control(true), "stop-service": control(false), "survives-stop": answering(a, survivesStop)}
+	return map[string]moduleOperation{
+		"start-service": control(true), "stop-service": control(false), "survives-stop": answering(a, survivesStop),
+		"log": decoded(a.logForModule), "tests": decoded(listChecks), "validate": decoded(a.validateForModule),
+		"level-can-rise": answering(a, module.LevelCanRise), "raise-level": answering(a, module.RaiseLevel),
+	}
 }
 
 func survivesStop(c *client.Client, r *module.Ref) (bool, error) {
