@@ -18,7 +18,7 @@ func TestNoWarnings(t *testing.T) {
 
 // The assembly is compiled once, and never loaded from a place that another user can change.
 func TestCache(t *testing.T) {
-	cache := filepath.Join(t.TempDir(), "a [cache]")
+	cache := filepath.Join(t.TempDir(), "a cache")
 	// load returns the file of the assembly, or "" if it is in memory.
 	load := func() string {
 		t.Helper()

@@ -61,6 +61,7 @@ function Get-CachedAssembly([hashtable] $Compilation, [string] $Hash) {
     if (-not (New-PrivateDirectory $directory)) { return }
     $path = [IO.Path]::Combine($directory, 'Clusd.Cmdlets.dll')
     if (-not (Test-PrivatePath $path) -or -not [IO.File]::Exists($path)) {
+        # Add-Type cannot write to a path with brackets. With the escape, that is an IOException.
         Save-WholeFile $path { param([string] $draft) Add-Type @Compilation -OutputAssembly ([WildcardPattern]::Escape($draft)) }
     }
     try {

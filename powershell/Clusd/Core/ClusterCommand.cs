@@ -27,6 +27,7 @@ public abstract class ClusterCommand : PSCmdlet
 
     readonly Dictionary<string, Connection> connections = [];
     Dictionary<string, string>? alternatives; // by unsupported parameter
+    ConfirmImpact? impact;
     bool yesToAll, noToAll;
 
     /// Does the work for one input.
@@ -94,7 +95,8 @@ public abstract class ClusterCommand : PSCmdlet
         bool whatIf = LanguagePrimitives.IsTrue(Given("WhatIf") ? MyInvocation.BoundParameters["WhatIf"] : GetVariableValue("WhatIfPreference"));
         bool confirms = Given("Confirm")
             ? LanguagePrimitives.IsTrue(MyInvocation.BoundParameters["Confirm"])
-            : $"{GetVariableValue("ConfirmPreference")}" is "Low" or "Medium";
+            : Enum.TryParse($"{GetVariableValue("ConfirmPreference")}", true, out ConfirmImpact least)
+                && least != ConfirmImpact.None && least <= (impact ??= new CommandMetadata(GetType()).ConfirmImpact);
         if (!whatIf && (ask || confirms)) ShowForecast(change);
         if (ShouldProcess(subject, action))
         {

@@ -47,7 +47,7 @@ Assert-Failure { $directory, [ClusterParameter]::new($web, 'Unknown', 1) | Set-C
 Assert-Same ($web | Get-ClusterParameter CurrentDirectory).Value ''
 $directory, (New-Object ClusterParameter $web, Big, 7, UInt64) | Set-ClusterParameter -Create
 Assert-Same ($web | Get-ClusterParameter Big, CurrentDirectory | ForEach-Object { $_.ParameterType, $_.Value }) 'UInt64 7 String /tmp'
-$web | Set-ClusterParameter Token (ConvertTo-SecureString s3cret -AsPlainText) -Create
+$web | Set-ClusterParameter Environment.TOKEN (ConvertTo-SecureString s3cret -AsPlainText) -Create
 $all = $web | Get-ClusterParameter
 $all.Where({ $_.Name -eq 'Big' })[0].Value = 8
 $all | Set-ClusterParameter
