@@ -28,6 +28,7 @@ func (a *app) moduleCommand() *cobra.Command {
 		maps.Copy(all, a.verbOperations())
 		maps.Copy(all, a.serviceOperations())
 		maps.Copy(all, a.featureOperations())
+		maps.Copy(all, a.storeOperations())
 		if operation := all[args[0]]; operation != nil {
 			return operation(cmd)
 		}

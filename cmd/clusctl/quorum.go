@@ -14,6 +14,8 @@ import (
 	"clusd/opnums/client"
 )
 
+const modeWithWitness = "majority of nodes and witness"
+
 // votes is the result of the quorum command.
 type votes struct {
 	Mode    string             `json:"mode"`
@@ -52,7 +54,7 @@ func readVotes(c *client.Client) (*votes, error) {
 		return nil, err
 	}
 	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a witness machine, see clusd witness
-		v.Mode = "majority of nodes and witness"
+		v.Mode = modeWithWitness
 	}
 	if v.Witness != "" {
 		if v.Store, err = witness.State(c); err != nil {
