@@ -4,12 +4,8 @@ package witness
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -175,7 +171,7 @@ func administerCloud(c *cluster) {
 	c.keepsSecret(location.TypeCloud, blob.Key)
 
 	const validateCredentials, updateToken = 0x0020e1, 0x4020e6
-	token := signature(c, blob, time.Now().AddDate(2, 0, 0))
+	token := storetest.Signature(c.tb, blob, time.Now().AddDate(2, 0, 0))
 	input := func(token string) []byte {
 		text := func(name, s string) proplist.Property {
 			return proplist.One(name, proplist.SyntaxSZ, proplist.AppendText(nil, s))
@@ -208,19 +204,6 @@ func (c *cluster) control(class *client.Class, function uint32, in []byte, want 
 			return nil
 		})
 	})
-}
-
-// signature returns a shared access signature for the whole account.
-func signature(c *cluster, l location.Location, end time.Time) string {
-	const permissions, version = "rwdlac", "2020-12-06"
-	expiry := end.UTC().Format(time.RFC3339)
-	key, err := base64.StdEncoding.DecodeString(string(l.Key))
-	c.check(err)
-	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(strings.Join([]string{l.User, permissions, "b", "sco", "", expiry, "", "", version, "", ""}, "\n")))
-	return url.Values{
-		"sv": {version}, "ss": {"b"}, "srt": {"sco"}, "sp": {permissions}, "se": {expiry}, "sig": {base64.StdEncoding.EncodeToString(mac.Sum(nil))},
-	}.Encode()
 }
 
 // setClusterQuorum makes the calls that [MS-CMRP] gives for a witness, with go-msrpc.

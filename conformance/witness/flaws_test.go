@@ -40,7 +40,7 @@ func checkExpiry(c *cluster, blob location.Location) {
 	const metric = "clusd_witness_credentials_expiry_timestamp_seconds"
 	until := func(end time.Time) location.Location {
 		l := blob
-		l.Key = location.Secret(signature(c, blob, end)) // clusctl tells it from a key
+		l.Key = location.Secret(storetest.Signature(c.tb, blob, end)) // clusctl tells it from a key
 		return l
 	}
 	now := time.Now().UTC().Truncate(time.Second)

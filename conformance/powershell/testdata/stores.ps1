@@ -1,32 +1,39 @@
-# Checks what the cmdlets for witnesses and disks ask of clusctl.
-$env:CLUSCTL_PATH = "$PSScriptRoot/stores-clusctl"
+# Runs on the workstation of TestStores.
+$admin = [pscredential]::new('admin', (ConvertTo-SecureString $env:SECRET -AsPlainText))
+$null = New-Cluster LAB -Node node1, node2 -NoStorage -Credential $admin
 
-# Runs a block. The changes that it makes, and then its error, must match a pattern.
-function Expect([scriptblock] $Block, [string] $Pattern) {
-    Set-Content $env:CHANGES @()
-    $failure = try { $null = & $Block } catch { "error: $_" }
-    $got = (@(Get-Content $env:CHANGES) + $failure -join '; ').Trim('; ')
-    if ($got -cnotlike $Pattern) { throw "$Block`n got: $got`nwant: $Pattern" }
-}
+# The default hosts do not answer, so each cmdlet must use the cluster of its input.
+$env:CLUSCTL_HOST = '127.0.0.1:1'
+$cluster = Get-Cluster LAB
 
-$user = [pscredential]::new('CORP\ann', (ConvertTo-SecureString 'pä $(x)' -AsPlainText))
-$azure = @{ CloudWitness = $true; AccountName = 'shop'; AccessKey = 'a2V5' }
-Expect { Set-ClusterQuorum -FileShareWitness \\files\q -Credential $user } 'quorum witness --share=\\files\q --account=CORP\ann --secret-file=- <pä $(x)'
-Expect { Set-ClusterQuorum -FileShareWitness \\files\q } 'error: *needs -Credential*'
-Expect { Set-ClusterQuorum @azure } 'quorum witness --cloud=https://shop.blob.core.windows.net --account=shop --secret-file=- <a2V5'
-Expect { Set-ClusterQuorum @azure -Endpoint 's3://b?region=r' -AdjustTiming } 'quorum witness --cloud=s3://b?region=r --account=shop --secret-file=- --adjust-timing <a2V5'
-Expect { Set-ClusterQuorum @azure -Endpoint 'https://shop.blob.example?sig=x' } 'error: *must not contain credentials*'
-Expect { Set-ClusterQuorum @azure -AccountName other.example/ } 'error: *is no storage account*'
-Expect { Set-ClusterQuorum @azure -NoWitness } 'error: Give one of*'
-Expect { Set-ClusterQuorum @azure -WhatIf } ''
-Expect { Get-Cluster other | Set-ClusterQuorum -DiskWitness PARTLABEL=q } '--host=other quorum witness --disk=PARTLABEL=q <'
-Expect { Set-ClusterQuorum -NodeAndDiskMajority '--remove' } 'quorum witness -- --remove <'
-Expect { Set-ClusterQuorum -DiskWitness '-' } 'error: *use -NoWitness*'
-Expect { 'other' | Set-ClusterQuorum -DiskWitness Disk } 'error: *is no cluster*'
-Expect { Set-ClusterQuorum -NoWitness } 'error: The witness is a machine*'
+Assert-Same ($cluster | Get-ClusterAvailableDisk).Label 'mail shop'
+Assert-Like (Get-ClusterAvailableDisk LAB -All | Where-Object Name -eq $env:RAW).Problem '*no file system'
+$mail, $shop = Get-ClusterAvailableDisk LAB
+Assert-Same ($shop.Size, $shop.Partitions.FileSystem, $shop.Partitions.PartitionNumber) (64MB, 'ext4', 1)
+$shop | Add-ClusterDisk -WhatIf
+$disk = Get-ClusterAvailableDisk LAB | Where-Object Number -eq $shop.Number | Add-ClusterDisk
+Assert-Same ($disk, $disk.State, $disk.OwnerGroup) 'Cluster Disk 1 Online Available Storage'
+Assert-Same (ssh $disk.OwnerNode.Name.ToLower() findmnt -no FSTYPE $shop.Partitions.Name) ext4
+Assert-Same ($disk | Get-ClusterParameter DiskSignature).Value $shop.Id
+Assert-Failure { $shop | Add-ClusterDisk } '*is not available*'
+Assert-Same ($mail | ConvertTo-CliXml | ConvertFrom-CliXml | Add-ClusterDisk) 'Cluster Disk 2'
+Assert-Failure { $cluster | Set-ClusterQuorum -DiskWitness $disk } '*without a file system*'
+$disk | Remove-ClusterResource -Force
+Assert-Same (Get-ClusterAvailableDisk LAB).Label shop
 
-Expect { Get-ClusterAvailableDisk other | Where-Object Size -eq 5GB | Add-ClusterDisk } '--host=other disk add --output=name -- /dev/disk/by-id/wwn-1 <; --host=other *resource online *-- Cluster Disk 1 <'
-Expect { Get-Cluster | Get-ClusterAvailableDisk | Add-ClusterDisk -WhatIf } ''
-Expect { Get-ClusterSharedVolume | ForEach-Object { throw 'a volume' } } ''
-Expect { Get-ClusterSharedVolumeState Data } 'error: clusd has no cluster shared volumes*'
-Expect { Move-ClusterSharedVolume Data NODE2 } 'error: *Move-ClusterGroup*'
+function Get-Witness($Parameter) { ((Get-ClusterQuorum LAB).QuorumResource | Get-ClusterParameter $Parameter).Value }
+
+Assert-Same ($cluster | Set-ClusterQuorum -DiskWitness $env:RAW).QuorumResource.ResourceType 'Physical Disk'
+$azure = @{ Cluster = 'LAB'; CloudWitness = $true; AccountName = $env:ACCOUNT; Endpoint = $env:ENDPOINT; AdjustTiming = $true }
+Set-ClusterQuorum @azure -AccessKey $env:KEY -WhatIf
+Assert-Failure { Set-ClusterQuorum @azure -AccessKey a2V5 } '*403*'
+Assert-Same (Get-Witness Device) $env:RAW
+$null = Set-ClusterQuorum @azure -AccessKey $env:KEY
+Assert-Same (Get-Witness AccountName) $env:ACCOUNT
+$null = Set-ClusterQuorum @azure -SASToken "?$env:TOKEN" -ContainerName votes
+Assert-Same (Get-Witness EndPointInfo) "$env:ENDPOINT/votes"
+
+$raw = Add-ClusterResource -Cluster LAB -Name '--remove' -Group 'Available Storage' -Type 'Physical Disk'
+$raw | Set-ClusterParameter Device $env:RAW
+Assert-Same ($cluster | Set-ClusterQuorum -NodeAndDiskMajority ($raw | Start-ClusterResource)).QuorumResource '--remove'
+Assert-Same ($cluster | Set-ClusterQuorum -NoWitness).QuorumResource ''
