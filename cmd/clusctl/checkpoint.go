@@ -34,12 +34,7 @@ func (a *app) checkpointCommand() *cobra.Command {
 	cmd.AddCommand(
 		a.verbCommand(n, verb{
 			use: "add RESOURCE PATH", short: "Make a file or directory move with a resource", args: []string{"PATH"},
-			do: ops.Repeatable(win32.ErrAlreadyExists, func(_ *client.Client, o *client.Object, args []string) error {
-				if err := ops.CheckCheckpoint(args[0]); err != nil {
-					return err
-				}
-				return o.AddCheckpoint(client.AddRegistryCheckpoint, args[0])
-			}),
+			do: ops.AddCheckpoint(),
 		}),
 		a.verbCommand(n, verb{
 			use: "rm RESOURCE PATH", alias: "delete", short: "Remove a checkpoint and the cluster's copy of it; the files stay", args: []string{"PATH"},
