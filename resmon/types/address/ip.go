@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -297,7 +296,7 @@ func listenProbes(p types.Properties) (*probes, error) {
 	if port == 0 {
 		return nil, nil
 	}
-	l, err := net.Listen("tcp", net.JoinHostPort("", strconv.FormatUint(uint64(port), 10)))
+	l, err := listenOnProbePort(port)
 	if err != nil {
 		return nil, fmt.Errorf("property ProbePort: %w", err)
 	}
