@@ -46,7 +46,7 @@ func openData(t *testing.T, r release, end func(*nodes.Node) error) {
 		app.runsOn(t, n)
 		c.WaitGroup(t, "Idle", "Offline")
 		w.verify(t, c)
-		after := readRegistry(t, c, n, "")
+		after := awaitDisplayNames(t, c, before)
 		if r == firstRelease { // nodes report the types that they can run
 			delete(before, `ResourceTypes\Cloud Witness:PossibleNodes`)
 		}
@@ -57,6 +57,25 @@ func openData(t *testing.T, r release, end func(*nodes.Node) error) {
 		}
 		c.Group(t, fmt.Sprint("New", start))
 	}
+}
+
+// awaitDisplayNames returns the registry when the node has corrected the display names of a release.
+// It makes the same corrections in want.
+func awaitDisplayNames(t *testing.T, c *nodes.Cluster, want map[string]string) (got map[string]string) {
+	t.Helper()
+	for kind, name := range map[string]string{"File Share Witness": "File Share Quorum Witness", "Microsoft iSNS": "iSNSClusRes"} {
+		v, err := client.ValueOf("Name", "string", name)
+		check(t, err)
+		path := `ResourceTypes\` + kind + ":Name"
+		want[path] = valueText(v.Type, v.Data)
+		nodes.Wait(t, func() error {
+			if got = readRegistry(t, c, c.Nodes[0], ""); got[path] != want[path] {
+				return fmt.Errorf("%s is %q, want %q", path, got[path], want[path])
+			}
+			return nil
+		})
+	}
+	return got
 }
 
 // populate stores an offline group, and registry values of every type and of several sizes.

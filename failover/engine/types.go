@@ -73,6 +73,9 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 				return fmt.Errorf("resource type %s: %w", t.Name, err)
 			}
 		}
+		if p.known == nil {
+			return correctDisplayNames(tx, all)
+		}
 		return nil
 	})
 	if err != nil {
@@ -85,6 +88,30 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 		p.known[name] = true
 	}
 	return unusable
+}
+
+// correctDisplayNames replaces the display names that release 0.3.0 stored and that Windows does not
+// have, because scripts recognize a type by them. Any other name is the administrator's, and stays.
+func correctDisplayNames(tx *registry.Tx, all registry.KeyID) error {
+	released := map[string]string{"File Share Witness": "File Share Witness", "Microsoft iSNS": "iSNS"}
+	defaults, unread := schema.DefaultTypes()
+	for _, t := range defaults {
+		if released[t.Name] == "" {
+			continue
+		}
+		var shown string
+		key, err := tx.OpenKey(all, t.Name)
+		if err == nil {
+			shown, err = schema.ObjectName(tx, key, t.Name)
+		}
+		if err == nil && shown == released[t.Name] {
+			err = tx.SetString(key, schema.ValName, t.DisplayName)
+		}
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return fmt.Errorf("resource type %s: %w", t.Name, err)
+		}
+	}
+	return unread
 }
 
 // mark records in a type's PossibleNodes whether this node has the type.

@@ -110,6 +110,30 @@ func TestPublishTypes(t *testing.T) {
 	})
 }
 
+// A node that starts corrects the display name of a release, but not one that somebody has chosen.
+func TestReleasedDisplayNames(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		db := w.list[0].db
+		for stored, want := range map[string]string{"File Share Witness": "File Share Quorum Witness", "Zeuge": "Zeuge"} {
+			var key registry.KeyID
+			w.must(db.Update(t.Context(), w.who, func(tx *registry.Tx) (err error) {
+				key, err = tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\File Share Witness`)
+				return errors.Join(err, tx.SetString(key, schema.ValName, stored))
+			}))
+			w.must((&TypePublisher{DB: db, Node: 1, Source: &shelf{}}).Publish(t.Context()))
+			w.must(db.Local(func(tx *registry.Tx) error {
+				got, err := tx.String(key, schema.ValName)
+				if got != want {
+					t.Errorf("%q became %q, want %q", stored, got, want)
+				}
+				return err
+			}))
+		}
+	})
+}
+
 // A type that no node has can run nowhere.
 func TestIntersect(t *testing.T) {
 	for _, c := range []struct{ a, b, want []uint32 }{
