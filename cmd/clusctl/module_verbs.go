@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -61,7 +62,12 @@ func (a *app) doModuleVerb(cmd *cobra.Command, r *verbRequest, v verb) error {
 	if r.Node != "" {
 		args = append(args, r.Node)
 	}
-	return a.doVerb(cmd, noun{class: class}, &v, f, args)
+	err = a.doVerb(cmd, noun{class: class}, &v, f, args)
+	if errors.Is(err, errEmptyGroup) { // scripts start all groups, and Available Storage is often empty
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", err)
+		return nil
+	}
+	return err
 }
 
 func moduleStart(r *verbRequest) verb {

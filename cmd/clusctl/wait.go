@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -19,6 +20,8 @@ import (
 
 // pollInterval is the time between two reads of the state.
 const pollInterval = 100 * time.Millisecond
+
+var errEmptyGroup = errors.New("has no resources, so it stays Offline: add one with clusctl resource create")
 
 // observer judges the present state of a node.
 type observer func(o *client.Object) (progress.Report, error)
@@ -131,7 +134,7 @@ func (w *waiter) failure(c *client.Client, o *client.Object, r progress.Report) 
 	}
 	// The outcome is certain, so an error below only costs the explanation.
 	if empty, _ := ops.IsEmptyGroup(o); empty && state == "Offline" {
-		return exit.Errorf(exit.Failure, "%s has no resources, so it stays Offline: add one with clusctl resource create", subject)
+		return exit.Errorf(exit.Failure, "%s %w", subject, errEmptyGroup)
 	}
 	var cause strings.Builder
 	if x, _ := explainObject(c, o); x != nil {

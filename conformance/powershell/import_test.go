@@ -66,3 +66,13 @@ func TestBrokenClusctl(t *testing.T) {
 		$env:CLUSCTL_PATH = '/bin/false'
 		Assert-Failure { Get-Cluster } 'clusctl has ended without an answer*'`))
 }
+
+// Parallel runspaces load the module by themselves, and both names offer all cmdlets.
+func TestAutomaticImport(t *testing.T) {
+	mustOutput(t, pwsh(t, exec.Command, `
+		$types = 1..5 | ForEach-Object -Parallel { (Get-Command Get-Cluster).ImplementingType }
+		Assert-Same $types.Where({ $_ -eq $types[0] }).Count 5
+		$all = $types[0].Assembly.GetTypes().Where({ $_.IsDefined([Management.Automation.CmdletAttribute], $false) })
+		foreach ($name in 'Clusd', 'FailoverClusters') { Assert-Same (Import-Module $name -PassThru).ExportedCmdlets.Count $all.Count }`,
+		"XDG_CACHE_HOME="+t.TempDir()))
+}

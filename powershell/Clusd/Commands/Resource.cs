@@ -43,7 +43,7 @@ public sealed class AddClusterResourceCommand : ObjectCommand
 
 [Cmdlet(VerbsCommon.Remove, "ClusterResource", SupportsShouldProcess = true)]
 [Help("Stops and deletes a resource.", "Remove-ClusterResource web -Force",
-    Description = "Its dependents lose that dependency. Those that have no alternative to it are stopped.")]
+    Description = "Its dependents lose that dependency. Those that have no alternative to it are stopped, and stay offline.")]
 public sealed class RemoveClusterResourceCommand : RemoveCommand
 {
     private protected override void Run() => Each<ClusterResource>(Name, resource =>

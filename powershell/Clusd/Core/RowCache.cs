@@ -19,7 +19,7 @@ internal sealed class Row : Dictionary<string, JsonElement>
 /// forgets everything after a second, and whenever this process may have changed a cluster.
 internal sealed class RowCache
 {
-    const int MaxSingles = 4;
+    const int MaxSingles = 8;
     const int Lifetime = 1000; // milliseconds
     static long changes;
 

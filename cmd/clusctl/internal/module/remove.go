@@ -33,7 +33,7 @@ func RemoveResource(c *client.Client, o *client.Object, _ []string) error {
 }
 
 func stopAndDelete(c *client.Client, o *client.Object) error {
-	if err := stop(o); err != nil {
+	if err := stopForGood(c, o); err != nil {
 		return err
 	}
 	dependents, err := o.Dependents()
@@ -46,6 +46,33 @@ func stopAndDelete(c *client.Client, o *client.Object) error {
 		}
 	}
 	return o.Delete()
+}
+
+// stopForGood stops a resource, and keeps the dependents that stop with it offline. Otherwise the next
+// failover would start an application without its disk.
+func stopForGood(c *client.Client, o *client.Object) error {
+	now, err := o.ResourceState()
+	if err != nil {
+		return err
+	}
+	ran := map[string]bool{}
+	err = eachMember(c, now.GroupName, func(r *client.Object) error {
+		state, _, failed := r.State()
+		ran[r.Name] = state != "Offline"
+		return failed
+	})
+	if err != nil {
+		return err
+	}
+	if err = stop(o); err != nil {
+		return err
+	}
+	return eachMember(c, now.GroupName, func(r *client.Object) error {
+		if state, _, failed := r.State(); state != "Offline" || !ran[r.Name] {
+			return failed
+		}
+		return stop(r)
+	})
 }
 
 // stop repeats its request until the resource has stopped, because only requests advance the time

@@ -5,6 +5,7 @@ $owner = $group.OwnerNode
 
 $received = Start-Job { $using:group | Get-ClusterResource } | Receive-Job -Wait -AutoRemoveJob
 Assert-Like ($received | Out-String) '*web*Online*Shop*Generic Application*'
+Assert-Same ($received.State -eq 'Online') $true
 Assert-Same ($received | Get-ClusterGroup).Id $group.Id
 Assert-Same (@($group) * 8 | ForEach-Object -Parallel { "$($_.Name) $($_.State) $($_.OwnerNode.State) $($_ | Get-ClusterResource)" }) (@('Shop Online Up web') * 8)
 

@@ -15,7 +15,7 @@ Wait-Until { $second | Get-ClusterGroup | Where-Object { $_.Name -eq 'Shop' -and
 Remove-ClusterResource a -Force
 Assert-Same ((Get-ClusterResource web).State, (Get-ClusterResourceDependency web).DependencyExpression) 'Online ([b])'
 Remove-ClusterResource b -Force
-Assert-Same ($group | Get-ClusterResource | ForEach-Object { $_.Name, $_.State }) 'web Offline'
+Assert-Same ($group | Get-ClusterResource | ForEach-Object { $_.Name, $_.State, $_.PersistentState }) 'web Offline 0'
 
 # A resource that cannot be deleted is not stopped.
 Assert-Failure { Remove-ClusterResource 'Cluster Name' -Force } '*core resource*'
@@ -30,6 +30,7 @@ $web.RetryPeriodOnFailure = $web.RestartPeriod = 60000
 $null = Stop-ClusterGroup Shop -IgnoreLocked
 Assert-Failure { Start-ClusterResource web } '*has failed*'
 $web | Remove-ClusterResource -Force
+Assert-Like ($group | Start-ClusterGroup 3>&1) '*has no resources* Shop'
 $group | Remove-ClusterGroup -Force
 
 Assert-Same (Get-Cluster (Get-Cluster) -Domain ((Get-Cluster).Domain -replace '^$', 'example.com')).Id (Get-Cluster).Id

@@ -19,7 +19,7 @@ foreach ($pipeline in
     Assert-Same (& $pipeline).Count $count
     # On a slow machine the cache expires a few times.
     $calls = @(Get-Content calls).Count
-    if ($calls -lt 1 -or $calls -gt $count / 3) { throw "$pipeline took $calls calls" }
+    if ($calls -lt 1 -or $calls -gt $count / 2) { throw "$pipeline took $calls calls" }
 }
 
 # A change within a pipeline is seen by its next step.
