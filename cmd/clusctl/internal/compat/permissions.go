@@ -2,11 +2,13 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"clusd/clusdb/sd"
+	"clusd/cmd/clusctl/internal/principal"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
@@ -106,38 +108,15 @@ func changeEntries(aces []sd.ACE, sid sd.SID, mode string, mask sd.Mask) []sd.AC
 	return append(aces, entry)
 }
 
-// wellKnownSIDs has the accounts that are the same on every machine ([MS-DTYP] 2.4.2.4).
-var wellKnownSIDs = map[string]string{
-	`everyone`:                         "S-1-1-0",
-	`nt authority\network`:             "S-1-5-2",
-	`nt authority\authenticated users`: "S-1-5-11",
-	`nt authority\system`:              "S-1-5-18",
-	`nt authority\network service`:     "S-1-5-20",
-	`builtin\administrators`:           "S-1-5-32-544",
-	`builtin\users`:                    "S-1-5-32-545",
-	`builtin\guests`:                   "S-1-5-32-546",
-	`builtin\backup operators`:         "S-1-5-32-551",
-}
-
-// accountSID returns the SID of an account, which is a SID, a well-known name, or a name that this
-// machine can look up.
+// accountSID is principal.SID with the exit codes of cluster.exe.
 func accountSID(ctx context.Context, account string) (sd.SID, error) {
 	const noneMapped = 1332 // ERROR_NONE_MAPPED
-	for _, domain := range []string{"", `builtin\`, `nt authority\`} {
-		if sid, ok := wellKnownSIDs[domain+strings.ToLower(account)]; ok {
-			return sd.ParseSID(sid)
-		}
-	}
-	sid := strings.ToUpper(account)
-	if !strings.HasPrefix(sid, "S-1-") {
-		var err error
-		if sid, err = lookupAccount(ctx, account); err != nil {
-			return "", failf(noneMapped, "failed to look up the account %q: %v; give its SID instead", account, err)
-		}
-	}
-	parsed, err := sd.ParseSID(sid)
-	if err != nil {
+	sid, err := principal.SID(ctx, account)
+	switch {
+	case errors.Is(err, principal.ErrUnknown):
+		return "", failf(noneMapped, "%v", err)
+	case err != nil:
 		return "", exit.With(exit.Usage, err)
 	}
-	return parsed, nil
+	return sid, nil
 }
