@@ -30,6 +30,15 @@ func (o *Object) AddGroup(group *Object) error {
 	return reword(o.with(169, group), invalidState, waitCycle+" (ERROR_INVALID_STATE, 5023)")
 }
 
+// AddFreeGroup is like AddGroup, but the server refuses a group that is in a set already.
+func (o *Object) AddFreeGroup(group *Object) error { return o.with(167, group) }
+
+// AddSetDependency makes the group set start after another. Neither may be empty.
+func (o *Object) AddSetDependency(provider *Object) error { return o.with(171, provider) }
+
+// RemoveSetDependency undoes AddSetDependency.
+func (o *Object) RemoveSetDependency(provider *Object) error { return o.with(178, provider) }
+
 // LeaveGroupSet removes the group from its group set.
 func (o *Object) LeaveGroupSet() error {
 	return reword(o.Do(168), invalidState, "it is in no group set (ERROR_INVALID_STATE, 5023)")

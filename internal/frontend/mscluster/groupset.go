@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/proptable"
 	"clusd/internal/winproto/cim"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -21,9 +22,6 @@ const (
 	getProviderGroups = 0x08002d7d
 	getProviderSets   = 0x08002d81
 )
-
-// newerNames holds the properties of a group set that override an older one if they are stored.
-var newerNames = map[string]string{"StartupSetting": "ReadySetting", "StartupCount": "ReadyCount"}
 
 func groupSetTables() []*table {
 	t := objectTable("MSCluster_GroupSet", schema.ClassGroupSet)
@@ -55,17 +53,17 @@ func groupSetTables() []*table {
 
 // override returns the name of the stored property that overrides the named one, or "".
 func (c *call) override(set row, name string) (newer string, err error) {
-	if newerNames[name] == "" {
+	if newer = proptable.SetOverride(name); newer == "" {
 		return "", nil
 	}
 	err = c.View(func(tx *registry.Tx) error {
-		_, failed := tx.Value(set.Key, newerNames[name])
+		_, failed := tx.Value(set.Key, newer)
 		return failed
 	})
 	if errors.Is(err, registry.ErrNotFound) {
 		return "", nil
 	}
-	return newerNames[name], err
+	return newer, err
 }
 
 // effectiveColumn returns a column with the value of a property, or of the one that overrides it.

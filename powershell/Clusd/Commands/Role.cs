@@ -29,6 +29,7 @@ public abstract class RoleCommand : ObjectCommand
         Connection at = Connection;
         var spec = new { kind, Name, networkName, dnsName, runs, checkpoints, Addresses = StaticAddress, IgnoredNetworks = IgnoreNetwork, Disks = Storage };
         if (!Confirm(Name ?? at.GetCluster().Name, "Create and start the role", Change.Request(at, "add-role", spec))) return;
+        foreach (string path in checkpoints ?? []) ClusterCheckpoint.WarnUnlessFile(at, path);
         string role = at.Request("add-role", spec).GetString()!;
         try
         {

@@ -14,6 +14,11 @@ var parts = map[string]func(*client.Client, *client.Object) (any, error){
 	"owners":         owners,
 	"dependency":     dependency,
 	"dependency-ids": func(_ *client.Client, o *client.Object) (any, error) { return o.DependencyIDs() },
+	"checkpoints":    checkpoints,
+	"provider-set":   providerSet,
+	"group-sets":     groupSets,
+	"affinity-rules": affinityRules,
+	"fault-domains":  faultDomains,
 }
 
 func (r *reader) addPart(o *client.Object, part string) error {
