@@ -72,7 +72,11 @@ func TestAutomaticImport(t *testing.T) {
 	mustOutput(t, pwsh(t, exec.Command, `
 		$types = 1..5 | ForEach-Object -Parallel { (Get-Command Get-Cluster).ImplementingType }
 		Assert-Same $types.Where({ $_ -eq $types[0] }).Count 5
+		Assert-Like (Get-Help Get-Cluster).Synopsis 'Gets the cluster*'
 		$all = $types[0].Assembly.GetTypes().Where({ $_.IsDefined([Management.Automation.CmdletAttribute], $false) })
-		foreach ($name in 'Clusd', 'FailoverClusters') { Assert-Same (Import-Module $name -PassThru).ExportedCmdlets.Count $all.Count }`,
+		foreach ($name in 'Clusd', 'FailoverClusters') {
+			Import-Module $name -Force
+			Assert-Same (Get-Command -Module $name -ListImported).Count $all.Count
+		}`,
 		"XDG_CACHE_HOME="+t.TempDir()))
 }

@@ -79,6 +79,9 @@ func differences(name string, ours, theirs map[string]parameter) (list []string)
 		if sameType(got, want) {
 			got.Type = want.Type
 		}
+		if p == "CimSession" { // the examples on Microsoft's pages also call it -Cluster
+			want.Aliases += ",Cluster"
+		}
 		for fact, v := range map[string][2]string{
 			"type": {got.Type, want.Type}, "position": {got.Position, want.Position}, "aliases": {got.Aliases, want.Aliases},
 			"mandatory": {got.Mandatory, want.Mandatory}, "pipeline": {got.Pipeline, want.Pipeline},

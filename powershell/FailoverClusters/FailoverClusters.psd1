@@ -5,6 +5,7 @@
     Author            = 'The clusd authors'
     Description       = 'Offers the module Clusd to scripts that ask for FailoverClusters. Not for Windows.'
     PowerShellVersion = '7.5'
+    FormatsToProcess  = '../Clusd/Clusd.format.ps1xml'
     AliasesToExport   = @()
     VariablesToExport = @()
     FunctionsToExport = @()

@@ -26,6 +26,7 @@ $differences = foreach ($line in (Get-Content $PSScriptRoot/../types.tsv) -notli
     }
 }
 Assert-Same $differences @(
+    'ClusterAccessRule.IdentityReference is ClusterIdentity' # .NET has its own only on Windows
     'ClusterNetworkInterface.Node is PSObject' # it wraps a string, as the next line checks
     'ClusterVMMonitoredItem is missing'        # it belongs to Hyper-V
 )
