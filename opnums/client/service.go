@@ -17,6 +17,7 @@ import (
 // The methods of the service control manager ([MS-SCMR] 3.1.4).
 const (
 	opControlService = 1
+	opQueryService   = 6
 	opOpenManager    = 15
 	opOpenService    = 16
 	opStartService   = 19
@@ -26,6 +27,10 @@ type (
 	serviceOut struct {
 		Handle ndr.Handle
 		Status uint32
+	}
+	serviceStatusOut struct {
+		Service [7]uint32 // the second is the state
+		Status  uint32
 	}
 	serviceArgument struct {
 		Text *string `ndr:"unique"`
@@ -53,12 +58,8 @@ func StartService(ctx context.Context, cfg Config, host string, options []string
 // StopService is like StartService, but stops the service.
 func StopService(ctx context.Context, cfg Config, host string) error {
 	const mayStop, stop, notActive = 0x20, 1, Status(1062)
-	type controlOut struct {
-		Service [7]uint32
-		Status  uint32
-	}
 	return withService(ctx, cfg, host, mayStop, notActive, func(c *Client, service ndr.Handle) error {
-		_, err := call[controlOut](c, opControlService, &struct {
+		_, err := call[serviceStatusOut](c, opControlService, &struct {
 			Service ndr.Handle
 			Control uint32
 		}{service, stop})

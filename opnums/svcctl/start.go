@@ -1,6 +1,7 @@
 package svcctl
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +25,7 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	if state := c.status().State; state != stopped {
 		if state == running && has("cq") { // a quarantined node counts as running
 			c.changes = []string{"quarantine of " + c.Node}
-			c.clearQuarantine()
+			c.clearQuarantine(c.rpc.Context())
 		}
 		return errAlreadyRunning
 	}
@@ -50,11 +51,11 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	return nil
 }
 
-func (c *call) clearQuarantine() {
-	c.mu.RLock()
-	readmit := c.readmit
-	c.mu.RUnlock()
-	readmit(c.rpc.Context())
+func (s *Service) clearQuarantine(ctx context.Context) {
+	s.mu.RLock()
+	readmit := s.readmit
+	s.mu.RUnlock()
+	readmit(ctx)
 }
 
 // beginStart marks a stopped node as starting. It returns false if the node is not stopped.

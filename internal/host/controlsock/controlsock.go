@@ -23,6 +23,10 @@ const (
 	DefaultDir = "/var/lib/clusd"
 )
 
+// ServiceName is a second socket beside it. It leads to the interface of package service in the same
+// way, also while the node is stopped.
+const ServiceName = "service.sock"
+
 // Route is the request that starts ClusAPI, as a pattern of http.ServeMux.
 const Route = "GET /clusapi"
 

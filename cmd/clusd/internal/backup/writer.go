@@ -36,7 +36,7 @@ type Component struct {
 
 // excluded matches the files in a node's directory that must never be put back: the replica, its
 // earlier versions, the unencrypted key, and the state of running processes.
-var excluded = [...]string{"db", "db.*", "control.sock", "clusd.pid", "succession.json", "run"}
+var excluded = [...]string{"db", "db.*", "control.sock", "service.sock", "clusd.pid", "succession.json", "run"}
 
 // Describe returns the writer of a node. Its name and ID are those of Windows' cluster writer.
 func Describe(c *config.Config) *Writer {

@@ -15,7 +15,7 @@ import (
 	"clusd/internal/frontend/csvp"
 )
 
-// cleanup decides on the MS-CSVP call that removes a machine's membership. The call succeeds on an
+// cleanup decides on a client's call that removes a machine's membership. The call succeeds on an
 // evicted node, which has already renamed its database. On a member it succeeds only if the cluster
 // is being removed: it has no roles, and it was shut down or has no other node.
 //
@@ -34,9 +34,15 @@ func newCleanup() *cleanup {
 	return &cleanup{requests: make(chan chan error), done: make(chan struct{}), veto: errNotEvicted}
 }
 
-var (
-	errNotEvicted    = fmt.Errorf("the node is a member of its cluster: evict it first: %w", csvp.ErrMember)
-	errOthersLeaving = fmt.Errorf("the eviction of the other nodes is not complete: %w", csvp.ErrMember)
+// memberError is a reason why a node stays a member.
+type memberError string
+
+func (e memberError) Error() string { return string(e) }
+func (memberError) Unwrap() error   { return csvp.ErrMember }
+
+const (
+	errNotEvicted    = memberError("the node is a member of its cluster: evict it first; if that is done, start it so that it learns")
+	errOthersLeaving = memberError("the eviction of the other nodes is not complete")
 )
 
 const (
@@ -105,6 +111,11 @@ func (r *runningNode) vetoRemoval() error {
 	default:
 		return errOthersLeaving
 	}
+	return r.vetoRoles()
+}
+
+// vetoRoles returns nil if the cluster has no roles.
+func (r *runningNode) vetoRoles() error {
 	return r.db.Local(func(tx *registry.Tx) error {
 		groups, err := schema.Objects(tx, schema.ClassGroup)
 		for _, g := range groups {
@@ -113,7 +124,7 @@ func (r *runningNode) vetoRemoval() error {
 				return e
 			}
 			if flags&schema.FlagCore == 0 {
-				return fmt.Errorf("the cluster still has the group %s: delete it first: %w", g.Name, csvp.ErrMember)
+				return memberError("the cluster still has the group " + g.Name + ": delete it first")
 			}
 		}
 		return err
@@ -133,7 +144,7 @@ func (k *cleanup) vetoStopped(c *config.Config) error {
 		return k.veto
 	}
 	if now, err := os.Stat(c.DatabaseDir()); err != nil || !os.SameFile(now, k.database) {
-		return fmt.Errorf("the database was replaced after the node stopped: %w", csvp.ErrMember)
+		return memberError("the database was replaced after the node stopped")
 	}
 	return nil
 }

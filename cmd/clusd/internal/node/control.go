@@ -39,22 +39,31 @@ type controlServer struct {
 	profiler *profiler
 }
 
-// startControl opens the control socket.
-func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers) (*controlServer, error) {
-	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
+// listenLocally opens a socket that only this user can use. The caller removes its file.
+func listenLocally(path, name string) (net.Listener, error) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, exit.Errorf(exit.Access, "remove the old %s: %w", name, err)
 	}
-	dir, short, err := controlsock.ShortPath(c.ControlFile())
+	dir, short, err := controlsock.ShortPath(path)
 	if err != nil {
-		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
+		return nil, exit.Errorf(exit.Access, "listen on the %s: %w", name, err)
 	}
 	ln, err := net.Listen("unix", short)
 	if err == nil {
-		ln.(*net.UnixListener).SetUnlinkOnClose(false) // stop removes the socket by its real path
-		err = os.Chmod(c.ControlFile(), 0o600)
+		ln.(*net.UnixListener).SetUnlinkOnClose(false) // the short path is no longer valid then
+		err = os.Chmod(path, 0o600)
 	}
 	if err = errors.Join(err, dir.Close()); err != nil {
-		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
+		return nil, exit.Errorf(exit.Access, "listen on the %s: %w", name, err)
+	}
+	return ln, nil
+}
+
+// startControl opens the control socket.
+func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers) (*controlServer, error) {
+	ln, err := listenLocally(c.ControlFile(), "control socket")
+	if err != nil {
+		return nil, err
 	}
 	mux := http.NewServeMux()
 	var eng *engine.Engine // a witness has none

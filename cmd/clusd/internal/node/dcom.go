@@ -22,22 +22,15 @@ import (
 	"clusd/internal/winproto/wmi"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
-	"clusd/opnums/admin"
-	"clusd/opnums/svcctl"
 )
 
 // dcomService serves DCOM on the endpoint mapper's port. Objects are called on that port too, and
 // not on the RPC port, because a stopped or evicted node must still answer the cleanup call.
 type dcomService struct {
-	c       *config.Config
-	service *svcctl.Service // knows the cluster's security descriptor, also after the node has stopped
-	server  *dcom.Server
-	csvp    *csvp.Server
-	cleanup *cleanup
-	stay    bool // the process outlives the node, which a cleanup needs
-
-	running atomic.Pointer[runningNode] // nil while the node is stopped
-	recent  atomic.Pointer[logging.Recent]
+	*serviceControl
+	server *dcom.Server
+	csvp   *csvp.Server
+	recent atomic.Pointer[logging.Recent]
 }
 
 // runningNode holds the parts of a node from the start of its RPC server until it stops.
@@ -53,7 +46,7 @@ func (s *Service) openDCOM(c *config.Config, logs *logging.Loggers) []*msrpc.Int
 	if !c.Management {
 		return nil
 	}
-	d := &dcomService{c: c, service: s.service, cleanup: newCleanup(), stay: s.stay}
+	d := &dcomService{serviceControl: s.control}
 	d.recent.Store(logs.Recent)
 	d.csvp = csvp.New(csvp.Config{
 		Node: d, NodeName: c.NodeName, Dir: c.ReportsDir(), Share: smb.ShareName,
@@ -91,16 +84,10 @@ func (d *dcomService) namesOf(local net.Addr) []string {
 	return nil
 }
 
-// attach makes the service use a running node until detach is called. d may be nil.
-func (d *dcomService) attach(r *runningNode, logs *logging.Loggers) (detach func()) {
-	if d == nil {
-		return func() {}
-	}
-	d.recent.Store(logs.Recent)
-	d.running.Store(r)
-	return func() {
-		d.running.Store(nil)
-		d.cleanup.noteStop(r, d.c)
+// useLog makes the service read the log of the node that starts. d may be nil.
+func (d *dcomService) useLog(logs *logging.Loggers) {
+	if d != nil {
+		d.recent.Store(logs.Recent)
 	}
 }
 
@@ -110,11 +97,6 @@ func (d *dcomService) close() {
 		d.csvp.Close()
 		d.server.Close()
 	}
-}
-
-// Access implements csvp.Node.
-func (d *dcomService) Access(ctx context.Context, id *auth.Identity) admin.Level {
-	return admin.LevelOfAccount(d.service.ClusterSecurity(ctx), id.SID, id.Groups)
 }
 
 // Log implements csvp.Node.

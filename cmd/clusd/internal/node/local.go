@@ -10,10 +10,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
-	"clusd/clusdb/sd"
+	"clusd/cmd/clusd/internal/servicerpc"
 	"clusd/internal/host/controlsock"
 	"clusd/msrpc"
-	"clusd/msrpc/auth"
 )
 
 // startGrace is how long after its start a node that is not active yet keeps local clients waiting.
@@ -46,15 +45,17 @@ func (l *localClients) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	starting, cancel := context.WithDeadline(r.Context(), t.began.Add(startGrace))
 	defer cancel()
 	_ = t.db.WaitReady(starting) // each call checks the node's state
+	admitRoot(w, t.server, t.from, t.audit)
+}
+
+// admitRoot passes the connection of a request to server, if it comes from root.
+func admitRoot(w http.ResponseWriter, server *msrpc.Server, from localAddr, audit zerolog.Logger) {
 	conn, caller, err := controlsock.Accept(w)
 	if err != nil {
-		t.audit.Warn().Err(err).Str("user", caller).Stringer("remote", t.from).Msg("authentication refused")
+		audit.Warn().Err(err).Str("user", caller).Stringer("remote", from).Msg("authentication refused")
 		return
 	}
-	// Root has the token of SYSTEM on Windows. The cluster's descriptor decides what that may do.
-	t.server.ServeLocal(localConn{conn, t.from}, &auth.Identity{
-		User: caller, SID: sd.System.String(), Groups: []string{auth.SIDAdministrators, auth.SIDEveryone, auth.SIDAuthenticatedUsers},
-	})
+	server.ServeLocal(localConn{conn, from}, servicerpc.Root(caller))
 }
 
 // localAddr is the address of local clients in the audit log, which all nodes share.

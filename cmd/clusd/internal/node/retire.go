@@ -34,17 +34,9 @@ func setAside(c *config.Config, why string, log zerolog.Logger) error {
 	return nil
 }
 
-// cleanupRequests returns the channel of the clients' cleanup calls, or nil without DCOM.
-func (s *Service) cleanupRequests() <-chan chan error {
-	if s.dcom == nil {
-		return nil
-	}
-	return s.dcom.cleanup.requests
-}
-
 // cleanUp renames the database of the stopped node for a client, if that is allowed.
 func (s *Service) cleanUp(c *config.Config, log zerolog.Logger) error {
-	if err := s.dcom.cleanup.vetoStopped(c); err != nil {
+	if err := s.control.cleanup.vetoStopped(c); err != nil {
 		return err
 	}
 	return setAside(c, "removed", log)
@@ -59,11 +51,11 @@ func lingerSocket(c *config.Config) string { return filepath.Join(c.Dir, "linger
 
 // linger keeps the endpoint mapper's port open for a while after the database has been renamed.
 func (s *Service) linger(ctx context.Context, c *config.Config, log zerolog.Logger) {
-	if s.dcom == nil {
+	if s.control == nil {
 		return
 	}
-	close(s.dcom.cleanup.done)
-	if !s.stay {
+	close(s.control.cleanup.done)
+	if !s.stay || s.dcom == nil {
 		return
 	}
 	_ = os.Remove(lingerSocket(c)) // left by a process that was killed

@@ -136,7 +136,8 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	}
 	readmit := func(ctx context.Context) { clearQuarantine(ctx, node.engine, self, log) }
 	defer svc.service.Run(db, stop, readmit)()
-	defer svc.dcom.attach(&runningNode{db: db, engine: node.engine, stop: stop}, logs)()
+	svc.dcom.useLog(logs)
+	defer svc.control.attach(&runningNode{db: db, engine: node.engine, stop: stop})()
 	rpc, err := startServer(c, c.RPCPort, "rpc.port", msrpc.Config{
 		Interfaces: interfaces,
 		Mechanisms: svc.mechanisms, Logger: log, Audit: logs.Audit, Refused: svc.metrics.CountRefusal,

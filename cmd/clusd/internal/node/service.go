@@ -20,6 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/logon"
 	"clusd/cmd/clusd/internal/metrics"
+	"clusd/cmd/clusd/internal/servicerpc"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/accounts"
@@ -42,6 +43,8 @@ type Service struct {
 	mechanisms      map[uint8]auth.Mechanism // shared by all servers
 	epm             *rpcServer               // nil: not open yet
 	service         *svcctl.Service
+	control         *serviceControl
+	closeSocket     func()       // nil unless the service socket is open
 	dcom            *dcomService // nil without windows.management
 	smb             smbService
 	cim             atomic.Pointer[mscluster.Server] // nil without windows.management, and while the node is stopped
@@ -80,8 +83,12 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 		Node: c.NodeName, Path: path, Process: uint32(os.Getpid()), Start: func(o svcctl.Options) { s.starts <- o },
 		Logger: logs.For("opnums"), Audit: logs.Audit, ServicesRoot: servicesRoot,
 	})
+	if s.control, err = newServiceControl(c, s.service, s.stay); err != nil {
+		return err
+	}
 	interfaces := []*msrpc.Interface{msrpc.NewEndpointMapper(&s.endpoints), s.service.Interface}
 	all := append(s.openDCOM(c, logs), interfaces...) // DCOM's are not in the endpoint map, as on Windows
+	all = append(all, servicerpc.New(s.control, c.EPMPort, logs.Audit))
 	if s.dcom != nil {
 		s.stopRemembering = s.rememberAccess()
 	}
@@ -95,11 +102,16 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	if err == nil {
 		register(&s.endpoints, s.epm.port, interfaces)
 		s.openSMB(c, logs)
+		s.closeSocket, err = serveServiceSocket(c, s.epm.server, logs.Audit)
 	}
 	return err
 }
 
 func (s *Service) close() {
+	if s.closeSocket != nil {
+		s.closeSocket()
+		s.closeSocket = nil
+	}
 	s.dcom.close()
 	if s.stopRemembering != nil {
 		s.stopRemembering()
@@ -127,7 +139,7 @@ func (s *Service) wait(ctx context.Context, c *config.Config, log zerolog.Logger
 			return false, err
 		case s.options = <-s.starts:
 			return true, nil
-		case answer := <-s.cleanupRequests():
+		case answer := <-s.control.cleanup.requests:
 			err := s.cleanUp(c, log)
 			if answer <- err; err == nil {
 				s.linger(ctx, c, log)
