@@ -35,14 +35,20 @@ func (a *app) useLocalNode(cfg *client.Config) error {
 	if named || path == "none" || path == "" && a.getenv("CLUSCTL_PROFILE") != "" {
 		return exit.Usagef(noCluster)
 	}
-	if path == "" {
-		var err error
-		if path, err = socketOf(a.nodeConfig); err != nil {
-			return err
-		}
+	path, err := a.controlSocket()
+	if err != nil {
+		return err
 	}
 	cfg.Nodes, cfg.Local = []string{"this node"}, localDialer(path)
 	return nil
+}
+
+// controlSocket returns the path of the control socket of this machine's node.
+func (a *app) controlSocket() (string, error) {
+	if path := a.getenv("CLUSCTL_SOCKET"); path != "" {
+		return path, nil
+	}
+	return socketOf(a.nodeConfig)
 }
 
 // socketOf returns the control socket of the node that has the given configuration file.

@@ -29,8 +29,8 @@ type lab struct {
 	clusctl  string
 }
 
-// spy stands in for clusctl. It records its arguments in a file beside it.
-const spy = "#!/bin/sh\nprintf '%%s\\n' \"$*\" >> \"$0.log\"\nexec '%s' \"$@\"\n"
+// spy stands in for a program, and records its arguments in a file.
+const spy = "#!/bin/sh\nprintf '%%s\\n' \"$*\" >> '%s/spy.log'\nexec '%s' \"$@\"\n"
 
 func newLab(t *testing.T) *lab {
 	t.Helper()
@@ -39,7 +39,9 @@ func newLab(t *testing.T) *lab {
 	var err error
 	l.clusctl, err = nodes.Clusctl()
 	must(t, err)
-	must(t, os.WriteFile(l.dir+"/spy", fmt.Appendf(nil, spy, l.clusctl), 0o755))
+	must(t, os.WriteFile(l.dir+"/spy", fmt.Appendf(nil, spy, l.dir, l.clusctl), 0o755))
+	must(t, os.Rename(l.dir+"/bin/ssh", l.dir+"/ssh"))
+	must(t, os.WriteFile(l.dir+"/bin/ssh", fmt.Appendf(nil, spy, l.dir, l.dir+"/ssh"), 0o755))
 	l.share = storetest.Samba(t, storetest.Host{IP: nodes.ClientAddress(0), Do: l.machines.Network.Do})
 	return l
 }
@@ -103,10 +105,13 @@ func TestThreeNodes(t *testing.T) {
 		{"WhatIf", l.whatIf},
 		{"hostile names", l.hostileNames},
 		{"move and drain", l.moveAndDrain},
+		{"local defaults", l.localDefaults},
+		{"stop and start", l.restartAsRoot},
 		{"witness", l.setWitness},
 		{"evict", l.evict},
 		{"Test-Clusd.ps1", l.checklist},
 		{"Add-ClusterNode", l.addNode},
+		{"Remove-Cluster", l.remove},
 		{"no secret in arguments", l.noSecrets},
 	} {
 		if !t.Run(step.name, step.run) && i < 2 {
@@ -176,9 +181,12 @@ func (l *lab) whatIf(t *testing.T) {
 		"Remove-ClusterResourceDependency web ip", "Stop-ClusterResource web", "Stop-ClusterGroup Shop", "Move-ClusterGroup Shop",
 		"Remove-ClusterResource web -Force", "Remove-ClusterGroup Shop -RemoveResources -Force",
 		"Suspend-ClusterNode node2 -Drain", "Remove-ClusterNode node3 -Force", "Set-ClusterQuorum -FileShareWitness $env:LAB",
+		"New-Cluster OTHER", "Add-ClusterNode node4", "Test-Cluster", "Set-ClusterLog -Level 5", "Update-ClusterFunctionalLevel -Force",
+		"Stop-ClusterNode node2", "Stop-Cluster -Force", "Remove-Cluster -Force", "Clear-ClusterNode node2 -Force",
 	}
 	before := state()
-	out := l.onNode(t, strings.Join(commands, " -WhatIf\n")+" -WhatIf")
+	must(t, os.WriteFile(l.dir+"/changes.ps1", []byte("[CmdletBinding(SupportsShouldProcess)] param()\n"+strings.Join(commands, "\n")), 0o644))
+	out := l.onNode(t, "./changes.ps1 -WhatIf")
 	equal(t, state(), before)
 	if n := strings.Count(out, "What if:"); n != len(commands) {
 		t.Errorf("%d of %d cmdlets said what they would do:\n%s", n, len(commands), out)
@@ -282,9 +290,7 @@ func (l *lab) evict(t *testing.T) {
 
 func (l *lab) addNode(t *testing.T) {
 	t.Helper()
-	// An evicted node sets its database aside only when its lease has ended.
-	nodes.Wait(t, func() error { return l.machines.Hosts[2].Command("test", "!", "-e", "/var/lib/clusd/db").Run() })
-	l.run(t, l.machines.Command, `Add-ClusterNode -Name node3 -NoStorage`)
+	l.run(t, l.machines.Command, `Clear-ClusterNode node3 -Force; Add-ClusterNode -Name node3 -NoStorage`)
 	l.expect(t, "node list", "node3 Up")
 	l.onNode(t, `Test-Cluster -ReportName report.html`)
 	report, err := os.ReadFile(l.dir + "/report.html")
@@ -294,36 +300,44 @@ func (l *lab) addNode(t *testing.T) {
 	}
 }
 
-// checklist runs the script that was written for Microsoft's module, as a remote client.
 func (l *lab) checklist(t *testing.T) {
+	t.Helper()
+	sameLines(t, "skipped.txt", l.runChecklist(t, "10.79.0.1", "")["skip"])
+}
+
+// runChecklist runs the script that was written for Microsoft's module, as a remote client. It
+// returns the steps by their results.
+func (l *lab) runChecklist(t *testing.T, cluster, options string) map[string][]string {
 	t.Helper()
 	table := filepath.Join(l.dir, "table.md")
 	out := l.run(t, l.machines.Command, `
-		& $env:SCRIPT -Cluster 10.79.0.1 -ConfirmThrowAway 10.79.0.1 -FreeAddress 10.79.0.102 -Path $env:TABLE
+		& $env:SCRIPT -Cluster $env:NAME -ConfirmThrowAway $env:NAME -FreeAddress 10.79.0.102 -Path $env:TABLE `+options+`
 		exit $LASTEXITCODE`,
-		"SCRIPT="+inRepository(t, "packaging/windows/Test-Clusd.ps1"), "TABLE="+table, "CLUSCTL_USER=admin", "CLUSCTL_PASSWORD="+password)
+		"SCRIPT="+inRepository(t, "packaging/windows/Test-Clusd.ps1"), "TABLE="+table, "NAME="+cluster,
+		"CLUSCTL_USER=admin", "CLUSCTL_PASSWORD="+password)
 	if strings.Contains(out, "Cleanup failed") {
 		t.Error(out)
 	}
 	text, err := os.ReadFile(table)
 	must(t, err)
-	var skipped []string
+	results := map[string][]string{}
 	for line := range strings.Lines(string(text)) {
-		if cells := strings.Split(strings.Trim(line, "| \n"), " | "); len(cells) == 3 && cells[1] == "skip" {
-			skipped = append(skipped, cells[0]+" "+cells[2])
+		if cells := strings.Split(strings.Trim(line, "| \n"), " | "); len(cells) == 3 {
+			results[cells[1]] = append(results[cells[1]], cells[0]+" "+cells[2])
 		}
 	}
-	sameLines(t, "skipped.txt", skipped)
 	t.Log(out[strings.LastIndex(out, "\n")+1:])
+	return results
 }
 
 func (l *lab) noSecrets(t *testing.T) {
 	t.Helper()
 	text, err := os.ReadFile(l.dir + "/spy.log")
 	must(t, err)
-	for part, want := range map[string]bool{"cluster create": true, "quorum witness": true, password: false, string(l.share.Location.Key): false} {
+	// The two commands get the secrets. No quoting changes that part of the password.
+	for part, want := range map[string]bool{"module serve": true, "'user' 'add'": true, strings.Fields(password)[1]: false, string(l.share.Location.Key): false} {
 		if strings.Contains(string(text), part) != want {
-			t.Errorf("%q is among the arguments of clusctl: %v", part, !want)
+			t.Errorf("%q is among the arguments of clusctl or ssh: %v", part, !want)
 		}
 	}
 }

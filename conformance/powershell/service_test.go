@@ -3,31 +3,137 @@
 package powershell
 
 import (
-	"errors"
+	"os"
+	"strings"
+	"syscall"
 	"testing"
-
-	"clusd/conformance/nodes"
 )
 
-// TestStopAndStart stops and starts a node, and then the cluster, from a workstation.
+// heldStop is a Generic Script that cannot stop while the file "hold" is beside it.
+const heldStop = `#!/bin/sh
+case $1 in
+online) touch "$0.$(hostname)" ;;
+offline | terminate) while [ -e "${0%/*}/hold" ]; do sleep 0.1; done; rm -f "$0.$(hostname)" ;;
+isalive) test -e "$0.$(hostname)" ;;
+*) exit 3 ;;
+esac
+`
+
+const stopsAndStarts = `
+	function Assert-Up { Assert-Same (Get-ClusterNode).State 'Up Up Up' }
+	Assert-Failure { Stop-ClusterNode node9 } '*node9*'
+	Assert-Same (Stop-ClusterNode node3 -Confirm:$false | Start-ClusterNode).State Up
+	$null = Stop-ClusterNode node1 -Wait 0
+	Assert-Same (Start-ClusterNode node1 -Cluster LAB).State Up
+
+	foreach ($name in @{}, @{ Name = 'LAB' }, @{ Name = 'node2' }) {
+		Stop-Cluster -Force
+		Assert-Same (Start-Cluster @name | Get-ClusterNode).State 'Up Up Up'
+	}
+
+	Stop-Cluster LAB -Force
+	Assert-Same (Start-ClusterNode node1 -WarningVariable warned).State Joining
+	Assert-Like $warned '*waits for other nodes*'
+	Assert-Same (Start-ClusterNode node2, node3).State 'Up Up'
+
+	$null = Start-ClusterGroup Held
+	$null = New-Item hold
+	Stop-Cluster -Force -Wait 0
+	Wait-Until { (Get-ClusterResource held).State -eq 'OfflinePending' }
+	Remove-Item hold
+	$null = Start-Cluster
+	Assert-Up
+
+	# The last node that the cluster needs keeps running.
+	$null = Stop-ClusterNode node3, node2, node1 -Wait 0 -ErrorAction SilentlyContinue -ErrorVariable refused
+	Assert-Like $refused '*would lose quorum*'
+	Assert-Same (Get-ClusterGroup Held) Held
+	$null = Start-Cluster
+	Assert-Up`
+
+// TestStopAndStart stops and starts nodes and the cluster, with an account and as root without one.
 func TestStopAndStart(t *testing.T) {
 	l := newLab(t)
 	l.create(t)
-	l.addRole(t)
-
-	l.run(t, l.machines.Command, `$null = Stop-ClusterNode node3 -Confirm:$false`)
-	l.expect(t, "node list", "node3 Down")
-	l.run(t, l.machines.Command, `$null = Start-ClusterNode node3`)
-	l.expect(t, "node list", "node3 Up")
-
-	l.run(t, l.machines.Command, `Stop-Cluster -Force`)
-	nodes.Wait(t, func() error {
-		if _, err := l.ask("node", "list"); err == nil {
-			return errors.New("node1 still answers")
-		}
-		return nil
+	must(t, os.WriteFile(l.dir+"/held", []byte(heldStop), 0o755))
+	l.onNode(t, `Add-ClusterGroup Held | Add-ClusterResource held -Type 'Generic Script' | Set-ClusterParameter ScriptFilepath $env:LAB/held`)
+	for _, m := range l.machines.Hosts {
+		m.Must(t, "systemctl stop ssh") // none of this needs it
+	}
+	t.Run("workstation", func(t *testing.T) { l.run(t, l.machines.Command, stopsAndStarts) })
+	t.Run("root", func(t *testing.T) { l.onNode(t, stopsAndStarts) })
+	t.Run("a node is off", func(t *testing.T) {
+		l.run(t, l.machines.Command, `Stop-Cluster -Force`)
+		must(t, l.machines.Hosts[0].CutPower())
+		const start = `
+			Assert-Same (Start-Cluster -WarningVariable warned | Get-ClusterNode | Sort-Object Name).State 'Down Up Up'
+			Assert-Like $warned '*not started: node1*'`
+		l.run(t, l.machines.Command, start)
+		l.run(t, l.machines.Hosts[1].Command, `
+			Assert-Same (Stop-ClusterNode node1).State Down
+			Assert-Failure { Remove-Cluster -Force } '*node1*evict that node*'
+			Stop-Cluster -Force`+start)
 	})
-	l.run(t, l.machines.Command, `$null = Start-Cluster`)
-	nodes.Wait(t, func() error { return l.check([]string{"node", "list"}, "node1 Up", "node2 Up", "node3 Up") })
-	nodes.Wait(t, func() error { return l.check([]string{"group", "list"}, "Shop Online") })
+}
+
+// TestRemoveAndRebuild clears nodes that were evicted while they were stopped, removes the cluster,
+// and builds one of the same name as FailoverClusterDsc does.
+func TestRemoveAndRebuild(t *testing.T) {
+	l := newLab(t)
+	l.create(t)
+	l.run(t, l.machines.Command, `
+		function Test-Database { (ssh node3 ls /var/lib/clusd) -contains 'db' }
+		Stop-ClusterNode node3 | Remove-ClusterNode -Force
+		& { [CmdletBinding(SupportsShouldProcess)] param() Clear-ClusterNode node3 -Force } -WhatIf
+		Assert-Same (Test-Database) True
+		Clear-ClusterNode 10.79.0.3 -Force
+		Assert-Same (Test-Database) False
+		& { [CmdletBinding(SupportsShouldProcess)] param() Add-ClusterNode node3; New-Cluster OTHER -Node node3 } -WhatIf
+		Assert-Same (Test-Database) False
+
+		$null = Add-ClusterNode node3
+		ssh node3 systemctl stop clusd
+		Remove-ClusterNode node3 -Force
+		Clear-ClusterNode node3 -Force
+		Assert-Same (Test-Database) False
+
+		Remove-Cluster LAB -Force
+		Assert-Same (clusctl login list -o name) ''`)
+	l.onNode(t, `
+		$null = New-Cluster -Name LAB -Node NODE1 -NoStorage -Force -StaticAddress 10.79.0.100/24 -IgnoreNetwork 10.1.0.0/16
+		Assert-Same (Add-ClusterNode -Name NODE2, NODE3 -Cluster LAB -NoStorage).State 'Up Up'`)
+}
+
+// TestWholeChecklist gives Test-Clusd.ps1 all that its steps need.
+func TestWholeChecklist(t *testing.T) {
+	l := newLab(t)
+	l.sharedDisk(t, "data")
+	l.serveDHCP(t)
+	must(t, os.WriteFile(l.dir+"/script", []byte(heldStop), 0o755))
+	for _, m := range l.machines.Hosts {
+		m.WriteFile(t, "/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep 86400\n")
+	}
+	l.create(t)
+	results := l.runChecklist(t, "LAB", "-ScriptPath $env:LAB/script -ServiceName idle -UseDisk -Dhcp -Destroy")
+	if len(results["pass"]) != 81 || results["skip"] != nil {
+		t.Errorf("%d steps have passed, and these were skipped:\n%s", len(results["pass"]), strings.Join(results["skip"], "\n"))
+	}
+	for _, m := range l.machines.Hosts {
+		m.Must(t, "test ! -e /var/lib/clusd/db")
+	}
+}
+
+// serveDHCP runs a DHCP server on the workstation.
+func (l *lab) serveDHCP(t *testing.T) {
+	t.Helper()
+	const config = "authoritative; subnet 10.79.0.0 netmask 255.255.255.0 { range 10.79.0.150 10.79.0.159; }"
+	must(t, os.WriteFile(l.dir+"/dhcpd.conf", []byte(config), 0o644))
+	must(t, os.WriteFile(l.dir+"/leases", nil, 0o644))
+	server := l.machines.Command("dhcpd", "-f", "-q", "--no-pid", "-cf", l.dir+"/dhcpd.conf", "-lf", l.dir+"/leases")
+	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, server.Start())
+	t.Cleanup(func() {
+		_ = server.Process.Kill()
+		_ = server.Wait() // it was killed
+	})
 }

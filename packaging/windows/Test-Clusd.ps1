@@ -204,7 +204,7 @@ function Test-Running {
 }
 
 function Test-GroupSets {
-    Step 'New-ClusterGroupSet' { New-ClusterGroupSet @cim -Name $set; New-ClusterGroupSet @cim -Name $set2 }
+    Step 'New-ClusterGroupSet' { New-ClusterGroupSet @cim -Name $set; New-ClusterGroupSet @cim -Name $set2 -Group $group2 }
     Step 'Set-ClusterGroupSet' { Set-ClusterGroupSet @cim -Name $set -StartupDelay 7 }
     Step 'Get-ClusterGroupSet' { Expect { (Get-ClusterGroupSet @cim -Name $set).StartupDelay -eq 7 } 0 }
     Step 'Add-ClusterGroupToSet' { Add-ClusterGroupToSet @cim -Name $set -Group $group; Expect { (Get-ClusterGroupSet @cim -Name $set).GroupNames -contains $group } 0 }
