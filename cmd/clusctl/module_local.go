@@ -71,7 +71,7 @@ func (s *moduleSession) isCalled(ctx context.Context, a app, name string, byNode
 		return false
 	}
 	err = s.read(ctx, &a, func(c *client.Client) error {
-		if naming.Equal(name, "localhost") {
+		if naming.Equal(name, "localhost") || isHostName(name) { // Debian gives both a loopback address
 			node, failed := a.thisNode(ctx, c)
 			called = node != ""
 			return failed

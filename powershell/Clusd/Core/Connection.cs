@@ -82,7 +82,8 @@ internal sealed class Connection(string name, Cmdlet? caller, RowCache? cache = 
         if (reply.TryGetProperty("error", out JsonElement error)) throw Failure(error, reply.Text("output"));
         foreach (string line in reply.Text("notes").Lines())
         {
-            if (line.StartsWith("clusctl: ", StringComparison.Ordinal)) Warn(line.Without("clusctl: ").Without("warning: "));
+            string warning = line.Without("clusctl: ").Without("warning: ");
+            if (warning != line) Warn(warning);
             else caller?.WriteVerbose(line);
         }
         return reply;

@@ -18,7 +18,7 @@ $differences = foreach ($line in (Get-Content $PSScriptRoot/../types.tsv) -notli
         continue
     }
     $instances = $objects.Where({ $_ -is $type })
-    foreach ($member in -split $members) {
+    foreach ($member in (-split $members) -ne '') {
         $property, $want = $member -split '='
         $got = $type.GetProperty($property).PropertyType.Name
         if ($got -ne $want) { "$name.$property is $got" }
