@@ -73,6 +73,7 @@ func TestAutomaticImport(t *testing.T) {
 		$types = 1..5 | ForEach-Object -Parallel { (Get-Command Get-Cluster).ImplementingType }
 		Assert-Same $types.Where({ $_ -eq $types[0] }).Count 5
 		Assert-Like (Get-Help Get-Cluster).Synopsis 'Gets the cluster*'
+		Assert-Same $env:COMPUTERNAME (hostname).Split('.')[0]
 		$all = $types[0].Assembly.GetTypes().Where({ $_.IsDefined([Management.Automation.CmdletAttribute], $false) })
 		foreach ($name in 'Clusd', 'FailoverClusters') {
 			Import-Module $name -Force

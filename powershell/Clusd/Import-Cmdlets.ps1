@@ -106,6 +106,9 @@ try {
 $loaded = $process.GetData('Clusd')
 if ($loaded.Hash -ne $hash) { throw 'Another version of the module Clusd is loaded, and cannot be unloaded. Start PowerShell again.' }
 
+# Scripts take this for the name of their node. Only Windows sets it.
+$env:COMPUTERNAME ??= [Environment]::MachineName.ToUpperInvariant()
+
 # With -Assembly, a second import of the same file would get no cmdlets.
 if ($loaded.Assembly.Location) { Import-Module $loaded.Assembly.Location } else { Import-Module -Assembly $loaded.Assembly }
 Export-ModuleMember -Cmdlet *
