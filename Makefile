@@ -131,7 +131,7 @@ $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...
 compat: releases
 sequences: $(if $(filter long,$(TAGS)),releases)
-powershell: pwsh
+powershell: pwsh witness-tools
 management witness: witness-tools
 postgresql: $(if $(filter long,$(TAGS)),newest-postgresql releases)
 console-test: build deps console-deps ## drive the web console with headless Chromium on three nodes (Node.js)
