@@ -31,9 +31,9 @@ const (
 	CleanUp      Action = "cleanup"
 )
 
-// Timeout returns the limit for a request. A cleanup waits until the node has stopped.
+// Timeout returns the limit for a request. Two actions wait until a node has stopped or left.
 func (a Action) Timeout() time.Duration {
-	if a == CleanUp {
+	if a == CleanUp || a == CheckRemoval {
 		return 2 * time.Minute
 	}
 	return 15 * time.Second

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -127,10 +128,33 @@ func (s *serviceControl) checkRemoval(ctx context.Context) error {
 	if err := r.db.Current(ctx); err != nil {
 		return err
 	}
-	if err := r.vetoRoles(); err != nil || s.stay {
+	if err := r.vetoRoles(); err != nil {
 		return err
 	}
-	return errors.New("clusd runs without --stay, so it cannot clean up after a shutdown: stop it, and delete its database")
+	if !s.stay {
+		return errors.New("clusd runs without --stay, so it cannot clean up after a shutdown: stop it, and delete its database")
+	}
+	return awaitEvictions(ctx, r.db)
+}
+
+// awaitEvictions waits until the nodes that are being evicted have left. In a shutdown they would
+// keep their databases.
+func awaitEvictions(ctx context.Context, db *clusdb.DB) error {
+	const noticeTime = 2 * time.Second // for a removed node to be told so
+	for end := time.Now(); ; {
+		status, err := db.Status()
+		if slices.ContainsFunc(status.Copies, func(c clusdb.CopyStatus) bool { return c.Leaving }) {
+			end = time.Now().Add(noticeTime)
+		}
+		if err != nil || !time.Now().Before(end) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return errOthersLeaving
+		case <-time.After(cleanupPoll):
+		}
+	}
 }
 
 // serveServiceSocket passes root's connections to server until stop is called. Unlike the control

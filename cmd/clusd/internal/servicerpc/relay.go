@@ -29,14 +29,16 @@ type relayed struct {
 	Request   service.Request `json:"request"`
 }
 
-func newChallenge(c *msrpc.Call) (any, error) { return c.Assoc.NewHandle(c.Interface, time.Now(), nil) }
+func (s *server) newChallenge(c *msrpc.Call) (any, error) {
+	return c.Assoc.NewHandle(c.Interface, time.Now().Add(s.life), nil)
+}
 
 // serveSigned answers a request from another node. The reply is neither signed nor encrypted, so it
 // has only the state.
 func (s *server) serveSigned(c *msrpc.Call) (any, error) {
 	from, r, err := s.verify(c.Stub)
 	if err == nil {
-		if issued, ok := c.Assoc.CloseHandle(r.Challenge, c.Interface); !ok || time.Since(issued.(time.Time)) > challengeLife {
+		if expiry, ok := c.Assoc.CloseHandle(r.Challenge, c.Interface); !ok || time.Now().After(expiry.(time.Time)) {
 			err = errors.New("the challenge is unknown, used or too old")
 		}
 	}

@@ -40,6 +40,7 @@ type Node interface {
 type server struct {
 	node  Node
 	port  uint16
+	life  time.Duration // of a challenge
 	audit zerolog.Logger
 
 	strangers zerolog.Logger // the audit log at a limited rate, because anyone can cause these lines
@@ -50,7 +51,7 @@ func New(node Node, port uint16, auditLog zerolog.Logger) *msrpc.Interface {
 	return &msrpc.Interface{
 		Name: "service", ID: *uuid.MustParse(service.InterfaceID), Major: 1, NumOps: service.NumOps,
 		MinLevel: auth.LevelPrivacy, Public: []uint16{service.OpChallenge, service.OpSigned},
-		Handler: &server{node, port, auditLog, auditLog.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Minute})},
+		Handler: &server{node, port, challengeLife, auditLog, auditLog.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Minute})},
 	}
 }
 
@@ -71,7 +72,7 @@ func (s *server) Serve(c *msrpc.Call) error {
 	serve := s.serveRequest
 	switch c.Opnum {
 	case service.OpChallenge:
-		serve = newChallenge
+		serve = s.newChallenge
 	case service.OpSigned:
 		serve = s.serveSigned
 	}
