@@ -12,6 +12,8 @@ import (
 	"clusd/cmd/clusctl/internal/assemble"
 	"clusd/cmd/clusctl/internal/logins"
 	"clusd/cmd/clusctl/internal/module"
+	"clusd/internal/api/control"
+	"clusd/internal/api/disks"
 	naming "clusd/internal/api/names"
 	validation "clusd/internal/api/report"
 	"clusd/opnums/client"
@@ -46,7 +48,7 @@ type validateRequest struct {
 }
 
 func (a *app) validateForModule(cmd *cobra.Command, r *validateRequest) error {
-	result, err := a.validateMachines(cmd.Context(), r.Node)
+	result, err := a.validateMachines(cmd.Context(), r)
 	if err != nil {
 		return err
 	}
@@ -66,12 +68,21 @@ func (a *app) validateForModule(cmd *cobra.Command, r *validateRequest) error {
 
 // validateMachines validates the cluster if all machines are its nodes. Otherwise it checks them
 // over ssh.
-func (a *app) validateMachines(ctx context.Context, machines []string) (*validation.Report, error) {
-	if len(machines) == 0 || a.areNodes(ctx, machines) {
+func (a *app) validateMachines(ctx context.Context, r *validateRequest) (*validation.Report, error) {
+	if len(r.Node) == 0 || a.areNodes(ctx, r.Node) {
 		result := &validation.Report{}
-		return result, a.run(ctx, func(c *client.Client) error { return runValidation(c, result) })
+		return result, a.run(ctx, func(c *client.Client) error {
+			if err := runValidation(c, result); err != nil {
+				return err
+			}
+			r.AddDiskList(result, func() (found []disks.Disk, err error) {
+				err = diskControl(c, control.ListDisks, control.None{}, &found)
+				return found, err
+			})
+			return nil
+		})
 	}
-	targets, err := parseTargets(machines)
+	targets, err := parseTargets(r.Node)
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func (a *app) serviceOperations() map[string]moduleOperation {
 		"stop-cluster": a.onServices(func(cmd *cobra.Command, c *lifecycle.Cluster, r *serviceRequest) (module.Row, error) {
 			return nil, c.Stop(cmd.Context(), r.Wait)
 		}),
-		"remove-cluster": a.removeCluster, "clear-node": decoded(a.clearNode),
+		"remove-cluster": a.removeCluster, "clear-node": decoded(a.clearNode), "add-addresses": answering(a, module.AddAddresses),
 		"log": decoded(a.logForModule), "tests": decoded(listChecks), "validate": decoded(a.validateForModule),
 		"level-can-rise": answering(a, module.LevelCanRise), "raise-level": answering(a, module.RaiseLevel),
 	}
@@ -220,7 +220,8 @@ func (a *app) clearNode(cmd *cobra.Command, r *struct{ Node string }) error {
 	if err != nil || isSet(cmd, "dry-run") {
 		return err
 	}
-	host := machines[0].Host
+	host := strings.ToLower(machines[0].Host) // nodes have capitals, but the Host lines of ssh do not
+	machines[0].Host = host
 	former, _, _ := a.findNamedServices(cmd) // it may no longer exist
 	var direct *lifecycle.Access
 	switch {

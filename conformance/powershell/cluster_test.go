@@ -322,7 +322,7 @@ func (l *lab) runChecklist(t *testing.T, cluster, options string) map[string][]s
 	must(t, err)
 	results := map[string][]string{}
 	for line := range strings.Lines(string(text)) {
-		if cells := strings.Split(strings.Trim(line, "| \n"), " | "); len(cells) == 3 {
+		if cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), " |\n"), " | "); len(cells) == 3 {
 			results[cells[1]] = append(results[cells[1]], cells[0]+" "+cells[2])
 		}
 	}

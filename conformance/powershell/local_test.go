@@ -26,6 +26,7 @@ const impliedNode = `
 func (l *lab) localDefaults(t *testing.T) {
 	t.Helper()
 	node := l.machines.Hosts[1]
+	node.Must(t, `sed -i "s/.* node2$/127.0.1.1 node2/" /etc/hosts`) // as Debian has it
 	logIn := func(at place, profile string) {
 		cmd := at("env", profile, "clusctl", "login", "--host=10.79.0.1", "--user=admin")
 		cmd.Stdin = strings.NewReader(password + "\n")

@@ -4,6 +4,7 @@ package powershell
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,6 +63,15 @@ func TestStopAndStart(t *testing.T) {
 	}
 	t.Run("workstation", func(t *testing.T) { l.run(t, l.machines.Command, stopsAndStarts) })
 	t.Run("root", func(t *testing.T) { l.onNode(t, stopsAndStarts) })
+	t.Run("the socket outlives a reload and a second process", func(t *testing.T) {
+		l.onNode(t, `
+			$socket = stat -c %i.%z /var/lib/clusd/service.sock
+			systemctl reload clusd
+			Assert-Same ($socket -eq (stat -c %i.%z /var/lib/clusd/service.sock)) False
+			$null = Stop-ClusterNode
+			Assert-Like (timeout 60 clusd run 2>&1) '*port 135 * is in use*'
+			Assert-Same (Start-ClusterNode).State Up`)
+	})
 	t.Run("a node is off", func(t *testing.T) {
 		l.run(t, l.machines.Command, `Stop-Cluster -Force`)
 		must(t, l.machines.Hosts[0].CutPower())
@@ -74,6 +84,27 @@ func TestStopAndStart(t *testing.T) {
 			Assert-Failure { Remove-Cluster -Force } '*node1*evict that node*'
 			Stop-Cluster -Force`+start)
 	})
+}
+
+// TestBesideEarlierRelease controls nodes that have only Windows' service control manager.
+func TestBesideEarlierRelease(t *testing.T) {
+	const release = "6f424a00" // 0.3.0
+	mustOutput(t, exec.Command("../compat/build-releases"))
+	l := newLab(t)
+	for _, m := range l.machines.Hosts {
+		m.Must(t, "cd /usr/local/bin; mv clusd next; cp '"+inRepository(t, ".cache/bin/clusd-"+release)+"' clusd")
+	}
+	l.create(t)
+	const start = `
+		Assert-Same (Start-Cluster $env:NODES | Get-ClusterNode).State 'Up Up Up'
+		Assert-Same (Stop-ClusterNode node3 | Start-ClusterNode).State Up
+		Assert-Failure { Remove-Cluster -Force } '*earlier release*'`
+	l.onNode(t, `Stop-Cluster -Force`)
+	l.run(t, l.machines.Command, start, "NODES=10.79.0.1,10.79.0.2")
+
+	l.machines.Hosts[0].Must(t, "cd /usr/local/bin; mv next clusd; systemctl restart clusd")
+	l.onNode(t, `Assert-Failure { Stop-ClusterNode node3 } '*earlier release*needs an account*'`)
+	l.run(t, l.machines.Command, `Stop-Cluster -Force`+start, "NODES=10.79.0.1")
 }
 
 // TestRemoveAndRebuild clears nodes that were evicted while they were stopped, removes the cluster,
@@ -97,11 +128,24 @@ func TestRemoveAndRebuild(t *testing.T) {
 		Clear-ClusterNode node3 -Force
 		Assert-Same (Test-Database) False
 
+		Remove-ClusterNode node2 -Force
 		Remove-Cluster LAB -Force
 		Assert-Same (clusctl login list -o name) ''`)
 	l.onNode(t, `
 		$null = New-Cluster -Name LAB -Node NODE1 -NoStorage -Force -StaticAddress 10.79.0.100/24 -IgnoreNetwork 10.1.0.0/16
 		Assert-Same (Add-ClusterNode -Name NODE2, NODE3 -Cluster LAB -NoStorage).State 'Up Up'`)
+}
+
+// TestAddressesInTwoNetworks builds a cluster whose second address only node3 can have.
+func TestAddressesInTwoNetworks(t *testing.T) {
+	l := newLab(t)
+	l.machines.Hosts[2].Must(t, "ip link add far type veth peer name end; ip addr add 10.80.0.3/24 dev far; ip link set far up; ip link set end up")
+	l.run(t, l.machines.Command, `
+		foreach ($run in 1, 2) { $null = New-Cluster LAB -Node node1, node3 -StaticAddress 10.79.0.100, 10.80.0.100 }
+		Assert-Like (Get-ClusterResourceDependency 'Cluster Name').DependencyExpression '* or *10.80.0.100*'
+		Wait-Until { (Get-ClusterGroup 'Cluster Group').State -eq 'Online' }
+		$null = Get-ClusterGroup 'Cluster Group' | Where-Object OwnerNode -ne node3 | Move-ClusterGroup -Node node3`)
+	l.machines.Hosts[2].Must(t, "ip addr show dev far | grep -F 10.80.0.100/")
 }
 
 // TestWholeChecklist gives Test-Clusd.ps1 all that its steps need.
@@ -114,6 +158,7 @@ func TestWholeChecklist(t *testing.T) {
 		m.WriteFile(t, "/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep 86400\n")
 	}
 	l.create(t)
+	l.onNode(t, `Assert-Like (Test-Cluster -Include 'List Potential Cluster Disks' | Get-Content) '*wwn-data*available*'`)
 	results := l.runChecklist(t, "LAB", "-ScriptPath $env:LAB/script -ServiceName idle -UseDisk -Dhcp -Destroy")
 	if len(results["pass"]) != 81 || results["skip"] != nil {
 		t.Errorf("%d steps have passed, and these were skipped:\n%s", len(results["pass"]), strings.Join(results["skip"], "\n"))

@@ -29,7 +29,7 @@ public sealed class NewClusterCommand : ClusterCommand
     [Parameter(HelpMessage = Setup.MachinesHelp), ValidateNotNullOrEmpty]
     public string[] Node { get; set; } = ["localhost"];
 
-    [Parameter(HelpMessage = "One free address for the cluster, such as 192.0.2.10 or 192.0.2.10/24, in a network of the first machine.")]
+    [Parameter(HelpMessage = "Free addresses, such as 192.0.2.10 or 192.0.2.10/24. The first must be in a network of the first machine.")]
     public string[]? StaticAddress { get; set; }
 
     [Parameter(HelpMessage = "Has no effect: only -StaticAddress gives a network an address. To keep the nodes off one, set its Role to 0.")]
@@ -61,23 +61,24 @@ public sealed class NewClusterCommand : ClusterCommand
 
     private protected override void Run()
     {
-        string[] addresses = [.. (StaticAddress ?? []).Where(address => !string.IsNullOrEmpty(address))];
+        string[] addresses = [.. (StaticAddress ?? []).Where(address => !string.IsNullOrEmpty(address)).Distinct()];
         CheckAccessPoint(addresses);
         string password = new System.Net.NetworkCredential("", Credential?.Password).Password;
         if (password.IndexOfAny(['\r', '\n']) >= 0) throw new ClusterCmdletException("The password must be one line.");
         string[] account = Credential == null ? [] : [$"--account={Credential.UserName}", "--password-stdin"];
-        string[] flags = [.. Node.Select(node => $"--node={node}"), .. addresses.Select(address => $"--address={address}"), .. account];
+        string[] flags = [.. Node.Select(node => $"--node={node}"), .. addresses.Take(1).Select(first => $"--address={first}"), .. account];
         if (!Confirm(Name, $"Build a cluster of {string.Join(", ", Node)}")) return;
         JsonElement built = Connect("").Json(["cluster", "create", .. flags, "--", Name], password);
         Setup.WritePlan(this, built);
         // CLUSCTL_HOST takes precedence over the new profile, and may name another cluster.
         bool isDefault = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("CLUSCTL_HOST"));
-        WriteObject(Connect(isDefault ? "" : string.Join(',', built.Field("addresses").Texts())).GetCluster());
+        Connection at = Connect(isDefault ? "" : string.Join(',', built.Field("addresses").Texts()));
+        if (addresses.Length > 1) at.Request("add-addresses", new { Addresses = addresses[1..] });
+        WriteObject(at.GetCluster());
     }
 
     void CheckAccessPoint(string[] addresses)
     {
-        if (addresses.Length > 1) Refuse("-StaticAddress takes one address. Add the others to Cluster Group with Add-ClusterResource.");
         if (AdministrativeAccessPoint is AdminAccessPoint.ActiveDirectory or AdminAccessPoint.ActiveDirectoryAndDns)
         {
             Refuse($"{NoDomain} Omit -AdministrativeAccessPoint.");

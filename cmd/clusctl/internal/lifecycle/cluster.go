@@ -87,7 +87,9 @@ func Find(ctx context.Context, a *Access) (*Cluster, error) {
 	}
 	switch {
 	case entry == "":
-		return nil, failures
+		if a.Socket == nil || c.connect(ctx, c.readMembers) != nil { // an earlier release has no service socket
+			return nil, failures
+		}
 	case c.Node != "":
 	case c.State == service.Running:
 		if err := c.connect(ctx, c.readMembers); err != nil {

@@ -1,9 +1,12 @@
 package module
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
+	"clusd/internal/api/disks"
 	"clusd/internal/api/report"
 	"clusd/internal/frontend/exit"
 )
@@ -18,6 +21,8 @@ const (
 	clusterCategory = "Cluster Configuration"
 	systemCategory  = "System Configuration"
 )
+
+var diskList = Check{"disks", "Storage", "List Potential Cluster Disks", "The disks of the nodes, and whether they are available."}
 
 var checks = []Check{
 	{"quorum", clusterCategory, "Validate Quorum Configuration", "The votes and the witness."},
@@ -34,6 +39,7 @@ var checks = []Check{
 	{"ports", "Network", "Validate Firewall Configuration", "The cluster's ports are open."},
 	{"names", "Network", "Validate Names", "The names of the machines."},
 	{"disk", "Storage", "Validate Database Disk", "The disk of each node's database."},
+	diskList,
 	{"access", systemCategory, "Validate Access", "Commands run as root on each new machine."},
 	{"versions", systemCategory, "Validate Software Update Levels", "All machines have the same version of clusd."},
 	{"clocks", systemCategory, "Validate Clocks", "The clocks agree."},
@@ -60,6 +66,23 @@ type CheckFilter struct{ Include, Ignore []string }
 
 func (f *CheckFilter) omits(c Check) bool {
 	return slices.ContainsFunc(f.Ignore, c.isCalled) || len(f.Include) > 0 && !slices.ContainsFunc(f.Include, c.isCalled)
+}
+
+// AddDiskList adds the result of list to a report, if that check is selected.
+func (f *CheckFilter) AddDiskList(r *report.Report, list func() ([]disks.Disk, error)) {
+	if f.omits(diskList) {
+		return
+	}
+	found, err := list()
+	c := report.Check{ID: diskList.id, Title: "Potential cluster disks", Status: report.Pass, Summary: fmt.Sprint("disks: ", len(found))}
+	if err != nil {
+		c.Status, c.Summary = report.Warning, "they cannot be listed: "+err.Error()
+	}
+	for _, d := range found {
+		message := fmt.Sprintf("%s (%d MiB): %s", d.Link, d.Size>>20, cmp.Or(d.Problem, "available"))
+		c.Findings = append(c.Findings, report.Finding{Status: report.Pass, Message: message})
+	}
+	r.Checks = append(r.Checks, c)
 }
 
 // List returns the selected checks.
