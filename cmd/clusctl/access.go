@@ -103,8 +103,8 @@ func (a *app) setAccessCommand(verb, short string, level client.Access) *cobra.C
 				return failed
 			}
 			names, _ := accountNames(c) // the change is made, and the warning is optional
-			if slices.ContainsFunc(names, func(n access.Name) bool { return n.SID == sid.String() && n.Access == access.All }) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "clusctl: warning: %s still has full access through a group\n", name)
+			if i := slices.IndexFunc(names, func(n access.Name) bool { return n.SID == sid.String() && n.Access == access.All }); i >= 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "clusctl: warning: %s still has full access through a group\n", printable.String(names[i].Name))
 			}
 			return nil
 		}))
