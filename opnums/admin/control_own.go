@@ -109,7 +109,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 
 		handledByType(netNameType).at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
 		handledByType(networkType).at(0x014001be, "RESOURCE_IPADDRESS_RENEW_LEASE"),
-		handledByType(networkType).at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
+		releaseLease().at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
 		handledByType(storageType).at(0x01000191, "RESOURCE_STORAGE_GET_DISK_INFO"),
 		handledByType(storageType).at(0x01000199, "RESOURCE_STORAGE_IS_PATH_VALID"),
 		handledByType(storageType).at(0x010001a1, "RESOURCE_STORAGE_GET_DISK_NUMBER_INFO"),

@@ -12,16 +12,16 @@ public abstract class RefreshCommand : ObjectCommand
 }
 
 [Cmdlet(VerbsData.Update, "ClusterIPResource", SupportsShouldProcess = true), OutputType(typeof(ClusterResource))]
-[Help("Renews or releases the DHCP lease of an online IP Address. A static address gets a warning.", "Update-ClusterIPResource 'Shop IP'")]
+[Help("Renews or releases the DHCP lease of an IP Address. A static address gets a warning.", "Update-ClusterIPResource 'Shop IP'")]
 public sealed class UpdateClusterIPResourceCommand : RefreshCommand
 {
     [Parameter(Position = 0, HelpMessage = "The name of the resource."), ValidateNotNullOrEmpty]
     public string? Name { get; set; }
 
-    [Parameter(HelpMessage = "Renews the lease, which is the default.")]
+    [Parameter(HelpMessage = "Renews the lease, which is the default. The resource must be online.")]
     public SwitchParameter Renew { get; set; }
 
-    [Parameter(HelpMessage = "Releases the lease. The resource loses its address and fails, and its restart policy applies.")]
+    [Parameter(HelpMessage = "Releases the lease. Stop the resource first: an online one loses its address and fails.")]
     public SwitchParameter Release { get; set; }
 
     private protected override void Run()

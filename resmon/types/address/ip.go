@@ -255,7 +255,7 @@ func (i *instance) Close() error {
 }
 
 // Control renews or releases the DHCP lease ([MS-CMRP] 3.1.4.3.1.40 and 41). A release fails the
-// resource, and its restart policy decides what follows.
+// resource if it is online, and its restart policy decides what follows.
 func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []byte, status uint32) {
 	const (
 		renewLease, releaseLease = 0x014001be, 0x014001c2
@@ -268,6 +268,8 @@ func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []by
 	switch {
 	case code != renewLease && code != releaseLease:
 		return nil, invalidFunction
+	case t == nil && code == releaseLease && byDHCP(i.resource.Properties):
+		return nil, win32(i.releaseLastLease(ctx))
 	case t == nil:
 		return nil, invalidState
 	case code == renewLease:

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"clusd/resmon/types"
 )
@@ -37,6 +40,28 @@ func acquireLease(ctx context.Context, l *link, r types.Resource, env types.Env)
 	t.end = end
 	t.wg.Go(func() { t.run(running) })
 	return t, nil
+}
+
+// releaseLastLease gives back the lease of a stopped resource, if it has ever had one.
+func (i *instance) releaseLastLease(ctx context.Context) error {
+	addr, _ := netip.ParseAddr(i.resource.Properties.Text("DhcpAddress"))
+	server, _ := netip.ParseAddr(i.resource.Properties.Text("DhcpServer"))
+	if !addr.Is4() || addr.IsUnspecified() {
+		return nil
+	}
+	if active, err := i.Active(ctx); active || err != nil {
+		return errors.Join(errStillInUse, err)
+	}
+	w, err := want(i.resource)
+	if err != nil {
+		return err
+	}
+	l, err := connected(w.adapter)
+	if err != nil {
+		return err
+	}
+	client := &dhcpClient{link: l, id: clientID(i.resource.ID)}
+	return client.tell(dhcpv4.MessageTypeRelease, &lease{prefix: netip.PrefixFrom(addr, 32), server: server})
 }
 
 // show publishes the lease to clients. t.mu is held, or t is not shared yet.

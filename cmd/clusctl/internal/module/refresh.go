@@ -39,11 +39,13 @@ func UpdateLease(c *client.Client, r *LeaseRequest) (warning string, err error) 
 			return exit.Usagef("it is no IP Address")
 		case !errors.Is(failed, win32.ErrInvalidState):
 			return failed
-		case ops.ValueOf(properties, "EnableDhcp") == "1":
-			return exit.Errorf(exit.Failure, "it is not online: start it first, or let its lease expire")
+		case ops.ValueOf(properties, "EnableDhcp") != "1":
+			warning = fmt.Sprintf("'%s' does not use DHCP, so it has no lease.", o.Name)
+			return nil
+		case !r.Release:
+			return exit.Errorf(exit.Failure, "it is not online: a start renews its lease")
 		}
-		warning = fmt.Sprintf("'%s' does not use DHCP, so it has no lease.", o.Name)
-		return nil
+		return failed
 	})
 	return warning, err
 }
