@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -152,7 +151,7 @@ func TestAddressesInTwoNetworks(t *testing.T) {
 func TestWholeChecklist(t *testing.T) {
 	l := newLab(t)
 	l.sharedDisk(t, "data")
-	l.serveDHCP(t)
+	l.startDHCP(t)
 	must(t, os.WriteFile(l.dir+"/script", []byte(heldStop), 0o755))
 	for _, m := range l.machines.Hosts {
 		m.WriteFile(t, "/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep 86400\n")
@@ -166,19 +165,4 @@ func TestWholeChecklist(t *testing.T) {
 	for _, m := range l.machines.Hosts {
 		m.Must(t, "test ! -e /var/lib/clusd/db")
 	}
-}
-
-// serveDHCP runs a DHCP server on the workstation.
-func (l *lab) serveDHCP(t *testing.T) {
-	t.Helper()
-	const config = "authoritative; subnet 10.79.0.0 netmask 255.255.255.0 { range 10.79.0.150 10.79.0.159; }"
-	must(t, os.WriteFile(l.dir+"/dhcpd.conf", []byte(config), 0o644))
-	must(t, os.WriteFile(l.dir+"/leases", nil, 0o644))
-	server := l.machines.Command("dhcpd", "-f", "-q", "--no-pid", "-cf", l.dir+"/dhcpd.conf", "-lf", l.dir+"/leases")
-	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, server.Start())
-	t.Cleanup(func() {
-		_ = server.Process.Kill()
-		_ = server.Wait() // it was killed
-	})
 }
