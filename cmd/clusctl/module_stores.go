@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"clusd/cmd/clusctl/internal/module"
 	"clusd/cmd/clusctl/internal/witness"
@@ -32,7 +33,7 @@ func describeWitness(c *client.Client, w *module.Witness) (string, error) {
 		return fmt.Sprintf("Make %s the witness", cmp.Or(w.Resource(), store.Address)), nil
 	}
 	v, err := readVotes(c)
-	if err == nil && v.Mode == modeWithWitness && v.Witness == "" {
+	if err == nil && v.witnessWithoutResource() {
 		err = errors.New(`the witness is a machine, not a resource: run "clusd evict NAME" on a node`)
 	}
 	return "Remove the witness and its resource", err
@@ -44,7 +45,7 @@ func setWitnessForModule(c *client.Client, w *module.Witness) (report []string, 
 	case err != nil:
 		return nil, exit.With(exit.Usage, err)
 	case w.NoWitness:
-		return witness.Set(c, quorumsetup.Request{Remove: true}, "")
+		return removeWitness(c)
 	case w.Resource() != "":
 		if err = setQuorumResource(c, io.Discard, w.Resource(), false); errors.Is(err, win32.ErrNotQuorumCapable) {
 			err = fmt.Errorf("-DiskWitness needs a disk without a file system, such as an empty one in /dev/disk/by-id: %w", err)
@@ -54,6 +55,24 @@ func setWitnessForModule(c *client.Client, w *module.Witness) (report []string, 
 	req := quorumsetup.Request{Type: store.ResourceType(), Properties: store.Properties(), AdjustTiming: w.AdjustTiming}
 	return witness.Set(c, req, store.String())
 }
+
+// removeWitness returns when the witness has also lost its vote, which follows a moment later.
+// Until then, the next call would take that vote for a witness machine's.
+func removeWitness(c *client.Client) ([]string, error) {
+	const patience = 30 * time.Second
+	report, err := witness.Set(c, quorumsetup.Request{Remove: true}, "")
+	if err != nil {
+		return nil, err
+	}
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(pollInterval) {
+		if v, unread := readVotes(c); unread != nil || !v.witnessWithoutResource() {
+			return report, unread
+		}
+	}
+	return nil, errors.New("the witness is removed, but still has its vote: see clusctl quorum")
+}
+
+func (v *votes) witnessWithoutResource() bool { return v.Mode == modeWithWitness && v.Witness == "" }
 
 // moduleDisk is a disk whose ID is text, as in WMI. A disk that no node has read has none.
 type moduleDisk struct {

@@ -36,4 +36,8 @@ Assert-Same (Get-Witness EndPointInfo) "$env:ENDPOINT/votes"
 $raw = Add-ClusterResource -Cluster LAB -Name '--remove' -Group 'Available Storage' -Type 'Physical Disk'
 $raw | Set-ClusterParameter Device $env:RAW
 Assert-Same ($cluster | Set-ClusterQuorum -NodeAndDiskMajority ($raw | Start-ClusterResource)).QuorumResource '--remove'
-Assert-Same ($cluster | Set-ClusterQuorum -NoWitness).QuorumResource ''
+Wait-Until { (Get-Cluster LAB).WitnessDynamicWeight }
+foreach ($quorum in $cluster, $cluster | Set-ClusterQuorum -NoWitness) {
+    Assert-Same ($null -eq $quorum.QuorumResource) $true
+    Assert-Same $quorum.Cluster.WitnessDynamicWeight 0
+}
