@@ -24,7 +24,7 @@ var windowsTypes = map[string]string{
 
 // csharpProperty returns the declaration of a common property.
 func csharpProperty(row *proptable.Row) string {
-	kind := cmp.Or(windowsTypes[row.Class+" "+row.Name], map[proplist.Syntax]string{
+	kind := cmp.Or(windowsTypes[row.Class+" "+row.Name], map[proplist.Syntax]string{ //nolint:exhaustive // the others are strings
 		proplist.SyntaxDWord: "uint", proplist.SyntaxULarge: "ulong", proplist.SyntaxFileTime: "DateTime",
 		proplist.SyntaxBinary: "byte[]", proplist.SyntaxMultiSZ: "StringCollection",
 	}[row.Syntax], "string")
