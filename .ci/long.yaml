@@ -34,7 +34,8 @@
 - {name: postgresql-storage, run: make long-part, packages: [./conformance/postgresql], tests: (Backup|Archiv|Restore|Storage|Rewind|Slots|WAL)}
 - {name: postgresql-faults, run: make long-part, packages: [./conformance/postgresql], tests: (Wiped|Copy|Primary|Update)}
 - {name: postgresql, run: make long-part, packages: [./conformance/postgresql]}
-- {name: management, run: make long-part, packages: [./conformance/management, ./conformance/powershell, ./conformance/realms]}
+- {name: management, run: make long-part, packages: [./conformance/management, ./conformance/realms]}
+- {name: powershell, run: make long-part, packages: [./conformance/powershell]}
 - {name: other-suites, run: make long-part, packages: [./conformance/...]}
 - {name: resmon, run: make long-part, packages: [./resmon/...]}
 - {name: other-packages, run: make long-part, packages: [./...]}

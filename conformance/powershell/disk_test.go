@@ -19,11 +19,11 @@ func (l *lab) rawDisk(t *testing.T, name string) (link string) {
 }
 
 // sharedDisk is rawDisk with a file system that has the given label. Get-ClusterAvailableDisk lists it.
-func (l *lab) sharedDisk(t *testing.T, label string) (link string) {
+func (l *lab) sharedDisk(t *testing.T, label string) {
 	t.Helper()
 	disk := storetest.Disk(t).Address
 	mustOutput(t, exec.Command("mkfs.ext4", "-q", "-L", label, disk))
-	return l.showDisk(t, disk, label)
+	l.showDisk(t, disk, label)
 }
 
 func (l *lab) showDisk(t *testing.T, disk, name string) (link string) {

@@ -37,12 +37,17 @@ func (l *lab) localDefaults(t *testing.T) {
 	logIn(node.Command, "CLUSCTL_PROFILE=/root/profile")
 	l.run(t, node.Command, impliedNode, "CLUSCTL_PROFILE=/root/profile")
 
+	// The repository may be closed to other users, so the guest gets a copy of what it needs.
+	source := inRepository(t, "")
+	node.Must(t, "cd '"+source+"'; cp -r --parents .cache/powershell powershell conformance/powershell/testdata /tmp; chmod -R a+rX /tmp/{.cache,powershell,conformance}")
 	guest := func(name string, args ...string) *exec.Cmd {
+		name = strings.Replace(name, source, "/tmp", 1)
 		return node.Command("setpriv", append([]string{"--reuid", nodes.Guest, "--regid=65534", "--clear-groups", "env", "-C", "/", name}, args...)...)
 	}
 	node.Must(t, "install -d -o "+nodes.Guest+" /home/guest")
 	logIn(guest, "HOME=/home/guest")
-	mustOutput(t, pwsh(t, guest, impliedNode, "HOME=/home/guest", "XDG_CACHE_HOME=/home/guest/cache", "XDG_DATA_HOME=/home/guest/data"))
+	mustOutput(t, pwsh(t, guest, impliedNode, "HOME=/home/guest", "XDG_CACHE_HOME=/home/guest/cache", "XDG_DATA_HOME=/home/guest/data",
+		"PSModulePath=/tmp/powershell", "ASSERT=/tmp/conformance/powershell/testdata/assert.ps1"))
 }
 
 // restartAsRoot stops and starts nodes and the cluster without an account.

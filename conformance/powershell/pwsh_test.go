@@ -8,12 +8,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"clusd/conformance/nodes"
 )
 
-func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }
+func TestMain(m *testing.M) {
+	syscall.Umask(0o022) // the module keeps no cache below a directory that a group can write to
+	os.Exit(nodes.Main(m))
+}
 
 // place makes the commands of one machine.
 type place func(name string, args ...string) *exec.Cmd

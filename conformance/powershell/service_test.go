@@ -85,6 +85,19 @@ func TestStopAndStart(t *testing.T) {
 	})
 }
 
+// TestQuarantine crashes the node to which a running script is connected.
+func TestQuarantine(t *testing.T) {
+	l := newLab(t)
+	l.create(t)
+	l.run(t, l.machines.Command, `
+		(Get-Cluster).QuarantineThreshold = 1
+		ssh node1 'systemctl kill --signal=KILL clusd; systemctl stop clusd'
+		Wait-Until { (Get-ClusterNode node1 -ErrorAction Ignore).State -eq 'Down' }
+		ssh node1 systemctl start clusd
+		Wait-Until { "$(Get-ClusterNode | Where-Object StatusInformation -eq Quarantined)" -eq 'node1' }
+		Assert-Same (Start-ClusterNode node1 -ClearQuarantine).StatusInformation Normal`)
+}
+
 // TestBesideEarlierRelease controls nodes that have only Windows' service control manager.
 func TestBesideEarlierRelease(t *testing.T) {
 	const release = "6f424a00" // 0.3.0

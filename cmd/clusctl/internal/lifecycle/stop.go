@@ -129,7 +129,7 @@ func (c *Cluster) shutDown(ctx context.Context, limit time.Duration) (done bool,
 		}
 		if c.shuttingDown(ctx) {
 			cancel()
-			<-result
+			<-result //nolint:errcheck // it is the error of the cancellation
 			return false, nil
 		}
 	}
