@@ -108,7 +108,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 		if err = errors.Join(err, errWriter, running.add(tx, id, l)); err != nil {
 			return err
 		}
-		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), writer, node, l.Waits, a.Waits)
+		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), writer, node, l.Waits, a.Waits, r.wrongOwner(id))
 		if l.Why != nil {
 			a.Resources[id] = *l.Why
 		}
@@ -117,6 +117,17 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 		}
 	}
 	return nil
+}
+
+// wrongOwner says so if a resource stays offline because it may not run on the node of its group,
+// as after a drain. Otherwise it returns "".
+func (r *groupRecords) wrongOwner(id string) string {
+	c, g := r.config.Resources[id], r.group
+	stays := (g.State == failover.GroupOffline || g.State == failover.GroupPartialOnline) && r.members[id].State == failover.ResourceOffline
+	if !stays || !c.Online || c.Clone != "" || g.Owner == failover.NodeNone || c.PossibleOwners == nil || slices.Contains(c.PossibleOwners, g.Owner) {
+		return ""
+	}
+	return fmt.Sprintf("%s is not a possible owner of %s, or lacks its type", nodeName(r.config, g.Owner), c.Name)
 }
 
 // untilRetry returns the time until a failed resource is tried again, or 0 if that is not known.
