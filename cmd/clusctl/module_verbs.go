@@ -127,8 +127,11 @@ func (a *app) drainForModule(cmd *cobra.Command, r *verbRequest) error {
 		return c.With(client.Nodes, args[0], func(target *client.Object) error { return o.DrainTo(target, !r.Force) })
 	}
 	v := verb{use: "drain", do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, drain), observe: observeDrain, warns: true}
-	if err := a.doModuleVerb(cmd, r, v); err != nil || r.Wait != nil || isSet(cmd, "dry-run") {
+	if err := a.doModuleVerb(cmd, r, v); err != nil || isSet(cmd, "dry-run") {
 		return err
+	}
+	if r.Wait != nil {
+		return a.run(cmd.Context(), func(c *client.Client) error { return checkDrain(c, r.Name) })
 	}
 	err := a.repeat(cmd.Context(), pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
 		groups, err := c.GroupList()
@@ -136,4 +139,15 @@ func (a *app) drainForModule(cmd *cobra.Command, r *verbRequest) error {
 		return err == nil && !slices.ContainsFunc(groups, pending), err
 	})
 	return errors.Join(err, cmd.Context().Err())
+}
+
+// checkDrain returns an error if a drain has failed already, as it does when a group cannot move.
+func checkDrain(c *client.Client, node string) error {
+	return c.With(client.Nodes, node, func(o *client.Object) error {
+		report, err := observeDrain(o)
+		if err == nil && report.Result == health.Failed {
+			return drainFailure(c, o, report)
+		}
+		return err
+	})
 }

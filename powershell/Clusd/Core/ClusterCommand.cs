@@ -97,7 +97,7 @@ public abstract class ClusterCommand : PSCmdlet
             ? LanguagePrimitives.IsTrue(MyInvocation.BoundParameters["Confirm"])
             : Enum.TryParse($"{GetVariableValue("ConfirmPreference")}", true, out ConfirmImpact least)
                 && least != ConfirmImpact.None && least <= (impact ??= new CommandMetadata(GetType()).ConfirmImpact);
-        if (!whatIf && (ask || confirms)) ShowForecast(change);
+        if (!whatIf && (ask && !yesToAll && !noToAll || confirms)) ShowForecast(change);
         if (ShouldProcess(subject, action))
         {
             return !ask || ShouldContinue($"{action} '{subject}'?", MyInvocation.MyCommand.Name, ref yesToAll, ref noToAll);

@@ -11,6 +11,17 @@ Assert-Same (Get-ClusterGroup Shop | ForEach-Object { $_.State, $_.OwnerNode }) 
 Assert-Same (Get-ClusterNode | Resume-ClusterNode -Failback 1).State 'Up Up Up'
 Wait-Until { $second | Get-ClusterGroup | Where-Object { $_.Name -eq 'Shop' -and $_.State -eq 'Online' } }
 
+# A drain that fails at once is an error even without -Wait. After a forced one, why names the cause.
+$null = $second | Get-ClusterGroup | Where-Object Name -NE Shop | Move-ClusterGroup
+Set-ClusterOwnerNode -Resource web $second
+Assert-Failure { Suspend-ClusterNode $second -Drain } '*has failed*"Shop"*'
+Assert-Same (Get-ClusterGroup Shop).State Online
+Assert-Like (Suspend-ClusterNode $second -ForceDrain -Wait 3>&1) '*"Shop" stops*'
+Assert-Like (clusctl why Shop) '*is not a possible owner of web*'
+Set-ClusterOwnerNode -Resource web $first $second $third
+$null = Start-ClusterGroup Shop
+$null = Resume-ClusterNode $second
+
 # Removing an alternative leaves its dependent running. Removing the last provider stops it.
 Remove-ClusterResource a -Force
 Assert-Same ((Get-ClusterResource web).State, (Get-ClusterResourceDependency web).DependencyExpression) 'Online ([b])'
