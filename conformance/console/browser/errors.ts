@@ -43,7 +43,7 @@ function expected(text: string, url: string) {
   // The form for a new database shows the refusal.
   if (text.includes("400")) return url.endsWith("/postgresql");
   // A page asks about its object once more when that has just been deleted.
-  if (text.includes("404")) return /\/(why|whatif|relations)$/.test(url);
+  if (text.includes("404")) return /\/(why|whatif(\/request)?|relations)$/.test(url);
   // Chromium fails its requests when a link of the test's network changes.
   return text.includes("ERR_NETWORK_CHANGED") || (outage && /net::|50[34]/.test(text));
 }
