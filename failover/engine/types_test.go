@@ -110,7 +110,7 @@ func TestPublishTypes(t *testing.T) {
 	})
 }
 
-// A node that starts corrects the display name of a release, but not one that somebody has chosen.
+// A node that starts corrects the display name of a release, but not one that a user has chosen.
 func TestReleasedDisplayNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
