@@ -51,6 +51,9 @@ func TestCache(t *testing.T) {
 	if _, err = os.Stat(file); err == nil {
 		t.Error("the damaged assembly is still there")
 	}
+
+	cache += " [1]" // Add-Type cannot write there
+	equal(t, load(), "")
 }
 
 func TestOtherTypesLoaded(t *testing.T) {
