@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 )
 
@@ -53,6 +54,8 @@ type Instance struct {
 	Attributes map[string]string `json:"attributes,omitempty"` // those of its node that contain the clone's name
 	// Database is what an online instance of the type PostgreSQL says of itself.
 	Database *postgres.Report `json:"database,omitempty"`
+	// Copy is what an online instance of the type Replicated Disk says of itself.
+	Copy *drbd.Report `json:"copy,omitempty"`
 	// SettingsPending says that its server has yet to try a changed setting or access rule.
 	SettingsPending bool `json:"settingsPending,omitempty"`
 }

@@ -105,6 +105,8 @@ const (
 const (
 	ScanDisks        = 0x02000501 // makes the type Physical Disk inspect one node's disks
 	SurveyPostgreSQL = 0x02000801 // asks the type PostgreSQL whether one node can run a new database
+
+	SurveyReplicatedDisk = 0x02000c01 // asks the type Replicated Disk whether one node can keep a copy
 )
 
 // Codes that ask one node about the backups of a database. They lack the user bits, so no client
@@ -144,6 +146,7 @@ var Table = []Row{
 	{Code: ReadOutput, Access: AllUnaudited, Request: "output.Query", Reply: "output.Page"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
+	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: CallPostgreSQLBackup, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},

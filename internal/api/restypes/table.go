@@ -1,6 +1,9 @@
 package restypes
 
-import "clusd/internal/api/postgres"
+import (
+	"clusd/internal/api/drbd"
+	"clusd/internal/api/postgres"
+)
 
 const (
 	setsAttribute = "it sets a node attribute, so run it as a clone"
@@ -49,6 +52,10 @@ var table = []Facts{
 			postgres.PropPassword, postgres.PropReplicationPassword, postgres.PropOwnerPassword, postgres.PropTLSSecret,
 		}, postgres.RepositorySecrets...),
 		GeneratedSecrets: []string{postgres.PropReplicationPassword, postgres.PropTLSSecret},
+	},
+	{
+		Type: drbd.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, PromoteByScore: true,
+		Secrets: []string{drbd.PropSecret}, GeneratedSecrets: []string{drbd.PropSecret},
 	},
 
 	{Type: "ocf:heartbeat:Filesystem", WritesDisk: true, TextParameter: "force_unmount"},
