@@ -82,6 +82,9 @@ func (c *converter) cloneOf(p *element, parents []*element) *clone {
 	for _, n := range c.nodes {
 		c.names[names.Fold(clones.InstanceName(k.name, n.name))] = true
 	}
+	if r.isDisk() {
+		c.addDisk(k)
+	}
 	if warning := restypes.Warning(r.Type, k.out.Promotable); warning != "" {
 		c.note(Advice, p, "%s", warning)
 	}
@@ -112,6 +115,8 @@ func (c *converter) againstClone(k *clone) string {
 	switch a := c.agents.find(k.out.Type); {
 	case len(c.clones) == clones.MaxClones:
 		return fmt.Sprintf("a cluster has at most %d clones", clones.MaxClones)
+	case k.primitive.isDisk():
+		return againstDisk(k)
 	case k.out.Promotable && (!k.primitive.isAgent() || a != nil && !a.actions["promote"]):
 		return "its type has no action promote"
 	case k.primitive.isAddress() && oneOf(k.meta.peek("globally-unique"), yes...):
@@ -182,7 +187,9 @@ func (c *converter) connectivity(r *resource, s settings) string {
 	hosts := strings.Fields(s.take("host_list"))
 	name := strings.ToLower(cmp.Or(s.take("name"), attribute.DefaultCheckAttribute))
 	switch {
-	case len(hosts) == 0 || len(hosts) > maxHosts:
+	case len(hosts) == 0:
+		return "it has no host_list; add one with the ping hosts of Heartbeat's ha.cf, and import again"
+	case len(hosts) > maxHosts:
 		return fmt.Sprintf("its host_list must have 1 to %d hosts", maxHosts)
 	case slices.ContainsFunc(hosts, func(host string) bool { return !pingHost.MatchString(host) }):
 		return "its host_list has something else than addresses and host names"

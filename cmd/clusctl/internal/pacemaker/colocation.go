@@ -12,6 +12,12 @@ type bond struct {
 	influence         bool // the dependent's failures and needs move the leader
 }
 
+// avoidance is a colocation that keeps its dependent away from the replicas of a clone.
+type avoidance struct {
+	bond
+	mandatory bool
+}
+
 // pendingRule is a colocation that becomes an affinity rule once all groups are merged.
 type pendingRule struct {
 	from   *element
@@ -98,12 +104,31 @@ func (c *converter) colocate(e *element, score int, dependent, leader end) {
 
 // besideReplica converts a colocation with an unpromoted instance.
 func (c *converter) besideReplica(b bond, score int) {
+	if score < 0 {
+		c.avoidances = append(c.avoidances, avoidance{b, score == -infinity})
+		return
+	}
 	primary := end{b.leader.target, promoted}.group()
 	if score != infinity || primary == nil || b.dependent.group() == nil {
-		c.abandon(b.from, b.dependent, score == infinity || score == -infinity, "clusd can only keep a group beside a replica of a single primary")
+		c.abandon(b.from, b.dependent, score == infinity, "clusd can only keep a group beside a replica of a single primary")
 		return
 	}
 	b.leader.role = started
 	c.bonds = append(c.bonds, b)
 	c.rules = append(c.rules, pendingRule{b.from, -infinity, true, [2]*group{b.dependent.group(), primary}})
+}
+
+// checkAvoidances keeps the avoidances whose dependent is bound to the primary. Its node has no replica.
+func (c *converter) checkAvoidances() {
+	bound := map[[2]end]bool{}
+	for _, b := range c.bonds {
+		bound[[2]end{b.dependent, b.leader}] = true
+	}
+	for _, a := range c.avoidances {
+		if bound[[2]end{a.dependent, {a.leader.target, promoted}}] {
+			c.note(Advice, a.from, "it needs no rule, because %q runs only beside the primary", a.dependent.id)
+		} else {
+			c.abandon(a.from, a.dependent, a.mandatory, "clusd keeps a group away from replicas only by keeping it beside the primary")
+		}
+	}
 }

@@ -101,6 +101,7 @@ func (c *converter) constraints(root *element) {
 	for _, e := range root.below("constraints", "rsc_colocation") {
 		c.colocation(e)
 	}
+	c.checkAvoidances()
 	for _, e := range root.below("constraints", "rsc_order") {
 		c.order(e)
 	}

@@ -40,9 +40,11 @@ type converter struct {
 	names      map[string]bool     // of the resources and clones, in lower case
 	groupNames map[string]bool     // in lower case
 	ids        map[string]bool     // of the CIB's resources, in lower case
+	disks      map[string]*clone   // by the DRBD resource that they adopt
 	groups     []*group
 	clones     []*clone
 	bonds      []bond
+	avoidances []avoidance
 	orders     []*order
 	rules      []pendingRule
 	awaited    []*order // the mandatory orders that have become part of the start order
@@ -68,7 +70,7 @@ func ConvertFor(data []byte, metadata func(typeName string) []byte) (*Manifest, 
 		}
 		c := &converter{
 			byID: byID, agents: agents, refused: refused, work: work + len(byID), noted: map[Note]bool{}, tested: map[string]bool{}, checks: map[string]string{},
-			targets: map[string]*target{}, aliases: map[string][]string{},
+			targets: map[string]*target{}, aliases: map[string][]string{}, disks: map[string]*clone{},
 			names: map[string]bool{}, groupNames: map[string]bool{"cluster group": true}, ids: map[string]bool{},
 		}
 		m := c.convert(root)
@@ -118,6 +120,7 @@ func (c *converter) convert(root *element) *Manifest {
 	}
 	c.finishFencing(root)
 	c.constraints(root)
+	c.renameDevices()
 	return c.manifest()
 }
 

@@ -110,7 +110,7 @@ func TestInvalidNamesAreLeftOut(t *testing.T) {
 func FuzzConvert(f *testing.F) {
 	f.Add(sample(f))
 	f.Add(bytes.ReplaceAll(sample(f), []byte(` id="c`), []byte(` id-ref="c`)))
-	for _, c := range cases() {
+	for _, c := range append(cases(), diskCases()...) {
 		f.Add(cib(c.resources, c.constraints))
 	}
 	f.Add([]byte(agentMetadata))

@@ -37,6 +37,10 @@ type placement struct {
 }
 
 func (c *converter) location(e *element) {
+	if strings.HasPrefix(e.peek("id"), fencePrefix) {
+		c.dropFence(e)
+		return
+	}
 	if !oneOf(e.get("resource-discovery"), "", "always") {
 		c.note(Detail, e, "clusd probes a resource on all its possible owners, whatever resource-discovery says")
 	}

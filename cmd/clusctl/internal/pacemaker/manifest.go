@@ -198,8 +198,12 @@ func (c *converter) limitChains(g *group) {
 }
 
 func (c *converter) declareClone(k *clone) Clone {
-	c.limitInstances(k)
-	k.out.Nodes = c.someNodes(k.nodes)
+	if k.primitive.isDisk() {
+		k.out.Nodes = c.diskNodes(k)
+	} else {
+		c.limitInstances(k)
+		k.out.Nodes = c.someNodes(k.nodes)
+	}
 	k.out.NeedsClones, k.out.NeedsAttributes = c.needs(&k.unit)
 	return k.out
 }

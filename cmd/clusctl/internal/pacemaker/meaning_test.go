@@ -182,7 +182,7 @@ func cases() []meaningCase {
 }
 
 func TestMeaning(t *testing.T) {
-	for _, c := range cases() {
+	for _, c := range append(cases(), diskCases()...) {
 		m, notes, err := Convert(cib(c.resources, c.constraints))
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)

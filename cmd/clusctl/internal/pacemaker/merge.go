@@ -42,7 +42,7 @@ func (c *converter) mergeGroups() {
 		m.merge(b.dependent.group(), b.leader.group())
 	}
 	for changed := true; changed && c.spend(len(c.groups)); {
-		changed = m.mergeDependents() || m.mergeLeaders()
+		changed = m.mergeDependents() || m.mergeLeaders() || m.mergeDiskUser()
 	}
 }
 
@@ -55,6 +55,9 @@ type merger struct {
 func (m *merger) merge(g, into *group) {
 	if g == into || !m.spend(len(g.resources)) {
 		return
+	}
+	if into.onlyDisks() && !g.onlyDisks() {
+		into.name, into.from = g.name, g.from
 	}
 	g.into, into.resources, into.nodes = into, append(into.resources, g.resources...), common(into.nodes, g.nodes)
 	into.scores.add(g.scores)
@@ -142,4 +145,32 @@ func (m *merger) mergeLeaders() (changed bool) {
 		}
 	}
 	return changed
+}
+
+// mergeDiskUser merges one replicated disk with its user even if that limits the disk, which is of no
+// use alone. So the disk goes where the user can run.
+func (m *merger) mergeDiskUser() bool {
+	for _, b := range m.bonds {
+		g, disks := b.dependent.group(), b.leader.group()
+		if b.influence && disks != nil && g != disks && disks.onlyDisks() && m.usedOnlyWith(disks, g) {
+			m.note(Changed, b.from, "%q is promoted only where %q can run, because they share a group", b.leader.id, b.dependent.id)
+			m.merge(g, disks)
+			return true
+		}
+	}
+	return false
+}
+
+// usedOnlyWith reports whether all that is colocated with a leader, or starts after it, needs g too.
+func (m *merger) usedOnlyWith(leader, g *group) bool {
+	above := func(x *group) (list []*group) {
+		for _, b := range m.leaders(x) {
+			list = append(list, b.leader.group())
+		}
+		return list
+	}
+	apart := func(x *group) bool { return x == nil || x != leader && !reachable(m.converter, above, x)[g] }
+	return m.spend(len(m.bonds)+len(m.orders)) &&
+		!slices.ContainsFunc(m.bonds, func(b bond) bool { return b.leader.group() == leader && apart(b.dependent.group()) }) &&
+		!slices.ContainsFunc(m.orders, func(o *order) bool { return o.first.group() == leader && apart(o.then.group()) })
 }

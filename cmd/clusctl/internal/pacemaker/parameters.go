@@ -45,6 +45,8 @@ func (c *converter) parameters(r *resource, owners []*element) string {
 		return ""
 	case r.Type == attribute.CheckType:
 		return c.connectivity(r, s)
+	case r.isDisk():
+		return c.diskParameters(r, s)
 	case r.isDevice():
 		if why := c.device(r, s, a); why != "" {
 			return why

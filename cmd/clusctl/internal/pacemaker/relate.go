@@ -257,7 +257,7 @@ func (c *converter) checkTies() {
 	for _, t := range c.ties {
 		key, g := pair{t.dependent.unit(), t.other.unit()}, t.dependent.group()
 		if len(reachable(c, func(r *resource) []*resource { return dependents[r] }, heads[key]...)) < len(g.resources) {
-			c.note(Changed, t.from, "all of the group %q needs %q, and not only %q", g.name, t.other.id, t.dependent.id)
+			c.note(Changed, t.from, "all of the group %q needs %q, and not only what the CIB calls %q", g.name, t.other.id, t.dependent.id)
 		}
 		if leader := t.other.group(); t.follows && len(reachable(c, needsOf, tails[key]...)) < len(leader.resources) {
 			c.note(Changed, t.from, "%q needs all of the group %q, and not only %q", t.dependent.id, leader.name, t.other.id)

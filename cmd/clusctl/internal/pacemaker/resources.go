@@ -148,12 +148,20 @@ func (c *converter) primitive(e *element, parents ...*element) (*resource, setti
 		r.Properties["Description"] = text
 	}
 	if why := c.parameters(r, slices.Concat(owners, parents)); why != "" {
-		c.leaveOutHarmless(r, why)
+		if r.isDisk() {
+			c.leaveOut(e, "%s", why)
+		} else {
+			c.leaveOutHarmless(r, why)
+		}
 		return nil, nil
 	}
 	meta := c.settingsOf("meta_attributes", slices.Concat(owners, parents, c.defaults)...)
 	c.metaAttributes(r, meta)
-	c.operations(r, owners, cloned, meta)
+	if r.isDisk() {
+		c.dropDiskOperations(r, owners)
+	} else {
+		c.operations(r, owners, cloned, meta)
+	}
 	return r, meta
 }
 
@@ -184,6 +192,8 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 	case class == "stonith":
 		c.fencing.configured = true
 		return true
+	case oneOf(r.Type, "ocf:linbit:drbd", "ocf:heartbeat:drbd"), name == "drbddisk":
+		return c.setDiskType(r, name, cloned)
 	case pings && cloned:
 		r.Type = attribute.CheckType
 		return true
