@@ -58,6 +58,7 @@ type cluster struct {
 func TestGuests(t *testing.T) {
 	t.Run("Tutorial", testTutorial)
 	t.Run("Cluster", testCluster)
+	t.Run("Replicated", testReplicated)
 }
 
 // testCluster boots the cluster once and runs all cases on it.
@@ -98,19 +99,19 @@ func bootCluster(t *testing.T) *cluster {
 	t.Logf("booted after %v; kernel %s", time.Since(begun).Round(time.Second), c.node1.run(t, "uname -r"))
 	c.store.run(t, "/opt/test/target %s %s", c.store.address, strings.Join(disks, " "))
 	parallel(t, c.nodes(), func(*guest) string { return "/opt/test/initiator " + c.store.address })
-	c.form(t)
+	c.form(t, withWatchdog, lease)
 	t.Logf("formed the cluster after %v", time.Since(begun).Round(time.Second))
 	return c
 }
 
 // form follows docs/guides/cluster.md and docs/guides/quorum.md.
-func (c *cluster) form(t *testing.T) {
+func (c *cluster) form(t *testing.T, fence string, lease time.Duration) {
 	t.Helper()
-	const start = "printf '%%s\\n' " + password + " " + password + " | clusd user add admin; " +
-		"echo 'fence: {" + withWatchdog + "}' >>/etc/clusd/clusd.yaml; systemctl enable --now clusd; sync"
+	start := "printf '%%s\\n' " + password + " " + password + " | clusd user add admin; " +
+		"echo 'fence: {" + fence + "}' >>/etc/clusd/clusd.yaml; systemctl enable --now clusd; sync"
 	c.node1.run(t, "clusd form --timing tolerant --name GUESTS --node node1 --addr %s; "+start, c.node1.address)
 	// Fewer heartbeats save CPU time. The cases reset node1 again and again, so quarantine is off.
-	c.node1.retry(t, "clusctl cluster set SameSubnetDelay=2000 SameSubnetThreshold=%d QuarantineThreshold=100", int(lease.Seconds())/2)
+	c.node1.retry(t, "clusctl cluster set SameSubnetDelay=%d SameSubnetThreshold=6 QuarantineThreshold=100", lease.Milliseconds()/6)
 	token := func() string { return c.node1.run(t, "clusd token create 2>/dev/null") }
 	c.node2.run(t, "clusd join %s --token %s --node node2 --addr %s; "+start, c.node1.address, token(), c.node2.address)
 	c.store.run(t, "systemd-run --unit witness clusd witness %s --token %s --node store --addr %s", c.node1.address, token(), c.store.address)

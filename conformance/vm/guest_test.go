@@ -51,6 +51,7 @@ type guest struct {
 	name, address  string
 	cable          *port
 	agent, monitor net.Conn
+	replies        chan string // for each command to QEMU, its error or ""
 
 	mu      sync.Mutex // guards the fields below
 	up      bool       // the agent has started since the last reset
@@ -72,6 +73,7 @@ type hardware struct {
 	// watchdogs included. To itself an emulated guest then looks that many times faster, so it meets
 	// the fixed timeouts of clusd and systemd on a busy host too.
 	slowdown float64
+	kernel   string // further kernel parameters
 }
 
 func newHardware(t *testing.T, disk string, slowdown float64) hardware {
@@ -100,7 +102,8 @@ func saveJournals(logs string, guests []*guest) {
 }
 
 // boot starts a guest with the address 192.0.2.number. The guest is destroyed when the test ends.
-func (h hardware) boot(t *testing.T, name string, number byte) *guest {
+// options are further arguments of QEMU.
+func (h hardware) boot(t *testing.T, name string, number byte, options ...string) *guest {
 	t.Helper()
 	file := func(kind string) string { return filepath.Join(h.dir, name+"."+kind) }
 	host(t, "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", filepath.Join(h.image, h.disk), file("disk"))
@@ -119,7 +122,7 @@ func (h hardware) boot(t *testing.T, name string, number byte) *guest {
 		"-kernel", filepath.Join(h.image, "vmlinux"), "-initrd", filepath.Join(h.image, "initrd.img"),
 		"-append", "console=ttyS0 loglevel=5 net.ifnames=0 mitigations=off no_timer_check cryptomgr.notests "+
 			"norandmaps "+ // QEMU can reuse the translation of a library that is always at the same address
-			"systemd.show_status=no systemd.debug_shell=ttyS1 systemd.hostname="+name+" systemd.setenv=ADDRESS="+address,
+			"systemd.show_status=no systemd.debug_shell=ttyS1 systemd.hostname="+name+" systemd.setenv=ADDRESS="+address+" "+h.kernel,
 		"-drive", "if=virtio,format=qcow2,cache=unsafe,file="+file("disk"),
 		"-serial", "file:"+filepath.Join(h.logs, name+".console"),
 		"-serial", "unix:"+file("shell")+",server=on,wait=off",
@@ -129,6 +132,7 @@ func (h hardware) boot(t *testing.T, name string, number byte) *guest {
 		"-netdev", "stream,id=lan,server=off,addr.type=unix,addr.path="+file("network"),
 		"-device", "virtio-net,netdev=lan,romfile=,mac="+net.HardwareAddr(mac[:]).String(),
 		"-device", "virtio-rng", "-device", "i6300esb", "-action", "watchdog=reset")
+	qemu.Args = append(qemu.Args, options...)
 	qemu.Env = append(os.Environ(), "LD_PRELOAD="+libfaketime, fmt.Sprintf("FAKETIME=+0 x%f", 1/h.slowdown),
 		"FAKETIME_DONT_FAKE_MONOTONIC=0", "FAKETIME_CACHE_DURATION=86400")
 	qemu.Stderr = os.Stderr
@@ -150,7 +154,7 @@ func (h hardware) boot(t *testing.T, name string, number byte) *guest {
 		return conn
 	}
 	g := &guest{
-		name: name, address: address, pending: map[int]chan Result{},
+		name: name, address: address, pending: map[int]chan Result{}, replies: make(chan string, 1),
 		agent: accept("agent"), monitor: accept("monitor"), cable: h.network.connect(accept("network"), mac),
 	}
 	go g.readAgent()
@@ -194,9 +198,17 @@ func (g *guest) readAgent() {
 
 func (g *guest) readMonitor() {
 	for decoder := json.NewDecoder(g.monitor); ; {
-		var m struct{ Event string }
+		var m struct {
+			Event  string
+			Return json.RawMessage
+			Error  struct{ Desc string }
+		}
 		if decoder.Decode(&m) != nil {
 			return
+		}
+		if m.Return != nil || m.Error.Desc != "" {
+			g.replies <- m.Error.Desc
+			continue
 		}
 		g.mu.Lock()
 		g.events = append(g.events, event{m.Event, time.Now()})
@@ -214,13 +226,32 @@ func (g *guest) readMonitor() {
 // control sends QEMU a command that takes no arguments.
 func (g *guest) control(t *testing.T, command string) {
 	t.Helper()
-	if err := json.NewEncoder(g.monitor).Encode(map[string]string{"execute": command}); err != nil {
+	g.controlWith(t, command, "{}")
+}
+
+// controlWith sends QEMU a command with arguments in JSON, and waits for the reply.
+func (g *guest) controlWith(t *testing.T, command, arguments string) {
+	t.Helper()
+	if _, err := fmt.Fprintf(g.monitor, `{"execute": %q, "arguments": %s}`, command, arguments); err != nil {
 		t.Fatal(err)
+	}
+	select {
+	case failure := <-g.replies:
+		if failure != "" {
+			t.Fatalf("QEMU of %s: %s: %s", g.name, command, failure)
+		}
+	case <-time.After(timeout):
+		t.Fatalf("QEMU of %s does not answer %s", g.name, command)
 	}
 }
 
 // try runs a script in the guest and returns its output. It fails at once while the guest boots.
 func (g *guest) try(format string, args ...any) (string, error) {
+	return g.tryFor(timeout, format, args...)
+}
+
+// tryFor is try with a time limit.
+func (g *guest) tryFor(limit time.Duration, format string, args ...any) (string, error) {
 	done := make(chan Result, 1)
 	g.mu.Lock()
 	g.lastID++
@@ -239,7 +270,7 @@ func (g *guest) try(format string, args ...any) (string, error) {
 			return r.Output, errors.New(r.Error)
 		}
 		return strings.TrimSpace(r.Output), nil
-	case <-time.After(timeout):
+	case <-time.After(limit):
 		return "", errors.New("timed out")
 	}
 }

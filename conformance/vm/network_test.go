@@ -9,6 +9,9 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
+
+	"clusd/internal/api/drbd"
 )
 
 // portQueueLen is how many frames wait for a guest that does not read. Later ones are dropped.
@@ -23,7 +26,48 @@ type network struct {
 // port is the cable of one guest.
 type port struct {
 	unplugged atomic.Bool
+	cuts      [trafficKinds]atomic.Int32 // how many faults drop each kind of traffic
 	out       chan []byte
+}
+
+// traffic is a kind of frames. Cutting one kind is like cutting a network of its own.
+type traffic int
+
+const (
+	otherTraffic traffic = iota // ARP, and all that uses the address of a group
+	replicationTraffic
+	clusterTraffic // all else between the guests' own addresses
+	trafficKinds
+)
+
+// classify returns the kind of an Ethernet frame. No guest sends IP options.
+func classify(frame []byte) traffic {
+	const (
+		etherType, protocol, sourceHost, destinationHost, sourcePort, destinationPort, end = 12, 23, 29, 33, 34, 36, 38 // offsets
+
+		firstGroupHost = 80 // groups have the addresses from 192.0.2.80
+	)
+	word := func(offset int) uint16 { return binary.BigEndian.Uint16(frame[offset:]) }
+	switch {
+	case len(frame) < end || word(etherType) != syscall.ETH_P_IP || max(frame[sourceHost], frame[destinationHost]) >= firstGroupHost:
+		return otherTraffic
+	case frame[protocol] == syscall.IPPROTO_TCP && (word(sourcePort) == drbd.FirstPort || word(destinationPort) == drbd.FirstPort):
+		return replicationTraffic
+	}
+	return clusterTraffic
+}
+
+func (p *port) drops(kind traffic) bool { return p.unplugged.Load() || p.cuts[kind].Load() > 0 }
+
+// cut drops some kinds of traffic in both directions, until the result is called.
+func (p *port) cut(kinds ...traffic) (mend func()) {
+	add := func(n int32) {
+		for _, kind := range kinds {
+			p.cuts[kind].Add(n)
+		}
+	}
+	add(1)
+	return func() { add(-1) }
 }
 
 // connect switches the frames of QEMU's stream backend until conn is closed.
@@ -62,7 +106,8 @@ func (n *network) connect(conn net.Conn, mac [6]byte) *port {
 
 // forward queues a packet, which is a frame behind its length, for its destinations.
 func (n *network) forward(from *port, packet []byte) {
-	if from.unplugged.Load() || len(packet) < 10 {
+	kind := classify(packet[4:])
+	if from.drops(kind) || len(packet) < 10 {
 		return
 	}
 	destination := [6]byte(packet[4:])
@@ -70,7 +115,7 @@ func (n *network) forward(from *port, packet []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for mac, p := range n.ports {
-		if p == from || p.unplugged.Load() || !multicast && mac != destination {
+		if p == from || p.drops(kind) || !multicast && mac != destination {
 			continue
 		}
 		select {

@@ -1,6 +1,6 @@
 // Package vm tests the clusd package on Debian's kernel, in QEMU guests that run systemd. The tests
-// cover watchdogs, self-fencing, SCSI reservations, LVM, NFS and the tutorial. `make test-vm` runs
-// them, and docs/contributing/testing-vm.md describes them.
+// cover watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD and the tutorial. `make test-vm`
+// runs them, and docs/contributing/testing-vm.md describes them.
 //
 // This file defines the messages between the tests and the agent in each guest. They travel as
 // lines of JSON over a virtio serial port, so they do not depend on the guest's network.

@@ -2,6 +2,8 @@
 //
 //	agent serve       runs the scripts that the tests send, and reports mounts and writes
 //	agent write FILE  appends numbered records to FILE and reports each write: the test application
+//	agent fill FILE   does the same as the client of a share
+//	agent time FILE   prints the mean time of a synced write to FILE
 package main
 
 import (
@@ -34,8 +36,14 @@ func main() {
 		log.Fatal(serve())
 	case len(args) == 2 && args[0] == "write":
 		log.Fatal(write(args[1]))
+	case len(args) == 2 && args[0] == "fill":
+		log.Fatal(fill(args[1]))
+	case len(args) == 2 && args[0] == "time":
+		if err := timeWrites(args[1]); err != nil {
+			log.Fatal(err)
+		}
 	default:
-		log.Fatal("usage: agent serve | agent write FILE")
+		log.Fatal("usage: agent serve | agent write|fill|time FILE")
 	}
 }
 

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/conformance/vm"
+)
+
+// fill writes numbered records to an existing file until the process is killed, and opens the file
+// again after an error. No write can repair the loss of another: each record has its own place and
+// is tried once, and without a page cache the kernel sends none of its neighbours with it.
+func fill(path string) error {
+	agent, err := net.Dial("unixgram", reportSocket)
+	if err != nil {
+		return err
+	}
+	for n := int64(0); ; time.Sleep(writeInterval) {
+		f, failed := os.OpenFile(path, os.O_WRONLY|os.O_SYNC|unix.O_DIRECT, 0)
+		if failed != nil {
+			log.Print(failed)
+			continue
+		}
+		for ; failed == nil; n++ {
+			record := fmt.Sprintf("%07d", n)
+			_, failed = f.WriteAt([]byte(record+"\n"), n*int64(len(record)+1))
+			if err = json.NewEncoder(agent).Encode(vm.Write{File: path, Record: record, Error: text(failed)}); err != nil {
+				return errors.Join(err, f.Close())
+			}
+			time.Sleep(writeInterval)
+		}
+		log.Print(errors.Join(failed, f.Close()))
+	}
+}
+
+// timeWrites prints the mean time of a synced write. The run is long enough to include the work that
+// clusd does once a second.
+func timeWrites(path string) error {
+	const length, blockSize, blocks = 2 * time.Second, 4096, 256
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_SYNC, 0)
+	if err != nil {
+		return err
+	}
+	block, begun, n := slices.Repeat([]byte{1}, blockSize), time.Now(), int64(0)
+	for ; err == nil && time.Since(begun) < length; n++ {
+		_, err = f.WriteAt(block, n%blocks*blockSize)
+	}
+	fmt.Println(time.Since(begun) / time.Duration(n))
+	return errors.Join(err, f.Close())
+}
