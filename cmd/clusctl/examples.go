@@ -54,6 +54,10 @@ clusctl clone create cache --type ocf:heartbeat:redis --promotable port=6380
 clusctl clone online cache --wait
 clusctl clone switchover cache NODE2 --wait
 clusctl clone promote cache NODE3 --wait
+clusctl fileserver create Files --disk data --address 192.0.2.80/24 --share docs
+clusctl fileserver create Files --disk /dev/disk/by-id/wwn-0x5000c500a1b2c3d4 --address 192.0.2.80 --share docs
+clusctl fileserver user add Files alice
+clusctl fileserver join Files corp.example
 clusctl postgres create shop --address 192.0.2.100/24
 clusctl postgres create shop --address 192.0.2.100/24 --adopt NODE1:/var/lib/postgresql/15/main
 clusctl postgres create shop --address 192.0.2.100/24 --database orders --tls required

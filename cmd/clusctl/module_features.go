@@ -18,7 +18,7 @@ import (
 func (a *app) featureOperations() map[string]moduleOperation {
 	sets, resources := client.GroupSets, client.Resources
 	return map[string]moduleOperation{
-		"add-role":        answering(a, func(c *client.Client, b *role.Builder) (string, error) { return b.Build(c) }),
+		"add-role":        a.addRoleForModule,
 		"update-lease":    answering(a, module.UpdateLease),
 		"register-name":   answering(a, module.RegisterName),
 		"change-topology": sending(a, ops.TopologyChanger),
@@ -35,6 +35,17 @@ func (a *app) featureOperations() map[string]moduleOperation {
 		"access-list":  withContext(a, namedAccessList),
 		"find-account": withContext(a, findAccount),
 	}
+}
+
+// addRoleForModule builds a role. The module shows the warnings as its own.
+func (a *app) addRoleForModule(cmd *cobra.Command) error {
+	var warnings []string
+	defer func() { printWarnings(cmd, warnings) }()
+	return answering(a, func(c *client.Client, b *role.Builder) (string, error) {
+		group, err := b.Build(c)
+		warnings = b.Warnings()
+		return group, err
+	})(cmd)
 }
 
 // sending returns an operation whose change remembers its attempts when the connection is lost.

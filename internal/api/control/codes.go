@@ -144,6 +144,7 @@ var Table = []Row{
 	{Code: ExplainCheckpoint, Access: All, Request: "text", Reply: "text"},
 	{Code: Notify, Access: Internal, Request: "JSON"},
 	{Code: ReadOutput, Access: AllUnaudited, Request: "output.Query", Reply: "output.Page"},
+	{Code: SurveyFileServer, Access: Internal, Request: "fileserver.SurveyRequest", Reply: "fileserver.Survey"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},

@@ -1,11 +1,15 @@
 package role
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/control"
+	"clusd/internal/api/fileserver"
 	"clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
@@ -16,7 +20,11 @@ import (
 // Builder creates one role. Only Spec needs to be set.
 type Builder struct {
 	Spec
-	steps     []step // the first one creates the group with its new resources
+	share *firstShare // set by NewFileServer
+
+	storage   storage
+	warnings  []string
+	steps     []step // the first one creates the new resources, with their group if that is new
 	done      int
 	firstDisk int // the number of steps before one takes a disk
 }
@@ -24,11 +32,12 @@ type Builder struct {
 // step is a change that is safe to retry.
 type step func(*client.Client) error
 
-// Build creates the role, does not start it, and returns its name. After a lost connection, another
-// call continues the work. A refusal leaves nothing behind, unless the error says so.
+// Build creates the role, does not start it, and returns the name of its group. After a lost
+// connection, another call continues the work. A refusal leaves nothing behind, unless the error
+// says so.
 func (b *Builder) Build(c *client.Client) (string, error) {
 	if c.InDryRun() {
-		b = &Builder{Spec: b.Spec} // the real run may follow
+		defer func(spec Spec) { b.Spec, b.steps, b.done = spec, nil, 0 }(b.Spec) // the real run may follow
 	}
 	if b.steps == nil {
 		if err := b.plan(c); err != nil {
@@ -40,25 +49,45 @@ func (b *Builder) Build(c *client.Client) (string, error) {
 			return "", b.giveUp(c, err)
 		}
 	}
-	return b.Name, nil
+	return b.groupName(), nil
 }
+
+// Warnings returns what Build has found that does not forbid the role.
+func (b *Builder) Warnings() []string { return b.warnings }
+
+func (b *Builder) groupName() string { return cmp.Or(b.storage.group, b.Name) }
 
 // giveUp deletes the new group, unless a disk may be in it or the work can continue.
 func (b *Builder) giveUp(c *client.Client, cause error) error {
-	if b.done == 0 || b.done < b.firstDisk && !client.Unready(cause) && c.With(client.Groups, b.Name, c.DeleteWhole) == nil {
+	if b.done == 0 || !client.Unready(cause) && b.hasNoDisk(c) && c.With(client.Groups, b.Name, c.DeleteWhole) == nil {
 		return cause
 	}
 	return fmt.Errorf("the role %q was created, but is incomplete: %w", b.Name, cause)
 }
 
-func (b *Builder) plan(c *client.Client) error {
-	if err := b.check(); err != nil {
+// hasNoDisk reports whether the group is known to hold nothing that was there before.
+func (b *Builder) hasNoDisk(c *client.Client) bool {
+	if b.storage.group != "" || b.done > b.firstDisk {
+		return false
+	}
+	if b.done < b.firstDisk {
+		return true
+	}
+	group, _, err := readResource(c, b.storage.spare[0])
+	return err == nil && !names.Equal(group.Name, b.Name)
+}
+
+func (b *Builder) plan(c *client.Client) (err error) {
+	if err = b.check(); err != nil {
 		return err
 	}
-	if err := b.chooseName(c); err != nil {
+	if err = b.chooseName(c); err != nil {
 		return err
 	}
-	node, err := checkDisks(c, b.Disks)
+	if b.storage, err = b.findStorage(c); err != nil {
+		return err
+	}
+	node, err := checkDisks(c, b.storage.spare)
 	if err != nil {
 		return err
 	}
@@ -66,7 +95,31 @@ func (b *Builder) plan(c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	b.steps = []step{ops.Creator(client.Groups, objects...)}
+	if b.Kind == FileServer {
+		if err = b.checkNodes(c); err != nil {
+			return cmp.Or(checkObjects(c, objects), err) // the cluster's own refusals can name the other holder
+		}
+	}
+	b.addSteps(objects, node)
+	return nil
+}
+
+// checkObjects returns the first objection to the properties of new objects.
+func checkObjects(c *client.Client, objects []bulk.Object) error {
+	var problems []bulk.Problem
+	if err := ops.Call(c, control.CheckObjects, bulk.CheckRequest{Objects: objects}, &problems); err != nil || len(problems) == 0 {
+		return err
+	}
+	return exit.Usagef("%s %q: %s", problems[0].Class, problems[0].Name, problems[0].Reason)
+}
+
+// addSteps lists the changes. node is that of the disks from Available Storage, if they are online.
+func (b *Builder) addSteps(objects []bulk.Object, node string) {
+	class := client.Groups
+	if b.storage.group != "" {
+		class = client.Resources
+	}
+	b.steps = []step{ops.Creator(class, objects...)}
 	if node != "" {
 		b.add(client.Groups, b.Name, moveTo, node)
 	}
@@ -74,14 +127,13 @@ func (b *Builder) plan(c *client.Client) error {
 		b.add(client.Resources, b.mainName(), ops.AddCheckpoint(), path)
 	}
 	b.firstDisk = len(b.steps)
-	for _, disk := range b.Disks {
+	for _, disk := range b.storage.spare {
 		b.add(client.Resources, disk, joinGroup, b.Name)
 		if b.Kind != Server {
 			depend := ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency)
 			b.add(client.Resources, b.mainName(), depend, disk)
 		}
 	}
-	return nil
 }
 
 func (b *Builder) add(class *client.Class, name string, do ops.Action, args ...string) {
@@ -105,19 +157,31 @@ func (s *Spec) chooseName(c *client.Client) error {
 	return err
 }
 
-// objects returns the group and its new resources.
-func (s *Spec) objects(c *client.Client) ([]bulk.Object, error) {
+// objects returns the new resources, after their group if that is new.
+func (b *Builder) objects(c *client.Client) ([]bulk.Object, error) {
 	subnets, err := readSubnets(c)
 	if err != nil {
 		return nil, err
 	}
-	resources, err := s.resources(subnets)
+	resources, err := b.resources(subnets)
 	if err != nil {
 		return nil, err
 	}
-	objects := []bulk.Object{{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: s.Name}, GroupType: uint32(s.Kind)}}
-	for _, r := range resources {
-		o := r.object(s.Name)
+	if b.share != nil {
+		resources = append(resources, b.shareResource())
+	}
+	var objects []bulk.Object
+	if b.storage.group == "" {
+		objects = append(objects, bulk.Object{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: b.Name}, GroupType: uint32(b.Kind)})
+	}
+	for _, r := range slices.Concat(b.storage.created, resources) {
+		o := r.object(b.groupName())
+		if r.kind == kinds[b.Kind].mainType {
+			o.Dependencies = slices.AppendSeq(o.Dependencies, slices.Chunk(b.storage.present, 1))
+			if b.hasOwnUsers() {
+				r.settings = append(r.settings, fileserver.OwnUsers+"=1")
+			}
+		}
 		if o.Properties, err = ops.PlannedProperties(c, &o, r.settings); err != nil {
 			return nil, fmt.Errorf("resource %q of type %s: %w", r.name, r.kind, err)
 		}
@@ -129,10 +193,7 @@ func (s *Spec) objects(c *client.Client) ([]bulk.Object, error) {
 // checkDisks refuses a disk that a role has. If one is not offline, it returns its node, because
 // such a disk can join only a group on the same node.
 func checkDisks(c *client.Client, disks []string) (node string, err error) {
-	for i, disk := range disks {
-		if contains(disks[:i], disk) {
-			return "", exit.Usagef("the disk %q is named twice", disk)
-		}
+	for _, disk := range disks {
 		err = c.With(client.Resources, disk, func(o *client.Object) error {
 			now, group, failed := ops.ReadPosition(o)
 			if failed != nil {
@@ -152,7 +213,6 @@ func checkDisks(c *client.Client, disks []string) (node string, err error) {
 
 // checkAvailable refuses the group of a disk, unless it is Available Storage under any name.
 func checkAvailable(c *client.Client, group string) error {
-	const availableStorage = 2
 	var properties []client.Property
 	err := c.With(client.Groups, group, func(o *client.Object) (failed error) {
 		properties, failed = o.Properties()

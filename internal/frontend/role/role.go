@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/bulk"
+	"clusd/internal/api/fileserver"
 	"clusd/internal/api/names"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
@@ -31,7 +32,7 @@ var kinds = map[Kind]struct {
 	mainName string // a format for the role's name
 	property string // gets Spec.Runs
 }{
-	FileServer:  {"FS", "File Server", `File Server (\\%s)`, ""},
+	FileServer:  {"FS", fileserver.Type, fileserver.ResourceName, ""},
 	Application: {"GenApp", "Generic Application", "%s Application", "CommandLine"},
 	Service:     {"GenSvc", "Generic Service", "%s Service", "ServiceName"},
 	Script:      {"GenScr", "Generic Script", "%s Script", "ScriptFilepath"},
@@ -48,7 +49,7 @@ type Spec struct {
 
 	Addresses       []string // ADDRESS or ADDRESS/PREFIX; the default is DHCP in each network for clients
 	IgnoredNetworks []string // names or ADDRESS/PREFIX; they get no address from DHCP
-	Disks           []string // resources of Available Storage
+	Disks           []string // resources of Available Storage; for a file server also replicated disks
 	Checkpoints     []string // of the main resource
 }
 
