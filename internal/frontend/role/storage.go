@@ -41,6 +41,7 @@ type storage struct {
 type diskFinder struct {
 	storage
 	c          *client.Client
+	read       func(resource string) (*bulk.Group, *bulk.Resource, error)
 	server     string
 	share      *firstShare
 	replicated []clones.Clone
@@ -60,6 +61,7 @@ func (b *Builder) findStorage(c *client.Client) (storage, error) {
 		return storage{}, err
 	}
 	f := &diskFinder{c: c, server: b.Name, share: b.share}
+	f.read = func(name string) (*bulk.Group, *bulk.Resource, error) { return readResource(c, name) }
 	f.replicated = slices.DeleteFunc(all, func(k clones.Clone) bool { return !drbd.IsType(k.Type) })
 	for _, disk := range b.Disks {
 		if err = f.add(disk); err != nil {
@@ -78,7 +80,7 @@ func (f *diskFinder) add(name string) error {
 			return f.addReplicated(k)
 		}
 	}
-	group, disk, err := readResource(f.c, name)
+	group, disk, err := f.read(name)
 	switch {
 	case client.Resources.Missing(err) && f.share != nil:
 		return f.addDevice(name)
@@ -131,7 +133,7 @@ func (f *diskFinder) addReplicated(k *clones.Clone) error {
 		return exit.Usagef("the replicated disk %q has no primary role: create a resource of the type %s with %s=%[1]s",
 			k.Name, clones.RoleType, clones.RoleProperty)
 	}
-	group, role, err := readResource(f.c, k.Roles[0].Resource)
+	group, role, err := f.read(k.Roles[0].Resource)
 	if err != nil {
 		return err
 	}
