@@ -90,7 +90,7 @@ public sealed class AddClusterGenericScriptRoleCommand : RoleCommand
     "Add-ClusterFileServerRole Files -Storage 'Cluster Disk 1' -StaticAddress 192.0.2.83", Description = RoleHelp)]
 public sealed class AddClusterFileServerRoleCommand : RoleCommand
 {
-    [Parameter(Mandatory = true, HelpMessage = StorageHelp)]
+    [Parameter(Mandatory = true, HelpMessage = "Disks of Available Storage that the role gets, or a replicated disk, whose group it joins.")]
     public override string[]? Storage { get; set; }
 
     private protected override void Run() => AddRole(GroupType.FileServer);
