@@ -22,9 +22,11 @@ func (a *app) diskCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "disk",
 		Aliases: []string{"disks"},
-		Short:   "List the shared disks that nothing uses, and make them resources",
-		Long: `A disk is available if every node sees it in /dev/disk/by-id with the same single file system, and
-nothing uses it. The nodes only read the disks. A cluster of one node has no available disks.`,
+		Short:   "List and add shared disks, and replicate local ones",
+		Long: `A shared disk is available if every node sees it in /dev/disk/by-id with the same single file system, and
+nothing uses it. The nodes only read the disks. A cluster of one node has no available disks.
+
+A replicated disk is a clone. The commands of clusctl clone show, switch over, stop and delete it.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -34,7 +36,7 @@ nothing uses it. The nodes only read the disks. A cluster of one node has no ava
 		var found []disks.Disk
 		err := diskControl(c, control.ListDisks, control.None{}, &found)
 		return diskTable(found, *all), err
-	}), a.diskAddCommand())
+	}), a.diskAddCommand(), a.diskReplicateCommand(), a.diskReplaceCommand())
 	return cmd
 }
 

@@ -430,6 +430,8 @@ var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
+	{"disk replicate data --adopt r0", fmt.Sprintf("Code:%d ", control.ReplicateDisk.Code)},
+	{"disk replace data B C=/dev/c --yes", fmt.Sprintf("Code:%d ", control.ReplaceDiskCopy.Code)},
 	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk.Code)},
 	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL.Code)},
 	{"postgres restart shop --yes", `(?s)ApiRestartResource .*ApiRestartResource .*ApiMoveGroup `},
@@ -451,6 +453,9 @@ func TestFatal(t *testing.T) {
 	for _, f := range fatal {
 		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
 		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced, clusterAnswer(`{"resource":"Cluster Disk 1"}`)}}
+		if strings.HasPrefix(f.command, "disk repl") {
+			s = replicatingServer("A")
+		}
 		if strings.HasPrefix(f.command, "postgres ") {
 			s = newFakeDatabase().server()
 		}

@@ -7,8 +7,9 @@ import (
 
 // checkNewOfType refuses a type that no new resource outside a clone may have.
 func (s *Session) checkNewOfType(typeName string) error {
-	if restypes.Find(typeName).OnlyClone {
-		return errDatabaseAlone
+	if facts := restypes.Find(typeName); facts.OnlyClone {
+		return refusef(win32.ErrInvalidParameter,
+			"a resource of type %s runs only as an instance of a clone: use %s, or declare a clone of this type", facts.Type, facts.CreatedBy)
 	}
 	return s.checkAgent(typeName)
 }

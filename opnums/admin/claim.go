@@ -236,6 +236,8 @@ func privateValues(properties []bulk.Property) (list []property.Assignment) {
 			a.Type = registry.TypeSZ
 		case slices.Contains([]proplist.Syntax{proplist.SyntaxDWord, proplist.SyntaxLong}, p.Syntax):
 			a.Type = registry.TypeDWord
+		case p.Syntax == proplist.SyntaxULarge:
+			a.Type = registry.TypeQWord
 		case p.Syntax == proplist.SyntaxMultiSZ:
 			a.Type = registry.TypeMultiSZ
 		}

@@ -42,7 +42,7 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	if change.Verb == clones.Promote {
 		return e.namePrimary()
 	}
-	if err := s.View(e.validate); err != nil {
+	if err := e.prepare(); err != nil {
 		return err
 	}
 	if err := s.View(e.validateCheck); err != nil {
@@ -89,6 +89,8 @@ type cloneEdit struct {
 	values    databaseValues
 	footprint postgres.SurveyRequest
 	hosts     []schema.Node
+
+	disk *diskPlan // set by planDisk
 }
 
 // find returns the clone that the change names.
@@ -96,8 +98,26 @@ func (e *cloneEdit) find(tx *registry.Tx) (*clonestore.Clone, error) {
 	return findClone(tx, e.Change.Name)
 }
 
+// prepare is validate for a change that the nodes may have to complete.
+func (e *cloneEdit) prepare() error {
+	if err := e.View(e.validateType); err != nil {
+		return err
+	}
+	if err := e.planDisk(); err != nil {
+		return err
+	}
+	return e.View(e.validateProperties)
+}
+
 // validate checks the type and the properties. That reads too much for an update.
-func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
+func (e *cloneEdit) validate(tx *registry.Tx) error {
+	if err := e.validateType(tx); err != nil {
+		return err
+	}
+	return e.validateProperties(tx)
+}
+
+func (e *cloneEdit) validateType(tx *registry.Tx) (err error) {
 	if e.Verb == clones.Create {
 		err = e.validateNew(tx)
 	} else if c, missing := e.find(tx); missing != nil {
@@ -105,11 +125,15 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 	} else {
 		e.Type = c.Type
 	}
-	if err == nil {
-		err = e.settleDatabase()
-	}
-	if err != nil || len(e.Change.Properties) == 0 {
+	if err != nil {
 		return err
+	}
+	return e.settleRecordKeeper()
+}
+
+func (e *cloneEdit) validateProperties(tx *registry.Tx) (err error) {
+	if len(e.Change.Properties) == 0 {
+		return nil
 	}
 	for _, p := range e.Change.Properties {
 		if !p.Private && IsInstanceProperty(p.Name) {
@@ -118,9 +142,9 @@ func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
 	}
 	planned := &bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource}, Type: e.Type, Properties: e.Change.Properties}
 	blank := &entry{name: e.Change.Name, kind: e.Type}
-	holders := [2]*entry{blank, blank}                      // by scope
-	if postgres.IsType(e.Type) && e.Verb != clones.Create { // its properties are valid only in combination
-		holders[property.Private], err = databaseTemplate(tx, e.Change.Name)
+	holders := [2]*entry{blank, blank}                              // by scope
+	if restypes.Find(e.Type).OnlyClone && e.Verb != clones.Create { // its properties are valid only in combination
+		holders[property.Private], err = cloneTemplate(tx, e.Change.Name, e.Type)
 	}
 	for scope := 0; scope < len(e.properties) && err == nil; scope++ {
 		e.properties[scope], err = e.plannedValues(tx, planned, holders[scope], property.Scope(scope))
@@ -159,7 +183,8 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 	case facts.Single, !facts.BuiltIn && e.types.of(e.Type).Name != "": // or a type that only Windows runs
 		return refusef(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
 	case e.PromotedMax > 0 && !promotable:
-		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs the type PostgreSQL, or an OCF agent with the actions promote and demote", e.Type)
+		return refusef(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs the type PostgreSQL or Replicated Disk, "+
+			"or an OCF agent with the actions promote and demote", e.Type)
 	}
 	return nil
 }
@@ -263,7 +288,7 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.keepsData(tx, c, surplus), e.mayDelete(tx, surplus), e.claim(tx, c), e.setPromoteByScore(tx, c)); err != nil {
+	if err = cmp.Or(err, e.mayConfigure(tx, c, surplus), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
 	if err = e.configureDatabase(tx, c, nodes); err != nil {
@@ -273,6 +298,18 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		return err
 	}
 	return cmp.Or(c.Reconcile(tx, nodes, taken), writeRelations(tx, c.Key, e.needs))
+}
+
+// mayConfigure checks the instances that a clone loses, and the claims that it gains.
+func (e *cloneEdit) mayConfigure(tx *registry.Tx, c *clonestore.Clone, surplus []clonestore.Instance) error {
+	if e.disk == nil {
+		return cmp.Or(e.keepsData(tx, c, surplus), e.mayDelete(tx, surplus), e.claim(tx, c))
+	}
+	// A replaced copy has no role, so its instance may still run. The planner stops it.
+	if err := e.mayDelete(tx, surplus); err != nil && !errors.Is(err, win32.ErrResourceOnline) {
+		return err
+	}
+	return e.disk.confirm(tx, c)
 }
 
 // nodeIDs returns the IDs of the named nodes, sorted.

@@ -44,6 +44,8 @@ func clusterControls() []controlRow {
 		serve(control.SetDatabaseBackup, setDatabaseBackup, describePolicy),
 		serve(control.ListDatabaseBackups, (*Session).DatabaseBackups, nil),
 		serve(control.BackUpDatabase, (*Session).BackUpDatabase, describeBackupRequest),
+		serve(control.ReplicateDisk, (*Session).ReplicateDisk, describeReplication),
+		serve(control.ReplaceDiskCopy, replaceDiskCopy, describeReplacement),
 		serveView(control.ListAccountNames, listAccountNames),
 		serveList(control.BeginDryRun, beginDryRun),
 		serve(control.ReadForecast, readForecast, nil),

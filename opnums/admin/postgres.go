@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"maps"
 	"path"
@@ -18,40 +17,12 @@ import (
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/claimindex"
 	"clusd/internal/cluster/clonestore"
-	"clusd/internal/cluster/secrets"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
 // This file has the rules for the clones of type PostgreSQL, whichever operation changes them.
-
-// errDatabaseAlone refuses a resource of type PostgreSQL outside a clone.
-var errDatabaseAlone = refusef(win32.ErrInvalidParameter,
-	"a resource of type PostgreSQL runs only as an instance of a clone: use clusctl postgres create, or declare a clone of this type")
-
-// settleDatabase completes and checks the settings of a clone of type PostgreSQL.
-func (e *cloneEdit) settleDatabase() error {
-	why := ""
-	switch {
-	case !postgres.IsType(e.Type):
-		return nil
-	case e.Verb == clones.Create && !e.db.AllKnow(registry.SecretsVersion):
-		return e.requireLineages("the type PostgreSQL")
-	case e.PromotedMax > 1:
-		why = "has exactly one primary, because PostgreSQL writes on one node only: leave promotedMax out"
-	case e.Notify != nil && *e.Notify:
-		why = "takes no notifications, because its instances read the state of the cluster: leave notify out"
-	case e.PromoteByScore != nil && !*e.PromoteByScore:
-		why = "is always promoted by score, because its own record says which instance has the data: leave promoteByScore out"
-	case e.Verb == clones.Create:
-		e.PromotedMax, e.Notify, e.PromoteByScore = 1, new(false), new(true)
-	}
-	if why != "" {
-		return refusef(win32.ErrInvalidParameter, "a clone of type PostgreSQL %s", why)
-	}
-	return nil
-}
 
 // footprintOf returns what a database needs of its nodes after some private properties are stored.
 // key is that of a template or an instance, or 0.
@@ -205,36 +176,6 @@ func holdsWAL(one, other postgres.SurveyRequest) bool {
 	return slices.ContainsFunc([]string{one.DataDirectory, adopted}, func(dir string) bool {
 		return dir != "" && strings.HasPrefix(path.Clean(other.WALDirectory)+"/", dir+"/")
 	})
-}
-
-// ensureSecrets generates the secrets that a database needs and lacks, or has lost in a restore. It
-// follows the write of the given properties. An existing or adopted database gets TLS only on
-// request, because it may have certificates of its own.
-func (e *cloneEdit) ensureSecrets(tx *registry.Tx, c *clonestore.Clone) error {
-	if !postgres.IsType(c.Type) {
-		return nil
-	}
-	template, err := c.Template(tx)
-	if err != nil {
-		return err
-	}
-	values, unread := databaseValuesOf(tx, template, nil)
-	have, err := secrets.Owner{Key: template, ID: bulk.CloneOwner(c.Name), Type: c.Type}.List(tx)
-	isNew := e.Verb == clones.Create && values.text(postgres.PropAdopt) == "" && !e.fromClusterBackup()
-	needed := map[string]bool{
-		postgres.PropReplicationPassword: true,
-		postgres.PropTLSSecret:           values.text(postgres.PropTLS) != "" || isNew && e.db.AllKnow(registry.DatabaseVersion),
-	}
-	var list []property.Assignment
-	for _, name := range restypes.Find(c.Type).GeneratedSecrets {
-		if s := secrets.Find(have, name); s == nil && needed[name] || s != nil && s.Lost {
-			list = append(list, property.Assignment{Name: name, Type: registry.TypeSZ, Data: registry.EncodeSZ(rand.Text()), Secret: true})
-		}
-	}
-	if err = cmp.Or(err, unread); err != nil || list == nil {
-		return err
-	}
-	return writeCloneProperties(tx, c, [2][]property.Assignment{property.Private: list})
 }
 
 // fromClusterBackup reports whether the change brings a clone back from a backup of the cluster.

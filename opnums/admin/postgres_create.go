@@ -254,24 +254,7 @@ func (d *newDatabase) givenProperties(tx *registry.Tx) ([]bulk.Property, error) 
 	return slices.Concat(r.Properties, fields), cmp.Or(refused, err)
 }
 
-// store writes the clone and the group. It reads the catalogs for both before the first write.
-func (d *newDatabase) store(tx *registry.Tx) error {
-	if err := d.primary.resolve(tx); err != nil {
-		return err
-	}
-	if err := d.claimAll(tx, d.primary.objects); err != nil {
-		return err
-	}
-	if err := d.clone.apply(tx); err != nil {
-		return err
-	}
-	return d.primary.each(func(o *newObject) error {
-		if err := d.primary.write(o); err != nil {
-			return err
-		}
-		return tx.SetDWord(o.stored.Key, schema.ValPersistentState, schema.PersistentOnline)
-	})
-}
+func (d *newDatabase) store(tx *registry.Tx) error { return d.clone.createWith(tx, d.primary) }
 
 // keepAdopted takes as defaults the networks that an earlier clone admitted to the adopted directory,
 // and the place of its WAL. It reports whether there are any.

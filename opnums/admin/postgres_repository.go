@@ -101,7 +101,7 @@ func (b *backupScope) callOne(ctx context.Context, h backupHost, call postgres.B
 	if h.instance == "" {
 		code = control.CallPostgreSQLRepository
 	}
-	if fault := b.askDatabaseNode(ctx, h.ID, h.instance, code, call, &answer); fault != "" {
+	if fault := b.askNode(ctx, h.ID, h.instance, postgres.Type, code, call, &answer); fault != "" {
 		return postgres.BackupAnswer{Fault: fault}
 	}
 	return answer

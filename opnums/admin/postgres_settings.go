@@ -82,7 +82,7 @@ func (s *Session) refuseOldInstances(clone, name string) error {
 	ctx, cancel := s.limitedContext(surveyTimeout)
 	defer cancel()
 	for _, h := range b.hosts {
-		if h.mayBeOld && b.callOne(ctx, h, postgres.BackupCall{}).Fault == faultTooOld {
+		if h.mayBeOld && b.callOne(ctx, h, postgres.BackupCall{}).Fault == faultTooOld(postgres.Type) {
 			return refusef(win32.ErrClusterUpgradeIncompatible, "the instance on %s still runs an earlier release of clusd, and would ignore %s: "+
 				"finish the upgrade, and run clusctl postgres restart %s twice", h.Name, name, reason.ShellQuote(clone))
 		}

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,30 +76,6 @@ func (s *Session) limitedContext(limit time.Duration) (context.Context, context.
 	}
 }
 
-const faultTooOld = "its version of clusd lacks the type PostgreSQL, or this part of it: upgrade it"
-
-// askDatabaseNode exchanges JSON with an instance, or with the type if instance is "". It returns a
-// clause if there is no answer.
-func (s *Session) askDatabaseNode(ctx context.Context, node uint32, instance string, code uint32, request, answer any) string {
-	in, _ := json.Marshal(request) //nolint:errchkjson // all requests can be encoded
-	out, status, err := s.engine.Control(ctx, node, instance, postgres.Type, code, in)
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return "it has not answered in time: check its disks and mounts"
-	case err != nil:
-	case win32.Status(status) == win32.ErrInvalidFunction:
-		return faultTooOld
-	case status != 0:
-		err = win32.Status(status)
-	default:
-		err = json.Unmarshal(out, answer)
-	}
-	if err != nil {
-		return fmt.Sprintf("it has not answered (%v): try again", err)
-	}
-	return ""
-}
-
 // survey asks the nodes that configureDatabase has found, in parallel. A restore does not need the
 // nodes that are down or paused, because its database has run there before.
 func (e *cloneEdit) survey() ([]nodeSurvey, error) {
@@ -138,7 +113,7 @@ func (e *cloneEdit) survey() ([]nodeSurvey, error) {
 func (e *cloneEdit) surveyNode(ctx context.Context, n schema.Node) (found postgres.Survey) {
 	request := e.footprint
 	request.Node = n.Name
-	if fault := e.askDatabaseNode(ctx, n.ID, "", control.SurveyPostgreSQL, request, &found); fault != "" {
+	if fault := e.askNode(ctx, n.ID, "", postgres.Type, control.SurveyPostgreSQL, request, &found); fault != "" {
 		return postgres.Survey{Faults: []string{fault}}
 	}
 	return found

@@ -68,16 +68,9 @@ func optionalKey(tx *registry.Tx, parts ...string) (registry.KeyID, error) {
 	return key, err
 }
 
-// databaseTemplate returns the template of a database as a resource. It has no key if the clone does
-// not exist yet.
-func databaseTemplate(tx *registry.Tx, clone string) (*entry, error) {
-	key, err := optionalKey(tx, clonestore.KeyClones, clone, clonestore.KeyTemplate)
-	return &entry{key: key, id: bulk.CloneOwner(clone), name: clone, kind: postgres.Type}, err
-}
-
 // valuesWithKeys is databaseValuesOf for a clone, with the keys of its repositories.
 func valuesWithKeys(tx *registry.Tx, clone string, list []property.Assignment) (databaseValues, error) {
-	template, err := databaseTemplate(tx, clone)
+	template, err := cloneTemplate(tx, clone, postgres.Type)
 	var keys []property.Assignment
 	for _, name := range postgres.RepositorySecrets {
 		text, failed := template.asOwner().Value(tx, name)
@@ -115,7 +108,7 @@ func otherDatabases(tx *registry.Tx, except string) (map[string]databaseValues, 
 	others := map[string]databaseValues{}
 	for _, c := range all {
 		if postgres.IsType(c.Type) && !registry.SameName(c.Name, except) {
-			template, failed := databaseTemplate(tx, c.Name)
+			template, failed := cloneTemplate(tx, c.Name, c.Type)
 			values, unread := databaseValuesOf(tx, template.key, nil)
 			others[c.Name], err = values, cmp.Or(err, failed, unread)
 		}

@@ -105,7 +105,7 @@ func Conflict(a, b Stake, where Where) bool {
 		return true
 	}
 	common, equal := commonOwners(a.Owners, b.Owners)
-	if a.Reach == Node {
+	if a.Reach == Node || b.Reach == Node { // they differ for a mount of the device below a replicated disk
 		return where == Anywhere && (equal || common > 0)
 	}
 	return equal || common > 1 // otherwise each node may have its own disk of that name

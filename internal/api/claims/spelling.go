@@ -20,6 +20,13 @@ func address(text string) []Claim {
 	return []Claim{{Key: "address " + text, Text: "the address " + text}}
 }
 
+func tcpPort(number string) []Claim {
+	if number == "" {
+		return nil
+	}
+	return []Claim{{Key: "TCP port " + number, Text: "the TCP port " + number, Reach: Node}}
+}
+
 func hostName(name, zone string) []Claim {
 	if name == "" {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 )
 
@@ -45,6 +46,7 @@ var builtIn = map[string]rule{
 		return exports(r.text("path"), r.text("clients"))
 	}},
 	"postgresql":      {"port datadirectory adopt", ofDatabase},
+	"replicated disk": {"devices port minor", ofReplicatedDisk},
 	"container":       {"name", func(r *Resource) []Claim { return container("podman", r.text("name")) }},
 	"generic service": {"servicename", func(r *Resource) []Claim { return service(r.text("servicename")) }},
 }
@@ -130,16 +132,30 @@ func ofGuest(r *Resource) []Claim {
 
 // ofDatabase returns the claims of an instance of PostgreSQL. A directory to adopt is on one node.
 func ofDatabase(r *Resource) []Claim {
-	port, dir := "TCP port "+cmp.Or(r.text("port"), strconv.Itoa(postgres.DefaultPort)), r.text("datadirectory")
+	port, dir := cmp.Or(r.text("port"), strconv.Itoa(postgres.DefaultPort)), r.text("datadirectory")
 	if dir == "" && r.Clone != "" {
 		dir = postgres.DefaultDirectory(r.Clone)
 	}
-	list := append([]Claim{{Key: port, Text: "the " + port, Reach: Node}}, file("data directory", dir, Node)...)
+	list := append(tcpPort(port), file("data directory", dir, Node)...)
 	if node, adopted, err := postgres.ParseAdopt(r.text("adopt")); err == nil {
 		list = append(list, file("data directory", adopted, Node)...)
 		list[len(list)-1].Realm = strings.ToLower(node)
 	}
 	return list
+}
+
+// ofReplicatedDisk returns the claims of an instance, which follows a change of them while it runs.
+func ofReplicatedDisk(r *Resource) []Claim {
+	list := tcpPort(r.text("port"))
+	if minor := r.text("minor"); minor != "" { // its key is not that of the device, which a Physical Disk claims
+		list = append(list, Claim{Key: "DRBD minor " + minor, Text: "the device /dev/drbd" + minor, Reach: Node})
+	}
+	for line := range strings.SplitSeq(r.text("devices"), "\n") {
+		if p, err := drbd.ParsePlacement(line); err == nil {
+			list = append(list, Claim{Key: Device(p.Device), Text: "the disk " + p.Device, Realm: strings.ToLower(p.Node), Reach: Node})
+		}
+	}
+	return fluid(list)
 }
 
 // ofShare returns an implied claim, because clients set the dependency on the server last.

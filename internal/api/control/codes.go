@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/disks"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
@@ -65,6 +66,9 @@ var (
 	BeginDryRun  = JSON[None, forecast.DryRun]{Code: 0x07200b01, Access: AllUnaudited}
 	ReadForecast = JSON[forecast.DryRun, *forecast.Forecast]{Code: 0x07200b05, Access: AllUnaudited}
 	EndDryRun    = JSON[forecast.DryRun, int]{Code: 0x07200b09, Access: AllUnaudited} // returns 1
+
+	ReplicateDisk   = JSON[drbd.CreateRequest, *drbd.CreateResult]{Code: 0x07600c06, Access: All}
+	ReplaceDiskCopy = JSON[drbd.ReplaceRequest, int]{Code: 0x07600c0a, Access: All} // returns 1
 
 	// ListUnstored takes the path of a registry key, and names the values that it shows but does not store.
 	ListUnstored = JSON[string, []string]{Code: 0x07200705, Access: Read}
@@ -150,6 +154,7 @@ var Table = []Row{
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: CallPostgreSQLBackup, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
+	{Code: CallFileServer, Access: Internal, Request: "fileserver.Request", Reply: "fileserver.Answer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: SetMaintenance, Classes: withMaintenance, Access: All, Request: "DWORD"},

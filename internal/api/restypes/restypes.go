@@ -30,6 +30,7 @@ type Facts struct {
 	Guest              bool     // it is a virtual machine, which a move shuts down and boots
 	Single             bool     // it must run on one node only, so it cannot be cloned
 	OnlyClone          bool     // it runs only in a promotable clone
+	CreatedBy          string   // the command that makes such a clone
 	KeepsRecord        bool     // its own record says which instance has the data; it takes no notifications
 	ReportsReplication bool     // each instance publishes the state of its copy
 	Witness            bool     // the cluster database uses its secrets, and the resource does not

@@ -17,6 +17,7 @@ const (
 	measures     = "it sets node attributes of Pacemaker; use clusd's metrics"
 	nodeHealth   = "it sets the node health of Pacemaker, on which clusd does not act"
 	azureEvents  = "it reads Pacemaker's transitions with crm_simulate to empty a node; drain the node before a scheduled event"
+	adoptDRBD    = "use the type Replicated Disk, which takes over the data with clusctl disk replicate --adopt"
 	ownBroker    = "run the broker outside the cluster, with quorum queues"
 	resetsBroker = "it deletes the broker's data when a start or a join fails, also if no other copy is left; " + ownBroker
 )
@@ -51,11 +52,11 @@ var table = []Facts{
 		Secrets: append([]string{
 			postgres.PropPassword, postgres.PropReplicationPassword, postgres.PropOwnerPassword, postgres.PropTLSSecret,
 		}, postgres.RepositorySecrets...),
-		GeneratedSecrets: []string{postgres.PropReplicationPassword, postgres.PropTLSSecret},
+		GeneratedSecrets: []string{postgres.PropReplicationPassword, postgres.PropTLSSecret}, CreatedBy: "clusctl postgres create",
 	},
 	{
 		Type: drbd.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, PromoteByScore: true,
-		Secrets: []string{drbd.PropSecret}, GeneratedSecrets: []string{drbd.PropSecret},
+		Secrets: []string{drbd.PropSecret}, GeneratedSecrets: []string{drbd.PropSecret}, CreatedBy: "clusctl disk replicate",
 	},
 
 	{Type: "ocf:heartbeat:Filesystem", WritesDisk: true, TextParameter: "force_unmount"},
@@ -83,8 +84,9 @@ var table = []Facts{
 	{
 		Type: "ocf:linbit:drbd", Status: Refused, OutlivesLease: true,
 		Note: "its fence-peer handler needs Pacemaker's constraints, so a secondary that has lost its link can be promoted with old data; " +
-			"use a shared disk, or the application's own replication",
+			adoptDRBD,
 	},
+	{Type: "ocf:heartbeat:drbd", Status: Refused, Note: "it is retired, and can promote a secondary with old data; " + adoptDRBD},
 
 	{Type: "ocf:heartbeat:Stateful", Status: Tested, Note: "an example without a service"},
 	{Type: "ocf:pacemaker:Stateful", Status: Tested, Note: "an example without a service"},

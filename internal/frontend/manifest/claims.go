@@ -25,7 +25,8 @@ func (p *planner) noteClaims(g *groupSpec, r *resourceSpec, change *bulk.Object)
 // noteCloneClaims queues a new clone. Its own dry run does not see the other objects of the plan.
 func (p *planner) noteCloneClaims(spec *cloneSpec, change *clones.Change) {
 	if change.Verb == clones.Create {
-		p.check.Claims = append(p.check.Claims, bulk.Object{Ref: spec.ref(), Type: spec.Type, Owners: spec.Nodes, Properties: change.Properties})
+		owners := nodesOfCopies(spec.Type, change, spec.Nodes)
+		p.check.Claims = append(p.check.Claims, bulk.Object{Ref: spec.ref(), Type: spec.Type, Owners: owners, Properties: change.Properties})
 	}
 }
 

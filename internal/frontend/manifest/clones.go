@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/proptable"
 	"clusd/internal/api/reason"
 
@@ -149,7 +150,11 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		if old == nil && want.Data == nil || old != nil && want.Data != nil && sameValue(old, want) {
 			continue
 		}
-		change.Properties = append(change.Properties, ops.ToBulk([]client.Property{*want})...)
+		assigned := ops.ToBulk([]client.Property{*want})
+		if drbd.SameDevices(devicesIn(spec.Type, assigned), devicesIn(spec.Type, have.Stored)) { // the cluster keeps their order
+			continue
+		}
+		change.Properties = append(change.Properties, assigned...)
 		shown = append(shown, key+"="+display(key, given, want, have.Concealed))
 	}
 	p.warn(spec.ref(), proptable.Warnings(client.Resources.Noun, spec.Type, ops.Assigned(fromBulk(change.Properties)))...)
@@ -164,7 +169,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		p.noteCloneClaims(spec, &change)
 	}
 	p.add(phaseRelease, cloneStep(change, fmt.Sprintf("%s clone %q: %s", change.Verb, spec.Name, strings.Join(shown, " "))))
-	p.expectInstances(spec.Name, nodes)
+	p.expectInstances(spec.Name, nodesOfCopies(spec.Type, &change, nodes))
 }
 
 // promotesByScore returns the setting of a clone, or the default of its type if it has none.
@@ -233,7 +238,7 @@ func exportClone(c *clones.Clone) *cloneSpec {
 	if c.Notify != notifiesByDefault(c.Type, c.Promotable) {
 		spec.Notify = &c.Notify
 	}
-	if len(c.Nodes) > 0 {
+	if len(c.Nodes) > 0 && !drbd.IsType(c.Type) {
 		spec.Nodes = c.Nodes
 	}
 	return spec
@@ -348,7 +353,10 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 			})
 		}
 		r.declareSecrets(&spec.object, owner, spec.Properties, restorable(saved.Concealed), restorable(cmp.Or(have, &clones.Clone{}).Concealed))
-		if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
+		if drbd.IsType(saved.Type) {
+			r.keepCopies(spec, saved, have)
+			r.manifest.Clones = append(r.manifest.Clones, spec)
+		} else if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
 			r.notef(&spec.object, "left out, because none of its nodes is in the cluster")
 		} else {
 			r.manifest.Clones = append(r.manifest.Clones, spec)

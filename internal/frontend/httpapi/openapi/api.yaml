@@ -1113,6 +1113,18 @@ components:
         score: {type: integer, description: 'The promotion score, from -1000000 to 1000000; absent if it has none'}
         attributes: {type: object, additionalProperties: {type: string}, description: The node attributes that contain the name of the clone}
         database: {$ref: '#/components/schemas/DatabaseReport'}
+        copy: {$ref: '#/components/schemas/CopyReport'}
+    CopyReport:
+      type: object
+      description: What an online instance of the type Replicated Disk says of its copy
+      required: [state, device, connected]
+      properties:
+        state: {type: string, description: 'primary, current, resyncing, behind, waiting or broken. Only the first two are usable.'}
+        detail: {type: string, description: 'The cause of the state, or what the copy waits for'}
+        device: {type: string, description: The backing device}
+        connected: {type: boolean, description: It is connected to the other copy}
+        percent: {type: integer, description: How much of a resync is done}
+        remainingBytes: {type: integer, description: What a resync has yet to copy}
     DatabaseReport:
       type: object
       description: What an online instance of the type PostgreSQL says of itself

@@ -1,0 +1,292 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/api/bulk"
+	"clusd/internal/api/clones"
+	"clusd/internal/api/drbd"
+	"clusd/internal/cluster/clonestore"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// This file has the rules for the clones of type Replicated Disk, whichever operation changes them.
+
+// diskLayout holds the private properties of a replicated disk. A zero field is not set.
+type diskLayout struct {
+	copies            [2]drbd.Placement
+	addresses         [2]netip.Addr // in the order of copies
+	port, minor       uint32
+	hasMinor          bool // 0 is a minor number
+	size              uint64
+	fileSystem, adopt string
+}
+
+func (l *diskLayout) placed() bool { return l.copies[0].Node != "" }
+
+func (l *diskLayout) devices() []string { return []string{l.copies[0].String(), l.copies[1].String()} }
+
+// on returns the position of a node's copy, or -1.
+func (l *diskLayout) on(node string) int {
+	return slices.IndexFunc(l.copies[:], func(p drbd.Placement) bool { return registry.SameName(p.Node, node) })
+}
+
+// takeAddresses gives each copy its address from the result of drbd.ParseAddresses.
+func (l *diskLayout) takeAddresses(byNode map[string]netip.Addr) {
+	for i, p := range l.copies {
+		l.addresses[i] = byNode[strings.ToLower(p.Node)]
+	}
+}
+
+func (l *diskLayout) addressProperty() bulk.Property {
+	var list []string
+	for i, address := range l.addresses {
+		list = append(list, l.copies[i].Node+"="+address.String())
+	}
+	return listProperty(drbd.PropAddresses, list)
+}
+
+// readLayout returns the layout of a clone, which need not exist, after some properties are stored.
+// It also returns all of Addresses, because the copies may be unknown yet.
+func readLayout(tx *registry.Tx, clone string, list []property.Assignment) (l diskLayout, _ map[string]netip.Addr, _ error) {
+	template, err := cloneTemplate(tx, clone, drbd.Type)
+	if err != nil {
+		return l, nil, err
+	}
+	var values databaseValues
+	if values, err = mergedValues(&property.Object{Tx: tx, Key: template.key}, list); err != nil {
+		return l, nil, err
+	}
+	var faults []string
+	check := func(name string, invalid error) {
+		if invalid != nil {
+			faults = append(faults, name+": "+invalid.Error())
+		}
+	}
+	if devices := values.list(drbd.PropDevices); len(devices) > 0 {
+		l.copies, err = drbd.ParseDevices(devices)
+		check(drbd.PropDevices, err)
+	}
+	addresses, err := drbd.ParseAddresses(values.list(drbd.PropAddresses))
+	check(drbd.PropAddresses, err)
+	l.takeAddresses(addresses)
+	l.fileSystem, err = drbd.ParseFileSystem(values.text(drbd.PropFileSystem))
+	check(drbd.PropFileSystem, err)
+	if l.adopt = values.text(drbd.PropAdopt); l.adopt != "" {
+		check(drbd.PropAdopt, drbd.CheckResourceName(l.adopt))
+	}
+	if l.port = values.number(drbd.PropPort); l.port > math.MaxUint16 {
+		check(drbd.PropPort, fmt.Errorf("%d is not a TCP port", l.port))
+	}
+	l.minor, l.hasMinor = values.number(drbd.PropMinor), values.text(drbd.PropMinor) != ""
+	l.size = property.Number(values[registry.FoldName(drbd.PropSize)].Data)
+	if faults != nil {
+		return l, nil, refusef(win32.ErrInvalidParameter, "%s", strings.Join(faults, "; "))
+	}
+	return l, addresses, nil
+}
+
+// noCopy is diskPlan.replaced if both copies stay.
+const noCopy = -1
+
+// diskPlan checks and completes the creation or the change of a replicated disk.
+type diskPlan struct {
+	*Session
+	edit      *cloneEdit
+	name      string
+	was, will diskLayout
+	addresses map[string]netip.Addr // what Addresses would be without the plan
+	nodes     []schema.Node         // of the cluster
+	states    map[uint32]uint32     // of those nodes
+	replaced  int                   // the position of the copy that a change gives up
+	faults    []string
+}
+
+func (d *diskPlan) fault(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(d.faults, text) {
+		d.faults = append(d.faults, text)
+	}
+}
+
+// refusal returns an error with all faults, or nil.
+func (d *diskPlan) refusal() error {
+	if d.faults == nil {
+		return nil
+	}
+	outcome := "changed"
+	if d.edit.Verb == clones.Create {
+		outcome = "created"
+	}
+	return refusef(win32.ErrInvalidState, "replicated disk %q was not %s: %s", d.name, outcome, strings.Join(d.faults, "; "))
+}
+
+// host returns the node of a name. Its ID is 0 if the cluster has no such node.
+func (d *diskPlan) host(name string) schema.Node {
+	if at := slices.IndexFunc(d.nodes, func(n schema.Node) bool { return registry.SameName(n.Name, name) }); at >= 0 {
+		return d.nodes[at]
+	}
+	return schema.Node{Name: name}
+}
+
+// planDisk asks the nodes about a change of a replicated disk, and adds to the change what follows
+// from their answers. It stores nothing.
+func (e *cloneEdit) planDisk() error {
+	if !drbd.IsType(e.Type) || e.Verb != clones.Create && e.Verb != clones.Update {
+		return nil
+	}
+	d := &diskPlan{Session: e.Session, edit: e, name: e.Change.Name, replaced: noCopy}
+	if err := e.View(d.load); err != nil {
+		return err
+	}
+	e.disk = d
+	plan := d.planChange
+	if e.Verb == clones.Create {
+		plan = d.planNew
+	}
+	err := plan()
+	return cmp.Or(e.ctx.Err(), err, d.refusal())
+}
+
+func (d *diskPlan) load(tx *registry.Tx) (err error) {
+	if _, missing := d.edit.find(tx); missing == nil && d.edit.Verb == clones.Create {
+		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", d.name)
+	}
+	if d.was, _, err = readLayout(tx, d.name, nil); err != nil {
+		return err
+	}
+	if d.will, d.addresses, err = readLayout(tx, d.name, privateValues(d.edit.Change.Properties)); err != nil {
+		return err
+	}
+	d.nodes, err = schema.Nodes(tx)
+	d.states = map[uint32]uint32{}
+	for _, n := range d.nodes {
+		if err == nil {
+			d.states[n.ID], err = d.nodeState(tx, n)
+		}
+	}
+	return err
+}
+
+// assign adds a property to the change, in place of one that the caller has given.
+func (d *diskPlan) assign(p bulk.Property) {
+	same := func(other bulk.Property) bool { return other.Private && registry.SameName(other.Name, p.Name) }
+	d.edit.Change.Properties = append(slices.DeleteFunc(slices.Clone(d.edit.Change.Properties), same), p)
+}
+
+func numberProperty(name string, n uint32) bulk.Property {
+	return privateProperty(name, proplist.SyntaxDWord, registry.EncodeDWord(n))
+}
+
+func (d *diskPlan) planNew() error {
+	if !d.will.placed() && d.will.adopt == "" {
+		return refusef(win32.ErrInvalidParameter, "a replicated disk needs Devices, with NODE=DEVICE for each of its two copies, or Adopt")
+	}
+	if !d.db.AllKnow(registry.DatabaseVersion) {
+		d.fault("a node has an earlier release of clusd: finish the upgrade first")
+	}
+	if d.will.adopt != "" {
+		if err := d.takeAdopted(); err != nil || !d.will.placed() {
+			return err
+		}
+	}
+	if err := cmp.Or(d.checkAddressNodes(), d.assignNodes()); err != nil {
+		return err
+	}
+	list := []*copySurvey{d.newCopy(0, d.will.adopt), d.newCopy(1, d.will.adopt)}
+	d.surveyCopies(list...)
+	d.noteFaults(list...)
+	d.compareDisks(list[0], list[1])
+	d.settleSize(list[0], list[1])
+	if err := cmp.Or(d.chooseNumbers(list), d.checkUnused(list[0]), d.checkUnused(list[1])); err != nil {
+		return err
+	}
+	d.assign(listProperty(drbd.PropDevices, d.will.devices()))
+	d.assign(numberProperty(drbd.PropPort, d.will.port))
+	d.assign(numberProperty(drbd.PropMinor, d.will.minor))
+	d.assign(privateProperty(drbd.PropSize, proplist.SyntaxULarge, binary.LittleEndian.AppendUint64(nil, d.will.size)))
+	return nil
+}
+
+// checkAddressNodes refuses Addresses of other nodes than those of the copies.
+func (d *diskPlan) checkAddressNodes() error {
+	if at := slices.Index(d.will.addresses[:], netip.Addr{}); at >= 0 && len(d.addresses) > 0 {
+		return refusef(win32.ErrInvalidParameter, "Addresses lacks %s: give NODE=ADDRESS for both copies, or for none", d.will.copies[at].Node)
+	}
+	return nil
+}
+
+// assignNodes gives the clone the nodes of its copies, and refuses any others.
+func (d *diskPlan) assignNodes() error {
+	names := []string{d.will.copies[0].Node, d.will.copies[1].Node}
+	if given := d.edit.Change.Nodes; given != nil {
+		asked, errAsked := nodeIDs(d.nodes, *given)
+		needed, errNeeded := nodeIDs(d.nodes, names)
+		if err := cmp.Or(errAsked, errNeeded); err != nil {
+			return err
+		}
+		if !slices.Equal(asked, needed) {
+			return refusef(win32.ErrInvalidParameter, "the nodes of replicated disk %q are those of its copies, %s and %s: "+
+				"leave the nodes out, or move a copy with clusctl disk replace", d.name, names[0], names[1])
+		}
+	}
+	d.edit.Change.Nodes = &names
+	return nil
+}
+
+// confirm repeats, in the update that stores the clone, the checks that must still hold.
+func (d *diskPlan) confirm(tx *registry.Tx, c *clonestore.Clone) error {
+	now, _, err := readLayout(tx, c.Name, nil)
+	switch {
+	case err != nil:
+		return err
+	case now != d.was:
+		return d.errChangedMeanwhile()
+	case d.replaced != noCopy:
+		d.faults = nil // of an earlier attempt
+		if err = d.checkReplaceable(tx, c); err != nil || d.faults != nil {
+			return cmp.Or(err, d.refusal())
+		}
+		if err = d.passOwnership(tx, c); err != nil {
+			return err
+		}
+	case d.will == d.was:
+		return nil
+	}
+	return d.takeClaims(tx, d.claimOf(map[string]string{
+		drbd.PropDevices: strings.Join(d.will.devices(), "\n"), drbd.PropPort: fmt.Sprint(d.will.port), drbd.PropMinor: fmt.Sprint(d.will.minor),
+	}, d.host(d.will.copies[0].Node), d.host(d.will.copies[1].Node)))
+}
+
+func (d *diskPlan) errChangedMeanwhile() error {
+	return refusef(win32.ErrInvalidState, "another request has changed replicated disk %q meanwhile: check it, and try again", d.name)
+}
+
+// checkCopiesAgree refuses the private properties of a single instance, and defaults of the type.
+// Both would bypass the plan.
+func (x *controlOp) checkCopiesAgree(p *property.Object, list []property.Assignment) error {
+	ofType := x.class == schema.ClassResourceType && drbd.IsType(x.id)
+	ofInstance := x.class == schema.ClassResource && drbd.IsType(x.kind) && x.key != 0 && x.id != bulk.CloneOwner(x.name)
+	for i, a := range list {
+		if ofType && a.Data != nil {
+			return refusef(win32.ErrInvalidParameter, "%s belongs to one disk, so the type has no default for it: set it on the clone", a.Name)
+		}
+		if !ofInstance {
+			continue
+		}
+		// Clients send back the lists that they have read.
+		if changes, err := p.ChangesAtNextStart(property.Private, list[i:i+1]); changes || a.Secret || err != nil {
+			return cmp.Or(err, refusef(win32.ErrInvalidParameter, "both copies of a replicated disk need the same %s: set it on the clone", a.Name))
+		}
+	}
+	return nil
+}
