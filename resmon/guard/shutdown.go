@@ -9,15 +9,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/blockdev"
 )
 
 // Unmounting a file system writes its dirty data, but once the lease has expired another node may
-// have mounted it. So the guardian shuts the file system down first, with the effect of a power
-// loss: synced data is safe, and the next mount replays the file system's journal.
-const (
-	shutdownIoctl = 0x8004587d // FS_IOC_SHUTDOWN, of ext4, XFS and F2FS
-	noLogFlush    = 2          // write nothing more, not even to the journal
-)
+// have mounted it. So the guardian shuts the file system down first.
 
 // shutdownAhead is how long before the end of the lease mounted file systems are shut down.
 // shutdownWait limits how long that may delay stopping the other resources.
@@ -105,7 +102,7 @@ func shutDownMount(point string, points []string) (done bool, err error) {
 			return false, nil
 		}
 	}
-	return true, unix.IoctlSetPointerInt(int(f.Fd()), shutdownIoctl, noLogFlush)
+	return true, blockdev.ShutDown(f)
 }
 
 func ignoreMissing(err error) error {

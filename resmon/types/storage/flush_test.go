@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/blockdev"
 	"clusd/internal/testkit/need"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -36,7 +37,7 @@ func TestDiskStillWritten(t *testing.T) {
 	if _, there, err := mountAt(point); err != nil || there {
 		t.Fatalf("after umount: mounted %t, %v", there, err)
 	}
-	if !taken(loop) {
+	if !blockdev.Taken(loop) {
 		need.Kernel(t, "frozen file systems that outlive their mount", fmt.Errorf("%s is free", loop))
 	}
 	if err := unix.Kill(host, unix.SIGKILL); err != nil {
@@ -47,7 +48,7 @@ func TestDiskStillWritten(t *testing.T) {
 	}
 	n.Run(resmon.Check, r, resmon.Active)
 	thaw()
-	typetest.Until(t, "the device is free", func() (string, bool) { return loop, !taken(loop) })
+	typetest.Until(t, "the device is free", func() (string, bool) { return loop, !blockdev.Taken(loop) })
 	r.DeadlockTimeout = 0
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 }

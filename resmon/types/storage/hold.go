@@ -124,7 +124,7 @@ func (h *hold) look() (now []mounted, busy []string, err error) {
 		}
 	}
 	h.seen = slices.DeleteFunc(h.seen, func(b string) bool {
-		return !taken(b) || !mounted{source: b}.backs(devices) // a loop device may have been reused
+		return !blockdev.Taken(b) || !mounted{source: b}.backs(devices) // a loop device may have been reused
 	})
 	for _, m := range now {
 		if !slices.Contains(h.seen, m.source) {
@@ -132,16 +132,6 @@ func (h *hold) look() (now []mounted, busy []string, err error) {
 		}
 	}
 	return now, slices.Clone(h.seen), nil
-}
-
-// taken reports whether a block device is held exclusively. This also detects lazy unmounts, and
-// mounts that exist only in a container.
-func taken(device string) bool {
-	fd, err := unix.Open(device, unix.O_RDONLY|unix.O_EXCL|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-	if err == nil {
-		_ = unix.Close(fd) // nothing is written
-	}
-	return errors.Is(err, unix.EBUSY)
 }
 
 // active reports whether the resource's devices are in use on this node, and records them in the
@@ -362,7 +352,7 @@ func holders(devices []string, others ...mounted) []int {
 				return len(here) == 0 || slices.Contains(places[i], m.id)
 			})
 		}
-		if holds {
+		if holds && !isOtherHost(dir) {
 			pids = append(pids, pid)
 		}
 	}

@@ -146,7 +146,7 @@ func (t scanningDiskType) inspect(ctx context.Context, d linkedDisk, use *usage,
 		return problem
 	}
 	// Last, because this check holds the disk for a moment, which could fail a resource's mount.
-	if taken(d.path) {
+	if blockdev.Taken(d.path) {
 		return "it is in use"
 	}
 	return ""
