@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/resmon/internal/candidacy"
 	"clusd/resmon/types"
 )
 
-// callTime limits one call to the cluster. It is longer than an election.
-const callTime = 10 * time.Second
+const callTime = candidacy.CallTime
 
 // look reads the record and the nodes.
 func (s *supervisor) look(ctx context.Context) error {

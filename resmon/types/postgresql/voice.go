@@ -2,13 +2,12 @@ package postgresql
 
 import (
 	"context"
-	"maps"
 	"strings"
 	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/text/redact"
-	"clusd/resmon/types"
+	"clusd/resmon/internal/candidacy"
 )
 
 // This file publishes what the supervisor knows: its report, and its score or its objection.
@@ -26,7 +25,6 @@ const (
 	figureInterval = 5 * time.Second
 	// abstainTime is how long an instance leaves the role to others after it has failed at it.
 	abstainTime = 10 * time.Second
-	maxClause   = 400  // bytes
 	maxReport   = 4000 // bytes; an attribute holds little more
 )
 
@@ -83,9 +81,7 @@ func (s *supervisor) clause(text string) string {
 	for _, secret := range []string{s.config.password, s.config.replicationPassword, s.config.application.password, s.config.tls.secret} {
 		filter = filter.WithSecret(secret)
 	}
-	text = filter.Apply(text)
-	text = strings.Join(strings.Fields(text), " ")
-	return strings.ToValidUTF8(text[:min(len(text), maxClause)], "")
+	return candidacy.Clause(filter.Apply(text))
 }
 
 // publish stores a statement in the attributes of this node, unless they have it.
@@ -137,22 +133,11 @@ func (s *supervisor) withdraw(ctx context.Context) {
 }
 
 func (s *supervisor) setAttributes(ctx context.Context, report, score, objection string) error {
-	clone := strings.ToLower(s.config.clone)
-	next := map[string]string{postgres.ReportAttribute(clone): report, types.ScorePrefix + clone: score, types.ObjectionPrefix + clone: objection}
-	values, differs := map[string]*string{}, false
-	for name, value := range next {
-		if differs, values[name] = differs || s.voice.stored[name] != value, nil; value != "" {
-			values[name] = &value
-		}
-	}
-	if !differs {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTime)
-	defer cancel()
-	err := s.env.RecordKeeper().SetAttributes(ctx, s.id, values)
+	next := candidacy.Attributes(s.config.clone, score, objection)
+	next[postgres.ReportAttribute(strings.ToLower(s.config.clone))] = report
+	err := candidacy.Publish(ctx, s.env.RecordKeeper(), s.id, s.voice.stored, next)
 	if err == nil {
-		s.voice.stored = maps.Clone(next)
+		s.voice.stored = next
 	}
 	return err
 }
