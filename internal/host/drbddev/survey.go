@@ -1,0 +1,157 @@
+package drbddev
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/api/drbd"
+	"clusd/internal/host/blockdev"
+)
+
+// Survey says whether this machine can keep a copy.
+func Survey(ctx context.Context, r drbd.SurveyRequest) drbd.Survey {
+	var s drbd.Survey
+	err := Prepare(ctx)
+	if err == nil {
+		err = surveyConfiguration(ctx, r.Adopt, &s)
+	}
+	if s.Adopted != nil {
+		r.Device = cmp.Or(r.Device, s.Adopted.Device)
+	}
+	if r.Device != "" {
+		err = errors.Join(err, surveyDevice(ctx, r, &s))
+	}
+	if address, invalid := netip.ParseAddr(r.Address); invalid == nil && !isOwnAddress(address) {
+		err = errors.Join(err, fmt.Errorf("it does not have the address %s", address))
+	}
+	if kind, invalid := drbd.ParseFileSystem(r.FileSystem); invalid == nil && kind != drbd.NoFileSystem && r.Adopt == "" {
+		_, missing := findProgram("mkfs." + kind)
+		err = errors.Join(err, missing)
+	}
+	if err = errors.Join(err, surveyKernel(&s)); err != nil {
+		s.Faults = strings.Split(err.Error(), "\n")
+	}
+	return s
+}
+
+func isOwnAddress(address netip.Addr) bool {
+	all, _ := net.InterfaceAddrs() // on failure, no address is known
+	return slices.ContainsFunc(all, func(a net.Addr) bool { return strings.HasPrefix(a.String(), address.String()+"/") })
+}
+
+// surveyConfiguration notes what DRBD's configuration reserves, and finds the resource to adopt.
+func surveyConfiguration(ctx context.Context, adopt string, s *drbd.Survey) error {
+	resources, err := readConfiguration(ctx)
+	if adopt == "" {
+		err = nil // a new disk needs no configuration
+	}
+	for _, r := range resources {
+		switch h := r.ownHost(isOwnAddress); {
+		case h == nil:
+		case r.Name == adopt:
+			if s.Adopted, err = r.adopt(h); err != nil {
+				return fmt.Errorf("the DRBD resource %s cannot be adopted: %w", adopt, err)
+			}
+		default:
+			s.Ports = append(s.Ports, h.Address.Port)
+			for _, v := range h.Volumes {
+				s.Minors = append(s.Minors, v.Device.Minor)
+			}
+		}
+	}
+	if s.Adopted == nil {
+		return err
+	}
+	status, _, err := ReadStatus(s.Adopted.Minor)
+	s.Adopted.Up = status.Exists
+	for _, unit := range []string{"drbd.service", "drbd@" + adopt + ".target"} {
+		if state, _ := run(ctx, nil, "systemctl", "is-enabled", unit); strings.HasPrefix(state, "enabled") {
+			return fmt.Errorf("%s would start the resource at boot, beside clusd: run systemctl disable %[1]s", unit)
+		}
+	}
+	return err
+}
+
+// surveyKernel notes the ports and minor numbers that are in use. A connected DRBD does not listen,
+// so connections count too.
+func surveyKernel(s *drbd.Survey) error {
+	const timeWait = 6 // TCP_TIME_WAIT
+	up := s.Adopted != nil && s.Adopted.Up
+	sockets, err := netlink.SocketDiagTCP(unix.AF_INET)
+	more, _ := netlink.SocketDiagTCP(unix.AF_INET6) // IPv6 may be turned off
+	for _, socket := range append(sockets, more...) {
+		if port := uint32(socket.ID.SourcePort); socket.State != timeWait && (!up || port != s.Adopted.Port) {
+			s.Ports = append(s.Ports, port)
+		}
+	}
+	slices.Sort(s.Ports)
+	s.Ports = slices.Compact(s.Ports)
+	devices, _ := filepath.Glob("/sys/block/drbd*") // only a bad pattern is an error
+	for _, device := range devices {
+		var minor uint32
+		if _, invalid := fmt.Sscanf(device, "/sys/block/drbd%d", &minor); invalid == nil && (!up || minor != s.Adopted.Minor) {
+			s.Minors = append(s.Minors, minor)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("list the ports in use: %w", err)
+	}
+	return nil
+}
+
+func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) error {
+	dir := blockdev.SysfsDir(r.Device)
+	s.WWID = worldwideName(dir)
+	mode := os.O_RDONLY | os.O_EXCL
+	if s.Adopted != nil && s.Adopted.Up {
+		mode = os.O_RDONLY
+	}
+	d, err := openRaw(r.Device, mode)
+	if err != nil {
+		return err
+	}
+	defer d.release()
+	if blockdev.Attribute(dir, "ro") == "1" {
+		return fmt.Errorf("%s is read-only", r.Device)
+	}
+	if r.Adopt != "" {
+		if d.super == nil || d.super.dataSize == 0 {
+			return fmt.Errorf("%s has no data with internal metadata of DRBD 8.4, so there is nothing to adopt", r.Device)
+		}
+		s.Size = d.super.dataSize
+		return nil
+	}
+	s.Size = capacity(d.size, nil) - blockSize
+	data, err := d.describeData(ctx)
+	if data == "" {
+		return err
+	}
+	remedy := "name an empty device"
+	if d.super != nil {
+		remedy = "adopt it"
+	}
+	return fmt.Errorf("%s has data (%s): %s, or erase it with wipefs -a %[1]s && blkdiscard -fz -l 1M %[1]s", r.Device, data, remedy)
+}
+
+// worldwideName returns the registered name of the disk that has a device, or "". Other names are
+// often the same in two virtual machines.
+func worldwideName(dir string) string {
+	if blockdev.Attribute(dir, "partition") != "" {
+		dir = filepath.Dir(dir)
+	}
+	if name := blockdev.Attribute(dir, "device/wwid"); strings.HasPrefix(name, "naa.") {
+		return name
+	}
+	return ""
+}
