@@ -5,6 +5,7 @@ package all
 import (
 	"slices"
 
+	"clusd/resmon/internal/replicated"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 	"clusd/resmon/types/connectivity"
@@ -52,6 +53,6 @@ func New(f Folders) (*types.Registry, error) {
 		types.Generic(),
 		address.Kinds(),
 		storage.Kinds(),
-		[]types.Kind{connectivity.Kind(), postgresql.Kind()},
+		[]types.Kind{connectivity.Kind(), postgresql.Kind(), replicated.Kind()},
 	), families...)
 }

@@ -1,0 +1,105 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"clusd/internal/api/drbd"
+	"clusd/internal/host/drbddev"
+)
+
+const (
+	inspectTime   = 20 * time.Second
+	stampInterval = time.Second
+	// hangTime is how long a backing device may complete nothing while the other copy is in sync.
+	hangTime = 30 * time.Second
+
+	// The delay before another attach doubles while a disk keeps failing.
+	minAttachDelay = 2 * time.Second
+	maxAttachDelay = time.Minute
+)
+
+// disk is what the supervisor remembers of its backing device.
+type disk struct {
+	*drbddev.Backing
+	unreadable error
+
+	attached time.Time // the last attempt
+	delay    time.Duration
+
+	stamped    time.Time
+	stampedKiB uint64 // written before the last stamp
+
+	progressed    time.Time
+	progressedKiB uint64
+}
+
+func (d *disk) mayAttach() bool { return time.Since(d.attached) >= d.delay }
+
+// observeDisk fills in the facts of the backing device.
+func (s *supervisor) observeDisk(ctx context.Context) {
+	d, layout := &s.disk, s.config.layout
+	s.facts.Backing, d.unreadable = drbd.Backing{Stamp: d.Count()}, nil
+	if s.claim != nil {
+		return
+	}
+	if d.Release(); d.Layout != layout {
+		*d = disk{Backing: drbddev.NewBacking(layout)}
+	}
+	if foreign, _, _ := drbddev.ReadStatus(layout.Minor); foreign.Exists {
+		d.unreadable = fmt.Errorf("%s was not started by clusd: stop it with drbdadm down, and disable drbd.service", drbd.DevicePath(layout.Minor))
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTime)
+	defer cancel()
+	s.facts.Backing, d.unreadable = d.Inspect(ctx)
+}
+
+// attach stamps the backing device, and creates the DRBD device on it.
+func (s *supervisor) attach(ctx context.Context, empty bool) error {
+	d := &s.disk
+	if d.delay = min(max(2*d.delay, minAttachDelay), maxAttachDelay); time.Since(d.attached) > 2*maxAttachDelay {
+		d.delay = minAttachDelay
+	}
+	if d.attached = time.Now(); empty {
+		s.log("writing new metadata to " + d.Path)
+	}
+	if err := d.Open(ctx, s.record.Copies[s.facts.Self].Stamp+1, empty); err != nil {
+		return err
+	}
+	s.facts.Emptied, d.stampedKiB = empty, 0
+	if err := s.run.writeClaim(&claim{Layout: d.Layout}); err != nil {
+		return err
+	}
+	return s.run.hold(ctx, func(h *held) error { return h.Attach(ctx, cmp.Or(s.config.adopt, s.config.clone), d.Layout) })
+}
+
+// stamp raises the stamp after writes, and reports whether there is a new one to record. It does not
+// wait for a slow disk, because a frozen primary needs the supervisor.
+func (s *supervisor) stamp(ctx context.Context, now drbd.Counters) bool {
+	d, recorded := &s.disk, s.record.Copies[s.facts.Self].Stamp
+	due := now.WrittenKiB != d.stampedKiB && time.Since(d.stamped) >= stampInterval
+	if due && s.facts.Disk != drbd.DiskDetached && d.Count() == recorded {
+		limited, cancel := context.WithTimeout(ctx, 2*tick)
+		defer cancel()
+		if d.stamped = time.Now(); d.Advance(limited, recorded) == nil {
+			d.stampedKiB = now.WrittenKiB
+		}
+	}
+	return d.Count() != s.facts.Backing.Stamp
+}
+
+// dropHungDisk treats a backing device that has stopped answering as failed, if the peer can go on.
+func (s *supervisor) dropHungDisk(ctx context.Context) error {
+	d, done := &s.disk, s.counters.WrittenKiB+s.counters.ReadKiB
+	if !s.facts.InSync() || s.counters.LocalRequests == 0 || done != d.progressedKiB || s.env.InMaintenance() {
+		d.progressed, d.progressedKiB = time.Now(), done
+	}
+	if d.progressed.IsZero() || time.Since(d.progressed) < hangTime {
+		return nil
+	}
+	s.log(fmt.Sprintf("%s has not answered for %v, and is detached", d.Path, hangTime))
+	return s.run.hold(ctx, func(h *held) error { return h.DropDisk(ctx) })
+}
