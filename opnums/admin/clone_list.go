@@ -14,6 +14,7 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
@@ -103,10 +104,13 @@ type cloneLister struct {
 	internal map[string]bool // see internalAttributes
 }
 
-// internalAttributes returns the names of the attributes that databases write for clusd itself.
+// internalAttributes returns the names of the attributes that instances write for clusd itself.
 func internalAttributes(list []*clonestore.Clone) map[string]bool {
 	names := map[string]bool{}
 	for _, c := range list {
+		if drbd.IsType(c.Type) {
+			names[drbd.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
+		}
 		if restypes.Find(c.Type).ReportsReplication {
 			names[postgres.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
 		}
@@ -156,6 +160,8 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 	for i := range out.Instances {
 		if instance := &out.Instances[i]; instance.Database != nil {
 			instance.Behind = !instance.Promoted && instance.Database.State != postgres.Primary && !instance.Database.Synchronous
+		} else if drbd.IsType(c.Type) {
+			instance.Behind = !instance.Copy.Usable()
 		}
 	}
 	if out.State = out.Summarize(); live.Transition != nil {
@@ -191,6 +197,9 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 		maps.Copy(all, reboot)
 		maps.DeleteFunc(all, func(name, _ string) bool { return l.internal[name] || !strings.Contains(name, strings.ToLower(c.Name)) })
 		out.Attributes = all
+	}
+	if drbd.IsType(c.Type) && out.State == clones.Online {
+		out.Copy = drbd.DecodeReport(reboot[drbd.ReportAttribute(c.Name)])
 	}
 	if restypes.Find(c.Type).ReportsReplication && out.State == clones.Online {
 		out.Database = postgres.DecodeReport(reboot[postgres.ReportAttribute(c.Name)])
