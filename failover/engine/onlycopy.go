@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 )
@@ -81,7 +82,10 @@ func onlineInstances(tx *registry.Tx, c *clonestore.Clone) (map[uint32]bool, err
 
 // currentCopies returns sets of nodes, each of which has every acknowledged write of a clone.
 func currentCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
-	if c.KeepsRecord() {
+	if drbd.IsType(c.Type) {
+		return diskCopies(tx, c, nodes, online)
+	}
+	if postgres.IsType(c.Type) {
 		return recordedCopies(tx, c, nodes)
 	}
 	live, err := ViewClone(tx, c.Name)
@@ -127,4 +131,36 @@ func recordedCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) (
 		return [][]uint32{{nodeOf(record.Primary)}}, nil
 	}
 	return [][]uint32{{nodeOf(record.Primary)}, standbys}, nil
+}
+
+// diskCopies is currentCopies for a replicated disk. The record learns late of a disk that has
+// dropped out, so a current copy counts only if its instance has a score, or has stopped as the
+// only current one. If no copy counts, all are needed.
+func diskCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
+	text, textErr := c.Record(tx)
+	record, recordErr := drbd.DecodeRecord(text)
+	live, err := ViewClone(tx, c.Name)
+	if err = errors.Join(textErr, recordErr, err); err != nil {
+		return nil, fmt.Errorf("read the copies of clone %q: %w", c.Name, err)
+	}
+	var all, current []uint32
+	for _, n := range nodes {
+		if _, at := c.On(n.ID); at < 0 {
+			continue
+		}
+		all = append(all, n.ID)
+		isCurrent := func(x drbd.Copy) bool { return x.Standing == drbd.Current && registry.SameName(x.Node, n.Name) }
+		if slices.ContainsFunc(record.Copies[:], isCurrent) {
+			current = append(current, n.ID)
+		}
+	}
+	for _, n := range current {
+		if score, scored := live.Scores[n]; len(current) == 1 && !online[n] || online[n] && scored && score >= 0 {
+			copies = append(copies, []uint32{n})
+		}
+	}
+	if copies == nil {
+		return [][]uint32{all}, nil
+	}
+	return copies, nil
 }
