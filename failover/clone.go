@@ -27,6 +27,8 @@ type CloneConfig struct {
 	// KeepsRecord means that the type knows which instance has the data; see decline.go. Such a clone
 	// has PromoteByScore, and neither Notify nor a lineage.
 	KeepsRecord bool `json:"keepsRecord,omitempty"`
+	// Disk means that it is a replicated disk; see replicateddisk.go.
+	Disk bool `json:"disk,omitempty"`
 
 	ID      string  `json:"id,omitempty"` // differs for a clone that is created again under its name
 	Lineage Lineage `json:"lineage,omitzero"`

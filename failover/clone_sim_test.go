@@ -29,6 +29,7 @@ type cloneWorld struct {
 	log    []string
 
 	record     bool // the type keeps a record
+	disk       bool // with record: it is a replicated disk
 	declined   int
 	promotions int
 	history    cloneHistory

@@ -16,7 +16,7 @@ var errCounted = errors.New("a declined promotion counts as a failure")
 // keepRecord gives a configuration the settings of a clone with a record, if the world has one.
 func (w *cloneWorld) keepRecord(config *Config) *Config {
 	if c := config.Clones["db"]; w.record {
-		*c = CloneConfig{Name: c.Name, PromotedMax: 1, Instances: c.Instances, PromoteByScore: true, KeepsRecord: true}
+		*c = CloneConfig{Name: c.Name, PromotedMax: 1, Instances: c.Instances, PromoteByScore: true, KeepsRecord: true, Disk: w.disk}
 	}
 	return config
 }
@@ -49,7 +49,7 @@ func (w *cloneWorld) declines(at Place, n *cloneNode, a Action) bool {
 func newRecordWorld(seed uint64) *cloneWorld {
 	w := newCloneWorld(5*seed + 1) // one primary
 	config := w.s.Config.clone()
-	w.record = true
+	w.record, w.disk = true, seed%2 == 1
 	w.step(Event{Kind: EventConfig, Config: w.keepRecord(&config)})
 	return w
 }

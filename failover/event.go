@@ -199,6 +199,7 @@ type Action struct {
 	Resource string `json:"resource,omitempty"`
 	Input    []byte `json:"input,omitempty"`    // lpInBuffer for the resource type
 	StopTime uint32 `json:"stopTime,omitempty"` // ActionOnline: ResourceLive.StopTime
+	Mount    Mount  `json:"mount,omitzero"`     // ActionOnline: ResourceLive.Mount
 
 	// Notice describes the announced operation of a clone that an Online or Offline is part of.
 	Notice *Notice `json:"notice,omitempty"`

@@ -297,7 +297,7 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
-		StopTime: l.StopTime, Notice: s.noticeFor(r, kind),
+		StopTime: l.StopTime, Mount: l.Mount, Notice: s.noticeFor(r, kind),
 	})
 }
 
@@ -415,7 +415,8 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 // run. In maintenance mode a resource starts only for a client.
 func (s *State) mayStart(r string, node uint32) bool {
 	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.pausedFor(r, node) && s.Live.Resources[r].Writer == NodeNone &&
-		s.refusal(r) == "" && !s.leftAlone(r) && s.cloneAllows(r, node) && s.unmet(s.Config.Resources[r].Group, node) == ""
+		s.refusal(r) == "" && !s.leftAlone(r) && s.cloneAllows(r, node) && s.unmet(s.Config.Resources[r].Group, node) == "" &&
+		!s.confined(r, node)
 }
 
 // pausedFor reports whether a node's pause keeps a resource from starting there.
@@ -462,7 +463,7 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 			}
 		}
 	}
-	l.At = &place
+	l.At, l.Mount = &place, c.Mount
 	s.beginCloneRun(r, place.Node)
 	l.StopTime, l.StopWait, l.StopVersion = s.stopTime(g), s.stopTime(g), 0
 	if !s.wanted(r) && slices.ContainsFunc(s.above(r, s.sole), s.wanted) {

@@ -57,6 +57,7 @@ func (s *State) preferences(c choice) []criterion {
 	is := costIf
 	const antiAffine, noAntiAffine = "hosts an anti-affine group", "it hosts no anti-affine group"
 	return slices.Concat([]criterion{
+		{"has no copy of the disk", "it has a copy of the disk", func(n uint32) int { return is(s.lacksCopy(c.group, n)) }},
 		{"paused", "it is not paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
 		{"cannot be promoted", "its instance can be promoted", func(n uint32) int { return is(s.groupUnfit(c.group, n) != "") }},
 		{"not a possible owner", "it is a possible owner of the most resources", func(n uint32) int { return s.impossible(c.group, n) }},

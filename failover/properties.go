@@ -97,6 +97,7 @@ type ResourceConfig struct {
 	RepeatRetry bool `json:"repeatRetry"` // ValueRepeatRetry
 
 	Network string `json:"network,omitempty"` // of an address: a key of Networks.ByID
+	Mount   Mount  `json:"mount,omitzero"`
 
 	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
 	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node

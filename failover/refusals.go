@@ -98,6 +98,10 @@ func (s *State) refuseHost(code uint32, g string, n uint32, resources ...string)
 	if why := s.unanchored(g, n); why != "" {
 		return advise(reason.Why.Group(group), code, "node %q cannot run group %q (%s): bring that online there first, or use another node", node, group, why)
 	}
+	if why := s.groupUnfit(g, n); why != "" {
+		return advise(reason.Why.Group(group), code,
+			"node %q cannot run group %q (%s): use a node that can become the primary, or wait until one can", node, group, why)
+	}
 	return advise(reason.Why.Group(group), code, "node %q cannot run group %q: use another node", node, group)
 }
 

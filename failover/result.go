@@ -36,6 +36,7 @@ func (s *State) onResult(e Event) {
 		if l.Op.Kind == ActionOnline {
 			s.fail(e.Resource, e.Code, e.Text) // it stopped by itself
 		}
+		s.forgiveDependents(e.Resource)
 		s.markStopped(e.Resource)
 	case OutcomeFailed:
 		s.opFailed(e)
@@ -68,7 +69,7 @@ func (s *State) markStopped(r string) {
 	s.endCloneRun(r)
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
-	l.StopTime, l.StopWait, l.StopVersion = 0, 0, 0
+	l.StopTime, l.StopWait, l.StopVersion, l.Mount = 0, 0, 0, Mount{}
 	if l.State != ResourceFailed || l.Bounce {
 		s.setState(r, ResourceOffline)
 	}

@@ -333,6 +333,7 @@ type ResourceLive struct {
 	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node should use
 	StopWait    uint32 `json:"stopWait,omitempty"`    // the longest one that it may be using
 	StopVersion uint64 `json:"stopVersion,omitempty"` // counts the changes of StopTime
+	Mount       Mount  `json:"mount,omitzero"`        // ResourceConfig.Mount when the start was ordered
 
 	Clone *CloneRun `json:"clone,omitempty"` // set with At for an instance or a role
 	// A client or a planned move has chosen the owner for this role, whatever the scores are.

@@ -483,6 +483,9 @@ func (x *executor) begin(a failover.Action) {
 		x.runs[a.Resource] = &run{number: a.Number, group: a.Group, halted: x.halting, stopTime: a.StopTime}
 	}
 	r := x.resource(a.Resource)
+	if x.refuseOtherMount(a, &r) {
+		return
+	}
 	if r.Clone != nil { // a client's buffer must not pass for a notice
 		if a.Input = nil; a.Notice != nil {
 			a.Input = x.encodeNotice(r.Clone.Name, "", a.Notice)

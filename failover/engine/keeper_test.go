@@ -27,14 +27,19 @@ type recordWorld struct {
 
 func newRecordWorld(t *testing.T) *recordWorld {
 	t.Helper()
-	w := &recordWorld{world: newWorld(t, 2)}
+	return addRecordClone(newWorld(t, 2), postgres.Type)
+}
+
+func addRecordClone(base *world, kind string) *recordWorld {
+	base.t.Helper()
+	w := &recordWorld{world: base}
 	w.update(func(tx *registry.Tx) error {
-		c := &clonestore.Clone{Name: "Db", Type: postgres.Type, PromotedMax: 1, Notify: true, Online: true}
+		c := &clonestore.Clone{Name: "Db", Type: kind, Nodes: []uint32{1, 2}, PromotedMax: 1, Notify: true, Online: true}
 		return errors.Join(c.AddSet(tx), c.AddRole(tx), c.Write(tx), c.SetPromoteByScore(tx, false))
 	})
 	w.list[0].untilClone("node1 node2")
 	w.edit(func(_ *registry.Tx, c *clonestore.Clone) error {
-		for i, m := range w.list {
+		for i, m := range w.list[:2] {
 			w.views[i], w.instances[i] = agentView{m.e}, c.Instances[i].Resource
 		}
 		return nil

@@ -69,6 +69,7 @@ type private struct {
 	values   valueMap // of a group
 	typeName string
 	identity string
+	mount    failover.Mount
 	promotes string           // the clone of a role
 	address  types.Properties // nil unless the resource is an address
 
@@ -103,7 +104,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 				return failed
 			}
 			p.typeName, p.identity, p.defaults = r.Type, identity(r.Type, properties), defaults
-			p.promotes = cloneKey(properties.Text(types.PromotionOf))
+			p.promotes, p.mount = cloneKey(properties.Text(types.PromotionOf)), mountOf(r.Type, properties)
 			if p.address = nil; address.IsAddress(r.Type) {
 				p.address = properties
 			}
@@ -111,6 +112,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		}
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
+		r.Mount = p.mount
 		if r.Role {
 			r.Clone = p.promotes
 		}

@@ -51,7 +51,7 @@ func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list [
 }
 
 // writes returns the disks that an incarnation may still write to after its lease has expired: all
-// that may be online there without a persistent reservation, and all members of groups with
+// that may be online there and are neither reserved nor replicated, and all members of groups with
 // WaitForPowerOff. It returns none if the node has reported that it is fenced.
 func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 	return p.writesAmong(tx, at, p.disks())
@@ -98,10 +98,11 @@ func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*
 			continue
 		}
 		unreserved, err := isUnreserved(tx, o.id, o.resource.Type, p.state.Config.Cluster.QuorumResource)
-		if err != nil {
+		replicated, failed := p.runsReplicated(tx, o)
+		if err = errors.Join(err, failed); err != nil {
 			return nil, err
 		}
-		if unreserved || p.waitsForPowerOff(o.id) {
+		if unreserved && !replicated || p.waitsForPowerOff(o.id) {
 			disks = append(disks, o.id)
 		}
 	}
@@ -133,11 +134,14 @@ func UnreservedDisks(tx *registry.Tx) (names []string, err error) {
 	errs := []error{err}
 	for _, r := range resources {
 		typeName, failed := tx.String(r.Key, schema.ValType)
-		unreserved := false
+		unreserved, replicated := false, false
 		if restypes.Find(typeName).WritesDisk {
 			unreserved, failed = isUnreserved(tx, r.ID, typeName, witness)
 		}
-		if errs = append(errs, failed); unreserved {
+		if unreserved {
+			replicated, failed = isReplicated(tx, r.ID, typeName)
+		}
+		if errs = append(errs, failed); unreserved && !replicated {
 			names = append(names, r.Name)
 		}
 	}
