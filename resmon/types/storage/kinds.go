@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"clusd/internal/api/disks"
+	"clusd/internal/api/fileserver"
 	"clusd/resmon/types"
 )
 
@@ -34,6 +35,7 @@ func Kinds() []types.Kind {
 		}}},
 		{Code: serverType{}, Info: types.Info{Name: "File Server", Contained: true, Check: checkServer, Properties: []types.Property{
 			types.Text("Name"), number("Port", 445, math.MaxUint16), types.Text("PasswordDatabase"), types.List("Options"),
+			types.YesNo(fileserver.OwnUsers),
 		}}},
 		{Code: shareType{}, Info: types.Info{Name: "File Share", Check: checkShare, Properties: []types.Property{
 			types.Must("ShareName"), types.Must("Path"), types.Text("Remark"), types.Number("MaxUsers", noLimit),

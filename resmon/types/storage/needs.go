@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"clusd/internal/api/fileserver"
+	"clusd/internal/host/samba"
 	"clusd/resmon/types"
 )
 
@@ -31,6 +33,9 @@ func neededPrograms(typeName string, p types.Properties) []string {
 		}
 		return []string{"btrfs", "mount"}
 	case "file server":
+		if p.Number(fileserver.OwnUsers) == 1 {
+			return []string{"smbd", "net", "pdbedit", samba.WrapperLibrary}
+		}
 		return []string{"smbd", "net"}
 	case "file share":
 		return []string{"net", "tdbtool"}

@@ -3,7 +3,7 @@
 //
 // Mounts and loop devices are outside any scope, so they are registered with the guardian before
 // they are created. All programs run in the resource's scope. No goroutine outlives a call, except
-// for a check that hangs on a dead disk or server.
+// for a check that hangs on a dead disk or server, and a request to a File Server.
 package storage
 
 import (
@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/samba"
 	"clusd/resmon/types"
 )
 
@@ -27,13 +28,20 @@ const exporter = "exportfs"
 var packages = map[string]string{
 	"mount": "mount", "fsck": "util-linux", "losetup": "mount", "blkid": "util-linux", "btrfs": "btrfs-progs", "vgchange": "lvm2", "lvs": "lvm2", "dmsetup": "dmsetup",
 	"smbd": "samba", "smbcontrol": "samba", "smbstatus": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", exporter: "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
+	"pdbedit": "samba", "winbindd": "winbind", "wbinfo": "winbind", "getent": "libc-bin",
+	samba.WrapperLibrary: "libnss-wrapper", samba.WinbindLibrary: "libnss-winbind",
 }
 
 // searched lists the directories that are searched for programs.
 var searched = []string{"/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"}
 
-// program finds a program.
+// program finds a program, or a library for Samba.
 func program(name string) (string, error) {
+	if strings.Contains(name, ".so") {
+		if path := samba.Library(name); path != "" {
+			return path, nil
+		}
+	}
 	for _, dir := range searched {
 		path := filepath.Join(dir, name)
 		if s, err := os.Stat(path); err == nil && s.Mode().IsRegular() && s.Mode()&0o111 != 0 {
@@ -51,6 +59,11 @@ const maxOutput = 4 << 20
 // run runs a program in the resource's scope, waits for it, and returns its output. An error
 // includes the last output line.
 func run(ctx context.Context, env types.Env, name string, args ...string) (string, error) {
+	return runCommand(ctx, env, name, types.Command{Args: args})
+}
+
+// runCommand is like run. It takes Args and Input from c, and adds c.Env to the environment.
+func runCommand(ctx context.Context, env types.Env, name string, c types.Command) (string, error) {
 	path, err := program(name)
 	if err != nil {
 		return "", err
@@ -59,7 +72,7 @@ func run(ctx context.Context, env types.Env, name string, args ...string) (strin
 	var out strings.Builder
 	ended := make(chan error, 1)
 	p, err := env.Scope().Start(types.Command{
-		Path: path, Args: args, Env: types.Override(env.Environ(), "LC_ALL=C"), Dir: "/",
+		Path: path, Args: c.Args, Input: c.Input, Env: types.Override(types.Override(env.Environ(), "LC_ALL=C"), c.Env...), Dir: "/",
 		Output: func(line string) {
 			mu.Lock()
 			defer mu.Unlock()

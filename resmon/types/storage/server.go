@@ -14,11 +14,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
@@ -34,19 +37,22 @@ type server struct {
 	env      types.Env
 	resource types.Resource
 
-	mu       sync.Mutex // guards what follows
-	process  types.Process
-	program  os.FileInfo // the executable that it runs
-	upgraded bool        // the status shows that a newer executable is installed
-	running  bool
-	wanted   bool // an exit counts as a failure
-	ended    chan struct{}
-	last     string   // last line of output
-	bound    []string // addresses that it listens on
+	turn       *semaphore.Weighted // held by a request
+	restarting sync.RWMutex        // held by a request while the daemons are down, and read by polls
+	polled     atomic.Bool         // there has been a LooksAlive since the start
+
+	mu      sync.Mutex      // guards what follows
+	online  context.Context // ends when the server begins to stop
+	leave   context.CancelCauseFunc
+	setup   *sambaSetup // as of the start
+	daemons []*daemon
+	program os.FileInfo // the smbd that it runs
+	notices [noticeCount]string
+	bound   []string // addresses that it listens on
 }
 
 func (serverType) Open(env types.Env, r types.Resource) (types.Instance, error) {
-	return &server{env: env, resource: r}, nil
+	return &server{env: env, resource: r, turn: semaphore.NewWeighted(1)}, nil
 }
 
 // serverDir returns the directory of a resource's file server on this node.
@@ -64,6 +70,9 @@ func checkServer(p types.Properties) error {
 	}
 	if name := p.Text("Name"); name != "" && !netbios(name) {
 		return fmt.Errorf("property Name: %q is not a NetBIOS name: 1 to 15 letters, digits and hyphens", name)
+	}
+	if p.Number(fileserver.OwnUsers) == 1 && p.Text("PasswordDatabase") != "" {
+		return errors.New("property PasswordDatabase: a server with OwnUsers=1 would ignore it: set OwnUsers=0 to take over its users")
 	}
 	return checkPasswordDatabase(p)
 }
@@ -111,36 +120,15 @@ func (s *server) addresses() ([]string, error) {
 	return list, nil
 }
 
-// config writes the configuration.
-func (s *server) config() error {
-	addresses, err := s.addresses()
-	if err != nil {
-		return err
-	}
-	dir := serverDir(s.resource.ID)
-	lines, err := samba.Standalone(dir)
-	if err != nil {
-		return err
-	}
-	name := s.resource.Properties.Text("Name")
-	for _, p := range s.resource.Providers {
-		if name == "" && strings.EqualFold(p.Type, "Network Name") {
-			name = strings.ToUpper(cmp.Or(p.Properties.Text("Name"), p.Properties.Text("DnsName")))
-			name = name[:min(len(name), netbiosLength)]
-		}
-	}
-	lines = append(lines,
-		"registry shares = yes", "smb ports = "+s.port(), "map to guest = Bad User", "log file = /dev/stdout", "max log size = 0",
-		"passdb backend = "+s.passdb(), "interfaces = "+strings.Join(addresses, " "), "bind interfaces only = yes")
-	if name != "" {
-		lines = append(lines, "netbios name = "+name)
-	}
-	s.mu.Lock()
-	s.bound = addresses
-	s.mu.Unlock()
-	lines = append(lines, s.resource.Properties.Texts("Options")...)
-	return os.WriteFile(configOf(s.resource.ID), []byte(strings.Join(lines, "\n")+"\n"), 0o600)
+// name returns the server's NetBIOS name, or "".
+func (s *server) name() string {
+	provided := strings.ToUpper(cmp.Or(s.networkName().Text("Name"), s.networkName().Text("DnsName")))
+	return cmp.Or(s.resource.Properties.Text("Name"), provided[:min(len(provided), netbiosLength)])
 }
+
+func (s *server) options() []string { return s.resource.Properties.Texts("Options") }
+
+func (s *server) ownUsers() bool { return s.resource.Properties.Number(fileserver.OwnUsers) == 1 }
 
 func (s *server) port() string {
 	if n := s.resource.Properties.Number("Port"); n != 0 {
@@ -149,13 +137,12 @@ func (s *server) port() string {
 	return "445"
 }
 
-// passdb returns the password backend: the node's own Samba users, or the database named by
-// PasswordDatabase, for example on one of the group's disks.
-func (s *server) passdb() string {
-	if path := s.resource.Properties.Text("PasswordDatabase"); path != "" {
-		return "tdbsam:" + path
-	}
-	return "tdbsam:/var/lib/samba/private/passdb.tdb"
+// defaultPasswords is the password database of the node's own Samba.
+const defaultPasswords = "/var/lib/samba/private/passdb.tdb"
+
+// nodePasswords returns the password database of a server that has no state on its disk.
+func (s *server) nodePasswords() string {
+	return cmp.Or(s.resource.Properties.Text("PasswordDatabase"), defaultPasswords)
 }
 
 // sidOf returns the SID of a file server. Samba would otherwise generate a new one at each start,
@@ -168,134 +155,113 @@ func sidOf(id string) string {
 
 // Online starts the server and waits until it answers.
 func (s *server) Online(ctx context.Context) error {
+	s.releaseDaemons()
+	if err := s.start(ctx); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.online, s.leave = context.WithCancelCause(context.Background())
+	return nil
+}
+
+// prepare finds or creates the server's state, and writes its configuration.
+func (s *server) prepare(ctx context.Context) (c *sambaSetup, err error) {
+	dir := serverDir(s.resource.ID)
+	state, err := findState(s.resource)
+	if err != nil {
+		return nil, err
+	}
+	if state == nil && s.ownUsers() {
+		if c, err = s.createState(ctx, dir); err != nil {
+			return nil, err
+		}
+		return c, c.state.save()
+	}
+	if c, err = s.configure(ctx, dir, state); err != nil {
+		return nil, err
+	}
+	if state == nil {
+		if points, _ := mountPointsOf(s.resource); points != nil && s.nodePasswords() == defaultPasswords {
+			s.show(usersNotice, "passwords that smbpasswd sets stay on one node: use clusctl fileserver user add")
+		}
+		return c, nil
+	}
+	s.show(usersNotice, "")
+	had := len(state.Users)
+	if err = s.inherit(ctx, c); err != nil { // no reason to keep the others out
+		s.show(usersNotice, "not all Samba users of this node can log on: "+err.Error())
+	}
+	if len(state.Users) > had {
+		return c, state.save()
+	}
+	return c, nil
+}
+
+// start starts the daemons.
+func (s *server) start(ctx context.Context) error {
 	path, err := program("smbd")
 	if err != nil {
 		return err
 	}
-	if err = s.config(); err != nil {
-		return fmt.Errorf("configure Samba: %w", err)
-	}
-	if _, err = run(ctx, s.env, "net", "-s", configOf(s.resource.ID), "setlocalsid", sidOf(s.resource.ID)); err != nil {
-		return fmt.Errorf("configure Samba: %w", err)
-	}
 	installed, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
-	ended := make(chan struct{})
-	s.mu.Lock()
-	s.program = installed
-	s.running, s.wanted, s.ended, s.last = true, false, ended, ""
-	s.mu.Unlock()
-	keep := types.KeepOutput(s.env, "smbd")
-	process, err := s.env.Scope().Start(types.Command{
-		Path: path, Args: s.args(), Env: s.env.Environ(), Dir: "/",
-		Output: func(line string) { s.recordOutput(line); keep(line) }, NoWait: true,
-	}, func(how error) { s.exited(ended, how) })
+	addresses, err := s.addresses()
 	if err != nil {
 		return err
 	}
+	c, err := s.prepare(ctx)
+	if err != nil {
+		return fmt.Errorf("configure Samba: %w", err)
+	}
 	s.mu.Lock()
-	s.process = process
+	s.program, s.bound, s.setup = installed, addresses, c
 	s.mu.Unlock()
-	for s.answers(ctx) != nil || !s.listens() {
-		select {
-		case <-ended:
-			return samba.Explain(fmt.Errorf("smbd ended at once: %s", s.whyEnded(ctx)))
-		case <-ctx.Done():
-			return fmt.Errorf("smbd does not answer: %w", context.Cause(ctx))
-		case <-time.After(50 * time.Millisecond):
+	if c.state.joined() {
+		if err = s.startWinbind(ctx, c); err != nil {
+			return err
 		}
 	}
-	s.mu.Lock()
-	s.wanted = true
-	s.mu.Unlock()
+	if err = s.startDaemon(ctx, c, "smbd", func() bool { return s.listens(addresses) && s.answers(ctx) == nil }); err != nil {
+		if rival := s.rival(); rival != "" {
+			err = fmt.Errorf("%w; %s", err, rival)
+		}
+		return err
+	}
+	if c.state != nil { // the daemons may have created databases
+		err = c.state.sync()
+	}
+	s.polled.Store(false)
+	s.show(portNotice, s.rival())
 	s.showUpgraded()
-	return s.LooksAlive(ctx)
+	return errors.Join(err, s.watchDaemons())
 }
 
-func (s *server) args() []string {
-	return []string{"--foreground", "--no-process-group", "-s", configOf(s.resource.ID)}
-}
-
-// whyEnded returns the reason why smbd has not started. Until it has read its configuration, it
-// writes only to the log of the node's own Samba. So after a silent exit, it is started once more
-// with --debug-stdout. The first start lacks that flag, which would override a log file in Options.
-func (s *server) whyEnded(ctx context.Context) string {
-	s.mu.Lock()
-	last := s.last
-	s.mu.Unlock()
-	if last != "" {
-		return last
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if _, err := run(ctx, s.env, "smbd", append(s.args(), "--debug-stdout")...); err != nil && ctx.Err() == nil {
-		return err.Error()
-	}
-	return "it printed no reason; see the logs in /var/log/samba"
-}
-
-// showUpgraded shows in the status that Samba was upgraded after the server started. That is not a
-// failure, since connected clients can keep working. But Samba loads modules when a client connects
-// to a share, and the new modules do not match the old executable.
-func (s *server) showUpgraded() {
-	path, _ := program("smbd")
-	installed, err := os.Stat(path)
-	if err != nil { // it is being replaced
-		return
-	}
-	s.mu.Lock()
-	upgraded := !os.SameFile(s.program, installed)
-	changed := upgraded != s.upgraded
-	s.upgraded = upgraded
-	s.mu.Unlock()
-	switch {
-	case changed && upgraded:
-		s.env.Status(fmt.Sprintf("Samba was upgraded, and may refuse new connections: clusctl resource restart %q", s.resource.Name), 0)
-	case changed:
-		s.env.Status("", 0)
-	}
-}
-
-func (s *server) recordOutput(line string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if line = strings.TrimSpace(line); line != "" {
-		s.last = line
-	}
-}
-
-func (s *server) exited(ended chan struct{}, how error) {
-	s.mu.Lock()
-	s.running = false
-	wanted, last := s.wanted, s.last
-	s.mu.Unlock()
-	close(ended)
-	if wanted {
-		s.env.Failed(fmt.Sprintf("smbd has ended (%v): %s", how, last))
-	}
-}
-
-// listens reports whether the server has its own listening socket on each of its addresses.
-// Otherwise the node's Samba, which listens on all addresses, would answer in its place.
-func (s *server) listens() bool {
-	s.mu.Lock()
-	missing := slices.Clone(s.bound)
-	s.mu.Unlock()
+// listeners returns the addresses on which any program listens on the server's port. ok is false if
+// the kernel lacks sock_diag.
+func (s *server) listeners() (addresses []string, ok bool) {
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		all, err := netlink.SocketDiagTCP(family)
-		if err != nil && len(all) == 0 { // the kernel lacks sock_diag
-			return true
+		if err != nil && len(all) == 0 {
+			return nil, false
 		}
 		for _, socket := range all {
 			const listening = 10 // TCP_LISTEN
 			if socket.State == listening && strconv.Itoa(int(socket.ID.SourcePort)) == s.port() {
-				missing = slices.DeleteFunc(missing, func(a string) bool { return a == socket.ID.Source.String() })
+				addresses = append(addresses, socket.ID.Source.String())
 			}
 		}
 	}
-	return len(missing) == 0
+	return addresses, true
+}
+
+// listens reports whether the server has its own listening socket on each of its addresses.
+// Otherwise the node's Samba, which listens on all addresses, would answer in its place.
+func (s *server) listens(addresses []string) bool {
+	all, ok := s.listeners()
+	return !ok || !slices.ContainsFunc(addresses, func(a string) bool { return !slices.Contains(all, a) })
 }
 
 // answers connects to each of the server's addresses that is still on this node. An address that
@@ -321,45 +287,71 @@ func (s *server) answers(ctx context.Context) error {
 	return nil
 }
 
+// endRequests cancels the running request, and refuses later ones.
+func (s *server) endRequests() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.leave != nil {
+		s.leave(errServerOffline)
+	}
+}
+
 // Offline stops the server, giving it time to write its clients' files.
 func (s *server) Offline(ctx context.Context) error {
-	s.mu.Lock()
-	s.wanted = false
-	process, running, ended := s.process, s.running, s.ended
-	s.mu.Unlock()
-	if running && process != nil {
-		process.Signal(unix.SIGTERM)
-		select {
-		case <-ended:
-		case <-ctx.Done():
-			return fmt.Errorf("smbd does not end: %w", context.Cause(ctx))
-		}
+	s.endRequests()
+	if err := s.endDaemons(ctx); err != nil {
+		return err
 	}
 	return s.Terminate(ctx)
 }
 
 func (s *server) Terminate(ctx context.Context) error {
-	s.mu.Lock()
-	s.wanted = false
-	s.mu.Unlock()
+	s.endRequests()
+	if !s.turn.TryAcquire(1) { // the request may hang on the disk, or start one more program
+		s.releaseDaemons()
+		_ = s.env.Scope().Signal(unix.SIGKILL) // Kill reports what is left
+		if err := s.turn.Acquire(ctx, 1); err != nil {
+			return fmt.Errorf("a change of the server's users does not end: %w", err)
+		}
+	}
+	defer s.turn.Release(1)
+	s.releaseDaemons()
+	for subject := range noticeCount {
+		s.show(subject, "")
+	}
 	return errors.Join(s.env.Scope().Kill(ctx), os.RemoveAll(serverDir(s.resource.ID)))
 }
 
-func (s *server) LooksAlive(context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.running {
-		return fmt.Errorf("smbd has ended: %s", s.last)
+func (s *server) LooksAlive(ctx context.Context) error {
+	if !s.restarting.TryRLock() { // the restart reports its own failure
+		return nil
 	}
-	return nil
+	defer s.restarting.RUnlock()
+	if !s.polled.Swap(true) { // Online does not wait for a domain controller
+		s.checkDomain(ctx)
+	}
+	return s.watchDaemons()
 }
 
 func (s *server) IsAlive(ctx context.Context) error {
+	if !s.restarting.TryRLock() {
+		return nil
+	}
+	defer s.restarting.RUnlock()
 	s.showUpgraded()
-	return errors.Join(s.LooksAlive(ctx), s.answers(ctx))
+	s.show(portNotice, s.rival())
+	if err := errors.Join(s.watchDaemons(), s.answers(ctx)); err != nil {
+		return err
+	}
+	s.checkDomain(ctx)
+	return nil
 }
 
 func (s *server) Active(context.Context) (bool, error) {
+	if !s.restarting.TryRLock() {
+		return true, nil
+	}
+	defer s.restarting.RUnlock()
 	empty, err := s.env.Scope().Empty()
 	return !empty, err
 }

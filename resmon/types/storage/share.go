@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"clusd/internal/api/fileserver"
 	"clusd/resmon/types"
 )
 
@@ -42,6 +43,9 @@ func checkShare(p types.Properties) error {
 	}
 	if err := cmp.Or(checkSambaValue(p, "ShareName"), absolute(p, "Path"), checkSambaValue(p, "Path")); err != nil {
 		return err
+	}
+	if slices.Contains(strings.Split(p.Text("Path"), "/"), fileserver.StateDir) {
+		return fmt.Errorf("property Path: %s holds the passwords of a file server", fileserver.StateDir)
 	}
 	for _, o := range p.Texts("Options") {
 		if err := sambaOption(o); err != nil {
@@ -85,6 +89,9 @@ func (s *share) name() string { return s.resource.Properties.Text("ShareName") }
 func (s *share) Online(ctx context.Context) error {
 	p := s.resource.Properties
 	path := p.Text("Path")
+	if err := s.createDirectory(path); err != nil {
+		return fmt.Errorf("property Path: create %s: %w", path, err)
+	}
 	if d, err := os.Stat(path); err != nil || !d.IsDir() {
 		return fmt.Errorf("property Path: %s is not a directory on this node: make the share depend on the disk that has it", path)
 	}
@@ -123,10 +130,13 @@ func (s *share) Online(ctx context.Context) error {
 	if n := p.Number("MaxUsers"); n != 0 && n != noLimit {
 		parameters = append(parameters, "max connections = "+strconv.FormatUint(uint64(n), 10))
 	}
+	if belongsToUsers(path) {
+		parameters = append(parameters, "inherit permissions = yes")
+	}
 	// Set the path last. Samba serves no share without one, and checks access only when a client
 	// connects.
 	for _, o := range append(append(parameters, p.Texts("Options")...), "path = "+path) {
-		name, v, _ := strings.Cut(o, "=")
+		name, v, _ := strings.Cut(hidingState(o), "=")
 		if _, err := s.net(ctx, "setparm", s.name(), strings.TrimSpace(name), strings.TrimSpace(v)); err != nil {
 			return fmt.Errorf("set %s: %w", o, err)
 		}

@@ -41,9 +41,7 @@ func smbdPath() string {
 	return firstMatch("/usr/sbin/smbd", "/usr/bin/smbd", "/usr/local/sbin/smbd", "/usr/local/samba/sbin/smbd")
 }
 
-func wrapperPath() string {
-	return firstMatch("/usr/lib64/libnss_wrapper.so", "/usr/lib/*/libnss_wrapper.so", "/usr/lib/libnss_wrapper.so")
-}
+func wrapperPath() string { return samba.Library(samba.WrapperLibrary) }
 
 // Installed reports whether the machine has smbd.
 func Installed() bool { return smbdPath() != "" }

@@ -1,0 +1,134 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strings"
+	"time"
+
+	"clusd/internal/api/fileserver"
+	"clusd/internal/host/samba"
+	"clusd/resmon/types"
+)
+
+// controllerTimeout is how long a step that may fail without harm waits for a domain controller.
+const controllerTimeout = 10 * time.Second
+
+// domainPrograms returns an error if this node lacks something that a member of a domain needs.
+func domainPrograms() error {
+	for _, name := range []string{"winbindd", "wbinfo", samba.WinbindLibrary, samba.WrapperLibrary} {
+		if _, err := program(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// memberOptions returns the lines of smb.conf for a member of a domain. The node's keytab stays
+// untouched. autorid stores one number for each domain, and computes the IDs of its accounts.
+func memberOptions(d samba.Domain) []string {
+	return []string{
+		"server role = member server", "security = ads", "realm = " + d.Realm, "workgroup = " + d.Workgroup,
+		"kerberos method = secrets only", "idmap config * : backend = autorid", "idmap config * : range = " + samba.DomainRange,
+	}
+}
+
+// startWinbind starts the server's own winbindd, which needs no domain controller for that.
+func (s *server) startWinbind(ctx context.Context, c *sambaSetup) error {
+	return s.startDaemon(ctx, c, "winbindd", func() bool {
+		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.path("winbindd/pipe"))
+		return err == nil && conn.Close() == nil
+	})
+}
+
+// checkJoin refuses a join that would do harm.
+func (s *server) checkJoin(state *serverState, realm string) error {
+	switch name := s.name(); {
+	case name == "":
+		return errors.New("the file server has no name: make it depend on a Network Name, and restart it")
+	case strings.EqualFold(name, s.resource.Cluster), strings.EqualFold(name, s.resource.Node):
+		return fmt.Errorf("%s is also the name of the cluster or a node, whose account the join would take: give the server its own name", name)
+	case state.joined() && state.Domain.Realm != realm:
+		return fmt.Errorf("the file server is a member of %s, whose users would lose their files", strings.ToLower(state.Domain.Realm))
+	}
+	return s.refuseOptions("security", "serverrole", "realm", "workgroup", "netbiosname", "kerberosmethod")
+}
+
+var workgroupLine = regexp.MustCompile(`(?m)^Workgroup: ([^\s%\\]+)$`)
+
+// join creates or resets the server's computer account. The caller saves the state, and restarts
+// the server.
+func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request) (note string, err error) {
+	realm := strings.ToUpper(r.Domain)
+	if err = cmp.Or(s.checkJoin(c.state, realm), domainPrograms()); err != nil {
+		return "", err
+	}
+	out, err := c.run(ctx, "", "net", "ads", "workgroup", "--option=realm="+realm, "--option=security=ads", "--option=server role=member server")
+	found := workgroupLine.FindStringSubmatch(out)
+	if found == nil {
+		return "", fmt.Errorf("%s finds no domain controller of %s: check that its name servers know the domain: %w",
+			s.resource.Node, r.Domain, cmp.Or(err, errors.New(out)))
+	}
+	c.state.Domain = samba.Domain{Realm: realm, Workgroup: found[1], Computer: strings.ToUpper(s.name())}
+	if c, err = s.configure(ctx, c.dir, c.state); err != nil {
+		return "", err
+	}
+	label, _, _ := strings.Cut(cmp.Or(s.networkName().Text("DnsName"), s.name()), ".")
+	host := strings.ToLower(label + "." + realm)
+	out, err = c.run(ctx, r.Password+"\n", "net", "ads", "join", "--user="+r.User, "--no-dns-updates", "dnshostname="+host)
+	if _, why, refused := strings.Cut(out, "Failed to join domain: "); refused {
+		why, _, _ = strings.Cut(why, "\n")
+		err = errors.New(why)
+	}
+	if err != nil {
+		return "", fmt.Errorf("join %s as %s: %w", r.Domain, r.User, err)
+	}
+	if err = s.register(ctx, c, host); err != nil {
+		note = fmt.Sprintf("add %s to the domain's DNS, because Kerberos needs the name: %v", host, err)
+	}
+	return note, nil
+}
+
+// register enters the server in the domain's DNS, unless its Network Name does that.
+func (s *server) register(ctx context.Context, c *sambaSetup, host string) error {
+	addresses, err := s.addresses()
+	if err != nil || s.networkName().Text("DnsServer") != "" {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	_, err = c.run(ctx, "", "net", append([]string{"--machine-pass", "ads", "dns", "register", host}, addresses...)...)
+	return err
+}
+
+var ntStatus = regexp.MustCompile(`NT_STATUS_\w+`)
+
+// checkDomain shows in the status whether a domain controller accepts the server. If none does, a
+// restart or a move would only disconnect the clients that still work.
+func (s *server) checkDomain(ctx context.Context) {
+	s.mu.Lock()
+	c := s.setup
+	s.mu.Unlock()
+	if c == nil || !c.state.joined() {
+		return
+	}
+	sooner, release := types.Sooner(ctx, context.DeadlineExceeded)
+	defer release()
+	limited, cancel := context.WithTimeout(sooner, controllerTimeout)
+	defer cancel()
+	out, err := runCommand(limited, s.env, "wbinfo", types.Command{Args: []string{"--check-secret"}, Env: c.variables})
+	switch domain := c.state.Domain; {
+	case ctx.Err() != nil:
+	case err != nil:
+		s.show(domainNotice, fmt.Sprintf("no domain controller of %s confirms the account %s$ (%s), so domain users may be unable to log on",
+			strings.ToLower(domain.Realm), domain.Computer, cmp.Or(ntStatus.FindString(out), "no answer")))
+	case !strings.EqualFold(domain.Computer, s.name()):
+		s.show(domainNotice, fmt.Sprintf("the domain knows the server as %s, so Kerberos fails for its new name: join again", domain.Computer))
+	default:
+		s.show(domainNotice, "")
+	}
+}

@@ -1,0 +1,56 @@
+package storage
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// The subjects of a server's status, in the order in which they are shown.
+const (
+	domainNotice = iota
+	usersNotice
+	portNotice
+	upgradeNotice
+	noticeCount
+)
+
+// show sets what the status says about one subject.
+func (s *server) show(subject int, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.notices[subject] == text {
+		return
+	}
+	s.notices[subject] = text
+	s.env.Status(strings.Join(slices.DeleteFunc(slices.Clone(s.notices[:]), func(n string) bool { return n == "" }), "; "), 0)
+}
+
+// showUpgraded shows in the status that Samba was upgraded after the server started. That is not a
+// failure, since connected clients can keep working. But Samba loads modules when a client connects
+// to a share, and the new modules do not match the old executable.
+func (s *server) showUpgraded() {
+	path, _ := program("smbd")
+	installed, err := os.Stat(path)
+	if err != nil { // it is being replaced
+		return
+	}
+	text := ""
+	s.mu.Lock()
+	if !os.SameFile(s.program, installed) {
+		text = fmt.Sprintf("Samba was upgraded, and may refuse new connections: clusctl resource restart %q", s.resource.Name)
+	}
+	s.mu.Unlock()
+	s.show(upgradeNotice, text)
+}
+
+// rival describes a program that has the server's port on all addresses, or returns "". Another
+// smbd shares the port, but gets the clients while this one starts or stops.
+func (s *server) rival() string {
+	if all, _ := s.listeners(); !slices.Contains(all, "0.0.0.0") && !slices.Contains(all, "::") {
+		return ""
+	}
+	return fmt.Sprintf("another program listens on port %s of all addresses of %s: if it is an unused Samba, run systemctl disable --now smbd",
+		s.port(), s.resource.Node)
+}
