@@ -105,9 +105,10 @@ func (d *decision) takeOver(then Action) Step {
 	return d.swap(then)
 }
 
-// unfitPrimary lets a primary whose disk has failed use the peer's copy until the role has moved.
+// unfitPrimary lets a primary whose disk has failed use the peer's copy until the role has moved. DRBD
+// can take an old copy for UpToDate, so the record has to agree.
 func (d *decision) unfitPrimary() Step {
-	if d.Disk == DiskDetached && d.Linked() {
+	if d.peer.Standing == Current && d.PeerDisk == DiskUpToDate && !d.Frozen {
 		return Step{}
 	}
 	return Step{Action: Abandon}
@@ -183,6 +184,8 @@ func (d *decision) notCurrent() Step {
 		return Step{Action: Detach}
 	case d.provesItself():
 		d.own.Standing, d.own.Unverified = Current, false
+	case d.Refused && d.Disk == DiskInconsistent && d.peer.Standing == Unproven:
+		d.own.Standing = Lost
 	case d.record.Alone, d.peer.Standing == Lost, d.own.Unverified && d.peer.Standing == Current:
 	case d.Link == StandAlone:
 		return d.swap(Connect)
@@ -195,7 +198,8 @@ func (d *decision) provesItself() bool {
 	if d.peer.Standing == Lost {
 		return d.own.Standing == Unproven && d.Disk >= DiskConsistent
 	}
-	return d.peer.Standing != Current && d.Linked() && d.Disk == DiskUpToDate && d.PeerDisk != DiskDetached
+	compared := d.Linked() && d.Disk == DiskUpToDate && d.PeerDisk != DiskDetached
+	return compared && d.peer.Standing != Current && d.own.Standing != Behind
 }
 
 // current decides for a copy that has every write.
@@ -207,6 +211,9 @@ func (d *decision) current() Step {
 		return d.swap(Connect)
 	case !d.Linked():
 		return Step{}
+	case d.InSync() && d.Dirty && d.peer.Standing != Current: // DRBD has skipped a resync
+		d.peer.Standing = Lost
+		return d.swap(Disconnect)
 	case d.InSync() && !d.Locked:
 		return Step{Action: Lock}
 	case d.InSync():

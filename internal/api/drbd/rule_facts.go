@@ -30,6 +30,7 @@ type Facts struct {
 	Status
 	Self    int // index in Record.Copies
 	Backing Backing
+	Dirty   bool // DRBD counts blocks as out of sync; read with Status, or after it
 
 	// The memory of the instance. Connect sets Epoch, and clears Locked and Emptied.
 	Epoch   uint64
