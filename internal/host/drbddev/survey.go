@@ -137,11 +137,11 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 	if data == "" {
 		return err
 	}
-	remedy := "name an empty device"
-	if d.super != nil {
-		remedy = "adopt it"
+	remedy, erase := "name an empty device", fmt.Sprintf("wipefs -a %s && blkdiscard -fz -l 1M %[1]s", r.Device)
+	if d.super != nil { // wipefs does not always find it
+		remedy, erase = "adopt it", fmt.Sprintf("%s && blkdiscard -fz -o %d %s", erase, s.Size, r.Device)
 	}
-	return fmt.Errorf("%s has data (%s): %s, or erase it with wipefs -a %[1]s && blkdiscard -fz -l 1M %[1]s", r.Device, data, remedy)
+	return fmt.Errorf("%s has data (%s): %s, or erase it with %s", r.Device, data, remedy, erase)
 }
 
 // worldwideName returns the registered name of the disk that has a device, or "". Other names are

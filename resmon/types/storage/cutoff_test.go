@@ -1,0 +1,46 @@
+//go:build system || long
+
+package storage
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/testkit/need"
+)
+
+// The users of a file system on a stacked device are named and killed. This process stands for the
+// kernel's NFS server: it survives, and its sync must fail.
+func TestCutOff(t *testing.T) {
+	need.Root(t, "loop devices")
+	point := t.TempDir()
+	lower := shell(t, "truncate -s 16M %s; mkfs.ext4 -q %[1]s; losetup -f --show %[1]s", filepath.Join(t.TempDir(), "disk"))
+	defer shell(t, "losetup -d %s", lower)
+	shell(t, "mount -o loop %s %s", lower, point)
+	defer shell(t, "umount %s", point)
+	user := exec.Command("sleep", "60")
+	user.Dir = point
+	file, err := os.Create(filepath.Join(point, "file"))
+	if err = errors.Join(err, user.Start()); err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if got := Users(lower); !strings.Contains(got, "sleep") || !strings.Contains(got, point) {
+		t.Errorf("the users are %q", got)
+	}
+	if err = CutOff(lower); err != nil {
+		t.Error(err)
+	}
+	if err = file.Sync(); !errors.Is(err, unix.EIO) {
+		t.Errorf("a sync gives %v", err)
+	}
+	if user.Wait() == nil {
+		t.Error("the user was not killed")
+	}
+}
