@@ -139,11 +139,12 @@ func (s *supervisor) look(ctx context.Context) (err error) {
 	if report := drbd.DecodeReport(s.node(s.config.peer).Attributes[drbd.ReportAttribute(s.config.clone)]); report != nil {
 		f.Peer = report.State
 	}
-	s.observeLink()
 	if s.observeDisk(ctx); s.claim == nil {
 		return nil
 	}
-	if _, s.counters, err = drbddev.ReadStatus(s.claim.Layout.Minor); err != nil || slices.Equal(s.claim.Names, s.view.Names) {
+	f.Status, s.counters, err = drbddev.ReadStatus(s.claim.Layout.Minor)
+	f.Dirty = s.counters.OutOfSyncKiB > 0
+	if s.observeLink(); err != nil || slices.Equal(s.claim.Names, s.view.Names) {
 		return err
 	}
 	s.claim.Names = s.view.Names
