@@ -44,6 +44,9 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 		if s.Databases, failed = Databases(tx); failed != nil {
 			return failed
 		}
+		if s.Disks, failed = ReplicatedDisks(tx); failed != nil {
+			return failed
+		}
 		if s.Update, failed = updateRecord(tx); failed != nil {
 			return failed
 		}
@@ -66,7 +69,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 	whole.Update = s.Update
 	whole.Unpromoted = m.unpromoted()
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
-	whole.Checks, whole.Databases = s.Checks, s.Databases
+	whole.Checks, whole.Databases, whole.Disks = s.Checks, s.Databases, s.Disks
 	return whole, err
 }
 

@@ -151,7 +151,7 @@ func (a *assessment) addNotes() {
 	}
 	several := len(a.nodesThat(func(n *Node) bool { return n.State != "" })) > 1
 	note(Unfenced, "unfenced", strings.Join(a.nodesThat(func(n *Node) bool { return n.Unfenced && several }), " "),
-		"if such a node is lost, its disks do not fail over, and other resources that it could not stop in time may run twice", "set fence.watchdog")
+		"if such a node is lost, its shared disks do not fail over, and other resources that it could not stop in time may run twice", "set fence.watchdog")
 	note(NoCgroups, "without cgroups", strings.Join(a.nodesThat(func(n *Node) bool { return n.NoCgroups }), " "),
 		"resources there cannot be suspended, and are killed when the node loses its lease", "run clusd as a systemd service on a machine with cgroup v2")
 	var suspended []string

@@ -64,6 +64,9 @@ func (a *assessment) judgeGroups() {
 	for i := range a.Databases {
 		alone[a.Databases[i].Name] = a.judgeDatabase(&a.Databases[i])
 	}
+	for i := range a.Disks {
+		alone[a.Disks[i].Name] = a.judgeDisk(&a.Disks[i])
+	}
 	for i := range a.Clones {
 		if c := &a.Clones[i]; led[c.Name] {
 			a.judgeReplicas(c, alone[c.Name])
@@ -125,7 +128,7 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 
 // markPrimary records that a problem leaves a clone without the primary of a group.
 func (a *assessment) markPrimary(p *Problem, g *Group) {
-	if g.Role != "" && g.Lacking {
+	if a.lacksRole(g) {
 		p.explain(NoPrimary, Object{Class: ClassClone, Name: g.Role})
 		p.Detail = join("; ", p.Detail, fmt.Sprintf("clone %q lacks its primary", g.Role))
 	}
@@ -230,7 +233,7 @@ func (a *assessment) offline(g *Group) *Problem {
 		} else {
 			a.waiting[p] = append(a.waiting[p], g.Name)
 		}
-	case g.Role != "" && !g.Startable:
+	case a.lacksRole(g) && !g.Startable:
 		p = a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
 			join(": ", g.object().is(g.State), g.Waits), "")
 		p.explain(kind, g.object())
@@ -275,7 +278,7 @@ func (a *assessment) awaited(g *Group) *Problem {
 			return p
 		}
 	}
-	if c := a.clones[g.Role]; c != nil && !g.Startable {
+	if c := a.clones[g.Role]; c != nil && a.lacksRole(g) && !g.Startable {
 		return a.replicaProblem(c)
 	}
 	if idle := a.idleProvider(g); idle != "" {

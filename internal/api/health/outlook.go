@@ -58,7 +58,7 @@ func (a *assessment) survival(n *Node) Survival {
 	}
 	s.Unknown, s.Reasons = cmp.Or(a.doubt(n), a.Losses[at].Unknown), a.Losses[at].Groups
 	s.Reasons = append(slices.Clip(s.Reasons), a.stalledWithout(n.Name, s.Reasons)...)
-	s.Unknown = cmp.Or(s.Unknown, a.databaseDoubt(n.Name, s.Reasons))
+	s.Unknown = cmp.Or(s.Unknown, a.databaseDoubt(n.Name, s.Reasons), a.diskDoubt(n.Name, s.Reasons))
 	s.Known = s.Unknown == ""
 	for _, c := range s.Reasons {
 		if c.Primary != "" {

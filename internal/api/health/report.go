@@ -49,7 +49,7 @@ type Problem struct {
 	Advice   Advice   `json:"advice,omitzero"`
 	Output   []string `json:"output,omitempty"` // the last output of failed resources
 
-	condition string // identifies the Condition behind it, whichever nodes report that
+	condition string // identifies the Condition or the copy behind it, whichever nodes report that
 }
 
 // Identity returns a key that stays the same while a problem lasts, although its texts change. It
@@ -157,6 +157,12 @@ const (
 	NotStreaming     Kind = "standby-not-streaming"
 	RestartPending   Kind = "restart-pending"
 	DirectoryKept    Kind = "directory-kept"
+	CopyMissing      Kind = "copy-missing"
+	CopyDown         Kind = "copy-down"
+	CopyBehind       Kind = "copy-behind"
+	CopyResyncing    Kind = "copy-resyncing"
+	CopyBroken       Kind = "copy-broken"
+	CopiesApart      Kind = "copies-not-connected"
 	Maintenance      Kind = "maintenance"
 	Unsuspendable    Kind = "unsuspendable"
 	AgentRefused     Kind = "agent-refused"
@@ -188,6 +194,8 @@ var kinds = map[Kind]struct {
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},
 	PrimaryAlone: {Warning, false}, CommitsWait: {Critical, false}, InstanceBroken: {Warning, false}, NotStreaming: {Warning, false},
 	RestartPending: {Note, true}, DirectoryKept: {Note, true},
+	CopyMissing: {Warning, false}, CopyDown: {Warning, false}, CopyBehind: {Warning, false},
+	CopyResyncing: {Warning, false}, CopyBroken: {Warning, false}, CopiesApart: {Warning, false},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
 	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},

@@ -31,6 +31,7 @@ type Snapshot struct {
 	Clones     []Clone // the promotable ones
 	Unpromoted []Unpromoted
 	Databases  []Database
+	Disks      []ReplicatedDisk
 	Agents     []AgentUse // sorted by type
 	Checks     []Check
 	Losses     []Loss // a node that has none is not known to be dispensable

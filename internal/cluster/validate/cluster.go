@@ -114,7 +114,8 @@ func checkFencing(f *Facts, out *findings) string {
 			out.pass(n.Name, "%s resets itself if it cannot stop its resources in time.", n.Name)
 		case len(n.FenceDevices) == 0:
 			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml and reload clusd, or add a fencing device for it.",
-				"%s is unfenced. If it hangs, its disks and groups with WaitForPowerOff do not fail over, and its other resources may run twice.", n.Name)
+				"%s is unfenced. If it hangs, its shared disks and groups with WaitForPowerOff do not fail over, "+
+					"and its other resources may run twice.", n.Name)
 		}
 		if b.NoCgroups {
 			out.warn(n.Name, "Run clusd as a systemd service on a machine with cgroup v2.",

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
@@ -73,5 +74,25 @@ func TestHealthOfHangingSwitchover(t *testing.T) {
 		one.mon.Script(func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: c.Kind == resmon.Offline} })
 		one.do(failover.Request{Kind: failover.RequestMoveGroup, Object: role.ID})
 		one.untilJudged(`clone "Db" lacks its primary: group "Db-primary" has been Pending`)
+	})
+}
+
+func TestHealthOfReplicatedDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newDiskWorld(t)
+		three := w.list[2]
+		devices := func(list ...string) {
+			w.parameters(clonestore.KeyClones, `Db\`+clonestore.KeyTemplate, drbd.PropDevices, list)
+		}
+		devices("gone=/dev/a", "node2=/dev/a")
+		three.untilJudged("on gone is missing")
+		devices("node1=/dev/a", "node2=/dev/a")
+		three.untilJudged()
+		w.report(0, drbd.Report{State: drbd.Resyncing, Percent: 40, Connected: true})
+		three.untilJudged("on NODE1 is resyncing: 40% done")
+		w.report(0, drbd.Report{State: drbd.Stale})
+		w.list[1].die()
+		three.untilJudged(`clone "Db" lacks its primary`, "clusctl clone promote Db NODE1")
 	})
 }
