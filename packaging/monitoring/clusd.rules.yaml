@@ -59,12 +59,19 @@ groups:
           summary: 'Clone {{ $labels.name }} lacks its primary.'
           description: clusctl status names the cause. See docs/guides/no-primary.md.
       - alert: CloneHasNoReplica
-        expr: max by (job, name) ((clusd_problem{kind="no-replica"} unless ignoring (kind) clusd_problem{kind=~"primary-alone|commits-wait"}) and on (job, instance) clusd_quorum == 1) == 1
+        expr: max by (job, name) ((clusd_problem{kind="no-replica"} unless ignoring (kind) clusd_problem{kind=~"primary-alone|commits-wait|copy-.*|copies-not-connected"}) and on (job, instance) clusd_quorum == 1) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Clone {{ $labels.name }} has no replica that could take over.'
           description: clusctl status names the cause.
+      - alert: ReplicatedDiskDegraded
+        expr: max by (job, name) (clusd_problem{kind=~"copy-.*|copies-not-connected"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Disk {{ $labels.name }} does not have two current copies.'
+          description: clusctl status names the cause, and shows the progress of a resync.
       - alert: PostgreSQLCommitsWait
         expr: max by (job, name) (clusd_problem{kind="commits-wait"} and on (job, instance) clusd_quorum == 1) == 1
         for: 1m
@@ -121,7 +128,7 @@ groups:
           summary: 'Some groups would stay down without node {{ $labels.node }}.'
           description: clusctl status names them and the cause.
       - alert: ClusterHasProblem
-        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica|primary-alone|commits-wait|instance-broken|database-not-committing"} and on (job, instance) clusd_quorum == 1) > 0
+        expr: max by (job, kind, severity) (clusd_problems{severity!="note",kind!~"no-quorum|node-down|node-paused|maintenance|disk-(stalled|full)|store-.*|database-file-damaged|witness-failed|interface-failed|group-failed|no-primary|no-replica|primary-alone|commits-wait|instance-broken|database-not-committing|copy-.*|copies-not-connected"} and on (job, instance) clusd_quorum == 1) > 0
         for: 5m
         annotations:
           summary: 'Cluster {{ $labels.job }} has a problem of the kind {{ $labels.kind }}.'

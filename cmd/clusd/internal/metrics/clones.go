@@ -47,8 +47,10 @@ func cloneMetrics(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
 		}
 	}
 	databases, err := engine.Databases(tx)
-	if err == nil {
+	disks, disksErr := engine.ReplicatedDisks(tx)
+	if err = errors.Join(err, disksErr); err == nil {
 		databaseMetrics(g, databases)
+		copyMetrics(g, disks)
 	}
 	return err
 }

@@ -121,6 +121,7 @@ func metricFamilies() []metric {
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
 		metricDatabaseState, metricSynchronous, metricLag, metricAlone,
+		metricCopyState, metricCopyConnected, metricResyncDone, metricResyncLeft,
 		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,

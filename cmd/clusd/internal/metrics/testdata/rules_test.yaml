@@ -405,6 +405,27 @@ tests:
       - alertname: CloneHasNoReplica
         eval_time: 15m
         exp_alerts: []
+  - name: ReplicatedDiskDegraded lasts from a cut link to the end of the resync
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="data",kind="no-replica"}', values: 1x9 stale}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="data",kind="copy-behind"}', values: 1x6 stale}
+      - {series: 'clusd_problem{job="c",instance="a",class="clone",name="data",kind="copy-resyncing"}', values: _x7 1 1 1 stale}
+    alert_rule_test:
+      - alertname: ReplicatedDiskDegraded
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {job: c, name: data, severity: warning}
+            exp_annotations:
+              summary: Disk data does not have two current copies.
+              description: clusctl status names the cause, and shows the progress of a resync.
+      - alertname: CloneHasNoReplica
+        eval_time: 8m
+        exp_alerts: []
+      - alertname: ReplicatedDiskDegraded
+        eval_time: 15m
+        exp_alerts: []
   - name: PostgreSQLCommitsWait fires
     interval: 1m
     input_series:
