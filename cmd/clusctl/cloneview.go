@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/clones"
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -55,6 +56,7 @@ func listClones(c *client.Client, _ []string) (view, error) {
 		t.add(clone.Name, clone.Type, clone.State, fmt.Sprintf("%d of %d", onlineInstances(clone), len(clone.Instances)), strings.Join(clone.Promoted, ","))
 		rows = append(rows, newCloneResult(clone))
 	}
+	addCopiesColumn(t, list)
 	return typedTable{t, rows}, err
 }
 
@@ -97,10 +99,10 @@ func showClone(c *client.Client, args []string) (view, error) {
 		}
 		fmt.Fprintln(s)
 		instanceTable(clone).text(s, wide)
-		if trouble := cloneTrouble(clone) + databaseNotes(clone); trouble != "" {
+		if trouble := cloneTrouble(clone) + databaseNotes(clone) + copyNotes(clone); trouble != "" {
 			fmt.Fprintln(s, trouble)
 		}
-		if note := lineageNote(clone); note != "" && !restypes.Find(clone.Type).ReportsReplication { // its table says who is synchronous
+		if note := lineageNote(clone); note != "" && !restypes.Find(clone.Type).KeepsRecord { // its table says who can take over
 			fmt.Fprintf(s, "\n%s\n", printable.String(note))
 		}
 		if wide && len(result.Properties) > 0 {
@@ -110,7 +112,8 @@ func showClone(c *client.Client, args []string) (view, error) {
 }
 
 func instanceTable(c *clones.Clone) *table {
-	plain := !c.Promotable // it has no use for roles and scores
+	disk := drbd.IsType(c.Type)
+	plain := !c.Promotable || disk // it has no use for roles and scores
 	database := restypes.Find(c.Type).ReportsReplication
 	t := &table{columns: []column{
 		{"NODE", "node", false},
@@ -134,6 +137,9 @@ func instanceTable(c *clones.Clone) *table {
 	}
 	if database {
 		addDatabaseColumns(t, c)
+	}
+	if disk {
+		addCopyColumns(t, c)
 	}
 	return t
 }

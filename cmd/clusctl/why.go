@@ -60,11 +60,15 @@ time zone.`,
 		if of.resourceID != "" {
 			x = x.only(of.resourceID)
 		}
+		copies := copiesOfGroup(c, of.group)
 		result := whyResult{*answer, x}
 		result.Detail = nil // the explanation has it with names
 		return &document{result, args[0], func(s *screen, wide bool) {
 			x.writeState(s, of.resourceID != "")
 			x.writeTrouble(s, true)
+			for _, sentence := range copies {
+				s.sentence("%s", sentence)
+			}
 			if r := answer.Unsuspendable[of.groupID]; r != "" {
 				s.sentence("The group is killed if its node loses the lease, because resource %q cannot be suspended.", r)
 			}

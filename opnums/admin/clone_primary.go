@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"clusd/clusdb/registry"
@@ -66,7 +68,12 @@ func (e *cloneEdit) promotion() (failover.Request, error) {
 		if r.Node = ids[0]; !c.Wants(r.Node) {
 			return refusef(win32.ErrClusterNodeNotFound, "clone %q has no instance on a node %q", c.Name, e.Node)
 		}
-		return e.requireLineages("naming a primary")
+		described, err := e.describeClones(tx, c.Name)
+		if err != nil {
+			return err
+		}
+		named := nodes[slices.IndexFunc(nodes, func(n schema.Node) bool { return n.ID == r.Node })]
+		return cmp.Or(described[0].CheckNamedCopy(named.Name), e.requireLineages("naming a primary"))
 	})
 	return r, err
 }

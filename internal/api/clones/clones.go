@@ -60,8 +60,10 @@ type Instance struct {
 	SettingsPending bool `json:"settingsPending,omitempty"`
 }
 
-// Broken reports whether the instance is online, but its database cannot run.
-func (i *Instance) Broken() bool { return i.Database != nil && i.Database.State == postgres.Broken }
+// Broken reports whether the instance is online, but its database or its copy does not work.
+func (i *Instance) Broken() bool {
+	return i.Database != nil && i.Database.State == postgres.Broken || i.copyIs(drbd.Broken)
+}
 
 // The states of a clone and of its members.
 const (

@@ -3,6 +3,7 @@ package clones
 import (
 	"slices"
 
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
@@ -25,9 +26,12 @@ func (c *Clone) Replicated() bool {
 	return len(c.Promoted) > 0 && !slices.ContainsFunc(c.Instances, func(i Instance) bool { return i.Available && !i.InService() })
 }
 
-// Preparing reports whether an instance is creating, copying or recovering its database. The
-// primary role may fail meanwhile, and starts once the instance is ready.
+// Preparing reports whether an instance is creating, copying or recovering its database, or the
+// copies of a disk are being compared. The primary role may fail meanwhile, and starts afterwards.
 func (c *Clone) Preparing() bool {
+	if drbd.IsType(c.Type) {
+		return c.comparesCopies()
+	}
 	busy := []postgres.State{postgres.Empty, postgres.Starting, postgres.Copying, postgres.Rewinding}
 	return postgres.IsType(c.Type) && slices.ContainsFunc(c.Instances, func(i Instance) bool {
 		return i.State == Online && (i.Database == nil || slices.Contains(busy, i.Database.State))

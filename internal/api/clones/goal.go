@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/health"
 	"clusd/internal/api/output"
 )
@@ -56,7 +57,7 @@ func PromotedOn(node string) Goal {
 		if slices.Contains(c.Promoted, node) {
 			return health.Progress{Goal: health.GoalSettled, State: c.State}, Failure{}
 		}
-		return health.Progress{State: Failed, Busy: c.State == Pending}, Failure{node + " was not promoted", true}
+		return health.Progress{State: Failed, Busy: c.State == Pending || c.diskMoves()}, Failure{node + " was not promoted", true}
 	}
 }
 
@@ -68,7 +69,9 @@ func (c *Clone) Troubles() (lines []string) {
 		}
 	}
 	for i := range c.Instances {
-		if instance := &c.Instances[i]; instance.Broken() {
+		if instance := &c.Instances[i]; instance.copyIs(drbd.Broken) {
+			lines = append(lines, instance.Resource+" is "+instance.Copy.Summary())
+		} else if instance.Broken() {
 			lines = append(lines, instance.Resource+" is "+instance.Database.Summary())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/drbd"
 	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
@@ -43,6 +44,8 @@ func promotionObstacle(i *Instance) string {
 		return "it is " + i.State
 	case !i.Available:
 		return "its node is paused"
+	case i.Copy != nil && !i.Copy.Usable():
+		return "its copy is " + i.Copy.Summary()
 	case i.Score == nil:
 		return "it has no promotion score"
 	case *i.Score < 0:
@@ -53,6 +56,9 @@ func promotionObstacle(i *Instance) string {
 
 // PromotionRisk says what the promotion of an instance by hand may lose.
 func (c *Clone) PromotionRisk(i *Instance) string {
+	if drbd.IsType(c.Type) {
+		return i.copyRisk()
+	}
 	var doubts []string
 	switch {
 	case i.Behind && c.LastPrimary != "":

@@ -42,6 +42,9 @@ func (c *Cluster) StopNode(ctx context.Context, n *Node, w Wait) (module.Row, er
 		if err := c.checkQuorum(ctx, n); err != nil {
 			return nil, err
 		}
+		if err := c.checkDisks(ctx, n); err != nil {
+			return nil, err
+		}
 		if err := c.send(ctx, n, service.Stop, service.Options{}); err != nil {
 			return nil, err
 		}
@@ -85,6 +88,20 @@ func (c *Cluster) checkQuorum(ctx context.Context, n *Node) error {
 		survives, err := api.Survives(client.CheckVoterDown, fmt.Sprint(n.ID))
 		if err == nil && !survives {
 			err = fmt.Errorf("without %s the cluster would lose quorum: to stop all nodes, use Stop-Cluster", n.Name)
+		}
+		return err
+	})
+}
+
+// checkDisks refuses a node that runs a replicated disk whose other copy cannot take over.
+func (c *Cluster) checkDisks(ctx context.Context, n *Node) error {
+	return c.connect(ctx, func(api *client.Client) error {
+		list, err := ops.Clones(api)
+		if errors.Is(err, ops.ErrNoClones) {
+			return nil
+		}
+		for i := range list {
+			err = errors.Join(err, list[i].CheckCopyCanLeave(n.Name))
 		}
 		return err
 	})
