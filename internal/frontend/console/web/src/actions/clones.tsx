@@ -76,9 +76,10 @@ export function cloneActions({ name, wanted, instances }: Clone) {
 }
 
 /** Returns why an instance cannot become the primary now, if it cannot. */
-function obstacleOf({ state, available, score }: CloneInstance) {
+function obstacleOf({ state, available, score, copy, behind }: CloneInstance) {
   if (state !== "Online") return "It is not online";
   if (!available) return "Its node is not available";
+  if (copy && behind) return `Its copy is ${copy.state}`;
   if (score === undefined) return "It has no promotion score";
   if (score < 0) return "Its score forbids promotion";
 }

@@ -9,6 +9,7 @@ import { Facts } from "../ui/Facts";
 import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
+import { CopyState } from "./CopyState";
 import { DatabaseBackups } from "./DatabaseBackups";
 import { DatabaseState, lagOf } from "./DatabaseState";
 import { NodeLink } from "./NodeLink";
@@ -24,6 +25,10 @@ function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
     { title: "Database", cell: (i) => <DatabaseState instance={i} /> },
     { title: "Lag", cell: lagOf },
   ];
+  const disk: Column<Clone["instances"][number]>[] = [
+    { title: "Copy", cell: (i) => <CopyState instance={i} /> },
+    { title: "Device", class: "wide", cell: (i) => i.copy?.device },
+  ];
   const attributes: Column<Clone["instances"][number]> = {
     title: "Node attributes",
     class: "wide",
@@ -35,6 +40,7 @@ function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
       )),
   };
   const scored = clone.instances.some((i) => i.attributes) ? [score, attributes] : [score];
+  const other = clone.instances.some((i) => i.database) ? database : clone.promotable ? scored : [];
   return [
     {
       title: "Instance",
@@ -50,7 +56,7 @@ function columnsOf(clone: Clone): Column<Clone["instances"][number]>[] {
     },
     { title: "State", cell: (i) => <Status state={i.state} /> },
     { title: "Node", cell: (i) => <NodeLink name={i.node} /> },
-    ...(clone.instances.some((i) => i.database) ? database : clone.promotable ? scored : []),
+    ...(clone.instances.some((i) => i.copy) ? disk : other),
     {
       title: "Actions",
       class: "end",
