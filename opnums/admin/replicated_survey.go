@@ -199,7 +199,7 @@ func (d *diskPlan) checkNumber(n schema.Node, name string, value uint32, used []
 	if conflict != nil {
 		d.fault("%s: %s", conflict, remedy)
 	} else if slices.Contains(used, value) {
-		d.fault("%s: %s is in use: %s", n.Name, thing, remedy)
+		d.fault("%s: %s is in use, or is in DRBD's configuration: %s", n.Name, thing, remedy)
 	}
 	return err
 }

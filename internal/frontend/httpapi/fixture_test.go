@@ -122,6 +122,7 @@ type fixtureConfig struct {
 	engine func(nodeEngine) admin.Engine
 	admin  func(*admin.Config)
 	server func(*Config)
+	start  func(*fixture) nodeEngine
 }
 
 func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
@@ -132,14 +133,14 @@ func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
 			succeeded.Store(name, true)
 		}
 	})
-	change := fixtureConfig{func(e nodeEngine) admin.Engine { return e }, func(*admin.Config) {}, func(*Config) {}}
+	change := fixtureConfig{func(e nodeEngine) admin.Engine { return e }, func(*admin.Config) {}, func(*Config) {}, (*fixture).startNode}
 	for _, option := range options {
 		option(&change)
 	}
 	var err error
 	f.doc, err = document()
 	f.ok(err)
-	eng := change.engine(f.startNode())
+	eng := change.engine(change.start(f))
 	node := admin.Config{DB: f.db, Engine: eng, NodeName: "N1"}
 	change.admin(&node)
 	cluster, err := admin.New(node)

@@ -73,6 +73,11 @@ func startNodeWith(t *testing.T, engine admin.Engine) *node {
 	succeed(t, err)
 	t.Cleanup(func() { succeed(t, db.Close()) })
 	succeed(t, db.WaitReady(t.Context()))
+	return serveNode(t, db, engine)
+}
+
+func serveNode(t *testing.T, db *clusdb.DB, engine admin.Engine) *node {
+	t.Helper()
 	interfaces, err := opnums.New(opnums.Config{DB: db, Engine: engine, NodeName: "NODE1", Logger: zerolog.Nop(), Audit: zerolog.Nop()})
 	succeed(t, err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

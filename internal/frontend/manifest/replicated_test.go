@@ -1,0 +1,52 @@
+package manifest
+
+import (
+	"strings"
+	"testing"
+
+	"clusd/internal/api/clones"
+	"clusd/internal/api/drbd"
+	"clusd/internal/frontend/ops"
+	"clusd/internal/testkit/diskcluster"
+)
+
+func TestReplicatedDisk(t *testing.T) {
+	t.Parallel()
+	nodes := diskcluster.Start(t, "NODE")
+	n := serveNode(t, nodes[0].DB, nodes[0].Engine)
+	const disk = "clones: [{name: data, type: Replicated Disk, properties: {Devices: [NODE1=/dev/a, NODE2=/dev/b]}"
+	nodes[1].SetSurvey(drbd.Survey{Faults: []string{"it has data"}})
+	if _, err := n.plan(t, disk+"}]"); err == nil || !strings.Contains(err.Error(), "NODE2: it has data") {
+		t.Errorf("a device with data: %v", err)
+	}
+	nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size})
+	if _, err := n.plan(t, disk+", state: online}]"); err != nil {
+		t.Errorf("a disk that is to start: %v", err)
+	}
+	_, err := n.plan(t, disk+"}, {name: more, type: Replicated Disk, properties: {Devices: [NODE1=/dev/a, NODE3=/dev/b]}}]")
+	if err == nil || !strings.Contains(err.Error(), "/dev/a is already used") {
+		t.Errorf("two new disks on one device: %v", err)
+	}
+	n.apply(t, disk+"}]")
+	n.apply(t, "clones: [{name: data, type: Replicated Disk, properties: {Devices: [node2=/dev/b, NODE1=/dev/a]}}]")
+	text := n.export(t)
+	if steps, failed := n.plan(t, text); failed != nil || len(steps) > 0 || !strings.Contains(text, "7788") || !strings.Contains(text, "Minor") {
+		t.Errorf("the export has the steps %+v: %v\n%s", steps, failed, text)
+	}
+
+	saved := n.backUp(t)
+	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.Delete, Name: "data"}))
+	n.restore(t, saved, Selection{Groups: []string{"data", "data-primary"}})
+	if text = n.export(t); !strings.Contains(text, "Adopt: data") {
+		t.Errorf("the export after the restore is\n%s", text)
+	}
+
+	for i, address := range []string{"192.0.2.1", "192.0.2.2"} {
+		adopted := &drbd.Adopted{Device: "/dev/sdb", Address: address, Port: 7800, Minor: 4, Up: true}
+		nodes[i].SetSurvey(drbd.Survey{Size: diskcluster.Size, Adopted: adopted})
+	}
+	n.apply(t, "clones: [{name: old, type: Replicated Disk, promotable: true, notify: false, nodes: [NODE1, NODE2], properties: {Adopt: r0}}]")
+	if text = n.export(t); !strings.Contains(text, "NODE2=/dev/sdb") {
+		t.Errorf("the export after the adoption is\n%s", text)
+	}
+}
