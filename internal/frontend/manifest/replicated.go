@@ -4,6 +4,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/drbd"
+	"clusd/internal/frontend/ops"
 )
 
 // This file has what is special about a replicated disk, whose nodes follow from its devices.
@@ -29,16 +30,23 @@ func nodesOfCopies(kind string, change *clones.Change, otherwise []string) []str
 // keepCopies makes the restore of a disk leave its data alone. A deleted disk adopts its devices,
 // and one that exists keeps its copies. have is nil for a deleted one.
 func (r *restorer) keepCopies(spec *cloneSpec, saved, have *clones.Clone) {
+	keys := map[string]string{} // a key may also name the type of its value
+	for key := range spec.Properties {
+		name, _, _ := ops.CutType(key)
+		keys[fold(name)] = key
+	}
+	adopt := keys[fold(drbd.PropAdopt)]
 	if have == nil {
-		if spec.Properties[drbd.PropAdopt].text == "" {
+		if spec.Properties[adopt].text == "" {
+			delete(spec.Properties, adopt)
 			spec.Properties[drbd.PropAdopt] = value{text: saved.Name}
 		}
 		return
 	}
-	delete(spec.Properties, drbd.PropAdopt)
+	delete(spec.Properties, adopt)
 	if !drbd.SameDevices(devicesIn(saved.Type, saved.Stored), devicesIn(have.Type, have.Stored)) {
-		delete(spec.Properties, drbd.PropDevices)
-		delete(spec.Properties, drbd.PropAddresses)
+		delete(spec.Properties, keys[fold(drbd.PropDevices)])
+		delete(spec.Properties, keys[fold(drbd.PropAddresses)])
 		r.notef(&spec.object, "it keeps its present devices and addresses, because a copy was replaced since the backup")
 	}
 }

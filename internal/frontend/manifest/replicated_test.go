@@ -37,8 +37,15 @@ func TestReplicatedDisk(t *testing.T) {
 	saved := n.backUp(t)
 	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.Delete, Name: "data"}))
 	n.restore(t, saved, Selection{Groups: []string{"data", "data-primary"}})
-	if text = n.export(t); !strings.Contains(text, "Adopt: data") {
+	if text = n.export(t); !strings.Contains(text, drbd.PropAdopt) {
 		t.Errorf("the export after the restore is\n%s", text)
+	}
+
+	// A backup from before a replacement does not undo it.
+	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.Delete, Name: "data"}))
+	n.apply(t, strings.Replace(disk, "NODE2", "NODE3", 1)+"}]")
+	if notes := n.restore(t, saved, Selection{Groups: []string{"data"}}); !strings.Contains(strings.Join(notes, ""), "its present devices") {
+		t.Errorf("the restore notes %q", notes)
 	}
 
 	for i, address := range []string{"192.0.2.1", "192.0.2.2"} {
