@@ -34,7 +34,8 @@ var ledgers = map[string]string{"/mnt/smb/ledger": "/docs/ledger", "/mnt/nfs/led
 
 // unusedUnits would only slow down each boot.
 var unusedUnits = strings.Fields(`open-iscsi.service iscsid.service blk-availability.service rpc-statd.service rpc-statd-notify.service
-	rpcbind.service rpcbind.socket nfs-idmapd.service auth-rpcgss-module.service systemd-random-seed.service systemd-user-sessions.service`)
+	rpcbind.service rpcbind.socket nfs-idmapd.service auth-rpcgss-module.service systemd-random-seed.service systemd-user-sessions.service
+	systemd-udev-trigger.service systemd-update-utmp-runlevel.service`)
 
 // guestTime returns how long a time of the guests lasts on the host.
 func guestTime(d time.Duration) time.Duration { return time.Duration(float64(d) * *slowdownFlag) }
@@ -117,7 +118,7 @@ func (s *site) runCase(t *testing.T, name string, run func(*testing.T)) {
 func bootSite(t *testing.T) *site {
 	t.Helper()
 	h, begun := newHardware(t, "root.img", *slowdownFlag), time.Now()
-	h.kernel = "systemd.mask=" + strings.Join(unusedUnits, " systemd.mask=")
+	h.kernel = "nompath audit=0 init_on_alloc=0 systemd.wants=test-disks.service systemd.mask=" + strings.Join(unusedUnits, " systemd.mask=")
 	a, b := h.bootMachine(t, "node1", 11), h.bootMachine(t, "node2", 12)
 	a.peer, b.peer = b, a
 	s := &site{
@@ -152,7 +153,7 @@ func (s *site) placements(disk string) string {
 func (s *site) createFileServer(t *testing.T) {
 	t.Helper()
 	for _, command := range []string{
-		"clusctl disk replicate data " + s.placements(firstDisk) + " --group Files --mount " + mountPoint,
+		"clusctl disk replicate data " + s.placements(firstDisk) + " --group Files",
 		"clusctl fileserver create Files --disk data --address " + smbAddress + "/24 --share docs",
 		"echo " + password + " | clusctl fileserver user add Files alice",
 	} {
