@@ -40,8 +40,10 @@ func (h hardware) bootMachine(t *testing.T, name string, number byte) *machine {
 	t.Helper()
 	const firstSlot = 16 // behind the root disk, which must be the first
 	m := &machine{dir: t.TempDir(), data: firstDisk}
+	// A flush must succeed, or QEMU would not let go of the broken device.
 	options := []string{"-blockdev", fmt.Sprintf(`{"driver": "blkdebug", "node-name": "broken", "image": {"driver": "null-co", "size": %d},
-		"inject-error": [{"event": "read_aio"}, {"event": "write_aio"}]}`, localDiskSize)}
+		"inject-error": [{"event": "read_aio", "iotype": "read"}, {"event": "read_aio", "iotype": "write-zeroes"},
+			{"event": "write_aio", "iotype": "write"}, {"event": "write_aio", "iotype": "write-zeroes"}]}`, localDiskSize)}
 	for i, disk := range localDisks {
 		host(t, "truncate", "-s", fmt.Sprint(localDiskSize), m.image(disk))
 		options = append(options,

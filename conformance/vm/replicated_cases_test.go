@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"clusd/internal/api/drbd"
 )
 
 // Each obstacle on the second node is named before anything changes on either.
@@ -128,16 +126,18 @@ func testSpeed(t *testing.T, s *site) {
 	t.Helper()
 	const minor, turns = 11, 11
 	s.makeByHand(t, plainDisk, minor)
-	s.node1.run(t, "clusctl disk replicate timed %s --file-system none", s.placements(timedDisk))
-	eventually(t, func() error { return s.machines[0].expect("clusctl clone show timed", "current") })
+	s.node1.run(t, "clusctl disk replicate timed %s --mount /srv/timed", s.placements(timedDisk))
+	s.heal(t)
 	s.node1.run(t, "clusctl group move timed-primary node1 --yes --wait")
-	s.store.run(t, "pkill -STOP -f '^/opt/test/agent fill'")
-	defer s.store.run(t, "pkill -CONT -f '^/opt/test/agent fill'")
+	s.node1.run(t, `mkfs.ext4 -q /dev/drbd%d; mount --mkdir /dev/drbd%[1]d /srv/plain
+		head -c 1M /dev/zero | tee /srv/plain/file >/srv/timed/file; sync`, minor)
+	s.store.run(t, "systemctl kill --signal=STOP clients.slice")
+	defer s.store.run(t, "systemctl kill --signal=CONT clients.slice")
 	times := map[string][]time.Duration{}
 	order := []string{plainDisk, timedDisk}
 	for range turns {
 		for _, name := range order {
-			d, err := time.ParseDuration(s.node1.run(t, "/opt/test/agent time %s", drbd.LinkPath(name)))
+			d, err := time.ParseDuration(s.node1.run(t, "/opt/test/agent time /srv/%s/file", name))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -150,7 +150,7 @@ func testSpeed(t *testing.T, s *site) {
 		t.Logf("%s: a synced write takes %v (median of %d runs, from %v to %v)", name, list[turns/2], turns, list[0], list[turns-1])
 	}
 	t.Logf("the replicated disk has %.2f of the speed of plain DRBD", float64(times[plainDisk][turns/2])/float64(times[timedDisk][turns/2]))
-	s.node1.run(t, "clusctl clone rm timed --yes")
+	s.node1.run(t, "umount /srv/plain; clusctl group rm timed-primary --resources --yes; clusctl clone rm timed --yes")
 	s.onBoth(t, "drbdadm down "+plainDisk)
 }
 
@@ -164,7 +164,7 @@ func (s *site) checkWaits(t *testing.T, m *machine, since time.Time) {
 	}
 	why := m.run(t, "clusctl why Files")
 	t.Log(why)
-	if !slices.ContainsFunc(strings.Split(why, "\n"), func(line string) bool { return mentions(line, "wait", "copy", m.peer.name) == nil }) {
+	if !slices.ContainsFunc(strings.Split(why, "\n"), func(line string) bool { return mentions(line, "waits", m.peer.name) == nil }) {
 		t.Errorf("why does not say that the group waits for the copy on %s", m.peer.name)
 	}
 }
