@@ -35,3 +35,10 @@ N2: resyncing, 40% done, unusable until the end (3 MiB left)`
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestCloneListShowsResync(t *testing.T) {
+	out, err := clusctl(t, replicatingServer("A").start(t), "clone", "list")
+	if err != nil || !strings.Contains(out, "COPIES") || !strings.Contains(out, "resyncing 0%") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
