@@ -15,8 +15,8 @@ description: |
   failover clusters.
 license: Apache-2.0
 overrides:
-  deb: {recommends: [chrony | time-daemon], suggests: [resource-agents, samba, libnss-wrapper, pgbackrest]}
-  rpm: {recommends: [chrony], suggests: [resource-agents, samba, nss_wrapper, pgbackrest]}
+  deb: {recommends: [chrony | time-daemon], suggests: [resource-agents, samba, tdb-tools, libnss-wrapper, winbind, libnss-winbind, drbd-utils, pgbackrest]}
+  rpm: {recommends: [chrony], suggests: [resource-agents, samba, tdb-tools, nss_wrapper, samba-winbind, samba-winbind-clients, samba-winbind-modules, pgbackrest]}
 rpm:
   signature:
     key_file: ${SIGNING_KEY} # unsigned if empty; NFPM_PASSPHRASE unlocks the key
