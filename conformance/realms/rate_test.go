@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/nodes"
 	"clusd/opnums/client"
 )
 
@@ -21,7 +22,7 @@ import (
 func TestMain(m *testing.M) {
 	node, err := strconv.Atoi(os.Getenv("SEALED_CALLS_OF"))
 	if err != nil {
-		os.Exit(m.Run())
+		os.Exit(nodes.Main(m))
 	}
 	if err := compareRates(node); err != nil {
 		fmt.Println(err)
