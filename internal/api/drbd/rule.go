@@ -133,7 +133,7 @@ func (d *decision) founds() bool {
 	if d.record.Unformatted {
 		return d.own.Standing == Current // an earlier attempt was interrupted
 	}
-	return d.record.Epoch == 0 && d.own.Standing == Lost && d.peer.Standing == Lost && d.Backing.Content == Blank
+	return d.record.Epoch == 0 && d.peer.Standing == Lost && d.Backing.Content == Blank
 }
 
 // detached decides for a secondary that has neither a disk nor a connection.
@@ -166,7 +166,7 @@ func (d *decision) attach() Step {
 		if d.own.Standing == Current {
 			d.own.Standing = Unproven
 		}
-		d.own.Unverified = d.own.Unverified || d.Backing.Coarse && d.own.Stamp > 0
+		d.own.Unverified = d.Backing.Coarse && d.own.Stamp > 0
 	}
 	d.own.Stamp = d.Backing.Stamp
 	d.record.Epoch++
@@ -186,7 +186,6 @@ func (d *decision) notCurrent() Step {
 		d.own.Standing, d.own.Unverified = Current, false
 	case d.Refused && d.Disk == DiskInconsistent && d.peer.Standing == Unproven:
 		d.own.Standing = Lost
-	case d.record.Alone, d.peer.Standing == Lost, d.own.Unverified && d.peer.Standing == Current:
 	case d.Link == StandAlone:
 		return d.swap(Connect)
 	}
@@ -198,7 +197,8 @@ func (d *decision) provesItself() bool {
 	if d.peer.Standing == Lost {
 		return d.own.Standing == Unproven && d.Disk >= DiskConsistent
 	}
-	compared := d.Linked() && d.Disk == DiskUpToDate && d.PeerDisk != DiskDetached
+	// A peer without a stamp still follows a record that was deleted.
+	compared := d.Linked() && d.Disk == DiskUpToDate && d.PeerDisk != DiskDetached && d.peer.Stamp > 0
 	return compared && d.peer.Standing != Current && d.own.Standing != Behind
 }
 
@@ -218,7 +218,7 @@ func (d *decision) current() Step {
 		return Step{Action: Lock}
 	case d.InSync():
 		d.peer.Standing = Current
-	case d.Primary || d.Wanted || d.PeerDisk == DiskDetached || d.peer.Standing != Current:
+	default:
 		d.peer.Standing = Behind
 	}
 	if d.Wanted && !d.Primary {
@@ -241,11 +241,11 @@ func (d *decision) mustBeAlone() bool {
 	case d.peerIsLost():
 		return true
 	case d.Linked():
-		return promotes && (d.PeerPrimary || d.Disk != DiskUpToDate)
+		return promotes && d.PeerPrimary
 	case d.peer.Standing == Current:
 		return promotes || d.Primary
 	}
-	return promotes || d.Frozen || d.peer.Standing != Behind || !d.peerReady()
+	return promotes || d.Frozen || !d.peerReady()
 }
 
 // alone decides for a current copy that has no connection, and goes on without the other.
