@@ -1,0 +1,59 @@
+package drbd
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestDescribe(t *testing.T) {
+	for _, c := range []struct {
+		given  string
+		state  State
+		detail string
+	}{
+		{"current/current in-sync primary", Primary, ""},
+		{"current/behind attached", UpToDate, ""},
+		{"behind/current target", Resyncing, ""},
+		{"behind/current attached", Stale, "writes that only NODE2 has"},
+		{"lost/current attached", Waiting, "a full copy from NODE2"},
+		{"unproven/current attached unverified", Waiting, "a full copy from NODE2"},
+		{"behind/lost attached", Waiting, "NODE2 has lost its data"},
+		{"attached refused", Waiting, "name the copy to keep"},
+		{"attached", Waiting, "no record of which is newer"},
+		{"unproven/current attached", Waiting, "did not stop in order"},
+		{"current/current", Waiting, "not attached yet"},
+		{"new-record blank", Waiting, "it is new"},
+		{"lost/current blank hears-current", Waiting, "a full copy from NODE2"},
+		{"current/current primary", Broken, "its disk has failed"},
+		{"unreadable", Broken, "cannot be read"},
+		{"behind/current unstamped", Broken, "holds other data"},
+		{"current/behind wiped", Broken, "was wiped, and no other copy"},
+		{"current/behind rolled-back", Broken, "an earlier state, and no other copy"},
+		{"lost/current", Broken, "given up, and it waits for a current copy on NODE2"},
+	} {
+		d := situation(c.given)
+		if got, detail := Describe(d.record, d.Facts, "NODE2"); got != c.state || !strings.Contains(detail, c.detail) {
+			t.Errorf("%s: %s: %s", c.given, got, detail)
+		}
+	}
+}
+
+// FuzzDescribe checks that only a promotable copy is called usable, and that a wait has a reason.
+func FuzzDescribe(f *testing.F) {
+	words, standings := slices.Sorted(maps.Keys(traits)), []Standing{Unknown, Current, Unproven, Behind, Lost}
+	f.Add(uint(1), uint(3), []byte{1, 2})
+	f.Fuzz(func(t *testing.T, own, peer uint, choices []byte) {
+		d, count := situation(""), uint(len(standings))
+		d.own.Standing, d.peer.Standing = standings[own%count], standings[peer%count]
+		for _, choice := range choices {
+			traits[words[int(choice)%len(words)]](d)
+		}
+		var r Report
+		r.State, r.Detail = Describe(d.record, d.Facts, "NODE2")
+		if r.Usable() != Promotable(d.record, d.Facts) || (r.Detail == "") != (r.Usable() || r.State == Resyncing) {
+			t.Errorf("%+v is described as %s", d, r.Summary())
+		}
+	})
+}
