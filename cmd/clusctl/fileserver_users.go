@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,12 +36,14 @@ func (a *app) fileServerUserCommand() *cobra.Command {
 		Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	change := func(name, short string, do fileserver.Verb, done string, aliases ...string) *cobra.Command {
-		return a.plain(&cobra.Command{
+		sub := &cobra.Command{
 			Use: name + " SERVER USER", Aliases: aliases, Short: short, Args: takes("SERVER", "USER"), ValidArgsFunction: a.complete(client.Groups),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				return a.changeFileServer(cmd, fileserver.Request{Server: args[0], Verb: do, User: args[1]}, done+" "+args[1])
 			},
-		})
+		}
+		dryRun(sub)
+		return a.plain(sub)
 	}
 	list := &cobra.Command{
 		Use: "list SERVER", Aliases: []string{"ls"}, Short: "List the users", Args: takes("SERVER"), ValidArgsFunction: a.complete(client.Groups),
@@ -70,6 +73,7 @@ func (a *app) fileServerJoinCommand() *cobra.Command {
 		Args: takes("SERVER", "DOMAIN"), ValidArgsFunction: a.complete(client.Groups),
 	}
 	account := cmd.Flags().String("account", "Administrator", "an account that may add computers to the domain")
+	dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		a.timeout = cmp.Or(a.timeout, fileserver.CallTimeout)
 		r := fileserver.Request{Server: args[0], Verb: fileserver.Join, Domain: args[1], User: *account}
@@ -80,6 +84,14 @@ func (a *app) fileServerJoinCommand() *cobra.Command {
 
 // changeFileServer completes a request with its password, sends it at most once, and prints done.
 func (a *app) changeFileServer(cmd *cobra.Command, r fileserver.Request, done string) (err error) {
+	trial := r
+	trial.Password = "not read yet"
+	if err = trial.Check(); err != nil { // before anybody types in vain
+		return exit.With(exit.Usage, err)
+	}
+	if isSet(cmd, "dry-run") {
+		return a.run(cmd.Context(), func(c *client.Client) error { return wouldChangeFileServer(cmd, c, trial) })
+	}
 	if r.Verb != fileserver.RemoveUser {
 		if r.Password, err = fileServerPassword(cmd, r); err != nil {
 			return exit.With(exit.Usage, err)
@@ -108,12 +120,27 @@ func (a *app) changeFileServer(cmd *cobra.Command, r fileserver.Request, done st
 	return nil
 }
 
+// wouldChangeFileServer checks the server, its users and its nodes. It asks no domain controller.
+func wouldChangeFileServer(cmd *cobra.Command, c *client.Client, r fileserver.Request) error {
+	var now fileserver.Answer
+	if err := ops.Call(c, control.ReadFileServer, r.Server, &now); err != nil {
+		return ops.IfUnsupported(err, errNoFileServerUsers)
+	}
+	switch known := slices.ContainsFunc(now.Users, func(u fileserver.User) bool { return strings.EqualFold(u.Name, r.User) }); {
+	case r.Verb == fileserver.AddUser && known:
+		return fmt.Errorf("the file server already has the user %q", r.User)
+	case (r.Verb == fileserver.SetPassword || r.Verb == fileserver.RemoveUser) && !known:
+		return fmt.Errorf("the file server has no user %q", r.User)
+	}
+	_, err := predict(cmd, c, func(c *client.Client) error { return ops.Call(c, control.ChangeFileServer, r, &now) })
+	if err == nil {
+		fmt.Fprintf(cmd.OutOrStdout(), "would %s: %q, on file server %q\n", r.Verb, cmp.Or(r.Domain, r.User), r.Server)
+	}
+	return err
+}
+
 // fileServerPassword reads the password of a request. On a terminal, a new one is typed twice.
 func fileServerPassword(cmd *cobra.Command, r fileserver.Request) (string, error) {
-	r.Password = "not read yet"
-	if err := r.Check(); err != nil { // before anybody types in vain
-		return "", err
-	}
 	if !term.IsTerminal(stdin()) {
 		password, err := ops.ReadSecret(cmd.InOrStdin(), "-")
 		if err != nil {

@@ -54,6 +54,10 @@ func TestTranscripts(t *testing.T) {
 	for _, path := range []string{"cluster create", "cluster check", "node add", "module"} {
 		works["clusctl "+path] = true // conformance/setup and conformance/powershell run them on machines
 	}
+	for _, path := range []string{"create", "join", "user add", "user passwd", "user rm", "user list"} {
+		path = "clusctl fileserver " + path
+		works[path], compared[path] = true, true // conformance/resources and conformance/realms run them with Samba
+	}
 	for command := range databaseOutputs { // clusd dev cannot run a database
 		compared["clusctl postgres "+command] = true
 	}

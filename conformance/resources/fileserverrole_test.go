@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -42,7 +43,7 @@ func (l fileServerLab) prints(line, want string) string {
 
 func (l fileServerLab) refuses(line, want string) {
 	l.t.Helper()
-	if out, err := l.clusctl(firstPassword, line); err == nil || !strings.Contains(out+err.Error(), want) {
+	if out, err := l.clusctl(firstPassword, line); err == nil || !strings.Contains(out, want) {
 		l.t.Errorf("%s: want the refusal %q, got %v\n%s", line, want, err, out)
 	}
 }
@@ -86,7 +87,7 @@ func TestFileServerInOneCommand(t *testing.T) {
 	image, point := sharedDisk(t, "ext4")
 	spare, sparePoint := sharedDisk(t, "ext4")
 	joined, joinedPoint := sharedDisk(t, "ext4")
-	l := fileServerLab{nodes.Start(t, nodes.Options{OwnMounts: true}), t}
+	l := fileServerLab{nodes.Start(t, nodes.Options{OwnMounts: true, Config: nodes.HTTPConfig}), t}
 	create := createFileServer("Files", image, freeAddress(110)) + " --mount " + point
 
 	before := l.prints("resource list -o name", "") + l.prints("group list -o name", "")
@@ -129,6 +130,7 @@ func (l fileServerLab) onSpareDisk(image, point string) {
 // inGroupOfDisk uses the HTTP API, and an offline disk that has a group.
 func (l fileServerLab) inGroupOfDisk(image, point string) {
 	l.Group(l.t, "Data", nodes.Resource{Name: "joined", Type: "Physical Disk", Properties: []string{"Device=" + image, "MountPoint=" + point}})
+	nodes.Wait(l.t, func() error { return l.Nodes[0].CallHTTP("GET /cluster", "", "") })
 	l.calls("POST /fileservers", fmt.Sprintf(`{"name":"Third","disk":"joined","address":%q,"share":"docs"}`, freeAddress(112)), `"group":"Data"`)
 	l.WaitOnline(l.t, "Data", nil)
 	l.calls("POST /fileservers/Third/accounts", fmt.Sprintf(`{"verb":"add user","user":"bob","password":%q}`, firstPassword), `"bob"`)
@@ -138,10 +140,15 @@ func (l fileServerLab) inGroupOfDisk(image, point string) {
 
 func (l fileServerLab) userFollowsServer() {
 	t, doomed := l.t, l.Nodes[2]
+	l.prints("fileserver user add Files nowhere --dry-run", "would add user")
+	l.refuses("fileserver user rm Files nowhere --dry-run", "has no user")
 	l.prints("fileserver user add Files nowhere", "added user nowhere")
 	l.refuses("fileserver user add Files nowhere", "already")
 	l.replaces(firstPassword, "", "at first")
 
+	if l.WaitOnline(t, "Files", nil) == doomed {
+		doomed = l.Nodes[1]
+	}
 	l.Move(t, "Files", doomed)
 	l.WaitOnline(t, "Files", doomed)
 	l.replaces(firstPassword, "at first", "after the move")
@@ -161,7 +168,9 @@ func (l fileServerLab) userFollowsServer() {
 		t.Errorf("the old password works:\n%s", out)
 	}
 
-	l.prints("fileserver user list Files", "nowhere")
+	if out := l.prints("fileserver user list Files", ""); !regexp.MustCompile(`^USER +UID\nnowhere +\d+\s*$`).MatchString(out) {
+		t.Errorf("the list of users:\n%s", out)
+	}
 	l.prints("fileserver user rm Files nowhere", "removed")
 	if out, err := l.smb(secondPassword, "", "ls"); err == nil {
 		t.Errorf("the removed user gets in:\n%s", out)
@@ -171,10 +180,10 @@ func (l fileServerLab) userFollowsServer() {
 
 // recordsNoPassword searches the logs of all nodes.
 func (l fileServerLab) recordsNoPassword() {
-	l.calls("GET /audit", "", "add user (nowhere) on file server Files")
+	l.calls("GET /audit?text=nowhere", "", "add user (nowhere) on file server Files")
 	for _, n := range l.Nodes {
 		err := filepath.WalkDir(n.Dir, func(path string, d fs.DirEntry, failed error) error {
-			if failed != nil || !d.Type().IsRegular() || filepath.Ext(path) != ".log" {
+			if failed != nil || !d.Type().IsRegular() || path != n.LogFile() && !strings.HasPrefix(d.Name(), "trail") {
 				return failed
 			}
 			text, failed := os.ReadFile(path)

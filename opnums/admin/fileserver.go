@@ -54,14 +54,12 @@ func (s *Session) ReadFileServer(name string) (fileserver.Answer, error) {
 	return s.callFileServer(server, fileserver.Request{Verb: fileserver.Show})
 }
 
-// ChangeFileServer changes the users of an online File Server, or joins it to a domain.
+// ChangeFileServer changes the users of an online File Server, or joins it to a domain. A dry
+// run makes only the cluster's checks.
 func (s *Session) ChangeFileServer(r fileserver.Request) (answer fileserver.Answer, err error) {
 	s.ask("%s", describeFileServerChange(&r))
 	if err = s.requireAll(); err != nil {
 		return answer, err
-	}
-	if s.InDryRun() {
-		return answer, refusef(win32.ErrNotSupported, "a file server keeps its users on its disk, so this change has no dry run")
 	}
 	if err = r.Check(); err != nil {
 		return answer, refusef(win32.ErrInvalidParameter, "%w", err)
@@ -75,6 +73,9 @@ func (s *Session) ChangeFileServer(r fileserver.Request) (answer fileserver.Answ
 		if warnings, err = s.checkOwners(server, r.Verb == fileserver.Join); err != nil {
 			return answer, err
 		}
+	}
+	if s.InDryRun() {
+		return answer, nil
 	}
 	// The server's change leaves no other record.
 	if err = s.db.Commit(s.ctx, s.who(), func(tx *registry.Tx) error { return tx.Asked(server.key) }); err != nil {

@@ -59,6 +59,9 @@ func missingServerPrograms(r fileserver.SurveyRequest) (faults []string) {
 		checks = append(checks, CheckPrograms(fileserver.Type, types.Properties{fileserver.OwnUsers: uint32(1)}),
 			CheckPrograms(fileserver.ShareType, nil))
 	}
+	if r.Domain {
+		checks = append(checks, domainPrograms())
+	}
 	for _, err := range checks {
 		if err != nil {
 			faults = append(faults, err.Error())

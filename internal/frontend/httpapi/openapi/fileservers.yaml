@@ -18,9 +18,10 @@ paths:
     parameters: [{$ref: '#/components/parameters/id'}]
     get:
       operationId: getFileServer
+      x-access: all
       summary: Show the users and the domain of an online file server
       description: |
-        It needs full access. The path names the file server, its resource or its group.
+        The path names the file server, its resource or its group.
       responses:
         "200":
           description: OK
