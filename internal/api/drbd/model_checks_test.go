@@ -120,7 +120,7 @@ func (w *world) acceptLosses(s *swap) {
 
 // checkGeneration ends the run if DRBD makes an old copy look like the successor of the complete one.
 func (n *node) checkGeneration() {
-	if n.peerPrimary && n.w.record.Copies[n.index].Standing == Behind && n.w.acked&^n.device.data != 0 &&
+	if n.peerPrimary && n.w.record.Copies[n.index].Standing != Current && n.w.acked&^n.device.data != 0 &&
 		n.meta.current == n.peer.device.current {
 		n.w.fail(errLimit)
 	}
@@ -140,7 +140,8 @@ func (w *world) needsHelp() bool {
 	for _, n := range w.nodes {
 		standing := w.record.Copies[n.index].Standing
 		complete := !n.damaged && (standing == Current || standing == Unproven) && n.device.disk == DiskConsistent
-		undecided := w.forgotten && standing == Unknown || standing == Unproven && n.disk == DiskInconsistent
+		undecided := w.forgotten && standing == Unknown ||
+			standing == Unproven && (n.disk == DiskInconsistent || n.peer.disk == DiskOutdated)
 		if n.peer.destroyed() && !complete || undecided && n.refusals >= refusalLimit {
 			return true
 		}

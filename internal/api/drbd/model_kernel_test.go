@@ -222,7 +222,7 @@ func (n *node) onGreeting(p *packet) {
 	if v == sendAll || v == -sendAll {
 		n.meta.dirty = allBlocks
 	}
-	n.misled = n.disk == DiskDetached && n.w.record.Copies[n.peer.index].Standing == Behind
+	n.misled = n.disk == DiskDetached && n.w.record.Copies[n.peer.index].Standing != Current
 	n.peerMeta, n.peerDisk, n.peerPrimary = p.meta, p.disk, p.primary
 	if n.changed(); n.phase == beforeSource {
 		n.send((*node).onBitmap, n.meta.dirty)

@@ -81,7 +81,7 @@ func (w *world) note(event string) {
 // write saves most of the few blocks for situations that are new.
 func (n *node) write() {
 	w := n.w
-	if !n.serving || n.frozen || n.flight.block != 0 || w.idle || w.block<<1 == garbage {
+	if !n.serving || n.frozen || n.flight.block != 0 || w.idle || w.calm && w.owner != n || w.block<<1 == garbage {
 		return
 	}
 	if now := [2]state{n.state, n.peer.state}; now != w.writtenIn || n.failing || n.peer.failing || w.oneIn(12) {

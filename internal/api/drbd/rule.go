@@ -128,6 +128,14 @@ func (d *decision) ours() bool {
 	return d.Backing.Content >= Blank && (d.Backing.Content != Unstamped || d.own.Stamp == 0)
 }
 
+// outdateImages keeps every snapshot of the device from being intact. An adopted device without a
+// stamp must stay ours, because the step may have to be repeated.
+func (d *decision) outdateImages() {
+	if d.Backing.Content != Unstamped {
+		d.own.Stamp += stampGap
+	}
+}
+
 // founds reports whether this copy is to become the first one of a new disk.
 func (d *decision) founds() bool {
 	if d.record.Unformatted {
@@ -143,14 +151,14 @@ func (d *decision) detached() Step {
 		return d.attach()
 	case !d.ours():
 	case d.forced():
-		d.own.Stamp += stampGap
+		d.outdateImages()
 		return d.takeOver(Attach)
 	case d.founds():
 		d.record.Unformatted = true
 		return d.takeOver(Empty)
 	case d.own.Standing == Lost:
 		if d.record.Alone && (d.Peer == Primary || d.Peer == UpToDate) {
-			d.own.Stamp += stampGap
+			d.outdateImages()
 			return d.swap(Empty)
 		}
 	case d.peer.Standing == Current, d.peer.Standing == Unproven, d.own.Standing == Unknown && d.Backing.Content == Blank:

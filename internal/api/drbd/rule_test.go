@@ -89,11 +89,12 @@ var stepCases = []struct {
 	{"a crash needs no full copy", "current/current", "unproven/current next-epoch", Attach},
 	{"a crash of an adopted copy needs one", "behind/current alone coarse", "unverified next-epoch", Attach},
 	{"a refill outdates all snapshots", "lost/current alone hears-current", "stamp-gap", Empty},
+	{"a refill of an adopted copy can be repeated", "lost/current alone hears-current no-stamp unstamped", "unchanged", Empty},
 	{"a refill waits until the peer is alone", "lost/current hears-current", "", Wait},
 	{"a refill waits for the peer's report", "lost/current alone", "", Wait},
 
 	{"force outdates all snapshots", "behind/current rolled-back wanted named", "current/lost alone stamp-gap next-epoch", Attach},
-	{"force takes an adopted copy", "lost/current no-stamp unstamped wanted named", "current/lost alone stamp-gap next-epoch", Attach},
+	{"force takes an adopted copy", "lost/current no-stamp unstamped wanted named", "current/lost alone next-epoch", Attach},
 	{"force waits for the role", "behind/current connecting named", "", Wait},
 	{"force needs data", "lost/current wiped wanted named", "", Wait},
 	{"force needs a finished resync", "lost/current half-filled wanted named", "", Wait},
