@@ -123,7 +123,7 @@ func TestServerInheritsUsers(t *testing.T) {
 	defer shell(t, "umount /etc/passwd /var/lib/samba")
 	becomeNodeOf := func(user string) {
 		shell(t, `printf 'root:x:0:0:::\nnobody:x:65534:65534:::\n%s:x:1500:1500:::\n' >%s
-rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; printf 'old\nold\n' | pdbedit -a -t -u %[1]s`, user, passwd)
+rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; printf 'old\nold\n' | pdbedit -s /dev/null -a -t -u %[1]s`, user, passwd)
 	}
 	becomeNodeOf("carol")
 	g.online()
