@@ -52,9 +52,21 @@ type Device struct {
 	lock            *os.File
 }
 
-// Acquire waits for the lock of a device.
+// ErrBusy reports that the lock of a device is taken.
+var ErrBusy = errors.New("an earlier command of DRBD has not ended")
+
+const lockWait = time.Second
+
+// Unlocked returns a device without its lock.
+func Unlocked(minor uint32) *Device {
+	return &Device{minor: fmt.Sprint(minor), resource: fmt.Sprint("clusd-", minor)}
+}
+
+// Acquire waits briefly for the lock of a device.
 func Acquire(ctx context.Context, minor uint32) (*Device, error) {
-	d := &Device{minor: fmt.Sprint(minor), resource: fmt.Sprint("clusd-", minor)}
+	ctx, cancel := context.WithTimeout(ctx, lockWait)
+	defer cancel()
+	d := Unlocked(minor)
 	err := os.MkdirAll(registry, 0o755)
 	if err == nil {
 		d.lock, err = os.OpenFile(d.file(".lock"), os.O_CREATE|os.O_RDWR, 0o600)
@@ -66,7 +78,7 @@ func Acquire(ctx context.Context, minor uint32) (*Device, error) {
 		select {
 		case <-ctx.Done():
 			d.Release()
-			return nil, fmt.Errorf("an earlier command of DRBD does not end: %w", context.Cause(ctx))
+			return nil, ErrBusy
 		case <-time.After(5 * time.Millisecond):
 		}
 	}

@@ -40,14 +40,29 @@ func (r runDirectory) hold(ctx context.Context, use func(*held) error) error {
 		return err
 	}
 	h := &held{run: r}
-	if h.Device, err = drbddev.Acquire(ctx, c.Layout.Minor); err != nil {
-		return err
+	for h.Device == nil {
+		if h.Device, err = drbddev.Acquire(ctx, c.Layout.Minor); errors.Is(err, drbddev.ErrBusy) && ctx.Err() == nil {
+			err = r.freeLock(ctx)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	defer h.Release()
 	if h.claim, h.status, err = r.readClaim(); h.claim == nil || err != nil {
 		return err
 	}
 	return use(h)
+}
+
+// freeLock abandons a frozen device whose role ends, without its lock. A host that was killed while it
+// abandoned the device waits in the kernel for the thaw, and keeps the lock until then.
+func (r runDirectory) freeLock(ctx context.Context) error {
+	c, status, err := r.readClaim()
+	if phase := r.phase(); !status.Frozen || phase == wanted || phase == granted {
+		return err
+	}
+	return (&held{drbddev.Unlocked(c.Layout.Minor), c, r, status}).failIO(ctx)
 }
 
 // serves reports whether a device can complete I/O, now or after a thaw.
@@ -115,9 +130,18 @@ func (h *held) disconnect(ctx context.Context) error {
 	return errors.Join(errors.New("DRBD keeps its connection"), refused)
 }
 
-// abandon leaves a primary without any data, so that all its I/O fails. The thaw completes writes
-// that the peer never got, so nobody may be left to pass that success on.
+// abandon ends a primary by force.
 func (h *held) abandon(ctx context.Context) error {
+	err := h.failIO(ctx)
+	if err == nil {
+		h.closeStamp(ctx)
+	}
+	return err
+}
+
+// failIO leaves a primary without any data, so that all its I/O fails. The thaw completes writes
+// that the peer never got, so nobody may be left to pass that success on.
+func (h *held) failIO(ctx context.Context) error {
 	if err := h.disconnect(ctx); err != nil {
 		return err
 	}
@@ -134,9 +158,6 @@ func (h *held) abandon(ctx context.Context) error {
 	}
 	if err == nil && serves(h.status) { // a primary also freezes when it loses its last disk
 		err = h.Thaw(ctx)
-	}
-	if err == nil {
-		h.closeStamp(ctx)
 	}
 	return err
 }
