@@ -23,7 +23,8 @@ func fill(path string) error {
 	if err != nil {
 		return err
 	}
-	for n := int64(0); ; time.Sleep(writeInterval) {
+	const reopenInterval = 2 * time.Second // each attempt starts a process on the server
+	for n := int64(0); ; time.Sleep(reopenInterval) {
 		f, failed := os.OpenFile(path, os.O_WRONLY|os.O_SYNC|unix.O_DIRECT, 0)
 		if failed != nil {
 			log.Print(failed)

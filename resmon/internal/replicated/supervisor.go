@@ -111,7 +111,8 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 	}
 	next := s.decide()
 	if next != (drbd.Step{}) {
-		if err = s.take(ctx, next); err == nil || errors.Is(err, types.ErrRecordChanged) {
+		routine := s.onlyStamps(next)
+		if err = s.take(ctx, next); err == nil && !routine || errors.Is(err, types.ErrRecordChanged) {
 			return true, err
 		}
 	}
@@ -121,6 +122,13 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 		}
 	}
 	return false, errors.Join(err, s.dropHungDisk(ctx), s.conclude(ctx, err))
+}
+
+// onlyStamps reports whether a step records a stamp and nothing else, so that no other step follows.
+func (s *supervisor) onlyStamps(step drbd.Step) bool {
+	copies := s.record.Copies
+	copies[s.facts.Self].Stamp = s.facts.Backing.Stamp
+	return step.Action == drbd.Wait && step.Record.Copies == copies && step.Record.Epoch == s.record.Epoch && !s.facts.Wanted
 }
 
 // look reads the record, and then the device.
