@@ -97,7 +97,7 @@ func TestOwnSamba(t *testing.T) {
 	shell(t, `mount -t tmpfs samba /etc/samba; mkdir /etc/samba/state
 printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nlock directory = /etc/samba/state\nprivate dir = /etc/samba/state\n' >/etc/samba/smb.conf`)
 	n := start(t)
-	share := resource(1, "File Share", types.Properties{"ShareName": "data", "Path": n.Dir})
+	share := resource(1, "File Share", types.Properties{"ShareName": "data", "Path": n.Dir, "Options": []string{"valid users = root"}})
 	shell(t, "sed -i.yes '/registry shares/d' /etc/samba/smb.conf")
 	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "set registry shares") || !e.Proved {
 		t.Errorf("a Samba that does not serve it: %+v", e)

@@ -48,6 +48,11 @@ func TestSambaTakesTextAsTyped(t *testing.T) {
 	n.Run(resmon.Online, share(2, "typed", text, text), resmon.Onlined)
 	wantShown("inside", "//192.0.2.91/typed", "-c", "ls")
 	wantShown("|typed|"+text+"\n", "-g", "-L", "192.0.2.91")
+	text = strings.ReplaceAll(text, "  ", " ") // now the share is imported from a file
+	n.Run(resmon.Online, share(5, "#ü x", text, text), resmon.Onlined)
+	wantShown("inside", "//192.0.2.91/#ü x", "-c", "ls")
+	wantShown("|#ü x|"+text+"\n", "-g", "-L", "192.0.2.91")
+	wantShown("inside", "//192.0.2.91/typed", "-c", "ls")
 	if _, err := os.Stat(database); err != nil {
 		t.Errorf("Samba uses another password database: %v", err)
 	}

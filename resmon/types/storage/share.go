@@ -133,13 +133,8 @@ func (s *share) Online(ctx context.Context) error {
 	if belongsToUsers(path) {
 		parameters = append(parameters, "inherit permissions = yes")
 	}
-	// Set the path last. Samba serves no share without one, and checks access only when a client
-	// connects.
-	for _, o := range append(append(parameters, p.Texts("Options")...), "path = "+path) {
-		name, v, _ := strings.Cut(hidingState(o), "=")
-		if _, err := s.net(ctx, "setparm", s.name(), strings.TrimSpace(name), strings.TrimSpace(v)); err != nil {
-			return fmt.Errorf("set %s: %w", o, err)
-		}
+	if err := s.define(ctx, parameters, p.Texts("Options"), "path = "+path); err != nil {
+		return err
 	}
 	s.follow()
 	return s.IsAlive(ctx)
