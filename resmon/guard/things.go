@@ -11,13 +11,33 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sync/singleflight"
 	"golang.org/x/sys/unix"
 )
+
+// unmounts joins the attempts for one path, because a mount leaves the table before its unmount ends.
+var unmounts singleflight.Group
+
+// unmount gives up on an unmount that waits for its device. A replicated disk answers again only after
+// its own stop, which the guardian must stay free to repeat.
+func unmount(ctx context.Context, path string) error {
+	done := unmounts.DoChan(path, func() (any, error) { return nil, unix.Unmount(path, unix.UMOUNT_NOFOLLOW) })
+	for {
+		select {
+		case result := <-done:
+			return result.Err
+		case <-time.After(hungTime):
+			if ctx.Err() != nil {
+				return errors.New("it waits for its device")
+			}
+		}
+	}
+}
 
 // removeMount unmounts path. The unmount is not lazy, so success proves that the mount is unused.
 func removeMount(ctx context.Context, path string) error {
 	for {
-		err := unix.Unmount(path, unix.UMOUNT_NOFOLLOW)
+		err := unmount(ctx, path)
 		switch {
 		case err == nil:
 			continue // mounts may be stacked
