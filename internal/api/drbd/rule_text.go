@@ -15,7 +15,7 @@ func Describe(r Record, f Facts, peer string) (_ State, detail string) {
 		return Broken, "its disk has failed"
 	case f.Disk == DiskDetached:
 		return d.describeDetached(peer)
-	case f.Link == Syncing && f.Disk < DiskUpToDate:
+	case f.Link == Syncing && f.Disk < DiskUpToDate, f.InSync() && d.own.Standing == Behind:
 		return Resyncing, ""
 	case d.own.Standing == Lost, d.own.Unverified && d.peer.Standing == Current:
 		return Waiting, "it waits for a full copy from " + peer
