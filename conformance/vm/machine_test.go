@@ -124,10 +124,9 @@ func (m *machine) failDisk(t *testing.T) (repair func()) {
 	})
 }
 
-// slowDisk limits the writes to the data disk, so that a resync lasts.
-func (m *machine) slowDisk(t *testing.T) (restore func()) {
+// slowDisk limits the writes to the data disk.
+func (m *machine) slowDisk(t *testing.T, bytesPerSecond int) (restore func()) {
 	t.Helper()
-	const bytesPerSecond = 512 << 10
 	limit := func(rate int) {
 		m.controlWith(t, "block_set_io_throttle", fmt.Sprintf(
 			`{"id": "%s-device/virtio-backend", "bps_wr": %d, "bps": 0, "bps_rd": 0, "iops": 0, "iops_rd": 0, "iops_wr": 0}`, m.data, rate))

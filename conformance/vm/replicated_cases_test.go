@@ -102,7 +102,7 @@ func testAdopt(t *testing.T, s *site) {
 	}
 	a, b := s.machines[0], s.machines[1]
 	s.heal(t)
-	a.run(t, "clusctl group set Old FailoverThreshold=1000; clusctl group move Old node2 --yes --wait")
+	a.run(t, "clusctl group move Old node2 --yes --wait")
 	s.heal(t)
 	takeOver(a, b.powerOff(t))
 	takeOver(b, endOnce(t, a.cable.cut(replicationTraffic, clusterTraffic)))
@@ -206,4 +206,13 @@ func testReplicatedWatchdog(t *testing.T, s *site) {
 	if m.peer.await(t, eventMounted+mountPoint, hung).Before(m.await(t, eventWatchdog, hung)) {
 		t.Errorf("%s mounted the disk before %s was reset", m.peer.name, m.name)
 	}
+}
+
+// The primary's disk stops answering, and reports no error. The other node takes over.
+func testHungDisk(t *testing.T, s *site) {
+	t.Helper()
+	m := s.last.primary
+	restore := m.slowDisk(t, 1)
+	s.awaitAlone(t, m.peer)
+	restore()
 }

@@ -224,7 +224,7 @@ func (r *round) resync(m *machine) func() {
 	eventually(r.t, func() error { return m.peer.shows("ro:Primary/Unknown") })
 	r.awaitWrites(r.t)
 	m.peer.run(r.t, "dd if=/dev/urandom of=%s/ballast bs=1M count=6 conv=notrunc,fsync", mountPoint)
-	restore := m.slowDisk(r.t)
+	restore := m.slowDisk(r.t, 512<<10)
 	mend()
 	eventually(r.t, func() error { return m.shows("cs:SyncTarget") })
 	return restore

@@ -68,6 +68,7 @@ func testReplicated(t *testing.T) {
 		{"Replace", testReplace},
 		{"Adopt", testAdopt},
 		{"Speed", testSpeed},
+		{"HungDisk", testHungDisk},
 		{"OneReturns", testOneReturns},
 		{"ReturnsRolledBack", testReturnsRolledBack},
 		{"Watchdog", testReplicatedWatchdog},
@@ -159,9 +160,7 @@ func (s *site) createFileServer(t *testing.T) {
 	} {
 		t.Logf("$ %s\n%s", command, s.node1.run(t, "%s", command))
 	}
-	// The rounds cause more failovers in minutes than the default allows in hours.
 	s.primary(t).run(t, `mkdir %s/export
-		clusctl group set Files FailoverThreshold=1000
 		clusctl resource create Export --group Files --type 'NFS Share' Path=%[1]s/export Clients=192.0.2.0/24 \
 			Options=rw,sync,no_root_squash,no_subtree_check,fsid=7
 		clusctl resource create ExportIP --group Files --type 'IP Address' Address=%s SubnetMask=255.255.255.0
