@@ -84,7 +84,7 @@ func (s *State) obstacle(g string, n uint32) (cause health.LossCause, chosen boo
 	case !s.available(n) || !s.active(n):
 		return health.LossPaused, true
 	case s.groupUnfit(g, n) != "":
-		instance := s.instanceOn(s.Config.Resources[s.roleOf(g)].Clone, n)
+		instance := s.instanceOn(s.Config.Resources[s.decidingRole(g, n)].Clone, n)
 		return health.LossReplica, instance == "" || !s.wanted(instance) || s.unmanaged(instance)
 	case s.againstAttributes(g, n) != "":
 		return health.LossOwners, true

@@ -22,6 +22,26 @@ func (s *State) lacksCopy(g string, n uint32) bool {
 	return c != nil && c.Disk && s.instanceOn(name, n) == ""
 }
 
+// decidingRole returns the role that says whether a group can run on a node, or "". That is its first
+// one, unless the node is unfit for a further disk. A named role decides alone, so that an
+// administrator can promote the disks in turn.
+func (s *State) decidingRole(g string, n uint32) string {
+	role := s.roleOf(g)
+	if role == "" || s.named(role, n) {
+		return role
+	}
+	for _, r := range s.members(g) {
+		switch c := s.Config.Clones[s.Config.Resources[r].Clone]; {
+		case r == role || c == nil || !c.Disk || !s.isWantedRole(r):
+		case s.named(r, n):
+			return r
+		case s.unfit(role, n) == "" && s.unfit(r, n) != "":
+			role = r
+		}
+	}
+	return role
+}
+
 // confined reports whether a resource must not start on a node because its group has no data there.
 // The cluster's own resources are exempt.
 func (s *State) confined(r string, n uint32) bool {

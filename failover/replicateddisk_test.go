@@ -124,3 +124,48 @@ func TestGroupOnReplicatedDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) { run(newDiskCase(t)) })
 	}
 }
+
+func TestGroupOnTwoReplicatedDisks(t *testing.T) {
+	c := newDiskCase(t)
+	c.reconfigure(func(config *Config) {
+		second := *config.Clones["db"]
+		second.Name, second.Instances = "logs", map[uint32]string{1: "logs1", 2: "logs2"}
+		config.Clones["logs"] = &second
+		for _, id := range second.Instances {
+			addCloneResource(config, id, "g-"+id, false).Clone = "logs"
+		}
+		addCloneResource(config, "role-logs", "primary", true).Clone = "logs"
+	})
+	current := func(n uint32, disks ...string) {
+		e := c.score(n, 0)
+		clear(e.Scores)
+		for _, name := range disks {
+			e.Scores[name] = 100
+		}
+		c.step(e)
+	}
+	c.request(Request{Kind: RequestOnlineClone, Object: "logs"})
+	for i, healthy := range []string{"db", "logs", "logs", "db"} {
+		owner := c.s.Live.Groups["primary"].Owner
+		other := 3 - owner
+		current(owner, "db", "logs")
+		current(other, healthy)
+		c.wantGroup(GroupOnline, owner)
+		if c.request(Request{Kind: RequestMoveGroupTo, Object: "primary", Node: other}); len(c.done) > 0 {
+			t.Fatalf("round %d: a move to a node that has only %s did %v", i, healthy, c.done)
+		}
+		current(other, "db", "logs")
+		current(owner, healthy)
+		c.wantGroup(GroupOnline, other)
+	}
+
+	// Neither disk is proved current, and an administrator names both.
+	current(1)
+	current(2)
+	for _, name := range []string{"logs", "db"} {
+		if code := c.request(Request{Kind: RequestNamePrimary, Object: name, Node: 1}); code != CodeOK {
+			t.Fatalf("naming the primary of %s gives %d", name, code)
+		}
+	}
+	c.wantGroup(GroupOnline, 1)
+}

@@ -50,11 +50,16 @@ func (s *State) roleOf(g string) string {
 		return ""
 	}
 	for _, r := range s.members(g) {
-		if c := s.Config.Resources[r]; c.Role && (c.Online || s.Live.Resources[r].Wish == WishOnline) {
+		if s.isWantedRole(r) {
 			return r
 		}
 	}
 	return ""
+}
+
+func (s *State) isWantedRole(r string) bool {
+	c := s.Config.Resources[r]
+	return c.Role && (c.Online || s.Live.Resources[r].Wish == WishOnline)
 }
 
 // serves reports whether an instance is online and stays so.
@@ -96,7 +101,7 @@ func (s *State) unfit(r string, n uint32) string {
 
 // groupUnfit returns why the role of a group cannot run on a node, or "".
 func (s *State) groupUnfit(g string, n uint32) string {
-	if r := s.roleOf(g); r != "" {
+	if r := s.decidingRole(g, n); r != "" {
 		return s.unfit(r, n)
 	}
 	return ""
@@ -181,7 +186,8 @@ func (s *State) betterPrimary(r string) (to uint32, considered string) {
 
 // tryElection moves a group whose role is about to start to the instance with the highest score.
 func (s *State) tryElection(g string) {
-	r, l := s.roleOf(g), s.Live.Groups[g]
+	l := s.Live.Groups[g]
+	r := s.decidingRole(g, l.Owner)
 	if r == "" || l.Move != nil || s.Live.Resources[r].At != nil || s.pinned(g) || s.awaitsInstances(g) || !s.wants(g)[r] {
 		return
 	}

@@ -102,7 +102,7 @@ func TestChangedAddressWaits(t *testing.T) {
 		if err != nil || len(got) != 2 || got[0] != w.addr() {
 			t.Errorf("%s is online and %s stored: %v, %v", c.online, c.stored, got, err)
 		}
-		if err = Release(w.addr()); err != nil {
+		if err = release(w.addr()); err != nil {
 			t.Fatal(err)
 		}
 	}

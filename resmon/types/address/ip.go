@@ -189,7 +189,7 @@ func (i *instance) Terminate(context.Context) error {
 	}
 	addrs, err := i.addresses()
 	for _, addr := range addrs {
-		err = errors.Join(err, Release(addr))
+		err = errors.Join(err, release(addr))
 	}
 	return err
 }

@@ -258,7 +258,7 @@ func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
 	if err == nil && unique {
 		return "", nil
 	}
-	return " ", errors.Join(err, Release(w.addr()))
+	return " ", errors.Join(err, release(w.addr()))
 }
 
 // detect waits for the kernel's duplicate address detection (RFC 4862).
@@ -294,9 +294,9 @@ func (l *link) detect(ctx context.Context, w wanted) (unique bool, err error) {
 	}
 }
 
-// Release closes the connections of an address, and removes it from every interface to which a
+// release closes the connections of an address, and removes it from every interface to which a
 // resource added it.
-func Release(ip netip.Addr) error {
+func release(ip netip.Addr) error {
 	list, _, err := holders(ip)
 	if err != nil || len(list) == 0 {
 		return err

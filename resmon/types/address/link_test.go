@@ -50,7 +50,7 @@ func TestOthersStay(t *testing.T) {
 		}
 	}
 	for i, w := range all {
-		if err := Release(w.addr()); err != nil {
+		if err := release(w.addr()); err != nil {
 			t.Fatal(err)
 		}
 		for j, other := range all {
@@ -232,7 +232,7 @@ func TestConnectionsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer server.Close()
-		if err := Release(w.addr()); err != nil {
+		if err := release(w.addr()); err != nil {
 			t.Fatal(err)
 		}
 		for _, end := range []net.Conn{client, server} {

@@ -45,7 +45,7 @@ func TestProbes(t *testing.T) {
 	}
 	check(i.IsAlive, true)
 	check(i.IsAlive, false)
-	if err := Release(w.addr()); err != nil {
+	if err := release(w.addr()); err != nil {
 		t.Fatal(err)
 	}
 }
