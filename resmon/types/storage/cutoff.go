@@ -108,14 +108,3 @@ func (m mounted) shutDown() {
 	case <-time.After(shutdownWait):
 	}
 }
-
-// isOtherHost reports whether a directory of /proc is that of a resource host of the same guardian.
-// Such a host uses a disk only to check or stop it, and its death would fail all its resources.
-func isOtherHost(dir string) bool {
-	status, _ := os.ReadFile(filepath.Join(dir, "status")) // it may have exited
-	if !strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", os.Getppid())) {
-		return false
-	}
-	command, _ := os.ReadFile(filepath.Join(dir, "cmdline"))
-	return strings.Contains(string(command), "\x00resource-host\x00")
-}

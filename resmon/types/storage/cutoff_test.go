@@ -19,8 +19,15 @@ import (
 // kernel's NFS server: it survives, and its sync must fail.
 func TestCutOff(t *testing.T) {
 	need.Root(t, "loop devices")
+	for _, kind := range []string{"ext4", "xfs"} {
+		t.Run(kind, func(t *testing.T) { testCutOff(t, kind) })
+	}
+}
+
+func testCutOff(t *testing.T, kind string) {
+	t.Helper()
 	point := t.TempDir()
-	lower := shell(t, "truncate -s 16M %s; mkfs.ext4 -q %[1]s; losetup -f --show %[1]s", filepath.Join(t.TempDir(), "disk"))
+	lower := shell(t, "truncate -s 300M %s; mkfs.%s -q %[1]s; losetup -f --show %[1]s", filepath.Join(t.TempDir(), "disk"), kind)
 	defer shell(t, "losetup -d %s", lower)
 	shell(t, "mount -o loop %s %s", lower, point)
 	defer shell(t, "umount %s", point)
