@@ -113,7 +113,7 @@ func (d *diskPlan) planChange() error {
 	}
 	d.surveyCopies(list...)
 	if d.replaced != noCopy {
-		// Only the WWID of the remaining device counts. That it is in use is no fault.
+		// Only the WWID and sector size of the remaining device count. That it is in use is no fault.
 		fresh, remaining := d.newCopy(d.replaced, ""), d.newCopy(1-d.replaced, "")
 		d.surveyCopies(fresh, remaining)
 		d.checkHolds(fresh, d.will.size)

@@ -90,6 +90,9 @@ func (d *diskPlan) compareDisks(a, b *copySurvey) {
 	if a.WWID != "" && a.WWID == b.WWID {
 		d.fault("%s and %s see the same disk (%s): give each copy its own, or use it as a shared disk", a.node.Name, b.node.Name, a.WWID)
 	}
+	if a.SectorSize != b.SectorSize && min(a.SectorSize, b.SectorSize) > 0 {
+		d.fault("the sectors have %d bytes on %s and %d on %s: use disks with one sector size", a.SectorSize, a.node.Name, b.SectorSize, b.node.Name)
+	}
 }
 
 func sizeText(bytes uint64) string { return fmt.Sprintf("%d MiB (%d bytes)", bytes/mebibyte, bytes) }

@@ -116,10 +116,11 @@ const twoCopies = "N1=/dev/vg/a N2=/dev/vg/b"
 func TestReplicateDiskNamesAllFaults(t *testing.T) {
 	d := newDiskTest(t)
 	succeed(t, d.addResource("app", "Generic Application", textProperty("CommandLine", "/bin/app /dev/mapper/vg-b")))
-	d.nodes[0].SetSurvey(drbd.Survey{Size: 100 * mebibyte, WWID: "w", Faults: []string{"it has data"}})
-	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size, WWID: "w", Ports: []uint32{7000}})
+	d.nodes[0].SetSurvey(drbd.Survey{Size: 100 * mebibyte, WWID: "w", SectorSize: 512, Faults: []string{"it has data"}})
+	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size, WWID: "w", SectorSize: 4096, Ports: []uint32{7000}})
 	d.refused(d.replicate("data", twoCopies, drbd.CreateRequest{Port: 7000, FileSystem: "xfs"}),
-		"N1: it has data", "the same disk", "needs 300 MiB", "more than 1%", "N2: the TCP port 7000 is in use", `resource "app" names /dev/vg/b`)
+		"N1: it has data", "the same disk", "one sector size",
+		"needs 300 MiB", "more than 1%", "N2: the TCP port 7000 is in use", `resource "app" names /dev/vg/b`)
 	d.nodes[2].Monitor.Answer(nil)
 	d.refused(d.replicate("data", "N3=/dev/a N9=/dev/a", drbd.CreateRequest{}), "N3: its version of clusd lacks", "N9: the cluster has no node")
 	d.refused(d.replicate("data", "", drbd.CreateRequest{}), "needs Devices")

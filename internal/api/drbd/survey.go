@@ -18,6 +18,8 @@ type Survey struct {
 	Size uint64 `json:"size,omitempty"`
 	// WWID identifies the disk that has the device, if it has such a name. Two copies need two disks.
 	WWID string `json:"wwid,omitempty"`
+	// SectorSize is the logical one. A file system may not work on a copy with another.
+	SectorSize int `json:"sectorSize,omitempty"`
 	// Ports and Minors are in use on the node, or belong to a resource in DRBD's configuration. They
 	// leave out those of the resource to adopt.
 	Ports  []uint32 `json:"ports,omitempty"`

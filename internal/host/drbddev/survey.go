@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/vishvananda/netlink"
@@ -112,7 +113,7 @@ func surveyKernel(s *drbd.Survey) error {
 
 func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) error {
 	dir := blockdev.SysfsDir(r.Device)
-	s.WWID = worldwideName(dir)
+	s.WWID, s.SectorSize = describeDisk(dir)
 	mode := os.O_RDONLY | os.O_EXCL
 	if s.Adopted != nil && s.Adopted.Up {
 		mode = os.O_RDONLY
@@ -144,14 +145,15 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 	return fmt.Errorf("%s has data (%s): %s, or erase it with %s", r.Device, data, remedy, erase)
 }
 
-// worldwideName returns the registered name of the disk that has a device, or "". Other names are
-// often the same in two virtual machines.
-func worldwideName(dir string) string {
+// describeDisk returns the registered name and the sector size of the disk that has a device. Other
+// names are left out, because they are often the same in two virtual machines.
+func describeDisk(dir string) (wwid string, sector int) {
 	if blockdev.Attribute(dir, "partition") != "" {
 		dir = filepath.Dir(dir)
 	}
 	if name := blockdev.Attribute(dir, "device/wwid"); strings.HasPrefix(name, "naa.") {
-		return name
+		wwid = name
 	}
-	return ""
+	sector, _ = strconv.Atoi(blockdev.Attribute(dir, "queue/logical_block_size")) // 0 for a missing device
+	return wwid, sector
 }
