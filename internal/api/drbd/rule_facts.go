@@ -8,7 +8,7 @@ const (
 	Unreadable Content = iota
 	Foreign            // data that is not this copy's
 	Blank
-	Wiped     // this copy's stamp, but the metadata or the start of the data is gone
+	Wiped     // this copy's stamp and DRBD's metadata, but the start of the data is gone
 	Unstamped // DRBD's metadata without this copy's stamp, in a disk that adopts a resource
 	Stamped   // DRBD's metadata and this copy's stamp
 )

@@ -101,7 +101,7 @@ func (b *Backing) classify(ctx context.Context, d *rawDevice) (found drbd.Backin
 		found.Content = drbd.Blank
 	case s != 0 && d.super != nil && (header || s&headerFlag == 0):
 		found.Content, found.Stamp, found.Closed, found.Coarse = drbd.Stamped, s.count(), s&closedFlag != 0, coarse
-	case s != 0, adoptable && d.super.unused:
+	case s != 0 && d.super != nil, adoptable && d.super.unused:
 		found.Content = drbd.Wiped
 	case adoptable:
 		found.Content = drbd.Unstamped

@@ -39,7 +39,9 @@ func blankBacking(t *testing.T) *Backing {
 		os.Remove(fmt.Sprintf("/var/lib/drbd/drbd-minor-%d.lkbd", testMinor))
 		shell(t, loop, "losetup --detach $1")
 	})
-	must(t, err)
+	if must(t, err); s.SectorSize != sectorSize {
+		t.Errorf("the sectors have %d bytes", s.SectorSize)
+	}
 	return b
 }
 
@@ -83,6 +85,8 @@ func TestStampedDevice(t *testing.T) {
 	b.expect(t, drbd.Backing{Content: drbd.Wiped})
 	shell(t, b.Path, "blkdiscard -fz -o 130M $1")
 	b.expect(t, drbd.Backing{Content: drbd.Blank})
+	shell(t, b.Path, "mkswap $1") // the stamp is still there
+	b.expect(t, drbd.Backing{Content: drbd.Foreign})
 }
 
 // The data of an adopted device reaches up to the metadata, and no stamp may touch it.
