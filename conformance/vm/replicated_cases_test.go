@@ -208,11 +208,30 @@ func testReplicatedWatchdog(t *testing.T, s *site) {
 	}
 }
 
-// The primary's disk stops answering, and reports no error. The other node takes over.
+// Each disk in turn stops answering without an error, and later completes its requests.
 func testHungDisk(t *testing.T, s *site) {
 	t.Helper()
+	hang := func(m *machine) (restore func()) {
+		restore = m.slowDisk(t, 1)
+		eventually(t, func() error { return m.peer.expect("sleep 5; clusctl status || true", "does not answer") })
+		return restore
+	}
+	restore := hang(s.last.primary.peer)
+	s.awaitWrites(t)
+	restore()
+	s.heal(t)
+	hang(s.last.primary)()
+}
+
+// The primary is cut off while its slow disk has requests in flight. A forced detach at that moment
+// would panic its kernel.
+func testBusyDisk(t *testing.T, s *site) {
+	t.Helper()
 	m := s.last.primary
-	restore := m.slowDisk(t, 1)
+	restore := m.slowDisk(t, 256<<10)
+	m.run(t, "systemd-run dd if=/dev/zero of=%s/ballast bs=8M count=1 conv=notrunc oflag=direct; sleep 2", mountPoint)
+	mend := endOnce(t, m.cable.cut(replicationTraffic, clusterTraffic))
 	s.awaitAlone(t, m.peer)
 	restore()
+	mend()
 }

@@ -69,6 +69,7 @@ func testReplicated(t *testing.T) {
 		{"Adopt", testAdopt},
 		{"Speed", testSpeed},
 		{"HungDisk", testHungDisk},
+		{"BusyDisk", testBusyDisk},
 		{"OneReturns", testOneReturns},
 		{"ReturnsRolledBack", testReturnsRolledBack},
 		{"Watchdog", testReplicatedWatchdog},

@@ -119,11 +119,11 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	nodes, nodesErr := schema.Nodes(tx)
 	states, statesErr := tx.NodeStates()
 	addresses, addressesErr := nodeAddresses(tx, nodes)
-	names, namesErr := clientNames(tx, live)
+	names, floating, namesErr := clientNames(tx, live)
 	if err := errors.Join(namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
-	view, suffix := &types.CloneView{Record: record, Names: names}, strings.ToLower(c.Name)
+	view, suffix := &types.CloneView{Record: record, Names: names, Addresses: floating}, strings.ToLower(c.Name)
 	for _, n := range nodes {
 		if _, at := c.On(n.ID); at < 0 {
 			continue
@@ -137,6 +137,7 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 			maps.DeleteFunc(all, func(name, _ string) bool { return !strings.HasSuffix(name, suffix) })
 			peer.Up, peer.Attributes = true, all
 		}
+		view.Addresses = slices.DeleteFunc(view.Addresses, func(a netip.Addr) bool { return slices.Index(peer.Addresses, a.String()) == 0 })
 		if live.Named != nil && live.Named.Node == n.ID {
 			view.Named = peer.Node
 		}
@@ -145,19 +146,35 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	return view, nil
 }
 
-// clientNames returns the addresses and host names by which clients reach the primary, sorted.
-func clientNames(tx *registry.Tx, clone *failover.CloneLive) (names []string, err error) {
+// clientNames returns the addresses and host names by which clients reach the primary, sorted. It
+// also returns the addresses alone, with those of agents.
+func clientNames(tx *registry.Tx, clone *failover.CloneLive) (names []string, addresses []netip.Addr, err error) {
 	for _, role := range clone.Roles {
 		members, failed := groupMates(tx, role)
 		err = errors.Join(err, failed)
 		for _, id := range members {
 			if p, _, unread := Provider(tx, id); !errors.Is(unread, registry.ErrNotFound) {
 				names, err = append(names, namesOf(p)...), errors.Join(err, unread)
+				addresses = append(addresses, addressesOf(p)...)
 			}
 		}
 	}
 	slices.Sort(names)
-	return slices.Compact(names), err
+	return slices.Compact(names), addresses, err
+}
+
+// addressProperties names the property with the address, for each type that adds one to its node.
+var addressProperties = map[string]string{
+	"ip address": "Address", "ipv6 address": "Address",
+	"ocf:heartbeat:ipaddr": "ip", "ocf:heartbeat:ipaddr2": "ip", "ocf:heartbeat:ipv6addr": "ipv6addr",
+}
+
+func addressesOf(p types.Provider) []netip.Addr {
+	address, none := netip.ParseAddr(strings.TrimSpace(p.Properties.Text(addressProperties[strings.ToLower(p.Type)])))
+	if none != nil {
+		return nil
+	}
+	return []netip.Addr{address.WithZone("")}
 }
 
 // groupMates returns the IDs of the resources in the group of a resource.

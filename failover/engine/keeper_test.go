@@ -191,3 +191,12 @@ func TestNamesForCertificates(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressesOfAgents(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]int{"ocf:heartbeat:IPaddr2": 1, "ocf:heartbeat:portblock": 0} {
+		if got := addressesOf(types.Provider{Type: kind, Properties: types.Properties{"ip": "192.0.2.9"}}); len(got) != want {
+			t.Errorf("%s has the addresses %v", kind, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"errors"
+	"net/netip"
 )
 
 // This file is the contract for a built-in type that decides by itself which instance of its clone
@@ -48,6 +49,8 @@ type CloneView struct {
 	Named  string     `json:"named,omitempty"` // the node that an administrator has named as the primary
 	// Names are the addresses and host names in the groups of the primary role, online or not.
 	Names []string `json:"names,omitempty"`
+	// Addresses are those of the groups, also of agents. Those by which the nodes reach each other are left out.
+	Addresses []netip.Addr `json:"addresses,omitempty"`
 }
 
 // PeerView describes an instance of a clone.

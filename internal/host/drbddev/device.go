@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/api/drbd"
 )
 
 // registry is where drbdadm looks for the configuration of a device.
@@ -48,6 +50,7 @@ func (e Endpoints) args() []string {
 // Device changes one DRBD device, under a lock that all processes share. A command keeps the lock
 // until it has ended, even if its caller dies. So no command takes effect under a later holder.
 type Device struct {
+	number          uint32
 	minor, resource string
 	lock            *os.File
 }
@@ -55,11 +58,14 @@ type Device struct {
 // ErrBusy reports that the lock of a device is taken.
 var ErrBusy = errors.New("an earlier command of DRBD has not ended")
 
-const lockWait = time.Second
+const (
+	lockWait     = time.Second
+	pollInterval = 5 * time.Millisecond
+)
 
 // Unlocked returns a device without its lock.
 func Unlocked(minor uint32) *Device {
-	return &Device{minor: fmt.Sprint(minor), resource: fmt.Sprint("clusd-", minor)}
+	return &Device{number: minor, minor: fmt.Sprint(minor), resource: fmt.Sprint("clusd-", minor)}
 }
 
 // Acquire waits briefly for the lock of a device.
@@ -79,7 +85,7 @@ func Acquire(ctx context.Context, minor uint32) (*Device, error) {
 		case <-ctx.Done():
 			d.Release()
 			return nil, ErrBusy
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(pollInterval):
 		}
 	}
 	return d, nil
@@ -163,9 +169,26 @@ func (d *Device) Demote(ctx context.Context) error { return d.setup(ctx, "second
 // Thaw resumes I/O. Writes that only the local disk has taken complete with success.
 func (d *Device) Thaw(ctx context.Context) error { return d.setup(ctx, "resume-io", d.minor) }
 
-// DropDisk treats the backing device as failed.
+// DropDisk treats the backing device as failed. It leaves a primary frozen, and first waits for its
+// requests: DRBD would abort them, and panics the kernel if the disk then completes one.
 func (d *Device) DropDisk(ctx context.Context) error {
-	return d.setup(ctx, "detach", d.minor, "--force")
+	for {
+		status, counters, err := ReadStatus(d.number)
+		switch {
+		case err != nil || status.Disk == drbd.DiskDetached:
+			return err
+		case !status.Primary || status.Frozen && counters.LocalRequests == 0:
+			return d.setup(ctx, "detach", d.minor, "--force")
+		case ctx.Err() != nil:
+			return fmt.Errorf("the backing device does not answer: %w", context.Cause(ctx))
+		case status.Frozen:
+			time.Sleep(pollInterval)
+		default:
+			if err = d.setup(ctx, "suspend-io", d.minor); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // Remove detaches and deletes a device that has no connection.

@@ -27,8 +27,8 @@ func (s *supervisor) take(ctx context.Context, step drbd.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, actionTime)
 	defer cancel()
 	if step.Action == drbd.Attach || step.Action == drbd.Empty {
-		s.trouble = s.attach(ctx, step.Action == drbd.Empty)
-		return s.trouble
+		s.disk.refused = s.attach(ctx, step.Action == drbd.Empty)
+		return s.disk.refused
 	}
 	s.trouble = s.run.hold(ctx, func(h *held) error {
 		if h.status != s.facts.Status || s.run.phase() != s.phase {

@@ -13,7 +13,7 @@ import (
 const (
 	inspectTime   = 20 * time.Second
 	stampInterval = time.Second
-	// hangTime is how long a backing device may complete nothing while the other copy is in sync.
+	// hangTime is how long a backing device may complete nothing.
 	hangTime = 30 * time.Second
 
 	// The delay before another attach doubles while a disk keeps failing.
@@ -25,6 +25,7 @@ const (
 type disk struct {
 	*drbddev.Backing
 	unreadable error
+	refused    error // the result of the last attach
 
 	attached time.Time // the last attempt
 	delay    time.Duration
@@ -34,6 +35,7 @@ type disk struct {
 
 	progressed    time.Time
 	progressedKiB uint64
+	hung          bool
 }
 
 func (d *disk) mayAttach() bool { return time.Since(d.attached) >= d.delay }
@@ -91,15 +93,16 @@ func (s *supervisor) stamp(ctx context.Context, now drbd.Counters) bool {
 	return d.Count() != s.facts.Backing.Stamp
 }
 
-// dropHungDisk treats a backing device that has stopped answering as failed, if the peer can go on.
-func (s *supervisor) dropHungDisk(ctx context.Context) error {
-	d, done := &s.disk, s.counters.WrittenKiB+s.counters.ReadKiB
-	if !s.facts.InSync() || s.counters.LocalRequests == 0 || done != d.progressedKiB || s.env.InMaintenance() {
+// watchProgress notices a backing device that has stopped answering. A secondary drops it if the peer
+// has the data. A primary cannot, see DropDisk, so it only reports that and gives up the role.
+func (s *supervisor) watchProgress(ctx context.Context) error {
+	d, f, done := &s.disk, s.facts, s.counters.WrittenKiB+s.counters.ReadKiB
+	if f.Disk == drbd.DiskDetached || f.Frozen || s.counters.LocalRequests == 0 || done != d.progressedKiB || d.progressed.IsZero() {
 		d.progressed, d.progressedKiB = time.Now(), done
 	}
-	if d.progressed.IsZero() || time.Since(d.progressed) < hangTime {
+	d.hung = time.Since(d.progressed) >= hangTime
+	if !d.hung || f.Primary || f.PeerDisk != drbd.DiskUpToDate || s.env.InMaintenance() {
 		return nil
 	}
-	s.log(fmt.Sprintf("%s has not answered for %v, and is detached", d.Path, hangTime))
 	return s.run.hold(ctx, func(h *held) error { return h.DropDisk(ctx) })
 }

@@ -92,7 +92,7 @@ func (i *instance) IsAlive(ctx context.Context) error { return i.LooksAlive(ctx)
 
 func (i *instance) Active(context.Context) (bool, error) {
 	_, status, err := i.run.readClaim()
-	return i.supervisor.Load() != nil || status.HasData() || serves(status), err
+	return i.supervisor.Load() != nil || active(status), err
 }
 
 // Reload passes a configuration on. A primary keeps its backing device until it is demoted.

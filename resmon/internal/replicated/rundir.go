@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 
@@ -57,7 +58,7 @@ func (r runDirectory) move(from, to string) error {
 type claim struct {
 	Layout    drbddev.Layout    `json:"layout"`
 	Endpoints drbddev.Endpoints `json:"endpoints"`
-	Names     []string          `json:"names"` // by which clients reach the primary
+	Addresses []netip.Addr      `json:"addresses"` // by which clients reach the primary
 }
 
 func (r runDirectory) writeClaim(c *claim) error {

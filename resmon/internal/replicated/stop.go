@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"time"
 
@@ -67,6 +66,9 @@ func (r runDirectory) freeLock(ctx context.Context) error {
 
 // serves reports whether a device can complete I/O, now or after a thaw.
 func serves(s drbd.Status) bool { return s.Primary && (s.HasData() || s.Frozen) }
+
+// active reports whether a device can change either copy.
+func active(s drbd.Status) bool { return serves(s) || s.Disk != drbd.DiskDetached }
 
 // endRole demotes the device once its users have let go. With force, it abandons a device that is
 // frozen or stays in use.
@@ -145,15 +147,13 @@ func (h *held) failIO(ctx context.Context) error {
 	if err := h.disconnect(ctx); err != nil {
 		return err
 	}
-	for _, name := range h.Names {
-		if ip, isHost := netip.ParseAddr(name); isHost == nil && h.status.Frozen {
-			if err := address.Release(ip); err != nil {
-				return err
-			}
+	if h.status.Frozen {
+		if err := address.Withdraw(h.Addresses); err != nil {
+			return err
 		}
 	}
 	err := storage.CutOff(h.path())
-	if err == nil && h.status.Disk != drbd.DiskDetached {
+	if err == nil {
 		err = h.DropDisk(ctx)
 	}
 	if err == nil && serves(h.status) { // a primary also freezes when it loses its last disk
@@ -166,7 +166,7 @@ func (h *held) failIO(ctx context.Context) error {
 // makes the copy wait for its peer.
 func (h *held) closeStamp(ctx context.Context) {
 	if drbd.Closes(h.status) {
-		limited, cancel := context.WithTimeout(ctx, grace.Period(ctx, closeTime))
+		limited, cancel := context.WithTimeout(ctx, closeTime)
 		defer cancel()
 		_ = drbddev.NewBacking(h.Layout).MarkClosed(limited)
 	}
@@ -174,6 +174,10 @@ func (h *held) closeStamp(ctx context.Context) {
 
 // remove deletes a device that does not serve, and its claim.
 func (h *held) remove(ctx context.Context) error {
+	// A command would wait for the disk, and DRBD runs one at a time for all devices of the node.
+	if _, now, _ := drbddev.ReadStatus(h.Layout.Minor); h.status.Disk == drbd.DiskDetached && now.LocalRequests > 0 {
+		return fmt.Errorf("%s does not answer", h.Layout.Path)
+	}
 	if err := h.disconnect(ctx); err != nil {
 		return err
 	}
@@ -184,8 +188,8 @@ func (h *held) remove(ctx context.Context) error {
 	return os.Remove(h.run.file(claimFile))
 }
 
-// stopDevice ends the role and deletes the device. An abandoned device that is still open counts as
-// stopped, and keeps its claim for the next supervisor.
+// stopDevice ends the role and deletes the device. A device without a disk that cannot be deleted
+// counts as stopped, and keeps its claim for the next supervisor.
 func (r runDirectory) stopDevice(ctx context.Context) error {
 	if err := r.endRole(ctx, true); err != nil {
 		return err
@@ -194,7 +198,7 @@ func (r runDirectory) stopDevice(ctx context.Context) error {
 	if failed == nil {
 		return os.RemoveAll(string(r))
 	}
-	if _, status, err := r.readClaim(); err != nil || !status.Primary || serves(status) {
+	if _, status, err := r.readClaim(); err != nil || active(status) {
 		return errors.Join(failed, err)
 	}
 	return nil

@@ -111,6 +111,9 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 	}
 	next := s.decide()
 	if next != (drbd.Step{}) {
+		if s.voice.last.Usable() && !drbd.Promotable(s.record, s.facts) {
+			_, _ = s.publish(ctx) // first, because the action may hang; conclude repeats it
+		}
 		routine := s.onlyStamps(next)
 		if err = s.take(ctx, next); err == nil && !routine || errors.Is(err, types.ErrRecordChanged) {
 			return true, err
@@ -121,7 +124,7 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 			return true, nil
 		}
 	}
-	return false, errors.Join(err, s.dropHungDisk(ctx), s.conclude(ctx, err))
+	return false, errors.Join(err, s.watchProgress(ctx), s.conclude(ctx, err))
 }
 
 // onlyStamps reports whether a step records a stamp and nothing else, so that no other step follows.
@@ -152,10 +155,10 @@ func (s *supervisor) look(ctx context.Context) (err error) {
 	}
 	f.Status, s.counters, err = drbddev.ReadStatus(s.claim.Layout.Minor)
 	f.Dirty = s.counters.OutOfSyncKiB > 0
-	if s.observeLink(); err != nil || slices.Equal(s.claim.Names, s.view.Names) {
+	if s.observeLink(); err != nil || slices.Equal(s.claim.Addresses, s.view.Addresses) {
 		return err
 	}
-	s.claim.Names = s.view.Names
+	s.claim.Addresses = s.view.Addresses
 	return s.run.writeClaim(s.claim)
 }
 

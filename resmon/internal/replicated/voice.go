@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -34,11 +35,15 @@ func (s *supervisor) report() drbd.Report {
 	f, v, peer := s.facts, &s.voice, s.node(s.config.peer)
 	r := drbd.Report{Device: s.disk.Path, Connected: f.Linked()}
 	r.State, r.Detail = drbd.Describe(s.record, f, peer.Name)
-	switch {
+	switch failure := cmp.Or(s.trouble, s.disk.refused); {
+	case s.disk.hung:
+		if r.Detail = s.disk.Path + " does not answer"; f.PeerDisk == drbd.DiskUpToDate { // or else it keeps its score
+			r.State = drbd.Broken
+		}
 	case s.disk.unreadable != nil:
 		r.Detail = s.disk.unreadable.Error()
-	case s.trouble != nil && f.Disk == drbd.DiskDetached:
-		r.State, r.Detail = drbd.Broken, s.trouble.Error()
+	case failure != nil && f.Disk == drbd.DiskDetached:
+		r.State, r.Detail = drbd.Broken, failure.Error()
 	case s.trouble != nil && !f.InSync():
 		r.Detail += "; " + s.trouble.Error()
 	case f.Link == drbd.Connecting && f.Peer != "" && time.Since(s.link.dialed) > connectTime:
