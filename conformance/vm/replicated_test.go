@@ -14,7 +14,7 @@ import (
 var (
 	seedFlag     = flag.Uint64("seed", 1, "seed of the random faults")
 	roundsFlag   = flag.Int("rounds", 30, "number of rounds of random faults")
-	slowdownFlag = flag.Float64("slowdown", 1, "how many times slower than the host's clock those of the guests run")
+	slowdownFlag = flag.Float64("slowdown", 1.5, "how many times slower than the host's clock those of the guests run")
 	leaseFlag    = flag.Duration("lease", 9*time.Second, "lease of the cluster")
 	patienceFlag = flag.Duration("patience", 150*time.Second, "time after which a cluster that has not healed needs help")
 	holdFlag     = flag.Duration("hold", 0, "time for which the guests are left as they are after a failure")

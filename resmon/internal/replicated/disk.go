@@ -84,7 +84,7 @@ func (s *supervisor) stamp(ctx context.Context, now drbd.Counters) bool {
 	d, recorded := &s.disk, s.record.Copies[s.facts.Self].Stamp
 	due := now.WrittenKiB != d.stampedKiB && time.Since(d.stamped) >= stampInterval
 	if due && s.facts.Disk != drbd.DiskDetached && d.Count() == recorded {
-		limited, cancel := context.WithTimeout(ctx, 2*tick)
+		limited, cancel := context.WithTimeout(ctx, tick)
 		defer cancel()
 		if d.stamped = time.Now(); d.Advance(limited, recorded) == nil {
 			d.stampedKiB = now.WrittenKiB

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	tick         = 100 * time.Millisecond // between two looks at the kernel
+	tick         = 200 * time.Millisecond // between two looks at the kernel
 	viewInterval = time.Second            // between two looks at the cluster, while nothing changes here
 )
 
