@@ -94,7 +94,7 @@ func mutatedRule(t *testing.T) (text []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := mutator{source: string(code), inserts: map[token.Pos]string{}}
+	m := mutator{source: string(code), inserts: map[token.Pos]string{}} //nolint:exhaustive // positions are no enumeration
 	ast.Inspect(file, m.visit)
 	for i, c := range code {
 		text = append(append(text, m.inserts[token.Pos(i+1)]...), c)

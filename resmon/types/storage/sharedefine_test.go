@@ -19,7 +19,7 @@ func TestShareAdmitsEarlyClient(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
 	shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.94/32 dev lo", n.Dir, dir)
-	defer shell(t, "ip addr del 192.0.2.94/32 dev lo")
+	t.Cleanup(func() { shell(t, "ip addr del 192.0.2.94/32 dev lo") }) // after the clients have left
 	server := resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.94"}}}
 	n.Run(resmon.Online, server, resmon.Onlined)
