@@ -103,6 +103,7 @@ var table = []Facts{
 	{Type: "ocf:heartbeat:mpathpersist", Status: Untested, Note: reservations},
 	{Type: "ocf:heartbeat:sg_persist", Status: Untested, Note: reservations},
 	{Type: "ocf:heartbeat:ethmonitor", Status: Untested, Note: setsAttribute},
+	{Type: "ocf:linbit:drbd-attr", Status: Untested, Note: setsAttribute},
 	{Type: "ocf:heartbeat:ovsmonitor", Status: Untested, Note: setsAttribute},
 	{Type: "ocf:pacemaker:ifspeed", Status: Untested, Note: setsAttribute},
 	{Type: "ocf:heartbeat:lxd-info", Status: Untested, Note: setsAttribute},

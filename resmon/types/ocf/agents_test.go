@@ -119,7 +119,8 @@ func TestAgentsOfDebian(t *testing.T) {
 	if err != nil || len(files) < 130 {
 		t.Fatalf("%d agents, %v: is the package resource-agents here?", len(files), err)
 	}
-	if len(kinds) != len(files)+1 { // and OCF Promotion
+	files = slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == "drbd.shellfuncs.sh" }) // a library
+	if len(kinds) != len(files)+1 {                                                                                 // and OCF Promotion
 		t.Errorf("%d types of %d agents", len(kinds), len(files))
 	}
 	for _, k := range kinds {
