@@ -60,7 +60,7 @@ func classify(frame []byte) traffic {
 func (p *port) drops(kind traffic) bool { return p.unplugged.Load() || p.cuts[kind].Load() > 0 }
 
 // cut drops some kinds of traffic in both directions, until the result is called.
-func (p *port) cut(kinds ...traffic) (mend func()) {
+func (p *port) cut(kinds ...traffic) (reconnect func()) {
 	add := func(n int32) {
 		for _, kind := range kinds {
 			p.cuts[kind].Add(n)

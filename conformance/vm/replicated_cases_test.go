@@ -230,8 +230,8 @@ func testBusyDisk(t *testing.T, s *site) {
 	m := s.last.primary
 	restore := m.slowDisk(t, 256<<10)
 	m.run(t, "systemd-run dd if=/dev/zero of=%s/ballast bs=8M count=1 conv=notrunc oflag=direct; sleep 2", mountPoint)
-	mend := endOnce(t, m.cable.cut(replicationTraffic, clusterTraffic))
+	reconnect := endOnce(t, m.cable.cut(replicationTraffic, clusterTraffic))
 	s.awaitAlone(t, m.peer)
 	restore()
-	mend()
+	reconnect()
 }

@@ -73,9 +73,9 @@ func testReportHeldOpen(t *testing.T, s *site) {
 func testReportCable(t *testing.T, s *site) {
 	t.Helper()
 	m, begun := s.last.primary, time.Now()
-	mend := endOnce(t, m.cable.cut(replicationTraffic, clusterTraffic, otherTraffic))
+	reconnect := endOnce(t, m.cable.cut(replicationTraffic, clusterTraffic, otherTraffic))
 	s.awaitAlone(t, m.peer)
-	mend()
+	reconnect()
 	s.heal(t)
 	if _, reset := m.find(eventReset, begun); reset {
 		t.Errorf("%s was reset", m.name)

@@ -220,12 +220,12 @@ func (r *round) restore(m *machine, content []byte) func() {
 
 // resync lets the secondary fall behind, and returns while it catches up.
 func (r *round) resync(m *machine) func() {
-	mend := endOnce(r.t, m.cable.cut(replicationTraffic))
+	reconnect := endOnce(r.t, m.cable.cut(replicationTraffic))
 	eventually(r.t, func() error { return m.peer.shows("ro:Primary/Unknown") })
 	r.awaitWrites(r.t)
 	m.peer.run(r.t, "dd if=/dev/urandom of=%s/ballast bs=1M count=6 conv=notrunc,fsync", mountPoint)
 	restore := m.slowDisk(r.t, 512<<10)
-	mend()
+	reconnect()
 	eventually(r.t, func() error { return m.shows("cs:SyncTarget") })
 	return restore
 }
