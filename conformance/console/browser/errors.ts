@@ -4,6 +4,7 @@ import type { Page } from "playwright-core";
 
 const errors: string[] = [];
 const refusals: { status: number; url: RegExp }[] = [];
+const deleted: string[] = []; // the paths that the page has asked to delete
 let outage = false;
 let origin: string | undefined;
 
@@ -34,6 +35,11 @@ export function takeErrors() {
   return errors.splice(0).join("\n");
 }
 
+/** Reports whether a URL names a deleted object, or a part of one. */
+function isDeleted(url: string) {
+  return deleted.some((path) => `${new URL(url).pathname}/`.startsWith(`${path}/`));
+}
+
 /** Reports whether Chromium's message about a failed request is part of normal operation. */
 function expected(text: string, url: string) {
   if (!text.startsWith("Failed to load resource")) return false;
@@ -43,7 +49,9 @@ function expected(text: string, url: string) {
   // The form for a new database shows the refusal.
   if (text.includes("400")) return url.endsWith("/postgresql");
   // A page asks about its object once more when that has just been deleted.
-  if (text.includes("404")) return /\/(why|whatif(\/request)?|relations)$/.test(url);
+  if (text.includes("404")) {
+    return isDeleted(url) || /\/(why|whatif(\/request)?|relations)$/.test(url);
+  }
   // Chromium fails its requests when a link of the test's network changes.
   return text.includes("ERR_NETWORK_CHANGED") || (outage && /net::|50[34]/.test(text));
 }
@@ -59,7 +67,8 @@ export async function watchErrors(page: Page) {
     if (message.type() === "error" && !expected(text, url)) errors.push(`${text} (${url})`);
   });
   page.on("request", (request) => {
-    const to = new URL(request.url()).origin;
+    const { origin: to, pathname } = new URL(request.url());
+    if (request.method() === "DELETE") deleted.push(pathname);
     if (to !== (origin ??= to)) errors.push(`request to another site: ${request.url()}`);
   });
   await page.addInitScript(() =>
