@@ -264,6 +264,10 @@ func (s *server) listens(addresses []string) bool {
 	return !ok || !slices.ContainsFunc(addresses, func(a string) bool { return !slices.Contains(all, a) })
 }
 
+// connectTimeout is long, because a dead server refuses at once. A connection waits only if the node
+// is overloaded or smbd's queue is full, and a restart would then cut off clients that still work.
+const connectTimeout = time.Minute
+
 // answers connects to each of the server's addresses that is still on this node. An address that
 // was added later is served from the next start.
 func (s *server) answers(ctx context.Context) error {
@@ -278,7 +282,7 @@ func (s *server) answers(ctx context.Context) error {
 		return errors.New("the addresses that smbd listens on are gone")
 	}
 	for _, a := range addresses {
-		conn, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(a, s.port()))
+		conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(a, s.port()))
 		if err != nil {
 			return fmt.Errorf("the file server does not answer: %w", err)
 		}
