@@ -60,6 +60,23 @@ func (s *server) checkJoin(state *serverState, realm string) error {
 
 var workgroupLine = regexp.MustCompile(`(?m)^Workgroup: ([^\s%\\]+)$`)
 
+var repliesLine = regexp.MustCompile(`(?m)^Got (\d+) replies$`)
+
+// checkAccountUnused refuses the computer account of another machine, which a join would lock out of
+// the domain. An account that an administrator has only prepared has no host name and no services.
+func (c *sambaSetup) checkAccountUnused(ctx context.Context, r *fileserver.Request) error {
+	account := c.state.Domain.Computer + "$"
+	filter := "(&(sAMAccountName=" + account + ")(|(dNSHostName=*)(servicePrincipalName=*)))"
+	out, err := c.run(ctx, r.Password+"\n", "net", "ads", "search", "--user="+r.User, filter, "sAMAccountName")
+	switch count := repliesLine.FindStringSubmatch(out); {
+	case count == nil:
+		return fmt.Errorf("cannot search the domain: check the account, its password and the node's clock: %w", cmp.Or(err, errors.New(out)))
+	case count[1] != "0":
+		return fmt.Errorf("a machine has already joined as %s: rename the file server, or delete that account if nothing uses it", account)
+	}
+	return nil
+}
+
 // join creates or resets the server's computer account. The caller saves the state, and restarts
 // the server.
 func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request) (note string, err error) {
@@ -73,9 +90,15 @@ func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request)
 		return "", fmt.Errorf("%s finds no domain controller of %s: check that its name servers know the domain: %w",
 			s.resource.Node, r.Domain, cmp.Or(err, errors.New(out)))
 	}
+	ownsAccount := strings.EqualFold(c.state.Domain.Computer, s.name())
 	c.state.Domain = samba.Domain{Realm: realm, Workgroup: found[1], Computer: strings.ToUpper(s.name())}
 	if c, err = s.configure(ctx, c.dir, c.state); err != nil {
 		return "", err
+	}
+	if !ownsAccount {
+		if err = c.checkAccountUnused(ctx, r); err != nil {
+			return "", fmt.Errorf("join %s as %s: %w", r.Domain, r.User, err)
+		}
 	}
 	label, _, _ := strings.Cut(cmp.Or(s.networkName().Text("DnsName"), s.name()), ".")
 	host := strings.ToLower(label + "." + realm)
