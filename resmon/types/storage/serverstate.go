@@ -88,6 +88,13 @@ func findState(r types.Resource) (*serverState, error) {
 
 // newState creates the directory on a server's first disk.
 func newState(r types.Resource) (*serverState, error) {
+	existing, err := findState(r)
+	if err != nil {
+		return nil, err
+	}
+	if existing != nil { // it was restored, or its disk was mounted late
+		return nil, fmt.Errorf("%s has appeared since the file server started: restart the server to admit those users", existing.dir)
+	}
 	points, err := mountPointsOf(r)
 	if err != nil {
 		return nil, err
