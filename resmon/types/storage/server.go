@@ -130,11 +130,13 @@ func (s *server) options() []string { return s.resource.Properties.Texts("Option
 
 func (s *server) ownUsers() bool { return s.resource.Properties.Number(fileserver.OwnUsers) == 1 }
 
+const smbPort = "445"
+
 func (s *server) port() string {
 	if n := s.resource.Properties.Number("Port"); n != 0 {
 		return strconv.FormatUint(uint64(n), 10)
 	}
-	return "445"
+	return smbPort
 }
 
 // defaultPasswords is the password database of the node's own Samba.
@@ -239,9 +241,9 @@ func (s *server) start(ctx context.Context) error {
 	return errors.Join(err, s.watchDaemons())
 }
 
-// listeners returns the addresses on which any program listens on the server's port. ok is false if
-// the kernel lacks sock_diag.
-func (s *server) listeners() (addresses []string, ok bool) {
+// listeners returns the addresses on which any program listens on a port. ok is false if the kernel
+// lacks sock_diag.
+func listeners(port string) (addresses []string, ok bool) {
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		all, err := netlink.SocketDiagTCP(family)
 		if err != nil && len(all) == 0 {
@@ -249,7 +251,7 @@ func (s *server) listeners() (addresses []string, ok bool) {
 		}
 		for _, socket := range all {
 			const listening = 10 // TCP_LISTEN
-			if socket.State == listening && strconv.Itoa(int(socket.ID.SourcePort)) == s.port() {
+			if socket.State == listening && strconv.Itoa(int(socket.ID.SourcePort)) == port {
 				addresses = append(addresses, socket.ID.Source.String())
 			}
 		}
@@ -257,10 +259,16 @@ func (s *server) listeners() (addresses []string, ok bool) {
 	return addresses, true
 }
 
+// takenOnAllAddresses reports whether a program listens as the Samba of a distribution does.
+func takenOnAllAddresses(port string) bool {
+	all, _ := listeners(port) // a kernel without sock_diag costs only a warning
+	return slices.Contains(all, "0.0.0.0") || slices.Contains(all, "::")
+}
+
 // listens reports whether the server has its own listening socket on each of its addresses.
 // Otherwise the node's Samba, which listens on all addresses, would answer in its place.
 func (s *server) listens(addresses []string) bool {
-	all, ok := s.listeners()
+	all, ok := listeners(s.port())
 	return !ok || !slices.ContainsFunc(addresses, func(a string) bool { return !slices.Contains(all, a) })
 }
 

@@ -48,7 +48,7 @@ func (s *server) showUpgraded() {
 // rival describes a program that has the server's port on all addresses, or returns "". Another
 // smbd shares the port, but gets the clients while this one starts or stops.
 func (s *server) rival() string {
-	if all, _ := s.listeners(); !slices.Contains(all, "0.0.0.0") && !slices.Contains(all, "::") {
+	if !takenOnAllAddresses(s.port()) {
 		return ""
 	}
 	return fmt.Sprintf("another program listens on port %s of all addresses of %s: if it is an unused Samba, run systemctl disable --now smbd",

@@ -11,9 +11,6 @@ import (
 	"os/exec"
 	"slices"
 
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
-
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/api/fileserver"
@@ -42,7 +39,7 @@ func (serverType) TypeControl(ctx context.Context, code uint32, in []byte) ([]by
 			found.Faults = append(found.Faults, fmt.Sprintf("%s is not available: %v", r.Device, err))
 		}
 	}
-	if smbOnAllAddresses() {
+	if takenOnAllAddresses(smbPort) {
 		found.Warnings = []string{"another server listens on port 445 of all addresses, and turns clients away while the file server " +
 			"starts or stops. If you do not need the node's own Samba, run there: systemctl disable --now smbd nmbd"}
 	}
@@ -68,16 +65,6 @@ func missingServerPrograms(r fileserver.SurveyRequest) (faults []string) {
 		}
 	}
 	return slices.Compact(faults)
-}
-
-// smbOnAllAddresses reports whether a program listens as the Samba of a distribution does.
-func smbOnAllAddresses() bool {
-	const port = 445
-	v4, _ := netlink.SocketDiagTCP(unix.AF_INET) // a kernel without sock_diag costs only the warning
-	v6, _ := netlink.SocketDiagTCP(unix.AF_INET6)
-	return slices.ContainsFunc(slices.Concat(v4, v6), func(s *netlink.Socket) bool {
-		return s.State == netlink.TCP_LISTEN && s.ID.SourcePort == port && s.ID.Source.IsUnspecified()
-	})
 }
 
 // surveyDevice is unusedFileSystem with a time limit.
