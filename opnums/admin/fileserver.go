@@ -68,8 +68,12 @@ func (s *Session) ChangeFileServer(r fileserver.Request) (answer fileserver.Answ
 	if err != nil {
 		return answer, err
 	}
+	needsCheck, err := s.mayNeedMorePrograms(server, r.Verb)
+	if err != nil {
+		return answer, err
+	}
 	var warnings []string
-	if r.Verb == fileserver.AddUser || r.Verb == fileserver.Join {
+	if needsCheck {
 		if warnings, err = s.checkOwners(server, r.Verb == fileserver.Join); err != nil {
 			return answer, err
 		}
@@ -84,6 +88,19 @@ func (s *Session) ChangeFileServer(r fileserver.Request) (answer fileserver.Answ
 	answer, err = s.callFileServer(server, r)
 	answer.Note = strings.TrimSpace(strings.Join(append(warnings, answer.Note), "\n"))
 	return answer, err
+}
+
+// mayNeedMorePrograms reports whether a change may raise what a server needs of its nodes. Any first
+// change moves its users to its disk. After that, an unfit node must not prevent a user's removal.
+func (s *Session) mayNeedMorePrograms(server *runningFileServer, verb fileserver.Verb) (bool, error) {
+	if verb == fileserver.AddUser || verb == fileserver.Join {
+		return true, nil
+	}
+	if s.InDryRun() { // it cannot call the server
+		return false, nil
+	}
+	now, err := s.callFileServer(server, fileserver.Request{Verb: fileserver.Show})
+	return len(now.Users) == 0, err
 }
 
 // checkOwners refuses a change after which a possible owner would lack a program. It returns a
