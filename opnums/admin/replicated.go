@@ -109,6 +109,7 @@ type diskPlan struct {
 	nodes     []schema.Node         // of the cluster
 	states    map[uint32]uint32     // of those nodes
 	replaced  int                   // the position of the copy that a change gives up
+	first     int                   // the position of the copy on which a new disk starts
 	faults    []string
 }
 
@@ -243,7 +244,17 @@ func (d *diskPlan) assignNodes() error {
 	return nil
 }
 
-// confirm repeats, in the update that stores the clone, the checks that must still hold.
+// firstRecord returns the record of a new disk after the second copy has found its device blank. The
+// disk then starts on the first. Without it, the instances would race, and the group would have to
+// follow the result.
+func (d *diskPlan) firstRecord() *drbd.Record {
+	first, second := strings.ToLower(d.will.copies[d.first].Node), strings.ToLower(d.will.copies[1-d.first].Node)
+	record, self, _ := drbd.Enroll(drbd.Record{}, second, first) // an empty record takes any nodes
+	return drbd.Next(record, drbd.Facts{Self: self, Backing: drbd.Backing{Content: drbd.Blank}}).Record
+}
+
+// confirm repeats, in the update that stores the clone, the checks that must still hold. It also
+// stores what the plan needs besides the properties.
 func (d *diskPlan) confirm(tx *registry.Tx, c *clonestore.Clone) error {
 	now, _, err := readLayout(tx, c.Name, nil)
 	switch {
@@ -257,6 +268,10 @@ func (d *diskPlan) confirm(tx *registry.Tx, c *clonestore.Clone) error {
 			return cmp.Or(err, d.refusal())
 		}
 		if err = d.passOwnership(tx, c); err != nil {
+			return err
+		}
+	case d.edit.Verb == clones.Create && d.will.adopt == "":
+		if err = c.SetRecord(tx, d.firstRecord().Encode()); err != nil {
 			return err
 		}
 	case d.will == d.was:

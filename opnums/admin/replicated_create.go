@@ -80,7 +80,7 @@ func (d *diskPlan) planPrimary(tx *registry.Tx, c *creation, req *drbd.CreateReq
 	add := func(o *bulk.Object) { c.objects = append(c.objects, &newObject{Object: o, id: schema.NewID()}) }
 	g, err := d.lookup(tx, schema.ClassGroup, req.Group)
 	if err == nil {
-		err = d.mayHoldRole(tx, g)
+		err = d.joinGroup(tx, g)
 	}
 	if errors.Is(err, win32.ErrGroupNotFound) {
 		add(&bulk.Object{Ref: bulk.Ref{Class: bulk.ClassGroup, Name: req.Group}})
@@ -105,8 +105,9 @@ func (d *diskPlan) planPrimary(tx *registry.Tx, c *creation, req *drbd.CreateReq
 	return c.validate(tx)
 }
 
-// mayHoldRole refuses a group that cannot move, or that the role would take from its node.
-func (d *diskPlan) mayHoldRole(tx *registry.Tx, g *entry) error {
+// joinGroup makes the disk start on the node of a group, if that gets a copy. It refuses a group that
+// cannot move, or that the role would take from its node.
+func (d *diskPlan) joinGroup(tx *registry.Tx, g *entry) error {
 	clone, errClone := cloneHolding(tx, g)
 	live, errLive := d.liveGroup(tx, g)
 	owner, errOwner := d.owner(tx, g)
@@ -119,6 +120,7 @@ func (d *diskPlan) mayHoldRole(tx *registry.Tx, g *entry) error {
 		return refusef(win32.ErrInvalidState, "group %q runs on %s, which gets no copy: first run clusctl group move %[1]q %[3]s",
 			g.name, owner.Name, d.will.copies[0].Node)
 	}
+	d.first = max(d.will.on(owner.Name), 0)
 	return nil
 }
 

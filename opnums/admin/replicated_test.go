@@ -177,6 +177,40 @@ func TestReplicatedDiskIsCompletedAndGuarded(t *testing.T) {
 	succeed(t, errors.Join(err, d.s.SetProperties(instance, property.Private, unchanged)))
 }
 
+func TestNewDiskStartsBesideItsGroup(t *testing.T) {
+	d := newDiskTest(t)
+	succeed(t, d.replicate("data", "N2=/dev/a N1=/dev/a", drbd.CreateRequest{Group: "Files"}))
+	d.wantStartOn("data", "n2")
+	d.awaitOnline("data-N1", "data-N2")
+	d.nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, drbd.Current)
+	d.awaitOnline("data-primary")
+	succeed(t, d.replicate("logs", "N1=/dev/b N2=/dev/b", drbd.CreateRequest{Group: "Files"}))
+	d.wantStartOn("logs", "n2")
+	succeed(t, d.replicate("old", "N1=/dev/c N2=/dev/c", drbd.CreateRequest{Adopt: "old"}))
+	d.wantStartOn("old")
+}
+
+// wantStartOn compares the nodes on which the stored record lets a blank device become the first copy.
+func (d *diskTest) wantStartOn(name string, want ...string) {
+	d.Helper()
+	var text string
+	succeed(d.T, d.s.View(func(tx *registry.Tx) (failed error) {
+		text, failed = (&clonestore.Clone{Name: name}).Record(tx)
+		return failed
+	}))
+	record, err := drbd.DecodeRecord(text)
+	succeed(d.T, err)
+	var got []string
+	for i, c := range record.Copies {
+		if drbd.Next(record, drbd.Facts{Self: i, Backing: drbd.Backing{Content: drbd.Blank}}).Action == drbd.Empty {
+			got = append(got, c.Node)
+		}
+	}
+	if !slices.Equal(got, want) {
+		d.Errorf("%s starts on %v, want %v: %s", name, got, want, text)
+	}
+}
+
 func TestAdoptDRBD(t *testing.T) {
 	d := newDiskTest(t)
 	adopt := drbd.CreateRequest{Adopt: "r0"}
