@@ -116,6 +116,9 @@ func (d *diskPlan) planChange() error {
 		// Only the WWID and sector size of the remaining device count. That it is in use is no fault.
 		fresh, remaining := d.newCopy(d.replaced, ""), d.newCopy(1-d.replaced, "")
 		d.surveyCopies(fresh, remaining)
+		if d.will.adopt != "" && fresh.Size != 0 {
+			fresh.Size += diskBlockSize // the survey has kept room for a stamp, which an adopted disk can do without
+		}
 		d.checkHolds(fresh, d.will.size)
 		d.compareDisks(remaining, fresh)
 		list = append(list, fresh)

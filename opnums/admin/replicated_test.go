@@ -291,6 +291,18 @@ func TestReplaceDiskCopy(t *testing.T) {
 	d.wantOwners(role, "1 2")
 }
 
+// Adopted data fills its device, so a blank one of the same size has no block left for a stamp.
+func TestReplaceAdoptedCopyWithSameSize(t *testing.T) {
+	d := newDiskTest(t)
+	succeed(t, d.replicate("data", twoCopies, drbd.CreateRequest{Adopt: "data"}))
+	d.awaitOnline("data-N1", "data-N2")
+	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/vg/a"}, drbd.Current)
+	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size - 2*diskBlockSize})
+	d.refused(d.replace("N2", "N2=/dev/new"), "use a larger device")
+	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size - diskBlockSize})
+	succeed(t, d.replace("N2", "N2=/dev/new"))
+}
+
 func (d *diskTest) wantOwners(r Object, want string) {
 	d.Helper()
 	var got []string
