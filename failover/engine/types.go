@@ -90,6 +90,38 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 	return unusable
 }
 
+// PublishBuiltIn publishes the usable types that come with clusd, and leaves all others alone. It is
+// for the time before the first Publish, whose scan may have to run every agent. find returns a type of
+// this node.
+func (p *TypePublisher) PublishBuiltIn(ctx context.Context, find func(name string) (resmon.TypeInfo, error)) error {
+	shipped, err := builtInTypes()
+	if err != nil {
+		return err
+	}
+	list, err := shipped.List(ctx)
+	if err != nil {
+		return err
+	}
+	var usable []*resmon.TypeInfo
+	for i := range list {
+		if t, missing := find(list[i].Name); missing == nil && t.Unavailable == "" {
+			usable = append(usable, &t)
+		}
+	}
+	return p.DB.Update(ctx, registry.Who{Call: typesCall}, func(tx *registry.Tx) error {
+		all, failed := tx.OpenKey(registry.Root, schema.KeyResourceTypes)
+		for i := 0; i < len(usable) && failed == nil; i++ {
+			var key registry.KeyID
+			if key, failed = tx.OpenKey(all, usable[i].Name); errors.Is(failed, registry.ErrNotFound) {
+				failed = p.create(tx, all, usable[i])
+			} else if failed == nil {
+				failed = p.mark(tx, key, usable[i])
+			}
+		}
+		return failed
+	})
+}
+
 // correctDisplayNames replaces the display names that release 0.3.0 stored and that Windows does not
 // have, because scripts recognize a type by them. Any other name is the administrator's, and stays.
 func correctDisplayNames(tx *registry.Tx, all registry.KeyID) error {

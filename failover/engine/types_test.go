@@ -107,6 +107,17 @@ func TestPublishTypes(t *testing.T) {
 		two = TypePublisher{DB: db, Node: 2, Source: second}
 		publish(&two)
 		want("Acme Box", "2")
+
+		// The built-in types need no scan, and the others keep their nodes meanwhile.
+		find := func(name string) (resmon.TypeInfo, error) {
+			if name != "Replicated Disk" && name != "OCF Promotion" {
+				return resmon.TypeInfo{Name: name, Unavailable: "not here"}, nil
+			}
+			return resmon.TypeInfo{Name: name}, nil
+		}
+		w.must(one.PublishBuiltIn(t.Context(), find))
+		w.must(two.PublishBuiltIn(t.Context(), find))
+		want("Replicated Disk", "1 2", "OCF Promotion", "1 2", "PostgreSQL", "deleted", "Acme Box", "2", "Generic Script", "all")
 	})
 }
 

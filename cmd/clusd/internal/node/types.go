@@ -23,6 +23,7 @@ func (n *nodeEngine) publishTypes(ctx context.Context) {
 		return // it ends
 	}
 	p := engine.TypePublisher{DB: n.db, Node: n.db.NodeID(), Source: n.monitor}
+	_ = p.PublishBuiltIn(ctx, n.monitor.FindType) // Publish repeats its work, and reports a failure
 	said := ""
 	for {
 		wait, text := typesInterval, ""
