@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
+	"clusd/internal/testkit/sigstop"
 )
 
 // image creates an empty ext4 file system in a file.
@@ -116,7 +117,9 @@ func TestPowerCut(t *testing.T) {
 		if round%2 == 1 {
 			writeBack(t, filepath.Join(dir, treeDir))
 		}
-		cmd.Process.Signal(syscall.SIGSTOP)
+		if err := sigstop.Send(cmd.Process.Pid); err != nil {
+			t.Fatal(err)
+		}
 		copied := filepath.Join(t.TempDir(), "cut.img")
 		cut(t, img, copied)
 		cmd.Process.Kill()

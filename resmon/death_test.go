@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/sigstop"
 	"clusd/resmon/guard"
 )
 
@@ -35,7 +36,7 @@ func TestClusdStopped(t *testing.T) {
 	p := newProc(t, shortDir(t), func(o *Options) { o.StopBudget = time.Second })
 	cgroup := p.apps()
 	// The last lease began no later than now, so it ends within 3 s.
-	p.signal(unix.SIGSTOP)
+	p.hang(p.cmd.Process.Pid)
 	stopped := guard.Now()
 	end := p.emptied(cgroup)
 	margin := time.Duration(stopped + int64(lease) - end)
@@ -116,7 +117,7 @@ func TestGuardianStopped(t *testing.T) {
 func TestBothKilled(t *testing.T) {
 	p := newProc(t, shortDir(t), nil)
 	cgroup := p.apps()
-	p.signal(unix.SIGSTOP) // so that it does not replace the guardian meanwhile
+	p.hang(p.cmd.Process.Pid) // so that it does not replace the guardian meanwhile
 	killed := guard.Now()
 	if err := unix.Kill(p.status.Guardian, unix.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -229,7 +230,7 @@ func TestHostDiesDuringAdoption(t *testing.T) {
 	n.again()
 	host := n.run(Online, app("a", "sleep"), Onlined).Host
 	online := n.number
-	if err := errors.Join(n.Detach(t.Context()), unix.Kill(host, unix.SIGSTOP)); err != nil {
+	if err := errors.Join(n.Detach(t.Context()), sigstop.Send(host)); err != nil {
 		t.Fatal(err)
 	}
 	time.AfterFunc(time.Second, func() { _ = unix.Kill(host, unix.SIGKILL) }) // the adoption waits for this

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/sigstop"
 	"clusd/resmon/guard"
 )
 
@@ -288,18 +289,21 @@ func (p *proc) killAll(undisturbed func() bool, again func()) {
 	until(p.t, "the guardian has ended", func() (string, bool) { s := threads(p.status.Guardian); return s, strings.Trim(s, "ZX") == "" })
 }
 
+// hang stops processes with SIGSTOP, and waits until they cannot run.
+func (p *proc) hang(pids ...int) {
+	p.t.Helper()
+	if err := sigstop.Send(pids...); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
 // pause stops processes with SIGSTOP. If undisturbed reports that the lease expired first, it
 // resumes them, calls again and retries.
 func (p *proc) pause(which func() []int, undisturbed func() bool, again func()) (pids []int) {
 	p.t.Helper()
 	until(p.t, "all are stopped while everything runs", func() (string, bool) {
 		pids = which()
-		for _, pid := range pids {
-			_ = unix.Kill(pid, unix.SIGSTOP)
-		}
-		for _, pid := range pids {
-			until(p.t, "it is stopped", func() (string, bool) { s := threads(pid); return s, strings.Trim(s, "T") == "" })
-		}
+		p.hang(pids...)
 		if undisturbed() {
 			return "", true
 		}

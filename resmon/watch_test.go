@@ -15,10 +15,8 @@ import (
 // hangGuardian stops the guardian until clusd kills it, or the test ends.
 func (p *proc) hangGuardian() {
 	p.t.Helper()
-	if err := unix.Kill(p.status.Guardian, unix.SIGSTOP); err != nil {
-		p.t.Fatal(err)
-	}
 	pid := p.status.Guardian
+	p.hang(pid)
 	p.t.Cleanup(func() {
 		if !zombie(pid) {
 			_ = unix.Kill(pid, unix.SIGCONT)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"clusd/internal/testkit/sigstop"
 )
 
 // CopyOptions say what a copied node has in common with its original, besides the files.
@@ -50,7 +52,7 @@ func (n *Node) snapshot(to string) error {
 	case n.Disk != nil && !n.Disk.Frozen():
 		return errors.Join(n.Disk.Freeze(), files(), n.Disk.Thaw())
 	case n.Disk == nil && n.Running():
-		return errors.Join(n.Pause(), files(), n.Resume())
+		return errors.Join(sigstop.Send(n.Process()), files(), n.Resume())
 	}
 	return files()
 }

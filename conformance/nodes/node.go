@@ -223,7 +223,7 @@ func (n *Node) Stop() error {
 	return nil
 }
 
-// Pause stops clusd with SIGSTOP.
+// Pause sends SIGSTOP to clusd. It does not wait for the stop, which would prolong a timed pause.
 func (n *Node) Pause() error { return n.Signal(syscall.SIGSTOP) }
 
 // Resume undoes Pause.

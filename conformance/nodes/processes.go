@@ -24,6 +24,17 @@ const (
 // Signal sends a signal to each process in the host's cgroup that has the given argument in its
 // command line. It returns their number.
 func (h *Host) Signal(argument string, s syscall.Signal) (count int, err error) {
+	pids, err := h.ProcessesWith(argument)
+	for _, pid := range pids {
+		if failed := unix.Kill(pid, s); !errors.Is(failed, unix.ESRCH) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return len(pids), err
+}
+
+// ProcessesWith returns the processes that Signal would reach.
+func (h *Host) ProcessesWith(argument string) (pids []int, err error) {
 	err = filepath.WalkDir(h.Group, func(dir string, entry fs.DirEntry, gone error) error {
 		if gone != nil || !entry.IsDir() {
 			return nil //nolint:nilerr // the cgroup of a resource is removed when the resource stops
@@ -35,17 +46,14 @@ func (h *Host) Signal(argument string, s syscall.Signal) (count int, err error) 
 				continue
 			}
 			pid, failed := strconv.Atoi(field)
-			if failed == nil {
-				failed = unix.Kill(pid, s)
-			}
-			if failed != nil && !errors.Is(failed, unix.ESRCH) {
+			if failed != nil {
 				return failed
 			}
-			count++
+			pids = append(pids, pid)
 		}
 		return nil
 	})
-	return count, err
+	return pids, err
 }
 
 // Inode returns the inode of the host's network namespace, by which a process can tell where it runs.

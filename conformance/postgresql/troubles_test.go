@@ -16,6 +16,7 @@ import (
 
 	"clusd/conformance/internal/rig"
 	"clusd/conformance/nodes"
+	"clusd/internal/testkit/sigstop"
 )
 
 // This file has the troubles that hit a server while its node stays healthy.
@@ -32,8 +33,12 @@ func (c *cluster) sync(m *rig.Member) error { return nodes.Command("", "sync", "
 // snapshot copies the data directory as it is at one instant. The server stands still meanwhile.
 func (c *cluster) snapshot(m *rig.Member) error {
 	saved := c.own(m, "/snapshot")
+	stop := func(is func(title string) bool) error {
+		list, err := processes(m, is)
+		return errors.Join(err, sigstop.Send(list...))
+	}
 	// The postmaster is first, so that it starts no further process.
-	return errors.Join(os.RemoveAll(saved), stopPostmaster(m), signalAll(m, isServer, syscall.SIGSTOP),
+	return errors.Join(os.RemoveAll(saved), stop(isPostmaster), stop(isServer),
 		nodes.Command("", "cp", "-a", c.data(m), saved), continueServer(m), c.sync(m))
 }
 

@@ -5,6 +5,8 @@ package realms
 import (
 	"strings"
 	"syscall"
+
+	"clusd/internal/testkit/sigstop"
 )
 
 // accountScript prints, through impacket, the cluster's FQDN, the DNS name and the account state of
@@ -67,7 +69,7 @@ func (w *world) accountStates() {
 	reports("an empty keytab", core, "WORKGROUP CLUS1 CLUS1 1")
 	w.replaceKeytab(keys)
 
-	if err := syscall.Kill(-w.dc.Process.Pid, syscall.SIGSTOP); err != nil {
+	if err := sigstop.Send(-w.dc.Process.Pid); err != nil {
 		w.t.Fatal(err)
 	}
 	defer syscall.Kill(-w.dc.Process.Pid, syscall.SIGCONT)

@@ -5,6 +5,8 @@ package realms
 import (
 	"strings"
 	"syscall"
+
+	"clusd/internal/testkit/sigstop"
 )
 
 // domainConfig makes a node forward the NTLM logons of domain users to the controller.
@@ -64,15 +66,17 @@ func (w *world) ntlmUsers() {
 
 // ntlmHangs checks that an unresponsive controller delays only domain users, for a limited time.
 func (w *world) ntlmHangs() {
-	signal := func(s syscall.Signal) {
-		if err := syscall.Kill(-w.dc.Process.Pid, s); err != nil {
+	resume := func() {
+		if err := syscall.Kill(-w.dc.Process.Pid, syscall.SIGCONT); err != nil {
 			w.t.Fatal(err)
 		}
 	}
-	signal(syscall.SIGSTOP)
-	defer signal(syscall.SIGCONT)
+	if err := sigstop.Send(-w.dc.Process.Pid); err != nil {
+		w.t.Fatal(err)
+	}
+	defer resume()
 	w.ntlmRefused(`CORP\boss`, password, "failed: domain CORP: controller ")
 	w.ntlmServed(localUser, password)
-	signal(syscall.SIGCONT)
+	resume()
 	w.ntlmServed(`CORP\boss`, password)
 }

@@ -16,6 +16,7 @@ import (
 
 	"clusd/conformance/nodes"
 	"clusd/internal/api/report"
+	"clusd/internal/testkit/sigstop"
 )
 
 // validateOn runs clusctl validate on a node. It returns the exit code, and the warnings and errors
@@ -137,7 +138,7 @@ func TestValidate(t *testing.T) {
 	if c.WaitLeader(t) == hung {
 		hung = c.Nodes[1]
 	}
-	if err = hung.Pause(); err != nil {
+	if err = sigstop.Send(hung.Process()); err != nil {
 		t.Fatal(err)
 	}
 	defer c.WaitActive(t)

@@ -14,6 +14,7 @@ import (
 	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/internal/rig"
 	"clusd/internal/testkit/sequence"
+	"clusd/internal/testkit/sigstop"
 	"clusd/opnums/client"
 )
 
@@ -67,7 +68,8 @@ func TestChecksFail(t *testing.T) {
 
 	// The service has restarted the killed node.
 	expect(t, c.checkWhole(ctx), "")
-	expect(t, second.SignalAll(c.estate.file(instance), syscall.SIGSTOP), "")
+	pids, err := second.Host.ProcessesWith(c.estate.file(instance))
+	expect(t, errors.Join(err, sigstop.Send(pids...)), "")
 	expect(t, c.checkWhole(ctx), "instance does not run on NODE2")
 	expect(t, second.SignalAll(c.estate.file(instance), syscall.SIGCONT), "")
 

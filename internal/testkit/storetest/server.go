@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"clusd/internal/api/location"
+	"clusd/internal/testkit/sigstop"
 )
 
 const startTimeout = 2 * time.Minute
@@ -166,7 +167,14 @@ func (s *Server) running() bool {
 }
 
 // Pause makes the server hang, with its connections open.
-func (s *Server) Pause() { s.signal(syscall.SIGSTOP) }
+func (s *Server) Pause() {
+	if s.cmd == nil {
+		return
+	}
+	if err := sigstop.Send(-s.cmd.Process.Pid); err != nil {
+		s.tb.Errorf("pause %s: %v", s.args[0], err)
+	}
+}
 
 // Resume ends a Pause.
 func (s *Server) Resume() { s.signal(syscall.SIGCONT) }
