@@ -2,7 +2,6 @@ package address
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/carrier"
+	"clusd/resmon/internal/sockets"
 )
 
 // link is an interface of this machine.
@@ -318,49 +318,5 @@ func remove(list []held) (err error) {
 }
 
 // cut closes the TCP connections of a local address, so that programs do not wait for peers that
-// now talk to another node. It is best effort: without CONFIG_INET_DIAG_DESTROY the connections
-// stay until they fail, but the address is still removed.
-func cut(ip netip.Addr) {
-	families := []uint8{unix.AF_INET6}
-	if ip.Is4() {
-		families = append(families, unix.AF_INET) // an IPv6 socket may have the address too
-	}
-	for _, family := range families {
-		list, _ := netlink.SocketDiagTCP(family) // a partial list is still useful
-		for _, s := range list {
-			const listening = 10 // TCP_LISTEN
-			local, _ := netip.AddrFromSlice(s.ID.Source)
-			if local.Unmap() != ip || s.State == listening {
-				continue
-			}
-			r := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
-			r.AddData(connection(s.ID))
-			_, _ = r.Execute(unix.NETLINK_INET_DIAG, 0) // it may be closed already
-		}
-	}
-}
-
-// connection identifies a TCP connection to the kernel (struct inet_diag_req_v2 in
-// linux/inet_diag.h). The netlink library supports only IPv4 here.
-type connection netlink.SocketID
-
-// Len returns the size of the struct.
-func (connection) Len() int { return 56 }
-
-// Serialize encodes the struct.
-func (c connection) Serialize() []byte {
-	family, source, destination := byte(unix.AF_INET6), c.Source, c.Destination
-	if four := source.To4(); four != nil {
-		family, source, destination = unix.AF_INET, four, destination.To4()
-	}
-	b := make([]byte, c.Len())
-	b[0], b[1] = family, unix.IPPROTO_TCP
-	binary.BigEndian.PutUint16(b[8:], c.SourcePort)
-	binary.BigEndian.PutUint16(b[10:], c.DestinationPort)
-	copy(b[12:], source)
-	copy(b[28:], destination)
-	for i, n := range []uint32{c.Interface, c.Cookie[0], c.Cookie[1]} {
-		binary.NativeEndian.PutUint32(b[44+4*i:], n)
-	}
-	return b
-}
+// now talk to another node.
+func cut(ip netip.Addr) { sockets.Abort(ip, sockets.AnyPort) }

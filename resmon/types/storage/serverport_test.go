@@ -1,0 +1,64 @@
+//go:build system || long
+
+package storage
+
+import (
+	"errors"
+	"net"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/resmon"
+	"clusd/resmon/types"
+)
+
+// The server's start resets the connections that the node's own Samba has taken in its place.
+func TestFileServerReclaimsClients(t *testing.T) {
+	n := start(t)
+	shell(t, "ip addr add 192.0.2.95/32 dev lo")
+	t.Cleanup(func() { shell(t, "ip addr del 192.0.2.95/32 dev lo") })
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	likeSamba := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { must(unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)) })
+	}}
+	likeSamba.SetMultipathTCP(false)
+	connect := func(host, port string) (client, served net.Conn) {
+		l, err := likeSamba.Listen(t.Context(), "tcp4", ":"+port)
+		must(err)
+		defer l.Close()
+		client, err = net.Dial("tcp", net.JoinHostPort(host, port))
+		must(err)
+		served, err = l.Accept()
+		must(errors.Join(err, client.SetDeadline(time.Now().Add(time.Minute))))
+		t.Cleanup(func() { client.Close(); served.Close() })
+		return client, served
+	}
+	early, _ := connect("192.0.2.95", "4450")
+	_, otherAddress := connect("127.0.0.1", "4450")
+	_, otherPort := connect("192.0.2.95", "4451")
+	rival, err := likeSamba.Listen(t.Context(), "tcp4", ":4450")
+	must(err)
+	defer rival.Close()
+
+	server := resource(1, "File Server", types.Properties{
+		"Name": "FILES", "Port": uint32(4450), "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb"),
+	})
+	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.95"}}}
+	n.Run(resmon.Online, server, resmon.Onlined)
+	if _, err = early.Read(make([]byte, 1)); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("the early client reads %v, want a reset", err)
+	}
+	for _, kept := range []net.Conn{otherAddress, otherPort} {
+		_, err = kept.Write([]byte{0})
+		must(err)
+	}
+}
