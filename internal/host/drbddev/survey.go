@@ -140,7 +140,7 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 	}
 	remedy, erase := "name an empty device", fmt.Sprintf("wipefs -a %s && blkdiscard -fz -l 1M %[1]s", r.Device)
 	if d.super != nil { // wipefs does not always find it
-		remedy, erase = "adopt it", fmt.Sprintf("%s && blkdiscard -fz -o %d %s", erase, s.Size, r.Device)
+		remedy, erase = "adopt it as a new disk", fmt.Sprintf("%s && blkdiscard -fz -o %d %s", erase, s.Size, r.Device)
 	}
 	return fmt.Errorf("%s has data (%s): %s, or erase it with %s", r.Device, data, remedy, erase)
 }
