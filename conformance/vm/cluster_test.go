@@ -107,14 +107,27 @@ func bootCluster(t *testing.T) *cluster {
 // form follows docs/guides/cluster.md and docs/guides/quorum.md.
 func (c *cluster) form(t *testing.T, fence string, lease time.Duration) {
 	t.Helper()
-	start := "printf '%%s\\n' " + password + " " + password + " | clusd user add admin; " +
-		"echo 'fence: {" + fence + "}' >>/etc/clusd/clusd.yaml; systemctl enable --now clusd; sync"
-	c.node1.run(t, "clusd form --timing tolerant --name GUESTS --node node1 --addr %s; "+start, c.node1.address)
+	c.node1.run(t, "clusd form --timing tolerant --name GUESTS --node node1 --addr %s; %s", c.node1.address, startScript(fence))
 	// Fewer heartbeats save CPU time. The cases reset node1 again and again, so quarantine is off.
 	c.node1.retry(t, "clusctl cluster set SameSubnetDelay=%d SameSubnetThreshold=6 QuarantineThreshold=100", lease.Milliseconds()/6)
-	token := func() string { return c.node1.run(t, "clusd token create 2>/dev/null") }
-	c.node2.run(t, "clusd join %s --token %s --node node2 --addr %s; "+start, c.node1.address, token(), c.node2.address)
-	c.store.run(t, "systemd-run --unit witness clusd witness %s --token %s --node store --addr %s", c.node1.address, token(), c.store.address)
+	c.join(t, c.node2, fence)
+	c.store.run(t, "systemd-run --unit witness clusd witness %s --token %s --node store --addr %s", c.node1.address, c.token(t), c.store.address)
+}
+
+func (c *cluster) token(t *testing.T) string {
+	t.Helper()
+	return c.node1.run(t, "clusd token create 2>/dev/null")
+}
+
+func (c *cluster) join(t *testing.T, g *guest, fence string) {
+	t.Helper()
+	g.run(t, "clusd join %s --token %s --node %s --addr %s; %s", c.node1.address, c.token(t), g.name, g.address, startScript(fence))
+}
+
+// startScript starts clusd on a node that has just formed or joined the cluster.
+func startScript(fence string) string {
+	return "printf '%s\\n' " + password + " " + password + " | clusd user add admin; " +
+		"echo 'fence: {" + fence + "}' >>/etc/clusd/clusd.yaml; systemctl enable --now clusd; sync"
 }
 
 func (c *cluster) nodes() []*guest  { return []*guest{c.node1, c.node2} }

@@ -19,11 +19,13 @@ const (
 	adoptedDisk = "adopted"
 	plainDisk   = "plain"
 	timedDisk   = "timed"
+	largeDisk   = "large"
 
 	localDiskSize = 48 << 20
+	largeDiskSize = 304 << 20 // XFS needs 300 MiB
 )
 
-var localDisks = []string{firstDisk, spareDisk, refusedDisk, adoptedDisk, plainDisk, timedDisk}
+var localDisks = []string{firstDisk, spareDisk, refusedDisk, adoptedDisk, plainDisk, timedDisk, largeDisk}
 
 // machine is a node with local disks. The host controls its power and its disks, so their faults
 // outlast a reset. Faults may overlap: each method returns the function that ends its own.
@@ -45,7 +47,11 @@ func (h hardware) bootMachine(t *testing.T, name string, number byte) *machine {
 		"inject-error": [{"event": "read_aio", "iotype": "read"}, {"event": "read_aio", "iotype": "write-zeroes"},
 			{"event": "write_aio", "iotype": "write"}, {"event": "write_aio", "iotype": "write-zeroes"}]}`, localDiskSize)}
 	for i, disk := range localDisks {
-		host(t, "truncate", "-s", fmt.Sprint(localDiskSize), m.image(disk))
+		size := localDiskSize
+		if disk == largeDisk {
+			size = largeDiskSize
+		}
+		host(t, "truncate", "-s", fmt.Sprint(size), m.image(disk))
 		options = append(options,
 			"-blockdev", fmt.Sprintf("driver=file,node-name=%s-file,cache.no-flush=on,filename=%s", disk, m.image(disk)),
 			"-blockdev", fmt.Sprintf("driver=raw,node-name=%s,file=%[1]s-file", disk),

@@ -235,3 +235,14 @@ func testBusyDisk(t *testing.T, s *site) {
 	restore()
 	reconnect()
 }
+
+// The Samba that Debian starts on all addresses does not keep the clients that reconnect in a move.
+func testBesideSamba(t *testing.T, s *site) {
+	t.Helper()
+	s.onBoth(t, "systemctl start smbd")
+	defer s.onBoth(t, "systemctl stop smbd")
+	for range s.machines {
+		s.node1.run(t, "clusctl group move Files --yes --wait")
+		s.awaitWrites(t)
+	}
+}

@@ -43,6 +43,7 @@ func guestTime(d time.Duration) time.Duration { return time.Duration(float64(d) 
 // site is a file server on a replicated disk. Its nodes are unfenced, so that no reset hides a fault.
 type site struct {
 	*cluster
+	hardware hardware
 	machines []*machine
 
 	last    *snapshot      // of the last time that the site was whole
@@ -78,6 +79,8 @@ func testReplicated(t *testing.T) {
 		{"ReportReboot", testReportReboot},
 		{"ReportHeldOpen", testReportHeldOpen},
 		{"ReportCable", testReportCable},
+		{"BesideSamba", testBesideSamba},
+		{"ThirdNode", testThirdNode},
 	} {
 		s.runCase(t, test.name, func(t *testing.T) {
 			t.Helper()
@@ -125,7 +128,7 @@ func bootSite(t *testing.T) *site {
 	a.peer, b.peer = b, a
 	s := &site{
 		cluster:  &cluster{node1: a.guest, node2: b.guest, store: h.boot(t, "store", 13), logs: h.logs},
-		machines: []*machine{a, b}, lost: map[Write]bool{},
+		hardware: h, machines: []*machine{a, b}, lost: map[Write]bool{},
 	}
 	t.Cleanup(s.saveJournals)
 	for _, g := range s.guests() {
