@@ -37,7 +37,7 @@ var readers = map[string][]string{
 	"Generic Script":           {"resmon/types/script.go", "resmon/types/suspend.go"},
 	"Physical Disk":            {"resmon/types/storage/disk.go", "opnums/admin/disk*:wantedDisk"},
 	"Storage Pool":             {"resmon/types/storage/pool.go"},
-	"File Server":              {"resmon/types/storage/server.go"},
+	"File Server":              {"resmon/types/storage/server.go", "resmon/types/storage/serverport.go"},
 	"File Share":               {"resmon/types/storage/share.go", "resmon/types/storage/permissions.go"},
 	"NFS Share":                {"resmon/types/storage/export.go"},
 	"Virtual Machine":          {"resmon/types/storage/guest.go"},
