@@ -43,6 +43,10 @@ const migratedFrom = "MigratedFrom"
 // guestPollInterval is the poll interval while a guest shuts down.
 const guestPollInterval = 250 * time.Millisecond
 
+// shutdownInterval is how often a guest is asked to shut down. A guest that is still booting misses
+// the request, and would be turned off after PendingTimeout.
+const shutdownInterval = 10 * time.Second
+
 // forceOffTimeout is how long forceOff waits for the guest to shut down. Half of PendingTimeout
 // applies if that is shorter.
 const forceOffTimeout = 30 * time.Second
@@ -310,6 +314,8 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		verb = "destroy"
 	}
 	_, refused := g.virsh(ctx, verb, g.domain)
+	again := time.NewTicker(shutdownInterval)
+	defer again.Stop()
 	for begun := time.Now(); ; {
 		running, err := retryLibvirt(ctx, g.active)
 		if err != nil || !running {
@@ -324,6 +330,8 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		select {
 		case <-ctx.Done():
 			return true, fmt.Errorf("the guest does not shut down: %w", context.Cause(ctx))
+		case <-again.C:
+			_, _ = g.virsh(ctx, verb, g.domain) // it fails if the guest has just ended
 		case <-time.After(guestPollInterval):
 		}
 	}

@@ -128,6 +128,21 @@ func TestMachineForcedOff(t *testing.T) {
 	}
 }
 
+// A guest that misses the first request, as during its boot, is still shut down in order.
+func TestMachineAskedAgain(t *testing.T) {
+	uri, _ := libvirt(t)
+	dir := filepath.Dir(deafLibvirt(t))
+	n := start(t)
+	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r.PendingTimeout = 3 * shutdownInterval
+	shell(t, "echo 'mv %[1]s/shutdown %[1]s/missed' >%[1]s/shutdown", dir)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	n.Run(resmon.Offline, r, resmon.Stopped)
+	if got := shell(t, "rm %s/missed && virsh -q -c '%s' domstate --reason test", dir, uri); got != "shut off (shutdown)" {
+		t.Errorf("the guest is %s", got)
+	}
+}
+
 // A start that waits in libvirt's queue counts as running, although libvirt does not list the guest.
 func TestMachineStartQueued(t *testing.T) {
 	uri, log := libvirt(t)
