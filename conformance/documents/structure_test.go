@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 var (
@@ -78,11 +79,25 @@ func TestManualNamesNoTests(t *testing.T) {
 	}
 }
 
-// The changelog begins with the version that the programs and packages get.
+// The changelog begins with the version that the programs and packages get. Each section begins
+// with the date of its release. Only the first may say instead that it is not released yet.
 func TestVersion(t *testing.T) {
 	version := strings.TrimSpace(read(t, root+"/VERSION"))
-	first := regexp.MustCompile(`(?m)^## (.*)$`).FindStringSubmatch(read(t, root+"/CHANGELOG.md"))
+	changelog := read(t, root+"/CHANGELOG.md")
+	first := regexp.MustCompile(`(?m)^## (.*)$`).FindStringSubmatch(changelog)
 	if !regexp.MustCompile(`^\d+\.\d+\.\d+$`).MatchString(version) || first == nil || first[1] != version {
 		t.Errorf("VERSION has %q, and the changelog begins with %q", version, first)
+	}
+	released := regexp.MustCompile(`^Released on ([\d-]+)`)
+	for i, section := range regexp.MustCompile(`(?m)^## (.*)\n*(.*)`).FindAllStringSubmatch(changelog, -1) {
+		release, line := section[1], section[2]
+		if i == 0 && line == "Not released yet." {
+			continue
+		}
+		if date := released.FindStringSubmatch(line); date == nil {
+			t.Errorf(`%s begins with %q, want "Released on YYYY-MM-DD"`, release, line)
+		} else if _, err := time.Parse(time.DateOnly, date[1]); err != nil {
+			t.Errorf("date of %s: %v", release, err)
+		}
 	}
 }
