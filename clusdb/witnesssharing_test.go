@@ -54,8 +54,8 @@ func TestStoreMustBeShared(t *testing.T) {
 	})
 }
 
-// A partition at the moment of the split gives two clusters. That is the limit in docs/explanations/safety.md,
-// and shows that the fault of the other tests is a real one.
+// A partition at the moment of the split gives two clusters. That is the limit in
+// docs/reference/safety-limits.md, and shows that the fault of the other tests is a real one.
 func TestStoreSplitWithinWindow(t *testing.T) {
 	t.Parallel()
 	storeBubble(t, 2, func(w *storeWorld) {

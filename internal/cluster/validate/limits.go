@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// This file reports which rows of the table of limits in docs/explanations/safety.md apply to the
-// cluster. A risk that a setting removes is a warning. One that only care can avoid is stated, and
-// passes.
+// This file reports which limits in docs/explanations/safety.md and docs/reference/safety-limits.md
+// apply to the cluster. A risk that a setting removes is a warning. One that only care can avoid is
+// stated, and passes.
 
 // Leases below which a limit applies.
 const (

@@ -102,9 +102,10 @@ func (w *world) Do(a sequence.Action) (err error) {
 	return err
 }
 
-// excuseElection allows for a limit in docs/explanations/safety.md: leases end if a disk stalls, or
-// the witness is lost, in the midst of an election that needs it. A leader that hands over has
-// tested both at most one raft tick before. term is that of the leader when the fault begins, or 0.
+// excuseElection allows for a limit in docs/reference/safety-limits.md: leases end if a disk
+// stalls, or the witness is lost, in the midst of an election that needs it. A leader that hands
+// over has tested both at most one raft tick before. term is that of the leader when the fault
+// begins, or 0.
 func (w *world) excuseElection(term uint64) {
 	w.spawn(func() {
 		w.sleep(w.Lease() / 25)

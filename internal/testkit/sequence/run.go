@@ -134,8 +134,8 @@ func (r *runner) nodesOf(t Target) []int {
 
 // beyondPromise reports whether a verb would leave a node with neither a working clusd nor a
 // working guardian. Only a watchdog can stop the resources of such a node: see
-// docs/explanations/safety.md. The sweep does replace a hung guardian after clusd was killed, but
-// it needs most of a lease for that.
+// docs/reference/safety-limits.md. The sweep does replace a hung guardian after clusd was killed,
+// but it needs most of a lease for that.
 func (r *runner) beyondPromise(v Verb, node int) bool {
 	inForce := func(other Verb) bool {
 		return slices.ContainsFunc(r.pending, func(a Action) bool { return a.Verb == other && slices.Contains(a.Nodes, node) })

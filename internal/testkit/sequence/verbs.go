@@ -159,7 +159,7 @@ const (
 	harmless                        // all nodes still run and reach each other
 	needsWitness                    // it applies only to a cluster with a witness
 	needsStore                      // it applies only to a witness store
-	neverDrawn                      // a second fault soon after it may break a promise: see docs/explanations/safety.md
+	neverDrawn                      // a second fault soon after it may break a promise: see docs/reference/safety-limits.md
 	simulatedOnly                   // real nodes cannot do it
 	realOnly                        // the simulation cannot do it
 	ofNetwork                       // it disturbs the traffic between nodes
