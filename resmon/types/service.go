@@ -42,7 +42,9 @@ type unit struct {
 	env      Env
 	resource Resource
 	name     string
-	ran      atomic.Bool // seen running since Online
+	ran      atomic.Bool   // seen running since Online
+	started  atomic.Uint64 // time of the last Online, in microseconds since the boot
+	copying  atomic.Bool   // the journal is being read
 
 	completing chan struct{} // held by completeStop
 
@@ -204,6 +206,15 @@ func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, err
 }
 
 func (u *unit) Online(ctx context.Context) error {
+	u.beginRun()
+	err := u.start(ctx)
+	if err != nil {
+		u.copyJournal(ctx)
+	}
+	return err
+}
+
+func (u *unit) start(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
 		triggers, err := u.prepare(ctx, conn)
 		if err != nil {
@@ -287,6 +298,7 @@ func (u *unit) restarting(s dbus.UnitStatus) bool {
 // IsAlive also turns off a Restart= that the unit has got since its start, as from a new package.
 func (u *unit) IsAlive(ctx context.Context) error {
 	if err := u.LooksAlive(ctx); err != nil {
+		u.copyJournal(ctx) // only here, because IsAlive follows every failed LooksAlive
 		return err
 	}
 	_ = u.with(ctx, func(conn *dbus.Conn) error { // the next poll retries
