@@ -25,9 +25,8 @@ func checkContainer(p types.Properties) error {
 		return fmt.Errorf("property Image: %q is not a valid image name", image)
 	}
 	for _, o := range p.Texts("Options") {
-		word, _, _ := strings.Cut(o, "=")
-		if !strings.HasPrefix(o, "-") || slices.Contains([]string{"-d", "--detach", "--rm", "--name", "--restart", "--replace"}, word) {
-			return fmt.Errorf("property Options: %q is not an option for podman run, or is set by clusd", o)
+		if err := checkOption(o); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -135,6 +134,9 @@ func (c *container) whyGone(ctx context.Context) error {
 	if _, err := fmt.Sscan(fields, &exit.Status, &exit.OutOfMemory); err != nil || exit.Status <= 0 {
 		return errGone
 	}
+	if exit.Status == exitNotFound && commandWords(c.properties.Texts("Command")) != nil {
+		return fmt.Errorf("%w: it %s (if the image has an entrypoint, list each word of Command separately)", errGone, exit.Error())
+	}
 	return fmt.Errorf("%w: it %s", errGone, exit.Error())
 }
 
@@ -167,7 +169,7 @@ func (c *container) start(ctx context.Context) error {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
 	}
 	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.options()...)
-	out, err := run(ctx, c.env, "podman", slices.Concat(args, c.secrets, []string{image}, c.properties.Texts("Command"))...)
+	out, err := c.launch(ctx, slices.Concat(args, c.secrets, []string{image}))
 	if err != nil {
 		return err
 	}
@@ -183,6 +185,21 @@ func (c *container) start(ctx context.Context) error {
 	}
 	c.env.Status(warning, 0)
 	return nil
+}
+
+// exitNotFound is the exit status of podman run, and of a shell, for a program that does not exist.
+const exitNotFound = 127
+
+// launch runs podman with args and Command. A lone item with spaces may be an argument for the
+// image's entrypoint, or a path. It is therefore split only after podman has found no such program,
+// at which point nothing has run.
+func (c *container) launch(ctx context.Context, args []string) (string, error) {
+	command := c.properties.Texts("Command")
+	out, err := run(ctx, c.env, "podman", slices.Concat(args, command)...)
+	if words := commandWords(command); words != nil && status(err) == exitNotFound {
+		return run(ctx, c.env, "podman", slices.Concat(args, words)...)
+	}
+	return out, err
 }
 
 // kill kills the processes of the remembered containers.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -36,6 +37,19 @@ func checkPool(p types.Properties) error {
 // poolType implements Storage Pool: an LVM volume group, whose volumes Physical Disk resources can
 // mount, or a multi-device btrfs that is mounted as a whole.
 type poolType struct{}
+
+// joinedDevice matches white space before the name of another device.
+var joinedDevice = regexp.MustCompile(`\s(/|(PART)?(UUID|LABEL)=)`)
+
+// CheckNew refuses an item of Devices that names several devices.
+func (poolType) CheckNew(p types.Properties) error {
+	for _, item := range p.Texts("Devices") {
+		if joinedDevice.MatchString(item) {
+			return fmt.Errorf("property Devices: %q is not one device: list each separately, as in %s", item, spellList(strings.Fields(item)))
+		}
+	}
+	return nil
+}
 
 func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	if r.Properties.Text("VolumeGroup") != "" {
