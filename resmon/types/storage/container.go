@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"clusd/resmon/internal/grace"
@@ -43,7 +44,8 @@ type container struct {
 	tool       tool
 	properties types.Properties
 	name       string
-	own        string // podman filter for this resource's containers
+	own        string      // podman filter for this resource's containers
+	outputKept atomic.Bool // keepOutput has run since the last start
 }
 
 func newContainer(env types.Env, r types.Resource) *steps {
@@ -122,7 +124,35 @@ func (c *container) healthy(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	return c.whyGone(ctx)
+	err = c.whyGone(ctx)
+	c.keepOutput(ctx)
+	return err
+}
+
+// Limits on reading the output of a container that has ended.
+const (
+	keptLines     = 100
+	outputTimeout = 2 * time.Second
+)
+
+// keepOutput saves the last output of a container that has ended, because the stop removes the
+// container with its log.
+func (c *container) keepOutput(ctx context.Context) {
+	ids := c.known(nil)
+	if len(ids) == 0 || c.outputKept.Swap(true) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, outputTimeout)
+	defer cancel()
+	args := append([]string{"--log-level=error", "logs", "--tail", strconv.Itoa(keptLines)}, ids...)
+	out, err := runCommand(ctx, c.env, "podman", types.Command{Args: args, NoWait: true})
+	if err != nil { // for example with --log-driver=none; out is then podman's complaint
+		return
+	}
+	keep := types.KeepOutput(c.env, "container")
+	for line := range strings.Lines(out) {
+		keep(line)
+	}
 }
 
 // whyGone returns errGone, with the container's exit if podman has recorded one.
@@ -164,6 +194,7 @@ func (c *container) start(ctx context.Context) error {
 	if err = c.tool.begin(); err != nil {
 		return err
 	}
+	c.outputKept.Store(false)
 	image := c.properties.Text("Image")
 	if _, err = run(ctx, c.env, "podman", "image", "exists", image); err != nil {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()

@@ -111,3 +111,20 @@ func TestContainerExitStatus(t *testing.T) {
 		t.Errorf("the reason is %q", got)
 	}
 }
+
+// A podman that hangs while it reads the log holds up neither the failure nor a stop.
+func TestContainerLogHangs(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 500 * time.Millisecond
+	dir := intercept(t, "/usr/bin/podman", `case $2 in logs) echo >$dir/reading; exec sleep 1000 ;; esac`)
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "podman kill sleeper")
+	n.Failure(r)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "rm %s/reading && podman kill sleeper", dir)
+	awaitFile(t, dir+"/reading")
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+}

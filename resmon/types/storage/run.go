@@ -62,7 +62,7 @@ func run(ctx context.Context, env types.Env, name string, args ...string) (strin
 	return runCommand(ctx, env, name, types.Command{Args: args})
 }
 
-// runCommand is like run. It takes Args and Input from c, and adds c.Env to the environment.
+// runCommand is like run. It takes Args, Input and NoWait from c, and adds c.Env to the environment.
 func runCommand(ctx context.Context, env types.Env, name string, c types.Command) (string, error) {
 	path, err := program(name)
 	if err != nil {
@@ -72,7 +72,7 @@ func runCommand(ctx context.Context, env types.Env, name string, c types.Command
 	var out strings.Builder
 	ended := make(chan error, 1)
 	p, err := env.Scope().Start(types.Command{
-		Path: path, Args: c.Args, Input: c.Input, Env: types.Override(types.Override(env.Environ(), "LC_ALL=C"), c.Env...), Dir: "/",
+		Path: path, Args: c.Args, Input: c.Input, NoWait: c.NoWait, Env: types.Override(types.Override(env.Environ(), "LC_ALL=C"), c.Env...), Dir: "/",
 		Output: func(line string) {
 			mu.Lock()
 			defer mu.Unlock()
