@@ -184,6 +184,10 @@ type Programs struct {
 	Lacks    []Lack
 	More     int // further lacks that are not listed
 
+	// Risks are apart from Lacks, which a coordinator of an earlier release reports as errors.
+	Risks  []Risk
+	AtRisk int // resources, including those that Risks has no room for
+
 	StartAtBoot []string // clustered services that the init system starts, whoever may own them
 }
 
@@ -192,4 +196,10 @@ type Lack struct {
 	Group, Resource string
 	Type            bool // its type is missing, so the cluster knows to avoid the node
 	Problem         string
+}
+
+// Risk says why a resource may fail to start on a node, or start late.
+type Risk struct {
+	Group, Resource string
+	Problem, Advice string
 }

@@ -77,7 +77,13 @@ func checkPrograms(f *Facts, out *findings) string {
 		if p.More > 0 {
 			out.fail(n.Name, "Fix the listed problems, and validate again.", "%s cannot start %s more.", n.Name, plural(p.More, "resource"))
 		}
-		if good := p.Checked - p.Deferred - len(p.Lacks) - p.More; good > 0 {
+		for _, r := range p.Risks {
+			out.warn(n.Name, r.Advice, "Resource %q of group %q is not ready to start on %s: %s.", r.Resource, r.Group, n.Name, r.Problem)
+		}
+		if more := p.AtRisk - len(p.Risks); more > 0 {
+			out.warn(n.Name, "Fix the listed problems, and validate again.", "%s is not ready for %s more.", n.Name, plural(more, "resource"))
+		}
+		if good := p.Checked - p.AtRisk - p.Deferred - len(p.Lacks) - p.More; good > 0 {
 			out.pass(n.Name, "%s has the types and programs of %s.", n.Name, plural(good, "resource"))
 		}
 		if p.Deferred > 0 {

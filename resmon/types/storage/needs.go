@@ -1,7 +1,10 @@
 package storage
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 
 	"clusd/internal/api/fileserver"
@@ -43,4 +46,23 @@ func neededPrograms(typeName string, p types.Properties) []string {
 		return []string{exporter}
 	}
 	return nil
+}
+
+// HasImage reports whether podman has a container image on this node. It pulls nothing.
+func HasImage(ctx context.Context, image string) (bool, error) {
+	podman, err := program("podman")
+	if err != nil {
+		return false, err
+	}
+	err = exec.CommandContext(ctx, podman, "image", "exists", "--", image).Run()
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		return true, nil
+	case errors.As(err, &exit) && exit.ExitCode() == 1:
+		return false, nil
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	}
+	return false, fmt.Errorf("podman image exists: %w", err)
 }

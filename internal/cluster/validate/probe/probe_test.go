@@ -177,6 +177,7 @@ func TestPrograms(t *testing.T) {
 	for name, text := range map[string]string{
 		"good": "#!/bin/sh -e\n", "crlf": "#!/bin/sh\r\n", "orphan": "#!/no/such/shell\n", "etc/init.d/old": "#!/bin/sh\n",
 		"sd/run/systemd/system/web.service": "[Unit]", "sd/lib/systemd/system/db@.service": "[Unit]", "sd/etc/systemd/system/off.service": "",
+		"etc/libvirt/qemu/web.xml": "<domain/>",
 	} {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(in(name)), 0o700), os.WriteFile(in(name), []byte(text), 0o700)); err != nil {
 			t.Fatal(err)
@@ -190,6 +191,12 @@ func TestPrograms(t *testing.T) {
 	}
 	service := func(name string) resource {
 		return resource{kind: "Generic Service", properties: types.Properties{"ServiceName": name}}
+	}
+	container := func(image string) resource {
+		return resource{kind: "Container", properties: types.Properties{"Image": image}}
+	}
+	guest := func(domain, file string) resource {
+		return resource{kind: "Virtual Machine", properties: types.Properties{"Domain": domain, "ConfigFile": file}}
 	}
 	const deferred = "deferred"
 	for _, c := range []struct {
@@ -217,6 +224,16 @@ func TestPrograms(t *testing.T) {
 		{service("db@main.service"), "sd", ""},
 		{service("off"), "sd", "masked"},
 		{service("old"), "sd", "not installed"},
+		{container("here"), "", ""},
+		{container("docker://here"), "", ""},
+		{container("localhost/app:1"), "", "risk: the image localhost/app:1 is missing, and cannot"},
+		{container("localhost:5000/app"), "", "would be pulled"},
+		{container("slow"), "", "risk: the image slow could not be checked"},
+		{container("oci-archive:" + in("disk/app.tar")), "", deferred},
+		{guest("web", ""), "", ""},
+		{guest("mail", ""), "", "risk: no definition of the guest mail"},
+		{guest("web", in("gone")), "", "gone does not exist"},
+		{guest("mail", in("disk/mail.xml")), "", deferred},
 	} {
 		disk := resource{properties: types.Properties{"MountPoint": in("disk") + "/"}, checkpoints: []string{in("synced")}}
 		m := newMachine([]resource{disk}, func(name string) (types.Info, error) {
@@ -226,11 +243,20 @@ func TestPrograms(t *testing.T) {
 			return types.Info{}, nil
 		})
 		m.root = in(c.root)
-		got, p := "", m.check([]resource{c.resource}, "1")
-		if p.Deferred > 0 {
+		m.hasImage = func(_ context.Context, name string) (bool, error) {
+			if name == "slow" {
+				return false, context.DeadlineExceeded
+			}
+			return name == "here", nil
+		}
+		got, p := "", m.check(t.Context(), []resource{c.resource}, "1")
+		switch {
+		case p.Deferred > 0:
 			got = deferred
-		} else if p.Lacks != nil {
+		case p.Lacks != nil:
 			got = p.Lacks[0].Problem
+		case p.Risks != nil:
+			got = "risk: " + p.Risks[0].Problem
 		}
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s %v: got %q, want %q", c.kind, c.properties, got, c.want)

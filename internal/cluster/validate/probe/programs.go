@@ -36,19 +36,27 @@ func (a *Agent) programs(ctx context.Context) (validate.Programs, error) {
 		return validate.Programs{}, err
 	}
 	m := newMachine(all, a.FindType)
-	return m.check(all, strconv.FormatUint(uint64(a.DB.NodeID()), 10)), nil
+	ctx, cancel := context.WithTimeout(ctx, jobTimeout*3/4) // answer even if podman hangs
+	defer cancel()
+	return m.check(ctx, all, strconv.FormatUint(uint64(a.DB.NodeID()), 10)), nil
 }
 
 // machine finds out whether this node has what resources need.
 type machine struct {
 	findType func(name string) (types.Info, error)
 	lacking  map[string]error // the results of findType
+	hasImage func(ctx context.Context, name string) (bool, error)
+	images   map[string]error // the results of askForImage
 	moving   map[string]bool  // mount points and checkpoints of all resources
-	root     string           // of the init system's files; tests change it
+	root     string           // of the system's files; tests change it
 }
 
 func newMachine(all []resource, findType func(string) (types.Info, error)) *machine {
-	m := &machine{findType: findType, lacking: map[string]error{}, moving: map[string]bool{}, root: "/"}
+	m := &machine{
+		findType: findType, lacking: map[string]error{},
+		hasImage: storage.HasImage, images: map[string]error{},
+		moving: map[string]bool{}, root: "/",
+	}
 	for i := range all {
 		r := &all[i]
 		paths := append([]string{r.properties.Text("MountPoint")}, r.checkpoints...)
@@ -64,7 +72,7 @@ func newMachine(all []resource, findType func(string) (types.Info, error)) *mach
 	return m
 }
 
-func (m *machine) check(all []resource, node string) (p validate.Programs) {
+func (m *machine) check(ctx context.Context, all []resource, node string) (p validate.Programs) {
 	p.StartAtBoot = m.startAtBoot(all)
 	for i := range all {
 		r := &all[i]
@@ -75,12 +83,17 @@ func (m *machine) check(all []resource, node string) (p validate.Programs) {
 		err := m.hasType(r.kind)
 		noType := err != nil
 		if !noType {
-			err = m.hasFiles(r)
+			err = m.hasFiles(ctx, r)
 		}
+		var risk *riskError
 		switch {
 		case err == nil:
 		case errors.Is(err, errMoves):
 			p.Deferred++
+		case errors.As(err, &risk):
+			if p.AtRisk++; p.AtRisk <= maxLacks {
+				p.Risks = append(p.Risks, validate.Risk{Group: shorten(r.group), Resource: shorten(r.name), Problem: shorten(risk.problem), Advice: shorten(risk.advice)})
+			}
 		case len(p.Lacks) == maxLacks:
 			p.More++
 		default:
@@ -105,7 +118,7 @@ func (m *machine) hasType(name string) error {
 }
 
 // hasFiles checks the programs and directories that a resource of a built-in type needs.
-func (m *machine) hasFiles(r *resource) error {
+func (m *machine) hasFiles(ctx context.Context, r *resource) error {
 	switch p := r.properties; strings.ToLower(r.kind) {
 	case "generic application":
 		args, err := types.SplitCommand(p.Text("CommandLine"))
@@ -125,6 +138,10 @@ func (m *machine) hasFiles(r *resource) error {
 		return m.executable(p.Text("ScriptFilepath"))
 	case "generic service":
 		return m.service(p.Text("ServiceName"))
+	case "container":
+		return m.image(ctx, p.Text("Image"))
+	case "virtual machine":
+		return m.guest(p)
 	}
 	return storage.CheckPrograms(r.kind, r.properties)
 }
