@@ -44,8 +44,10 @@ type container struct {
 	tool       tool
 	properties types.Properties
 	name       string
-	own        string      // podman filter for this resource's containers
-	outputKept atomic.Bool // keepOutput has run since the last start
+	own        string // podman filter for this resource's containers
+
+	outputDue    atomic.Bool                        // set by a start; cleared by keepOutput and by a stop
+	cancelOutput atomic.Pointer[context.CancelFunc] // interrupts keepOutput
 }
 
 func newContainer(env types.Env, r types.Resource) *steps {
@@ -138,12 +140,13 @@ const (
 // keepOutput saves the last output of a container that has ended, because the stop removes the
 // container with its log.
 func (c *container) keepOutput(ctx context.Context) {
-	ids := c.known(nil)
-	if len(ids) == 0 || c.outputKept.Swap(true) {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, outputTimeout)
 	defer cancel()
+	c.cancelOutput.Store(&cancel) // first, so that a stop either prevents or interrupts the read
+	ids := c.known(nil)
+	if len(ids) == 0 || !c.outputDue.Swap(false) {
+		return
+	}
 	args := append([]string{"--log-level=error", "logs", "--tail", strconv.Itoa(keptLines)}, ids...)
 	out, err := runCommand(ctx, c.env, "podman", types.Command{Args: args, NoWait: true})
 	if err != nil { // for example with --log-driver=none; out is then podman's complaint
@@ -194,7 +197,7 @@ func (c *container) start(ctx context.Context) error {
 	if err = c.tool.begin(); err != nil {
 		return err
 	}
-	c.outputKept.Store(false)
+	c.outputDue.Store(true)
 	image := c.properties.Text("Image")
 	if _, err = run(ctx, c.env, "podman", "image", "exists", image); err != nil {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
@@ -242,6 +245,10 @@ func (c *container) kill() {
 // stop has podman remove the containers, and kills the processes that podman has lost track of, as
 // it does when it is killed during a start.
 func (c *container) stop(ctx context.Context, force bool) error {
+	c.outputDue.Store(false)
+	if cancel := c.cancelOutput.Load(); cancel != nil { // podman logs may hold the container's lock
+		(*cancel)()
+	}
 	if force && c.removeKnown(ctx) {
 		return nil
 	}

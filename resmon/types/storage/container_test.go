@@ -126,5 +126,7 @@ func TestContainerLogHangs(t *testing.T) {
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "rm %s/reading && podman kill sleeper", dir)
 	awaitFile(t, dir+"/reading")
-	n.Run(resmon.Terminate, r, resmon.Stopped)
+	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
+		t.Errorf("it took a second attempt: %s", e.Reason)
+	}
 }
