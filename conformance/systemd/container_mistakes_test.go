@@ -21,7 +21,7 @@ func TestContainerMistakes(t *testing.T) {
 		"Command='/bin/busybox sleep 9999' Options='--network=none,-e A=b c,-v=/tmp:/data'")
 	says("clusctl resource set app Options='-p 80:80 --volume=/a:/b'", "-p=80:80,--volume=/a:/b")
 
-	says("clusctl validate -o json", "on "+m.Name+": the image localhost/busybox is missing")
+	says("clusctl validate -o json", "on NODE1: the image localhost/busybox is missing")
 	m.Must(t, imageScript)
 	says("clusctl validate", "present on every possible owner")
 
