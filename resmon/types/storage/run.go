@@ -77,7 +77,7 @@ func runCommand(ctx context.Context, env types.Env, name string, c types.Command
 			mu.Lock()
 			defer mu.Unlock()
 			if out.Len() < maxOutput {
-				out.WriteString(line + "\n")
+				out.WriteString(strings.TrimSuffix(line, "\n") + "\n") // with NoWait, a line keeps its end
 			}
 		},
 	}, func(how error) { ended <- how })
