@@ -128,7 +128,13 @@ func (a *app) awaitManifest(ctx context.Context, notes io.Writer, m *manifest.Ma
 		}
 		return done, err
 	})
-	return cmp.Or(err, exit.Classify(ctx, ctx.Err()), result)
+	if err = cmp.Or(err, exit.Classify(ctx, ctx.Err()), result); err != nil {
+		return err
+	}
+	for _, line := range w.Summary() {
+		fmt.Fprintln(notes, printable.String(line))
+	}
+	return nil
 }
 
 func (a *app) exportCommand() *cobra.Command {

@@ -26,6 +26,7 @@ type observation struct {
 	judge outcome.Confirmation
 	text  string // describes a group that has not reached its state
 	id    string
+	place string // a group's state and owner
 }
 
 // newObservation reduces a group or clone to one state. It matches if it has the declared state want
@@ -148,8 +149,23 @@ func observe(want *groupSpec, g *bulk.Group) observation {
 	}
 	matches := len(g.Resources) == 0 || !missing && (fold(state) == want.State || want.State == online && len(declared) > 0)
 	o := newObservation(want.State, matches && health.Steady(state), broken && health.Steady(state))
-	o.id, o.text = g.ID, text
+	o.id, o.text, o.place = g.ID, text, fmt.Sprintf("group %q is %s on %s", g.Name, state, g.Owner)
 	return o
+}
+
+// Summary describes the clones and groups after a successful wait. It counts those beyond
+// maxProblems.
+func (w *Waiter) Summary() (lines []string) {
+	for _, o := range w.ofClones {
+		lines = append(lines, o.text)
+	}
+	for _, key := range slices.Sorted(maps.Keys(w.seen)) {
+		lines = append(lines, w.seen[key].place)
+	}
+	if more := len(lines) - maxProblems; more > 0 {
+		return append(lines[:maxProblems], fmt.Sprintf("and %d more in their declared state", more))
+	}
+	return lines
 }
 
 // Err returns nil if the last poll found all groups in their declared states. Otherwise it describes
