@@ -163,7 +163,7 @@ fuzz-rpc: build ## call every method on three nodes with random arguments for TI
 soak: build deps witness-tools newest-postgresql pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
 	SOAK=$(or $(FOR),1) $(SUITE_TEST) -v -p 1 -parallel 2 -timeout 24h -skip '^TestGuests$$' $(PKG) 2>&1 | tee .cache/soak.log | \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
-test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD and the tutorial in QEMU guests (CASE=Tutorial, CASE=Cluster/regexp, CASE=Replicated/regexp)
+test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial and the guides in QEMU guests (CASE=Tutorial, CASE=Cluster/regexp, CASE=Replicated/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
 	$(MAKE) package ARCH=amd64 FORMATS=deb
 	conformance/vm/build-image .cache/vm dist/clusd_$(DEB_VERSION)_amd64.deb

@@ -3,6 +3,7 @@ package documents
 
 import (
 	"cmp"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +18,8 @@ import (
 //   - "console": the same, for the cluster that clusd dev starts.
 //   - "sh MACHINE": the whole block is one step, and its output is not checked.
 //   - "sh # REASON": the block is not run, for the given reason.
+//   - "yaml MACHINE" and "xml MACHINE": the step saves the block. Its first line is a comment that
+//     ends with "save as FILE".
 //
 // Markdown does not display the info string. A block can name its machine for the reader in a first
 // line that starts with "# on ".
@@ -26,13 +29,16 @@ type Step struct {
 	Section string // the title of the last heading of level 2
 
 	Endless bool // the page interrupts the command with "^C" after the expected output
+	Repeats bool // the block's first line tells the reader to "repeat until" the output appears
 
 	want string
 	any  bool
 }
 
 // parts matches a code block with steps, or a heading of level 2.
-var parts = regexp.MustCompile("(?ms)^```(console|sh \\w+)(?: (\\w+))?\n(?:# on [^\n]*\n)?(.*?)^```$|^## ([^\n]+)")
+var parts = regexp.MustCompile("(?ms)^```(console|(?:sh|yaml|xml) \\w+)(?: (\\w+))?\n((?:#|<!--) on [^\n]*\n)?(.*?)^```$|^## ([^\n]+)")
+
+var savedAs = regexp.MustCompile(`save as ([\w.]+)`)
 
 // Pages returns the paths of all pages below docs/ in a source tree, and then that of README.md.
 func Pages(root string) ([]string, error) {
@@ -55,14 +61,23 @@ func Read(page string) ([]Step, error) {
 	var steps []Step
 	section := ""
 	for _, m := range parts.FindAllStringSubmatch(string(text), -1) {
-		section = cmp.Or(m[4], section)
-		if machine, ok := strings.CutPrefix(m[1], "sh "); ok {
-			steps = append(steps, Step{Page: page, Section: section, Machine: machine, Command: "set -e\n" + m[3], any: true})
+		section = cmp.Or(m[5], section)
+		caption, body := m[3], m[4]
+		if language, machine, whole := strings.Cut(m[1], " "); whole {
+			if language != "sh" {
+				file := savedAs.FindStringSubmatch(caption)
+				if file == nil {
+					return nil, fmt.Errorf("%s: a block of %s in %q does not name its file", page, language, section)
+				}
+				body = fmt.Sprintf("cat >%s <<'END'\n%s%sEND\n", file[1], caption, body)
+			}
+			steps = append(steps, Step{Page: page, Section: section, Machine: machine, Command: "set -e\n" + body, any: true})
 			continue
 		}
-		for line := range strings.Lines(m[3]) {
+		for line := range strings.Lines(body) {
 			if command, ok := strings.CutPrefix(line, "$ "); ok {
-				steps = append(steps, Step{Page: page, Section: section, Machine: m[2], Command: command})
+				repeats := strings.Contains(caption, "repeat until")
+				steps = append(steps, Step{Page: page, Section: section, Machine: m[2], Command: command, Repeats: repeats})
 			} else if len(steps) > 0 {
 				steps[len(steps)-1].want += line
 			}

@@ -48,11 +48,11 @@ func TestBlocks(t *testing.T) {
 		}
 		return false
 	}
-	block := regexp.MustCompile("(?m)^```(sh|console)\\b ?(.*)$")
+	block := regexp.MustCompile("(?m)^```(sh|console|yaml|xml)\\b ?(.*)$")
 	for _, page := range pages(t) {
 		for _, m := range block.FindAllStringSubmatch(read(t, page), -1) {
 			switch where := m[2]; {
-			case where == "" && m[1] == "console", where != "" && typed(filepath.Base(page), where), strings.HasPrefix(where, "# ") && m[1] == "sh":
+			case where == "" && m[1] != "sh", where != "" && typed(filepath.Base(page), where), strings.HasPrefix(where, "# ") && m[1] == "sh":
 			default:
 				t.Errorf("%s: no test runs the block %s", page, m[0])
 			}

@@ -111,11 +111,11 @@ func (n *network) forward(from *port, packet []byte) {
 		return
 	}
 	destination := [6]byte(packet[4:])
-	multicast := destination[0]&1 != 0
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	_, known := n.ports[destination] // multicast and frames for a guest's own guest go to all ports
 	for mac, p := range n.ports {
-		if p == from || p.drops(kind) || !multicast && mac != destination {
+		if p == from || p.drops(kind) || known && mac != destination {
 			continue
 		}
 		select {

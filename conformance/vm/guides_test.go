@@ -1,0 +1,55 @@
+//go:build long
+
+package vm
+
+import (
+	"testing"
+	"time"
+
+	"clusd/conformance/documents"
+	"clusd/conformance/internal/reader"
+)
+
+// prerequisites gives node1 or node2 what the guides list: volumes, KVM, a watchdog, a guest's image
+// and a registry.
+const prerequisites = `
+vgcreate vg0 /dev/vdb
+for volume in app data vm1; do lvcreate --size 48M --name $volume vg0; done
+modprobe kvm_amd
+echo 'fence: {watchdog: /dev/watchdog}' >>/etc/clusd/clusd.yaml
+cp /opt/test/vm1.qcow2 ~reader
+mkdir -p /etc/containers/registries.conf.d
+printf '[[registry]]\nprefix = "docker.io"\nlocation = "192.0.2.20:80"\ninsecure = true\n' >/etc/containers/registries.conf.d/test.conf`
+
+// The guides work as they are displayed, one after the other on the tutorial's cluster. Each leaves
+// its group on node2. After node2 has lost its power, the reader sees the same results again.
+func testGuides(t *testing.T, r *tutorial) {
+	t.Helper()
+	parallel(t, r.nodes[:2], func(*guest) string { return prerequisites })
+	r.workstation.run(t, "systemd-run chroot /opt/test/registry /usr/sbin/nginx")
+	var results []documents.Step
+	for _, guide := range []struct{ name, page string }{
+		{"FileServer", "guides/file-server.md"},
+		{"Container", "guides/container.md"},
+		{"VirtualMachine", "guides/virtual-machine.md"},
+	} {
+		t.Run(guide.name, func(t *testing.T) {
+			steps := reader.Steps(t, guide.page)
+			r.Follow(t, steps...)
+			result := steps[len(steps)-1]
+			result.Repeats = true
+			results = append(results, result)
+		})
+	}
+	r.Await(t, "clusctl status", "…all is well…survives the loss of any one node…")
+	r.Await(t, "clusctl validate", "…checks: 0 failed…")
+	r.Await(t, "clusctl apply --dry-run $(printf -- '-f %s ' *.yaml)", "Nothing to do.")
+
+	owner, begun := r.nodes[1], time.Now()
+	owner.control(t, "stop")
+	owner.control(t, "system_reset")
+	r.Follow(t, results...)
+	owner.control(t, "cont")
+	owner.await(t, eventReady, begun)
+	r.Await(t, "clusctl status", "…all is well…survives the loss of any one node…")
+}
