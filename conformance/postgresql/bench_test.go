@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -55,7 +56,7 @@ const (
 )
 
 // BenchmarkBesidePatroni measures both databases under pgbench. Each has its default timing, and a
-// disk for each member. No connection uses TLS. It takes 90 s, and as much for each of ROUNDS rounds.
+// disk for each member. No connection uses TLS. Each of ROUNDS rounds takes about three minutes.
 func BenchmarkBesidePatroni(b *testing.B) {
 	rounds := number(b, "ROUNDS", 3)
 	c := form(b, options{timing: timing.Standard, onDisk: true})
@@ -79,17 +80,25 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	compare("switchover, seconds to the next commit", ours.switchover, theirs.switchover, "at most 0.5")
 	compare("old primary started, seconds to three members", ours.rejoin, theirs.rejoin, "at most 0.5")
 
-	var hung [2]string
-	var errs [2]error
-	var wg sync.WaitGroup
-	for i, db := range both { // both mostly wait
-		wg.Go(func() { hung[i], errs[i] = replaceHung(b.Context(), db) })
+	var hung [2][]float64
+	for range rounds {
+		var took [2]float64
+		var errs [2]error
+		var wg sync.WaitGroup
+		for i, db := range both { // both mostly wait
+			wg.Go(func() { took[i], errs[i] = replaceHung(b.Context(), db) })
+		}
+		wg.Wait()
+		c.check(errs[:]...)
+		hung[0], hung[1] = append(hung[0], took[0]), append(hung[1], took[1])
 	}
-	wg.Wait()
-	c.check(errs[:]...)
-	b.Logf("postmaster stopped, to the next commit of a new session: clusd %s, Patroni %s, target at most 30 s", hung[0], hung[1])
+	compare(fmt.Sprintf("postmaster stopped, seconds to a commit in a new session (+Inf is over %s)", hungLimit), hung[0], hung[1], "at most 30 s")
 	c.serve()
-	b.Logf("longest pause of commits when one of two standbys is lost: clusd %.2f s, target under 1 s", c.pauseWithoutStandby().Seconds())
+	var pauses []float64
+	for range rounds {
+		pauses = append(pauses, c.pauseWithoutStandby().Seconds())
+	}
+	b.Logf("one of two standbys lost, longest pause of commits in seconds: clusd %.2f %.2f, target under 1 s", median(pauses), pauses)
 	c.verify()
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(median(rates[0]), "tps")
@@ -114,23 +123,24 @@ func prepare(b *testing.B, db contender) (conditions string) {
 	return conditions
 }
 
-// replaceHung stops the primary's postmaster, and says when a new session commits again.
-func replaceHung(ctx context.Context, db contender) (string, error) {
+// replaceHung stops the primary's postmaster, and returns the seconds until a new session commits.
+// The result is infinite if none commits within hungLimit.
+func replaceHung(ctx context.Context, db contender) (float64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	db.startLoad(ctx, db.hosts(), benchRate)
 	primary, _, err := db.whole()
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	time.Sleep(calm)
 	began := time.Now()
 	if err = stopPostmaster(db.member(primary)); err != nil {
-		return "", err
+		return 0, err
 	}
-	result := fmt.Sprint("not within ", hungLimit)
+	result := math.Inf(1)
 	if db.probe(hungLimit, strings.Split(db.hosts(), ",")...) == nil {
-		result = fmt.Sprintf("%.1f s", time.Since(began).Seconds())
+		result = time.Since(began).Seconds()
 	}
 	return result, continueServer(db.member(primary))
 }
