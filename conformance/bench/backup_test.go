@@ -141,6 +141,9 @@ func timeBackups(b *testing.B, size int, file string, command func() *exec.Cmd, 
 	if err != nil {
 		b.Fatal(err)
 	}
+	slices.Sort(took)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(milliseconds(took[len(took)/2]), "median-ms")
 	b.ReportMetric(milliseconds(slices.Max(took)), "max-ms")
 	b.ReportMetric(float64(size)/(1<<20), "MiB-data")
 	b.ReportMetric(float64(info.Size())/(1<<20), "MiB-file")

@@ -331,13 +331,14 @@ func TestFailover(t *testing.T) {
 }
 
 // BenchmarkPostgreSQLFailover measures the time from the crash of the primary's node to a client's
-// next commit.
+// next commit. It reports the median.
 func BenchmarkPostgreSQLFailover(b *testing.B) {
 	for _, profile := range []string{"standard", "fast"} {
 		b.Run(profile, func(b *testing.B) {
 			c := start(b, nodes.Options{Timing: profile})
 			all := serve(b, c, postgres{c, readGuide(b, "guides/postgresql-pgsql.md")})
-			pg, total := all[0], time.Duration(0)
+			pg := all[0]
+			var took []time.Duration
 			for b.Loop() {
 				old, began := pg.primary, time.Now()
 				if err := old.Crash(); err != nil {
@@ -348,12 +349,13 @@ func BenchmarkPostgreSQLFailover(b *testing.B) {
 					b.Fatal(err)
 				}
 				b.Logf("%s crashed, and the next commit came after %.2f s", old, commit.End.Sub(began).Seconds())
-				total += commit.End.Sub(began)
+				took = append(took, commit.End.Sub(began))
 				c.WaitActive(b)
 				each(b, all, func(s *subject) error { return s.recover(b, old, false, began) })
 			}
+			slices.Sort(took)
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(total.Seconds()/float64(b.N), "s/failover")
+			b.ReportMetric(took[len(took)/2].Seconds(), "median-s")
 		})
 	}
 }

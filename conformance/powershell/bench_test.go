@@ -4,12 +4,14 @@ package powershell
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // BenchmarkPipelines reads 302 groups with 301 resources as a remote client. Each figure is the
-// first run in a new PowerShell. clusctl export reads the same objects, and is the peer.
+// median of runs that each start a new PowerShell. clusctl export reads the same objects, and is
+// the peer.
 func BenchmarkPipelines(b *testing.B) {
 	client := remoteClient(b)
 	manifest := "groups:\n"
@@ -36,7 +38,7 @@ func BenchmarkPipelines(b *testing.B) {
 		{"parameters", imported, "Get-ClusterResource | Get-ClusterParameter", 300},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			var total float64
+			var took []float64
 			for b.Loop() {
 				var ms float64
 				var objects int
@@ -44,9 +46,11 @@ func BenchmarkPipelines(b *testing.B) {
 				if _, err := fmt.Sscan(mustOutput(b, pwsh(b, client, script)), &ms, &objects); err != nil || objects < c.objects {
 					b.Fatalf("%d objects: %v", objects, err)
 				}
-				total += ms
+				took = append(took, ms)
 			}
-			b.ReportMetric(total/float64(b.N), "ms")
+			slices.Sort(took)
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(took[len(took)/2], "median-ms")
 		})
 	}
 }
