@@ -196,8 +196,8 @@ func (p *progress) advance() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.done++
-	const times = 20
-	if p.done != p.total && (p.total < times || p.done%(p.total/times) != 0) {
+	const times, fewSteps = 20, 100 // a short plan reports only its end
+	if p.done != p.total && (p.total < fewSteps || p.done%(p.total/times) != 0) {
 		return
 	}
 	spent := time.Since(p.began)
