@@ -12,11 +12,15 @@ import (
 // link is a pair of interfaces of two nodes on one network.
 type link struct{ own, peer *Interface }
 
+// links omits interfaces with equal addresses. Those are bridges of containers, which exist
+// separately on each node.
 func links(from, to *Node) (list []link) {
 	for i := range from.Interfaces {
 		for j := range to.Interfaces {
-			if from.Interfaces[i].Network == to.Interfaces[j].Network {
-				list = append(list, link{&from.Interfaces[i], &to.Interfaces[j]})
+			own, peer := &from.Interfaces[i], &to.Interfaces[j]
+			separate := from.ID != to.ID && len(own.Addresses) > 0 && slices.Equal(own.Addresses, peer.Addresses)
+			if own.Network == peer.Network && !separate {
+				list = append(list, link{own, peer})
 			}
 		}
 	}

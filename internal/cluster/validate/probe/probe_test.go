@@ -218,6 +218,7 @@ func TestPrograms(t *testing.T) {
 		{resource{kind: "generic script", properties: types.Properties{"scriptfilepath": in("gone")}}, "", "does not exist"},
 		{resource{kind: "Missing", owners: []string{"1"}}, "", "unknown resource type"},
 		{resource{kind: "Missing", owners: []string{"2"}}, "", ""},
+		{resource{kind: "Missing", group: "on a disk", cloneNodes: []string{"2", "3"}}, "", ""},
 		{service("old"), "", ""},
 		{service("web"), "", "init.d/web does not exist"},
 		{service("web"), "sd", ""},

@@ -74,9 +74,10 @@ func newMachine(all []resource, findType func(string) (types.Info, error)) *mach
 
 func (m *machine) check(ctx context.Context, all []resource, node string) (p validate.Programs) {
 	p.StartAtBoot = m.startAtBoot(all)
+	elsewhere := groupsWithoutInstance(all, node)
 	for i := range all {
 		r := &all[i]
-		if len(r.owners) > 0 && !slices.Contains(r.owners, node) {
+		if elsewhere[r.group] || len(r.owners) > 0 && !slices.Contains(r.owners, node) {
 			continue
 		}
 		p.Checked++

@@ -3,9 +3,13 @@ package probe
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
+	"strconv"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/clones"
+	"clusd/internal/cluster/clonestore"
 	"clusd/resmon/types"
 )
 
@@ -16,6 +20,7 @@ type resource struct {
 	owners         []string         // IDs of the possible owners; empty means all nodes
 	properties     types.Properties // the private properties that are strings or DWORDs
 	checkpoints    []string
+	cloneNodes     []string // for a primary role, the IDs of its clone's nodes; empty means all
 }
 
 // loadResources reads the resources of all groups.
@@ -77,5 +82,31 @@ func (r *resource) load(tx *registry.Tx) error {
 			r.properties[v.Name] = binary.LittleEndian.Uint32(v.Data)
 		}
 	}
-	return nil
+	return r.loadCloneNodes(tx)
+}
+
+func (r *resource) loadCloneNodes(tx *registry.Tx) error {
+	name := r.properties.Text(clones.RoleProperty)
+	if name == "" || !registry.SameName(r.kind, clones.RoleType) {
+		return nil
+	}
+	clone, err := clonestore.Find(tx, name)
+	if clone != nil {
+		for _, n := range clone.Nodes {
+			r.cloneNodes = append(r.cloneNodes, strconv.FormatUint(uint64(n), 10))
+		}
+	}
+	return err
+}
+
+// groupsWithoutInstance returns the groups that a node cannot run, because they have the primary
+// role of a clone of other nodes.
+func groupsWithoutInstance(all []resource, node string) map[string]bool {
+	groups := map[string]bool{}
+	for i := range all {
+		if r := &all[i]; len(r.cloneNodes) > 0 && !slices.Contains(r.cloneNodes, node) {
+			groups[r.group] = true
+		}
+	}
+	return groups
 }
