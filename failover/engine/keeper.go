@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/attribute"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/cluster/netmon"
 	"clusd/resmon/types"
 )
 
@@ -118,16 +118,17 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	roles, rolesErr := roleNodes(tx, live)
 	nodes, nodesErr := schema.Nodes(tx)
 	states, statesErr := tx.NodeStates()
-	addresses, addressesErr := nodeAddresses(tx, nodes)
+	nodes = slices.DeleteFunc(nodes, func(n schema.Node) bool {
+		_, at := c.On(n.ID)
+		return at < 0
+	})
+	addresses, addressesErr := netmon.ReplicationAddresses(tx, nodes)
 	names, floating, namesErr := clientNames(tx, live)
 	if err := errors.Join(namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
 	view, suffix := &types.CloneView{Record: record, Names: names, Addresses: floating}, strings.ToLower(c.Name)
 	for _, n := range nodes {
-		if _, at := c.On(n.ID); at < 0 {
-			continue
-		}
 		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}
 		if at := slices.IndexFunc(states, func(s registry.NodeState) bool { return s.Node == n.ID && s.Up }); at >= 0 {
 			all, err := rebootAttributes(tx, states[at].Incarnation)
@@ -222,33 +223,4 @@ func roleNodes(tx *registry.Tx, clone *failover.CloneLive) (map[uint32]bool, err
 		}
 	}
 	return nodes, nil
-}
-
-// nodeAddresses returns the IP addresses of each node: those of its replica of the database, and
-// then those of its interfaces.
-func nodeAddresses(tx *registry.Tx, nodes []schema.Node) (map[uint32][]string, error) {
-	members, membersErr := tx.Members()
-	interfaces, err := schema.NetworkInterfaces(tx)
-	if err = errors.Join(membersErr, err); err != nil {
-		return nil, err
-	}
-	all := map[uint32][]string{}
-	add := func(node uint32, a netip.Addr) {
-		if text := a.Unmap().String(); a.Zone() == "" && !slices.Contains(all[node], text) {
-			all[node] = append(all[node], text)
-		}
-	}
-	for _, n := range nodes {
-		for _, text := range members.Find(members.ReplicaOf(lease.NodeID(n.ID))).GetAddresses() {
-			if a, invalid := netip.ParseAddrPort(text); invalid == nil {
-				add(n.ID, a.Addr())
-			}
-		}
-	}
-	for _, i := range interfaces {
-		for _, a := range i.Addresses {
-			add(i.Node, a)
-		}
-	}
-	return all, nil
 }
