@@ -62,6 +62,13 @@ func (a *assessment) lacksRole(g *Group) bool {
 	})
 }
 
+// diskInUse reports whether the group's node has the primary of its disk. In a move, the primary
+// role is pending for as long as the disk's users take to stop, which is minutes for some guests.
+func (a *assessment) diskInUse(g *Group) bool {
+	primary := func(c DiskCopy) bool { return c.Node == g.Owner && c.runs() && c.Report.State == drbd.Primary }
+	return slices.ContainsFunc(a.Disks, func(d ReplicatedDisk) bool { return d.Name == g.Role && slices.ContainsFunc(d.Copies, primary) })
+}
+
 // judgeDisk returns the first problem that leaves a disk without its second copy, or nil.
 func (a *assessment) judgeDisk(d *ReplicatedDisk) (first *Problem) {
 	for _, node := range d.Missing {

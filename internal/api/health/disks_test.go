@@ -82,3 +82,16 @@ func TestOutlookOfDisk(t *testing.T) {
 		}
 	}
 }
+
+// A disk has its primary while a guest on it takes long to shut down.
+func TestSlowStopKeepsPrimary(t *testing.T) {
+	for want, state := range map[bool]drbd.State{false: drbd.Primary, true: drbd.UpToDate} {
+		s := disk(&drbd.Report{State: state, Connected: true}, &drbd.Report{State: drbd.UpToDate, Connected: true})
+		s.Disks[0].Copies[0].Promoted = false
+		g := &s.Groups[1]
+		g.State, g.Owner, g.Lacking, g.RolePending = "Pending", "N1", true, 2*roleGrace
+		if got := strings.Join(problemLines(Assess(*s)), ""); strings.Contains(got, "lacks its primary") != want {
+			t.Errorf("with a copy that is %s: %q", state, got)
+		}
+	}
+}

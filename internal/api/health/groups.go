@@ -116,7 +116,7 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 		p.Output = lines
 	case g.Lacking && g.State != "Pending":
 		return a.offline(g)
-	case g.RolePending > roleGrace:
+	case g.RolePending > roleGrace && !a.diskInUse(g):
 		return a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
 			join(": ", fmt.Sprintf("group %q has been Pending for more than %v, now on %s", g.Name, roleGrace, g.Owner), g.Waits), "")
 	default:
