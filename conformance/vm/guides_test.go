@@ -26,6 +26,7 @@ printf '[[registry]]\nprefix = "docker.io"\nlocation = "192.0.2.20:80"\ninsecure
 func testGuides(t *testing.T, r *tutorial) {
 	t.Helper()
 	parallel(t, r.nodes[:2], func(*guest) string { return prerequisites })
+	r.nodes[2].run(t, "rm /usr/sbin/smbd /sbin/drbdsetup") // the guides install them only on the others
 	r.workstation.run(t, "systemd-run chroot /opt/test/registry /usr/sbin/nginx")
 	var results []documents.Step
 	for _, guide := range []struct{ name, page string }{
@@ -42,7 +43,7 @@ func testGuides(t *testing.T, r *tutorial) {
 		})
 	}
 	r.Await(t, "clusctl status", "…all is well…survives the loss of any one node…")
-	r.Await(t, "clusctl validate", "…checks: 0 failed…")
+	r.Await(t, "clusctl validate", "…programs  pass…checks: 0 failed…")
 	r.Await(t, "clusctl apply --dry-run $(printf -- '-f %s ' *.yaml)", "Nothing to do.")
 
 	owner, begun := r.nodes[1], time.Now()
