@@ -11,14 +11,16 @@ import (
 )
 
 // prerequisites gives node1 or node2 what the guides list: volumes, KVM, a watchdog, a guest's image
-// and a registry.
+// and a registry. The monitor of QEMU 7.2 can stop reading libvirt's commands, apparently in a race
+// between its threads. The policy batch keeps them from preempting each other on the one CPU.
 const prerequisites = `
 vgcreate vg0 /dev/vdb
 for volume in app data vm1; do lvcreate --size 48M --name $volume vg0; done
 modprobe kvm_amd
 echo 'fence: {watchdog: /dev/watchdog}' >>/etc/clusd/clusd.yaml
 cp /opt/test/vm1.qcow2 ~reader
-mkdir -p /etc/containers/registries.conf.d
+mkdir -p /etc/containers/registries.conf.d /etc/systemd/system/libvirtd.service.d
+printf '[Service]\nCPUSchedulingPolicy=batch\n' >/etc/systemd/system/libvirtd.service.d/batch.conf
 printf '[[registry]]\nprefix = "docker.io"\nlocation = "192.0.2.20:80"\ninsecure = true\n' >/etc/containers/registries.conf.d/test.conf`
 
 // The guides work as they are displayed, one after the other on the tutorial's cluster. Each leaves
