@@ -138,6 +138,9 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 		ID: id, Name: c.Groups[id].Name, State: groupStateNames[l.State], Owner: nodeName(c, l.Owner), Maintenance: c.Groups[id].Maintenance,
 		Lacking: standing.Lacking, Providers: standing.Providers, Startable: standing.Startable, NoFailoverLeft: m.inspector.NoFailoverLeft(id),
 	}
+	if l.State == failover.GroupPending {
+		g.Pending = m.now - l.Since
+	}
 	if o := l.Outage; o != nil {
 		g.Outage = health.Outage{Cause: o.Reason, Outlook: o.Outlook(), Certain: o.State == failover.LinkDown}
 	}
@@ -153,8 +156,8 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 			g.Instance = clone.Name
 		} else if clone != nil && m.inspector.Expected(member) {
 			g.Role = clone.Name
-			if l.State == failover.GroupPending && live.State != failover.ResourceOnline {
-				g.RolePending = m.now - l.Since
+			if live.State != failover.ResourceOnline {
+				g.RolePending = g.Pending
 			}
 		}
 		if g.Lacking {

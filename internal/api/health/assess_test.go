@@ -136,6 +136,11 @@ var problemCases = []struct {
 		s.disconnect()
 		s.Nodes[1].State, s.Clones[0].Replicas[0].Unfit = "Paused", "paused"
 	}, []string{`node-paused warning +no-replica: node "N2" is Paused: clone "pg" has no replica that could take over (N2: paused, N3: its promotion score is negative); clusctl node resume N2$`}},
+	{"a slow start", func(s *Snapshot) { s.stop("Shop", "Pending").Pending = pendingGrace }, nil},
+	{
+		"a start hangs", func(s *Snapshot) { s.stop("Shop", "Pending").Pending = 2 * pendingGrace },
+		[]string{`group-offline critical: group "Shop" has been Pending for more than a minute`},
+	},
 	{"no primary", func(s *Snapshot) {
 		s.disconnect()
 		s.stop("DB", "Offline").Waits = "it waits for the instances to start"

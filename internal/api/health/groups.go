@@ -23,6 +23,9 @@ const (
 // roleGrace is how long a primary role may be pending before that is an outage.
 const roleGrace = 5 * time.Second
 
+// pendingGrace is the same for any other resource. Most starts and moves are quicker.
+const pendingGrace = time.Minute
+
 func (g *Group) object() Object    { return Object{ClassGroup, g.ID, g.Name} }
 func (r *Resource) object() Object { return Object{ClassResource, r.ID, r.Name} }
 
@@ -119,6 +122,9 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 	case g.RolePending > roleGrace && !a.diskInUse(g):
 		return a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
 			join(": ", fmt.Sprintf("group %q has been Pending for more than %v, now on %s", g.Name, roleGrace, g.Owner), g.Waits), "")
+	case g.Lacking && g.Instance == "" && g.Pending > pendingGrace:
+		return a.add(GroupOffline, g.object(), fmt.Sprintf("group %q has been Pending for more than a minute", g.Name),
+			join(": ", "it is now on "+g.Owner, g.Waits), "")
 	default:
 		return nil
 	}

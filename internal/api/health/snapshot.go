@@ -96,8 +96,9 @@ type Group struct {
 	Lacking bool
 	// Instance names the clone whose instance the group holds, and Role the one whose primary role.
 	Instance, Role string
-	// RolePending is how long the group has been Pending, if its primary role is not online.
-	RolePending time.Duration
+	// Pending is how long the group has been in that state. RolePending is the same, but only if its
+	// primary role is not online.
+	Pending, RolePending time.Duration
 
 	// The following say why a group that is Lacking or Failed does not start.
 	Waits     string   // the reason in words
