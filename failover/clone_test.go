@@ -198,6 +198,20 @@ func TestCloneDrain(t *testing.T) {
 	}
 }
 
+// A request to leave applies only to the incarnation that has made it.
+func TestLeaveOfEarlierIncarnation(t *testing.T) {
+	c := newCloneCase(t, false)
+	earlier := c.s.Live.Nodes[3].Incarnation
+	now := earlier + 100
+	c.step(Event{Kind: EventNodeUp, Node: 3, Incarnation: now})
+	for _, from := range []uint64{earlier, now} {
+		c.request(Request{Kind: RequestLeaveNode, Node: 3, From: from})
+		if stops := c.s.Live.Nodes[3].Vacate != nil; stops != (from == now) {
+			t.Errorf("after the request of incarnation %d, incarnation %d stops: %v", from, now, stops)
+		}
+	}
+}
+
 // In maintenance mode an administrator may have started the primary outside of the guardian's reach.
 func TestCloneMaintenance(t *testing.T) {
 	c := newCloneCase(t, false)

@@ -144,6 +144,8 @@ type Request struct {
 	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked and maintenance: the mode
 	Forget bool        `json:"forget,omitempty"` // RequestHoldGroup: abandon the deletion instead
 	Cause  string      `json:"cause,omitempty"`  // RequestFailResource: why, if clusd itself asks
+
+	From uint64 `json:"from,omitempty"` // the incarnation that has submitted it; 0 if unknown
 }
 
 // RequestKind is a kind of request.

@@ -31,7 +31,13 @@ func (s *State) cancelDrain(n uint32, _ *Request) answer {
 
 func (s *State) evictNode(n uint32, r *Request) answer { return s.leave(n, MoveEvict, r) }
 
-func (s *State) leaveNode(n uint32, r *Request) answer { return s.leave(n, MoveLeave, r) }
+func (s *State) leaveNode(n uint32, r *Request) answer {
+	// The request outlives a clusd that is killed while it stops. The next one must not stay empty.
+	if s.up(n) && r.From != 0 && r.From != s.Live.Nodes[n].Incarnation {
+		return plain(CodeOK, "the clusd that was stopping has ended")
+	}
+	return s.leave(n, MoveLeave, r)
+}
 
 func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 	if l := s.Live.Nodes[n]; l != nil {

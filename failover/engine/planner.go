@@ -281,6 +281,7 @@ func (p *planner) arrived(name string, data []byte) error {
 		if err := decode(name, data, r); err != nil {
 			return err
 		}
+		r.From = incarnationOf(name, requestsAt)
 		p.inputs = append(p.inputs, input{name: name, event: failover.Event{Kind: failover.EventRequest, Request: r}})
 	case strings.HasPrefix(name, eventsAt):
 		var r report
