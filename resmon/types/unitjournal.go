@@ -23,8 +23,8 @@ import (
 
 // Limits on copying the journal of a failed unit.
 const (
-	journalWait        = 500 * time.Millisecond // by which the report of a failure is delayed
-	journalSyncTimeout = 200 * time.Millisecond // for journald to catch up
+	journalWait        = 2 * time.Second        // by which the report of a failure is delayed
+	journalSyncTimeout = 500 * time.Millisecond // for journald to catch up
 	journalTimeout     = 10 * time.Second       // for the whole copy
 	maxJournalLines    = 50
 	maxJournalBytes    = 2 << 20 // of JSON
@@ -144,8 +144,10 @@ type unitRun struct {
 }
 
 func (p unitProperties) latestRun(started uint64) unitRun {
+	// systemd starts the first command before it records the time, so that command may log earlier.
+	const lead = uint64(time.Second / time.Microsecond)
 	run := unitRun{
-		unit: property[string](p, "Id"), since: max(started, p.time("InactiveExit")),
+		unit: property[string](p, "Id"), since: max(started+lead, p.time("InactiveExit")) - lead,
 		invocation: fmt.Sprintf("%x", property[[]byte](p, "InvocationID")),
 	}
 	if p.time("ExecMainStart") > run.since {

@@ -37,3 +37,14 @@ func FuzzJournalLines(f *testing.F) {
 		}
 	})
 }
+
+// A run includes what its first command logs before systemd records the start, but nothing from
+// before clusd's request.
+func TestRunBeginsBeforeItsTimestamp(t *testing.T) {
+	p := unitProperties{"InactiveExitTimestampMonotonic": uint64(9_000_000)}
+	for started, want := range map[uint64]uint64{0: 8_000_000, 8_990_000: 8_990_000} {
+		if got := p.latestRun(started).since; got != want {
+			t.Errorf("after a request at %d, the run begins at %d, want %d", started, got, want)
+		}
+	}
+}
