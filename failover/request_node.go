@@ -32,7 +32,8 @@ func (s *State) cancelDrain(n uint32, _ *Request) answer {
 func (s *State) evictNode(n uint32, r *Request) answer { return s.leave(n, MoveEvict, r) }
 
 func (s *State) leaveNode(n uint32, r *Request) answer {
-	// The request outlives a clusd that is killed while it stops. The next one must not stay empty.
+	// If clusd is killed while it stops, its request stays in the database. Applied after the
+	// restart, the request would keep all groups off the node.
 	if s.up(n) && r.From != 0 && r.From != s.Live.Nodes[n].Incarnation {
 		return plain(CodeOK, "the clusd that was stopping has ended")
 	}

@@ -58,7 +58,7 @@ type PeerView struct {
 	ID        uint32   `json:"id"` // of the node
 	Node      string   `json:"node"`
 	Name      string   `json:"name"`      // of the node, in its own letter case
-	Addresses []string `json:"addresses"` // IP addresses of the node; the first is the one that nodes use
+	Addresses []string `json:"addresses"` // IP addresses of the node; replication uses the first
 	Up        bool     `json:"up"`
 	// Role says that the primary role has been ordered to start on the node, and is not proved
 	// stopped.

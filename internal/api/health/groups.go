@@ -23,7 +23,7 @@ const (
 // roleGrace is how long a primary role may be pending before that is an outage.
 const roleGrace = 5 * time.Second
 
-// pendingGrace is the same for any other resource. Most starts and moves are quicker.
+// pendingGrace is how long a group may take to start or move before that is an outage.
 const pendingGrace = time.Minute
 
 func (g *Group) object() Object    { return Object{ClassGroup, g.ID, g.Name} }
