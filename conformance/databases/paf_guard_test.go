@@ -5,6 +5,7 @@ package databases
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,9 @@ func TestPAFRefusesLossySwitchover(t *testing.T) {
 	c := p.cluster
 	each(t, all, func(s *subject) error {
 		old, began := s.primary, time.Now()
-		err := nodes.Each(s.standbys, func(n *nodes.Node) error { return n.Host.Drop("tcp sport 5432 ip saddr != 127.0.0.1") })
+		// s.standbys leaves out a standby that has only just started.
+		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *nodes.Node) bool { return n == old })
+		err := nodes.Each(others, func(n *nodes.Node) error { return n.Host.Drop("tcp sport 5432 ip saddr != 127.0.0.1") })
 		if err != nil {
 			return err
 		}
@@ -36,7 +39,7 @@ func TestPAFRefusesLossySwitchover(t *testing.T) {
 		if err = s.resumesOn(t, old, began); err != nil {
 			return err
 		}
-		if out, _ := c.shell(old, "clusctl resource logs paf-"+s.standbys[0].Name+"; clusctl resource logs paf-"+s.standbys[1].Name); !strings.Contains(out, "Did not receive the shutdown checkpoint") {
+		if out, _ := c.shell(old, "clusctl resource logs paf-"+others[0].Name+"; clusctl resource logs paf-"+others[1].Name); !strings.Contains(out, "Did not receive the shutdown checkpoint") {
 			return fmt.Errorf("the agent's check has not run:\n%s", out)
 		}
 		if rows, failed := p.query(old, "SELECT count(*) FROM late"); rows != "1000" {
