@@ -180,6 +180,19 @@ func TestSlotsOnStandbys(t *testing.T) {
 	}
 }
 
+// WAL that cannot be sent to a lost standby does not keep another standby from taking over.
+func TestSwitchoverWithUnsentWAL(t *testing.T) {
+	c := start(t, options{})
+	_, standbys := c.roles()
+	next, lost := standbys[0], standbys[1]
+	c.hang(lost, "walreceiver")
+	c.check(c.query(floating, "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 20 << 20))"), lost.Service.PowerOff())
+	c.must("clone", "switchover", name, next.Name, "--yes", "--wait")
+	c.commit()
+	c.check(lost.Service.Start())
+	c.verify()
+}
+
 // A rewind replays from a checkpoint that lies far more than wal_keep_size before the fork.
 func TestRewindUnderLoad(t *testing.T) {
 	c := start(t, options{}, parameters("wal_keep_size=0", "max_wal_size=1GB"))

@@ -239,12 +239,17 @@ func (d directory) runningServer() uint64 {
 	text, _ := d.read("postmaster.pid") // without it, no server runs
 	first, _, _ := strings.Cut(text, "\n")
 	pid := number(strings.TrimPrefix(first, "-")) // negative in single-user mode
-	theirs, theirErr := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
-	ours, ourErr := os.Stat(d.path)
-	if theirErr != nil || ourErr != nil || !os.SameFile(theirs, ours) {
+	if !d.usedBy(pid) {
 		return 0
 	}
 	return pid
+}
+
+// usedBy reports whether a process works in the directory, as all processes of its server do.
+func (d directory) usedBy(pid uint64) bool {
+	theirs, theirErr := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
+	ours, ourErr := os.Stat(d.path)
+	return theirErr == nil && ourErr == nil && os.SameFile(theirs, ours)
 }
 
 // checkMovable refuses a directory that a copy could not replace.

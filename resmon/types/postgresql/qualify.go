@@ -51,7 +51,7 @@ func (s *supervisor) qualify(ctx context.Context) (map[postgres.Member]postgres.
 		case v.Promote && own.LSN < s.record.Final && s.expects(s.record.Primary.Node) && time.Since(began) < askTime:
 		case v.Promote:
 			return all, nil
-		case v.Awaited != nil && s.isRecordedStandby() && s.expectsAll(v.Awaited) && time.Since(began) < answerTime:
+		case v.Awaited != nil && s.isRecordedStandby() && s.expectsEnough(v.Awaited) && time.Since(began) < answerTime:
 		case why != "":
 			return nil, objection(why)
 		case own.LSN > reached:
@@ -78,8 +78,11 @@ func (s *supervisor) expects(node string) bool {
 	return peer.Up && !answered && !slices.Contains([]postgres.State{postgres.Empty, postgres.Copying, postgres.Rewinding}, r.State)
 }
 
-func (s *supervisor) expectsAll(members []postgres.Member) bool {
-	return !slices.ContainsFunc(members, func(m postgres.Member) bool { return !s.expects(m.Node) })
+// expectsEnough reports whether positions may yet arrive that allow a verdict. The position of a
+// primary that has shut down cleanly replaces those of the awaited standbys.
+func (s *supervisor) expectsEnough(awaited []postgres.Member) bool {
+	return s.record.Final != 0 && s.expects(s.record.Primary.Node) ||
+		!slices.ContainsFunc(awaited, func(m postgres.Member) bool { return !s.expects(m.Node) })
 }
 
 // requalify is qualify for the recorded primary. It first hears the members that could show that

@@ -23,6 +23,9 @@ const (
 	// The phases of a shutdown have these limits; see stopLimit.
 	sessionsTime   = 5 * time.Second
 	checkpointTime = 20 * time.Second
+	// sendersTime is how long a shutdown may wait in sendersPhase before its streams are ended.
+	sendersTime  = 3 * time.Second
+	sendersPhase = "a session, a stream or an earlier checkpoint"
 	// killTime is how long killed processes may take to exit before the role goes on without them.
 	killTime = 3 * time.Second
 	// stopTime limits a clean shutdown. Killing the server afterwards loses nothing.
@@ -144,6 +147,9 @@ func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
 		if time.Since(since) >= limit {
 			return fmt.Errorf("it has waited %v for %s", limit, phase)
 		}
+		if phase == sendersPhase && time.Since(since) >= sendersTime {
+			s.endSenders()
+		}
 	}
 	return v.end()
 }
@@ -161,7 +167,7 @@ func (s *supervisor) stopLimit(v *server) (phase string, limit time.Duration) {
 	case state == "shutting down":
 		return "its checkpoint", stopTime
 	case v.promoted && replicated:
-		return "a session, a stream or an earlier checkpoint", sessionsTime
+		return sendersPhase, sessionsTime
 	}
 	return "a session, a stream or a checkpoint", checkpointTime
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
@@ -110,6 +112,19 @@ func (s *supervisor) policeStreams(ctx context.Context) error {
 	}
 	s.findings.set(postgres.ForeignStream, detail, "change its cluster_name and application_name")
 	return errors.Join(errs...)
+}
+
+// endSenders ends the streams of a primary that is shutting down, and so answers no query. The
+// sender for a lost standby holds up the shutdown checkpoint once its socket is full. Without that
+// checkpoint, no other standby could take over. They fetch it when the server runs as a standby.
+//
+// A sender needs a second signal if it blocks while it reports the first to its standby.
+func (s *supervisor) endSenders() {
+	for _, st := range s.leader.streams {
+		if pid := number(st.pid); s.dir.usedBy(pid) {
+			_ = unix.Kill(int(pid), unix.SIGTERM) // it may have ended
+		}
+	}
 }
 
 // expose retires a name.
