@@ -60,6 +60,8 @@ func Main(m *testing.M, registry func() (*types.Registry, error)) {
 		err = errors.New("these tests need root to create namespaces")
 	case os.Getenv(inside) == "":
 		os.Exit(reexec())
+	case mode == "-test.fuzzworker": // its parent has set the namespaces up
+		os.Exit(m.Run())
 	default:
 		if err = setUpNamespaces(); err == nil {
 			os.Exit(m.Run())
