@@ -155,6 +155,7 @@ type server struct {
 	promoted bool         // it was told to promote itself
 	raised   bool         // it runs with higher limits than the configuration has
 	blind    bool         // it answers no query before its promotion
+	outdated bool         // it has yet to be told that its configuration has changed
 	replayed postgres.LSN // how far it has said that it has got as a standby
 
 	stopping  atomic.Bool           // it was told to shut down
@@ -173,8 +174,18 @@ func (v *server) end() error {
 }
 
 // reload has the server read its configuration, if there is one.
-func (v *server) reload() {
+func (v *server) reload(d directory) {
 	if v != nil {
+		v.outdated = true
+		v.sendReload(d)
+	}
+}
+
+// sendReload signals a server whose configuration is outdated. The signal would kill a postmaster
+// that has not written its lock file yet, so a later call sends it then.
+func (v *server) sendReload(d directory) {
+	if v != nil && v.outdated && (v.answered || d.runningServer() != 0) {
+		v.outdated = false
 		v.Signal(unix.SIGHUP)
 	}
 }

@@ -234,6 +234,7 @@ func (s *supervisor) signalPromotion() error {
 	if s.dir.runningServer() == 0 {
 		return nil
 	}
+	s.server.sendReload(s.dir)
 	err := s.dir.write("promote", "")
 	s.server.Signal(unix.SIGUSR1)
 	return err

@@ -277,6 +277,7 @@ func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
 	written := settings + stored + s.config.replicationPassword + s.certificate.withKey + r.ruleFault
 	thorough = thorough || s.written == "" || r != s.applied && r.needsEdit(access)
 	if written == s.written && !thorough {
+		s.server.sendReload(s.dir)
 		return nil
 	}
 	s.written = ""
@@ -291,7 +292,7 @@ func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
 			err = errors.Join(err, s.dir.edit(mainFile, withInclude))
 		}
 	}
-	if s.server.reload(); err == nil {
+	if s.server.reload(s.dir); err == nil {
 		s.written, s.stored = written, stored
 	}
 	return err
