@@ -160,7 +160,8 @@ func (c *cluster) checkReplicas(ctx context.Context) error {
 
 // checkEqual returns an error that names the first key in which two trees differ.
 func checkEqual(a, b *client.Tree) error {
-	if a.Path != b.Path || len(a.Keys) != len(b.Keys) || !reflect.DeepEqual(a.Values, b.Values) {
+	same := func(x, y client.Value) bool { return reflect.DeepEqual(x, y) }
+	if a.Path != b.Path || len(a.Keys) != len(b.Keys) || !slices.EqualFunc(a.Values, b.Values, same) {
 		return fmt.Errorf("the key %q differs", a.Path)
 	}
 	for i := range a.Keys {
