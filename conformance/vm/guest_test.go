@@ -74,6 +74,7 @@ type hardware struct {
 	// the fixed timeouts of clusd and systemd on a busy host too.
 	slowdown float64
 	kernel   string // further kernel parameters
+	created  time.Time
 }
 
 func newHardware(t *testing.T, disk string, slowdown float64) hardware {
@@ -84,12 +85,17 @@ func newHardware(t *testing.T, disk string, slowdown float64) hardware {
 	}
 	h := hardware{
 		image: image, dir: t.TempDir(), logs: filepath.Join(image, "logs", filepath.Base(t.Name())),
-		network: &network{ports: map[[6]byte]*port{}}, disk: disk, slowdown: slowdown,
+		network: &network{ports: map[[6]byte]*port{}}, disk: disk, slowdown: slowdown, created: time.Now(),
 	}
 	host(t, "rm", "-rf", h.logs)
 	host(t, "mkdir", "-p", h.logs)
 	t.Logf("logs are in %s; root shells are at the sockets %s/*.shell", h.logs, h.dir)
 	return h
+}
+
+// now returns the time on the guests' clocks, which fall behind the host's.
+func (h hardware) now() time.Time {
+	return h.created.Add(time.Duration(float64(time.Since(h.created)) / h.slowdown))
 }
 
 // saveJournals copies the journal of each guest that answers into the directory logs.
@@ -123,6 +129,7 @@ func (h hardware) boot(t *testing.T, name string, number byte, options ...string
 		"-append", "console=ttyS0 loglevel=5 net.ifnames=0 mitigations=off no_timer_check cryptomgr.notests "+
 			"norandmaps "+ // QEMU can reuse the translation of a library that is always at the same address
 			"systemd.show_status=no systemd.debug_shell=ttyS1 systemd.hostname="+name+" systemd.setenv=ADDRESS="+address+" "+h.kernel,
+		"-rtc", "base="+h.now().UTC().Format("2006-01-02T15:04:05"),
 		"-drive", "if=virtio,format=qcow2,cache=unsafe,file="+file("disk"),
 		"-serial", "file:"+filepath.Join(h.logs, name+".console"),
 		"-serial", "unix:"+file("shell")+",server=on,wait=off",
