@@ -100,9 +100,9 @@ func checkService(p Properties) error {
 		return fmt.Errorf("property ServiceName: %q is not the name of a systemd unit or of a script in /etc/init.d", name)
 	}
 	if suffix := path.Ext(name); suffix != "" && slices.Contains([]string{
-		".socket", ".target", ".timer", ".mount", ".automount", ".slice", ".scope", ".path", ".swap", ".device",
+		".socket", ".target", ".mount", ".automount", ".slice", ".scope", ".path", ".swap", ".device",
 	}, suffix) {
-		return fmt.Errorf("property ServiceName: %q is not a service unit", name)
+		return fmt.Errorf("property ServiceName: %q is not a service unit or a timer", name)
 	}
 	if instead := runOutside[strings.TrimSuffix(name, ".service")]; instead != "" {
 		return fmt.Errorf("property ServiceName: the workloads of %s survive when it is killed, and could run on two nodes: run it on every node, and use resources of type %s",

@@ -40,6 +40,7 @@ func TestValidate(t *testing.T) {
 		{"Generic Service", Properties{"ServiceName": "getty@tty1.service"}, ""},
 		{"Generic Service", Properties{"ServiceName": "../x"}, "not the name"},
 		{"Generic Service", Properties{"ServiceName": "x.socket"}, "not a service unit"},
+		{"Generic Service", Properties{"ServiceName": "report.timer"}, ""},
 		{"Generic Service", Properties{"ServiceName": "docker"}, "of type Container"},
 		{"Generic Service", Properties{"ServiceName": "libvirtd.service"}, "of type Virtual Machine"},
 		{"Generic Service", Properties{"ServiceName": "docker-registry"}, ""},
