@@ -19,7 +19,7 @@ import (
 const (
 	Format         = 1  // of the archive; Encode produces it
 	RecordFormat   = 1  // of the records in the snapshot
-	CommandVersion = 11 // of the cluster that wrote the records
+	CommandVersion = 12 // of the cluster that wrote the records
 )
 
 // Extension ends the name of an archive.

@@ -55,7 +55,12 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = DatabaseVersion
+const CommandVersion = RoutineVersion
+
+// RoutineVersion is the first version whose nodes check their standby resources, and wait for work
+// outside of a resource's processes. The other features of the same release share the number. See
+// AllKnow.
+const RoutineVersion = 12
 
 // DatabaseVersion is the first version whose nodes back up PostgreSQL, and obey its properties for
 // TLS, access rules and the WAL directory. See AllKnow.
