@@ -128,7 +128,7 @@ const (
 	Failed     // an online resource failed and was terminated; see Proved
 	Failing    // sent before that Terminate; Failed follows, except for an instance with Clone.Notify
 	Progress   // a pending command is not stuck
-	StatusText // Text and StatusInformation have changed
+	StatusText // Text, StatusInformation or Facts have changed
 	// A host died or was killed; see Reason. Failed events for its online resources follow.
 	// Resource is "".
 	HostLost
@@ -159,6 +159,10 @@ type Event struct {
 	// For OnlineFailed, Failing and Failed: the guardian stopped the resource or refused its start,
 	// so the failure is not the resource's.
 	Blameless bool
+
+	// Facts accompanies StatusText and the result of a command. It is nil if there are none. A
+	// StatusText follows if the result has overtaken a change.
+	Facts *types.Facts
 
 	Published         Properties
 	StatusInformation uint64 // bits of the property of that name

@@ -160,7 +160,9 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 			}
 		}
 	}
-	if s.GetText() != slot.text || s.GetInformation() != slot.information {
+	if s.GetText() != slot.text || s.GetInformation() != slot.information || s.GetFacts() != slot.facts {
+		slot.facts = s.GetFacts()
+		event.Facts = pb.ToFacts(slot.facts)
 		slot.text, slot.information = s.GetText(), s.GetInformation()
 		event.Kind, event.Text = StatusText, s.GetText()
 		m.events.add(event)

@@ -54,6 +54,7 @@ type slot struct {
 	cleanStopEnd time.Time                 // latest end of the guardian's clean stop
 
 	text        string
+	facts       string     // as in pb.State
 	public      Properties // the last Published properties
 	publicBy    uint64     // number of the Online that published them
 	information uint64
@@ -153,6 +154,7 @@ func (s *slot) finish(c Command, e Event) {
 	if e.Kind == Onlined || strings.HasPrefix(s.text, types.CutShort) {
 		e.Text, e.StatusInformation = s.text, s.information
 	}
+	e.Facts = pb.ToFacts(s.facts)
 	s.answer = e
 	s.m.events.add(e)
 }

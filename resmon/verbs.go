@@ -314,6 +314,7 @@ func (s *slot) close(ctx context.Context) {
 	h := s.host
 	s.host, s.alone = nil, false
 	s.text, s.information = "", 0
+	s.facts = ""
 	m.mu.Unlock()
 	if h != nil {
 		s.leave(ctx, h)
@@ -479,6 +480,7 @@ func (m *Monitor) adoptOne(h *host, st *pb.State) {
 	s.suspect = s.alone // the real culprit is unknown by now
 	s.number, s.last = st.GetNumber(), st.GetNumber()
 	s.text, s.information = st.GetText(), st.GetInformation()
+	s.facts = st.GetFacts()
 	s.dirty = st.GetPhase() != pb.Phase_IDLE
 	// A failed resource is PENDING while it is being stopped. The exit of the last clusd
 	// interrupted that stop.
@@ -488,7 +490,10 @@ func (m *Monitor) adoptOne(h *host, st *pb.State) {
 	if s.online {
 		s.answer = Event{Kind: Onlined, Number: s.number, Resource: s.id, Host: h.process}
 		// The status may have changed while no clusd was listening.
-		m.events.add(Event{Kind: StatusText, Number: s.number, Resource: s.id, Host: h.process, Text: s.text, StatusInformation: s.information})
+		m.events.add(Event{
+			Kind: StatusText, Number: s.number, Resource: s.id, Host: h.process, Text: s.text, StatusInformation: s.information,
+			Facts: pb.ToFacts(s.facts),
+		})
 	}
 	if failed {
 		s.fail(st.GetReason())

@@ -147,6 +147,8 @@ type Status struct {
 	Host        int    `json:"host,omitempty"`        // MonitorProcessId
 	Text        string `json:"text,omitempty"`        // ResourceSpecificStatus
 	Information uint64 `json:"information,omitempty"` // StatusInformation
+
+	Facts *types.Facts `json:"facts,omitempty"` // nil if there are none
 }
 
 // ViewStatus reads the reported status of a resource. It returns nil if there is none.

@@ -124,7 +124,7 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 }
 
 func (x *executor) status(ev resmon.Event) Status {
-	return Status{Node: x.e.node, Incarnation: x.inc, Host: ev.Host, Text: ev.Text, Information: ev.StatusInformation}
+	return Status{Node: x.e.node, Incarnation: x.inc, Host: ev.Host, Text: ev.Text, Information: ev.StatusInformation, Facts: ev.Facts}
 }
 
 // signs reports changes in the readiness signals and the embedded failure of a resource.

@@ -53,6 +53,8 @@ type resource struct {
 	input        []byte                  // input of the last Online or Offline
 	public       types.Properties        // published since the last Online began; copied on write
 	publicBy     uint64                  // the number of that Online
+	facts        types.Facts
+	applied      types.Properties // those that the instance uses while it is online
 	text         string
 	cut          bool // text describes an interrupted command
 	bits         uint64
@@ -141,6 +143,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	if !on { // another node or a client may have changed the properties that the last run published
 		r.public, r.publicBy = nil, number
 		r.last.clear()
+		r.applied = spec.Properties
 	}
 	r.mu.Unlock()
 	if on {
@@ -373,6 +376,8 @@ func (r *resource) prove(ctx context.Context) error {
 // setIdle records that no part of the resource is running. r.mu is held.
 func (r *resource) setIdle() {
 	r.phase, r.reason, r.suspended = pb.Phase_IDLE, "", false
+	r.facts.Troubles = nil
+	r.facts.Pending = nil
 	r.changed()
 }
 
@@ -402,6 +407,7 @@ func (r *resource) typeActive(ctx context.Context) (bool, error) {
 // configure applies a new configuration. Poll settings apply at once, as does everything else if
 // the type can reload. Otherwise the change waits for the next Online.
 func (r *resource) configure(ctx context.Context, spec types.Resource) error {
+	defer r.notePending()
 	if !r.respecify(spec) {
 		return nil
 	}
@@ -424,6 +430,7 @@ func (r *resource) configure(ctx context.Context, spec types.Resource) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.applied = spec.Properties
 	r.renew = !reflect.DeepEqual(spec, r.spec)
 	return nil
 }
@@ -478,6 +485,7 @@ func (r *resource) state() *pb.State {
 	return &pb.State{
 		Id: r.id, Number: r.number, Phase: r.phase, Reason: r.reason, Text: r.text, Information: r.bits,
 		Progress: r.progress, ProgressText: r.progressText, Hung: r.hung, Published: pb.FromProperties(r.public), PublishedBy: r.publicBy,
+		Facts: pb.FromFacts(r.facts),
 	}
 }
 

@@ -1084,6 +1084,7 @@ type State struct {
 	Resource      *Resource              `protobuf:"bytes,11,opt,name=resource,proto3" json:"resource,omitempty"`                           // only sent before settled
 	Published     []*Property            `protobuf:"bytes,12,rep,name=published,proto3" json:"published,omitempty"`                         // all read-only properties set since the last Online began
 	PublishedBy   uint64                 `protobuf:"varint,13,opt,name=published_by,json=publishedBy,proto3" json:"published_by,omitempty"` // the number of that Online
+	Facts         string                 `protobuf:"bytes,14,opt,name=facts,proto3" json:"facts,omitempty"`                                 // types.Facts as JSON; "" if there are none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1207,6 +1208,13 @@ func (x *State) GetPublishedBy() uint64 {
 		return x.PublishedBy
 	}
 	return 0
+}
+
+func (x *State) GetFacts() string {
+	if x != nil {
+		return x.Facts
+	}
+	return ""
 }
 
 type StopAllRequest struct {
@@ -1444,7 +1452,7 @@ const file_pb_host_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x10\n" +
 	"\x03out\x18\x02 \x01(\fR\x03out\"\"\n" +
 	"\fWatchRequest\x12\x12\n" +
-	"\x04beat\x18\x01 \x01(\x03R\x04beat\"\x92\x03\n" +
+	"\x04beat\x18\x01 \x01(\x03R\x04beat\"\xa8\x03\n" +
 	"\x05State\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12#\n" +
@@ -1459,7 +1467,8 @@ const file_pb_host_proto_rawDesc = "" +
 	" \x01(\bR\asettled\x12,\n" +
 	"\bresource\x18\v \x01(\v2\x10.resmon.ResourceR\bresource\x12.\n" +
 	"\tpublished\x18\f \x03(\v2\x10.resmon.PropertyR\tpublished\x12!\n" +
-	"\fpublished_by\x18\r \x01(\x04R\vpublishedBy\"(\n" +
+	"\fpublished_by\x18\r \x01(\x04R\vpublishedBy\x12\x14\n" +
+	"\x05facts\x18\x0e \x01(\tR\x05facts\"(\n" +
 	"\x0eStopAllRequest\x12\x16\n" +
 	"\x06spared\x18\x01 \x03(\tR\x06spared\":\n" +
 	"\rStopAllResult\x12)\n" +

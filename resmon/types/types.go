@@ -103,6 +103,8 @@ type Property struct {
 	Required bool // a resource without it cannot come online
 	ReadOnly bool // set by the type only
 	Lines    bool // a text that may have line breaks
+	// Immediate means that a change needs no restart, although the instance does not reload it.
+	Immediate bool
 }
 
 // Info describes a resource type.

@@ -1,0 +1,68 @@
+package types
+
+// Facts is what is known about a resource on the node that runs it. The host passes the facts to
+// clusd. A value is never modified once it has been passed on.
+type Facts struct {
+	// Troubles holds the lasting faults by subject. A stop ends them.
+	Troubles map[string]Trouble `json:"troubles,omitempty"`
+	// Work is nil until the type has judged the resource.
+	Work *Work `json:"work,omitempty"`
+	// RestartWish means that the service itself asks to be restarted whenever it fails.
+	RestartWish bool `json:"restartWish,omitempty"`
+	// Pending names the changed properties that take effect only at the next start.
+	Pending []string `json:"pending,omitempty"`
+}
+
+// Trouble is a lasting fault of a resource that stays online. It is always a finding.
+type Trouble struct {
+	Kind   TroubleKind `json:"kind"`
+	Text   string      `json:"text"`             // the cause; it has no figures that keep changing
+	Advice string      `json:"advice,omitempty"` // the next step
+}
+
+// TroubleKind says what a Trouble means for clients.
+type TroubleKind string
+
+// The kinds of trouble.
+const (
+	CannotServe TroubleKind = "cannot-serve" // clients get no service
+	InDanger    TroubleKind = "in-danger"    // it serves, but may stop or could not start again
+	CannotCheck TroubleKind = "cannot-check" // its health is unknown, which is no failure
+)
+
+// Work says whether the work of a resource can outlive its processes.
+type Work struct {
+	Outside bool   `json:"outside,omitempty"`
+	Reason  string `json:"reason"`
+}
+
+// FactKeeper is an Env that passes facts on to clusd.
+type FactKeeper interface {
+	// SetTrouble replaces the trouble of a subject, such as "guest". The zero Trouble ends it.
+	SetTrouble(subject string, t Trouble)
+	// SetWork sets Facts.Work.
+	SetWork(w Work)
+	// SetRestartWish sets Facts.RestartWish.
+	SetRestartWish(wish bool)
+}
+
+// SetTrouble calls env.SetTrouble, if env is a FactKeeper.
+func SetTrouble(env Env, subject string, t Trouble) {
+	if keeper, ok := env.(FactKeeper); ok {
+		keeper.SetTrouble(subject, t)
+	}
+}
+
+// SetWork calls env.SetWork, if env is a FactKeeper.
+func SetWork(env Env, w Work) {
+	if keeper, ok := env.(FactKeeper); ok {
+		keeper.SetWork(w)
+	}
+}
+
+// SetRestartWish calls env.SetRestartWish, if env is a FactKeeper.
+func SetRestartWish(env Env, wish bool) {
+	if keeper, ok := env.(FactKeeper); ok {
+		keeper.SetRestartWish(wish)
+	}
+}
