@@ -108,7 +108,7 @@ func TestCheckpoints(t *testing.T) {
 	if err := os.Symlink("/etc/passwd", pathOn(owner, dir)+"/link"); err != nil {
 		t.Fatal(err)
 	}
-	if err := add(addFile, dir+"/link"); err == nil || !strings.Contains(err.Error(), "neither file nor directory") {
+	if err := add(addFile, dir+"/link"); err == nil || !strings.Contains(err.Error(), "is a symbolic link") {
 		t.Errorf("a symbolic link as a checkpoint: %v", err)
 	}
 }

@@ -48,6 +48,7 @@ type Monitor struct {
 	db      *clusdb.DB
 	local   func(func(tx *registry.Tx) error) error                    // db.Local
 	sync    func(ctx context.Context, at string, was, is []file) error // syncFiles
+	allKnow func(version uint32) bool                                  // db.AllKnow
 	log     zerolog.Logger
 	storing context.Context // cancelled when nothing more may be stored
 	tooLate context.CancelFunc
@@ -96,7 +97,8 @@ type follower struct {
 // call Run.
 func New(m engine.Monitor, db *clusdb.DB, log zerolog.Logger) *Monitor {
 	f := &Monitor{
-		Monitor: m, db: db, local: db.Local, sync: syncFiles, log: log, at: map[string]*follower{}, restoring: map[string]bool{}, lastStatus: map[string]status{},
+		Monitor: m, db: db, local: db.Local, sync: syncFiles, allKnow: db.AllKnow, log: log,
+		at: map[string]*follower{}, restoring: map[string]bool{}, lastStatus: map[string]status{},
 		held: map[string][]resmon.Event{}, settled: make(chan string), out: make(chan resmon.Event), own: make(chan resmon.Event), done: make(chan struct{}),
 	}
 	f.storing, f.tooLate = context.WithCancel(context.Background())
@@ -373,9 +375,9 @@ func (m *Monitor) changes(ctx context.Context, f *follower, restored, last bool)
 		if !whole && time.Now().Before(f.stamps[path].next) {
 			continue
 		}
-		files, is, err := scan(path, whole)
+		files, is, err := m.storable(path, whole)
 		if err == nil && !whole && is.metaHash != f.stamps[path].metaHash {
-			files, is, err = scan(path, true)
+			files, is, err = m.storable(path, true)
 		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
@@ -567,7 +569,7 @@ func (m *Monitor) Control(ctx context.Context, r resmon.ControlRequest) (out []b
 	if r.Code != CheckCode {
 		return m.Monitor.Control(ctx, r)
 	}
-	if _, _, err := scan(registry.DecodeSZ(r.In), true); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if _, _, err := m.storable(registry.DecodeSZ(r.In), true); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return registry.EncodeSZ(err.Error()), 0, nil
 	}
 	return registry.EncodeSZ(""), 0, nil

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -287,7 +288,7 @@ func TestStatusKept(t *testing.T) {
 	n.run.Say(id, 0x300)
 	n.status(func(e resmon.Event) bool { return e.StatusInformation == 0x300 })
 	n.name(filepath.Dir(n.file))
-	n.must(os.Symlink("conf", n.file)) // a link cannot be stored
+	n.must(syscall.Mkfifo(n.file, 0o600)) // a pipe cannot be stored
 	n.ask(resmon.Configure)
 	if e := n.status(func(e resmon.Event) bool { return e.Text != "" }); !strings.HasPrefix(e.Text, "checkpoint not taken: ") || e.StatusInformation != 0x300 {
 		t.Errorf("%+v", e)

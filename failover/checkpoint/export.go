@@ -30,10 +30,16 @@ func Export(ctx context.Context, tx *registry.Tx, resource, dir string) (written
 	if err != nil {
 		return nil, missing, err
 	}
+	root, err := os.OpenRoot(dir) // an earlier checkpoint may have put a link on the way to a later one
+	if err != nil {
+		return nil, missing, err
+	}
+	defer root.Close() //nolint:errcheck // what was written is synced
 	for _, c := range list {
-		to := path.Join(dir, path.Clean(c.path)) // Clean removes ".." from an absolute path
+		below := path.Clean("/" + c.path) // Clean removes ".." from an absolute path
+		to := path.Join(dir, below)
 		c.owners.here(c.files)
-		if err = os.MkdirAll(path.Dir(to), 0o700); err == nil {
+		if err = root.MkdirAll(path.Join(".", path.Dir(below)), 0o700); err == nil {
 			err = restore(ctx, to, c.files)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -26,12 +27,12 @@ const (
 	maxBytes = 1_000_000 // of names and contents together
 )
 
-// file is a file or directory of a checkpoint.
+// file is a file, directory or symbolic link of a checkpoint.
 type file struct {
 	Name     string // relative to the checkpoint path; "." is the path itself
 	Mode     fs.FileMode
 	UID, GID int
-	Data     []byte
+	Data     []byte // of a link: its target
 	label    string // of SELinux; stored apart, because most files share one
 }
 
@@ -107,7 +108,10 @@ func scan(at string, whole bool) (list []file, is stamp, err error) {
 	size := 0
 	err = walk(dir, base, func(found *os.File, info fs.FileInfo) (err error) {
 		s, ok := info.Sys().(*syscall.Stat_t)
-		if kind := info.Mode().Type(); kind != 0 && kind != fs.ModeDir || !ok {
+		switch kind := info.Mode().Type(); {
+		case kind == fs.ModeSymlink && found.Name() == at: // the files that were meant would not be stored
+			return fmt.Errorf("%s is a symbolic link: use the path of its target, or the directory that contains it", at)
+		case kind != 0 && kind != fs.ModeDir && kind != fs.ModeSymlink || !ok:
 			return fmt.Errorf("%s is neither file nor directory (%s): a checkpoint cannot include it", found.Name(), info.Mode())
 		}
 		if whole && len(aclsOf(found)) > 0 { // setting an ACL changes ctime, so polling notices it
@@ -124,7 +128,12 @@ func scan(at string, whole bool) (list []file, is stamp, err error) {
 			size += int(min(s.Size, maxBytes+1))
 		}
 		if whole && !info.IsDir() && size <= maxBytes {
-			if f.Data, err = read(found, s.Size); err != nil {
+			if f.isLink() {
+				f.Data, err = readLink(found)
+			} else {
+				f.Data, err = read(found, s.Size)
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -256,6 +265,9 @@ var errStopped = errors.New("stopped before all files were restored")
 // missing directory appears atomically, and files that already match are left alone. After ctx
 // ends, no further file is touched.
 func restore(ctx context.Context, at string, want []file) error {
+	if i := slices.IndexFunc(want, func(f file) bool { return !filepath.IsLocal(f.Name) }); i >= 0 {
+		return fmt.Errorf("restore %s: the stored name %q is outside of it", at, want[i].Name)
+	}
 	p, err := open(at)
 	if err != nil {
 		return err
@@ -450,7 +462,7 @@ func prune(ctx context.Context, at string, want []file) error {
 	return err
 }
 
-// put writes one file or creates one directory. The parent must exist, and the caller must sync it.
+// put writes one file, link or directory. The parent must exist, and the caller must sync it.
 func put(at string, f file) error {
 	p, err := open(at)
 	if err != nil {
@@ -467,19 +479,28 @@ func put(at string, f file) error {
 	if err = p.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	w, err := p.OpenFile(fresh, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
+	if f.isLink() {
+		err = f.createLink(p, at, fresh)
+	} else {
+		err = f.create(p, fresh)
 	}
-	_, err = w.Write(f.Data)
-	err = errors.Join(err, f.own(w), w.Sync(), w.Close())
 	if err == nil {
 		err = p.Rename(fresh, p.name)
 	}
 	if err != nil {
-		return errors.Join(err, p.Remove(fresh))
+		return errors.Join(err, p.RemoveAll(fresh))
 	}
 	return nil
+}
+
+// create writes the file under an unused name.
+func (f *file) create(p place, name string) error {
+	w, err := p.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(f.Data)
+	return errors.Join(err, f.own(w), w.Sync(), w.Close())
 }
 
 // own sets the owner, mode and label of an open file or directory, and removes inherited ACLs.

@@ -54,6 +54,8 @@ func tree(t *testing.T, dir string) (list []string) {
 		if info.Mode().IsRegular() {
 			b, rerr := os.ReadFile(at)
 			text, err = string(b), rerr
+		} else if info.Mode().Type() == fs.ModeSymlink {
+			text, err = os.Readlink(at)
 		}
 		s := info.Sys().(*syscall.Stat_t)
 		list = append(list, fmt.Sprintf("%s %s %d:%d %q", strings.TrimPrefix(at, dir), info.Mode(), s.Uid, s.Gid, text))
@@ -81,8 +83,8 @@ func TestRestore(t *testing.T) { testRestore(t, os.Getuid(), os.Getgid()) }
 func testRestore(t *testing.T, uid, gid int) {
 	t.Helper()
 	one, two := t.TempDir(), t.TempDir()
-	lay(t, one, map[string]string{"app/conf": "first", "app/empty": "", "app/sub/deep": "x", "app/none/": "", "app.conf": "single"})
-	if err := errors.Join(os.Chown(one+"/app/conf", uid, gid), os.Chown(one+"/app/sub", uid, -1)); err != nil {
+	lay(t, one, map[string]string{"app/conf": "first", "app/empty": "", "app/sub/deep": "x", "app/none/": "", "app/way@": "../beside", "app.conf": "single"})
+	if err := errors.Join(os.Chown(one+"/app/conf", uid, gid), os.Chown(one+"/app/sub", uid, -1), os.Lchown(one+"/app/way", uid, gid)); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(os.Chmod(one+"/app/conf", 0o600|fs.ModeSetuid), os.Chmod(one+"/app/sub", 0o710)); err != nil {
@@ -179,7 +181,7 @@ func TestRestoreAtOnce(t *testing.T) {
 func TestRefused(t *testing.T) {
 	dir := t.TempDir()
 	lay(t, dir, map[string]string{
-		"real/conf": "x", "alias@": "real", "file@": "real/conf", "in/link@": "/etc/passwd", "large/a": strings.Repeat("x", maxBytes),
+		"real/conf": "x", "alias@": "real", "file@": "real/conf", "large/a": strings.Repeat("x", maxBytes),
 		"fits": strings.Repeat("x", maxBytes-1),
 	})
 	if err := syscall.Mkfifo(dir+"/real/pipe", 0o600); err != nil {
@@ -189,7 +191,7 @@ func TestRefused(t *testing.T) {
 		lay(t, dir, map[string]string{fmt.Sprintf("many/%d", i): ""})
 	}
 	for path, want := range map[string]string{
-		"/alias/conf": "symbolic link leads to", "/file": "neither file nor directory", "/in": "link is neither file nor directory",
+		"/alias/conf": "symbolic link leads to", "/file": "is a symbolic link: use the path of its target",
 		"/real": "pipe is neither file nor directory", "/large": "more than 1000000 bytes", "/many": "more than 1000 files",
 		"/none/../real": "plain absolute path", "/gone/conf": "the directory of",
 	} {

@@ -31,7 +31,7 @@ func labelOf(f *os.File) string {
 // or if the mount has one label for all files. The file then keeps the label that the node gave it.
 func (f *file) setLabel(w *os.File) {
 	if f.label != "" {
-		_ = unix.Fsetxattr(int(w.Fd()), labelAttribute, []byte(f.label), 0)
+		_ = unix.Setxattr(procPath(w), labelAttribute, []byte(f.label), 0)
 	}
 }
 

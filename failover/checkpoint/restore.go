@@ -112,7 +112,8 @@ func (m *Monitor) restore(ctx context.Context, f *follower) error {
 // loses reports whether replacing here with stored would lose the contents of any file.
 func loses(here, stored []file) bool {
 	return slices.ContainsFunc(here, func(f file) bool {
-		return len(f.Data) > 0 && !slices.ContainsFunc(stored, func(s file) bool { return s.Name == f.Name && bytes.Equal(s.Data, f.Data) })
+		same := func(s file) bool { return s.Name == f.Name && s.isLink() == f.isLink() && bytes.Equal(s.Data, f.Data) }
+		return len(f.Data) > 0 && !slices.ContainsFunc(stored, same)
 	})
 }
 
@@ -139,6 +140,6 @@ func (m *Monitor) preserve(ctx context.Context, id string, c *contents, files []
 func emptied(now, stored []file) bool {
 	return slices.ContainsFunc(stored, func(f file) bool {
 		i := slices.IndexFunc(now, func(n file) bool { return n.Name == f.Name })
-		return i >= 0 && len(now[i].Data) == 0 && len(f.Data) > 0
+		return i >= 0 && now[i].Mode.Type() == f.Mode.Type() && len(now[i].Data) == 0 && len(f.Data) > 0
 	})
 }

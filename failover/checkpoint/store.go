@@ -233,6 +233,9 @@ func write(tx *registry.Tx, id string, node uint32, list []contents, holder uint
 }
 
 func (c *contents) write(tx *registry.Tx, key registry.KeyID, seal cipher.AEAD, id string, node uint32) error {
+	if slices.ContainsFunc(c.files, file.isLink) {
+		tx.Requires(linksVersion)
+	}
 	if c.files != nil {
 		var plain bytes.Buffer
 		if err := gob.NewEncoder(&plain).Encode(stored{c.files, c.owners, labelsOf(c.files)}); err != nil {
@@ -288,7 +291,7 @@ func (m *Monitor) commit(ctx context.Context, update updater, change func(*regis
 	inc, _ := m.db.RunLease()
 	for {
 		err := update(ctx, registry.Who{Call: caller}, change)
-		for _, final := range []error{nil, registry.ErrNotFound, registry.ErrKeyDeleted, registry.ErrTooLarge, clusdb.ErrNoSpace, clusdb.ErrClosed} {
+		for _, final := range []error{nil, registry.ErrNotFound, registry.ErrKeyDeleted, registry.ErrTooLarge, clusdb.ErrNoSpace, clusdb.ErrClosed, clusdb.ErrOldNodes} {
 			if errors.Is(err, final) {
 				return err
 			}
