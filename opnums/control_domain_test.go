@@ -91,6 +91,7 @@ func TestPropertiesStored(t *testing.T) {
 	wantStatus(t, "all that there are, as they are", set(0x0140005e, all...), 0)
 	wantStatus(t, "monitor, by default", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), win32.ErrResourcePropertiesStored)
 	wantStatus(t, "monitor, by default again", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), 0)
+	wantStatus(t, "health check", set(0x01400086, proplist.One("HealthCheck", proplist.SyntaxSZ, registry.EncodeSZ("80"))), 0)
 	for _, p := range []proplist.Property{ // with a schema and without
 		proplist.One("StartupParameters", proplist.SyntaxSZ, registry.EncodeSZ("x")), proplist.One("Anything", proplist.SyntaxDWord, dword(1)),
 	} {

@@ -39,7 +39,7 @@ func builtIn(name string) (types.Info, bool) {
 
 // identity returns a digest of the properties that say what a resource runs, or "" for a type that
 // only the cluster can have started. Of a built-in type, only the declared properties that clients
-// can set count.
+// can set count, except for those that apply to a running resource.
 func identity(typeName string, p resmon.Properties) string {
 	info, known := builtIn(typeName)
 	if info.Contained {
@@ -47,7 +47,7 @@ func identity(typeName string, p resmon.Properties) string {
 	}
 	counted := resmon.Properties{"": registry.FoldName(typeName)}
 	for name, value := range p {
-		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && strings.EqualFold(d.Name, name) }) {
+		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && !d.Immediate && strings.EqualFold(d.Name, name) }) {
 			counted[strings.ToLower(name)] = value
 		}
 	}

@@ -249,6 +249,9 @@ func TestIdentity(t *testing.T) {
 		counts         bool
 	}{
 		{"Generic Application", "CommandLine", false},
+		{"Generic Service", "ServiceName", true},
+		{"Generic Service", "HealthCheck", false},
+		{"Container", "HealthCheckStartTime", false},
 		{"IP Address", "address", true},
 		{"IP Address", "DhcpAddress", false},
 		{machine, "Domain", true},

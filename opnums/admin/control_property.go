@@ -292,7 +292,14 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	if x.class != schema.ClassResource {
 		return nil, nil
 	}
-	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(restypes.Find(x.kind).Secrets, a.Name) }) // they apply at once
+	facts := restypes.Find(x.kind)
+	var info engine.TypeInfo
+	if facts.BuiltIn {
+		info, _ = x.engine.FindType(x.kind) // without it, every change counts
+	}
+	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { // these apply at once
+		return contains(facts.Secrets, a.Name) || info.IsImmediate(a.Name)
+	})
 	changes, err := p.ChangesAtNextStart(s, list)
 	if !changes || err != nil {
 		return nil, err

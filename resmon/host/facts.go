@@ -20,6 +20,11 @@ func (r *resource) SetTrouble(subject string, t types.Trouble) {
 	t.Advice = clip(r.hide.remove(t.Advice))
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.storeTrouble(subject, t)
+}
+
+// storeTrouble is SetTrouble for a text without passwords. r.mu is held.
+func (r *resource) storeTrouble(subject string, t types.Trouble) {
 	if r.phase == pb.Phase_IDLE || r.facts.Troubles[subject] == t {
 		return
 	}

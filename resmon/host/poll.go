@@ -87,6 +87,7 @@ func slot(now, interval time.Duration, id string) time.Duration {
 // plan schedules the next poll of a resource, in place of any other. owed, unless 0, is the due time
 // of an IsAlive that has not run yet and must not be postponed. r.mu is held.
 func (p *poller) plan(r *resource, owed time.Duration) {
+	r.planHealthCheck()
 	r.schedule++
 	looks, is := r.intervals()
 	if r.checkOwed && r.polled() {

@@ -65,6 +65,7 @@ type resource struct {
 	checkOwed    bool   // maintenance has ended, and no IsAlive has begun since
 	round        uint64 // incremented to cancel scheduled polls and ignore the results of running ones
 	schedule     uint64 // incremented to replace the scheduled poll; a running one still counts
+	health       health
 
 	suspended bool
 	external  bool   // the last Online succeeded and left no process that a suspension could freeze
@@ -122,6 +123,9 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 	case number <= r.floor:
 		return nil, nil, errTerminated // a later Terminate has overtaken this command
 	}
+	if r.phase == pb.Phase_ON { // an orderly stop, after which the service may be another
+		r.health.judge.Forget()
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	r.phase, r.cancel, r.reason, r.progress, r.progressText, r.input = pb.Phase_PENDING, cancel, "", 0, "", in
 	r.bits &^= types.SignsOfLife
@@ -129,6 +133,7 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 		r.text, r.cut = "", false
 	}
 	r.round++
+	r.planHealthCheck()
 	return ctx, func() { cancel(nil) }, nil
 }
 
@@ -186,6 +191,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 		return err
 	}
 	r.phase, r.number, r.checkOwed = pb.Phase_ON, number, false
+	r.health.judge.Start(time.Now())
 	r.server.poller.plan(r, 0)
 	r.changed()
 	return nil
@@ -294,6 +300,7 @@ func (r *resource) terminate(ctx context.Context, number uint64) error {
 	pending := r.cancel != nil
 	r.phase = pb.Phase_PENDING
 	r.round++
+	r.planHealthCheck()
 	r.mu.Unlock()
 	if pending {
 		if err := r.endInterrupted(ctx); err != nil {
@@ -360,6 +367,9 @@ func (r *resource) lockTurn(ctx context.Context) error {
 
 // prove makes the resource IDLE if no part of it is running.
 func (r *resource) prove(ctx context.Context) error {
+	if err := r.endHealthCheck(ctx); err != nil {
+		return err
+	}
 	active, err := r.active(ctx)
 	switch {
 	case err != nil:
@@ -447,7 +457,8 @@ func (r *resource) respecify(spec types.Resource) bool {
 			!reflect.DeepEqual(kind.Properties, was.Properties)
 		r.info, spec.Properties = kind.Info, kind.Adapt(spec.Properties)
 	}
-	r.renew = r.renew || spec.Type != r.spec.Type || !reflect.DeepEqual(spec.Properties, r.spec.Properties) || spec.NetworkName != r.spec.NetworkName ||
+	changed := !reflect.DeepEqual(r.info.WithoutImmediate(spec.Properties), r.info.WithoutImmediate(r.spec.Properties))
+	r.renew = r.renew || spec.Type != r.spec.Type || changed || spec.NetworkName != r.spec.NetworkName ||
 		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks) ||
 		!reflect.DeepEqual(spec.Clone, r.spec.Clone)
 	if spec.Maintenance != r.spec.Maintenance {

@@ -44,6 +44,10 @@ func TestValidate(t *testing.T) {
 		{"Generic Service", Properties{"ServiceName": "docker"}, "of type Container"},
 		{"Generic Service", Properties{"ServiceName": "libvirtd.service"}, "of type Virtual Machine"},
 		{"Generic Service", Properties{"ServiceName": "docker-registry"}, ""},
+		{"Generic Service", Properties{"HealthCheck": "http://127.0.0.1/"}, ""},
+		{"Generic Service", Properties{"healthcheck": "curl x"}, "property HealthCheck: give a URL"},
+		{"Generic Application", Properties{"HealthCheck": "/bin/x 'a"}, "quote"},
+		{"Generic Script", Properties{"HealthCheck": "yes"}, ""},
 		{"Generic Script", Properties{"ScriptFilepath": "x"}, "absolute"},
 		{"Physical Disk", Properties{"DiskIdType": "x"}, ""},
 	} {

@@ -171,7 +171,7 @@ func (r *Registry) Validate(name string, properties Properties) error {
 	if err != nil {
 		return nil //nolint:nilerr // another node may have the type
 	}
-	if err = k.Validate(properties); err != nil {
+	if err = cmp.Or(k.Validate(properties), k.checkNewHealthCheck(properties)); err != nil {
 		return err
 	}
 	if strict, ok := k.Code.(newValueChecker); ok {
@@ -249,6 +249,18 @@ func (i Info) Adapt(properties Properties) Properties {
 		return properties
 	}
 	return adapted
+}
+
+// IsImmediate reports whether the type has an Immediate property of that name.
+func (i Info) IsImmediate(name string) bool {
+	return slices.ContainsFunc(i.Properties, func(p Property) bool { return p.Immediate && strings.EqualFold(p.Name, name) })
+}
+
+// WithoutImmediate returns a copy of the properties that an instance reads when it is opened.
+func (i Info) WithoutImmediate(properties Properties) Properties {
+	rest := cloned(properties)
+	maps.DeleteFunc(rest, func(name string, _ any) bool { return i.IsImmediate(name) })
+	return rest
 }
 
 func cloned(p Properties) Properties {

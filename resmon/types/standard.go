@@ -10,13 +10,13 @@ const genericService = "Generic Service"
 // Generic returns the types of this package.
 func Generic() []Kind {
 	kinds := []Kind{
-		{Code: application{}, Info: Info{Name: "Generic Application", Contained: true, Suspendable: true, Check: checkApplication, Properties: []Property{
+		{Code: application{}, Info: WithHealthCheck(Info{Name: "Generic Application", Contained: true, Suspendable: true, Check: checkApplication, Properties: []Property{
 			Must("CommandLine"), Text("CurrentDirectory"), YesNo("InteractWithDesktop"), YesNo("UseNetworkName"), List("Environment"),
-		}}},
-		{Code: service{}, Info: Info{Name: genericService, Check: checkService, Properties: []Property{
+		}})},
+		{Code: service{}, Info: WithHealthCheck(Info{Name: genericService, Check: checkService, Properties: []Property{
 			Must("ServiceName"), Text("StartupParameters"), YesNo("UseNetworkName"),
 			{Name: AllowSuspend, Format: DWORD, Default: suspendIfSafe, Max: suspendIfSafe},
-		}}},
+		}})},
 		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath"), YesNo(AllowSuspend)}}},
 	}
 	for i := range kinds {

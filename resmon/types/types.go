@@ -123,6 +123,8 @@ type Info struct {
 	// Promotable says that the instances of a clone of this type can be promoted, and Notifies that
 	// they act on notices.
 	Promotable, Notifies bool
+	// HealthChecked says that the host acts on the property HealthCheck. See WithHealthCheck.
+	HealthChecked bool
 
 	// Unique lists the sets of properties that identify an instance of an OCF agent.
 	Unique [][]string

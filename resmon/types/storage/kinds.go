@@ -54,9 +54,9 @@ func Kinds() []types.Kind {
 		{Code: stepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: lacks("virsh"), Check: checkMachine, Properties: []types.Property{
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"), number("OfflineAction", shutDown, forceOff),
 		}}},
-		{Code: containerType{newContainer}, Info: types.Info{Name: "Container", Unavailable: lacks("podman"), Check: checkContainer, Properties: []types.Property{
+		{Code: containerType{newContainer}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: lacks("podman"), Check: checkContainer, Properties: []types.Property{
 			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
-		}}},
+		}})},
 	}
 	for name, why := range windowsOnlyTypes() {
 		kinds = append(kinds, types.Kind{Code: absent(name + " " + why), Info: types.Info{Name: name, Unavailable: name + " " + why}})

@@ -1,0 +1,254 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/resmon/internal/healthcheck"
+	"clusd/resmon/pb"
+	"clusd/resmon/types"
+)
+
+// healthSubject is the subject of the health check's trouble.
+const healthSubject = "health check"
+
+// health is the state of a resource's health check. The check has its own goroutine, so that a slow
+// answer delays no poll.
+type health struct {
+	check  string // the value of HealthCheck that judge knows
+	judge  healthcheck.Judge
+	latest *checker // or nil
+}
+
+// checker makes the attempts of one check during one round of polls.
+type checker struct {
+	r      *resource
+	check  string
+	round  uint64
+	port   *healthcheck.Port
+	shown  types.TroubleKind // of the trouble that it has set
+	ctx    context.Context
+	cancel context.CancelFunc
+	done   chan struct{} // closed when it and all earlier checkers have ended
+}
+
+// planHealthCheck starts, replaces or cancels the checker, as the state of the resource requires.
+// r.mu is held.
+func (r *resource) planHealthCheck() {
+	h := &r.health
+	check, _ := r.info.HealthCheckOf(r.spec.Properties)
+	old := h.latest
+	if old != nil && old.current() && check == old.check {
+		return
+	}
+	if old != nil {
+		old.cancel()
+	}
+	if check != h.check {
+		h.judge.Forget()
+	}
+	if check != h.check || r.spec.Maintenance {
+		r.storeTrouble(healthSubject, types.Trouble{})
+	}
+	if h.check = check; check == "" || !r.polled() {
+		return
+	}
+	h.judge.Interrupt()
+	c := &checker{r: r, check: check, round: r.round, port: &healthcheck.Port{}, done: make(chan struct{})}
+	if old != nil && old.check == check {
+		c.port = old.port
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	h.latest = c
+	go func() {
+		defer close(c.done)
+		if old != nil {
+			<-old.done
+		}
+		c.run()
+	}()
+}
+
+// endHealthCheck waits for the checker of a resource that is being stopped. No command of the check
+// runs or starts afterwards.
+func (r *resource) endHealthCheck(ctx context.Context) error {
+	r.mu.Lock()
+	c := r.health.latest
+	r.mu.Unlock()
+	if c == nil {
+		return nil
+	}
+	c.cancel()
+	ctx, cancel := types.Sooner(ctx, errLate)
+	defer cancel()
+	select {
+	case <-c.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("end the command of the health check: %w", context.Cause(ctx))
+	}
+}
+
+// current reports whether the checker's results still count. r.mu is held.
+func (c *checker) current() bool { return c.ctx.Err() == nil && c.r.round == c.round }
+
+func (c *checker) run() {
+	for c.ctx.Err() == nil && c.r.inRound(c.round) {
+		began := time.Now()
+		err := c.attempt()
+		var restarted time.Time
+		if err != nil && !errors.Is(err, healthcheck.ErrUnknown) {
+			restarted, err = c.lastStart(err)
+		}
+		select {
+		case <-c.ctx.Done():
+		case <-time.After(c.judge(began, restarted, err)):
+		}
+	}
+}
+
+// attempt asks the service once.
+func (c *checker) attempt() error {
+	ctx, cancel := context.WithTimeout(c.ctx, healthcheck.Timeout)
+	defer cancel()
+	target, err := healthcheck.Parse(c.check)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w: %w", healthcheck.ErrUnknown, err)
+	case target.URL != "":
+		return healthcheck.Get(ctx, target.URL)
+	case target.Address != "":
+		return c.port.Connect(ctx, target.Address)
+	}
+	return c.runCommand(ctx, target.Command)
+}
+
+// Exit statuses by which a shell says that it could not run a program.
+const (
+	exitNotExecutable = 126
+	exitNotFound      = 127
+)
+
+// runCommand runs a command in the resource's scope. The error quotes its last line of output.
+func (c *checker) runCommand(ctx context.Context, line string) error {
+	args, err := types.SplitCommand(line)
+	if err != nil {
+		return fmt.Errorf("%w: %w", healthcheck.ErrUnknown, err)
+	}
+	var last atomic.Pointer[string]
+	keep := func(line string) {
+		if line = strings.TrimSpace(line); line != "" {
+			last.Store(&line)
+		}
+	}
+	ended := make(chan error, 1)
+	command := types.Command{Path: args[0], Args: args[1:], Env: c.r.Environ(), Dir: "/", Output: keep, NoWait: true}
+	process, err := c.r.Scope().Start(command, func(how error) { ended <- how })
+	if err != nil {
+		return fmt.Errorf("%w: %w", healthcheck.ErrUnknown, err)
+	}
+	select {
+	case err = <-ended:
+	case <-ctx.Done():
+		process.Signal(unix.SIGKILL)
+		c.awaitKilled(ended)
+		return healthcheck.ErrTimeout
+	}
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("the command %w", err)
+	if output := last.Load(); output != nil {
+		err = fmt.Errorf("%w: %s", err, clip(c.r.hide.remove(*output)))
+	}
+	if exit := (*types.Exit)(nil); errors.As(err, &exit) && (exit.Status == exitNotExecutable || exit.Status == exitNotFound) {
+		return fmt.Errorf("%w: %w", healthcheck.ErrUnknown, err)
+	}
+	return err
+}
+
+// awaitKilled waits for the exit of a killed command. One that waits for a dead device does not
+// exit. It then keeps counting as a failed attempt, and no other command starts.
+func (c *checker) awaitKilled(ended <-chan error) {
+	for {
+		began := time.Now()
+		select {
+		case <-ended:
+			return
+		case <-time.After(healthcheck.Timeout):
+			c.judge(began, time.Time{}, healthcheck.ErrTimeout)
+		}
+	}
+}
+
+// lastStart asks the type about a restart from outside. It returns the error of the failed attempt,
+// which means nothing if the type cannot tell.
+func (c *checker) lastStart(failure error) (time.Time, error) {
+	c.r.mu.Lock()
+	observer, ok := c.r.instance.(types.RestartObserver)
+	c.r.mu.Unlock()
+	if !ok {
+		return time.Time{}, failure
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, healthcheck.Timeout)
+	defer cancel()
+	start, err := observer.LastStart(ctx)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%w: %w, but the service may be restarting: %w", healthcheck.ErrUnknown, failure, err)
+	}
+	return start, failure
+}
+
+// judge acts on the result of an attempt, and returns the pause before the next.
+func (c *checker) judge(began, restarted time.Time, err error) time.Duration {
+	r := c.r
+	cause := ""
+	if err != nil {
+		cause = clip(r.hide.remove(err.Error()))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	judge := &r.health.judge
+	switch {
+	case !c.current():
+		return 0
+	case err == nil:
+		judge.Pass(time.Now())
+		c.show(types.Trouble{})
+		return healthcheck.Interval
+	case errors.Is(err, healthcheck.ErrUnknown):
+		judge.Interrupt()
+		c.show(types.Trouble{Kind: types.CannotCheck, Text: cause, Advice: "repair what the property HealthCheck needs on this node, or correct it"})
+		return healthcheck.Interval
+	}
+	_, startTime := r.info.HealthCheckOf(r.spec.Properties)
+	switch judge.Miss(began, time.Now(), restarted, startTime) {
+	case healthcheck.Wait:
+		return healthcheck.Retry
+	case healthcheck.Report:
+		c.show(types.Trouble{
+			Kind: types.CannotServe, Text: "the health check has not passed since the start or its last change: " + cause,
+			Advice: "repair the service, or correct the property HealthCheck; if the service starts slowly, raise HealthCheckStartTime",
+		})
+	case healthcheck.Fail:
+		r.phase, r.reason = pb.Phase_FAILED, r.last.quote("the health check keeps failing: "+cause)
+		r.round++
+		r.changed()
+	}
+	return healthcheck.Interval
+}
+
+// show sets the check's trouble. It keeps the first text of a kind, because the output of a command
+// may differ each time. r.mu is held.
+func (c *checker) show(t types.Trouble) {
+	if t.Kind == "" || t.Kind != c.shown {
+		c.shown = t.Kind
+		c.r.storeTrouble(healthSubject, t)
+	}
+}

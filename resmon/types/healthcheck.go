@@ -1,0 +1,98 @@
+package types
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	"golang.org/x/sys/unix"
+
+	"clusd/resmon/internal/healthcheck"
+)
+
+// The properties of a type with Info.HealthChecked. The resource host makes the check.
+const (
+	HealthCheck          = "HealthCheck"          // a URL, a port or a command
+	HealthCheckStartTime = "HealthCheckStartTime" // seconds in which a start need not pass it
+)
+
+// The default and the limit of HealthCheckStartTime.
+const (
+	defaultStartSeconds = 60
+	maxStartSeconds     = 24 * 60 * 60
+)
+
+// WithHealthCheck returns the description of a type whose resources can have a health check.
+func WithHealthCheck(i Info) Info {
+	i.HealthChecked = true
+	i.Properties = append(i.Properties,
+		Property{Name: HealthCheck, Format: SZ, Default: "", Immediate: true},
+		Property{Name: HealthCheckStartTime, Format: DWORD, Default: uint32(defaultStartSeconds), Max: maxStartSeconds, Immediate: true},
+	)
+	return i
+}
+
+// HealthCheckOf returns the health check of a resource of this type, or "", and the time that a
+// start may take.
+func (i Info) HealthCheckOf(p Properties) (check string, startTime time.Duration) {
+	if !i.HealthChecked {
+		return "", 0
+	}
+	seconds, set := p.Get(HealthCheckStartTime).(uint32)
+	if !set {
+		seconds = defaultStartSeconds
+	}
+	return p.Text(HealthCheck), time.Duration(seconds) * time.Second
+}
+
+// checkNewHealthCheck validates a value before it is stored. A start does not: a wrong check must
+// not keep a service down.
+func (i Info) checkNewHealthCheck(p Properties) error {
+	check, _ := i.HealthCheckOf(p)
+	if check == "" {
+		return nil
+	}
+	target, err := healthcheck.Parse(check)
+	if err == nil && target.Command != "" {
+		var args []string
+		if args, err = SplitCommand(target.Command); err == nil && !path.IsAbs(args[0]) {
+			err = errors.New("give the full path of the program")
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("property %s: %w", HealthCheck, err)
+	}
+	return nil
+}
+
+// RestartObserver is an instance whose service an administrator can restart or pause from outside
+// the cluster. The health check then gives it the time of a start.
+type RestartObserver interface {
+	// LastStart returns when the service last began to run, or zero if that was its Online. It
+	// returns the present time while the service is being restarted or is paused.
+	LastStart(ctx context.Context) (time.Time, error)
+}
+
+var _ RestartObserver = (*unit)(nil)
+
+// LastStart asks systemd when the unit became active.
+func (u *unit) LastStart(ctx context.Context) (start time.Time, err error) {
+	err = u.with(ctx, func(conn *dbus.Conn) error {
+		p, failed := readUnit(ctx, conn, u.name)
+		if failed != nil {
+			return failed
+		}
+		var clock unix.Timespec
+		_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &clock) // this clock always exists
+		start = time.Now()
+		if p.up() && !p.hasJob() {
+			uptime := time.Duration(clock.Nano()) - time.Duration(p.time("ActiveEnter"))*time.Microsecond
+			start = start.Add(-uptime)
+		}
+		return nil
+	})
+	return start, err
+}
