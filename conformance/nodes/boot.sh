@@ -13,8 +13,8 @@ root=$DISK/root
 
 mkdir -p "$root" "$DISK/changes" "$DISK/work"
 mount -t overlay -o "lowerdir=/,upperdir=$DISK/changes,workdir=$DISK/work" root "$root"
-# These directories start empty. podman also needs its own to be no overlay.
-for dir in /root /tmp /usr/local/bin /var/lib/containers /var/log/journal; do
+# These directories start empty. podman and Docker also need theirs to be no overlay.
+for dir in /root /tmp /usr/local/bin /var/lib/containers /var/lib/docker /var/log/journal; do
 	mkdir -p "$DISK/own$dir" "$root$dir"
 	mount --bind "$DISK/own$dir" "$root$dir"
 done
@@ -59,6 +59,10 @@ pivot_root . run/old
 cd /
 umount --lazy /run/old
 mount --make-rshared / # as on a real machine; nothing reaches the host
+
+# The network namespace outlives a boot. The bridges and the iptables rules of containers must not.
+for bridge in $(ip -brief link show type bridge | cut -d' ' -f1); do ip link delete "$bridge"; done
+nft 'add table ip nat; delete table ip nat; add table ip filter; delete table ip filter'
 
 hostname "$NAME"
 if $fresh; then sh -euc "$INSTALL"; fi

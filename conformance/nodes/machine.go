@@ -136,6 +136,40 @@ func (m *Machine) CutPower() error {
 	}
 }
 
+// ShutDown powers the machine off in order, and waits until it is off.
+func (m *Machine) ShutDown(timeout time.Duration) error {
+	// The shutdown may end the command before it returns.
+	_, asked := m.Run("systemctl start --no-block --job-mode=replace-irreversibly poweroff.target")
+	select {
+	case <-m.off:
+		return m.CutPower()
+	case <-time.After(timeout):
+		return errors.Join(fmt.Errorf("%s is still on %v after its shutdown began", m.Name, timeout), asked)
+	}
+}
+
+// FillDisk leaves no free byte on the machine's disk, and returns the function that undoes that.
+// /run keeps its room.
+func (m *Machine) FillDisk() (undo func() error, err error) {
+	var stat unix.Statfs_t
+	if err = unix.Statfs(m.disk, &stat); err != nil {
+		return nil, fmt.Errorf("measure the disk of %s: %w", m.Name, err)
+	}
+	resize := func(blocks uint64) error {
+		return unix.Mount("", m.disk, "", unix.MS_REMOUNT, fmt.Sprint("nr_blocks=", blocks))
+	}
+	// A tmpfs cannot shrink below its content, which may be growing. A file takes up the margin.
+	const margin = 8192
+	if err = resize(stat.Blocks - stat.Bfree + margin); err != nil {
+		return nil, fmt.Errorf("shrink the disk of %s: %w", m.Name, err)
+	}
+	filler := filepath.Join(m.disk, "filler")
+	if err = os.WriteFile(filler, make([]byte, 2*margin*stat.Bsize), 0o600); !errors.Is(err, unix.ENOSPC) {
+		return nil, errors.Join(fmt.Errorf("the disk of %s did not fill up", m.Name), err)
+	}
+	return func() error { return errors.Join(resize(stat.Blocks), os.Remove(filler)) }, nil
+}
+
 // Reinstall cuts the power, and boots a fresh machine. It keeps only root's home directory.
 func (m *Machine) Reinstall() error {
 	if err := m.CutPower(); err != nil {
