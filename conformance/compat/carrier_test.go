@@ -10,7 +10,7 @@ import (
 
 // An address leaves an upgraded node without a carrier, although the leader knows nothing of that.
 func TestCarrierUnderEarlierLeader(t *testing.T) {
-	c := latestRelease().start(t, 3)
+	c := thirdRelease.start(t, 3)
 	n := c.Nodes[2]
 	check(t, n.Install(nodes.Clusd()))
 	check(t, n.Stop())

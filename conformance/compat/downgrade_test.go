@@ -5,20 +5,25 @@ package compat
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"clusd/conformance/nodes"
 )
 
-// A node that goes back to any release is refused, both sides say why, and it returns when it is
-// upgraded again.
+// exitDatabase is the exit code of clusd for a database that it cannot use.
+const exitDatabase = 5
+
+// A node that goes back to any release is refused, says why, and returns when it is upgraded again.
+// Up to the third release the cluster refuses it, and says so too. A later one exits by itself.
 func TestDowngradeIsRefused(t *testing.T) {
 	check(t, nodes.Command("", "./build-releases"))
 	c := nodes.StartForFaults(t, nodes.FaultOptions{Timing: "standard", Program: nodes.Clusd()})
 	n := c.Nodes[2]
-	for _, r := range releases() {
-		check(t, errors.Join(n.Stop(), os.Truncate(n.LogFile(), 0), n.Install("../../.cache/bin/clusd-"+string(r)), n.Start()))
+	check(t, n.Stop())
+	for i, r := range releases() {
+		check(t, errors.Join(os.Truncate(n.LogFile(), 0), n.Install(r.program()), n.Start()))
 		nodes.Wait(t, func() error {
 			log, err := os.ReadFile(n.LogFile())
 			if !strings.Contains(string(log), "too old for the cluster's data") {
@@ -26,10 +31,18 @@ func TestDowngradeIsRefused(t *testing.T) {
 			}
 			return nil
 		})
+		if i > slices.Index(releases(), thirdRelease) {
+			check(t, n.AwaitExit())
+			if code := n.ExitState().ExitCode(); code != exitDatabase {
+				t.Errorf("%s has exited with %d", r, code)
+			}
+			continue
+		}
 		check(t, c.Nodes[0].AwaitProblem(t.Context(), n.Name, "its clusd is too old"))
 		if _, err := n.Clusd("", "status", "--active"); err == nil {
 			t.Errorf("%s is active with %s", n, r)
 		}
+		check(t, n.Stop())
 	}
-	check(t, errors.Join(n.Stop(), n.Install(nodes.Clusd()), n.Start(), n.Ready(t.Context())))
+	check(t, errors.Join(n.Install(nodes.Clusd()), n.Start(), n.Ready(t.Context())))
 }

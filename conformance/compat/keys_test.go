@@ -14,7 +14,7 @@ import (
 // A rotation and its dry run are refused until the last node is upgraded. The keys that a release
 // has made can then be replaced.
 func TestRotationAfterUpgrade(t *testing.T) {
-	c := latestRelease().start(t, 3)
+	c := thirdRelease.start(t, 3)
 	program, err := nodes.Clusctl()
 	check(t, err)
 	rotate := func(flag string) (string, error) {

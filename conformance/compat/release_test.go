@@ -18,6 +18,9 @@ type release string
 // firstRelease has no timing profiles, clones, affinity rules or cloud witnesses.
 const firstRelease release = "fc78f50"
 
+// thirdRelease does not rotate keys, watch carriers, or notice by itself that it is too old.
+const thirdRelease release = "6f424a00"
+
 //go:embed releases.txt
 var releasesFile string
 
@@ -31,6 +34,9 @@ func releases() (list []release) {
 
 func latestRelease() release { return releases()[len(releases())-1] }
 
+// program returns the path of the release's clusd, which build-releases makes.
+func (r release) program() string { return "../../.cache/bin/clusd-" + string(r) }
+
 func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }
 
 // start starts a cluster whose nodes all run the release. It builds the release on first use.
@@ -40,7 +46,7 @@ func (r release) start(t *testing.T, size int) *nodes.Cluster {
 	o := nodes.Options{
 		Nodes:     size,
 		Threshold: 120, // a lease of 30 s, which a reload on a busy machine does not outlast
-		Before:    func(n *nodes.Node) error { return n.Install("../../.cache/bin/clusd-" + string(r)) },
+		Before:    func(n *nodes.Node) error { return n.Install(r.program()) },
 	}
 	if r == firstRelease {
 		o.Timing = nodes.NoTiming
