@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -16,9 +17,11 @@ import (
 	"sync"
 	"time"
 
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/cmd/clusd/internal/status"
 	"clusd/internal/api/timing"
 	"clusd/internal/cluster/accounts"
 	"clusd/msrpc/auth"
@@ -131,6 +134,9 @@ func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
 	if err := d.waitReady(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
+	if err := awaitUpgrade(ctx, configs[0]); err != nil {
+		return err
+	}
 	if err := d.shareAccount(ctx, configs[0]); err != nil {
 		return fmt.Errorf("store the account %s in the cluster: %w", d.User, err)
 	}
@@ -153,6 +159,22 @@ func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
 		}
 	}
 	return nil
+}
+
+// awaitUpgrade waits until a cluster that an earlier release has written can store accounts. Its
+// leader records the new version of each node shortly after the start.
+func awaitUpgrade(ctx context.Context, c *config.Config) error {
+	const limit, interval = 30 * time.Second, 50 * time.Millisecond
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(interval) {
+		var s status.Node
+		if err := node.Call(ctx, c, http.MethodGet, "/status", nil, &s); err != nil {
+			return err
+		}
+		if s.Version >= registry.MaintenanceVersion {
+			return nil
+		}
+	}
+	return fmt.Errorf("the cluster still has a node of an earlier release after %s: start or evict it", limit)
 }
 
 func (d *Cluster) startNode(configPath string) error {
