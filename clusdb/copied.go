@@ -3,13 +3,10 @@ package clusdb
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
 	"clusd/internal/host/machine"
@@ -22,7 +19,16 @@ type CopiedError struct {
 	Peers    []string // addresses of all replicas, including the original
 }
 
+// outdatedEvidence is the Evidence against a replica that has stopped with ErrSetBack.
+const outdatedEvidence = "it lacks changes that this node had"
+
+// Outdated reports whether the other nodes have shown that the replica is not its node's latest.
+func (e *CopiedError) Outdated() bool { return e.Evidence == outdatedEvidence }
+
 func (e *CopiedError) Error() string {
+	if e.Outdated() {
+		return "the database is outdated: " + e.Evidence
+	}
 	return "the database may be a copy from another machine: " + e.Evidence
 }
 
@@ -104,41 +110,5 @@ func (db *DB) recordSetBack() error {
 	if db.o.Machine.Address == "" || !errors.Is(db.err, ErrSetBack) {
 		return nil
 	}
-	return machineRecord{db.o.Machine, "it lacks changes that this node had"}.write(db.o.Dir)
-}
-
-// ConfirmMachine assigns the replica in dir to this machine, if Open would refuse it as a copy. It
-// reports whether that was so. The replica then counts as restored from a snapshot, so that the
-// cluster replaces it and revokes the original. With latest it keeps its raft ID instead: the
-// operator must know that the original has not run since the copy, and never runs again.
-// Errors: ErrInUse, ErrOriginalRuns.
-func ConfirmMachine(ctx context.Context, dir string, here machine.Traits, latest bool) (wasRefused bool, err error) {
-	lock, pid, err := lockDir(dir)
-	if err == nil { // a waiting node opens the replica as soon as the record is written, and not before
-		err = unlockDir(lock, pid)
-	}
-	if err != nil {
-		return false, err
-	}
-	evidence, err := CopyEvidence(dir, here)
-	if evidence == "" || err != nil {
-		return false, err
-	}
-	record, err := readMachineRecord(dir)
-	if err != nil {
-		return true, err
-	}
-	id, err := raftlog.ReadID(filepath.Join(dir, logDir))
-	if err != nil {
-		return true, err
-	}
-	if record.Address != "" && answersAs(ctx, nil, record.Address, id) {
-		return true, fmt.Errorf("%w at %s", ErrOriginalRuns, record.Address)
-	}
-	if !latest {
-		if err = writeFrozenMark(dir, 0); err != nil {
-			return true, err
-		}
-	}
-	return true, BindMachine(dir, here)
+	return machineRecord{db.o.Machine, outdatedEvidence}.write(db.o.Dir)
 }

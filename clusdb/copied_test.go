@@ -107,6 +107,57 @@ func TestConfirmMachine(t *testing.T) {
 	refusedAsRestored(t, dir)
 }
 
+// Without a quorum a confirmation changes nothing, and latest still works. It also works for a
+// replica that was confirmed while there was one.
+func TestConfirmWithoutQuorum(t *testing.T) {
+	dbs, addrs := realThree(t)
+	on := func(i int, mac string) machine.Traits {
+		return machine.Traits{Address: addrs[i], PermanentMACs: []string{mac}}
+	}
+	confirm := func(i int, latest bool, want error) {
+		t.Helper()
+		if was, err := ConfirmMachine(t.Context(), dbs[i].o.Dir, on(i, "new"), latest); !was || !errors.Is(err, want) {
+			t.Fatalf("confirmation of node %d: %v, %v", i+1, was, err)
+		}
+	}
+	move := func(i int) {
+		t.Helper()
+		if err := errors.Join(dbs[i].halt(), BindMachine(dbs[i].o.Dir, on(i, "old"))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	move(2)
+	confirm(2, false, nil)
+	move(1)
+	move(0)
+	for i := range dbs {
+		confirm(i, false, ErrNoQuorumAnswers)
+	}
+	wantCopied(t, dbs[0].o.Dir, on(0, "new"), "MAC")
+	refusedAsRestored(t, dbs[2].o.Dir)
+	for i := range dbs {
+		confirm(i, true, nil)
+		db, err := openOn(t, dbs[i].o.Dir, on(i, "new"))
+		if err != nil || db.copyID() != dbs[i].copyID() {
+			t.Fatalf("node %d has not kept its replica: %v", i+1, err)
+		}
+		defer waitReady(t, db)
+	}
+}
+
+// The only member of a cluster is its own quorum.
+func TestConfirmOnlyMember(t *testing.T) {
+	dir, address := formed(t), freeAddr(t)
+	moved := machine.Traits{Address: address, PermanentMACs: []string{"new"}}
+	if err := runOn(t, dir, machine.Traits{Address: address, PermanentMACs: []string{"old"}}).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if was, err := ConfirmMachine(t.Context(), dir, moved, false); !was || err != nil {
+		t.Fatalf("confirmation: %v, %v", was, err)
+	}
+	runOn(t, dir, moved)
+}
+
 // A clone that has every trait of its original is refused by the members once it is outdated. The
 // original can still return.
 func TestOutdatedCloneIsRefused(t *testing.T) {

@@ -8,10 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"clusd/clusdb/internal/raftlog"
-	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
 	"clusd/internal/api/health"
 	"clusd/internal/host/condition"
@@ -37,13 +34,9 @@ func (e *CopiedError) Announce(ctx context.Context, dir, address string) error {
 	if err != nil {
 		return err
 	}
-	request, err := proto.Marshal(&pb.Frame{Question: &pb.Exchange{Data: []byte(copyNotice + address)}})
-	if err != nil {
-		return err
-	}
 	var wg sync.WaitGroup
 	for _, addr := range e.Peers {
-		wg.Go(func() { _, _ = peer.Call(ctx, cred, logEpoch(id), addr, request) })
+		wg.Go(func() { _, _ = callMember(ctx, cred, id, addr, copyNotice+address) })
 	}
 	wg.Wait()
 	return nil

@@ -133,13 +133,27 @@ func (db *DB) refuseRestored() error {
 	if marked, err := hasFrozenMark(db.o.Dir); !marked {
 		return err
 	}
-	if members := db.members.Load(); len(members.List) == 1 && (db.alone.Load() || len(members.Stores) > 0) {
+	if db.isOnlyMember() {
 		db.log.Warn().Msg("the database may be restored from a snapshot; using it, because the cluster has no other member")
 		return removeFrozenMark(db.o.Dir)
 	}
-	addresses, err := db.knownAddresses()
+	e, err := db.restoredError()
 	if err != nil {
 		return err
+	}
+	return e
+}
+
+// isOnlyMember reports whether the cluster has no other replica that could replace this one.
+func (db *DB) isOnlyMember() bool {
+	members := db.members.Load()
+	return len(members.List) == 1 && (db.alone.Load() || len(members.Stores) > 0)
+}
+
+func (db *DB) restoredError() (*RestoredError, error) {
+	addresses, err := db.knownAddresses()
+	if err != nil {
+		return nil, err
 	}
 	e := &RestoredError{}
 	for id, list := range addresses {
@@ -147,5 +161,5 @@ func (db *DB) refuseRestored() error {
 			e.Peers = append(e.Peers, list...)
 		}
 	}
-	return e
+	return e, nil
 }

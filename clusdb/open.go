@@ -1,6 +1,7 @@
 package clusdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,7 @@ func Open(o Options) (*DB, error) {
 	return open(o, in)
 }
 
-// internals are settings that only tests change.
+// internals are settings that only tests and this package change.
 type internals struct {
 	hook         func(point string) // called at each crash point
 	logLimit     int                // log size in bytes that triggers a snapshot
@@ -111,6 +112,7 @@ type internals struct {
 	closeWait    time.Duration      // how long Close may flush
 	dormantAfter time.Duration      // idle time after which the node goes dormant
 	free         func(dir string) (int64, error)
+	inspect      func(*DB) error // if set, Open only calls it with the opened store, and then fails
 }
 
 func defaultInternals() internals {
@@ -267,6 +269,9 @@ func (db *DB) start() error {
 
 // refuseUnfit returns an error if this program or this machine must not run the replica.
 func (db *DB) refuseUnfit() error {
+	if db.inspect != nil {
+		return cmp.Or(db.inspect(db), errInspected)
+	}
 	if db.o.Listen != nil && db.tooOld(db.version) {
 		return ErrTooOld
 	}

@@ -94,7 +94,7 @@ func (r *replacement) round(ctx context.Context, addresses []string) (*joinResul
 		switch {
 		case err == nil:
 			return reply, nil
-		case errors.Is(err, peer.ErrRevoked), errors.Is(err, peer.ErrOtherEpoch), errors.Is(err, peer.ErrCertificate):
+		case rejectsIdentity(err):
 			rejected = true
 		case errors.Is(err, peer.ErrBusy): // the node that has rejected it may be the outdated one
 			undecided = true
@@ -112,11 +112,7 @@ func (r *replacement) try(ctx context.Context, addr string) (*joinResult, error)
 	ctx, cancel := context.WithTimeout(ctx, replacementTimeout)
 	defer cancel()
 	if r.options.Token == "" {
-		request, err := proto.Marshal(&pb.Frame{Question: &pb.Exchange{Data: []byte(tokenQuestion)}})
-		if err != nil {
-			return nil, err
-		}
-		token, err := peer.Call(ctx, r.cred, logEpoch(r.id), addr, request)
+		token, err := callMember(ctx, r.cred, r.id, addr, tokenQuestion)
 		if err != nil {
 			return nil, err
 		}
@@ -140,6 +136,9 @@ func (db *DB) handleCall(ctx context.Context, from peer.Identity, req []byte) ([
 	if address, ok := strings.CutPrefix(question, copyNotice); ok {
 		return nil, db.receiveCopyNotice(from, address)
 	}
+	if question == quorumQuestion {
+		return nil, db.refuseUnlessServing(ctx)
+	}
 	if question != tokenQuestion {
 		return db.handleReport(ctx, from, req)
 	}
@@ -149,8 +148,8 @@ func (db *DB) handleCall(ctx context.Context, from peer.Identity, req []byte) ([
 
 // replacementToken creates a join token for a member whose node is Down.
 func (db *DB) replacementToken(ctx context.Context, from peer.Identity) (string, error) {
-	if db.Current(ctx) != nil {
-		return "", refused(peer.ErrBusy, "the node at this address is not active")
+	if err := db.refuseUnlessServing(ctx); err != nil {
+		return "", err
 	}
 	switch p := db.members.Load().Find(uint64(from.Copy)); {
 	case p == nil || p.Leaving:

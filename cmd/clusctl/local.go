@@ -12,6 +12,7 @@ import (
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/host/controlsock"
+	"clusd/internal/text/printable"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 	"clusd/opnums/client"
@@ -97,8 +98,28 @@ func localDialer(path string) func(context.Context) (net.Conn, error) {
 				return nil, exit.Usagef("%w: run clusd reload if you have upgraded it, or give --host and --user", err)
 			}
 			if ops.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil || time.Now().After(end) {
-				return nil, fmt.Errorf("clusd does not answer at %s: %w: see clusd status, or name another node with --host", path, err)
+				return nil, noLocalAnswer(ctx, path, err)
 			}
 		}
 	}
+}
+
+// waitingError says why the node does not serve. For retries and exit codes it counts as its cause.
+type waitingError struct {
+	wait  *controlsock.Wait
+	cause error
+}
+
+func (e *waitingError) Error() string {
+	return "this node does not serve: " + printable.String(e.wait.Error())
+}
+
+func (e *waitingError) Unwrap() error { return e.cause }
+
+// noLocalAnswer returns the error for a control socket that cannot be opened.
+func noLocalAnswer(ctx context.Context, path string, cause error) error {
+	if wait := controlsock.AskWait(ctx, filepath.Dir(path)); wait != nil {
+		return &waitingError{wait, cause}
+	}
+	return fmt.Errorf("clusd does not answer at %s: %w: see clusd status, or name another node with --host", path, cause)
 }

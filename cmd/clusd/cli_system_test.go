@@ -48,7 +48,8 @@ func TestAddressComes(t *testing.T) {
 	need.Root(t, "to create a network namespace")
 	need.Programs(t, "ip", "unshare", "nsenter")
 	for _, last := range []string{absent, "serving"} {
-		cmd := exec.Command(program, "run", "--config", moved(t))
+		config := moved(t)
+		cmd := exec.Command(program, "run", "--config", config)
 		if last != absent {
 			cmd = exec.Command("unshare", append([]string{"--net", "sh", "-c", `ip link set lo up && exec "$0" "$@"`}, cmd.Args...)...)
 		}
@@ -68,6 +69,9 @@ func TestAddressComes(t *testing.T) {
 			case absent:
 				if !strings.Contains(line.Error, advice) {
 					t.Errorf("logged %+v", line)
+				}
+				if out, _, _ := clusd(t, "", "status", "--config", config); !strings.Contains(out, "waiting, because 192.0.2.1 is not an address") {
+					t.Errorf("the status is %q", out)
 				}
 				add := []string{"--net", "--target", strconv.Itoa(cmd.Process.Pid), "ip", "addr", "add", "192.0.2.1/32", "dev", "lo"}
 				if out, addErr := exec.Command("nsenter", add...).CombinedOutput(); addErr != nil {

@@ -39,7 +39,7 @@ func (m *machine) notified(args ...string) (until func(want string)) {
 		m.t.Helper()
 		buf := make([]byte, 4096)
 		size, err := 0, manager.SetReadDeadline(time.Now().Add(time.Minute))
-		if err == nil {
+		for err == nil && (size == 0 || strings.HasPrefix(string(buf), "STATUS=")) { // a slow start sends those
 			size, err = manager.Read(buf)
 		}
 		if err != nil || !strings.HasPrefix(string(buf[:size]), want+"\n") {

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -11,6 +14,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
 	"clusd/cmd/clusd/internal/status"
+	"clusd/internal/host/controlsock"
 )
 
 func statusCommand() *cobra.Command {
@@ -27,13 +31,15 @@ func statusCommand() *cobra.Command {
 			return err
 		}
 		var s status.Node
-		if err = node.Call(cmd.Context(), c, http.MethodGet, "/status", nil, &s); err != nil {
+		err = node.Call(cmd.Context(), c, http.MethodGet, "/status", nil, &s)
+		if wait, ok := errors.AsType[*controlsock.Wait](err); ok {
+			return showWait(cmd.OutOrStdout(), *format, c.NodeName, wait)
+		}
+		if err != nil {
 			return err
 		}
 		if *format == "json" {
-			out := json.NewEncoder(cmd.OutOrStdout())
-			out.SetIndent("", "  ")
-			err = out.Encode(status.NewView(c.NodeName, s))
+			err = printStatusJSON(cmd.OutOrStdout(), status.NewView(c.NodeName, s))
 		} else {
 			err = status.Print(cmd.OutOrStdout(), c.NodeName, s)
 		}
@@ -43,4 +49,22 @@ func statusCommand() *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+func printStatusJSON(out io.Writer, v status.View) error {
+	encoder := json.NewEncoder(out)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(v)
+}
+
+// showWait prints the status of a node that waits without its database. It returns the error of a
+// node that is not running, so that monitoring notices.
+func showWait(out io.Writer, format, name string, wait *controlsock.Wait) (err error) {
+	v := status.NewWaitingView(name, wait)
+	if format == "json" {
+		err = printStatusJSON(out, v)
+	} else {
+		_, err = fmt.Fprintf(out, "%s: %s\n%s\n", name, v.State, wait.Advice)
+	}
+	return cmp.Or(err, exit.Errorf(exit.Access, "%s is not running while it waits", name))
 }

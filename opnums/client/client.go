@@ -156,7 +156,7 @@ func advise(err error) error {
 	case errors.As(err, &name):
 		return fmt.Errorf("%w: check the host name", err)
 	case errors.As(err, &op), errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: does clusd run there, and are ports 135 and 3346 open?", err)
+		return fmt.Errorf("%w: does clusd run there, and are ports 135 and 3346 open? clusd status there says whether it waits", err)
 	case errors.Is(err, msrpc.ErrNotRegistered):
 		return fmt.Errorf("%w: the node is starting, or was stopped by a client: start it there with systemctl restart clusd", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/netip"
 	"syscall"
@@ -52,22 +51,31 @@ func callWithin(ctx context.Context, limit time.Duration, c *config.Config, meth
 	return json.Unmarshal(text, out)
 }
 
-// whyDown returns the likely reason why the node is not running, or how to start it.
-func whyDown(c *config.Config) error {
+// whyDown returns the likely reason why the node is not running, or how to start it. The
+// error is a *controlsock.Wait if the node's process waits.
+func whyDown(ctx context.Context, c *config.Config) error {
+	if wait := controlsock.AskWait(ctx, c.Dir); wait != nil {
+		return wait
+	}
 	if clusdb.Vacant(c.DatabaseDir()) {
 		return errNoDatabase
 	}
 	if err := checkAddress(c.NodeAddress); err != nil {
 		return err
 	}
-	if why := copyRefusal(c); why != "" {
-		return errors.New(why)
+	if copied := copyRefusal(c); copied != nil {
+		return fmt.Errorf("%w; %s", copied, copiedWait(copied).Advice)
 	}
 	return errors.New("systemctl restart clusd, or clusd run")
 }
 
 // send sends a request to the running node's control socket and returns the reply as a stream.
 func send(ctx context.Context, c *config.Config, method, path string, in any) (io.ReadCloser, error) {
+	return sendTo(ctx, c.ControlFile(), c, method, path, in)
+}
+
+// sendTo is send for any socket of the node.
+func sendTo(ctx context.Context, socket string, c *config.Config, method, path string, in any) (io.ReadCloser, error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return nil, err
@@ -76,18 +84,12 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 	if err != nil {
 		return nil, err
 	}
-	client := http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return controlsock.Dial(ctx, c.ControlFile())
-		},
-	}}
-	resp, err := client.Do(req)
+	resp, err := controlsock.Client(socket).Do(req)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, exit.Errorf(exit.Access, "only root may access this node, whose state is in %s: use sudo", c.Dir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return nil, exit.Errorf(exit.Access, "the node with its state in %s %w: %w", c.Dir, errNotRunning, whyDown(c))
+		return nil, exit.Errorf(exit.Access, "the node with its state in %s %w: %w", c.Dir, errNotRunning, whyDown(ctx, c))
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil, exit.Errorf(exit.Database, "the node with its state in %s has not answered within %s", c.Dir, requestTimeout)
 	case err != nil:

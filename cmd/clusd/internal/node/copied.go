@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -10,11 +9,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/cmd/clusd/internal/config"
-	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/host/machine"
 )
-
-const copyAdvice = "if this machine is to replace the node, run clusd confirm-machine; otherwise disable clusd here"
 
 // thisMachine returns the traits by which the database recognizes its machine.
 func thisMachine(c *config.Config) (machine.Traits, error) {
@@ -35,48 +31,27 @@ func BindMachine(c *config.Config) error {
 	return nil
 }
 
-// ConfirmMachine lets this machine use a database that it has refused as a copy. See
-// clusdb.ConfirmMachine.
-func ConfirmMachine(ctx context.Context, c *config.Config, latest bool) (wasRefused bool, err error) {
-	if !HasDatabase(c) {
-		return false, exit.Errorf(exit.Database, "%s: %w", c.DatabaseDir(), errNoDatabase)
-	}
+// copyRefusal returns why the files show a copied or outdated database, or nil. Open reports a
+// database that cannot be read.
+func copyRefusal(c *config.Config) *clusdb.CopiedError {
 	here, err := thisMachine(c)
 	if err != nil {
-		return false, err
-	}
-	switch wasRefused, err = clusdb.ConfirmMachine(ctx, c.DatabaseDir(), here, latest); {
-	case errors.Is(err, clusdb.ErrOriginalRuns):
-		err = exit.Errorf(exit.InUse, "%w: stop and disable clusd there first", err)
-	case err != nil:
-		err = databaseError(c, "confirm the machine", err)
-	}
-	return wasRefused, err
-}
-
-// copyRefusal returns why the database waits for a confirmation, or "" if it does not. Open reports
-// a database that cannot be read.
-func copyRefusal(c *config.Config) string {
-	here, err := thisMachine(c)
-	if err != nil {
-		return ""
+		return nil
 	}
 	evidence, err := clusdb.CopyEvidence(c.DatabaseDir(), here)
 	if err != nil || evidence == "" {
-		return ""
+		return nil
 	}
-	return (&clusdb.CopiedError{Evidence: evidence}).Error() + "; " + copyAdvice
+	return &clusdb.CopiedError{Evidence: evidence}
 }
 
-// awaitConfirmation returns when it is worth opening a refused database again, or ctx is done.
-func awaitConfirmation(ctx context.Context, c *config.Config, copied *clusdb.CopiedError, log zerolog.Logger) error {
+// watchCopy returns when a database is no longer refused as a copy, or ctx is done. It keeps the
+// other nodes informed meanwhile.
+func watchCopy(ctx context.Context, c *config.Config, copied *clusdb.CopiedError, log zerolog.Logger) error {
 	here, err := thisMachine(c)
 	if err != nil {
 		return err
 	}
-	log.Error().Err(copied).Msg("waiting for confirmation: " + copyAdvice)
-	_ = notify("STATUS=waiting for clusd confirm-machine: the database may be a copy from another machine\n") // shown by systemctl status
-	defer func() { _ = notify("STATUS=\n") }()
 	poll := time.NewTicker(time.Second)
 	defer poll.Stop()
 	for announced := (time.Time{}); ; {
@@ -93,7 +68,7 @@ func awaitConfirmation(ctx context.Context, c *config.Config, copied *clusdb.Cop
 			return nil
 		case <-poll.C:
 		}
-		if copyRefusal(c) == "" {
+		if copyRefusal(c) == nil {
 			return nil
 		}
 	}

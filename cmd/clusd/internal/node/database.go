@@ -50,7 +50,9 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	if o.Machine, err = thisMachine(c); err != nil {
 		return nil, err
 	}
+	opened := announceIfSlow(c, openingWait, o.Logger)
 	db, err := clusdb.Open(o)
+	opened()
 	switch {
 	case err == nil:
 		go stores.watchCarrier(c, db)

@@ -57,7 +57,7 @@ func Thaw(ctx context.Context, c *config.Config) (wasFrozen bool, err error) {
 		return wasFrozen, err
 	}
 	if wasFrozen, err = clusdb.ThawStopped(c.DatabaseDir()); errors.Is(err, clusdb.ErrStaysMarked) {
-		err = exit.Errorf(exit.Database, "%w: the node will replace it at its next start, unless you use clusd run --not-restored", err)
+		err = exit.Errorf(exit.Database, "%w: the node will replace it at its next start, unless you run clusd confirm-machine --latest", err)
 	}
 	return wasFrozen, err
 }

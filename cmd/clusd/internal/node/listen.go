@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/controlsock"
 )
 
 // listen opens a TCP port. key names its configuration key, for error messages.
@@ -66,6 +67,14 @@ func (a *missingAddressError) Error() string {
 // up. A node started by hand should fail at once, and loopback addresses do not appear later.
 func (a *missingAddressError) worthWaiting() bool {
 	return os.Getenv(NotifySocket) != "" && !a.IsLoopback()
+}
+
+func (a *missingAddressError) asWait() controlsock.Wait {
+	return controlsock.Wait{
+		Reason:  a.Addr.String() + " is not an address of this machine",
+		Advice:  "it continues when an adapter has it; or set node.address in clusd.yaml to one that ip addr shows, and run systemctl restart clusd",
+		Command: "systemctl restart clusd",
+	}
 }
 
 // wait returns when the address may be there, or ctx ends.

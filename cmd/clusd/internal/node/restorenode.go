@@ -22,7 +22,6 @@ func ConfirmNotRestored(c *config.Config) error {
 
 // replaceRestored waits until the cluster has given this node a new replica, or ctx is done.
 func replaceRestored(ctx context.Context, c *config.Config, restored *clusdb.RestoredError, log zerolog.Logger) error {
-	log.Warn().Msg(restored.Error() + ": asking the other nodes for a new one")
 	o, err := machineJoinOptions(c)
 	if err != nil {
 		return err
@@ -32,11 +31,9 @@ func replaceRestored(ctx context.Context, c *config.Config, restored *clusdb.Res
 	aside, err := clusdb.ReplaceRestored(ctx, c.DatabaseDir(), restored, o, func(obstacle error) {
 		if why := oneLine(obstacle); why != told {
 			told = why
-			_ = notify("STATUS=waiting for the cluster to replace a restored database\n") // shown by systemctl status
-			log.Warn().Str("why", why).Msg("waiting for the cluster to replace the database; if it was not restored, stop clusd and use clusd run --not-restored")
+			log.Warn().Str("why", why).Msg("waiting for the cluster to replace the database")
 		}
 	})
-	_ = notify("STATUS=\n")
 	switch {
 	case err == nil:
 		log.Warn().Str("aside", aside).Msg("renamed the restored database; this node has a new raft ID and will receive the current one")

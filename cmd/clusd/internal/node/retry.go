@@ -19,21 +19,22 @@ const inconsistentPeriod = 10 * time.Minute
 // the process should exit instead.
 func (s *Service) prepareRetry(ctx context.Context, c *config.Config, cause error, log zerolog.Logger) error {
 	if copied, ok := errors.AsType[*clusdb.CopiedError](cause); ok {
-		return awaitConfirmation(ctx, c, copied, log)
+		return awaitCopied(ctx, c, copied, log)
 	}
 	if restored, ok := errors.AsType[*clusdb.RestoredError](cause); ok {
-		return replaceRestored(ctx, c, restored, log)
+		return awaitRestored(ctx, c, restored, log)
 	}
 	if old, ok := errors.AsType[*clusdb.OldEpochError](cause); ok {
 		return joinNewEpoch(c, old, log)
 	}
 	switch absent, isAbsent := errors.AsType[*missingAddressError](cause); {
 	case isAbsent && absent.worthWaiting():
-		_ = notify("STATUS=waiting: " + absent.Error() + "\n") // shown by systemctl status
+		defer startWaiting(c, absent.asWait(), nil, log).end()
 		log.Warn().Err(absent).Msg("no adapter has node.address: waiting for it")
 		absent.wait(ctx)
-		_ = notify("STATUS=\n")
 		return nil
+	case errors.Is(cause, clusdb.ErrSetBack) && copyRefusal(c) != nil:
+		return nil // the next Open refuses the database as outdated
 	case errors.Is(cause, clusdb.ErrSetBack):
 		return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", cause, c.DatabaseDir())
 	case errors.Is(cause, clusdb.ErrInconsistent):

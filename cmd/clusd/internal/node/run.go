@@ -72,7 +72,9 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		svc.accounts = accounts.NewDirectory(users, log)
 	}
 	defer svc.accounts.Attach(db)()
+	started := announceIfSlow(c, guardianWait, logs.For("failover"))
 	node, err := startFailover(ctx, c, db, logs, previous)
+	started()
 	if err != nil {
 		return err
 	}

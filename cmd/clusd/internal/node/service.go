@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -131,6 +132,8 @@ func (s *Service) wait(ctx context.Context, c *config.Config, log zerolog.Logger
 	}
 	log.Info().Msg("the node is stopped; start it from a client or restart this process")
 	s.service.Stopped()
+	endWait := sync.OnceFunc(startWaiting(c, stoppedWait, nil, log).end)
+	defer endWait()
 	for {
 		select {
 		case <-ctx.Done():
@@ -141,6 +144,9 @@ func (s *Service) wait(ctx context.Context, c *config.Config, log zerolog.Logger
 			return true, nil
 		case answer := <-s.control.cleanup.requests:
 			err := s.cleanUp(c, log)
+			if err == nil {
+				endWait()
+			}
 			if answer <- err; err == nil {
 				s.linger(ctx, c, log)
 				return false, nil

@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/quorum"
 	"clusd/internal/api/health"
+	"clusd/internal/host/controlsock"
 )
 
 // View is the status as printed with --output json.
@@ -29,6 +30,14 @@ type View struct {
 
 	Problems []string `json:"problems"`
 	Notes    []string `json:"notes"` // conditions that matter only if something else fails
+
+	// Waiting is set while the node waits without its database. It then knows nothing of the cluster.
+	Waiting *controlsock.Wait `json:"waiting,omitempty"`
+}
+
+// NewWaitingView returns the view of a node that waits without its database.
+func NewWaitingView(name string, wait *controlsock.Wait) View {
+	return View{Node: name, State: "waiting, because " + wait.Reason, Problems: []string{name + ": " + wait.Error()}, Waiting: wait}
 }
 
 // replicaView describes one replica of the database: a node or the witness.
