@@ -16,6 +16,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/compat"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/host/hangup"
 )
 
 // version is set by the Makefile.
@@ -23,6 +24,7 @@ var version = "unknown"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	ctx, _ = hangup.Interrupts(ctx) // lasts until the exit
 	if compat.Matches(os.Args) {
 		code := runCompat(ctx, os.Args[1:], os.Stdout, os.Stderr)
 		stop()

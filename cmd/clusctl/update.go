@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,6 +50,9 @@ func (a *app) updateCommand() *cobra.Command {
 		if err := cmp.Or(checkFormat(a.format), f.check(flags.Changed("node"))); err != nil {
 			return err
 		}
+		// A closed terminal also ends the reader of a pipe, such as tee. The next line of progress
+		// would then end clusctl before it has cleaned up.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 		return exit.Classify(cmd.Context(), a.updateCluster(cmd, f))
 	}
 	return cmd

@@ -1,14 +1,12 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusd/internal/devcluster"
+	"clusd/internal/host/hangup"
 )
 
 func demoCommand() *cobra.Command {
@@ -23,12 +21,8 @@ SIGINT or SIGTERM. Use the commands ask, kill and revive in another terminal.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			d.AddrGiven = cmd.Flags().Changed("addr")
 			d.NodesGiven = cmd.Flags().Changed("nodes")
-			ctx := cmd.Context()
-			if !signal.Ignored(syscall.SIGHUP) { // clean up when the terminal closes, except under nohup
-				var stop context.CancelFunc
-				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-				defer stop()
-			}
+			ctx, stop := hangup.Interrupts(cmd.Context())
+			defer stop()
 			return d.Run(ctx, cmd.OutOrStdout())
 		},
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusd/internal/devcluster"
+	"clusd/internal/host/hangup"
 )
 
 func devCommand() *cobra.Command {
@@ -18,7 +19,9 @@ and the database. If DIR already holds a cluster, that cluster is started again.
 Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return d.Run(cmd.Context(), cmd.OutOrStdout())
+			ctx, stop := hangup.Interrupts(cmd.Context())
+			defer stop()
+			return d.Run(ctx, cmd.OutOrStdout())
 		},
 	}
 	devFlags(cmd, d, 1)

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/hangup"
 	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/testnode"
 	"clusd/opnums/client"
@@ -67,7 +68,8 @@ func (d *devRun) nodePID(t *testing.T) int {
 }
 
 func TestDevStops(t *testing.T) {
-	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM} {
+	hangup.Survive() // under nohup, clusd would inherit that the signal is ignored
+	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		d := startDev(t, "--addr", testnode.Address(3))
 		pid := d.nodePID(t)
 		if err := d.Cmd.Process.Signal(sig); err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strconv"
 	"syscall"
 
@@ -68,6 +69,7 @@ func (n *nextProgram) execute(path string, stopped bool) error {
 		return nil
 	}
 	logging.Stderr.Flush(logging.ReloadFlushTimeout)
+	signal.Ignore(syscall.SIGHUP) // exec would remove a handler; the new program installs its own
 	err := syscall.Exec(path, append([]string{os.Args[0]}, n.args...), os.Environ())
 	return fmt.Errorf("execute %s for the reload: %w", path, err)
 }

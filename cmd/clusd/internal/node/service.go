@@ -181,6 +181,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	defer notifyStop(ctx)()
 	log := logging.New(c).For("clusdb")
+	defer surviveHangups(log)()
 	s.metrics = metrics.NewRPC()
 	refusals, saveRefusals := refusal.Open(c.RefusalsFile(), func(err error) {
 		log.Warn().Err(err).Msg("clusd windows-report may be incomplete")
