@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,11 +11,9 @@ import (
 	"clusd/cmd/clusctl/internal/module"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/health"
-	naming "clusd/internal/api/names"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
-	"clusd/opnums/wire"
 )
 
 // recoveryWait is how long a start or move without -Wait follows restarts and failovers.
@@ -109,36 +106,19 @@ func moduleResume(r *verbRequest) verb {
 	})}
 }
 
-// drainForModule drains a node. A drain ends when the last group has left, but a script expects the
-// groups to have started too.
+// drainForModule drains a node. Without a wait it reports only a drain that has failed already.
 func (a *app) drainForModule(cmd *cobra.Command, r *verbRequest) error {
-	moved := map[string]bool{} // by ID
 	drain := func(c *client.Client, o *client.Object, args []string) error {
-		groups, err := c.GroupList()
-		if err != nil {
-			return err
-		}
-		for _, g := range groups {
-			moved[g.ID] = moved[g.ID] || naming.Equal(g.Owner, r.Name)
-		}
 		if len(args) == 0 {
 			return o.DrainTo(nil, !r.Force)
 		}
 		return c.With(client.Nodes, args[0], func(target *client.Object) error { return o.DrainTo(target, !r.Force) })
 	}
-	v := verb{use: "drain", do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, drain), observe: observeDrain, warns: true}
-	if err := a.doModuleVerb(cmd, r, v); err != nil || isSet(cmd, "dry-run") {
+	v := verb{use: "drain", do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, drain), observe: observeDrain, follow: ops.NoteDrained, warns: true}
+	if err := a.doModuleVerb(cmd, r, v); err != nil || isSet(cmd, "dry-run") || r.Wait == nil {
 		return err
 	}
-	if r.Wait != nil {
-		return a.run(cmd.Context(), func(c *client.Client) error { return checkDrain(c, r.Name) })
-	}
-	err := a.repeat(cmd.Context(), pollInterval, func(error) {}, func(c *client.Client) (bool, error) {
-		groups, err := c.GroupList()
-		pending := func(g wire.GroupEnumEntry) bool { return moved[g.ID] && client.Groups.StateName(g.State) == "Pending" }
-		return err == nil && !slices.ContainsFunc(groups, pending), err
-	})
-	return errors.Join(err, cmd.Context().Err())
+	return a.run(cmd.Context(), func(c *client.Client) error { return checkDrain(c, r.Name) })
 }
 
 // checkDrain returns an error if a drain has failed already, as it does when a group cannot move.

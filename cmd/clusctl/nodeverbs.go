@@ -28,7 +28,7 @@ func nodeVerbs() []verb {
 		},
 		{
 			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", observe: observeDrain, present: presentDrain, warns: true,
-			do: drain(func(o *client.Object) error { return o.Pause(true) }),
+			do: drain(func(o *client.Object) error { return o.Pause(true) }), follow: ops.NoteDrained,
 			other: &other{
 				flag: "keep-running", help: "fail instead of stopping a group that no other node can run; implies --wait",
 				do: drain((*client.Object).DrainOrFail), waits: true,
@@ -36,7 +36,7 @@ func nodeVerbs() []verb {
 		},
 		{
 			use: "resume NAME", short: "Resume a paused node and move its groups back", observe: untilState("Up"),
-			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, onObject(func(o *client.Object) error { return o.Resume(1) })),
+			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, onObject(resumeNode)), follow: noteResumed,
 		},
 		{
 			use: "evict NAME", short: "Remove a node from the cluster", do: onObject((*client.Object).Evict), ask: "Evict",
@@ -47,6 +47,13 @@ func nodeVerbs() []verb {
 		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: sendControl(control.CancelDrain)},
 		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: sendControl(control.ClearQuarantine)},
 	}
+}
+
+// resumeNode asks for an immediate failback.
+func resumeNode(o *client.Object) error { return o.Resume(1) }
+
+func noteResumed(c *client.Client, node *client.Object, moves *progress.Moves) error {
+	return ops.NoteForecast(c, func(c *client.Client) error { return c.With(client.Nodes, node.Name, resumeNode) }, moves)
 }
 
 func untilState(want string) observer {

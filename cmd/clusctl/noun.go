@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
 	naming "clusd/internal/api/names"
+	"clusd/internal/api/progress"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 )
@@ -46,6 +47,8 @@ type verb struct {
 	goal    health.Goal
 	moves   bool // the group must also end on its target
 	observe observer
+	// follow, if set, notes the groups that a verb on a node is about to move. The wait includes them.
+	follow func(c *client.Client, node *client.Object, moves *progress.Moves) error
 }
 
 // other is a flag that replaces verb.do with another action.

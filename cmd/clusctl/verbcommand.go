@@ -87,9 +87,12 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		return err
 	}
 	w := newWaiter(v, f.limit)
-	w.Recovery = f.recovery
+	w.Recovery, w.moves.Recovery = f.recovery, f.recovery
 	if waits && v.moves {
 		do = w.notingMove(do)
+	}
+	if waits && v.follow != nil {
+		do = w.notingGroups(do)
 	}
 	var tries ops.Removal
 	err := a.run(cmd.Context(), func(c *client.Client) error {

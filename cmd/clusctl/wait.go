@@ -29,6 +29,7 @@ type observer func(o *client.Object) (progress.Report, error)
 // waiter follows one object until a verb has its outcome, and prints each change.
 type waiter struct {
 	progress.Observer
+	moves progress.Moves // of the groups, if the object is a node
 	verb  *verb
 	began time.Time
 
@@ -39,7 +40,8 @@ type waiter struct {
 
 func newWaiter(v *verb, limit time.Duration) *waiter {
 	now := time.Now()
-	return &waiter{Observer: progress.Observer{Goal: v.goal, Deadline: now.Add(limit)}, verb: v, began: now, position: "unknown"}
+	end := now.Add(limit)
+	return &waiter{Observer: progress.Observer{Goal: v.goal, Deadline: end}, moves: progress.Moves{Deadline: end}, verb: v, began: now, position: "unknown"}
 }
 
 // notingMove notes where a group is to go before the first attempt to move it.
@@ -53,6 +55,16 @@ func (w *waiter) notingMove(move ops.Action) ops.Action {
 			w.Move = planned
 		}
 		return move(c, o, args)
+	}
+}
+
+// notingGroups notes the groups that a request about a node moves, before each attempt.
+func (w *waiter) notingGroups(request ops.Action) ops.Action {
+	return func(c *client.Client, o *client.Object, args []string) error {
+		if err := w.verb.follow(c, o, &w.moves); err != nil {
+			return err
+		}
+		return request(c, o, args)
 	}
 }
 
@@ -88,10 +100,13 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, w *wai
 
 // see records an observation, and prints it if it is new.
 func (w *waiter) see(class *client.Class, name string, r progress.Report) {
-	w.confirming = r.Confirming && w.Final() == health.Reached
+	w.confirming = r.Confirming && (w.Final() == health.Reached || class == client.Nodes && r.Group.ID == "")
 	now := r.State
 	if r.Node != "" {
 		now += " on " + printable.String(r.Node)
+	}
+	if r.Group.ID != "" {
+		now += ", and " + printable.String(r.Cause)
 	}
 	if now != w.position {
 		w.position = now
@@ -107,7 +122,9 @@ func (w *waiter) report(text string) {
 func (w *waiter) poll(c *client.Client, o *client.Object) (r progress.Report, err error) {
 	source := &ops.Source{Client: c, Object: o, Goal: w.Goal}
 	if w.verb.observe != nil {
-		r, err = w.verb.observe(o)
+		if r, err = w.verb.observe(o); err == nil {
+			r, err = w.moves.Observe(r, ops.GroupSource{Client: c}, time.Now())
+		}
 	} else if r, err = w.Observe(source, time.Now()); w.verb.always && progress.Instant(w.Goal, r.State) == health.Reached {
 		r.Result = health.Reached // the verb wait has asked for nothing that needs confirming
 	}
@@ -126,6 +143,8 @@ func (w *waiter) poll(c *client.Client, o *client.Object) (r progress.Report, er
 func (w *waiter) failure(c *client.Client, o *client.Object, r progress.Report) error {
 	state, subject := r.State, fmt.Sprintf("%s %q", o.Class.Noun, o.Name)
 	switch {
+	case r.Group.ID != "":
+		return movedGroupFailure(c, o, r)
 	case o.Class == client.Nodes:
 		return drainFailure(c, o, r)
 	case r.Cause != "":
@@ -136,13 +155,28 @@ func (w *waiter) failure(c *client.Client, o *client.Object, r progress.Report) 
 	if empty, _ := ops.IsEmptyGroup(o); empty && state == "Offline" {
 		return exit.Errorf(exit.Failure, "%s %w", subject, errEmptyGroup)
 	}
-	var cause strings.Builder
-	if x, _ := explainObject(c, o); x != nil {
-		x.writeTrouble(&screen{Writer: &cause, width: max(0, stderrWidth()-len("  "))}, false)
-	}
 	verdict := "stays " + state
 	if state == "Failed" {
 		verdict = "has failed"
 	}
-	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, &cause, reason.ShellQuote(o.Name))
+	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, troubleOf(c, o), reason.ShellQuote(o.Name))
+}
+
+// movedGroupFailure returns the error for a drain or resume after which a group does not run.
+func movedGroupFailure(c *client.Client, node *client.Object, r progress.Report) error {
+	trouble := ""
+	_ = c.With(client.Groups, r.Group.ID, func(g *client.Object) error { // an error only costs the explanation
+		trouble = troubleOf(c, g)
+		return nil
+	})
+	return exit.Errorf(exit.Failure, "node %q is %s, but %s\n%sSee also: clusctl why %s", node.Name, r.State, r.Cause, trouble, reason.ShellQuote(r.Group.Name))
+}
+
+// troubleOf returns the lines that say why a group or resource does not run, or "".
+func troubleOf(c *client.Client, o *client.Object) string {
+	var lines strings.Builder
+	if x, _ := explainObject(c, o); x != nil {
+		x.writeTrouble(&screen{Writer: &lines, width: max(0, stderrWidth()-len("  "))}, false)
+	}
+	return lines.String()
 }

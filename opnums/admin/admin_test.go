@@ -171,7 +171,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		AllProperties Find Links List Snapshot
 		AttributesOf Checkpoints DescribeGroupSet DescribeGroupSets Disks FindClone GroupLinks ObserveClone ProviderNames SupposeClone
 		DatabaseBackups Domain ObserveSettings
-		Ask DryRun Forecast ForecastEviction Observe ObserveDrain Secrets Suppose
+		Ask DryRun FollowDrain Forecast ForecastEviction Observe ObserveDrain Secrets Suppose
 		AccessList AddressOf ClusterLog Fencing ForecastGroups PlanRebalance Processes Votes VotesWithout VotesWithWeight Witness`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
 		name := method.Name

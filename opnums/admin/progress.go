@@ -138,10 +138,14 @@ func trouble(why *engine.Answer) string {
 	return strings.Join(causes[:min(len(causes), maxCauses)], "; ")
 }
 
-// ObserveDrain judges the drain of a node.
+// ObserveDrain judges whether a node's groups have left it. FollowDrain also awaits their start.
 func (s *Session) ObserveDrain(node Named) (Progress, error) {
-	var r progress.Report
-	err := s.read(func(tx *registry.Tx) error {
+	r, err := s.drainReport(node)
+	return newProgress(r, reason.Why.Node(node.Name)), err
+}
+
+func (s *Session) drainReport(node Named) (r progress.Report, err error) {
+	err = s.read(func(tx *registry.Tx) error {
 		n, err := s.node(tx, node.Object)
 		if err != nil {
 			return err
@@ -154,5 +158,5 @@ func (s *Session) ObserveDrain(node Named) (Progress, error) {
 		r = progress.Drain(map[uint32]string{NodeUp: "Up", NodePaused: "Paused"}[state], cmp.Or(live, &failover.NodeLive{}).Drain)
 		return err
 	}, node.Object)
-	return newProgress(r, reason.Why.Node(node.Name)), err
+	return r, err
 }

@@ -130,7 +130,11 @@ func awaitOutcome(c *call, o admin.Named) (any, error) {
 }
 
 func awaitDrain(c *call, node admin.Named) (any, error) {
-	return c.onlyAwait(func() (admin.Progress, error) { return c.ObserveDrain(node) })
+	observer, err := c.FollowDrain(node, c.deadline, true)
+	if err != nil {
+		return nil, err
+	}
+	return c.onlyAwait(observer.Observe)
 }
 
 // onlyAwait answers a request that only waits for an outcome.
@@ -169,10 +173,14 @@ func drainNode(c *call, node admin.Named) (any, error) {
 	if f, failed := c.dryRun(drain); failed == nil { // the drain does not depend on its forecast
 		begun.Warning = strings.Join(f.Stops(), "; ")
 	}
+	observer, err := c.FollowDrain(node, c.deadline, false)
+	if err != nil {
+		return nil, err
+	}
 	if _, err = drain(c); err != nil {
 		return nil, err
 	}
-	return c.await(begun, func() (admin.Progress, error) { return c.ObserveDrain(node) })
+	return c.await(begun, observer.Observe)
 }
 
 func resumeNode(c *call, node admin.Named) (any, error) {
