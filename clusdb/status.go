@@ -3,6 +3,7 @@ package clusdb
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/quorum"
@@ -87,6 +88,23 @@ func (db *DB) Status() (Status, error) {
 		return nil
 	})
 	return s, err
+}
+
+// WitnessMachine returns the replica of the witness machine, or nil if the cluster has none.
+func (s *Status) WitnessMachine() *CopyStatus {
+	at := slices.IndexFunc(s.Copies, func(c CopyStatus) bool { return c.Witness && !c.Leaving })
+	if at < 0 {
+		return nil
+	}
+	return &s.Copies[at]
+}
+
+// WitnessProblem says why this node cannot use the witness machine, or returns "".
+func (s *Status) WitnessProblem() string {
+	if w := s.WitnessMachine(); w != nil && w.Unreachable {
+		return "the machine does not answer at " + strings.Join(w.Addresses, ", ")
+	}
+	return ""
 }
 
 func (s *Status) nameOf(copyID uint64) string {

@@ -82,7 +82,11 @@ func TestSharedOutageMovesNothing(t *testing.T) {
 	for _, all := range []string{"ddd", "sss", "---"} {
 		c.links(all[:1]+"uu", 2*time.Second, "")
 		c.links(all, 2*time.Hour, "")
-		c.wantOutage("stays, because no other node has a working interface")
+		if all == "sss" {
+			c.wantOutage("stays, because heartbeats do not show whether another node has a working interface")
+		} else {
+			c.wantOutage("stays, because no other node has a working interface")
+		}
 		c.links(all[:1]+"uu", 9*time.Second, "")
 		c.links("uuu", time.Second, "")
 	}

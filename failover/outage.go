@@ -103,6 +103,9 @@ func (s *State) planOutage(g string, here link) {
 	to, considered := NodeNone, ""
 	if !slices.ContainsFunc(s.index.nodes, better) {
 		o.Shared, o.Stays = true, "no other node has a working interface"
+		if slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return n != l.Owner && s.up(n) && s.groupLink(g, n).state == LinkSilent }) {
+			o.Stays = "heartbeats do not show whether another node has a working interface"
+		}
 	} else if o.Stays = s.againstLeaving(g, here.address); o.Stays == "" {
 		if to, considered = s.connectedNode(g, better); to == NodeNone {
 			o.Stays = "no other node can take it (" + considered + ")"

@@ -204,6 +204,12 @@ func (s *netSync) load() error {
 	return nil
 }
 
+// NetworkUnused reports whether a network has the Role 0, so that the cluster does not use it.
+func NetworkUnused(tx *registry.Tx, network registry.KeyID) (bool, error) {
+	role, err := tx.DWord(network, ValRole, RoleInternalAndClient)
+	return role == 0, err
+}
+
 // SubnetsOf returns the subnets that identify a network: its first IPv4 and its first IPv6 subnet.
 func SubnetsOf(tx *registry.Tx, network registry.KeyID) (subnets [2]netip.Prefix, err error) {
 	for family, v := range [2][2]string{{ValIPv4Addresses, ValIPv4PrefixLengths}, {ValIPv6Addresses, ValIPv6PrefixLengths}} {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -20,7 +21,8 @@ const modeWithWitness = "majority of nodes and witness"
 type votes struct {
 	Mode    string             `json:"mode"`
 	Witness string             `json:"witness,omitempty"`
-	Store   *quorumsetup.State `json:"store,omitempty"` // of a witness on storage
+	Store   *quorumsetup.State `json:"store,omitempty"`   // of a witness on storage
+	Machine *quorumsetup.State `json:"machine,omitempty"` // of a witness machine
 	Nodes   []vote             `json:"nodes"`
 }
 
@@ -56,10 +58,13 @@ func readVotes(c *client.Client) (*votes, error) {
 	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a witness machine, see clusd witness
 		v.Mode = modeWithWitness
 	}
-	if v.Witness != "" {
-		if v.Store, err = witness.State(c); err != nil {
-			return nil, err
-		}
+	switch state, err := witness.State(c); {
+	case err != nil:
+		return nil, err
+	case state != nil && state.Host != "":
+		v.Machine, v.Mode = state, modeWithWitness
+	case v.Witness != "":
+		v.Store = state
 	}
 	return v, c.Each(client.Nodes, func(o *client.Object) error {
 		n := vote{Node: o.Name, Survives: "-"}
@@ -103,9 +108,9 @@ func (v *votes) print(s *screen, format string) error {
 		if v.Witness != "" {
 			fmt.Fprintf(s, ", witness %q", printable.String(v.Witness))
 		}
-		if v.Store != nil {
-			fmt.Fprint(s, "\n", printable.String(witness.Describe(v.Store)))
-			for _, line := range witness.Remarks(v.Store) {
+		if state := cmp.Or(v.Store, v.Machine); state != nil {
+			fmt.Fprint(s, "\n", printable.String(witness.Describe(state)))
+			for _, line := range witness.Remarks(state) {
 				fmt.Fprint(s, "\n", printable.String(line))
 			}
 		}

@@ -45,9 +45,9 @@ func readStates(c *client.Client) (s *health.Snapshot, err error) {
 		g := &groups[i]
 		s.Groups = append(s.Groups, health.Group{ID: g.ID, Name: g.Name, State: client.Groups.StateName(g.State), Owner: g.Owner})
 	}
-	networks, errNetworks := ops.Rows(c, client.Networks)
+	networks, errNetworks := ops.Rows(c, client.Networks, "Role")
 	for _, row := range networks {
-		s.Networks = append(s.Networks, health.Network{Name: row[0], State: row[1], ID: row[2]})
+		s.Networks = append(s.Networks, health.Network{Name: row[0], State: row[1], Unused: row[2] == "0", ID: row[3]})
 	}
 	interfaces, errInterfaces := ops.Rows(c, client.Interfaces, "Network")
 	for _, row := range interfaces {

@@ -64,7 +64,11 @@ func (s *Session) addNetworks(tx *registry.Tx, snapshot *health.Snapshot) error 
 			}
 			snapshot.Interfaces = append(snapshot.Interfaces, health.Interface{ID: e.id, Name: e.name, State: states[i].String(), Network: n.name})
 		}
-		snapshot.Networks = append(snapshot.Networks, health.Network{ID: n.id, Name: n.name, State: detect.StateOfNetwork(states).String()})
+		unused, err := schema.NetworkUnused(tx, n.key)
+		if err != nil {
+			return err
+		}
+		snapshot.Networks = append(snapshot.Networks, health.Network{ID: n.id, Name: n.name, State: detect.StateOfNetwork(states).String(), Unused: unused})
 	}
 	return nil
 }

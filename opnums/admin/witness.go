@@ -355,7 +355,12 @@ func clusterWitnessControls() []controlRow {
 }
 
 // witnessState implements control.ReadWitness.
-func witnessState(s *Session) (quorumsetup.State, error) { return s.storeState(), nil }
+func witnessState(s *Session) (quorumsetup.State, error) {
+	if store := s.storeState(); store.Store != "" {
+		return store, nil
+	}
+	return s.machineState()
+}
 
 func (s *Session) storeState() quorumsetup.State {
 	w := s.db.WitnessStatus()

@@ -14,7 +14,7 @@ import (
 
 // Witness describes the witness, without its password or key. It is the zero value if there is none.
 type Witness struct {
-	quorumsetup.State        // of a machine, only Healthy, Votes and Problem
+	quorumsetup.State        // of a machine, only Host, Healthy, Votes and Problem
 	Machine           string // the name of a witness machine
 
 	Kind              location.Kind // of a store
@@ -35,17 +35,19 @@ func (s *Session) Witness() (Witness, error) {
 		w.Store = l.String()
 		return w, nil
 	}
-	q, err := s.db.Quorum()
-	var w Witness
-	for _, v := range q.Votes {
-		if v.Witness && !v.Store && !v.Leaving {
-			w.Machine, w.Healthy, w.Votes = v.Name, v.Up, v.Votes
-		}
+	machine, err := s.machineState()
+	return Witness{State: machine, Machine: machine.Host}, err
+}
+
+// machineState describes the witness machine. It is the zero value if there is none.
+func (s *Session) machineState() (quorumsetup.State, error) {
+	status, err := s.db.Status()
+	machine := status.WitnessMachine()
+	if err != nil || machine == nil {
+		return quorumsetup.State{}, err
 	}
-	if w.Machine != "" && !w.Healthy {
-		w.Problem = "the machine is down"
-	}
-	return w, err
+	problem := status.WitnessProblem()
+	return quorumsetup.State{Host: machine.Name, Healthy: problem == "", Votes: machine.Voter, Problem: problem}, nil
 }
 
 // WitnessMachine returns the raft member ID of the witness machine, or 0 if there is none.

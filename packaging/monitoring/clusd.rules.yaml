@@ -32,7 +32,9 @@ groups:
           summary: 'Cluster {{ $labels.job }} would lose quorum with one more node.'
           description: Start the nodes that are down, or add a witness or a third node.
       - alert: WitnessFailed
-        expr: min by (job) (clusd_witness_healthy and on (job, instance) clusd_quorum == 1) == 0
+        expr: >-
+          min by (job) (clusd_witness_healthy and on (job, instance) clusd_quorum == 1) == 0
+          or max by (job) (clusd_problems{kind="witness-failed"} and on (job, instance) clusd_quorum == 1) > 0
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -14,7 +14,7 @@ import (
 // healthy returns three nodes with the group Shop, and the clone pg whose primary is on N1.
 func healthy() *Snapshot {
 	s := &Snapshot{
-		Cluster: "C", Node: "N1", Networks: []Network{{"n", "Net", "Up"}}, Clones: []Clone{{Name: "pg"}},
+		Cluster: "C", Node: "N1", Networks: []Network{{ID: "n", Name: "Net", State: "Up"}}, Clones: []Clone{{Name: "pg"}},
 		Groups: []Group{{ID: "Shop", Name: "Shop", State: "Online", Owner: "N1"}, {ID: "DB", Name: "DB", State: "Online", Owner: "N1", Role: "pg"}},
 	}
 	for _, n := range []string{"N1", "N2", "N3"} {
@@ -176,6 +176,14 @@ var problemCases = []struct {
 		s.Witness = Witness{Name: "//fs/w", Problem: "refused", Flaws: []location.Flaw{{Cause: "harmless"}}}
 		s.stop("Shop", "Failed", Resource{State: "Failed", Witness: true}).Startable = true
 	}, []string{`witness-failed warning +group-failed: witness failed: //fs/w (refused; it gets its vote back by itself`}},
+	{
+		"a dead witness machine", func(s *Snapshot) { s.Witness = Witness{Name: "W", Machine: true, Problem: "silent"} },
+		[]string{`witness-failed warning: witness failed: W (silent; `},
+	},
+	{"a network that is not used", func(s *Snapshot) {
+		s.Networks = append(s.Networks, Network{"o", "Old", "Down", true}, Network{"p", "Other", "Partitioned", true})
+		s.Interfaces = append(s.Interfaces, Interface{"o1", "N1 - eth1", "Failed", "Old"})
+	}, nil},
 	{"a failed witness beside another failure", func(s *Snapshot) {
 		s.Witness = Witness{Name: "w", Problem: "refused"}
 		s.stop("Shop", "Failed", Resource{State: "Failed", Witness: true}, crashed)

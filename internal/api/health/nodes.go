@@ -2,7 +2,10 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"clusd/internal/api/reason"
 )
 
 // This file judges quorum, nodes, the witness and networks.
@@ -101,7 +104,10 @@ func (a *assessment) judgeState(n *Node, fault *Problem) {
 
 func (a *assessment) judgeWitness() {
 	w, o := &a.Witness, Object{Class: ClassWitness, Name: a.Witness.Name}
-	if w.Problem != "" {
+	if w.Problem != "" && w.Machine {
+		a.add(WitnessFailed, o, "witness failed: "+w.Name, w.Problem+"; it gets its vote back by itself when it returns",
+			"start clusd there, or repair the network; if it is lost for good, run clusd evict "+reason.ShellQuote(w.Name)+" on a node")
+	} else if w.Problem != "" {
 		a.witness = a.add(WitnessFailed, o, "witness failed: "+w.Name, w.Problem+"; it gets its vote back by itself when all nodes can use it",
 			"fix the cause, or choose another store with clusctl quorum witness")
 	}
@@ -124,12 +130,22 @@ var networkAdvice = map[string]string{
 	"Unreachable": "check the network between the nodes",
 }
 
+// canSpareNetwork reports whether the nodes and all groups do well without a network that is down.
+func (a *assessment) canSpareNetwork() bool {
+	return slices.ContainsFunc(a.Networks, func(n Network) bool { return n.State == "Up" && !n.Unused }) &&
+		!slices.ContainsFunc(a.Groups, func(g Group) bool { return g.Outage.Cause != "" })
+}
+
 func (a *assessment) judgeNetworks() {
-	failed := map[string]*Problem{}
+	failed, unused := map[string]*Problem{}, map[string]bool{}
 	for _, n := range a.Networks {
 		o, advice := Object{ClassNetwork, n.ID, n.Name}, networkAdvice[n.State]
-		if failed[n.Name] = a.blockedUDP(n.Name); advice == "" {
+		failed[n.Name], unused[n.Name] = a.blockedUDP(n.Name), n.Unused
+		if advice == "" || n.Unused {
 			continue
+		}
+		if n.State == "Down" && a.canSpareNetwork() {
+			advice += "; if it is retired, run clusctl network set " + reason.ShellQuote(n.Name) + " Role=0"
 		}
 		if p := failed[n.Name]; p != nil {
 			p.explain(NetworkFailed, o)
@@ -140,7 +156,7 @@ func (a *assessment) judgeNetworks() {
 	for _, i := range a.Interfaces {
 		o, advice := Object{ClassInterface, i.ID, i.Name}, networkAdvice[i.State]
 		switch network := failed[i.Network]; {
-		case advice == "":
+		case advice == "", unused[i.Network]:
 		case network != nil:
 			network.Detail = join(", ", network.Detail, o.is(i.State))
 			network.explain(InterfaceFailed, o)

@@ -83,7 +83,7 @@ func (a *assessment) doubt(lost *Node) string {
 			return a.Node + " cannot reach " + n.Name
 		}
 	}
-	if at := slices.IndexFunc(a.Networks, func(n Network) bool { return n.State == "Partitioned" }); at >= 0 {
+	if at := slices.IndexFunc(a.Networks, func(n Network) bool { return n.State == "Partitioned" && !n.Unused }); at >= 0 {
 		return "network " + strconv.Quote(a.Networks[at].Name) + " is partitioned"
 	}
 	return a.danger(lost)
@@ -113,6 +113,8 @@ func (a *assessment) quorumOutlook(running int, fatal []string) string {
 	start := ""
 	if down := a.nodesThat(func(n *Node) bool { return n.State == "Down" }); down != nil {
 		start = "start " + strings.Join(down, ", ")
+	} else if a.Witness.Machine && a.Witness.Problem != "" && running > 1 {
+		start = "start " + a.Witness.Name
 	}
 	switch running {
 	case 0:

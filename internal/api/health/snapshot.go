@@ -69,16 +69,20 @@ const (
 	DiskStalled = "stalled"
 )
 
-// Witness describes the witness on storage. It is zero if there is none.
+// Witness describes the witness. It is zero if there is none.
 type Witness struct {
 	Name            string
+	Machine         bool   // otherwise it is on storage
 	Problem         string // why the nodes cannot use it
 	DatabaseProblem string // why it lacks its copy of the database
 	Flaws           []location.Flaw
 }
 
 // Network is a network.
-type Network struct{ ID, Name, State string }
+type Network struct {
+	ID, Name, State string
+	Unused          bool // its Role is 0
+}
 
 // Interface is a network interface. Network is a name.
 type Interface struct{ ID, Name, State, Network string }

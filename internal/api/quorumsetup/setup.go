@@ -37,9 +37,10 @@ type Probe struct {
 	Error   string        `json:"error,omitempty"`
 }
 
-// State describes the witness on storage. It is the zero value if the cluster has none.
+// State describes the witness. It is the zero value if the cluster has none.
 type State struct {
-	Store   string  `json:"store"` // the address, without credentials
+	Store   string  `json:"store"`          // the address, without credentials
+	Host    string  `json:"host,omitempty"` // in place of Store: the name of a witness machine
 	Healthy bool    `json:"healthy"`
 	Votes   bool    `json:"votes"`
 	Problem string  `json:"problem,omitempty"`

@@ -15,12 +15,12 @@ import (
 	"clusd/opnums/win32"
 )
 
-// State returns the state of the cluster's witness on storage. It returns nil if there is none, or
-// if the server does not tell.
+// State returns the state of the cluster's witness. It returns nil if there is none, or if the
+// server does not tell.
 func State(c *client.Client) (*quorumsetup.State, error) {
 	var s quorumsetup.State
 	err := ops.Call(c, control.ReadWitness, control.None{}, &s)
-	if errors.Is(err, ops.ErrNoBulk) || err == nil && s.Store == "" {
+	if errors.Is(err, ops.ErrNoBulk) || err == nil && s.Store == "" && s.Host == "" {
 		return nil, nil
 	}
 	return &s, err
@@ -38,7 +38,11 @@ func Describe(s *quorumsetup.State) string {
 	if s.Votes {
 		vote = "has a vote"
 	}
-	return fmt.Sprintf("Witness: %s, %s, %s", s.Store, health, vote)
+	name := s.Store
+	if s.Host != "" {
+		name = "machine " + s.Host
+	}
+	return fmt.Sprintf("Witness: %s, %s, %s", name, health, vote)
 }
 
 // Remarks returns the lines that follow the one of Describe.

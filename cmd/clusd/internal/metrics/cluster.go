@@ -312,7 +312,11 @@ func networks(tx *registry.Tx, g gauges, up map[uint32]bool, now *health.Snapsho
 	for _, n := range list {
 		state := detect.StateOfNetwork(states[n.ID]).String()
 		g.setState(metricNetwork, networkStates, state, n.Name)
-		now.Networks = append(now.Networks, health.Network{ID: n.ID, Name: n.Name, State: state})
+		unused, failed := schema.NetworkUnused(tx, n.Key)
+		if failed != nil {
+			return failed
+		}
+		now.Networks = append(now.Networks, health.Network{ID: n.ID, Name: n.Name, State: state, Unused: unused})
 	}
 	return err
 }

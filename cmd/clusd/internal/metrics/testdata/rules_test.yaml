@@ -106,6 +106,19 @@ tests:
             exp_annotations:
               summary: A node cannot use the witness of cluster c.
               description: clusctl quorum shows the cause.
+  - name: WitnessFailed fires for a machine
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_problems{job="c",instance="a",kind="witness-failed",severity="warning"}', values: 1x15}
+    alert_rule_test:
+      - alertname: WitnessFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: warning}
+            exp_annotations:
+              summary: A node cannot use the witness of cluster c.
+              description: clusctl quorum shows the cause.
   - name: WitnessFailed is silent
     interval: 1m
     input_series:
