@@ -43,9 +43,9 @@ func TestRetiredNetwork(t *testing.T) {
 	for _, n := range c.Nodes {
 		c.must(n.Host.Command("", "ip", "address", "flush", "dev", "eth1"))
 	}
+	const update = "cluster update --run true --node NODE3 --dry-run"
+	c.awaitOutput(first, update, "the cluster is not well")
 	followNetworkAdvice(t, first, `if it is retired, run (clusctl network set .*? Role=0)`)
 	c.awaitOutput(first, "status", "all is well")
-	if out, err := clusctlLine(first, "cluster", "update", "--run", "true", "--node", "NODE3", "--dry-run"); err != nil {
-		t.Errorf("the update is refused: %s", out)
-	}
+	c.awaitOutput(first, update, "would update NODE3")
 }

@@ -156,7 +156,9 @@ groups:
           summary: 'Group {{ $labels.group }} has failed over more than three times in an hour.'
           description: clusctl history shows the reasons.
       - alert: InterfaceFailed
-        expr: max by (job, interface) (clusd_interface_state{state=~"Failed|Unreachable"} and on (job, instance) clusd_quorum == 1) == 1
+        expr: >-
+          max by (job, interface) (clusd_interface_state{state=~"Failed|Unreachable"} and on (job, instance) clusd_quorum == 1) == 1
+          unless on (job) max by (job) (clusd_problems{kind=~"interface-failed|network-failed|udp-blocked"}) == 0
         for: 2m
         labels: {severity: warning}
         annotations:

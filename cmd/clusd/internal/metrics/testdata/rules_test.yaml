@@ -268,6 +268,16 @@ tests:
       - alertname: InterfaceFailed
         eval_time: 15m
         exp_alerts: []
+  - name: InterfaceFailed is silent for a network that is not used
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_interface_state{job="c",instance="a",interface="N2 - eth1",state="Failed"}', values: 1x15}
+      - {series: 'clusd_problems{job="c",instance="a",kind="network-failed",severity="warning"}', values: 0x15}
+    alert_rule_test:
+      - alertname: InterfaceFailed
+        eval_time: 15m
+        exp_alerts: []
   - name: ResourcesSuspended fires
     interval: 1m
     input_series:
