@@ -135,11 +135,13 @@ func TestBehaviour(t *testing.T) {
 	// A degraded resource is alive, and its status says so.
 	for _, code := range []string{"190", "191"} {
 		tell("monitor", code)
-		if e := n.Wait("degraded", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text != "" }); !strings.Contains(e.Text, "degraded") || e.StatusInformation != 0 {
+		if e, _ := n.AwaitTrouble(types.InDanger, "degraded"); !strings.Contains(e.Text, "degraded") || e.StatusInformation != 0 {
 			t.Errorf("%s: %+v", code, e) // bit 2 would cause a restart
 		}
 		untell("monitor")
-		n.Wait("well", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
+		if e := n.AwaitNoTrouble(); e.Text != "" {
+			t.Errorf("%s: %+v", code, e)
+		}
 	}
 
 	// Reloadable parameters apply while the resource is online.

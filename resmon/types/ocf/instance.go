@@ -281,7 +281,7 @@ func (i *instance) IsAlive(ctx context.Context) error {
 	})
 }
 
-// monitor returns nil if the resource is running. A degraded state only shows in the status text.
+// monitor returns nil if the resource is running. A degraded state is a trouble.
 func (i *instance) monitor(ctx context.Context, depth int, interval time.Duration) error {
 	out, err := i.run(ctx, "monitor", depth, interval, i.limit("monitor", depth))
 	if err != nil {
@@ -295,8 +295,12 @@ func (i *instance) monitor(ctx context.Context, depth int, interval time.Duratio
 	switch {
 	case now:
 		i.env.Status(out.problem().Error(), 0)
+		types.SetTrouble(i.env, "agent", types.Trouble{
+			Kind: types.InDanger, Text: "its agent reports that it is degraded", Advice: "read the resource's status and logs for the cause",
+		})
 	case before:
 		i.env.Status("", 0)
+		types.SetTrouble(i.env, "agent", types.Trouble{})
 	}
 	if i.promotable() && (now || out.code == success || out.code == promoted) {
 		return i.checkRole(out)

@@ -39,26 +39,33 @@ const stopSeconds = 10
 // container implements Container, using podman. A label distinguishes clusd's containers, which are
 // removed when they stop, from an administrator's.
 type container struct {
-	env        types.Env
+	steps
+	node       string
 	secrets    []string // the options that pass the secret variables
-	tool       tool
 	properties types.Properties
 	name       string
 	own        string // podman filter for this resource's containers
 
 	outputDue    atomic.Bool                        // set by a start; cleared by keepOutput and by a stop
 	cancelOutput atomic.Pointer[context.CancelFunc] // interrupts keepOutput
+
+	last     atomic.Pointer[lastRun]   // nil if nothing is known of the volumes
+	pausedAt atomic.Pointer[time.Time] // when LastStart last found it paused, or nil
+	halted   symptom
 }
 
-func newContainer(env types.Env, r types.Resource) *steps {
-	c := &container{env: env, properties: r.Properties, name: r.Properties.Text("Name"), own: "label=clusd.resource=" + r.ID}
+var _ types.RestartObserver = (*container)(nil)
+
+func newContainer(env types.Env, r types.Resource) *container {
+	c := &container{node: r.Node, properties: r.Properties, name: r.Properties.Text("Name"), own: "label=clusd.resource=" + r.ID}
 	// Each running container has a conmon process with the name in its arguments.
-	c.tool = tool{"podman", r.ID, func() bool { return anyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
+	podman := tool{"podman", r.ID, func() bool { return anyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
 	for _, variable := range r.SecretVariables() { // podman takes the value from its own environment
 		name, _, _ := strings.Cut(variable, "=")
 		c.secrets = append(c.secrets, "--env", name)
 	}
-	return &steps{env: env, tool: c.tool, start: c.start, stop: c.stop, active: c.active, healthy: c.healthy, kill: c.kill}
+	c.steps = steps{env: env, tool: podman, start: c.start, stop: c.stop, active: c.active, healthy: c.healthy, kill: c.kill}
+	return c
 }
 
 // list returns the states of the matching containers by ID.
@@ -98,13 +105,9 @@ func (c *container) remember(listed map[string]string) error {
 	return errors.Join(os.MkdirAll(started, 0o755), os.WriteFile(c.tool.file(), []byte(strings.Join(ids, "\n")), 0o600))
 }
 
-// look reports whether podman lists a container of the resource as running, and whether one has a
-// process. States such as initialized, paused and stopping count as running.
-func (c *container) look(ctx context.Context) (listed, populated bool, err error) {
-	own, err := c.list(ctx, c.own)
-	if err != nil {
-		return false, false, err
-	}
+// look reports whether podman lists one of the given containers as running, and whether a container
+// of the resource has a process. States such as initialized, paused and stopping count as running.
+func (c *container) look(own map[string]string) (listed, populated bool, err error) {
 	for _, state := range own {
 		listed = listed || !slices.Contains([]string{"created", "configured", "stopped", "exited"}, state)
 	}
@@ -113,22 +116,61 @@ func (c *container) look(ctx context.Context) (listed, populated bool, err error
 }
 
 func (c *container) active(ctx context.Context) (bool, error) {
-	listed, populated, err := c.look(ctx)
+	own, err := c.list(ctx, c.own)
+	if err != nil {
+		return false, err
+	}
+	listed, populated, err := c.look(own)
 	return listed || populated, err
 }
 
 // healthy also asks the kernel, because podman misses the exit of a container whose conmon is dead.
 func (c *container) healthy(ctx context.Context) error {
-	listed, populated, err := c.look(ctx)
+	ctx, cancel := context.WithTimeoutCause(ctx, toolTimeout, errToolHangs)
+	defer cancel()
+	own, failed := c.list(ctx, c.own)
+	listed, populated, err := c.look(own)
 	switch {
+	case failed != nil && populated:
+		return &toolError{"podman", failed}
+	case failed != nil:
+		return fmt.Errorf("the container has no process, and podman cannot say why: %w", failed)
 	case listed && populated:
+		c.notePause(slices.Contains(slices.Collect(maps.Values(own)), "paused"))
 		return nil
 	case err != nil:
 		return err
 	}
+	if !listed && c.outputDue.Load() { // otherwise a stop may have ended it
+		c.noteExit()
+	}
 	err = c.whyGone(ctx)
 	c.keepOutput(ctx)
 	return err
+}
+
+// notePause records whether an administrator has paused the container, which is no failure.
+func (c *container) notePause(paused bool) {
+	var t types.Trouble
+	if paused {
+		t = types.Trouble{
+			Kind: types.CannotServe, Text: "the container is paused",
+			Advice: fmt.Sprintf("unless a backup is being made, on %s, run: podman unpause %s", c.node, c.name),
+		}
+	}
+	c.halted.note(c.env, "container", t)
+}
+
+// LastStart counts the end of a pause as a start. It asks podman, because polls may be rare.
+func (c *container) LastStart(ctx context.Context) (time.Time, error) {
+	own, err := c.list(ctx, c.own)
+	if slices.Contains(slices.Collect(maps.Values(own)), "paused") {
+		c.pausedAt.Store(new(time.Now()))
+	}
+	if at := c.pausedAt.Load(); at != nil {
+		return *at, err
+	}
+	return time.Time{}, err
 }
 
 // Limits on reading the output of a container that has ended.
@@ -184,6 +226,8 @@ func (c *container) options() []string {
 }
 
 func (c *container) start(ctx context.Context) error {
+	c.last.Store(nil)
+	c.halted.reset()
 	there, err := c.list(ctx, "name=^"+strings.ReplaceAll(c.name, ".", `\.`)+"$")
 	own, ownErr := c.list(ctx, c.own)
 	if err = errors.Join(err, ownErr); err != nil {
@@ -203,7 +247,7 @@ func (c *container) start(ctx context.Context) error {
 		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
 	}
 	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.options()...)
-	out, err := c.launch(ctx, slices.Concat(args, c.secrets, []string{image}))
+	out, err := c.launch(ctx, slices.Concat(args, c.secrets, []string{image}), own)
 	if err != nil {
 		return err
 	}
@@ -211,6 +255,7 @@ func (c *container) start(ctx context.Context) error {
 	if err = c.remember(created); err != nil {
 		return err
 	}
+	c.findVolumes(ctx, own)
 	warning := ""
 	for id := range created {
 		if err = types.StopAfterClusd(ctx, c.tool.resource, "libpod-"+id+".scope", "libpod-conmon-"+id+".scope"); err != nil {
@@ -226,12 +271,20 @@ const exitNotFound = 127
 
 // launch runs podman with args and Command. A lone item with spaces may be an argument for the
 // image's entrypoint, or a path. It is therefore split only after podman has found no such program,
-// at which point nothing has run.
-func (c *container) launch(ctx context.Context, args []string) (string, error) {
+// at which point nothing has run. earlier holds the containers that the resource had before.
+func (c *container) launch(ctx context.Context, args []string, earlier map[string]string) (string, error) {
 	command := c.properties.Texts("Command")
 	out, err := run(ctx, c.env, "podman", slices.Concat(args, command)...)
 	if words := commandWords(command); words != nil && status(err) == exitNotFound {
-		return run(ctx, c.env, "podman", slices.Concat(args, words)...)
+		c.last.Store(&lastRun{earlier: earlier, crashed: true})
+		if own, _ := c.list(ctx, c.own); len(own) > 0 { // --replace would leave their volumes
+			_, _ = run(ctx, c.env, "podman", c.removal(slices.Collect(maps.Keys(own))...)...)
+		}
+		c.last.Store(nil)
+		out, err = run(ctx, c.env, "podman", slices.Concat(args, words)...)
+	}
+	if status(err) > 0 { // podman has refused, as for a port that is in use
+		c.last.Store(&lastRun{earlier: earlier, crashed: true})
 	}
 	return out, err
 }
@@ -245,6 +298,7 @@ func (c *container) kill() {
 // stop has podman remove the containers, and kills the processes that podman has lost track of, as
 // it does when it is killed during a start.
 func (c *container) stop(ctx context.Context, force bool) error {
+	defer c.last.Store(nil)
 	c.outputDue.Store(false)
 	if cancel := c.cancelOutput.Load(); cancel != nil { // podman logs may hold the container's lock
 		(*cancel)()
@@ -281,7 +335,7 @@ func (c *container) removeKnown(ctx context.Context) bool {
 		return false
 	}
 	types.ReleaseUnits(ctx, c.tool.resource)
-	_, err := run(ctx, c.env, "podman", append([]string{"rm", "--force", "--ignore"}, ids...)...)
+	_, err := run(ctx, c.env, "podman", c.removal(ids...)...)
 	return err == nil
 }
 
@@ -307,7 +361,10 @@ func (c *container) remove(ctx context.Context, own map[string]string, force boo
 	}
 	types.ReleaseUnits(ctx, c.tool.resource)
 	_, stopped := run(ctx, c.env, "podman", append([]string{"stop", "--ignore", "--time", strconv.FormatUint(uint64(seconds), 10)}, ids...)...)
-	_, removed := run(ctx, c.env, "podman", append([]string{"rm", "--force", "--ignore"}, ids...)...)
+	if stopped != nil { // it may still write to its volumes
+		c.last.Store(nil)
+	}
+	_, removed := run(ctx, c.env, "podman", c.removal(ids...)...)
 	if removed == nil { // podman 5 fails to stop a container whose conmon was killed, although it ends
 		return nil
 	}

@@ -31,7 +31,11 @@ func checkOption(option string) error {
 }
 
 // containerType is the type Container.
-type containerType struct{ stepsType }
+type containerType struct{}
+
+func (containerType) Open(env types.Env, r types.Resource) (types.Instance, error) {
+	return newContainer(env, r), nil
+}
 
 // CheckNew refuses an item of Options that is spelled as for a shell. Splitting it instead would
 // give a stored value another meaning than it has on a node of an earlier release.

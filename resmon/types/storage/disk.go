@@ -32,6 +32,7 @@ type disk struct {
 	resource types.Resource
 	hold     hold
 	reading  inquiry
+	room     space
 }
 
 func (diskType) Open(env types.Env, r types.Resource) (types.Instance, error) {
@@ -249,8 +250,8 @@ func (d *disk) Active(ctx context.Context) (bool, error) {
 }
 
 // LooksAlive checks in the mount table that the disk is mounted, and that the kernel has not made
-// it read-only after an error.
-func (d *disk) LooksAlive(context.Context) error {
+// it read-only after an error. It also reports a full volume.
+func (d *disk) LooksAlive(ctx context.Context) error {
 	point := d.point()
 	if point == "" {
 		_, err := d.device()
@@ -265,6 +266,7 @@ func (d *disk) LooksAlive(context.Context) error {
 	case has(m.super, "ro") && !has(d.resource.Properties.Text("MountOptions"), "ro"):
 		return fmt.Errorf("%s is read-only: the device is write-protected, or the kernel has made it read-only after an error", point)
 	}
+	d.room.check(ctx, d.env, point)
 	return nil
 }
 

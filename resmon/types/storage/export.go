@@ -147,10 +147,13 @@ func (e *export) healthy(ctx context.Context) error {
 		return errHalted
 	}
 	_, own, all, err := e.own(ctx)
-	if err == nil && len(own) < all {
-		err = fmt.Errorf("%s is exported to %d of %d clients", e.path, len(own), all)
+	switch {
+	case err != nil:
+		return &toolError{exporter, err}
+	case len(own) < all:
+		return fmt.Errorf("%s is exported to %d of %d clients", e.path, len(own), all)
 	}
-	return err
+	return nil
 }
 
 // errHalted reports a stopped NFS server, for which clients would wait forever.

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/api/reason"
 	"clusd/internal/text/usertext"
 	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
@@ -55,8 +56,8 @@ const forceOffTimeout = 30 * time.Second
 // lets QEMU flush its caches, and kills it after 10 s.
 const destroyTimeout = 15 * time.Second
 
-// restartTime is how long libvirtd may be unreachable, for example during a restart. Its guests
-// keep running meanwhile.
+// restartTime is how long a stop waits for a libvirtd that is unreachable, for example during a
+// restart. A poll waits as long before it judges by QEMU's process.
 const restartTime = 30 * time.Second
 
 // checkMachine validates the properties of a virtual machine.
@@ -90,6 +91,8 @@ type guest struct {
 	node        string
 	forceAfter  time.Duration // see forceOffTimeout
 
+	halted symptom // the guest is paused
+
 	mu     sync.Mutex // guards what follows
 	silent time.Time  // since when libvirtd has been unreachable, or zero
 	paused bool       // the status shows that the guest is waiting for its disk
@@ -110,10 +113,14 @@ func machine(env types.Env, r types.Resource) *steps {
 
 // processes returns the guest's QEMU. It finds nothing for other hypervisors.
 func (g *guest) processes() []int {
-	if !strings.HasPrefix(g.uri, "qemu") || !strings.Contains(g.uri, ":///system") {
+	if !g.isSystemQEMU() {
 		return nil
 	}
 	return qemuProcesses(g.domain)
+}
+
+func (g *guest) isSystemQEMU() bool {
+	return strings.HasPrefix(g.uri, "qemu") && strings.Contains(g.uri, ":///system")
 }
 
 // setOnline records in the tool's marker file that the guest is running here, so that a fresh host
@@ -156,6 +163,8 @@ func (g *guest) listed(ctx context.Context, filter ...string) (bool, error) {
 // healthy is stricter than active, because libvirt also lists crashed and paused guests.
 func (g *guest) healthy(ctx context.Context) error {
 	begun := time.Now()
+	ctx, cancel := context.WithTimeoutCause(ctx, toolTimeout, errToolHangs)
+	defer cancel()
 	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
 	running := err == nil && !strings.HasPrefix(state, "shut off")
 	if err != nil { // the guest or libvirtd may be gone
@@ -168,7 +177,10 @@ func (g *guest) healthy(ctx context.Context) error {
 	if running && strings.Contains(state, "crashed") {
 		return fmt.Errorf("the guest is %s", state)
 	}
-	g.showPaused(state == "paused (I/O error)")
+	if err == nil {
+		g.showPaused(state == pausedByDisk)
+		g.halted.note(g.env, "guest", g.haltedBy(state))
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -182,10 +194,32 @@ func (g *guest) healthy(ctx context.Context) error {
 	case g.silent.IsZero():
 		g.silent = begun
 	}
-	if time.Since(g.silent) < restartTime {
-		return nil
+	if time.Since(g.silent) >= restartTime && g.isSystemQEMU() && len(g.processes()) == 0 {
+		return fmt.Errorf("the guest has no process, and libvirt cannot say why: %w", err)
 	}
-	return err
+	return &toolError{"libvirt", err}
+}
+
+// pausedByDisk is the state of a guest that cannot write.
+const pausedByDisk = "paused (I/O error)"
+
+// haltedBy returns the trouble of a guest in the given state, or the zero Trouble if it runs.
+func (g *guest) haltedBy(state string) types.Trouble {
+	command := func(verb string) string {
+		return fmt.Sprintf("on %s, run: virsh -c %s %s %s", g.node, reason.ShellQuote(g.uri), verb, reason.ShellQuote(g.domain))
+	}
+	t := types.Trouble{Kind: types.CannotServe, Text: "the guest is " + state}
+	switch {
+	case state == pausedByDisk:
+		t.Text, t.Advice = "the guest is paused, because its disk cannot be written", "make room; then, "+command("resume")
+	case strings.HasPrefix(state, "paused"):
+		t.Advice = "unless a backup or a snapshot is being made, " + command("resume")
+	case strings.HasPrefix(state, "pmsuspended"):
+		t.Text, t.Advice = "the guest has gone to sleep", command("dompmwakeup")
+	default:
+		return types.Trouble{}
+	}
+	return t
 }
 
 // left reports whether a guest that was online here and is no longer running was migrated, and if
@@ -223,6 +257,7 @@ func (g *guest) showPaused(paused bool) {
 }
 
 func (g *guest) start(ctx context.Context) error {
+	g.halted.reset()
 	if err := g.discardLateStart(ctx); err != nil {
 		return err
 	}

@@ -236,7 +236,9 @@ func TestMachine(t *testing.T) {
 	n.Run(resmon.Configure, r, resmon.Configured)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "echo 'paused (I/O error)' >%s", filepath.Join(filepath.Dir(calls), "state"))
-	n.Wait("the reason of the pause", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && strings.Contains(e.Text, "make room") })
+	if e, _ := n.AwaitTrouble(types.CannotServe, "its disk cannot be written"); !strings.Contains(e.Text, "make room") {
+		t.Errorf("%+v", e)
+	}
 	shell(t, "echo 'crashed (panicked)' >%s", filepath.Join(filepath.Dir(calls), "state"))
 	if e := n.Failure(r); !strings.Contains(e.Reason, "the guest is crashed") {
 		t.Errorf("%+v", e)

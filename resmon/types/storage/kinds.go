@@ -54,7 +54,7 @@ func Kinds() []types.Kind {
 		{Code: stepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: lacks("virsh"), Check: checkMachine, Properties: []types.Property{
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"), number("OfflineAction", shutDown, forceOff),
 		}}},
-		{Code: containerType{newContainer}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: lacks("podman"), Check: checkContainer, Properties: []types.Property{
+		{Code: containerType{}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: lacks("podman"), Check: checkContainer, Properties: []types.Property{
 			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
 		}})},
 	}

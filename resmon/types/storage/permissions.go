@@ -53,6 +53,11 @@ func (s *share) publishPermissions(ctx context.Context, last bool) {
 	if err := s.take(ctx, last); err != nil {
 		trouble = "permissions that are set at the server are not kept: " + err.Error()
 	}
+	var t types.Trouble
+	if trouble != "" {
+		t = types.Trouble{Kind: types.InDanger, Text: trouble, Advice: "remove the cause before the share moves, or set its permissions again afterwards"}
+	}
+	types.SetTrouble(s.env, "permissions", t)
 	if trouble != a.trouble {
 		a.trouble = trouble
 		s.env.Status(trouble, 0)

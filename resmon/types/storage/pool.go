@@ -56,7 +56,7 @@ func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 		return volumeGroup(env, r), nil
 	}
 	p := &btrfs{env: env, resource: r, hold: hold{resource: r}}
-	return &steps{env: env, start: p.start, stop: p.stop, active: p.active, healthy: (&disk{resource: r}).LooksAlive}, nil
+	return &steps{env: env, start: p.start, stop: p.stop, active: p.active, healthy: (&disk{env: env, resource: r}).LooksAlive}, nil
 }
 
 // group is an LVM pool. Its volumes are active on only one node.
@@ -97,7 +97,7 @@ func (g *group) healthy(ctx context.Context) error {
 	volumes, _, err := g.volumes(ctx)
 	switch {
 	case err != nil && ctx.Err() == nil && len(mapped(g.name)) > 0:
-		return nil
+		return &toolError{"LVM", err}
 	case err == nil && !strings.Contains(volumes, "LVM2_LV_ACTIVE='active'"):
 		return fmt.Errorf("LVM finds no active volume of %s: the group or its disks are gone", g.name)
 	}

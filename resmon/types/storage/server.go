@@ -215,8 +215,8 @@ func (s *server) start(ctx context.Context) error {
 		}
 	}
 	if err = s.startDaemon(ctx, c, "smbd", func() bool { return s.listens(addresses) && s.answers(ctx) == nil }); err != nil {
-		if rival := s.rival(); rival != "" {
-			err = fmt.Errorf("%w; %s", err, rival)
+		if rival := s.rival(); rival.Text != "" {
+			err = fmt.Errorf("%w; %s: %s", err, rival.Text, rival.Advice)
 		}
 		return err
 	}
@@ -225,7 +225,7 @@ func (s *server) start(ctx context.Context) error {
 		err = c.state.sync()
 	}
 	s.polled.Store(false)
-	s.show(portNotice, s.rival())
+	s.warn(portNotice, s.rival())
 	s.showUpgraded()
 	return errors.Join(err, s.watchDaemons())
 }
@@ -282,7 +282,7 @@ func (s *server) IsAlive(ctx context.Context) error {
 	}
 	defer s.restarting.RUnlock()
 	s.showUpgraded()
-	s.show(portNotice, s.rival())
+	s.warn(portNotice, s.rival())
 	if err := errors.Join(s.watchDaemons(), s.answers(ctx)); err != nil {
 		return err
 	}

@@ -147,11 +147,17 @@ func (s *server) checkDomain(ctx context.Context) {
 	switch domain := c.state.Domain; {
 	case ctx.Err() != nil:
 	case err != nil:
-		s.show(domainNotice, fmt.Sprintf("no domain controller of %s confirms the account %s$ (%s), so domain users may be unable to log on",
-			strings.ToLower(domain.Realm), domain.Computer, cmp.Or(ntStatus.FindString(out), "no answer")))
+		s.warn(domainNotice, types.Trouble{
+			Kind: types.CannotServe,
+			Text: fmt.Sprintf("no domain controller of %s confirms the account %s$ (%s), so domain users may be unable to log on",
+				strings.ToLower(domain.Realm), domain.Computer, cmp.Or(ntStatus.FindString(out), "no answer")),
+			Advice: "check that the node reaches a controller; if the account was deleted or reset, join again",
+		})
 	case !strings.EqualFold(domain.Computer, s.name()):
-		s.show(domainNotice, fmt.Sprintf("the domain knows the server as %s, so Kerberos fails for its new name: join again", domain.Computer))
+		s.warn(domainNotice, types.Trouble{
+			Kind: types.InDanger, Text: "the domain knows the server as " + domain.Computer + ", so Kerberos fails for its new name", Advice: "join again",
+		})
 	default:
-		s.show(domainNotice, "")
+		s.warn(domainNotice, types.Trouble{})
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/reason"
+	"clusd/resmon/types"
 )
 
 // The subjects of a server's status, in the order in which they are shown.
@@ -15,6 +18,16 @@ const (
 	upgradeNotice
 	noticeCount
 )
+
+// warn sets a trouble, and shows it in the status too. The zero Trouble ends both.
+func (s *server) warn(subject int, t types.Trouble) {
+	names := [noticeCount]string{"domain", "users", "port", "upgrade"}
+	types.SetTrouble(s.env, names[subject], t)
+	if t.Advice != "" {
+		t.Text += ": " + t.Advice
+	}
+	s.show(subject, t.Text)
+}
 
 // show sets what the status says about one subject.
 func (s *server) show(subject int, text string) {
@@ -36,21 +49,26 @@ func (s *server) showUpgraded() {
 	if err != nil { // it is being replaced
 		return
 	}
-	text := ""
+	var t types.Trouble
 	s.mu.Lock()
 	if !os.SameFile(s.program, installed) {
-		text = fmt.Sprintf("Samba was upgraded, and may refuse new connections: clusctl resource restart %q", s.resource.Name)
+		t = types.Trouble{
+			Kind: types.InDanger, Text: "Samba was upgraded, and may refuse new connections",
+			Advice: "clusctl resource restart " + reason.ShellQuote(s.resource.Name),
+		}
 	}
 	s.mu.Unlock()
-	s.show(upgradeNotice, text)
+	s.warn(upgradeNotice, t)
 }
 
-// rival describes a program that has the server's port on all addresses, or returns "". Another
-// smbd shares the port, but gets the clients while this one starts or stops.
-func (s *server) rival() string {
+// rival describes a program that has the server's port on all addresses, or returns the zero
+// Trouble. Another smbd shares the port, but gets the clients while this one starts or stops.
+func (s *server) rival() types.Trouble {
 	if !takenOnAllAddresses(s.port()) {
-		return ""
+		return types.Trouble{}
 	}
-	return fmt.Sprintf("another program listens on port %s of all addresses of %s: if it is an unused Samba, run systemctl disable --now smbd",
-		s.port(), s.resource.Node)
+	return types.Trouble{
+		Kind: types.InDanger, Text: fmt.Sprintf("another program listens on port %s of all addresses of %s", s.port(), s.resource.Node),
+		Advice: "if it is an unused Samba, run systemctl disable --now smbd",
+	}
 }

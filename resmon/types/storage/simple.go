@@ -28,9 +28,12 @@ type steps struct {
 	// tool fails, or has had killAfter or half of the time.
 	kill      func()
 	killAfter time.Duration
+
+	toolFails symptom // healthy returns a toolError
 }
 
 func (s *steps) Online(ctx context.Context) error {
+	s.toolFails.reset()
 	if err := s.start(ctx); err != nil {
 		return err
 	}
@@ -78,7 +81,7 @@ func (s *steps) LooksAlive(ctx context.Context) error { return s.IsAlive(ctx) }
 
 func (s *steps) IsAlive(ctx context.Context) error {
 	if s.healthy != nil {
-		return s.healthy(ctx)
+		return s.toolFails.unlessToolFailed(ctx, s.env, s.healthy(ctx))
 	}
 	active, err := s.active(ctx)
 	if err == nil && !active {

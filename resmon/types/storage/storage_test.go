@@ -353,9 +353,9 @@ func TestFileShare(t *testing.T) {
 	n.Run(resmon.Online, server, resmon.Onlined)
 	shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
 	replace(t, "/usr/sbin/smbd", n.Dir+"/new")
-	n.Wait("what an upgrade asks for", func(e resmon.Event) bool {
-		return e.Kind == resmon.StatusText && strings.Contains(e.Text, `upgraded`) && strings.HasSuffix(e.Text, `clusctl resource restart "File Server"`)
-	})
+	if _, trouble := n.AwaitTrouble(types.InDanger, "upgraded"); trouble.Advice != `clusctl resource restart 'File Server'` {
+		t.Errorf("%+v", trouble)
+	}
 	n.Run(resmon.Offline, server, resmon.Stopped)
 	n.Run(resmon.Online, server, resmon.Onlined)
 	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })

@@ -1,0 +1,139 @@
+//go:build system || long
+
+package storage
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/resmon"
+	"clusd/resmon/types"
+	"clusd/resmon/types/typetest"
+)
+
+// followAdvice waits for a trouble, runs the command that it names, and waits for its end.
+func followAdvice(n *typetest.Node, part string) {
+	n.T.Helper()
+	_, trouble := n.AwaitTrouble(types.CannotServe, part)
+	_, command, _ := strings.Cut(trouble.Advice, "on n1, run: ")
+	shell(n.T, "%s", command)
+	n.AwaitNoTrouble()
+}
+
+// A guest stays online while it is paused, and while libvirt fails.
+func TestGuestTroubles(t *testing.T) {
+	uri, _ := libvirt(t)
+	calls := deafLibvirt(t)
+	n := start(t)
+	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r.LooksAlive = 100 * time.Millisecond
+	n.Run(resmon.Online, r, resmon.Onlined)
+	shell(t, "virsh -c '%s' suspend test", uri)
+	followAdvice(n, "the guest is paused")
+
+	dir := filepath.Dir(calls)
+	shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
+	n.AwaitTrouble(types.CannotCheck, "virsh")
+	shell(t, "cat %s/saved >%[1]s/script", dir)
+	n.AwaitNoTrouble()
+	n.Run(resmon.Check, r, resmon.Active)
+}
+
+// A container stays online while it is paused, and while podman fails, but only as long as it runs.
+func TestContainerTroubles(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 100 * time.Millisecond
+	dir := intercept(t, "/usr/bin/podman", `test ! -e $dir/fails || exit 125`)
+	n := start(t)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	conmon, program := sleeperPIDs(t)
+	shell(t, "podman pause sleeper")
+	followAdvice(n, "the container is paused")
+
+	shell(t, "touch %s/fails", dir)
+	n.AwaitTrouble(types.CannotCheck, "podman")
+	if !lives(program) {
+		t.Error("the container was killed")
+	}
+	shell(t, "kill -9 %s %s", conmon, program)
+	n.Wait("the failure", func(e resmon.Event) bool {
+		return (e.Kind == resmon.Failing || e.Kind == resmon.Failed) && strings.Contains(e.Reason, "has no process")
+	})
+	shell(t, "rm %s/fails", dir)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+}
+
+func TestDiskFull(t *testing.T) {
+	n := start(t)
+	point := filepath.Join(n.Dir, "mnt")
+	r := resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
+	r.LooksAlive = 50 * time.Millisecond
+	if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts != nil && len(e.Facts.Troubles) > 0 {
+		t.Errorf("an empty disk has %+v", e.Facts.Troubles)
+	}
+	shell(t, "! cat /dev/zero >%s/large", point)
+	n.AwaitTrouble(types.InDanger, "is full")
+	shell(t, "rm %s/large", point)
+	n.AwaitNoTrouble()
+	n.Run(resmon.Check, r, resmon.Active)
+}
+
+// A stop removes the anonymous volumes that are empty or belong to a failed start, and no others.
+func TestContainerVolumes(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 300 * time.Millisecond
+	r.Properties["Image"] = "clusd-volume"
+	shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'VOLUME /data' - clusd-volume")
+	n := start(t)
+	want := func(when string, count int) []string {
+		t.Helper()
+		volumes := strings.Fields(shell(t, "podman volume ls --quiet 2>/dev/null"))
+		if len(volumes) != count {
+			t.Fatalf("%s: the volumes are %q, want %d", when, volumes, count)
+		}
+		return volumes
+	}
+	write := func() {
+		shell(t, "echo 1 >$(podman inspect --format '{{(index .Mounts 0).Source}}' sleeper 2>/dev/null)/file")
+	}
+	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
+		n.Run(resmon.Online, r, resmon.Onlined)
+		n.Run(end, r, resmon.Stopped)
+		want("an empty volume", 0)
+	}
+	n.AwaitTrouble(types.InDanger, "its files in /data are on no disk")
+
+	n.Run(resmon.Online, r, resmon.Onlined)
+	write()
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	kept := want("a volume with a file", 1)[0]
+
+	n.Run(resmon.Online, r, resmon.Onlined)
+	write()
+	shell(t, "podman kill sleeper")
+	n.Failure(r)
+	want("a crash during the start", 1)
+
+	with := func(command string, options ...string) {
+		r.Properties["Command"], r.Properties["Options"] = []string{command}, append(options, "--network=none")
+		n.Run(resmon.Configure, r, resmon.Configured)
+	}
+	with("/bin/missing 7777")
+	n.Run(resmon.Online, r, resmon.OnlineFailed)
+	want("a refused start", 1)
+
+	with("/bin/missing", "--volume="+kept+":/data")
+	n.Run(resmon.Online, r, resmon.OnlineFailed)
+	want("a volume that the user has taken back", 1)
+
+	for _, advised := range []string{"--tmpfs=/data", "--volume=" + t.TempDir() + ":/data"} {
+		with("/bin/sleep 7777", advised)
+		if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts != nil && len(e.Facts.Troubles) > 0 {
+			t.Errorf("%s: %+v", advised, e.Facts.Troubles)
+		}
+		want(advised, 1)
+		n.Run(resmon.Terminate, r, resmon.Stopped)
+	}
+}
