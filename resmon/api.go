@@ -105,6 +105,9 @@ type Command struct {
 	Kind     Kind
 	Resource Resource
 	In       []byte // for Online and Offline: the client's input, passed to the type
+	// Routine marks a Check that nothing waits for. Any later command interrupts it, it ends after
+	// 30 s without harm to its host, and the monitor does not remember what it finds.
+	Routine bool
 }
 
 // EventKind says what happened.

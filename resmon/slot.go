@@ -23,12 +23,13 @@ type slot struct {
 	id   string
 	spec Resource
 
-	queue   []Command
-	working bool
-	current *Command
-	cancel  context.CancelCauseFunc // cancels the current command
-	last    uint64                  // highest command number
-	answer  Event                   // result of the last finished command
+	queue      []Command
+	working    bool
+	current    *Command
+	cancel     context.CancelCauseFunc // cancels the current command
+	endRoutine context.CancelCauseFunc // cancels the probe of a routine Check, if one runs
+	last       uint64                  // highest command number
+	answer     Event                   // result of the last finished command
 
 	host *host // where it is open, or nil
 	// Killed while running its code but stuck in the kernel, so they may still act.
@@ -124,6 +125,7 @@ func (s *slot) take(c Command) {
 			s.cancel(errInterrupted)
 		}
 	}
+	s.interruptRoutine()
 	s.queue = append(s.queue, c)
 	s.start()
 }
@@ -198,7 +200,7 @@ func (s *slot) work() {
 			s.queue = s.queue[1:]
 			ctx, cancel := context.WithCancelCause(m.ctx)
 			s.current, s.cancel = &c, cancel
-			if c.Kind != Check || s.host == nil {
+			if c.Kind != Check || s.host == nil || c.Routine {
 				s.spec = c.Resource
 			}
 			m.mu.Unlock()
@@ -259,6 +261,9 @@ func (s *slot) carryOut(ctx context.Context, c Command) Event {
 			return Event{Kind: Closed, Proved: true}
 		}
 	case Check:
+		if c.Routine {
+			return s.routineCheck(ctx)
+		}
 		return s.check(ctx)
 	case Configure:
 		err = s.configure(ctx)

@@ -59,13 +59,24 @@ func (r *resource) SetRestartWish(wish bool) {
 	}
 }
 
+// SetLack records what the last probe has missed.
+func (r *resource) SetLack(text string) {
+	text = clip(r.hide.remove(text))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.facts.Lack != text {
+		r.facts.Lack = text
+		r.changed()
+	}
+}
+
 // notePending records which stored properties the online instance does not use.
 func (r *resource) notePending() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var pending []string
 	for _, p := range r.info.Properties {
-		differs := !reflect.DeepEqual(setting(r.applied, p), setting(r.spec.Properties, p))
+		differs := !reflect.DeepEqual(p.ValueIn(r.applied), p.ValueIn(r.spec.Properties))
 		if differs && r.phase == pb.Phase_ON && !p.ReadOnly && !p.Immediate {
 			pending = append(pending, p.Name)
 		}
@@ -74,16 +85,4 @@ func (r *resource) notePending() {
 		r.facts.Pending = pending
 		r.changed()
 	}
-}
-
-// setting returns the value of a property, or its default. All empty values are nil.
-func setting(values types.Properties, p types.Property) any {
-	value := values.Get(p.Name)
-	if value == nil {
-		value = p.Default
-	}
-	if list, isList := value.([]string); isList && len(list) == 0 || value == "" {
-		return nil
-	}
-	return value
 }

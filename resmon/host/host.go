@@ -218,7 +218,7 @@ func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.Call
 		err := r.terminateOrJoin(ctx, in.GetNumber())
 		return answer(false, err == nil, err), nil
 	case pb.Verb_CHECK:
-		active, err := r.active(ctx)
+		active, err := r.probe(ctx)
 		return answer(active, err == nil && !active, err), nil
 	case pb.Verb_CONFIGURE:
 		out := answer(false, false, r.configure(ctx, s.specOf(in)))

@@ -391,6 +391,24 @@ func (r *resource) setIdle() {
 	r.changed()
 }
 
+// probe is active for a client. A stopped resource is probed with its latest configuration. The turn
+// keeps a start from overlapping with a probe that was interrupted.
+func (r *resource) probe(ctx context.Context) (bool, error) {
+	if !r.idle() {
+		return r.active(ctx)
+	}
+	if err := r.lockTurn(ctx); err != nil {
+		return false, err
+	}
+	defer r.turn.Unlock()
+	if r.idle() {
+		if err := r.reopen(); err != nil {
+			return false, err
+		}
+	}
+	return r.active(ctx)
+}
+
 // active reports whether any part of the resource is running.
 func (r *resource) active(ctx context.Context) (bool, error) {
 	if !r.contained() { // otherwise the type would only repeat the scan of the scope

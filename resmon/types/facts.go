@@ -9,6 +9,8 @@ type Facts struct {
 	Work *Work `json:"work,omitempty"`
 	// RestartWish means that the service itself asks to be restarted whenever it fails.
 	RestartWish bool `json:"restartWish,omitempty"`
+	// Lack says what the last probe has missed on this node, such as a program.
+	Lack string `json:"lack,omitempty"`
 	// Pending names the changed properties that take effect only at the next start.
 	Pending []string `json:"pending,omitempty"`
 }
@@ -44,6 +46,8 @@ type FactKeeper interface {
 	SetWork(w Work)
 	// SetRestartWish sets Facts.RestartWish.
 	SetRestartWish(wish bool)
+	// SetLack sets Facts.Lack.
+	SetLack(text string)
 }
 
 // SetTrouble calls env.SetTrouble, if env is a FactKeeper.
@@ -65,4 +69,23 @@ func SetRestartWish(env Env, wish bool) {
 	if keeper, ok := env.(FactKeeper); ok {
 		keeper.SetRestartWish(wish)
 	}
+}
+
+// SetLack calls env.SetLack, if env is a FactKeeper.
+func SetLack(env Env, text string) {
+	if keeper, ok := env.(FactKeeper); ok {
+		keeper.SetLack(text)
+	}
+}
+
+// ValueIn returns the property's value among values, or its default. All empty values are nil.
+func (p Property) ValueIn(values Properties) any {
+	value := values.Get(p.Name)
+	if value == nil {
+		value = p.Default
+	}
+	if list, isList := value.([]string); isList && len(list) == 0 || value == "" {
+		return nil
+	}
+	return value
 }

@@ -340,6 +340,11 @@ func (i *instance) probe(ctx context.Context) (int, error) {
 			return notRunning, nil
 		}
 	}
+	lack := ""
+	if out.code == notInstalled {
+		lack = out.problem().Error()
+	}
+	types.SetLack(i.env, lack)
 	switch out.code {
 	case success, promoted, failedPromoted, degraded, degradedPromoted:
 		return out.code, nil
