@@ -31,6 +31,8 @@ func (s *State) describe(e Event) string {
 		return "node " + node + " stopped renewing its lease"
 	case EventStray, EventAbsent:
 		return "node " + node + " probed " + s.resourceName(e.Resource) + suffix(0, e.Text)
+	case EventReadiness:
+		return "node " + node + " checked whether " + s.resourceName(e.Resource) + " could start there"
 	case EventResumed:
 		return "node " + node + " lost its lease and got it back"
 	case EventChecked:

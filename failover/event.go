@@ -3,6 +3,7 @@ package failover
 import (
 	"time"
 
+	"clusd/internal/api/health"
 	"clusd/internal/api/reason"
 )
 
@@ -41,6 +42,8 @@ type Event struct {
 
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
+
+	Obstacle *health.Obstacle `json:"obstacle,omitempty"` // EventReadiness: nil if the node is ready
 
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed
@@ -95,6 +98,8 @@ const (
 	EventResumed EventKind = "resumed" // a node had suspended Count resources for Duration
 	EventChecked EventKind = "checked" // a new incarnation has reported all its strays
 	EventFenced  EventKind = "fenced"  // the device named by Text has switched a lost incarnation off
+
+	EventReadiness EventKind = "readiness" // a node says whether a resource could start there
 
 	EventScores   EventKind = "scores"   // the promotion scores of a node changed
 	EventNotified EventKind = "notified" // an instance has handled the notice with that Number

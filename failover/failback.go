@@ -68,6 +68,8 @@ func (s *State) againstFailback(g string, n uint32) string {
 		return why
 	case s.quarantined(n):
 		return "quarantined"
+	case s.unready(g, n) != "":
+		return s.unready(g, n)
 	case s.crowds(g, n):
 		return "anti-affinity or an affinity rule keeps the group away"
 	}
@@ -126,6 +128,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		var rule string
 		switch {
 		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n) || s.unreachable(g, n) != "":
+		case s.unready(g, n) != "":
 		case kind == FailbackImmediate && (drained || s.better(g, n)):
 			rule = "the request asks for immediate failback"
 		case kind == FailbackPolicy && c.AutoFailback && (drained && rank(c, n) == rank(c, l.Owner) || s.better(g, n)):

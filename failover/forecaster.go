@@ -14,8 +14,9 @@ const (
 )
 
 // Forecaster steps a private state, and plays the part of nodes on which every action succeeds at
-// once. Events that only the passing of time would bring stay out: retries of failed resources, the
-// ends of quarantines, and the opening of failback windows.
+// once, except for a start on a node that is not ready. Events that only the passing of time would
+// bring stay out: retries of failed resources, the ends of quarantines, and the opening of failback
+// windows.
 type Forecaster struct {
 	State   *State
 	Actions []Action // in order
@@ -66,6 +67,9 @@ func (f *Forecaster) Step(e Event) {
 	f.steps++
 	f.Actions = append(f.Actions, actions...)
 	maps.Copy(f.waiting, s.Changed.Resources)
+	if l := s.Live.Resources[e.Resource]; e.Kind == EventResult && e.Outcome == OutcomeFailed && l != nil && l.Retried && l.RestartAt != 0 {
+		l.RestartAt += horizon
+	}
 	if f.OnStep != nil {
 		f.OnStep(actions)
 	}
@@ -99,18 +103,30 @@ func (f *Forecaster) Settle(wait func() bool) bool {
 
 func always() bool { return true }
 
-// results returns a successful result for each pending action, in the order of their numbers.
+// ForgetObstacles assumes that a resource could start on every node.
+func (f *Forecaster) ForgetObstacles(r string) { f.State.Live.Resources[r].Obstacles = nil }
+
+// results returns a result for each pending action, in the order of their numbers.
 func (f *Forecaster) results() (events []*Event) {
 	for r := range f.waiting {
 		switch l := f.State.Live.Resources[r]; {
 		case l == nil || l.Op == nil && l.Probe == nil:
 			f.waiting = include(f.waiting, r, false)
 		case l.Op != nil && l.Blocked == "":
-			events = append(events, success(r, l.Op))
+			events = append(events, f.result(r, l.Op))
 		}
 	}
 	slices.SortFunc(events, func(a, b *Event) int { return cmp.Compare(a.Number, b.Number) })
 	return events
+}
+
+// result returns the expected result of an action.
+func (f *Forecaster) result(r string, op *Op) *Event {
+	e := success(r, op)
+	if why := f.State.cannotStart(r, op.Place.Node); why != "" && op.Kind == ActionOnline {
+		e.Outcome, e.Code, e.Text, e.Retry = OutcomeFailed, CodeResourceFailed, why, RetryElsewhere
+	}
+	return e
 }
 
 func success(r string, op *Op) *Event {

@@ -216,6 +216,10 @@ func (t *trial) rehome(o *orphan) bool {
 		o.verdict = t.whyNoOwner(o)
 		return false
 	}
+	if why := t.whyUnready(o, to); why != "" {
+		o.verdict = health.Casualty{Cause: health.LossUnready, Why: why}
+		return false
+	}
 	t.transfer(g, to, &Move{Kind: MoveNodeLoss})
 	t.forgetEdits()
 	t.agenda.load[to]++

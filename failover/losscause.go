@@ -76,6 +76,26 @@ func (t *trial) whyNoOwner(o *orphan) health.Casualty {
 	return health.Casualty{Cause: health.LossOwners, Why: "it has no other possible owner", Chosen: true}
 }
 
+// whyUnready explains why none of the nodes that could take a group is ready for it. It returns ""
+// if one is, such as the chosen node.
+func (t *trial) whyUnready(o *orphan, chosen uint32) string {
+	if t.unready(o.id, chosen) == "" {
+		return ""
+	}
+	var words []string
+	for _, n := range t.possibleOwners(o) {
+		if t.excluded(choice{group: o.id, run: true}, n) != "" {
+			continue
+		}
+		why := t.unready(o.id, n)
+		if why == "" {
+			return ""
+		}
+		words = append(words, t.nodeName(n)+": "+why)
+	}
+	return "no other node is ready for it (" + joinConsidered(words) + ")"
+}
+
 // obstacle classifies why a possible owner is excluded, and reports whether an administrator chose it.
 func (s *State) obstacle(g string, n uint32) (cause health.LossCause, chosen bool) {
 	switch {

@@ -68,6 +68,7 @@ func (s *State) preferences(c choice) []criterion {
 		s.networkCriterion(c.group),
 		{"quarantined", "it is not quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
 		{justFailed, notJustFailed, func(n uint32) int { return slices.Index(tried, n) + 1 }},
+		s.readinessCriterion(c.group),
 	}, s.ruleCriteria(c, false), []criterion{
 		{antiAffine, noAntiAffine, func(n uint32) int { return is(!c.ignoreAffinity && s.sharesClass(c.group, n, s.belongs) != "") }},
 	}, s.ruleCriteria(c, true), []criterion{

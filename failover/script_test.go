@@ -28,6 +28,7 @@ import (
 // "step" lines are events; each prints its actions. "down n1 writes=a,b" is a node that nothing fences, and that may still write to the disks a and b. "fail ip 5 elsewhere" is an Online that fails and says where another try may succeed. "settle" answers all actions well until nothing is under way.
 // "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed]", "absent r n1" and
 // "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
+// "ready r n1", "unready r n1", "doubt r n1" and "by-hand r n1" are its answers as a standby.
 // "why" prints reasons too.
 type script struct {
 	s       *State
@@ -168,6 +169,8 @@ func (x *script) event(w []string) (Event, error) {
 		return x.nodeEvent(w)
 	case "stray", "absent", "confirm":
 		return x.strayEvent(w)
+	case "ready", "unready", "doubt", "by-hand":
+		return x.readinessEvent(w)
 	case "suspect", "renewed":
 		n, err := nodeID(w[1])
 		return Event{Kind: EventLease, Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), OK: w[0] == "renewed"}, err

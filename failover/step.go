@@ -59,6 +59,8 @@ func (s *State) applyEvent(e Event) {
 		s.onStray(e)
 	case EventAbsent:
 		s.onAbsent(e)
+	case EventReadiness:
+		s.onReadiness(e)
 	case EventResumed:
 		s.onResumed(e)
 	case EventChecked:

@@ -329,6 +329,8 @@ type ResourceLive struct {
 	Refused bool    `json:"refused,omitempty"` // it is Failed only because a copy may run somewhere
 	Probed  string  `json:"probed,omitempty"`  // identity that needs no further probe
 
+	Obstacles []Obstacle `json:"obstacles,omitempty"` // in the order of the nodes; replaced, never modified
+
 	// These describe the run at At. Times are in milliseconds.
 	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node should use
 	StopWait    uint32 `json:"stopWait,omitempty"`    // the longest one that it may be using

@@ -157,6 +157,8 @@ func (s *State) whyNotOnline(g string, broken map[string]bool) string {
 		return "it holds the instance of a clone that runs only on " + s.nodeName(l.Owner)
 	case !s.up(l.Owner) && s.pinned(g):
 		return "maintenance mode keeps it on " + s.nodeName(l.Owner) + ", which is down"
+	case l.State == GroupFailed && s.unready(g, l.Owner) != "":
+		return "on " + s.nodeName(l.Owner) + ", " + s.unready(g, l.Owner)
 	case l.Waits:
 		return "a lost node that is not fenced " + s.lostNodeRisk(g)
 	case l.WaitsFor() != "":

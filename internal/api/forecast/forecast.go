@@ -13,7 +13,7 @@ import (
 )
 
 // Forecast is the difference between the cluster with a change and without it. It assumes that
-// every start and stop succeeds.
+// every start and stop succeeds, except on a node that has reported that it is not ready.
 type Forecast struct {
 	Groups      []Group       `json:"groups"` // sorted by name
 	KeepsQuorum bool          `json:"keepsQuorum"`

@@ -47,6 +47,7 @@ func Assess(s Snapshot) Report {
 		a.judgeOutages()
 		a.judgeChecks()
 		a.judgeGroups()
+		a.judgeResourceReports()
 		a.judgeMaintenance()
 		a.judgeAgents()
 		a.judgeDNS()

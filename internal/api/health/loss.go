@@ -1,7 +1,7 @@
 package health
 
 // Loss predicts what the sudden loss of a node would do to the groups, if the other nodes keep
-// quorum. It assumes that every start succeeds.
+// quorum. It assumes that every start succeeds, unless the node has reported an Obstacle.
 type Loss struct {
 	Node    string     `json:"node"`
 	Unknown string     `json:"unknown,omitempty"` // why Groups may be incomplete
@@ -24,6 +24,7 @@ type LossCause string
 const (
 	LossOwners      LossCause = "owners"      // the group has no other possible owner
 	LossType        LossCause = "type"        // the other nodes lack the type of a resource
+	LossUnready     LossCause = "unready"     // a resource could not start on the nodes that could take it
 	LossPaused      LossCause = "paused"      // the nodes that could take it are paused or being drained
 	LossAffinity    LossCause = "affinity"    // an enforced rule of placement bars those nodes
 	LossNodeDown    LossCause = "node-down"   // one of those nodes is down, or about to lose its lease

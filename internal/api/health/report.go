@@ -173,6 +173,12 @@ const (
 	PrimaryOffline   Kind = "primary-offline"
 	UpdateStopped    Kind = "update-stopped"
 	UpdateRunning    Kind = "update-running"
+	CannotServe      Kind = "cannot-serve"
+	InDanger         Kind = "in-danger"
+	CannotCheck      Kind = "cannot-check"
+	CannotStart      Kind = "cannot-start"
+	MayNotStart      Kind = "may-not-start"
+	StartedByHand    Kind = "started-by-hand"
 	Other            Kind = "other"
 )
 
@@ -199,6 +205,8 @@ var kinds = map[Kind]struct {
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
 	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},
+	CannotServe: {Critical, false}, InDanger: {Warning, false}, CannotCheck: {Warning, false},
+	CannotStart: {Warning, false}, MayNotStart: {Note, false}, StartedByHand: {Note, false},
 
 	TaskFailing: {Warning, false}, BackupFailing: {Warning, false}, AlertsFailing: {Warning, false}, NotServing: {Note, false},
 	NodeCopied: {Critical, false}, NodeTooOld: {Warning, false}, WrongClock: {Warning, false}, RotationUnfinished: {Warning, false},

@@ -28,6 +28,7 @@ type Snapshot struct {
 	Networks   []Network
 	Interfaces []Interface
 	Groups     []Group
+	Reports    []ResourceReport
 	Clones     []Clone // the promotable ones
 	Unpromoted []Unpromoted
 	Databases  []Database

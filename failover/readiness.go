@@ -1,0 +1,84 @@
+package failover
+
+import (
+	"cmp"
+	"slices"
+
+	"clusd/internal/api/health"
+)
+
+// This file holds the nodes' answers to the question whether a resource could start there. An
+// answer may be wrong, so it only ranks nodes and withholds failbacks. See "Readiness" in DESIGN.md.
+
+// Obstacle is a node's last bad answer. It outlasts the node's incarnation, so that no group fails
+// back to a node that has restarted and has not answered yet.
+type Obstacle struct {
+	health.Obstacle
+	Node uint32 `json:"node"`
+}
+
+// onReadiness records the answer of a node.
+func (s *State) onReadiness(e Event) {
+	l := s.Live.Resources[e.Resource]
+	if l == nil || !s.current(Place{e.Node, e.Incarnation}) {
+		return
+	}
+	list := slices.DeleteFunc(slices.Clone(l.Obstacles), func(o Obstacle) bool {
+		return o.Node == e.Node || s.Config.Nodes[o.Node] == nil
+	})
+	if e.Obstacle != nil {
+		list = append(list, Obstacle{Obstacle: *e.Obstacle, Node: e.Node})
+		slices.SortFunc(list, func(a, b Obstacle) int { return cmp.Compare(a.Node, b.Node) })
+	}
+	if e.Obstacle != nil && e.Obstacle.Running && l.At == nil && l.Probed != "" {
+		s.editResource(e.Resource).Probed = "" // the probe before the next start stops the copy
+	}
+	if len(list) == 0 {
+		list = nil
+	}
+	if !slices.Equal(list, l.Obstacles) {
+		s.editResource(e.Resource).Obstacles = list
+	}
+}
+
+// cannotStart returns why a node has said that a resource could not start there, or "".
+func (s *State) cannotStart(r string, n uint32) string {
+	l := s.Live.Resources[r]
+	if l == nil {
+		return ""
+	}
+	for _, o := range l.Obstacles {
+		if o.Node == n && !o.Doubt {
+			return o.Problem
+		}
+	}
+	return ""
+}
+
+// unready returns why a member of a group that should be online could not start on a node, or "".
+func (s *State) unready(g string, n uint32) string {
+	for _, r := range s.members(g) {
+		if why := s.cannotStart(r, n); why != "" && s.wanted(r) && !s.spared(r) {
+			return s.resourceName(r) + " could not start (" + why + ")"
+		}
+	}
+	return ""
+}
+
+// readinessCriterion prefers the nodes that are ready. It comes after the criterion for recent
+// failures, so a group that fails on all ready nodes still tries the others.
+func (s *State) readinessCriterion(g string) criterion {
+	return criterion{"not ready", "it is ready to start the group", func(n uint32) int { return costIf(s.unready(g, n) != "") }}
+}
+
+// Obstacles returns the obstacles of a resource on the nodes that are up and could own its group.
+func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
+	s := &x.s
+	g := s.Config.Resources[r].Group
+	for _, o := range s.Live.Resources[r].Obstacles {
+		if s.up(o.Node) && s.possible(r, o.Node) && s.couldHost(g, o.Node) && s.againstAttributes(g, o.Node) == "" {
+			list = append(list, health.NodeObstacle{Obstacle: o.Obstacle, Node: s.nodeName(o.Node)})
+		}
+	}
+	return list
+}
