@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/health"
 	"clusd/internal/api/reason"
 
 	"github.com/rs/zerolog"
@@ -63,6 +64,12 @@ type Config struct {
 	// Former is the state handed over by the previous process in a reload, or nil for a normal
 	// start.
 	Former *Succession
+
+	// Readiness returns, by ID, the resources that could not start on this node. It may be nil.
+	Readiness func(context.Context) (map[string]health.Obstacle, error)
+	// SharesMachine means that the nodes run on one machine, where the probe of a standby would find
+	// the owner's copy. Probes are then not repeated.
+	SharesMachine bool
 }
 
 // Engine is one node's part in failover. Its methods are safe for concurrent use while Run is
@@ -85,6 +92,9 @@ type Engine struct {
 	ended         <-chan struct{} // closed when Run's context ends
 	reloadedAt    time.Time       // zero after a normal start
 
+	readiness     func(context.Context) (map[string]health.Obstacle, error) // see Config
+	sharesMachine bool
+
 	claims   *claimindex.Index // use Claims
 	indexing sync.Once         // creates claims
 
@@ -101,6 +111,7 @@ func New(c Config) (*Engine, error) {
 		c.Wall = c.DB.Now
 	}
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
+	e.readiness, e.sharesMachine = c.Readiness, c.SharesMachine
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
 	e.trace, e.mirrors = &trace{dir: c.Trace}, newMirrorPool()
 	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)

@@ -30,6 +30,7 @@ type DryRun struct {
 	votes       quorum.Quorum
 	unprotected map[string]forecast.Unprotected
 
+	pending  pendingChanges
 	unstored unstored
 	requests int
 	early    map[string]bool // the objects whose request was refused because of pending work
@@ -55,7 +56,11 @@ func (e *Engine) BeginDryRun(ctx context.Context) (*DryRun, error) {
 
 func (d *DryRun) copyCluster(ctx context.Context, e *Engine, m *mirror) error {
 	err := e.db.View(ctx, func(tx *registry.Tx) error {
-		if err := m.update(tx); err != nil {
+		err := m.update(tx)
+		if err != nil {
+			return err
+		}
+		if d.pending, err = newPendingChanges(tx, &m.live); err != nil {
 			return err
 		}
 		d.draft = e.db.NewDraft(tx)
@@ -133,6 +138,9 @@ func (d *DryRun) Update(ctx context.Context, _ registry.Who, fn func(tx *registr
 func (d *DryRun) reload() error {
 	p := d.planner
 	return d.draft.Local(func(tx *registry.Tx) error {
+		if err := d.noteChanges(tx, p.loader.index); err != nil {
+			return err
+		}
 		change, err := p.loader.update(tx, 0)
 		if err != nil {
 			return err
@@ -235,6 +243,7 @@ func (d *DryRun) Forecast(ctx context.Context) (f *failover.Forecast, err error)
 			f.Summary = d.noQuorum
 			return nil
 		}
+		d.addPending(f.Summary)
 		return errors.Join(d.failIncomplete(f), d.addUnprotected(ctx, f.Summary), d.addVotes(f.Summary))
 	})
 	d.failure = errors.New("the dry run has ended")

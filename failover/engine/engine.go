@@ -32,6 +32,9 @@ func (e *Engine) run(ctx context.Context) error {
 	all.Go(func() { e.executor.reports.run(ctx) })
 	all.Go(func() { e.fencing.Run(ctx) })
 	all.Go(func() { e.failUnplugged(ctx) })
+	if e.readiness != nil {
+		go e.checkReadiness(ctx)
+	}
 	for {
 		c, err := watcher.Next(ctx)
 		if err == nil && e.at(onChange) != nil {

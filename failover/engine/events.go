@@ -34,6 +34,8 @@ func (x *executor) event(ev resmon.Event) {
 	}
 	a, given := x.given[ev.Number]
 	switch {
+	case x.standby.probing[ev.Number] != "":
+		x.probeEnded(ev)
 	case given:
 		x.result(a, ev)
 	case x.left[ev.Resource] != nil:

@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/health"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -62,6 +63,10 @@ type executor struct {
 	asked  map[uint64]bool // numbers of the Check commands sent after a reload
 	around *nodeInfo       // cached until the next database change
 
+	standby   *standby
+	edited    chan struct{}                   // signals that the readiness should be checked
+	readiness chan map[string]health.Obstacle // receives the results
+
 	controls  map[string]bool // records of the control codes already begun
 	calls     sync.WaitGroup  // control codes in progress
 	answering atomic.Int64    // their count, with the notices in progress
@@ -94,6 +99,7 @@ func newExecutor(e *Engine) *executor {
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
 		failed: map[string]bool{}, dependents: map[string]map[string]bool{},
 		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
+		standby: newStandby(), edited: make(chan struct{}, 1), readiness: make(chan map[string]health.Obstacle),
 		notified: make(chan failover.Event), stopped: make(chan struct{}),
 	}
 }
@@ -107,6 +113,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 	} else {
 		x.resume(ctx)
 	}
+	x.askReadiness()
 	again := time.NewTicker(sweepTick)
 	defer again.Stop()
 	for {
@@ -137,6 +144,10 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			x.reportNotified(e)
 		case <-again.C:
 			x.retry()
+			x.tickStandby()
+			x.reportObstacles()
+		case obstacles := <-x.readiness:
+			x.takeReadiness(obstacles)
 		case <-x.able:
 			x.applyChanges(ctx, nil, false)
 		case <-in.ready:
@@ -221,15 +232,21 @@ func (x *executor) enable() {
 	}
 }
 
-// command sends a command to the monitor and returns its number. Numbers rise across all
-// incarnations of this process.
-func (x *executor) command(kind resmon.Kind, r resmon.Resource, a failover.Action) uint64 {
+// number returns the number of the next command. Numbers rise across all incarnations of this
+// process.
+func (x *executor) number() uint64 {
 	x.next = max(x.next+1, x.inc<<20)
-	if a.Kind != "" {
-		x.given[x.next] = a
-	}
-	x.e.mon.Do(resmon.Command{Number: x.next, Kind: kind, Resource: r, In: a.Input})
 	return x.next
+}
+
+// command sends a command to the monitor and returns its number.
+func (x *executor) command(kind resmon.Kind, r resmon.Resource, a failover.Action) uint64 {
+	number := x.number()
+	if a.Kind != "" {
+		x.given[number] = a
+	}
+	x.e.mon.Do(resmon.Command{Number: number, Kind: kind, Resource: r, In: a.Input})
+	return number
 }
 
 func (x *executor) resource(id string) resmon.Resource {
@@ -253,6 +270,7 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 		x.inc, x.last, x.row, x.controls = inc, map[string]uint64{}, failover.NewRow(), map[string]bool{}
 		x.unproved = false
 		clear(x.probes)
+		x.askReadiness()
 		x.search()
 		x.reportStrays()
 		x.rescan(ctx)
@@ -293,6 +311,9 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 			r.wait = min(r.wait, 1)
 		}
 	}
+	if len(edits.resources) > 0 {
+		x.askReadiness()
+	}
 	if !x.out {
 		x.reconfigure(edits)
 	}
@@ -305,6 +326,7 @@ func (x *executor) forget(id string) {
 	delete(x.row.Ended, id)
 	delete(x.clean, id)
 	delete(x.probes, id)
+	x.noteProbe(id, health.Obstacle{})
 	delete(x.failed, id)
 	delete(x.dependents, id)
 	x.ofType.remove(id)

@@ -47,6 +47,9 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 		if s.Disks, failed = ReplicatedDisks(tx); failed != nil {
 			return failed
 		}
+		if s.Reports, failed = m.resourceReports(tx); failed != nil {
+			return failed
+		}
 		if s.Update, failed = updateRecord(tx); failed != nil {
 			return failed
 		}
@@ -67,6 +70,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
 	whole.Update = s.Update
+	whole.Reports = s.Reports
 	whole.Unpromoted = m.unpromoted()
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses
 	whole.Checks, whole.Databases, whole.Disks = s.Checks, s.Databases, s.Disks

@@ -45,10 +45,10 @@ func (m *machine) untilHistory(text string) {
 	})
 }
 
-// kinds returns the commands that the node's monitor got for r1, except for Configure.
+// kinds returns the commands that the node's monitor got for r1, except for Configure and routine probes.
 func (m *machine) kinds() (list []resmon.Kind) {
 	for _, c := range m.mon.Done() {
-		if c.Resource.ID == "r1" && c.Kind != resmon.Configure {
+		if c.Resource.ID == "r1" && c.Kind != resmon.Configure && !c.Routine {
 			list = append(list, c.Kind)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/health"
 	"clusd/resmon"
 )
 
@@ -43,6 +44,8 @@ type stray struct {
 	held   int  // sweep ticks since that command
 	slow   bool // the monitor has not answered within maxSlotTicks
 
+	routine bool // a routine probe has seen it
+
 	identity   string // its identity at the last probe or stop
 	doubt      string // why the probe could not tell whether it runs; "" if it could
 	probe      uint64 // number of the planner's probe that it answers; 0 for none
@@ -55,6 +58,9 @@ type stray struct {
 	pause  int    // backoff between stop attempts, in ticks; 0 if none has failed
 	wait   int    // ticks until the next attempt
 }
+
+// orderly reports whether a copy that is found gets a graceful stop first.
+func (r *stray) orderly() bool { return r.probe != 0 || r.routine }
 
 // slotsPerCPU limits concurrent probes and stops, each of which may start a process. With thousands
 // at once, none would answer in time, and a resource whose probe fails is stopped.
@@ -176,10 +182,10 @@ func (x *executor) inquire(id string) {
 	kind := resmon.Terminate
 	switch _, opened := x.clean[id]; {
 	case !r.runs:
-		if kind = resmon.Check; opened || r.probe != 0 { // Check keeps the properties of a resource that is open
+		if kind = resmon.Check; !r.routine && (opened || r.probe != 0) { // Check keeps the properties of a resource that is open
 			x.command(resmon.Configure, resource, failover.Action{})
 		}
-	case r.probe != 0 && r.pause == 0 && r.doubt == "": // stop a service that an administrator started gracefully
+	case r.orderly() && r.pause == 0 && r.doubt == "": // stop a service that an administrator started gracefully
 		kind = resmon.Offline
 	}
 	x.command(kind, resource, failover.Action{})
@@ -262,11 +268,12 @@ func (x *executor) clear(ev resmon.Event) {
 		delete(x.runs, ev.Resource)
 		x.clean[ev.Resource] = r.identity
 		x.reportAbsent(ev.Resource, r)
+		x.noteProbe(ev.Resource, health.Obstacle{})
 		if r.probeAgain && !x.out {
 			x.beginProbe(ev.Resource)
 		}
 	case resmon.Progress:
-		if r.probe != 0 { // an orderly stop may take its time
+		if r.orderly() { // an orderly stop may take its time
 			r.held = 0
 		}
 		return

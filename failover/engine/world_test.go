@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
+	"clusd/internal/api/health"
 	"clusd/resmon"
 )
 
@@ -57,6 +58,8 @@ type machine struct {
 	id   uint32
 	addr string
 	hook func(point) error
+
+	obstacles map[string]health.Obstacle // guarded by w.mu
 
 	db   *clusdb.DB
 	mon  *fakemon.Monitor
@@ -181,7 +184,7 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	} else if !db.Succeed(true) {
 		m.w.t.Fatalf("node %d: not the successor", m.id)
 	}
-	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next})
+	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness})
 	m.w.must(err)
 	m.e.executor.reports.directReportTimeout = cmp.Or(m.w.directReportTimeout, directReportTimeout)
 	m.e.executor.reports.chainReportDelay = cmp.Or(m.w.directReportTimeout, chainReportDelay)

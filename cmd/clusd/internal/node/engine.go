@@ -20,6 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
+	"clusd/internal/api/health"
 	"clusd/internal/cluster/validate/probe"
 	"clusd/internal/frontend/eventhook"
 	"clusd/resmon"
@@ -84,7 +85,13 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 		return nil, fmt.Errorf("start the guardian: %w", err)
 	}
 	files := checkpoint.New(n.monitor, db, n.log)
-	n.engine, err = engine.New(engine.Config{DB: db, Monitor: files, NodeID: db.NodeID(), Logger: n.log, Trace: c.Dir, Former: next})
+	n.engine, err = engine.New(engine.Config{
+		DB: db, Monitor: files, NodeID: db.NodeID(), Logger: n.log, Trace: c.Dir, Former: next,
+		SharesMachine: c.NodeAddress.IsLoopback(),
+		Readiness: func(ctx context.Context) (map[string]health.Obstacle, error) {
+			return probe.Readiness(ctx, db, n.monitor.FindType)
+		},
+	})
 	if err != nil {
 		return nil, errors.Join(err, n.monitor.Stop(begin))
 	}

@@ -12,7 +12,10 @@ import (
 )
 
 // riskError is a problem that is only a warning, because the resource may start nevertheless.
-type riskError struct{ problem, advice string }
+type riskError struct {
+	problem, advice string
+	fatal           bool // a start is all but certain to fail
+}
 
 func (r *riskError) Error() string { return r.problem }
 
@@ -42,16 +45,17 @@ func (m *machine) image(ctx context.Context, name string) error {
 func (m *machine) askForImage(ctx context.Context, name string) error {
 	switch found, err := m.hasImage(ctx, name); {
 	case err != nil:
-		return &riskError{fmt.Sprintf("the image %s could not be checked: %v", name, err), "Check that podman images works as root on the node."}
+		return &riskError{problem: fmt.Sprintf("the image %s could not be checked: %v", name, err), advice: "Check that podman images works as root on the node."}
 	case found:
 		return nil
 	case strings.HasPrefix(name, "localhost/"):
 		return &riskError{
-			"the image " + name + " is missing, and cannot be pulled",
-			"Build the image as root on the node, or copy it there with podman save and podman load.",
+			problem: "the image " + name + " is missing, and cannot be pulled",
+			fatal:   true,
+			advice:  "Build the image as root on the node, or copy it there with podman save and podman load.",
 		}
 	}
-	return &riskError{"the image " + name + " is missing, and would be pulled during the failover", "Run podman pull " + name + " as root on the node."}
+	return &riskError{problem: "the image " + name + " is missing, and would be pulled during the failover", advice: "Run podman pull " + name + " as root on the node."}
 }
 
 // guest checks that this node has the definition of a virtual machine. It does not ask libvirt,
@@ -72,5 +76,9 @@ func (m *machine) guest(p types.Properties) error {
 	if err == nil || errors.Is(err, errMoves) {
 		return err
 	}
-	return &riskError{fmt.Sprintf("no definition of the guest %s was found: %v", domain, err), "Set ConfigFile, or run virsh define on the node."}
+	return &riskError{
+		problem: fmt.Sprintf("no definition of the guest %s was found: %v", domain, err),
+		advice:  "Set ConfigFile, or run virsh define on the node.",
+		fatal:   true,
+	}
 }

@@ -27,6 +27,9 @@ const (
 // errMoves means that a file cannot be checked, because it is only on the owner of its group.
 var errMoves = errors.New("the file moves with a group")
 
+// errMissing completes the name of a file that this node lacks.
+var errMissing = errors.New("does not exist")
+
 // programs checks the resources of which this node is a possible owner. It starts none of their
 // programs.
 func (a *Agent) programs(ctx context.Context) (validate.Programs, error) {
@@ -74,12 +77,7 @@ func newMachine(all []resource, findType func(string) (types.Info, error)) *mach
 
 func (m *machine) check(ctx context.Context, all []resource, node string) (p validate.Programs) {
 	p.StartAtBoot = m.startAtBoot(all)
-	elsewhere := groupsWithoutInstance(all, node)
-	for i := range all {
-		r := &all[i]
-		if elsewhere[r.group] || len(r.owners) > 0 && !slices.Contains(r.owners, node) {
-			continue
-		}
+	for _, r := range ownable(all, node) {
 		p.Checked++
 		err := m.hasType(r.kind)
 		noType := err != nil
@@ -102,6 +100,17 @@ func (m *machine) check(ctx context.Context, all []resource, node string) (p val
 		}
 	}
 	return p
+}
+
+// ownable returns the resources of which a node is a possible owner.
+func ownable(all []resource, node string) (list []*resource) {
+	elsewhere := groupsWithoutInstance(all, node)
+	for i := range all {
+		if r := &all[i]; !elsewhere[r.group] && (len(r.owners) == 0 || slices.Contains(r.owners, node)) {
+			list = append(list, r)
+		}
+	}
+	return list
 }
 
 func shorten(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxProblem)], "") }
@@ -172,7 +181,7 @@ func (m *machine) stat(path string) (fs.FileInfo, error) {
 	}
 	s, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s does not exist", path)
+		return nil, fmt.Errorf("%s %w", path, errMissing)
 	}
 	return s, err
 }

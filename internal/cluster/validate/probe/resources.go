@@ -19,6 +19,7 @@ type resource struct {
 	group          string           // its name
 	owners         []string         // IDs of the possible owners; empty means all nodes
 	properties     types.Properties // the private properties that are strings or DWORDs
+	dependencies   string           // an expression of resource IDs
 	checkpoints    []string
 	cloneNodes     []string // for a primary role, the IDs of its clone's nodes; empty means all
 }
@@ -56,11 +57,12 @@ func (r *resource) load(tx *registry.Tx) error {
 	if err != nil {
 		return err
 	}
-	var errs [4]error
+	var errs [5]error
 	r.name, errs[0] = schema.ObjectName(tx, key, r.id)
 	r.kind, errs[1] = tx.String(key, schema.ValType)
 	r.owners, errs[2] = tx.Strings(key, schema.ValPossibleOwners)
 	r.checkpoints, _, errs[3] = schema.Checkpoints(tx, r.id)
+	r.dependencies, errs[4] = tx.String(key, schema.ValDependencies)
 	if err = errors.Join(errs[:]...); err != nil {
 		return err
 	}

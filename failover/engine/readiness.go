@@ -1,0 +1,124 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/failover"
+	"clusd/internal/api/health"
+)
+
+// This file tells the planner which resources could not start on this node.
+
+// Readiness is checked at every readinessInterval, and readinessDelay after a change.
+const (
+	readinessInterval = time.Minute
+	readinessDelay    = time.Second
+)
+
+// readinessPauseFactor bounds the cost of checks after changes. A check is followed by a pause of
+// this many times its duration, or of readinessInterval.
+const readinessPauseFactor = 100
+
+// checkReadiness runs Config.Readiness until ctx ends, and passes its results to the executor.
+// Nothing waits for it, because a check may hang on a dead file system.
+func (e *Engine) checkReadiness(ctx context.Context) {
+	task := e.db.Conditions().Register(readinessTask)
+	defer task.Close()
+	for pause := readinessDelay; ; {
+		next := time.After(readinessInterval)
+		wait(ctx, pause)
+		select {
+		case <-ctx.Done():
+			return
+		case <-next:
+		case <-e.executor.edited:
+			wait(ctx, readinessDelay) // more changes may follow
+		}
+		began := time.Now()
+		obstacles, err := e.readiness(ctx)
+		pause = min(readinessPauseFactor*time.Since(began), readinessInterval)
+		task.Report(err)
+		if err != nil {
+			continue
+		}
+		select {
+		case e.executor.readiness <- obstacles:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// askReadiness has the readiness checked soon.
+func (x *executor) askReadiness() {
+	select {
+	case x.edited <- struct{}{}:
+	default:
+	}
+}
+
+func (x *executor) takeReadiness(obstacles map[string]health.Obstacle) {
+	x.standby.checked = map[string]health.Obstacle{}
+	maps.Copy(x.standby.checked, obstacles)
+	x.standby.unreported = true
+	x.reportObstacles()
+}
+
+// reportObstacles tells the planner of the answers that differ from those in its records. Comparing
+// with the records also corrects what an earlier process or incarnation has said.
+func (x *executor) reportObstacles() {
+	s := x.standby
+	waitsForCheck := x.e.readiness != nil && s.checked == nil
+	if !s.unreported || waitsForCheck || x.out || !x.e.db.AllKnow(registry.RoutineVersion) {
+		return
+	}
+	recorded, err := x.recordedObstacles()
+	if err != nil {
+		x.e.log.Error().Err(err).Msg("failed to read what this node has said of its readiness")
+		return
+	}
+	s.unreported = false
+	now := maps.Clone(s.probed)
+	for id, o := range s.checked {
+		if probed := now[id]; probed.Problem == "" || !o.Doubt && !probed.Running {
+			now[id] = o
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(now)) {
+		if o := now[id]; o != recorded[id] {
+			x.send(failover.Event{Kind: failover.EventReadiness, Resource: id, Obstacle: &o})
+		}
+		delete(recorded, id)
+	}
+	for _, id := range slices.Sorted(maps.Keys(recorded)) {
+		x.send(failover.Event{Kind: failover.EventReadiness, Resource: id})
+	}
+}
+
+// recordedObstacles returns this node's obstacles as the planner has them, by resource.
+func (x *executor) recordedObstacles() (map[string]health.Obstacle, error) {
+	recorded := map[string]health.Obstacle{}
+	err := x.e.read(func(tx *registry.Tx) error {
+		for v, err := range tx.Volatiles(resourcesAt) {
+			var l failover.ResourceLive
+			if err == nil && bytes.Contains(v.Data, []byte(`"obstacles":`)) {
+				err = decode(v.Name, v.Data, &l)
+			}
+			if err != nil {
+				return err
+			}
+			for _, o := range l.Obstacles {
+				if o.Node == x.e.node {
+					recorded[strings.TrimPrefix(v.Name, resourcesAt)] = o.Obstacle
+				}
+			}
+		}
+		return nil
+	})
+	return recorded, err
+}

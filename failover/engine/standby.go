@@ -1,0 +1,255 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/api/health"
+	"clusd/internal/cluster/clonestore"
+	"clusd/resmon"
+	"clusd/resmon/types"
+	"clusd/resmon/types/address"
+)
+
+// This file repeats the probe of the resources that this node could own and does not. A routine
+// probe changes nothing. If it finds a copy, the sweep probes again and stops that.
+
+// roundTicks is the length of a round, in which each resource is probed once.
+const roundTicks = int(time.Minute / sweepTick)
+
+// maxRoutineProbes limits the routine probes that run at the same time.
+const maxRoutineProbes = 4
+
+// A probe must fail doubtRounds times in a row before that is reported. Each further failure skips
+// two more rounds, up to maxSkippedRounds, because a probe that hangs may keep a thread.
+const (
+	doubtRounds      = 2
+	maxSkippedRounds = 8
+)
+
+// standby is the state of the routine probes. It is owned by the executor's goroutine.
+type standby struct {
+	ticks    int               // since the round began
+	round    []string          // all resources, in the same order in every round
+	position int               // of the next one in round
+	probing  map[uint64]string // the resources whose probe runs, by command number
+	failing  map[string]*failingProbe
+
+	probed map[string]health.Obstacle // what the probes have shown
+	// checked holds the last result of Config.Readiness. It is nil until there is one.
+	checked    map[string]health.Obstacle
+	unreported bool // the planner may not know the present answers
+}
+
+type failingProbe struct{ times, skip int }
+
+func newStandby() *standby {
+	return &standby{probing: map[uint64]string{}, failing: map[string]*failingProbe{}, probed: map[string]health.Obstacle{}}
+}
+
+// tickStandby begins a round once a minute. A round that is late ends first.
+func (x *executor) tickStandby() {
+	s := x.standby
+	if x.out || x.inc == 0 || x.e.sharesMachine {
+		return
+	}
+	s.ticks++
+	if s.ticks >= roundTicks && s.position == len(s.round) {
+		s.ticks, s.position, s.round = 0, 0, x.resourceIDs()
+	}
+	x.probeDue()
+}
+
+func (x *executor) resourceIDs() (ids []string) {
+	err := x.e.read(func(tx *registry.Tx) error {
+		top, err := tx.OpenKey(registry.Root, schema.KeyResources)
+		if err != nil {
+			return err
+		}
+		for k, err := range tx.SubKeys(top) {
+			if err != nil {
+				return err
+			}
+			ids = append(ids, k.Name)
+		}
+		return nil
+	})
+	x.e.db.Conditions().Report(standbyTask, err)
+	return ids
+}
+
+// probeDue begins the probes whose turn has come. They are spread evenly over the round.
+func (x *executor) probeDue() {
+	s := x.standby
+	due := min(len(s.round), len(s.round)*(s.ticks+1)/roundTicks)
+	for s.position < due && len(s.probing) < maxRoutineProbes && !x.out {
+		id := s.round[s.position]
+		s.position++
+		if f := s.failing[id]; f != nil && f.skip > 0 {
+			f.skip--
+			continue
+		}
+		r, isStandby := x.standbyResource(id)
+		if !isStandby {
+			x.noteProbe(id, health.Obstacle{})
+			continue
+		}
+		number := x.number()
+		s.probing[number] = id
+		x.e.mon.Do(resmon.Command{Number: number, Kind: resmon.Check, Resource: r, Routine: true})
+	}
+}
+
+// standbyResource returns the configuration of a resource, and reports whether a copy of it on
+// this node would be a second one that a probe can recognize.
+func (x *executor) standbyResource(id string) (r resmon.Resource, is bool) {
+	if x.runs[id] != nil || x.left[id] != nil {
+		return r, false
+	}
+	err := x.e.read(func(tx *registry.Tx) (err error) {
+		is, err = x.standsBy(tx, id)
+		return err
+	})
+	if err != nil || !is {
+		return r, false // after an error, the next round tries again
+	}
+	r = x.resource(id)
+	own := identityOf(&r)
+	for other := range x.ofType[registry.FoldName(r.Type)] {
+		if x.runs[other] != nil && x.clean[other] == own {
+			return r, false // the probe would find that resource
+		}
+	}
+	return r, true
+}
+
+// standsBy reports whether this node is a possible owner of a resource that another node owns and
+// manages. Only clusd can start a contained type. An instance has one possible owner, and its own
+// checks notice a primary role that it should not have.
+func (x *executor) standsBy(tx *registry.Tx, id string) (bool, error) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
+	if err != nil {
+		return false, err
+	}
+	kind, err := tx.String(key, schema.ValType)
+	if info, _ := builtIn(kind); err != nil || info.Contained || isRole(kind) {
+		return false, err
+	}
+	clone, errClone := tx.String(key, clonestore.ValClone)
+	owners, errOwners := tx.Strings(key, schema.ValPossibleOwners)
+	if err = errors.Join(errClone, errOwners); err != nil || clone != "" {
+		return false, err
+	}
+	if len(owners) > 0 && !slices.Contains(numbers(owners), x.e.node) {
+		return false, nil
+	}
+	l, err := peek[failover.ResourceLive](tx, resourceRecord(id))
+	if err != nil || l == nil || l.Maintenance != 0 {
+		return false, err
+	}
+	if l.At != nil {
+		return l.At.Node != x.e.node, nil
+	}
+	g, err := peek[failover.GroupLive](tx, groupRecord(l.Group))
+	return g != nil && g.Owner != x.e.node && g.Move == nil, err
+}
+
+// probeEnded handles the result of a routine probe.
+func (x *executor) probeEnded(ev resmon.Event) {
+	s, id := x.standby, ev.Resource
+	delete(s.probing, ev.Number)
+	defer x.probeDue()
+	switch {
+	case x.out || x.runs[id] != nil || x.left[id] != nil: // another command has taken over
+	case ev.Kind == resmon.Active && ev.Reason != "":
+		x.probeFailed(id, ev.Reason)
+	case ev.Kind == resmon.Active:
+		x.foundCopy(id)
+	case ev.Facts != nil && ev.Facts.Lack != "":
+		x.noteProbe(id, x.lack(id, ev.Facts.Lack))
+	case ev.Reason != "" && !x.lacksType(id):
+		x.noteProbe(id, x.lack(id, ev.Reason))
+	default:
+		x.noteProbe(id, health.Obstacle{})
+	}
+}
+
+// foundCopy has a second copy stopped. A copy of a resource that the cluster runs nowhere is only
+// reported: an administrator may be repairing it, or a newer resource may manage the same service.
+func (x *executor) foundCopy(id string) {
+	if _, isStandby := x.standbyResource(id); !isStandby {
+		return
+	}
+	var l *failover.ResourceLive
+	err := x.e.read(func(tx *registry.Tx) (err error) {
+		l, err = peek[failover.ResourceLive](tx, resourceRecord(id))
+		return err
+	})
+	switch {
+	case err != nil || l == nil: // the next round tries again
+	case l.At == nil:
+		x.noteProbe(id, health.Obstacle{Problem: "the cluster stops that copy before it next starts the resource", Doubt: true, Running: true})
+	default:
+		x.left[id] = &stray{routine: true}
+		x.queue = append(x.queue, id)
+		x.ask()
+	}
+}
+
+// lacksType reports whether this node lacks the type of a resource. The planner knows that anyway.
+func (x *executor) lacksType(id string) bool {
+	info, err := x.e.mon.FindType(x.resource(id).Type)
+	return err != nil || info.Unavailable != ""
+}
+
+// lack returns the obstacle of a resource whose probe has missed a program or a file. A provider
+// may bring that along, as a disk does.
+func (x *executor) lack(id, problem string) health.Obstacle {
+	mayProvide := func(p types.Provider) bool {
+		return !address.IsAddress(p.Type) && !registry.SameName(p.Type, typeNetworkName)
+	}
+	if slices.ContainsFunc(x.resource(id).Providers, mayProvide) {
+		return health.Obstacle{}
+	}
+	return health.Obstacle{Problem: short(problem), Advice: "install what it needs there, or remove the node from its possible owners"}
+}
+
+// probeFailed counts a probe that could not tell whether the resource runs here.
+func (x *executor) probeFailed(id, reason string) {
+	f := x.standby.failing[id]
+	if f == nil {
+		f = &failingProbe{}
+		x.standby.failing[id] = f
+	}
+	f.times++
+	if f.times < doubtRounds {
+		return
+	}
+	f.skip = min(2*(f.times-doubtRounds), maxSkippedRounds)
+	if o := x.standby.probed[id]; o.Doubt && !o.Running { // the first reason stays, because the texts may differ each time
+		return
+	}
+	x.standby.probed[id] = health.Obstacle{
+		Problem: short("its probe fails, so a second copy would go unnoticed: " + reason), Advice: "fix its script or agent there", Doubt: true,
+	}
+	x.standby.unreported = true
+}
+
+// noteProbe records the result of a probe that has not failed. The zero Obstacle stands for none.
+func (x *executor) noteProbe(id string, o health.Obstacle) {
+	s := x.standby
+	delete(s.failing, id)
+	if s.probed[id] == o {
+		return
+	}
+	if o == (health.Obstacle{}) {
+		delete(s.probed, id)
+	} else {
+		s.probed[id] = o
+	}
+	x.standby.unreported = true
+}

@@ -1,0 +1,225 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/failover/engine/fakemon"
+	"clusd/internal/api/health"
+	"clusd/resmon"
+)
+
+func (m *machine) readiness(context.Context) (map[string]health.Obstacle, error) {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	return maps.Clone(m.obstacles), nil
+}
+
+func (m *machine) setObstacles(obstacles map[string]health.Obstacle) {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	m.obstacles = obstacles
+}
+
+// report returns the health of the cluster, and its findings about resources as lines.
+func (m *machine) report() (health.Report, string) {
+	m.w.t.Helper()
+	s, err := m.e.Health(m.w.t.Context())
+	m.w.must(err)
+	r := health.Assess(s)
+	lines := ""
+	for _, p := range slices.Concat(r.Problems, r.Notes) {
+		if p.Object.Class == health.ClassResource {
+			lines += fmt.Sprintf("%s: %s\n", p.Kind, p.Finding())
+		}
+	}
+	return r, lines
+}
+
+func (m *machine) routineProbes() (count int) {
+	for _, c := range m.mon.Done() {
+		if c.Routine && c.Resource.ID == "r1" {
+			count++
+		}
+	}
+	return count
+}
+
+// standbyWorld has the service r1 online on the first node. The second one finds a copy of it while
+// the result is true.
+func standbyWorld(t *testing.T) (w *world, copyRuns *atomic.Bool) {
+	t.Helper()
+	w, copyRuns = newWorld(t, 2), &atomic.Bool{}
+	w.group("g", "r1")
+	w.service("a")
+	w.list[1].mon.Script(func(c resmon.Command) fakemon.Behaviour {
+		if c.Resource.ID == "r1" && (c.Kind == resmon.Offline || c.Kind == resmon.Terminate) {
+			copyRuns.Store(false)
+		}
+		return fakemon.Behaviour{Active: c.Resource.ID == "r1" && copyRuns.Load()}
+	})
+	w.list[0].do(online("g"))
+	w.list[0].until(failover.GroupOnline, 1)
+	return w, copyRuns
+}
+
+const round = time.Minute + 5*time.Second
+
+// A healthy cluster gets one probe a minute on the standby, and no stop and no report.
+func TestStandbySparesHealthyCluster(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		owner, standby := w.list[0], w.list[1]
+		time.Sleep(round)
+		probes, commands := standby.routineProbes(), len(standby.kinds())
+		reports, _ := standby.e.executor.reports.last()
+		time.Sleep(3 * time.Minute)
+		if got := standby.routineProbes() - probes; got != 3 || owner.routineProbes() != 0 || len(standby.kinds()) != commands {
+			t.Errorf("%d probes on the standby, %d on the owner, commands %v", got, owner.routineProbes(), standby.kinds())
+		}
+		if now, _ := standby.e.executor.reports.last(); now != reports {
+			t.Errorf("the standby has sent %d reports", now-reports)
+		}
+	})
+}
+
+func TestSecondCopyIsStopped(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, copyRuns := standbyWorld(t)
+		time.Sleep(round)
+		copyRuns.Store(true)
+		time.Sleep(round)
+		if kinds := w.list[1].kinds(); copyRuns.Load() || kinds[len(kinds)-1] != resmon.Offline {
+			t.Fatalf("the copy runs: %v; commands %v", copyRuns.Load(), kinds)
+		}
+		w.list[0].untilHistory("a copy was running, and was stopped")
+		if kinds := w.list[0].kinds(); !slices.Equal(kinds, []resmon.Kind{resmon.Online}) {
+			t.Errorf("the owner got %v", kinds)
+		}
+	})
+}
+
+func TestCopyInMaintenanceStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, copyRuns := standbyWorld(t)
+		w.list[0].do(failover.Request{Kind: failover.RequestGroupMaintenance, Object: "g", Value: 1})
+		copyRuns.Store(true)
+		time.Sleep(2 * round)
+		if !copyRuns.Load() {
+			t.Error("the copy was stopped")
+		}
+	})
+}
+
+// The only copy is no second one. It is named, and stopped before the next start.
+func TestCopyOfOfflineResource(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, copyRuns := standbyWorld(t)
+		m := w.list[0]
+		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
+		m.until(failover.GroupOffline, 1)
+		copyRuns.Store(true)
+		time.Sleep(2 * round)
+		if _, found := m.report(); !copyRuns.Load() || !strings.HasPrefix(found, `started-by-hand: resource "r1" runs outside of the cluster on NODE2`) {
+			t.Fatalf("the copy runs: %v; findings %q", copyRuns.Load(), found)
+		}
+		m.do(online("g"))
+		m.until(failover.GroupOnline, 1)
+		if copyRuns.Load() {
+			t.Error("it runs twice")
+		}
+		time.Sleep(2 * sweepTick)
+		if _, found := m.report(); found != "" {
+			t.Errorf("findings %q", found)
+		}
+	})
+}
+
+// A probe that cannot tell is a note. It stops nothing, and the node can still take the group.
+func TestFailingStandbyProbe(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		m, standby := w.list[0], w.list[1]
+		commands := len(standby.kinds())
+		standby.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+			fails := c.Routine && c.Resource.ID == "r1"
+			return fakemon.Behaviour{Active: fails, Fail: fails}
+		})
+		time.Sleep(3 * round)
+		if _, found := m.report(); !strings.HasPrefix(found, `may-not-start: resource "r1" may not start on NODE2: its probe fails`) || len(standby.kinds()) != commands {
+			t.Fatalf("findings %q, commands %v", found, standby.kinds())
+		}
+		m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
+		m.until(failover.GroupOnline, 2)
+		time.Sleep(4 * round)
+		if _, found := m.report(); found != "" {
+			t.Errorf("findings %q", found)
+		}
+	})
+}
+
+// An answer reaches the findings, the outlook and forecasts, and the next process corrects it.
+func TestUnreadyStandby(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		m, standby := w.list[0], w.list[1]
+		standby.setObstacles(map[string]health.Obstacle{"r1": {Problem: "the unit b.service is not installed"}})
+		w.service("b")
+		time.Sleep(5 * time.Second) // a change does not wait for the next round
+		report, found := m.report()
+		if found != "cannot-start: resource \"r1\" could not start on NODE2: the unit b.service is not installed\n" {
+			t.Errorf("findings %q", found)
+		}
+		if reasons := report.Survives[0].Reasons; len(reasons) != 1 || reasons[0].Cause != health.LossUnready {
+			t.Errorf("outlook %+v", report.Survives)
+		}
+		if !w.drainIsOutage("") || w.drainIsOutage("c") {
+			t.Errorf("a drain is an outage: %v; after a correction: %v", w.drainIsOutage(""), w.drainIsOutage("c"))
+		}
+		if kinds := m.kinds(); !slices.Equal(kinds, []resmon.Kind{resmon.Online}) {
+			t.Errorf("the owner got %v", kinds)
+		}
+		standby.setObstacles(nil)
+		standby.replace()
+		time.Sleep(round)
+		if _, found = m.report(); found != "" {
+			t.Errorf("findings %q", found)
+		}
+	})
+}
+
+// drainIsOutage forecasts the drain of the first node, after a change of ServiceName unless that is "".
+func (w *world) drainIsOutage(service string) bool {
+	w.t.Helper()
+	ctx := w.t.Context()
+	d, err := w.list[0].e.BeginDryRun(ctx)
+	w.must(err)
+	if service != "" {
+		w.must(d.Update(ctx, w.who, func(tx *registry.Tx) error {
+			key, missing := tx.OpenKey(registry.Root, schema.KeyResources+`\r1\`+schema.KeyParameters)
+			return errors.Join(missing, tx.SetString(key, "ServiceName", service))
+		}))
+	}
+	_, _, _, err = d.DoExplained(ctx, w.who, failover.Request{Kind: failover.RequestPauseNode, Node: 1, Drain: true})
+	w.must(err)
+	f, err := d.Forecast(ctx)
+	w.must(err)
+	return f.Effects["g"].Outage
+}
