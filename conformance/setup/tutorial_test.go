@@ -22,6 +22,7 @@ const apt = `#!/bin/sh
 case $* in
 "install ./clusd_%s_amd64.deb postgresql") systemctl enable --now postgresql ;;
 "install nginx") systemctl enable --now nginx ;;
+"install docker.io docker-compose busybox-static curl") systemctl enable --now containerd docker ;;
 *) exit 1 ;;
 esac
 `

@@ -189,7 +189,12 @@ type Programs struct {
 	AtRisk int // resources, including those that Risks has no room for
 
 	StartAtBoot []string // clustered services that the init system starts, whoever may own them
+
+	RestartPolicies []RestartPolicy
 }
+
+// RestartPolicy is a container of a clustered unit that Docker restarts by itself.
+type RestartPolicy struct{ Resource, Container, Policy string }
 
 // Lack says why a resource cannot start on a node.
 type Lack struct {

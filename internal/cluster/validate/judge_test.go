@@ -148,6 +148,9 @@ func TestFaults(t *testing.T) {
 		{"limits", warning, "more than 5s: N2", func(_ *Facts, n *Node) { n.Basics.Value.Virtual = true }},
 		{"limits", warning, "lease of 1s is short", func(f *Facts, _ *Node) { f.Lease.Length = time.Second }},
 		{"limits", warning, "former owner: a, b, c, d, e and 2 more", func(f *Facts, _ *Node) { f.UnreservedDisks = strings.Split("abcdefg", "") }},
+		{"limits", warning, `Container "wiki_web_1" of resource "wiki" has the restart policy "always"`, func(_ *Facts, n *Node) {
+			n.Programs.Value.RestartPolicies = []RestartPolicy{{Resource: "wiki", Container: "wiki_web_1", Policy: "always"}}
+		}},
 		{"limits", warning, "until clusd stops them: web", func(_ *Facts, n *Node) { n.Programs.Value.StartAtBoot = []string{"web"} }},
 		{"claims", failure, "Both node N1 and resource ip use the address", func(f *Facts, _ *Node) {
 			f.Claims.Duplicates = []Duplicate{{Resource: "resource ip", Holder: "node N1", Thing: "the address"}}

@@ -28,6 +28,11 @@ func checkLimits(f *Facts, out *findings) string {
 			out.warn(n.Name, "Disable them on every node, for example with systemctl disable.",
 				"%s starts these clustered services when it boots, so they run twice until clusd stops them: %s.", n.Name, some(p.StartAtBoot))
 		}
+		for _, r := range p.RestartPolicies {
+			out.warn(n.Name, `Set restart: "no" in its Compose file on every node, or remove --restart from its unit. Then restart the resource.`,
+				"Container %q of resource %q has the restart policy %q. If %s boots after a crash, it runs twice until clusd stops it.",
+				r.Container, r.Resource, r.Policy, n.Name)
+		}
 	}
 	statePrecautions(f, out)
 	return "only those that need an administrator's care"

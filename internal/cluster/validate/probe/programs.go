@@ -41,7 +41,9 @@ func (a *Agent) programs(ctx context.Context) (validate.Programs, error) {
 	m := newMachine(all, a.FindType)
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout*3/4) // answer even if podman hangs
 	defer cancel()
-	return m.check(ctx, all, strconv.FormatUint(uint64(a.DB.NodeID()), 10)), nil
+	p := m.check(ctx, all, strconv.FormatUint(uint64(a.DB.NodeID()), 10))
+	p.RestartPolicies = m.restartPolicies(ctx, all)
+	return p, nil
 }
 
 // machine finds out whether this node has what resources need.

@@ -1,0 +1,51 @@
+//go:build long
+
+package setup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/conformance/internal/reader"
+	"clusd/conformance/nodes"
+	"clusd/internal/testkit/need"
+)
+
+// The guide for Compose works with Debian's Docker, and so does what its text promises.
+func TestComposeGuide(t *testing.T) {
+	need.Programs(t, "dockerd", "docker-compose", "busybox")
+	ms := nodes.StartMachines(t, 3)
+	r := newReader(t, ms)
+	r.Run(t, "clusctl cluster create TESTS --node node1,node2,node3")
+	r.Await(t, "clusctl status", allWell)
+	r.Follow(t, reader.Steps(t, "guides/compose.md")...)
+	r.Await(t, "clusctl status", allWell)
+	const warning = "restart policy"
+	wantNoWarning := func() {
+		if out := r.Run(t, "clusctl validate || true"); !strings.Contains(out, "limits") || strings.Contains(out, warning) {
+			t.Errorf("validate says of the guide's stack:\n%s", out)
+		}
+	}
+	wantNoWarning()
+
+	t.Log("the health check restarts a container that has exited")
+	const ask = "curl --silent --max-time 1 http://192.0.2.83:8080/"
+	owner := ms.Hosts[1]
+	time.Sleep(6 * time.Second) // only a check that has passed restarts anything, and it runs every 5 s
+	owner.Must(t, "docker kill wiki_web_1")
+	r.Await(t, ask, "node2")
+
+	t.Log("validate warns of a restart policy")
+	owner.Await(t, "systemctl is-active wiki", "^active")
+	owner.Must(t, "docker update --restart=always wiki_web_1")
+	r.Await(t, "clusctl validate", "…wiki_web_1…"+warning+"…")
+	r.Run(t, "clusctl resource restart wiki-stack --yes --wait") // its Compose file follows the advice
+	wantNoWarning()
+
+	t.Log("a power cut")
+	if err := owner.CutPower(); err != nil {
+		t.Fatal(err)
+	}
+	r.Await(t, ask+" | grep -c 'node[13]'", "1")
+}
