@@ -33,6 +33,9 @@ type Event struct {
 	Retry    Retry   `json:"retry,omitempty"` // set for a failed Online
 	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all current signals
 
+	// RestartWish says, for results and health, that the service asks to be restarted when it fails.
+	RestartWish bool `json:"restartWish,omitempty"`
+
 	// Backlog says that further results follow at once. The step may leave other groups to them.
 	Backlog bool `json:"backlog,omitempty"`
 

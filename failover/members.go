@@ -479,6 +479,8 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 
 func (s *State) startRule(r string) string {
 	switch l := s.Live.Resources[r]; {
+	case l.RestartAt != 0 && l.RestartAt == l.Attempt.At:
+		return "the pause has passed, so the resource is tried again"
 	case l.Retried && l.RestartAt != 0:
 		return "RetryPeriodOnFailure has passed, so the resource is tried again"
 	case l.Wish == WishOnline:

@@ -95,6 +95,8 @@ type ResourceConfig struct {
 	Writer                uint32     `json:"writer"`      // initial value of ResourceLive.Writer at a cold start
 
 	RepeatRetry bool `json:"repeatRetry"` // ValueRepeatRetry
+	// KeepTrying is ValueKeepTrying, or KeepTryingNever if other properties rule that out.
+	KeepTrying uint32 `json:"keepTrying"`
 
 	Network string `json:"network,omitempty"` // of an address: a key of Networks.ByID
 	Mount   Mount  `json:"mount,omitzero"`
@@ -113,7 +115,7 @@ type ResourceConfig struct {
 func DefaultResource() ResourceConfig {
 	return ResourceConfig{
 		RestartAction: 2, RestartThreshold: 1, RestartPeriod: 900_000, RestartDelay: 500, RetryPeriodOnFailure: 3_600_000,
-		PendingTimeout: 180_000, EmbeddedFailureAction: 2,
+		PendingTimeout: 180_000, EmbeddedFailureAction: 2, KeepTrying: KeepTryingAuto,
 	}
 }
 

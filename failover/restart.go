@@ -19,13 +19,19 @@ type failure struct {
 	retry Retry
 	rule  string // the rule being evaluated
 
+	keepsTrying bool // ValueKeepTrying applies
+	inSeries    bool // an attempt under that policy has failed
+
 	// If a failover was considered and rejected, obstacle says why, and limit names the property
 	// whose limit is used up, if any.
 	obstacle, limit string
 }
 
 // final reports whether the failure is that of the one attempt after RetryPeriodOnFailure.
-func (f *failure) final() bool { return f.live.Retried && !f.cfg.RepeatRetry }
+func (f *failure) final() bool { return f.live.Retried && !f.cfg.RepeatRetry && !f.keepsTrying }
+
+// repeated reports whether the failure is one of many, which would fill the history.
+func (f *failure) repeated() bool { return f.live.Retried || f.inSeries }
 
 // fail marks a resource as failed and decides how it recovers.
 func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHere, code, text) }
@@ -61,7 +67,9 @@ func (s *State) decideRecovery(r string, retry Retry) {
 	}
 	f := &failure{r: r, g: c.Group, cfg: s.recoveryConfig(c), live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
 	f.live.RestartAt, f.live.Recovery, f.live.Limit, f.live.AwaitsNetwork = 0, "", "", false
-	retried := f.live.Retried
+	f.keepsTrying = s.keepsTrying(f)
+	f.inSeries = s.continuesSeries(f)
+	repeated := f.repeated()
 	if retry == RetryHere && s.pausedFor(r, f.group.Owner) {
 		f.retry = RetryElsewhere
 	}
@@ -71,8 +79,8 @@ func (s *State) decideRecovery(r string, retry Retry) {
 			if rule.do != nil {
 				rule.do(f, why)
 			}
-			if retried && f.live.RestartAt != 0 {
-				return // repeated retries would fill the history
+			if repeated && f.live.Retried && f.live.RestartAt != 0 {
+				return
 			}
 			s.note(f.g, s.resourceName(r)+": "+rule.what, why)
 			return
@@ -164,6 +172,10 @@ func (s *State) recoveries() []recovery {
 			func(f *failure) bool { return f.retry == RetryHere && s.failOver(f) }, nil,
 		},
 		{
+			"the resource can neither restart nor fail over, and it keeps trying, with growing pauses", "keeps trying",
+			func(f *failure) bool { return f.keepsTrying }, s.tryAgain,
+		},
+		{
 			"this was the final attempt, so the resource stays Failed until a client brings it online", "stays Failed",
 			(*failure).final,
 			func(f *failure, _ Reason) { s.explainStall(f) },
@@ -242,14 +254,14 @@ func (s *State) failOver(f *failure) bool {
 	}
 	stay := func(rule, considered string) bool {
 		f.obstacle = rule
-		if !f.live.Retried { // a retry would repeat the note
+		if !f.repeated() {
 			s.note(f.g, "no failover", Reason{rule, s.failureCause(f.r), considered})
 		}
 		return false
 	}
 	g := s.Config.Groups[f.g]
 	used := s.failovers(f.g)
-	if len(used) == 0 && f.group.Earlier != nil {
+	if len(used) == 0 && f.group.Earlier != nil && !f.inSeries {
 		s.editGroup(f.g).Earlier = nil
 	}
 	limit := s.Config.failoverThreshold(f.g)
@@ -265,6 +277,9 @@ func (s *State) failOver(f *failure) bool {
 	fresh := func(n uint32) bool { return s.hostable(f.g, n) && !slices.Contains(f.group.Tried, n) }
 	if f.final() && to != NodeNone {
 		return false
+	}
+	if s.staysForSeries(f, to) {
+		return stay("the group has failed on the other nodes too", considered)
 	}
 	if f.live.Retried && s.anyOnline(f.g) && !s.pausedFor(f.r, owner) && (to != NodeNone && !fresh(to) || !slices.ContainsFunc(s.index.nodes, fresh)) {
 		return false
@@ -319,11 +334,12 @@ func (c *Config) failoverThreshold(g string) uint32 { return c.Groups[g].thresho
 // resetFailures clears the failure history of a resource, so that it is tried again.
 func (s *State) resetFailures(r string) {
 	l := s.Live.Resources[r]
-	if l.Restarts == nil && !l.Retried && (l.State != ResourceFailed || l.RestartAt != 0 && l.RestartAt <= s.Now) {
+	if l.Restarts == nil && !l.Retried && l.Attempt.Pause == 0 && (l.State != ResourceFailed || l.RestartAt != 0 && l.RestartAt <= s.Now) {
 		return
 	}
 	l = s.editResource(r)
 	l.Restarts, l.Retried, l.RestartAt = nil, false, 0
+	l.Attempt = Attempt{}
 	if l.State == ResourceFailed && l.At == nil {
 		s.setState(r, ResourceOffline)
 	} else if l.State == ResourceFailed {

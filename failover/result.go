@@ -16,8 +16,10 @@ func (s *State) onResult(e Event) {
 		if l.Op.Kind == ActionOnline {
 			first.Outcome = OutcomeOnline
 		}
+		first.RestartWish = s.Live.Resources[p] != nil && s.Live.Resources[p].RestartWish
 		s.onResult(first)
 	}
+	s.noteRestartWish(e)
 	switch {
 	case l.Op.Kind.Succeeded(e.Outcome):
 		s.release(e.Resource)
@@ -157,6 +159,7 @@ func (s *State) onHealth(e Event) {
 	case OutcomeFailed, OutcomeStopped:
 		// Even in maintenance mode: the node may have stopped the resource before it learned of the
 		// mode.
+		s.noteRestartWish(e)
 		s.fail(e.Resource, e.Code, e.Text)
 	case OutcomeHalted:
 		s.halted(e)

@@ -235,7 +235,10 @@ func (x *script) resourceEvent(w []string) (Event, error) {
 	if l == nil {
 		return Event{}, fmt.Errorf("no resource %s", w[1])
 	}
-	e := Event{Kind: EventResult, Resource: w[1]}
+	e := Event{Kind: EventResult, Resource: w[1], RestartWish: w[len(w)-1] == "wish"}
+	if e.RestartWish {
+		w = w[:len(w)-1]
+	}
 	if len(w) > 2 {
 		code, err := strconv.ParseUint(w[2], 0, 32)
 		if err != nil {

@@ -266,6 +266,7 @@ func (w *world) finish(n *simNode, a Action) {
 	switch a.Kind {
 	case ActionOnline:
 		e.Outcome = OutcomeOnline
+		e.RestartWish = a.Number%3 == 0
 		failed := w.chance(8)
 		if failed {
 			e.Outcome, e.Code, e.Retry = OutcomeFailed, 5, pick(w.r, RetryHere, RetryHere, RetryElsewhere, RetryNowhere)

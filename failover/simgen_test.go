@@ -111,6 +111,7 @@ func (w *world) changeResource(c *Config, d *ResourceConfig) {
 		d.RestartAction = pick[uint32](r, 0, 1, 2, 2)
 	case 1:
 		d.RestartThreshold = pick[uint32](r, 0, 1, 3)
+		d.KeepTrying = pick(r, KeepTryingNever, KeepTryingAlways, KeepTryingAlways, KeepTryingAuto)
 	case 2:
 		d.RestartPeriod, d.RestartDelay = pick[uint32](r, 60_000, 900_000, Infinite), pick[uint32](r, 0, 500, 5000)
 	case 3:

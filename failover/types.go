@@ -312,6 +312,10 @@ type ResourceLive struct {
 	// depends on the count, so a leader of an earlier version may drop it.
 	FailedStarts int `json:"failedStarts,omitempty"`
 
+	// For ValueKeepTrying. A leader of an earlier version may drop them.
+	RestartWish bool    `json:"restartWish,omitempty"` // the service asks to be restarted
+	Attempt     Attempt `json:"attempt,omitzero"`
+
 	// While the resource is Failed and is not restarted or failed over at once, Recovery says why.
 	// Limit names the property whose limit is used up, if that is the reason.
 	Recovery string `json:"recovery,omitempty"`

@@ -16,7 +16,7 @@ func TestDefaultsMatchTable(t *testing.T) {
 		{"cluster", ""}:              func(_ *read, b valueMap) any { return readCluster(b) },
 		{"group", ""}:                func(o *read, b valueMap) any { o.readGroup(b); return o.group },
 		{"group", proptable.Private}: func(o *read, b valueMap) any { o.readGroup(nil); readPrivate(o.group, b); return o.group },
-		{"resource", ""}:             func(o *read, b valueMap) any { o.readResource(b); return o.resource },
+		{"resource", ""}:             func(o *read, b valueMap) any { o.readResource(b); o.resource.KeepTrying = 0; return o.resource }, // see TestKeepTrying
 		{"groupset", ""}:             func(o *read, b valueMap) any { o.readSet(b); return o.set },
 	}
 	for scope, load := range readers {

@@ -32,6 +32,9 @@ func (x *executor) event(ev resmon.Event) {
 		x.e.log.Warn().Str("resource", ev.Resource).Str("reason", ev.Reason).Int("process", ev.Host).Bool("proved", ev.Proved).Msg(text)
 		return
 	}
+	if r := x.runs[ev.Resource]; r != nil && ev.Facts != nil {
+		r.restartWish = ev.Facts.RestartWish
+	}
 	a, given := x.given[ev.Number]
 	switch {
 	case x.standby.probing[ev.Number] != "":
@@ -83,6 +86,7 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 	r := x.runs[ev.Resource]
 	e := failover.Event{
 		Kind: failover.EventResult, Node: x.e.node, Incarnation: x.inc, Resource: a.Resource, Number: a.Number, Text: ev.Reason,
+		RestartWish: r != nil && r.restartWish,
 	}
 	switch ev.Kind { //nolint:exhaustive // the others end no action
 	case resmon.Onlined:
@@ -190,7 +194,7 @@ func (x *executor) health(ev resmon.Event) {
 			r.told, x.failed[ev.Resource] = true, true
 			e := failover.Event{
 				Kind: failover.EventHealth, Node: x.e.node, Incarnation: x.inc, Resource: ev.Resource, Number: r.number,
-				Outcome: failover.OutcomeFailed, Code: failover.CodeResourceFailed, Text: ev.Reason,
+				Outcome: failover.OutcomeFailed, Code: failover.CodeResourceFailed, Text: ev.Reason, RestartWish: r.restartWish,
 			}
 			markHalted(r, ev, &e)
 			x.reports.add(e)

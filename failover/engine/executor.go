@@ -84,6 +84,7 @@ type run struct {
 	told        bool   // its failure was reported
 	planned     bool   // the plan has it as Failed or OfflinePending
 	maintenance bool
+	restartWish bool // as in its facts
 	as          resmon.Resource // the configuration that the monitor has
 	public      string          // digest of the properties that its type last published
 	halted      string          // why the guardian has stopped it; "" when it has not

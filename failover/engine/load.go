@@ -145,6 +145,7 @@ func (o *read) readResource(b valueMap) {
 	r.RestartDelay = b.dword("RestartDelay", r.RestartDelay)
 	r.RetryPeriodOnFailure = b.dword("RetryPeriodOnFailure", r.RetryPeriodOnFailure)
 	r.RepeatRetry = b.dword(failover.ValueRepeatRetry, 0) != 0
+	r.KeepTrying = keepTrying(b, &r)
 	r.EmbeddedFailureAction = b.dword("EmbeddedFailureAction", r.EmbeddedFailureAction)
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)

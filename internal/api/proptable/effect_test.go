@@ -23,7 +23,7 @@ var readers = map[string][]string{
 	"group":        {"failover/engine/load.go:readGroup"},
 	Private:        {"failover/engine/load.go:readPrivate"},
 	"groupset":     {"failover/engine/load.go:readSet"},
-	"resource":     {"failover/engine/load.go:readResource", "failover/engine/monitored.go"},
+	"resource":     {"failover/engine/load.go:readResource", "failover/engine/load_keeptrying.go", "failover/engine/monitored.go"},
 	"resourcetype": {"failover/engine/monitored.go", "failover/engine/load.go:object", "opnums/admin/names.go:showName"},
 	"node":         {"failover/engine/load.go:ruleDomain", "clusdb/schema/schema.go"},
 	"network":      {"clusdb/schema/networks.go"},

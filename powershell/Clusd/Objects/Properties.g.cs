@@ -168,6 +168,7 @@ partial class ClusterResource
     public object DumpServices { get => Get<StringCollection>("DumpServices"); set => Set("DumpServices", value); }
     [Words("default=2")] public uint EmbeddedFailureAction { get => Get<uint>("EmbeddedFailureAction"); set => Set("EmbeddedFailureAction", value); }
     [Words("default=4294967295")] public uint IsAlivePollInterval { get => Get<uint>("IsAlivePollInterval"); set => Set("IsAlivePollInterval", value); }
+    [Words("default=0")] public uint KeepTrying { get => Get<uint>("KeepTrying"); set => Set("KeepTrying", value); }
     public ulong LastOperationStatusCode => Get<ulong>("LastOperationStatusCode");
     [Words("default=4294967295")] public uint LooksAlivePollInterval { get => Get<uint>("LooksAlivePollInterval"); set => Set("LooksAlivePollInterval", value); }
     [Words("default=0")] public uint MaximumMonitors { get => Get<uint>("MaximumMonitors"); set => Set("MaximumMonitors", value); }
