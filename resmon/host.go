@@ -24,6 +24,7 @@ type host struct {
 	m       *Monitor
 	name    string
 	process int
+	adopted bool // an earlier clusd has started it, so it may be of an earlier release
 	handle  *processHandle
 	conn    *grpc.ClientConn
 	client  pb.HostClient
@@ -86,7 +87,7 @@ func (m *Monitor) dial(r guard.HostReply, watch bool) (*host, error) {
 		return nil, fmt.Errorf("connect to a resource host: %w", err)
 	}
 	h := &host{
-		m: m, name: r.Name, process: r.Process, handle: openProcess(r.Process), conn: conn, client: pb.NewHostClient(conn),
+		m: m, name: r.Name, process: r.Process, adopted: !watch, handle: openProcess(r.Process), conn: conn, client: pb.NewHostClient(conn),
 		died: make(chan struct{}), gone: make(chan struct{}), ended: make(chan struct{}),
 	}
 	m.mu.Lock()

@@ -375,9 +375,9 @@ func (m *Monitor) resourceHost(r Resource) (*host, error) {
 // resource.
 const typesHost = "types" + hostGeneration
 
-// hostGeneration ends the names of the hosts of types and of clones. Raise it when such a type gets
-// a property that an earlier host would ignore. What starts after a reload then gets a new host.
-const hostGeneration = "2"
+// hostGeneration is part of the names of all shared hosts. Raise it when a type gets a property or
+// a duty that an earlier host would ignore. What starts after a reload then gets a new host.
+const hostGeneration = "3"
 
 // typeHost returns the host that answers for a type, or nil if the type has no control codes.
 func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
@@ -396,15 +396,14 @@ func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
 
 // common returns the full name of a shared host. A host keeps the type directories that it was
 // started with, so the name includes a hash of HostArgs. After a reload with other directories, the
-// next request starts a new host. The hash covers OutputDir too, so that a host of a release that
-// keeps no output gets no more resources.
+// next request starts a new host. The hash covers OutputDir and hostGeneration too, so that a host
+// of an earlier release gets no more resources.
 func (m *Monitor) common(name string) string {
 	if len(m.o.HostArgs) == 0 {
 		return name
 	}
 	h := fnv.New32a()
-	_, _ = fmt.Fprintf(h, "%q", m.o.HostArgs) // never fails
-	_, _ = h.Write([]byte(m.o.OutputDir))     // likewise
+	_, _ = fmt.Fprintf(h, "%q %q %s", m.o.HostArgs, m.o.OutputDir, hostGeneration) // never fails
 	return fmt.Sprintf("%s-%08x", name, h.Sum32())
 }
 

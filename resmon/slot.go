@@ -373,7 +373,7 @@ func (s *slot) open(ctx context.Context) error {
 	}
 	s.m.mu.Unlock()
 	// If it stayed open there, both hosts would stop it and neither would prove it.
-	if h != nil && h.name != name && !s.mayRun() {
+	if h != nil && (h.name != name || h.adopted && name == s.id) && !s.mayRun() {
 		s.m.mu.Lock()
 		s.host = nil
 		s.m.mu.Unlock()

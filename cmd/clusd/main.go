@@ -61,7 +61,7 @@ func rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(demoCommand(), devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
-		backupCommand(), restoreCommand(), confirmMachineCommand(),
+		backupCommand(), restoreCommand(), confirmMachineCommand(), releaseUnitsCommand(),
 		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
 		guardianCommand(), resourceHostCommand(), sweepCommand(), describeCommand(), replayCommand(), witnessStoreCommand())
 	return root

@@ -175,7 +175,7 @@ func TestPairWithWitness(t *testing.T) {
 	}
 	leaver.leaves()
 	stays.until(`(?s): active.*quorum: 1 of 1 votes needed; survives no failure`)
-	wantFailure(t, exit.Database, `the node says: .*the only node of the cluster cannot be evicted; to dissolve the cluster: systemctl disable --now clusd, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
+	wantFailure(t, exit.Database, `the node says: .*the only node of the cluster cannot be evicted; to dissolve the cluster: systemctl disable --now clusd, run clusd release-units, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
 	leaver.do("join", stays.address, "--token", stays.token())
 	leaver.start("run")
 	leaver.until(`(?s): active.*(?m)^3 +N`)

@@ -253,7 +253,7 @@ func (s *Session) evictNode(node Object, force bool) error {
 		switch err = engine.EvictNode(tx, id, force); {
 		case errors.Is(err, clusdb.ErrLastNode):
 			return refusef(win32.ErrCantEvictActiveNode, "%w: to remove the cluster for good, "+
-				"run systemctl disable --now clusd on %s and delete its database", clusdb.ErrLastNode, n.Name)
+				"run systemctl disable --now clusd and clusd release-units on %s and delete its database", clusdb.ErrLastNode, n.Name)
 		case errors.Is(err, clusdb.ErrQuorum):
 			return refusef(win32.ErrClusterNoQuorum, "without node %q, %w: start the voters that are down first", n.Name, clusdb.ErrQuorum)
 		}

@@ -54,7 +54,7 @@ var explanations = map[win32.Status]explained{
 	win32.ErrResourceNotAvailable:            {"the resource is not available", "it may just have been deleted"},
 	win32.ErrResourceNotFound:                {"there is no such resource", "list them with: clusctl resource list"},
 	win32.ErrShutdownCluster:                 {"the cluster is shut down", "start it again on each node with: systemctl restart clusd"},
-	win32.ErrCantEvictActiveNode:             {"no other node is up and not paused", "start another node, or resume one with clusctl node resume; to remove a one-node cluster for good, run systemctl disable --now clusd there and delete /var/lib/clusd/db"},
+	win32.ErrCantEvictActiveNode:             {"no other node is up and not paused", "start another node, or resume one with clusctl node resume; to remove a one-node cluster for good, run systemctl disable --now clusd and clusd release-units there and delete /var/lib/clusd/db"},
 	win32.ErrObjectAlreadyExists:             {"an object of that name exists already", "choose another name"},
 	win32.ErrGroupNotAvailable:               {"the group is not available", "it may just have been deleted"},
 	win32.ErrGroupNotFound:                   {"there is no such group", "list them with: clusctl group list"},

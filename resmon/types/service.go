@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"clusd/internal/host/unitgate"
 )
 
 // service implements Generic Service: a systemd unit, or a script in /etc/init.d on systems without
@@ -21,20 +23,25 @@ import (
 type service struct{}
 
 // runsSystemd exists if systemd booted the system. sd_booted(3) makes the same check.
-const runsSystemd = "/run/systemd/system"
+const runsSystemd = unitgate.RuntimeDir
 
 // initScripts holds the services of a system without systemd.
 const initScripts = "/etc/init.d"
 
 func (service) Open(env Env, r Resource) (Instance, error) {
 	name := r.Properties.Text("ServiceName")
-	if _, err := os.Stat(runsSystemd); err == nil {
-		if filepath.Ext(name) != ".service" {
-			name += ".service"
-		}
-		return &unit{env: env, resource: r, name: name, completing: make(chan struct{}, 1)}, nil
+	if !unitgate.Booted() {
+		return &initScript{env: env, resource: r, path: filepath.Join(initScripts, name)}, nil
 	}
-	return &initScript{env: env, resource: r, path: filepath.Join(initScripts, name)}, nil
+	owned := &ownedUnit{unit: newUnit(env, r, unitgate.Name(name))}
+	if unitgate.IsTimer(name) {
+		return &timer{ownedUnit: owned, jobs: map[string]*unit{}}, nil
+	}
+	return owned, nil
+}
+
+func newUnit(env Env, r Resource, name string) *unit {
+	return &unit{env: env, resource: r, name: name, completing: make(chan struct{}, 1)}
 }
 
 // unit is a systemd service. Its processes are children of systemd and run in systemd's cgroups.
@@ -53,7 +60,7 @@ type unit struct {
 }
 
 // ownUnit is the unit that clusd runs in.
-const ownUnit = "clusd.service"
+const ownUnit = unitgate.OwnUnit
 
 // reexecTime is how long systemd may be unreachable, for example while it re-executes itself during
 // an upgrade.
@@ -85,16 +92,7 @@ func (u *unit) with(ctx context.Context, f func(*dbus.Conn) error) error {
 	}
 }
 
-func connect(ctx context.Context) (*dbus.Conn, error) {
-	conn, err := dbus.NewSystemdConnectionContext(ctx)
-	if err != nil { // only root may use the private socket
-		conn, err = dbus.NewSystemConnectionContext(ctx)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("connect to systemd: %w", err)
-	}
-	return conn, nil
-}
+func connect(ctx context.Context) (*dbus.Conn, error) { return unitgate.Connect(ctx) }
 
 // enqueue asks systemd for a job. It is conn.StartUnitContext or stop.
 type enqueue func(ctx context.Context, name, mode string, result chan<- string) (int, error)
@@ -178,6 +176,7 @@ func (u *unit) prepare(ctx context.Context, conn *dbus.Conn) (triggers []string,
 	if err != nil {
 		return nil, err
 	}
+	u.noteRestartWish(p)
 	if why := p.refusal(); why != "" {
 		return nil, &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s %s", u.name, why)}
 	}
@@ -198,11 +197,7 @@ func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, err
 	if len(units) == 0 {
 		return dbus.UnitStatus{}, fmt.Errorf("systemd does not know %s", u.name)
 	}
-	s := units[0]
-	if s.LoadState == "not-found" || s.LoadState == "bad-setting" || s.LoadState == "error" {
-		err = fmt.Errorf("%s: systemd says %q", u.name, s.LoadState)
-	}
-	return s, err
+	return units[0], nil
 }
 
 func (u *unit) Online(ctx context.Context) error {
@@ -220,36 +215,40 @@ func (u *unit) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		var warnings []string
-		for _, name := range append(triggers, u.name) {
-			p, unknown := conn.GetUnitPropertyContext(ctx, name, "UnitFileState")
-			if unknown != nil || p.Value.Value() != "enabled" {
-				continue
-			}
-			warnings = append(warnings, name+" is enabled: it starts the service on every node; disable it")
-			if name != u.name { // Offline stopped the trigger, and the service may need the socket
-				// If the service needs it, its own start fails.
-				_ = job(ctx, conn, "start", name, conn.StartUnitContext)
+		for _, name := range triggers { // Offline stopped them, and the service may need a socket
+			if p, unknown := conn.GetUnitPropertyContext(ctx, name, "UnitFileState"); unknown == nil && p.Value.Value() == "enabled" {
+				_ = job(ctx, conn, "start", name, conn.StartUnitContext) // if the service needs it, its own start fails
 			}
 		}
-		if err = job(ctx, conn, "start", u.name, conn.StartUnitContext); err != nil {
-			return err
+		refused := job(ctx, conn, "start", u.name, conn.StartUnitContext)
+		s, err := u.state(ctx, conn)
+		// systemd refuses to start a unit whose file is faulty, even if it runs already.
+		if adopted := err == nil && up(s) && loadFault(s.LoadState) != ""; refused != nil && !adopted {
+			return refused
+		}
+		if err == nil && s.ActiveState == "inactive" { // systemd may have forgotten which of the two
+			return fmt.Errorf("%s is inactive after its start: it has exited, or a condition is not met", u.name)
 		}
 		u.ran.Store(false)
-		s, err := u.state(ctx, conn)
 		if err == nil {
 			err = u.alive(ctx, conn, s)
 		}
 		if err != nil {
 			return err
 		}
-		if !u.ran.Load() {
-			warnings = append(warnings, u.name+" has exited and runs nothing: no failure will be noticed")
+		warning := ""
+		if !u.ran.Load() && !unitgate.IsTimer(u.name) {
+			warning = u.name + " has exited and runs nothing: no failure will be noticed"
 		}
-		u.env.Status(strings.Join(warnings, "; "), 0)
+		u.env.Status(warning, 0)
+		u.noteLoadState(s)
 		return nil
 	})
 }
+
+// unitFailure says that systemd has reported the failure of a unit. After any other error of a
+// check, the state of the unit is unknown.
+type unitFailure struct{ error }
 
 // alive returns an error if the unit has failed. It also detects the exit of a daemon started by a
 // script in /etc/init.d: systemd does not know the main process of such a unit, and reports it as
@@ -272,9 +271,9 @@ func (u *unit) alive(ctx context.Context, conn *dbus.Conn, s dbus.UnitStatus) er
 		return nil
 	}
 	if p, err := readUnit(ctx, conn, u.name); err == nil && p.is("Result", "oom-kill") {
-		return fmt.Errorf("%s is %s: out of memory", u.name, s.ActiveState)
+		return unitFailure{fmt.Errorf("%s is %s: out of memory", u.name, s.ActiveState)}
 	}
-	return fmt.Errorf("%s is %s (%s)", u.name, s.ActiveState, s.SubState)
+	return unitFailure{fmt.Errorf("%s is %s (%s)", u.name, s.ActiveState, s.SubState)}
 }
 
 func up(s dbus.UnitStatus) bool { return s.ActiveState == "active" || s.ActiveState == "reloading" }
@@ -295,8 +294,13 @@ func (u *unit) restarting(s dbus.UnitStatus) bool {
 	return time.Since(u.away) < cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout)
 }
 
+// checkTime limits a check. A poll that hangs would cost the resource host, and all its resources.
+const checkTime = 2 * reexecTime
+
 // IsAlive also turns off a Restart= that the unit has got since its start, as from a new package.
 func (u *unit) IsAlive(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
 	if err := u.LooksAlive(ctx); err != nil {
 		u.copyJournal(ctx) // only here, because IsAlive follows every failed LooksAlive
 		return err
@@ -311,17 +315,43 @@ func (u *unit) IsAlive(ctx context.Context) error {
 	return nil
 }
 
+// LooksAlive fails only if systemd says that the unit has stopped. A unit goes on running while
+// systemd does not answer, and while its file is faulty.
 func (u *unit) LooksAlive(ctx context.Context) error {
-	return u.with(ctx, func(conn *dbus.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	err := u.with(ctx, func(conn *dbus.Conn) error {
 		s, err := u.state(ctx, conn)
 		if err != nil || u.restarting(s) {
 			return err
 		}
 		if err = u.alive(ctx, conn, s); err == nil {
+			u.noteLoadState(s)
 			_ = u.configure(ctx, conn, true) // the next poll retries
 		}
 		return err
 	})
+	if _, failed := errors.AsType[unitFailure](err); failed {
+		return err
+	}
+	var trouble Trouble
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		trouble = Trouble{Kind: CannotCheck, Text: "systemd does not say whether " + u.name + " runs", Advice: "check systemd on that node"}
+	}
+	SetTrouble(u.env, "systemd", trouble)
+	return nil
+}
+
+// noteLoadState warns of a running unit that systemd would not start again.
+func (u *unit) noteLoadState(s dbus.UnitStatus) {
+	var trouble Trouble
+	if fault := loadFault(s.LoadState); fault != "" {
+		trouble = Trouble{
+			Kind: InDanger, Text: u.name + " runs, but could not start again: it " + fault,
+			Advice: "repair the unit on that node, and then run systemctl daemon-reload",
+		}
+	}
+	SetTrouble(u.env, "unit file", trouble)
 }
 
 func orDefault(d, fallback time.Duration) time.Duration {

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"clusd/internal/host/unitgate"
 )
 
 // configure writes a drop-in for the unit, which lasts until the next reboot. The drop-in passes
@@ -20,7 +22,7 @@ import (
 func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
 	file := u.dropInFile()
 	order, environment := "[Unit]\nBefore="+ownUnit+"\n", ""
-	if p := u.resource.Properties.Text("StartupParameters"); p != "" {
+	if p := u.resource.Properties.Text("StartupParameters"); p != "" && !unitgate.IsTimer(u.name) {
 		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(p)
 		environment = "[Service]\nEnvironment=\"CLUSD_SERVICE_PARAMETERS=" + quoted + "\"\n"
 	}
@@ -46,7 +48,9 @@ func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) err
 }
 
 // dropInFile is the drop-in that configure writes.
-func (u *unit) dropInFile() string { return filepath.Join(runsSystemd, u.name+".d", "50-clusd.conf") }
+func (u *unit) dropInFile() string {
+	return filepath.Join(runsSystemd, u.name+".d", unitgate.SettingsDropIn)
+}
 
 // follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
 // every unit that starts after multi-user.target.
@@ -65,18 +69,29 @@ func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
 	return false, nil
 }
 
-// noRestartFile is the drop-in that turns Restart= off. The last file by name wins, and
-// `systemctl edit` creates override.conf.
+// noRestartFile is the drop-in that turns Restart= off.
 func (u *unit) noRestartFile() string {
-	return filepath.Join(runsSystemd, u.name+".d", "zzz-clusd-restart.conf")
+	return filepath.Join(runsSystemd, u.name+".d", unitgate.NoRestartDropIn)
+}
+
+// isJob reports whether the unit is the service that the resource's timer starts.
+func (u *unit) isJob() bool {
+	return unitgate.IsTimer(u.resource.Properties.Text("ServiceName")) && !unitgate.IsTimer(u.name)
+}
+
+// noteRestartWish tells the cluster whether the unit has a Restart=, which clusd may have turned off.
+func (u *unit) noteRestartWish(p unitProperties) {
+	_, missing := os.Stat(u.noRestartFile())
+	SetRestartWish(u.env, !u.isJob() && (missing == nil || p.restartsItself()))
 }
 
 // disableRestart keeps systemd from restarting the unit. Such restarts would hide failures from the
-// cluster, and could happen without a lease.
+// cluster. The job of a timer keeps its Restart=, because the cluster does not repeat it.
 func (u *unit) disableRestart(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
-	if !p.restartsItself() {
+	if !p.restartsItself() || u.isJob() {
 		return nil
 	}
+	u.noteRestartWish(p)
 	const text = "# The cluster restarts this service.\n[Service]\nRestart=no\nRestartForceExitStatus=\n"
 	file := u.noRestartFile()
 	if !slices.Contains(property[[]string](p, "DropInPaths"), file) {

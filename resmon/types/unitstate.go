@@ -58,10 +58,11 @@ func (p unitProperties) starting() bool {
 
 func (p unitProperties) runsStopCommand() bool { return p.is("SubState", "stop", "stop-post") }
 
-// restartsItself reports whether systemd starts the unit again after some exit.
+// restartsItself reports whether systemd starts the unit again after some exit. A timer has no
+// Restart=.
 func (p unitProperties) restartsItself() bool {
 	forced := property[struct{ Statuses, Signals []int32 }](p, "RestartForceExitStatus")
-	return !p.is("Restart", "no") || len(forced.Statuses)+len(forced.Signals) > 0
+	return !p.is("Restart", "no", "") || len(forced.Statuses)+len(forced.Signals) > 0
 }
 
 // execStatus is an element of a property such as ExecStop. Flags is a bool that stands for the

@@ -128,6 +128,7 @@ func service(name string) []Claim {
 	if name == "" {
 		return nil
 	}
-	name = "service " + strings.TrimSuffix(name, ".service")
+	// A timer stops its service, which usually has the same name.
+	name = "service " + strings.TrimSuffix(strings.TrimSuffix(name, ".timer"), ".service")
 	return []Claim{{Key: name, Text: "the " + name, Reach: Node}}
 }

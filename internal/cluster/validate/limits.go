@@ -25,7 +25,7 @@ func checkLimits(f *Facts, out *findings) string {
 	checkNewEpoch(f, out)
 	for n, p := range results(f, new(findings), func(n *Node) Result[Programs] { return n.Programs }) {
 		if len(p.StartAtBoot) > 0 {
-			out.warn(n.Name, "Disable them on every node, for example with systemctl disable.",
+			out.warn(n.Name, "Disable them there, for example with systemctl disable.",
 				"%s starts these clustered services when it boots, so they run twice until clusd stops them: %s.", n.Name, some(p.StartAtBoot))
 		}
 		for _, r := range p.RestartPolicies {

@@ -120,6 +120,9 @@ func runBooted(t *testing.T, systemd int, dir string) {
 		t.Fatal(err)
 	}
 	cmd := inGroup(t, dir, "nsenter", "--pid", "--mount", "--cgroup", "--target", fmt.Sprint(systemd), os.Args[0], "-test.run=^"+t.Name()+"$")
+	if end, limited := t.Deadline(); limited { // so that a hang prints the stacks of that process
+		cmd.Args = append(cmd.Args, fmt.Sprint("-test.timeout=", time.Until(end)*9/10))
+	}
 	cmd.Env = append(os.Environ(), booted+"=1")
 	if err := cmd.Run(); err != nil {
 		t.Error(err)
@@ -333,16 +336,13 @@ func serviceAsUnit(t *testing.T) {
 		}
 	}
 
-	// The unit is enabled, so it is already running. A starting clusd stops it, and Online warns.
+	// The unit is enabled, so it is already running. A starting clusd stops it.
 	box := service("box")
 	box.Properties["StartupParameters"] = `a "b" 5%`
 	n.Run(resmon.Check, box, resmon.Active)
 	n.Run(resmon.Terminate, box, resmon.Stopped)
 	stopped(t, "box")
 	n.Run(resmon.Online, box, resmon.Onlined)
-	n.Wait("a warning that it is enabled", func(e resmon.Event) bool {
-		return e.Kind == resmon.StatusText && strings.Contains(e.Text, "enabled")
-	})
 	typetest.Until(t, "it has its parameters", func() (string, bool) {
 		got, _ := os.ReadFile("/run/parameters")
 		return string(got), string(got) == `a "b" 5%`+"\n"
@@ -414,11 +414,8 @@ func serviceAsUnit(t *testing.T) {
 		stopped(t, "called")
 	}
 
-	// The guardian stops the unit at the end of the lease. The unit is disabled by now, so there is
-	// no warning.
-	systemctl(t, "disable", "box")
+	// The guardian stops the unit at the end of the lease.
 	n.Run(resmon.Online, box, resmon.Onlined)
-	n.Wait("the warning is gone", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Resource == "box" && e.Text == "" })
 	n.Lease(1, 0)
 	n.Failure(box)
 	stopped(t, "box")

@@ -108,6 +108,10 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 		}
 	})
 	go n.pruneOutput(run) // a stalled disk must not delay a stop or a reload
+	if ownsUnits(c) {
+		go n.reserveUnits(run) // likewise
+		n.wg.Go(func() { n.lendPermits(run) })
+	}
 	n.wg.Go(func() { n.publishTypes(run) })
 	n.wg.Go(func() { n.keepPeers(run, peers, changed) })
 	n.wg.Go(func() { keepStopBudget(run, db, n.monitor.StopBudget) })

@@ -158,7 +158,7 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 			select {
 			case err = <-ended:
 				if errors.Is(err, clusdb.ErrLastNode) {
-					err = fmt.Errorf("%w; to dissolve the cluster: systemctl disable --now clusd, and remove %s", err, dir)
+					err = fmt.Errorf("%w; to dissolve the cluster: systemctl disable --now clusd, run clusd release-units, and remove %s", err, dir)
 				}
 				if line.More, line.Out, line.Waits = false, e.out.Load(), ""; err != nil {
 					line.Error = err.Error()

@@ -6,27 +6,35 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"clusd/internal/host/unitgate"
 )
 
 // startAtBoot returns the clustered services that this node's init system starts by itself. That
-// matters on every node, whether or not it is a possible owner.
+// matters on every node, although only a possible owner reserves a unit.
 func (m *machine) startAtBoot(all []resource) (names []string) {
 	enabled := m.enabledServices()
 	for i := range all {
 		name := strings.TrimSuffix(all[i].properties.Text("ServiceName"), ".service")
-		if strings.EqualFold(all[i].kind, "Generic Service") && enabled[name] && len(names) < maxLacks {
+		if strings.EqualFold(all[i].kind, "Generic Service") && enabled[name] && !m.reserves(name) && len(names) < maxLacks {
 			names = append(names, shorten(name))
 		}
 	}
 	return names
 }
 
+// reserves reports whether a drop-in keeps systemd from starting a service without the cluster.
+func (m *machine) reserves(service string) bool {
+	_, err := os.Stat(filepath.Join(m.root, unitgate.DropIn(unitgate.Name(service))))
+	return err == nil
+}
+
 // enabledServices returns the services that systemd or the scripts of the run levels start.
 func (m *machine) enabledServices() map[string]bool {
 	root, enabled := os.DirFS(m.root), map[string]bool{}
 	if _, err := fs.Stat(root, "run/systemd/system"); err == nil {
-		wanted, _ := fs.Glob(root, "etc/systemd/system/*.target.wants/*.service") // the patterns are valid
-		required, _ := fs.Glob(root, "etc/systemd/system/*.target.requires/*.service")
+		wanted, _ := fs.Glob(root, "etc/systemd/system/*.target.wants/*") // the patterns are valid
+		required, _ := fs.Glob(root, "etc/systemd/system/*.target.requires/*")
 		for _, link := range slices.Concat(wanted, required) {
 			enabled[strings.TrimSuffix(filepath.Base(link), ".service")] = true
 		}

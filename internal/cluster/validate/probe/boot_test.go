@@ -11,16 +11,19 @@ import (
 
 func TestStartAtBoot(t *testing.T) {
 	var all []resource
-	for _, name := range []string{"web.service", "db@main", "old", "quiet"} {
+	for _, name := range []string{"web.service", "db@main", "old", "quiet", "reserved", "job.timer"} {
 		all = append(all, resource{kind: "Generic Service", properties: types.Properties{"ServiceName": name}})
 	}
 	files := fstest.MapFS{
-		"etc/systemd/system/multi-user.target.wants/web.service":   {},
-		"etc/systemd/system/multi-user.target.wants/ssh.service":   {},
-		"etc/systemd/system/basic.target.requires/db@main.service": {},
+		"etc/systemd/system/multi-user.target.wants/web.service":      {},
+		"etc/systemd/system/multi-user.target.wants/ssh.service":      {},
+		"etc/systemd/system/basic.target.requires/db@main.service":    {},
+		"etc/systemd/system/timers.target.wants/job.timer":            {},
+		"etc/systemd/system/multi-user.target.wants/reserved.service": {},
+		"etc/systemd/system/reserved.service.d/zzz-clusd-owner.conf":  {},
 		"etc/rc2.d/S01old": {}, "etc/rc2.d/K01quiet": {},
 	}
-	for _, want := range [][]string{{"old"}, {"web", "db@main"}} {
+	for _, want := range [][]string{{"old"}, {"web", "db@main", "job.timer"}} {
 		m := &machine{root: t.TempDir()}
 		if err := os.CopyFS(m.root, files); err != nil {
 			t.Fatal(err)

@@ -1,0 +1,167 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/failover/engine"
+	"clusd/internal/host/condition"
+	"clusd/internal/host/controlsock"
+	"clusd/internal/host/unitgate"
+)
+
+// This file reserves the units of the Generic Services that may run on this node.
+
+const (
+	reserveInterval = time.Minute      // also repairs the drop-ins, and finds new triggers
+	reserveTimeout  = 90 * time.Second // for systemd's reload
+)
+
+var reserveTask = condition.Spec{
+	Text:   "clustered units are not kept from starting there",
+	Advice: "check that systemd answers, and that /etc/systemd/system can be written",
+}
+
+// ownsUnits reports whether a node is the one that reserves the units of its machine. Further nodes
+// on a machine, such as those of clusd dev, would undo its work and leave their drop-ins behind.
+func ownsUnits(c *config.Config) bool {
+	groups, _ := os.ReadFile("/proc/self/cgroup") // without it, the directory decides
+	isService := strings.Contains(strings.ReplaceAll(string(groups), "\n", "/"), "/"+unitgate.OwnUnit+"/")
+	return os.Geteuid() == 0 && unitgate.Booted() && (isService || c.Dir == controlsock.DefaultDir)
+}
+
+// releaseUnits gives the units back when a node has left its cluster.
+func releaseUnits(c *config.Config) error {
+	if !ownsUnits(c) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), reserveTimeout)
+	defer cancel()
+	_, err := unitgate.Release(ctx)
+	return err
+}
+
+// clusteredUnit is a Generic Service of which this node is a possible owner.
+type clusteredUnit struct{ resource, name string }
+
+func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) {
+	resources, err := schema.Objects(tx, schema.ClassResource)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resources {
+		// Clients can store values of any type. Such a resource cannot start either.
+		if kind, _ := tx.String(r.Key, schema.ValType); !registry.SameName(kind, "Generic Service") {
+			continue
+		}
+		owners, _ := tx.Strings(r.Key, schema.ValPossibleOwners)
+		if len(owners) > 0 && !slices.Contains(owners, strconv.FormatUint(uint64(node), 10)) {
+			continue
+		}
+		p, _, err := engine.Provider(tx, r.ID)
+		if err != nil {
+			return nil, err
+		}
+		if service := p.Properties.Text("ServiceName"); service != "" {
+			units = append(units, clusteredUnit{r.ID, unitgate.Name(service)})
+		}
+	}
+	return units, nil
+}
+
+// reserveUnits keeps the reserved units equal to the clustered ones until ctx ends. Without a run
+// lease it changes nothing: its database may be outdated, or an administrator may have released the
+// units. It reserves none while a node could still be taken back to a release without permits.
+func (n *nodeEngine) reserveUnits(ctx context.Context) {
+	var reserved []string
+	var due time.Time
+	stale := true
+	n.followChanges(ctx, func(configured bool) {
+		stale = stale || configured
+		if _, left := n.db.RunLeaseLeft(); left <= 0 || !n.db.AllKnow(registry.RoutineVersion) {
+			due = time.Time{}
+			return
+		}
+		if !stale && time.Now().Before(due) {
+			return
+		}
+		names, err := n.unitNames()
+		if errors.Is(err, clusdb.ErrNotReady) {
+			return
+		}
+		stale = false
+		if err == nil && slices.Equal(names, reserved) && time.Now().Before(due) {
+			return
+		}
+		if err == nil {
+			limited, cancel := context.WithTimeout(ctx, reserveTimeout)
+			err = unitgate.Reserve(limited, names)
+			cancel()
+		}
+		reserved, due = names, time.Now().Add(reserveInterval)
+		if err != nil {
+			due = time.Now().Add(checkInterval)
+		}
+		n.db.Conditions().Report(reserveTask, err)
+	})
+}
+
+func (n *nodeEngine) unitNames() (names []string, err error) {
+	err = n.db.Local(func(tx *registry.Tx) error {
+		units, failed := readUnits(tx, n.db.NodeID())
+		for _, u := range units {
+			names = append(names, u.name)
+		}
+		return failed
+	})
+	return names, err
+}
+
+// followChanges calls step after each change of the database, and at least once a second, until ctx
+// ends. configured says that a key has changed, and not only the state of something. A step that
+// takes long is followed by a pause, so that a burst of changes costs few steps.
+func (n *nodeEngine) followChanges(ctx context.Context, step func(configured bool)) {
+	const longestWait = time.Second
+	if n.db.WaitReady(ctx) != nil {
+		return
+	}
+	changes := n.db.WatchCommitted(0)
+	defer changes.Close()
+	for configured := true; ctx.Err() == nil; {
+		began := time.Now()
+		step(configured)
+		select {
+		case <-ctx.Done():
+		case <-n.db.Done():
+			return
+		case <-time.After(min(10*time.Since(began), longestWait)):
+		}
+		wait, cancel := context.WithTimeout(ctx, longestWait)
+		configured = awaitChanges(wait, changes, n.db.Applied())
+		cancel()
+	}
+}
+
+// awaitChanges waits for a change, and reads all those up to an index. It reports whether one of
+// them may have changed a key.
+func awaitChanges(ctx context.Context, changes *clusdb.Watcher, upTo uint64) (configured bool) {
+	for {
+		change, err := changes.Next(ctx)
+		if err != nil {
+			return configured || errors.Is(err, clusdb.ErrLost)
+		}
+		configured = configured || slices.ContainsFunc(change.Ops, func(o registry.ChangeOp) bool { return o.Key != 0 })
+		if change.Index >= upTo {
+			return configured
+		}
+	}
+}

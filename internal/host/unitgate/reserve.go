@@ -1,0 +1,245 @@
+package unitgate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+)
+
+// RuntimeDir exists if systemd booted the system. sd_booted(3) makes the same check.
+const RuntimeDir = "/run/systemd/system"
+
+// OwnUnit is the unit that clusd runs in. It is never reserved.
+const OwnUnit = "clusd.service"
+
+// The drop-ins that a resource host writes below RuntimeDir. The last file by name wins, and
+// `systemctl edit` creates override.conf.
+const (
+	SettingsDropIn  = "50-clusd.conf"
+	NoRestartDropIn = "zzz-clusd-restart.conf"
+)
+
+const (
+	unitDir = "/etc/systemd/system"
+	// reloadDue exists while systemd may not know the present drop-ins.
+	reloadDue = permitDir + "/.reload"
+
+	preamble = "# A cluster runs this unit. A start does nothing while this node does not own it.\n" +
+		"# To take the unit back in an emergency: clusd release-units\n" +
+		"[Unit]\nConditionPathExists=" + permitDir + "/"
+)
+
+// DropIn returns the file that reserves a unit.
+func DropIn(unit string) string { return filepath.Join(unitDir, unit+".d", "zzz-clusd-owner.conf") }
+
+// Booted reports whether systemd runs this machine.
+func Booted() bool {
+	_, err := os.Stat(RuntimeDir)
+	return err == nil
+}
+
+// Connect connects to systemd.
+func Connect(ctx context.Context) (*dbus.Conn, error) {
+	conn, err := dbus.NewSystemdConnectionContext(ctx)
+	if err != nil { // only root may use the private socket
+		conn, err = dbus.NewSystemConnectionContext(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("connect to systemd: %w", err)
+	}
+	return conn, nil
+}
+
+// gates maps each reserved unit to the unit whose permit it needs.
+type gates map[string]string
+
+// Reserve makes the given units the reserved ones, and gives all others back. The sockets, timers
+// and paths that start a service share its permit, and so does the service of a timer. systemd is
+// reloaded once if anything has changed. Running units are not affected.
+func Reserve(ctx context.Context, units []string) error {
+	want := gates{}
+	for _, unit := range units {
+		if valid(unit) && unit != OwnUnit {
+			want[unit] = unit
+		}
+	}
+	have, err := readGates()
+	if err != nil {
+		return err
+	}
+	starts, unknown := readTriggers(ctx, want) // the units themselves are reserved even without systemd
+	return errors.Join(unknown, writeGates(have, want.withCompanions(starts, have)), reloadIfDue(ctx))
+}
+
+// Release gives all units back, with their own Restart=, and returns their names.
+func Release(ctx context.Context) ([]string, error) {
+	have, err := readGates()
+	if err != nil {
+		return nil, err
+	}
+	err = writeGates(have, nil)
+	for unit := range have {
+		for _, name := range []string{SettingsDropIn, NoRestartDropIn} {
+			err = errors.Join(err, removeDropIn(filepath.Join(RuntimeDir, unit+".d", name)))
+		}
+	}
+	return slices.Sorted(maps.Keys(have)), errors.Join(err, reloadIfDue(ctx))
+}
+
+// withCompanions adds the units that share a permit. starts maps triggers to their services.
+func (g gates) withCompanions(starts map[string]string, have gates) gates {
+	all := maps.Clone(g)
+	for unit, owner := range have { // systemd forgets a trigger that is neither enabled nor active
+		if g[unit] == "" && g[owner] != "" && starts[unit] == "" && starts[owner] == "" {
+			all[unit] = owner
+		}
+	}
+	for _, trigger := range slices.Sorted(maps.Keys(starts)) {
+		switch service := starts[trigger]; {
+		case !valid(trigger), !valid(service), service == OwnUnit, !strings.HasSuffix(service, ".service"):
+		case g[trigger] == "" && g[service] != "":
+			all[trigger] = service
+		case g[trigger] != "" && g[service] == "":
+			all[service] = trigger
+		}
+	}
+	return all
+}
+
+// readTriggers returns the unit that each trigger starts, for those that systemd has loaded and for
+// the reserved timers. It makes no call for a reserved service, because there may be thousands.
+func readTriggers(ctx context.Context, reserved gates) (map[string]string, error) {
+	starts := map[string]string{}
+	if len(reserved) == 0 {
+		return starts, nil
+	}
+	conn, err := Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	loaded, err := conn.ListUnitsByPatternsContext(ctx, nil, []string{"*.socket", "*.timer", "*.path"})
+	if err != nil {
+		return nil, fmt.Errorf("list the triggers: %w", err)
+	}
+	triggers := slices.DeleteFunc(slices.Collect(maps.Keys(reserved)), func(unit string) bool { return !IsTimer(unit) })
+	for _, unit := range loaded {
+		triggers = append(triggers, unit.Name)
+	}
+	for _, trigger := range triggers {
+		p, err := conn.GetUnitPropertyContext(ctx, trigger, "Triggers")
+		if err != nil && (ctx.Err() != nil || !conn.Connected()) {
+			return nil, fmt.Errorf("read what %s starts: %w", trigger, err)
+		}
+		if err != nil {
+			continue // systemd refuses the name, as that of a template
+		}
+		if units, _ := p.Value.Value().([]string); len(units) > 0 {
+			starts[trigger] = units[0]
+		}
+	}
+	return starts, nil
+}
+
+// readGates reads the present drop-ins. One that was edited needs the permit "".
+func readGates() (gates, error) {
+	files, _ := filepath.Glob(DropIn("*")) // the pattern is valid
+	have := gates{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		have[strings.TrimSuffix(filepath.Base(filepath.Dir(file)), ".d")] = ownerIn(string(text))
+	}
+	return have, nil
+}
+
+// ownerIn returns the unit whose permit a drop-in asks for, or "" if clusd has not written it so.
+func ownerIn(text string) string {
+	rest, begins := strings.CutPrefix(text, preamble)
+	owner, ends := strings.CutSuffix(rest, "\n")
+	if !begins || !ends || !valid(owner) {
+		return ""
+	}
+	return owner
+}
+
+func writeGates(have, want gates) (err error) {
+	if maps.Equal(have, want) {
+		return nil
+	}
+	if Booted() {
+		err = errors.Join(os.MkdirAll(permitDir, 0o755), os.WriteFile(reloadDue, nil, 0o644))
+	}
+	var first error // a read-only /etc fails for every unit
+	keep := func(failed error) {
+		if first == nil {
+			first = failed
+		}
+	}
+	for unit := range have {
+		if want[unit] == "" {
+			keep(removeDropIn(DropIn(unit)))
+		}
+	}
+	for unit, owner := range want {
+		if have[unit] != owner {
+			keep(writeDropIn(DropIn(unit), preamble+owner+"\n"))
+		}
+	}
+	return errors.Join(first, err)
+}
+
+// writeDropIn writes a file so that it survives a power cut, and systemd never reads a part of it.
+func writeDropIn(file, text string) error {
+	dir := filepath.Dir(file)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	partial := file + ".new"
+	if err := errors.Join(os.WriteFile(partial, []byte(text), 0o644), flush(partial)); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(partial, file), flush(dir), flush(unitDir))
+}
+
+func flush(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+func removeDropIn(file string) error {
+	err := os.Remove(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	_ = os.Remove(filepath.Dir(file)) // only if it is empty
+	return err
+}
+
+func reloadIfDue(ctx context.Context) error {
+	if _, err := os.Stat(reloadDue); err != nil {
+		return nil //nolint:nilerr // nothing has changed
+	}
+	conn, err := Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err = conn.ReloadContext(ctx); err != nil {
+		return fmt.Errorf("reload systemd: %w", err)
+	}
+	return os.RemoveAll(reloadDue)
+}
