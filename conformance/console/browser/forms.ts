@@ -45,24 +45,28 @@ export async function createRoleClumsily(
   await taskEnds(page, `Bring ${name} online`, "Online on");
 }
 
-/** Creates an offline role with a container, from only a name and an image. */
+/** Creates an offline role with a container, from only a name, an image and a port. */
 export async function createContainer(page: Page, name: string) {
   await visit(page, "groups");
   await button(page, "Create role").click();
   const form = dialog(page);
   await form.getByLabel("Type", { exact: true }).selectOption("Container");
   await form.getByLabel("Image").fill("localhost/shop:1");
+  await form.getByLabel("HealthCheck", { exact: true }).fill("8080");
   await form.getByLabel("Name", { exact: true }).fill(name); // fails if two fields match
   await form.getByLabel("Bring the role online").uncheck();
   await finishDialog(page, "Create role");
 }
 
+/** Checks what createContainer has stored. */
 export async function seeContainerName(page: Page, resource: string, want: string) {
   const list: { name: string; private?: boolean; value?: unknown }[] = await page.evaluate(
     async (path) => (await fetch(path, { headers: { "X-Requested-With": "test" } })).json(),
     `api/v1/resources/${encodeURIComponent(resource)}/properties`,
   );
   assert.equal(list.find((p) => p.private && p.name === "Name")?.value, want);
+  assert.equal(list.find((p) => p.name === "HealthCheck")?.value, "8080");
+  assert.equal(list.find((p) => p.name === "KeepTrying")?.value, 1);
 }
 
 export async function searchFor(page: Page, text: string, result: string) {

@@ -29,6 +29,7 @@ export function CreateRoleDialog() {
   });
   const [preferredOwners, setOwners] = useState<string[]>([]);
   const [online, setOnline] = useState(true);
+  const [keepTrying, setKeepTrying] = useState(true);
 
   async function create() {
     const role = {
@@ -37,7 +38,7 @@ export function CreateRoleDialog() {
       device: device.value.trim(),
       mountPoint: mountPoint.value.trim(),
     };
-    const resources = roleResources({ ...role, type, values });
+    const resources = roleResources({ ...role, type, values, keepTrying });
     const body = { name: role.name, resources, preferredOwners };
     const group = await call(api.POST("/groups", { body }));
     if (!groups.get(group.id)) apply({ groups: [group] }, false); // its event may be on the way
@@ -76,6 +77,11 @@ export function CreateRoleDialog() {
         chosen={preferredOwners}
         onChange={setOwners}
       />
+      {type && (
+        <Checkbox checked={keepTrying} onChange={setKeepTrying}>
+          Keep trying to start it after failures
+        </Checkbox>
+      )}
       <Checkbox checked={online} onChange={setOnline}>
         Bring the role online
       </Checkbox>

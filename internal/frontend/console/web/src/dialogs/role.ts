@@ -11,6 +11,7 @@ export interface Role {
   address: string;
   device: string;
   mountPoint: string;
+  keepTrying: boolean;
 }
 
 /** Returns the resources of a role. The main resource depends on the address and the disk. */
@@ -29,6 +30,7 @@ export function roleResources(role: Role): NewResource[] {
   const main = {
     name: `${role.name} service`,
     type: role.type,
+    common: (role.keepTrying ? { KeepTrying: 1 } : {}) as Values,
     private: withDerived(role.type, role.name, role.values),
     dependencies,
   };

@@ -4,10 +4,10 @@ import type { Property, Value, Values } from "../api/types";
 
 /** The properties that most resources of a type need. The first one is required. */
 export const essentials: Record<string, string[]> = {
-  "Generic Application": ["CommandLine", "CurrentDirectory"],
-  "Generic Service": ["ServiceName"],
+  "Generic Application": ["CommandLine", "CurrentDirectory", "HealthCheck"],
+  "Generic Service": ["ServiceName", "HealthCheck"],
   "Generic Script": ["ScriptFilepath"],
-  Container: ["Image", "Command", "Options"],
+  Container: ["Image", "Command", "Options", "HealthCheck"],
   "IP Address": ["Address", "SubnetMask"],
   "IPv6 Address": ["Address", "PrefixLength"],
   "Network Name": ["Name", "DnsName"],

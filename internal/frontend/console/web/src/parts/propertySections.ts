@@ -49,6 +49,7 @@ const layouts: Partial<Record<Subject["class"], Record<string, string[]>>> = {
   },
   resources: {
     "After a failure": [
+      "KeepTrying",
       "RestartAction",
       "RestartThreshold",
       "RestartPeriod",
