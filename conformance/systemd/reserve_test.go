@@ -62,6 +62,7 @@ func TestOnlyOwnerStartsUnit(t *testing.T) {
 	standby.Must(t, "systemctl stop web; systemctl start clusd")
 	awaitReserved(t, standby, "web", true)
 
+	owner.Await(t, "clusctl node list", `NODE3\s+Up`)
 	owner.Must(t, "clusctl resource owners web NODE1 NODE3")
 	awaitReserved(t, other, "web", false)
 	owner.Must(t, "clusd evict NODE3")

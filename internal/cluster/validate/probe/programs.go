@@ -14,6 +14,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/internal/cluster/validate"
+	"clusd/internal/host/unitgate"
 	"clusd/resmon/types"
 	"clusd/resmon/types/storage"
 )
@@ -149,7 +150,13 @@ func (m *machine) hasFiles(ctx context.Context, r *resource) error {
 	case "generic script":
 		return m.executable(p.Text("ScriptFilepath"))
 	case "generic service":
-		return m.service(p.Text("ServiceName"))
+		if err := m.service(p.Text("ServiceName")); err != nil || m.root != "/" { // systemd knows only the real files
+			return err
+		}
+		if err := types.CheckService(ctx, p.Text("ServiceName")); !errors.Is(err, types.ErrCannotCheck) {
+			return err
+		}
+		return nil
 	case "container":
 		return m.image(ctx, p.Text("Image"))
 	case "virtual machine":
@@ -230,10 +237,10 @@ func (m *machine) service(name string) error {
 	if _, err := os.Stat(filepath.Join(m.root, "run/systemd/system")); err != nil {
 		return m.executable(filepath.Join(m.root, "etc/init.d", name))
 	}
-	name = strings.TrimSuffix(name, ".service") + ".service"
+	name = unitgate.Name(name)
 	files := []string{name}
 	if template, _, ok := strings.Cut(name, "@"); ok {
-		files = append(files, template+"@.service")
+		files = append(files, template+"@"+filepath.Ext(name))
 	}
 	for _, file := range files {
 		for _, dir := range unitDirs {
