@@ -247,6 +247,9 @@ type troubles struct {
 func (e troubles) SetTrouble(subject string, t types.Trouble) { e.bySubject[subject] = t }
 func (troubles) SetWork(types.Work)                           {}
 func (troubles) SetRestartWish(bool)                          {}
+func (troubles) SetLack(string)                               {}
+
+var _ types.FactKeeper = troubles{}
 
 // silence checks that a unit does not fail while systemd cannot be reached.
 func (c routine) silence() {
