@@ -102,7 +102,7 @@ func TestWant(t *testing.T) {
 		{p{"Address": "172.16.0.5"}, "eth3 172.16.0.5/24"},
 		{p{"Address": "172.17.0.5"}, "eth2 172.17.0.5/8"},
 		{p{"Address": "172.16.0.5", "Network": "Wide"}, "eth2 172.16.0.5/8"},
-		{p{"Address": "10.0.0.5"}, `no network of the cluster holds 10.0.0.5: set property Network to one of "Front"`},
+		{p{"Address": "10.0.0.5"}, `no network of the cluster holds 10.0.0.5: set property Address to an address in one of "Front"`},
 		{p{"Address": "10.0.0.5", "Network": "Front"}, "is not in network"},
 		{p{"Address": "10.0.0.5", "Network": "Front", "OverrideAddressMatch": uint32(1), "SubnetMask": "255.0.0.0"}, "eth0 10.0.0.5/8"},
 		{p{"Address": "169.254.1.1", "Network": "Front", "OverrideAddressMatch": uint32(1), "SubnetMask": "255.255.255.255"}, "eth0 169.254.1.1/32"},

@@ -194,9 +194,14 @@ func NetworkOf(r types.Resource) (types.Network, error) {
 		return types.Network{}, fmt.Errorf("property Network is not set: one of %s", strings.Join(known, ", "))
 	}
 	if name == "" {
-		return types.Network{}, fmt.Errorf("no network of the cluster holds %s: set property Network to one of %s", addr, strings.Join(known, ", "))
+		return types.Network{}, fmt.Errorf("no network of the cluster holds %s: set property Address to an address in one of %s; "+
+			"to keep it, set Network to one of them and OverrideAddressMatch to 1", addr, strings.Join(known, ", "))
 	}
-	return types.Network{}, fmt.Errorf("property Network: the cluster has no network %q, only %s", name, strings.Join(known, ", "))
+	advice := "set property Network to one of them"
+	if addr.IsValid() && r.Properties.Number("OverrideAddressMatch") == 0 { // a new address finds its network
+		advice = "set property Address to an address in one of them"
+	}
+	return types.Network{}, fmt.Errorf("property Network: the cluster has no network %q, only %s: %s", name, strings.Join(known, ", "), advice)
 }
 
 // prefixLength returns the length given by SubnetMask or PrefixLength, or 0 if neither is set.
