@@ -22,6 +22,8 @@ type CloneConfig struct {
 	RepairsPrimary    bool `json:"repairsPrimary,omitempty"`
 	// ComparesReplicas means that the agent promotes the running replica that has received the most.
 	ComparesReplicas bool `json:"comparesReplicas,omitempty"`
+	// ScoresLate means that the agent gives a replica a score only when there is no primary.
+	ScoresLate bool `json:"scoresLate,omitempty"`
 
 	PromoteByScore bool `json:"promoteByScore,omitempty"` // an instance that was away may be promoted
 	// KeepsRecord means that the type knows which instance has the data; see decline.go. Such a clone
@@ -47,6 +49,8 @@ type CloneLive struct {
 	ScoreVersion uint64           `json:"scoreVersion,omitempty"` // counts the changes of Scores
 	// Objections says why the instances of a clone with a record have no score, by node.
 	Objections map[uint32]string `json:"objections,omitempty"`
+	// Prospects says what becomes of those instances, by node.
+	Prospects map[uint32]Prospect `json:"prospects,omitempty"`
 	// SwitchedFrom is the node that the role of such a clone has left on purpose, until the next
 	// promotion has ended.
 	SwitchedFrom uint32 `json:"switchedFrom,omitempty"`
@@ -107,6 +111,7 @@ func (s *State) cloneLive(name string) *CloneLive {
 
 func (l *CloneLive) deepen() {
 	l.Scores, l.Objections, l.Roles = maps.Clone(l.Scores), maps.Clone(l.Objections), slices.Clone(l.Roles)
+	l.Prospects = maps.Clone(l.Prospects)
 	l.Transition, l.Progress = l.Transition.clone(), clonePointer(l.Progress)
 }
 

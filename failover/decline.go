@@ -89,10 +89,10 @@ func (s *State) awaitsDemotion(r string) bool {
 }
 
 // forceText says how to name the primary of a clone whose running instances all lack a score. It
-// returns "" in any other case.
+// returns "" in any other case, and while the wait may end by itself.
 func (s *State) forceText(r string) string {
 	name := s.Config.Resources[r].Clone
-	if !slices.ContainsFunc(s.instances(name), s.serves) || slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return s.unfit(r, n) == "" }) {
+	if !s.needsChoice(name) || slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return s.unfit(r, n) == "" }) {
 		return ""
 	}
 	return "; to name an instance, and lose the writes that it lacks: " + s.promoteCommand(name)

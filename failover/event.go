@@ -54,6 +54,8 @@ type Event struct {
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
 	// Objections are, for EventScores, the reasons why instances have no score, by clone.
 	Objections map[string]string `json:"objections,omitempty"`
+	// Prospects say, for EventScores, what becomes of those instances.
+	Prospects map[string]Prospect `json:"prospects,omitempty"`
 
 	Attributes Attributes `json:"attributes,omitempty"` // EventAttributes: those that changed, on all nodes
 	Networks   *Networks  `json:"networks,omitempty"`   // EventNetworks: all of them

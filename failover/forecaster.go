@@ -151,6 +151,9 @@ func (f *Forecaster) reports() (events []*Event) {
 			return []*Event{{Kind: EventNotified, Node: to.Place.Node, Incarnation: to.Place.Incarnation, Resource: to.Resource, Number: t.Number}}
 		}
 	}
+	if e := s.lateScore(); e != nil {
+		return []*Event{e}
+	}
 	for _, r := range sortedKeys(f.waiting) {
 		if s.Config.Resources[r] == nil {
 			continue
@@ -173,15 +176,5 @@ func (f *Forecaster) assumeScore(e *Event) {
 	if e.Outcome != OutcomeOnline || c == nil || c.Role || s.Config.Clones[c.Clone] == nil || s.Config.Clones[c.Clone].PromotedMax == 0 {
 		return
 	}
-	scores := map[string]int32{c.Clone: 1}
-	objections := map[string]string{}
-	for name, l := range s.Live.Clones {
-		if score, has := l.Scores[e.Node]; has {
-			scores[name] = score
-		}
-		if objection := l.Objections[e.Node]; objection != "" && name != c.Clone {
-			objections[name] = objection
-		}
-	}
-	f.Step(Event{Kind: EventScores, Node: e.Node, Incarnation: e.Incarnation, Scores: scores, Objections: objections})
+	f.Step(s.scoreEvent(c.Clone, e.Node))
 }

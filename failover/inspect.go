@@ -155,6 +155,7 @@ func (x *Inspector) Standbys(g string) (list []Standby) {
 	if role == "" {
 		return nil
 	}
+	s = s.withLateScores()
 	clone := s.Config.Resources[role].Clone
 	for _, n := range s.index.nodes {
 		instance := s.instanceOn(clone, n)

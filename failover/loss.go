@@ -23,7 +23,9 @@ type Surroundings struct {
 
 // Losses returns what would stay down without each node that is up, in the order of the nodes. It
 // changes the records while it runs, and leaves them as they were.
-func (x *Inspector) Losses(around Surroundings) []health.Loss { return x.s.losses(around) }
+func (x *Inspector) Losses(around Surroundings) []health.Loss {
+	return x.s.withLateScores().losses(around)
+}
 
 func (s *State) losses(around Surroundings) []health.Loss {
 	t := &trial{Surroundings: around, State: &State{

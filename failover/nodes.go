@@ -72,6 +72,7 @@ func (s *State) onNodeDown(e Event) {
 	s.all = true
 	s.setScores(n, nil)
 	s.setObjections(n, nil)
+	s.setProspects(n, nil)
 	l = s.editNode(n)
 	if v := l.Vacate; v != nil {
 		s.reply(v.Request, CodeOK, s.reason("the node is down, so nothing runs on it", ""))

@@ -14,6 +14,7 @@ func (s *State) onScores(e Event) {
 	if s.current(Place{e.Node, e.Incarnation}) {
 		s.setScores(e.Node, e.Scores)
 		s.setObjections(e.Node, e.Objections)
+		s.setProspects(e.Node, e.Prospects)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/failover"
 	"clusd/internal/api/attribute"
 	"clusd/resmon/types"
 )
@@ -89,10 +90,11 @@ func NodeAttributes(tx *registry.Tx, node uint32) (reboot, forever map[string]st
 type nodeScores struct {
 	values     map[string]int32
 	objections map[string]string
+	prospects  map[string]failover.Prospect
 }
 
 func (s nodeScores) equal(other nodeScores) bool {
-	return maps.Equal(s.values, other.values) && maps.Equal(s.objections, other.objections)
+	return maps.Equal(s.values, other.values) && maps.Equal(s.objections, other.objections) && maps.Equal(s.prospects, other.prospects)
 }
 
 // maxObjectionBytes limits an objection, because decisions quote those of several nodes.
@@ -105,7 +107,7 @@ func readScores(tx *registry.Tx, n registry.NodeState) (nodeScores, error) {
 	if err = errors.Join(err, rebootErr); err != nil {
 		return nodeScores{}, err
 	}
-	scores := nodeScores{map[string]int32{}, map[string]string{}}
+	scores := nodeScores{map[string]int32{}, map[string]string{}, map[string]failover.Prospect{}}
 	for name, text := range (&attribute.Node{Reboot: reboot, Forever: all}).Effective() {
 		if clone, ok := strings.CutPrefix(name, types.ScorePrefix); ok {
 			if score, valid := parseScore(text); valid {
@@ -114,6 +116,7 @@ func readScores(tx *registry.Tx, n registry.NodeState) (nodeScores, error) {
 		}
 		if clone, ok := strings.CutPrefix(name, types.ObjectionPrefix); ok {
 			scores.objections[clone] = strings.ToValidUTF8(text[:min(len(text), maxObjectionBytes)], "")
+			scores.prospects[clone] = prospect(reboot, clone)
 		}
 	}
 	return scores, nil

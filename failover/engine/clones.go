@@ -138,7 +138,8 @@ func (p *planner) scoreEvents(inputs []input) (list []input, err error) {
 			if old, known := p.scores[n.Incarnation]; !known || !old.equal(scores) {
 				p.scores[n.Incarnation] = scores
 				list = append(list, input{event: failover.Event{
-					Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation, Scores: scores.values, Objections: scores.objections,
+					Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation,
+					Scores: scores.values, Objections: scores.objections, Prospects: scores.prospects,
 				}})
 			}
 		}

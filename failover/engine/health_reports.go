@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"errors"
+	"net/netip"
 	"slices"
 
 	"clusd/clusdb/registry"
@@ -29,8 +30,66 @@ func Databases(tx *registry.Tx) ([]health.Database, error) {
 			}
 			d.Instances = append(d.Instances, instance)
 		}
-		return d, nil
+		var errNew, errAllow error
+		d.New, errNew = isNewDatabase(tx, c, d.Instances)
+		d.Allow, d.Networks, errAllow = admitted(tx, c)
+		return d, errors.Join(errNew, errAllow)
 	})
+}
+
+// isNewDatabase reports whether a database is being created. A new clone that finds the data of an
+// earlier one waits for an administrator instead.
+func isNewDatabase(tx *registry.Tx, c *clonestore.Clone, instances []health.DatabaseInstance) (bool, error) {
+	if marked, err := c.IsNew(tx); !marked {
+		return false, err
+	}
+	record, err := c.Record(tx)
+	hasData := func(i health.DatabaseInstance) bool { return i.Report != nil && i.Report.State == postgres.Waiting }
+	return record != "" || !slices.ContainsFunc(instances, hasData), err
+}
+
+// admitted returns the networks that a database admits, and those of the cluster that are for
+// clients. Both are nil if other rules may admit clients.
+func admitted(tx *registry.Tx, c *clonestore.Clone) (allow, networks []netip.Prefix, err error) {
+	private, err := templateProperties(tx, c, postgres.PropAllow, postgres.PropAccessRules)
+	if err != nil || len(private.Texts(postgres.PropAccessRules)) > 0 {
+		return nil, nil, err
+	}
+	for _, text := range private.Texts(postgres.PropAllow) {
+		if p, invalid := postgres.ParseAllow(text); invalid == nil { // the instances report an invalid one
+			allow = append(allow, p)
+		}
+	}
+	if allow == nil {
+		return nil, nil, nil
+	}
+	all, err := Networks(tx)
+	for _, n := range all {
+		for _, text := range []string{n.Prefix, n.IPv6Prefix} {
+			if p, none := netip.ParsePrefix(text); none == nil && n.Role&^schema.RoleInternal != 0 {
+				networks = append(networks, p)
+			}
+		}
+	}
+	return allow, networks, err
+}
+
+// templateProperties returns those of some private properties that a clone has.
+func templateProperties(tx *registry.Tx, c *clonestore.Clone, names ...string) (resmon.Properties, error) {
+	private := resmon.Properties{}
+	for _, name := range names {
+		key, err := tx.OpenKey(c.Key, clonestore.KeyTemplate+`\`+schema.KeyParameters)
+		var v registry.Value
+		if err == nil {
+			v, err = tx.Value(key, name)
+		}
+		if err == nil {
+			setProperty(private, v)
+		} else if !errors.Is(err, registry.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return private, nil
 }
 
 // ReplicatedDisks describes the clones of the type Replicated Disk.
@@ -41,10 +100,16 @@ func ReplicatedDisks(tx *registry.Tx) ([]health.ReplicatedDisk, error) {
 			instance := health.DiskCopy{Node: i.node, Group: i.Group, Promoted: i.promoted}
 			if i.attributes != nil {
 				report := drbd.DecodeReport(i.attributes[drbd.ReportAttribute(c.Name)])
-				instance.Report = cmp.Or(report, &drbd.Report{State: drbd.Waiting, Detail: "it is starting"})
+				instance.Report = cmp.Or(report, &drbd.Report{State: drbd.Waiting, Detail: "it is starting", Connecting: true})
 			}
 			d.Copies = append(d.Copies, instance)
 		}
+		text, err := c.Record(tx)
+		if err != nil {
+			return d, err
+		}
+		record, unreadable := drbd.DecodeRecord(text) // the instances report that
+		d.New = text != "" && unreadable == nil && record.New()
 		d.Missing, err = missingCopies(tx, c, instances)
 		return d, err
 	})
@@ -52,16 +117,7 @@ func ReplicatedDisks(tx *registry.Tx) ([]health.ReplicatedDisk, error) {
 
 // missingCopies returns the nodes that should have a copy of a disk, and have no instance.
 func missingCopies(tx *registry.Tx, c *clonestore.Clone, instances []reportingInstance) (nodes []string, err error) {
-	key, err := tx.OpenKey(c.Key, clonestore.KeyTemplate+`\`+schema.KeyParameters)
-	var devices registry.Value
-	if err == nil {
-		devices, err = tx.Value(key, drbd.PropDevices)
-	}
-	if errors.Is(err, registry.ErrNotFound) {
-		return nil, nil
-	}
-	private := resmon.Properties{}
-	setProperty(private, devices)
+	private, err := templateProperties(tx, c, drbd.PropDevices)
 	for _, text := range private.Texts(drbd.PropDevices) {
 		p, _ := drbd.ParsePlacement(text) // the instances report an invalid one
 		if !slices.ContainsFunc(instances, func(i reportingInstance) bool { return registry.SameName(i.node, p.Node) }) {

@@ -259,6 +259,9 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
 		err = c.AddRole(tx)
 	}
+	if err == nil && postgres.IsType(c.Type) && e.db.AllKnow(registry.RoutineVersion) {
+		err = c.MarkNew(tx)
+	}
 	if err != nil {
 		return err
 	}

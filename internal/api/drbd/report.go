@@ -25,6 +25,8 @@ type Report struct {
 	Detail    string `json:"detail,omitempty"` // a clause: the cause, or what the copy waits for
 	Device    string `json:"device"`           // the backing device
 	Connected bool   `json:"connected"`
+	// Connecting says that the copy waits only for its connection to the other, which runs.
+	Connecting bool `json:"connecting,omitempty"`
 	// Percent and RemainingBytes give the progress while the state is Resyncing.
 	Percent        int    `json:"percent,omitempty"`
 	RemainingBytes uint64 `json:"remainingBytes,omitempty"`
@@ -50,6 +52,11 @@ func DecodeReport(text string) *Report {
 
 // Usable reports whether the copy has every write. r may be nil.
 func (r *Report) Usable() bool { return r != nil && (r.State == Primary || r.State == UpToDate) }
+
+// Settles reports whether a copy that is not usable needs no choice of an administrator.
+func (r *Report) Settles() bool {
+	return r.State == Resyncing || (r.State == Stale || r.State == Waiting) && (r.Connected || r.Connecting)
+}
 
 // Summary describes the copy in a few words.
 func (r *Report) Summary() string {

@@ -31,6 +31,16 @@ func Describe(r Record, f Facts, peer string) (_ State, detail string) {
 	return Waiting, fmt.Sprintf("it did not stop in order, and waits to be compared with the copy on %s, which may have later writes", peer)
 }
 
+// AwaitsConnection reports whether a connection to the running peer would settle which copy is
+// current.
+func AwaitsConnection(r Record, f Facts) bool {
+	d := newDecision(r, f)
+	return !Promotable(r, f) && !f.Linked() && f.Peer != "" && f.Peer != Broken && !f.Refused && (d.peer.Standing != Lost || r.New())
+}
+
+// New reports whether a stored record is that of a disk that has no file system yet.
+func (r *Record) New() bool { return r.Epoch == 0 || r.Unformatted }
+
 func (d *decision) describeDetached(peer string) (State, string) {
 	damage := "its device was rolled back to an earlier state"
 	switch content := d.Backing.Content; {

@@ -29,6 +29,8 @@ type assessment struct {
 	clones map[string]*Clone   // by name
 	roles  map[string]string   // by the name of a clone: the name of the group of its primary role
 
+	creations map[string]creation // by the name of a clone
+
 	waiting map[*Problem][]string // the names of the groups that its Detail has yet to list
 	spelled map[*Problem]int      // counts up to maxSpelled
 }
@@ -165,7 +167,7 @@ func (a *assessment) addNotes() {
 		"resources were frozen while the node had no run lease", "check its network and load")
 	if a.NoRecipient {
 		note(NoRecipient, "no recovery recipient", "backups lack the cluster's key",
-			"a restore on new machines would need a copy of db.key", "run clusctl backup recipient add")
+			"a restore on new machines would need a copy of db.key", "make a key pair with age-keygen, and give its public key to clusctl backup recipient add RECIPIENT")
 	}
 	var killed []*Group
 	for i := range a.Groups {

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"clusd/internal/api/output"
@@ -16,6 +17,11 @@ import (
 type Database struct {
 	Name      string
 	Instances []DatabaseInstance
+	New       bool // it has yet to have its first primary with all standbys
+
+	// Allow has the networks from which it admits clients, and Networks those of the cluster that are
+	// for clients. Both are nil if other rules may admit clients.
+	Allow, Networks []netip.Prefix
 }
 
 // DatabaseInstance is the instance of a Database on one node.
@@ -62,6 +68,10 @@ func (d *Database) Alone() bool {
 
 // judgeDatabase returns the problem that says that the primary is alone, or nil.
 func (a *assessment) judgeDatabase(d *Database) *Problem {
+	if a.creations[d.Name].note != nil {
+		a.addDatabaseFindings(d)
+		return nil
+	}
 	primary := d.primary()
 	var cause *Problem // why a standby is missing
 	for i := range d.Instances {
@@ -78,8 +88,11 @@ func (a *assessment) judgeDatabase(d *Database) *Problem {
 	kind, text := PrimaryAlone, fmt.Sprintf("clone %q has no synchronous standby", d.Name)
 	detail := "new commits exist only on " + primary.Node + ", and no other instance can take over"
 	if primary.Report.Strict {
-		kind, detail = CommitsWait, fmt.Sprintf("its commits wait (clusctl clone set %s %s=%s accepts them on %s alone)",
-			reason.ShellQuote(d.Name), postgres.PropDurability, postgres.Available, primary.Node)
+		kind, detail = CommitsWait, "its commits wait"
+	}
+	if primary.Report.Strict && d.nodesThat(joins) == nil {
+		detail += fmt.Sprintf(" (to accept them on %s alone, and lose them with it: clusctl clone set %s %s=%s)",
+			primary.Node, reason.ShellQuote(d.Name), postgres.PropDurability, postgres.Available)
 	}
 	if cause != nil {
 		cause.explain(kind, d.object())
@@ -91,6 +104,11 @@ func (a *assessment) judgeDatabase(d *Database) *Problem {
 		advice = "give the clone a second node"
 	}
 	return a.add(kind, d.object(), text, detail, advice)
+}
+
+// joins reports whether a standby is about to stream, with nothing in its way.
+func joins(r *postgres.Report) bool {
+	return r.Findings == nil && !r.Obstructed && (r.State == postgres.Starting || r.State == postgres.CatchingUp || r.State == postgres.Streaming)
 }
 
 // judgeInstance returns the problem that keeps an instance from its work, or nil. led says that the
@@ -138,6 +156,7 @@ func (a *assessment) addDatabaseFindings(d *Database) {
 }
 
 func (a *assessment) addDatabaseNotes(d *Database) {
+	a.noteAllow(d)
 	if nodes := d.nodesThat(func(r *postgres.Report) bool { return r.PendingRestart }); nodes != nil {
 		a.add(RestartPending, d.object(), fmt.Sprintf("restart pending: %q on %s", d.Name, join(", ", nodes...)),
 			"a changed setting is not in effect", "run clusctl postgres restart "+reason.ShellQuote(d.Name))
@@ -148,6 +167,25 @@ func (a *assessment) addDatabaseNotes(d *Database) {
 				"it may hold commits that exist nowhere else", "save what you need, and delete it")
 		}
 	}
+}
+
+// noteAllow names a database that admits no client from the cluster's networks, as after a move to
+// another subnet. That is no problem, because all clients may be behind a router.
+func (a *assessment) noteAllow(d *Database) {
+	admitted := func(network netip.Prefix) bool { return slices.ContainsFunc(d.Allow, network.Overlaps) }
+	if len(d.Networks) == 0 || slices.ContainsFunc(d.Networks, admitted) {
+		return
+	}
+	list := func(networks []netip.Prefix) string {
+		var words []string
+		for _, n := range networks {
+			words = append(words, n.String())
+		}
+		return join(",", words...)
+	}
+	a.add(NetworkNotAllowed, d.object(), fmt.Sprintf("database %q rejects clients from %s", d.Name, list(d.Networks)),
+		"its Allow has no network of the cluster", fmt.Sprintf("if it has clients there, run clusctl clone set %s %s=%s",
+			reason.ShellQuote(d.Name), postgres.PropAllow, list(slices.Concat(d.Allow, d.Networks))))
 }
 
 // stalledWithout returns the strict databases that accept commits now, and would have no standby

@@ -51,7 +51,7 @@ func TestDatabaseProblems(t *testing.T) {
 		"one instance":               {database(lonely), nil},
 		"the role was taken offline": {stopped, nil},
 		"one strict instance": {database(strict), []string{
-			`commits-wait critical: clone "pg" has no synchronous standby: its commits wait (clusctl clone set pg Durability=available accepts them on N1 alone); give`,
+			`commits-wait critical: clone "pg" has no synchronous standby: its commits wait (to accept them on N1 alone, and lose them with it: clusctl clone set pg Durability=available); give`,
 		}},
 		"standbys that have yet to count": {database(lonely, joining, joining), []string{
 			`primary-alone warning +no-replica: clone "pg" has no synchronous standby: new commits exist only on N1`,

@@ -17,6 +17,7 @@ type ReplicatedDisk struct {
 	Name    string
 	Copies  []DiskCopy
 	Missing []string // the nodes that Devices names, and that have no instance
+	New     bool     // it has no file system yet
 }
 
 // DiskCopy is the instance of a ReplicatedDisk on one node.
@@ -71,6 +72,9 @@ func (a *assessment) diskInUse(g *Group) bool {
 
 // judgeDisk returns the first problem that leaves a disk without its second copy, or nil.
 func (a *assessment) judgeDisk(d *ReplicatedDisk) (first *Problem) {
+	if a.creations[d.Name].note != nil {
+		return nil
+	}
 	for _, node := range d.Missing {
 		advice := cmp.Or(d.replacement(node), "bring that node back, or make the other copy the primary and then replace this one")
 		first = cmp.Or(first, a.addCopy(CopyMissing, d, node, "is missing", "that node has no instance of the clone", advice))
@@ -105,6 +109,9 @@ func (a *assessment) addCopy(kind Kind, d *ReplicatedDisk, node, state, detail, 
 
 func (a *assessment) judgeStoppedCopy(d *ReplicatedDisk, c DiskCopy) *Problem {
 	cause := cmp.Or(a.causeOf(c.Group), a.absent[c.Node])
+	if cause == nil && a.starts(c.Group) {
+		return a.addCopy(CopyDown, d, c.Node, "is starting", "", "")
+	}
 	if cause == nil {
 		return a.addCopy(CopyDown, d, c.Node, "is down", "its instance is not online", "run clusctl clone online "+reason.ShellQuote(d.Name))
 	}
@@ -128,7 +135,7 @@ func (a *assessment) judgeUnusableCopy(d *ReplicatedDisk, c DiskCopy) *Problem {
 	case r.State == drbd.Broken:
 		kind, advice = CopyBroken, join(", or ", "fix that", d.replacement(c.Node))
 	case r.Connected: // DRBD is comparing the copies
-	case d.usableOn() != "":
+	case d.usableOn() != "", r.Connecting, slices.ContainsFunc(d.Copies, func(other DiskCopy) bool { return a.starts(other.Group) }):
 		detail, advice = join("; ", detail, "it is not connected"), checkLink
 	default:
 		advice = "let it connect to the other copy; or, " + d.promotion(c.Node)

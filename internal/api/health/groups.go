@@ -53,6 +53,8 @@ func (a *assessment) judgeGroups() {
 	for i := range a.Clones {
 		a.clones[a.Clones[i].Name] = &a.Clones[i]
 	}
+	a.creations = map[string]creation{}
+	a.noteCreations()
 	led := map[string]bool{} // the clones that have a primary
 	for i := range a.Groups {
 		g := &a.Groups[i]
@@ -71,7 +73,7 @@ func (a *assessment) judgeGroups() {
 		alone[a.Disks[i].Name] = a.judgeDisk(&a.Disks[i])
 	}
 	for i := range a.Clones {
-		if c := &a.Clones[i]; led[c.Name] {
+		if c := &a.Clones[i]; led[c.Name] && a.creations[c.Name].note == nil {
 			a.judgeReplicas(c, alone[c.Name])
 		}
 	}
@@ -117,6 +119,8 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 		cause, lines := output.Split(r.Failure)
 		p = a.add(RepeatedFailures, r.object(), fmt.Sprintf("resource %q of group %q keeps failing", r.Name, g.Name), count+" (last failure: "+cause+")", "fix that")
 		p.Output = lines
+	case a.awaitedCreation(g) != nil:
+		return a.awaitedCreation(g)
 	case g.Lacking && g.State != "Pending":
 		return a.offline(g)
 	case g.RolePending > roleGrace && !a.diskInUse(g):

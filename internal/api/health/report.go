@@ -157,6 +157,7 @@ const (
 	NotStreaming     Kind = "standby-not-streaming"
 	RestartPending   Kind = "restart-pending"
 	DirectoryKept    Kind = "directory-kept"
+	BeingCreated     Kind = "being-created"
 	CopyMissing      Kind = "copy-missing"
 	CopyDown         Kind = "copy-down"
 	CopyBehind       Kind = "copy-behind"
@@ -182,6 +183,9 @@ const (
 	Other            Kind = "other"
 )
 
+// NetworkNotAllowed is the kind for a database that admits no network of the cluster.
+const NetworkNotAllowed Kind = "network-not-allowed"
+
 // kinds has the usual severity of each kind. A labelled kind begins with a label, as in
 // "unfenced: NODE1", and has the rest in parentheses.
 var kinds = map[Kind]struct {
@@ -200,6 +204,7 @@ var kinds = map[Kind]struct {
 	NoPrimary: {Critical, false}, NoReplica: {Warning, false}, Maintenance: {Warning, false},
 	PrimaryAlone: {Warning, false}, CommitsWait: {Critical, false}, InstanceBroken: {Warning, false}, NotStreaming: {Warning, false},
 	RestartPending: {Note, true}, DirectoryKept: {Note, true},
+	BeingCreated: {Note, true}, NetworkNotAllowed: {Note, true},
 	CopyMissing: {Warning, false}, CopyDown: {Warning, false}, CopyBehind: {Warning, false},
 	CopyResyncing: {Warning, false}, CopyBroken: {Warning, false}, CopiesApart: {Warning, false},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},

@@ -16,7 +16,7 @@ func (a *assessment) judgeUpdate() {
 	r, err := rollout.Parse(a.Update)
 	if err != nil { // a later release may have written it
 		a.add(UpdateRunning, a.cluster(), "cluster update is unfinished", "its record is unreadable",
-			"use the clusctl that began it, or run clusctl cluster update --abandon --force")
+			"use the program that began it, or run clusctl cluster update --abandon --force")
 		return
 	}
 	o := a.cluster()
@@ -25,11 +25,11 @@ func (a *assessment) judgeUpdate() {
 	}
 	if r.Token != "" {
 		a.update = a.add(UpdateRunning, o, "cluster update is under way", "run by "+printable.String(r.Owner),
-			"if that process and its command have ended, run clusctl cluster update --force with --continue or --abandon")
+			"if that process and its command have ended, repeat it with --force --continue, or run clusctl cluster update --abandon --force")
 		return
 	}
 	a.update = a.add(UpdateStopped, o, "cluster update has stopped", r.String(),
-		"run clusctl cluster update again with --continue, or give it up with --abandon")
+		"repeat it with --continue, or give it up with clusctl cluster update --abandon")
 }
 
 // paused returns the problem of a paused node. It does not advise resuming a node that may be half

@@ -29,6 +29,8 @@ const (
 type Report struct {
 	State  State  `json:"state"`
 	Detail string `json:"detail,omitempty"` // a clause: the cause, or the progress of a copy
+	// Obstructed says that a standby has failed to reach or follow the primary. Detail says why.
+	Obstructed bool `json:"obstructed,omitempty"`
 	// Synchronous says that the record lists this standby, so it can take over.
 	Synchronous bool `json:"synchronous,omitempty"`
 	// Alone says that the record lists no standby of this primary. With Strict, its commits wait.

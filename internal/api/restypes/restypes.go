@@ -63,8 +63,11 @@ type Facts struct {
 	// ComparesReplicas is set if the agent promotes the running replica that has received the most.
 	// It does not know which replicas have confirmed a commit, so it must see all of them.
 	ComparesReplicas bool
-	RunsAlone        bool   // the agent is promotable, but also works as an ordinary resource
-	TextParameter    string // it accepts more values than the meta-data says, so it remains a string
+	// ScoresLate is set if the agent gives a replica a score only when there is no primary, after it
+	// has heard all other replicas.
+	ScoresLate    bool
+	RunsAlone     bool   // the agent is promotable, but also works as an ordinary resource
+	TextParameter string // it accepts more values than the meta-data says, so it remains a string
 }
 
 // Server describes how to find the main process of an agent's server. That process works in the

@@ -81,6 +81,8 @@ var table = []Facts{
 
 	{Type: "ocf:heartbeat:galera", Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
 
+	{Type: "ocf:heartbeat:mariadb", Status: Tested, Note: "MariaDB with replication, on two nodes", ScoresLate: true},
+
 	{
 		Type: "ocf:linbit:drbd", Status: Refused, OutlivesLease: true,
 		Note: "its fence-peer handler needs Pacemaker's constraints, so a secondary that has lost its link can be promoted with old data; " +
@@ -97,7 +99,6 @@ var table = []Facts{
 	},
 	{Type: "ocf:heartbeat:conntrackd", Status: Untested, Note: "connection tracking of a firewall"},
 	{Type: "ocf:heartbeat:db2", Status: Untested, RunsAlone: true, Note: "Db2, alone or with HADR"},
-	{Type: "ocf:heartbeat:mariadb", Status: Untested, Note: "MariaDB with replication"},
 	{Type: "ocf:heartbeat:mysql", Status: Untested, RunsAlone: true, Note: "MySQL, alone or with asynchronous replication"},
 	{Type: "ocf:heartbeat:SAPInstance", Status: Untested, RunsAlone: true, Note: "SAP, alone or with a replicated enqueue server"},
 	{Type: "ocf:heartbeat:mpathpersist", Status: Untested, Note: reservations},

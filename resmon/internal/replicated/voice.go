@@ -33,7 +33,7 @@ func (v *voice) abstain(why string) { v.abstention, v.abstainUntil = why, time.N
 // report describes the copy as the present step has seen it.
 func (s *supervisor) report() drbd.Report {
 	f, v, peer := s.facts, &s.voice, s.node(s.config.peer)
-	r := drbd.Report{Device: s.disk.Path, Connected: f.Linked()}
+	r := drbd.Report{Device: s.disk.Path, Connected: f.Linked(), Connecting: drbd.AwaitsConnection(s.record, f)}
 	r.State, r.Detail = drbd.Describe(s.record, f, peer.Name)
 	switch failure := cmp.Or(s.trouble, s.disk.refused); {
 	case s.disk.hung:

@@ -98,6 +98,9 @@ func (r *repairs) noteSource(err error) {
 	}
 }
 
+// obstructed reports whether the primary has refused for longer than its start takes.
+func (r *repairs) obstructed() bool { return r.obstacle != "" && time.Since(r.refused) > startingTime }
+
 // heal repairs a member that cannot follow the primary. acted is false if it only has to wait.
 func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bool, err error) {
 	r := &s.repair

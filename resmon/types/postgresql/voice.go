@@ -92,6 +92,7 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 		s.findings.set(postgres.CommitsMissing, "", "")
 	}
 	r.Position, r.Authority, r.Settings, r.Altered = s.known().own, s.authority, s.judged, s.altered
+	r.Obstructed = s.repair.obstructed() && (r.State == postgres.Empty || r.State == postgres.CatchingUp)
 	r.Findings = s.findings.list()
 	for i := range r.Findings {
 		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)

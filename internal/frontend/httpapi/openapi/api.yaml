@@ -1123,6 +1123,7 @@ components:
         detail: {type: string, description: 'The cause of the state, or what the copy waits for'}
         device: {type: string, description: The backing device}
         connected: {type: boolean, description: It is connected to the other copy}
+        connecting: {type: boolean, description: 'It waits only for its connection to the other copy, which runs'}
         percent: {type: integer, description: How much of a resync is done}
         remainingBytes: {type: integer, description: What a resync has yet to copy}
     DatabaseReport:
@@ -1131,6 +1132,7 @@ components:
       required: [state]
       properties:
         state: {type: string, description: 'primary, streaming, catching up, waiting, starting, empty, copying, rewinding or broken'}
+        obstructed: {type: boolean, description: The standby has failed to reach or follow the primary}
         detail: {type: string, description: 'The cause of the state, or the progress of a copy'}
         synchronous: {type: boolean, description: It is a standby that can take over}
         alone: {type: boolean, description: It is a primary without a synchronous standby}

@@ -1,0 +1,40 @@
+package clonestore
+
+import (
+	"encoding/json"
+
+	"clusd/clusdb/registry"
+	"clusd/internal/api/postgres"
+)
+
+// A new database has no record, and neither has one after a restore or forced quorum. A mark tells
+// them apart. Its name begins like that of the record, so a new epoch drops both.
+
+func (c *Clone) markName() string { return c.recordName() + `\new` }
+
+// MarkNew records that a database is being created. SetRecord removes the mark, so all nodes must
+// know registry.RoutineVersion.
+func (c *Clone) MarkNew(tx *registry.Tx) error { return tx.SetHidden(c.markName(), []byte{1}) }
+
+// IsNew reports whether a database has yet to have its first primary with all standbys.
+func (c *Clone) IsNew(tx *registry.Tx) (bool, error) {
+	mark, err := tx.Hidden(c.markName())
+	return len(mark) > 0, err
+}
+
+func (c *Clone) dropMark(tx *registry.Tx) error {
+	if marked, err := c.IsNew(tx); !marked {
+		return err
+	}
+	return tx.SetHidden(c.markName(), nil)
+}
+
+// endsCreation reports whether a record shows that a database is complete, or has had a second
+// promotion.
+func (c *Clone) endsCreation(record string) bool {
+	var r postgres.Record
+	if !postgres.IsType(c.Type) || json.Unmarshal([]byte(record), &r) != nil {
+		return false
+	}
+	return r.Term > 1 || r.Term == 1 && len(r.Standbys) >= len(c.Instances)-1
+}
