@@ -19,7 +19,7 @@ import (
 const agents = "/usr/lib/ocf/resource.d/heartbeat/"
 
 // installed are the agents that the nodes have. Listing all of Debian's takes long.
-var installed = []string{"pgsql", "pgsqlms", "redis", "galera", "Stateful"}
+var installed = []string{"pgsql", "pgsqlms", "redis", "galera", "mariadb", "Stateful"}
 
 // furnish gives a node its name, and its own database directories and logs, which survive a crash.
 // The last argument of the node's command is its configuration file.
