@@ -32,8 +32,10 @@ func TestScripts(t *testing.T) {
 	need.Programs(t, "hivexget", "hivexml", "/usr/lib/ocf/resource.d/heartbeat/Stateful")
 	clusd := testnode.Program(t, "clusd")
 	testscript.Run(t, testscript.Params{
-		Dir:  "testdata",
-		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"until": until, "get": get, "shown": matches, "store": createStore},
+		Dir: "testdata",
+		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
+			"until": until, "get": get, "shown": matches, "store": createStore, "follow": follow, "obey": obey,
+		},
 		Setup: func(env *testscript.Env) error {
 			script := env.T().(testing.TB)
 			c := startCluster(script, clusd, ownAgents(script, env.WorkDir)...)
