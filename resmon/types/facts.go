@@ -1,5 +1,7 @@
 package types
 
+import "time"
+
 // Facts is what is known about a resource on the node that runs it. The host passes the facts to
 // clusd. A value is never modified once it has been passed on.
 type Facts struct {
@@ -36,6 +38,9 @@ const (
 type Work struct {
 	Outside bool   `json:"outside,omitempty"`
 	Reason  string `json:"reason"`
+	// ForcedStop is set if a forced stop kills the outside work, so that the time of an orderly stop
+	// says nothing about it. It is the expected time.
+	ForcedStop time.Duration `json:"forcedStop,omitempty"`
 }
 
 // FactKeeper is an Env that passes facts on to clusd.

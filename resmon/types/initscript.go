@@ -75,7 +75,7 @@ func (s *initScript) Terminate(ctx context.Context) error {
 	if s.workload().outside() { // there is no daemon to kill, so the script gets all the time
 		return stop(ctx)
 	}
-	half, cancel := halfOfRest(ctx)
+	half, cancel := s.workload().stopContext(ctx)
 	defer cancel()
 	if stop(half) == nil {
 		return nil
@@ -92,6 +92,9 @@ func (s *initScript) IsAlive(ctx context.Context) error {
 // Active runs the status verb: 0 means running, 1 to 3 dead or not running, and 4 unknown. A
 // recorded workload is active until it has been stopped.
 func (s *initScript) Active(ctx context.Context) (bool, error) {
+	if s.workload().diedWithWork() {
+		return true, nil
+	}
 	recorded := s.workload().state() != workloadNone
 	if _, err := os.Stat(s.path); err != nil && !recorded {
 		return false, nil

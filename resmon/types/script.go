@@ -120,10 +120,14 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 // which may hang before the first poll. A failure of this isalive counts like any other.
 func (s *scriptInstance) Online(ctx context.Context) error {
 	return s.workload.start(func() error { return s.run(ctx, "online") }, func() error {
-		if empty, err := s.env.Scope().Empty(); err != nil || !empty {
+		empty, err := s.env.Scope().Empty()
+		switch {
+		case err != nil:
 			return err
+		case empty:
+			return s.IsAlive(ctx)
 		}
-		return s.IsAlive(ctx)
+		return s.workload.judge(false)
 	})
 }
 
@@ -138,9 +142,9 @@ func (s *scriptInstance) Offline(ctx context.Context) error {
 }
 
 // Terminate runs the terminate verb and then kills the remaining processes, whatever the result. If
-// the verb failed, offline gets half of the remaining time, because the script may have started an
-// external workload that was never alive and so never detected. The workload decides whether a
-// failure of both is an error.
+// the verb failed, offline follows. It gets all the time for an external workload, and otherwise
+// half, because the script may have started one that was never alive and so never detected. The
+// workload decides whether a failure of both is an error.
 func (s *scriptInstance) Terminate(ctx context.Context) error {
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
 	there := err == nil
@@ -155,7 +159,7 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 		return left
 	}
 	if there && err != nil {
-		within, cancel := halfOfRest(ctx)
+		within, cancel := s.workload.stopContext(ctx)
 		if last := run(within, "offline"); !errors.Is(last, errUnknownVerb) {
 			err = last
 		}
@@ -186,6 +190,12 @@ func (s *scriptInstance) IsAlive(ctx context.Context) error {
 // recorded workload may merely hang or be queued, so it does not count as inactive until it has
 // been stopped.
 func (s *scriptInstance) Active(ctx context.Context) (bool, error) {
+	if s.workload.declaredInside() { // isalive may check a service that another resource runs
+		return false, nil
+	}
+	if s.workload.diedWithWork() {
+		return true, nil
+	}
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
 	if err != nil && s.workload.state() == workloadNone {
 		return false, nil

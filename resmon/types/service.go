@@ -220,6 +220,7 @@ func (u *unit) start(ctx context.Context) error {
 				_ = job(ctx, conn, "start", name, conn.StartUnitContext) // if the service needs it, its own start fails
 			}
 		}
+		u.noteWork(ctx, conn)
 		refused := job(ctx, conn, "start", u.name, conn.StartUnitContext)
 		s, err := u.state(ctx, conn)
 		// systemd refuses to start a unit whose file is faulty, even if it runs already.
@@ -236,6 +237,7 @@ func (u *unit) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		u.noteWork(ctx, conn)
 		warning := ""
 		if !u.ran.Load() && !unitgate.IsTimer(u.name) {
 			warning = u.name + " has exited and runs nothing: no failure will be noticed"
@@ -310,6 +312,7 @@ func (u *unit) IsAlive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		u.noteWork(ctx, conn)
 		return u.disableRestart(ctx, conn, p)
 	})
 	return nil

@@ -41,9 +41,12 @@ func (u *unit) completeStop(ctx context.Context, conn *dbus.Conn, record *stopRe
 		record.Done = append(record.Done, record.LeftToSystemd...)
 	}
 	record.LeftToSystemd = nil
-	record.note(p.stopCommands())
+	record.note(p, p.stopCommands())
 	record.save()
 	err = runDueCommands(ctx, conn, p, record)
+	if errors.Is(err, errLeftRunning) {
+		err = nil
+	}
 	if err == nil || record.saved { // otherwise the failed state is the only trace
 		_ = conn.ResetFailedUnitContext(ctx, u.name) // it may not be loaded
 	}
@@ -53,21 +56,30 @@ func (u *unit) completeStop(ctx context.Context, conn *dbus.Conn, record *stopRe
 	return os.RemoveAll(record.file)
 }
 
+// errLeftRunning ends the wait for a cleanup unit whose outcome does not matter. The next start
+// removes that unit.
+var errLeftRunning = errors.New("its stop commands were left running")
+
 // runDueCommands runs the stop commands that are due, once.
 func runDueCommands(ctx context.Context, conn *dbus.Conn, p unitProperties, record *stopRecord) error {
 	// An earlier resource host may have started them.
 	if _, err := awaitCleanup(ctx, conn, cleanupUnit(p), record); err != nil || len(record.due(p)) == 0 {
 		return err
 	}
+	before := len(record.due(p))
 	// During a shutdown, systemd refuses a start that pulls in a mount.
 	if _, err := conn.StartTransientUnitContext(ctx, cleanupUnit(p), "ignore-dependencies", cleanupProperties(p, record), nil); err != nil {
 		return fmt.Errorf("run its stop commands: %w", err)
 	}
 	result, err := awaitCleanup(ctx, conn, cleanupUnit(p), record)
 	due := record.due(p)
-	// The result "resources" stands for a fault such as a missing EnvironmentFile.
-	if err != nil || len(due) == 0 || result == "resources" && !record.MustSucceed {
+	switch {
+	case err != nil || len(due) == 0:
 		return err
+	case !record.MustSucceed && len(due) < before: // a timeout has skipped the others
+		return runDueCommands(ctx, conn, p, record)
+	case !record.MustSucceed: // they cannot run, as without their EnvironmentFile
+		return nil
 	}
 	// The arguments may hold a secret.
 	return fmt.Errorf("its stop command %s has failed (%s), see journalctl -u '%s'", due[0].path, result, cleanupUnit(p))
@@ -87,9 +99,12 @@ func awaitCleanup(ctx context.Context, conn *dbus.Conn, name string, record *sto
 					commands[i].exitedAt = p.time("ActiveEnter")
 				}
 			}
-			record.note(commands)
+			record.note(p, commands)
 			record.save()
 			return property[string](p, "Result"), removeCleanup(ctx, conn, name)
+		}
+		if record.overdue() {
+			return "", errLeftRunning
 		}
 		if err := pauseForSystemd(ctx, began); err != nil {
 			return "", fmt.Errorf("its stop commands still run: %w", err)

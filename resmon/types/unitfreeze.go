@@ -51,6 +51,8 @@ func (u *unit) unfreezable(p unitProperties) string {
 		return "it has no running process"
 	case p.hasJob():
 		return "systemd has a job for it"
+	case u.work(p).Outside:
+		return "its work outlives its processes: " + u.work(p).Reason
 	case p.usesContainers(running), len(running.outside) > 0:
 		return "it has a container or a session outside of its control group"
 	case len(p.stopCommands()) > 0 && !u.declaredContained():

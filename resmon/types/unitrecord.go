@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // stopRecordDir has a file for each unit whose stop commands are due. A resource host may be killed
@@ -15,7 +16,7 @@ const stopRecordDir = "/run/clusd-units"
 
 // stopRecord is the progress of a unit's stop commands.
 type stopRecord struct {
-	// MustSucceed is false if it is enough that each command runs to its end.
+	// MustSucceed is false if it is enough that each command runs once, even if it times out.
 	MustSucceed bool `json:"mustSucceed"`
 	// Started is when the unit began to start. Earlier runs of a command do not count.
 	Started uint64 `json:"started"`
@@ -25,6 +26,13 @@ type stopRecord struct {
 
 	file  string
 	saved bool // the file has this content
+	// patience is when a forced stop no longer waits for the commands, or zero. It is set only for a
+	// unit whose work ends with its processes.
+	patience time.Time
+}
+
+func (r *stopRecord) overdue() bool {
+	return r != nil && !r.patience.IsZero() && time.Now().After(r.patience)
 }
 
 func stopRecordFile(p unitProperties) string {
@@ -49,7 +57,7 @@ func (u *unit) newStopRecord(p unitProperties) *stopRecord {
 	if len(p.stopCommands()) == 0 || p.is("ActiveState", "inactive") && !p.hasJob() {
 		return nil
 	}
-	record := &stopRecord{MustSucceed: u.stopMustSucceed(p), Started: p.time("InactiveExit"), file: stopRecordFile(p)}
+	record := &stopRecord{MustSucceed: u.work(p).Outside && !p.workHasEnded(), Started: p.time("InactiveExit"), file: stopRecordFile(p)}
 	expected := p.stopCommands()
 	if p.starting() || p.up() && !p.is("SubState", "running", "exited") {
 		expected = p.commands("ExecStopPost") // systemd skips ExecStop during a start or a reload
@@ -60,31 +68,24 @@ func (u *unit) newStopRecord(p unitProperties) *stopRecord {
 	return record
 }
 
-// stopMustSucceed reports whether a failed stop command may have left work running. Many stop
-// commands only ask the unit's daemon to exit, and fail if it is dead. That must not block a group.
-func (u *unit) stopMustSucceed(p unitProperties) bool {
-	running, remains := p.processes(), property[bool](p, "RemainAfterExit")
-	worksOutside := p.usesContainers(running) || p.is("Type", "oneshot") || remains && len(running.inside) == 0 && !u.ran.Load()
+// workHasEnded reports whether a unit has failed in a way that leaves no work: its start or its main
+// program has exited. A client that exits reports the end of its work. One that was killed reports
+// nothing.
+func (p unitProperties) workHasEnded() bool {
 	neverUp := p.time("ActiveEnter") < p.time("InactiveExit") ||
 		p.is("Result", "resources", "start-limit-hit") && p.time("ExecMainStart") == 0
 	mainEndedFirst := p.time("ExecMainExit") != 0 && p.time("ExecMainExit") <= p.time("ActiveExit") &&
-		(!remains || property[int32](p, "ExecMainStatus") != 0)
-	switch {
-	case p.starting():
-		return worksOutside
-	case !p.up() && (neverUp || mainEndedFirst):
-		// A client that exits reports the end of its work. One that was killed reports nothing.
-		return worksOutside && p.is("Result", "signal", "core-dump", "timeout", "watchdog", "oom-kill")
-	case p.is("Type", "forking", "notify", "notify-reload", "dbus"), u.declaredContained():
-		return worksOutside
-	}
-	return true
+		(!property[bool](p, "RemainAfterExit") || property[int32](p, "ExecMainStatus") != 0)
+	killed := p.is("Result", "signal", "core-dump", "timeout", "watchdog", "oom-kill")
+	return !p.starting() && !p.up() && (neverUp || mainEndedFirst) && !killed
 }
 
-// note records those of the commands that have run well enough.
-func (r *stopRecord) note(commands []unitCommand) {
+// note records those of the commands that have run well enough. p is the unit that ran them.
+func (r *stopRecord) note(p unitProperties, commands []unitCommand) {
+	timedOut := p.is("Result", "timeout")
 	for _, c := range commands {
-		if c.exitedAt > r.Started && (c.status == 0 || c.mayFail || !r.MustSucceed) && !slices.Contains(r.Done, c.String()) {
+		ended := c.exitedAt > r.Started && (c.status == 0 || c.mayFail || !r.MustSucceed)
+		if (ended || c.killed && timedOut && !r.MustSucceed) && !slices.Contains(r.Done, c.String()) {
 			r.Done = append(r.Done, c.String())
 		}
 	}

@@ -1,11 +1,9 @@
 package types
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -33,7 +31,7 @@ func (u *unit) Offline(ctx context.Context) error {
 }
 
 // Terminate kills the unit's processes, and stops the unit and its triggers. It kills no stop
-// command.
+// command of a unit with outside work. Other stop commands get half of the time.
 func (u *unit) Terminate(ctx context.Context) error {
 	var endProgress func()
 	defer func() {
@@ -44,15 +42,18 @@ func (u *unit) Terminate(ctx context.Context) error {
 	return u.stopBy(ctx, func(conn *dbus.Conn, p unitProperties, record *stopRecord) error {
 		var wait time.Duration
 		if record != nil && endProgress == nil {
-			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout))
+			endProgress = KeepOn(ctx, u.env, "waiting for the stop commands of "+u.name, u.resource.pendingTimeout())
 		}
 		if record != nil && record.MustSucceed {
 			wait = grace.Period(ctx, maxStopGrace)
 		}
+		if record != nil && !record.MustSucceed && !u.work(p).Outside {
+			record.patience = time.Now().Add(grace.Period(ctx, u.resource.pendingTimeout()))
+		}
 		if err := u.killFrozen(ctx, conn, unitCgroup(p["ControlGroup"])); err != nil {
 			return err
 		}
-		return u.force(ctx, conn, p, wait)
+		return u.force(ctx, conn, p, record, wait)
 	})
 }
 
@@ -64,17 +65,26 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 		if err != nil || !known {
 			return err
 		}
-		record := u.beginStop(p)
-		if err = halt(conn, p, record); err != nil || record == nil {
-			return err
+		if p.diedWithWork() {
+			if owed, err := owesStop(ctx, conn, p); err != nil || !owed {
+				return errors.Join(err, halt(conn, p, nil))
+			}
+			return errors.Join(halt(conn, p, nil), u.stopAfterReboot(ctx, conn, p))
 		}
-		return u.completeStop(ctx, conn, record)
+		record := u.beginStop(p)
+		if err = halt(conn, p, record); err == nil && record != nil {
+			err = u.completeStop(ctx, conn, record)
+		}
+		if err == nil {
+			forgetWork(p)
+		}
+		return err
 	})
 }
 
 // force stops the unit without regard to the order of units, and kills its processes until none is
 // left. Until wait has passed, it spares processes that ExecStop may want to talk to.
-func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, wait time.Duration) (err error) {
+func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, record *stopRecord, wait time.Duration) (err error) {
 	var outside []int // remembered, because nothing leads to them once their parents are dead
 	cancelKill := func() {}
 	defer func() { cancelKill() }()
@@ -96,7 +106,7 @@ func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, wai
 		} else {
 			running.kill(p)
 		}
-		if len(p.stopCommands()) == 0 { // systemd also catches processes that fork fast
+		if len(p.stopCommands()) == 0 || record.overdue() { // systemd also catches processes that fork fast
 			_ = conn.KillUnitWithTarget(ctx, u.name, dbus.All, int32(unix.SIGKILL))
 		}
 		for _, name := range u.withTriggers(p) {
@@ -172,10 +182,12 @@ func (u *unit) Active(ctx context.Context) (bool, error) {
 		if active, err = unitRuns(ctx, conn, p); err != nil || active {
 			return err
 		}
-		_, missing := os.Stat(stopRecordFile(p))
-		active = missing == nil
+		if active, err = owesStop(ctx, conn, p); err != nil || active {
+			return err
+		}
+		active = exists(stopRecordFile(p))
 		if record := u.newStopRecord(p); record != nil && record.MustSucceed { // it has failed
-			record.note(p.stopCommands())
+			record.note(p, p.stopCommands())
 			active = active || len(record.due(p)) > 0
 		}
 		return nil

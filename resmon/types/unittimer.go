@@ -74,7 +74,9 @@ func (t *timer) Online(ctx context.Context) error {
 		if job == nil {
 			return &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s is no timer that starts a service", t.name)}
 		}
-		_, err = job.prepare(ctx, conn)
+		if _, err = job.prepare(ctx, conn); err == nil {
+			job.noteWork(ctx, conn)
+		}
 		return err
 	})
 	if err != nil {

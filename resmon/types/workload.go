@@ -14,8 +14,9 @@ import (
 // container. A failing check does not prove such a workload stopped, because it may hang or wait in
 // a queue. The record is a file, so that later resource hosts know it.
 type workload struct {
-	env  Env
-	path string
+	env      Env
+	resource Resource
+	path     string
 }
 
 // markerDir holds the records of workloads.
@@ -41,7 +42,7 @@ const (
 func newWorkload(env Env, r Resource, script string) workload {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(r.Node + "\x00" + script)) // never fails
-	return workload{env, filepath.Join(markerDir, fmt.Sprintf("%s-%x", r.ID, h.Sum64()))}
+	return workload{env, r, filepath.Join(markerDir, fmt.Sprintf("%s-%x", r.ID, h.Sum64()))}
 }
 
 func (w workload) state() workloadState {
@@ -53,6 +54,29 @@ func (w workload) state() workloadState {
 }
 
 func (w workload) outside() bool { return w.state() == workloadOutside }
+
+// declaredInside reports whether the administrator asserts that the scope holds all the work.
+func (w workload) declaredInside() bool { return w.resource.Properties.Get(WorkOutside) == uint32(0) }
+
+func (w workload) bootRecord() bootRecord { return bootRecord(filepath.Base(w.path)) }
+
+// diedWithWork reports whether the machine went down while the workload ran outside. The stop action
+// then runs once. It may fail because nothing runs, so the health check decides.
+func (w workload) diedWithWork() bool { return w.bootRecord().exists() && w.state() == workloadNone }
+
+// judge reports the verdict on a workload that is alive, and records one that is outside.
+func (w workload) judge(noProcess bool) error {
+	work := programVerdict(w.resource, noProcess || w.outside())
+	SetWork(w.env, work)
+	if !work.Outside {
+		return nil
+	}
+	if err := w.record(workloadOutside); err != nil {
+		return err
+	}
+	w.bootRecord().keep(w.env)
+	return nil
+}
 
 // record changes the state. Only a stop ends workloadOutside.
 func (w workload) record(state workloadState) error {
@@ -74,6 +98,7 @@ func (w workload) record(state workloadState) error {
 }
 
 func (w workload) forget() error {
+	w.bootRecord().remove()
 	if w.state() == workloadNone {
 		return nil
 	}
@@ -102,10 +127,10 @@ func (w workload) start(action, confirm func() error) error {
 func (w workload) check(action func() error) error {
 	// Checked first: afterwards, the last process may have just exited.
 	empty, unknown := w.env.Scope().Empty()
-	if err := action(); err != nil || unknown != nil || !empty {
+	if err := action(); err != nil {
 		return err
 	}
-	return w.record(workloadOutside)
+	return w.judge(empty && unknown == nil)
 }
 
 // stopped takes the result of the stop action, which verbs names, once the scope is empty. It
@@ -113,6 +138,10 @@ func (w workload) check(action func() error) error {
 func (w workload) stopped(verbs string, result error) error {
 	var why string
 	switch state := w.state(); {
+	case w.declaredInside():
+		return w.forget()
+	case state == workloadOutside && errors.Is(result, errUnknownVerb):
+		why = "the script is alive without a process (one that only checks a service needs WorkOutside=0)"
 	case state == workloadOutside && result != nil:
 		why = "the script started a workload outside its own processes"
 	case state == workloadStarting && result != nil && !errors.Is(result, errUnknownVerb),
@@ -124,9 +153,10 @@ func (w workload) stopped(verbs string, result error) error {
 	return fmt.Errorf("%s, so %s must succeed; if you stopped the workload by hand, remove %s: %w", why, verbs, w.path, result)
 }
 
-// halfOfRest returns a context that ends after half of the time that ctx has left.
-func halfOfRest(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, ok := ctx.Deadline(); ok {
+// stopContext returns the context of a stop action. If a kill of the scope may end the workload, the
+// action gets only half of the time that ctx has left.
+func (w workload) stopContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok && !w.outside() {
 		return context.WithTimeout(ctx, time.Until(deadline)/2)
 	}
 	return context.WithCancel(ctx)

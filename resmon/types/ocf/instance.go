@@ -145,7 +145,10 @@ func (i *instance) Online(ctx context.Context) error {
 			return out.problem()
 		}
 		i.notice = nil
-		return i.settled(ctx)
+		if err = i.settled(ctx); err == nil && i.resource.Clone == nil { // an instance has no successor
+			types.ReportWork(i.env, i.resource)
+		}
+		return err
 	})
 }
 

@@ -33,6 +33,9 @@ func checkContainer(p types.Properties) error {
 	return nil
 }
 
+// forcedStopTime is how long podman may take to kill and remove a container.
+const forcedStopTime = 1500 * time.Millisecond
+
 // stopSeconds is the default of StopTimeout.
 const stopSeconds = 10
 
@@ -241,6 +244,7 @@ func (c *container) start(ctx context.Context) error {
 	if err = c.tool.begin(); err != nil {
 		return err
 	}
+	types.SetWork(c.env, types.Work{Outside: true, Reason: "podman runs the container", ForcedStop: forcedStopTime})
 	c.outputDue.Store(true)
 	image := c.properties.Text("Image")
 	if _, err = run(ctx, c.env, "podman", "image", "exists", image); err != nil {

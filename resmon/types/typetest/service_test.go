@@ -44,6 +44,7 @@ const units = "/run/systemd/system"
 // boot turns a shell into systemd as init of new PID, mount and cgroup namespaces, sharing this
 // process's /run.
 const boot = `mount -t proc proc /proc && umount -R -l /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup && mount -t tmpfs tmpfs /etc/systemd/system &&
+mount -t tmpfs tmpfs /var/lib &&
 mkdir /etc/systemd/system/test.target.wants && ln -s ` + units + `/box.service /etc/systemd/system/test.target.wants/ &&
 exec /lib/systemd/systemd --system --unit=test.target --log-target=console --log-level=warning`
 

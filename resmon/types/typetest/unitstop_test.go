@@ -21,6 +21,7 @@ import (
 const (
 	oneshot    = "Type=oneshot\nRemainAfterExit=yes\nExecStart=touch /run/%N.work\n"
 	client     = "ExecStartPre=touch /run/%N.work\nExecStart=sleep 1000\n"
+	daemon     = "ExecStartPre=touch /run/%N.work\nExecStart=/bin/sh -c 'echo $$$$ >/run/%N.pid; exec sleep 1000'\n"
 	removeWork = "ExecStop=rm /run/%N.work\n"
 	awaitGo    = "/bin/sh -c 'until test -e /run/%N.go; do sleep 0.01; done'\n"
 	needGo     = "test -e /run/%N.go\n"
@@ -37,7 +38,7 @@ var stopCases = map[string]struct {
 	"required":     {client + removeWork + "[Unit]\nWants=dependent.service", stopCase.forcedStop},
 	"killed":       {client + removeWork, stopCase.killedMain},
 	"instance@a":   {client + removeWork, stopCase.killedMain},
-	"dead-daemon":  {client + "ExecStop=false\n" + removeWork, stopCase.killedMain},
+	"dead-daemon":  {daemon + "ExecStop=false\n" + removeWork, stopCase.killedMain},
 	"forking":      {"Type=forking\nExecStart=/bin/sh -c 'touch /run/%N.work; sleep 1000 &'\nExecStop=false\n" + removeWork, stopCase.forcedStop},
 	"half-started": {oneshot + "ExecStart=" + awaitGo + removeWork, stopCase.interruptedStart},
 	"failing":      {oneshot + "ExecStop=mkdir /run/%N.once\nExecStop=" + needGo + removeWork, stopCase.failedStop},
@@ -49,11 +50,19 @@ var stopCases = map[string]struct {
 		client + "ExecStop=/bin/sh -c 'cd /sys/fs/cgroup/init.scope && echo 1 >cgroup.freeze; timeout 20 pidwait -g $MAINPID && rm /run/%N.work; echo 0 >cgroup.freeze'",
 		stopCase.forcedStop,
 	},
-	"by-hand":    {oneshot + "ExecStop=false", stopCase.stoppedByHand},
-	"typo":       {"Type=oneshot\nExecStart=false\nExecStop=false", stopCase.failedStart},
-	"no-file":    {"EnvironmentFile=/nothing\nExecStart=sleep 1000\nExecStop=true", stopCase.failedStart},
-	"restarting": {"ExecStart=sleep 1000\nRestart=always\nRestartSec=0\nRestartForceExitStatus=SIGKILL", stopCase.noRestart},
-	"no-stop":    {"ExecStart=/bin/false podman run shop", stopCase.refused},
+	"pid-file":    {daemon + "ExecStop=/bin/sh -c 'kill $$(cat /run/%N.pid)'\n" + removeWork, stopCase.ordinaryStop},
+	"closed-port": {daemon + "ExecStop=false\n" + removeWork, stopCase.ordinaryStop},
+	"hung-port":   {daemon + "TimeoutStopSec=300ms\nExecStop=sleep 1000\n" + removeWork, stopCase.ordinaryStop},
+	"late":        {daemon + "ExecStop=" + awaitGo + removeWork, stopCase.lateStop},
+	"declared":    {daemon + "ExecStop=" + needGo + removeWork, stopCase.declaredOutside},
+	"harmless":    {"Type=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=false", stopCase.declaredInside},
+	"rebooted":    {oneshot + "ExecStop=" + needGo + removeWork, stopCase.rebooted},
+	"compose":     {oneshot + "ExecStop=/run/bin/docker compose -f /srv/shop/compose.yaml down", stopCase.rebootedWithDocker},
+	"by-hand":     {oneshot + "ExecStop=false", stopCase.stoppedByHand},
+	"typo":        {"Type=oneshot\nExecStart=false\nExecStop=false", stopCase.failedStart},
+	"no-file":     {"EnvironmentFile=/nothing\nExecStart=sleep 1000\nExecStop=true", stopCase.failedStart},
+	"restarting":  {"ExecStart=sleep 1000\nRestart=always\nRestartSec=0\nRestartForceExitStatus=SIGKILL", stopCase.noRestart},
+	"no-stop":     {"ExecStart=/bin/false podman run shop", stopCase.refused},
 	"session": { // as pam_systemd moves su
 		"ExecStart=/bin/sh -c 'mkdir /sys/fs/cgroup/session; echo 0 >/sys/fs/cgroup/session/cgroup.procs; sleep 1000 & touch /run/%N.go; wait'\n" +
 			"ExecStartPost=" + awaitGo, stopCase.escapedSession,
@@ -78,6 +87,7 @@ func TestUnitStop(t *testing.T) {
 		"gate":      "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo,
 		"dependent": "ExecStart=sleep 1000\nExecStop=sleep 1000\nTimeoutStopSec=infinity\n[Unit]\nRequires=required.service\nAfter=required.service",
 	}
+	services["docker"] = "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo + "ExecStart=touch /run/compose.work"
 	for name, c := range stopCases {
 		services[name] = c.lines
 	}
@@ -93,10 +103,13 @@ type stopCase struct {
 }
 
 // fresh returns a new instance, as a fresh resource host has.
-func (c stopCase) fresh() types.Instance {
+func (c stopCase) fresh() types.Instance { return c.with(types.Properties{}) }
+
+func (c stopCase) with(properties types.Properties) types.Instance {
+	properties["ServiceName"] = c.unit
 	reg, err := registry()
 	c.must(err)
-	return opened(c.T, reg, types.Resource{Type: "Generic Service", Properties: types.Properties{"ServiceName": c.unit}})
+	return opened(c.T, reg, types.Resource{Type: "Generic Service", Properties: properties})
 }
 
 func (c stopCase) must(err error) {

@@ -1,0 +1,103 @@
+package types
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+)
+
+// After a reboot, systemd does not know that a unit was never stopped. Its mounts and processes are
+// gone, but a daemon may start its containers or guests again. So the stop commands run once, after
+// those daemons have started. They often fail because nothing runs, which must not block a group.
+
+// restarters are the units that start containers and guests at boot.
+var restarters = []string{"docker.service", "containerd.service", "podman-restart.service", "libvirtd.service", "libvirt-guests.service"}
+
+// diedWithWork reports whether the machine went down while the unit had outside work.
+func (p unitProperties) diedWithWork() bool {
+	return p.idle() && p.bootRecord().exists() && !exists(verdictFile(p)) && len(p.stopCommands()) > 0
+}
+
+// owesStop reports whether the stop commands of an earlier boot are due now. While Docker is off,
+// nothing runs and nothing can be stopped, so they are left to a later probe.
+func owesStop(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, error) {
+	if !p.diedWithWork() || !p.usesDocker() {
+		return p.diedWithWork(), nil
+	}
+	docker, err := readUnit(ctx, conn, "docker.service")
+	if err != nil {
+		return false, err
+	}
+	return !docker.idle() || docker.is("LoadState", "not-found"), nil
+}
+
+func (p unitProperties) usesDocker() bool {
+	return slices.ContainsFunc(p.stopCommands(), func(c unitCommand) bool {
+		return c.usesContainer() && strings.Contains(c.String(), "docker")
+	})
+}
+
+// stopAfterReboot runs the stop commands of a unit that owes them.
+func (u *unit) stopAfterReboot(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
+	defer KeepOn(ctx, u.env, "stopping what "+u.name+" ran before the reboot", u.resource.pendingTimeout())()
+	if err := awaitRestarters(ctx, conn, p); err != nil {
+		return err
+	}
+	if err := u.completeStop(ctx, conn, &stopRecord{file: stopRecordFile(p)}); err != nil {
+		return err
+	}
+	if name := p.dockerContainer(ctx); name != "" {
+		return fmt.Errorf("the stop commands of %s have left the container %s running, see journalctl -u '%s': run docker rm --force %[2]s",
+			u.name, name, cleanupUnit(p))
+	}
+	forgetWork(p)
+	return nil
+}
+
+// awaitRestarters waits until the restarters, and the services that the unit requires, have started.
+func awaitRestarters(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
+	required := slices.DeleteFunc(property[[]string](p, "Requires"), func(name string) bool { return filepath.Ext(name) != ".service" })
+	for began := time.Now(); ; {
+		units, err := conn.ListUnitsByNamesContext(ctx, slices.Concat(restarters, required))
+		if err != nil {
+			return fmt.Errorf("query the units that start containers: %w", err)
+		}
+		i := slices.IndexFunc(units, func(s dbus.UnitStatus) bool { return s.JobType != "" || s.ActiveState == "activating" })
+		if i < 0 {
+			return nil
+		}
+		if err := pauseForSystemd(ctx, began); err != nil {
+			return fmt.Errorf("%s is still starting: %w", units[i].Name, err)
+		}
+	}
+}
+
+// dockerContainer returns a running container of the unit, or "". A stop command fails and leaves
+// one if its Compose file is on a disk that has moved to another node.
+func (p unitProperties) dockerContainer(ctx context.Context) string {
+	if !p.usesDocker() {
+		return ""
+	}
+	// The stop commands need no help to tell a missing client.
+	list, _ := exec.CommandContext(ctx, "docker", "ps", "--format", `{{.Names}} {{.Label "com.docker.compose.project.working_dir"}}`).Output()
+	mentioned := []string{filepath.Clean(strings.TrimPrefix(property[string](p, "WorkingDirectory"), "!"))}
+	for _, c := range p.stopCommands() {
+		for word := range strings.FieldsSeq(c.String()) {
+			mentioned = append(mentioned, word, filepath.Dir(word))
+		}
+	}
+	for line := range bytes.Lines(list) {
+		name, project, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
+		if slices.Contains(mentioned, name) || slices.Contains(mentioned, project) {
+			return name
+		}
+	}
+	return ""
+}
