@@ -145,6 +145,8 @@ const (
 	Published // the type has set read-only properties; Published holds them all
 	Suspended // the guardian has frozen Resources because the run lease ends; Resumed or Halting follows
 	Resumed   // they are running again, after Duration
+
+	StoppedLate // a stop by the guardian took Duration, outlasted the run lease, and ended Ago
 )
 
 // Event reports the result of a command or a change in a resource.
@@ -172,7 +174,8 @@ type Event struct {
 	Host              int    // PID of the resource's host (MonitorProcessId)
 
 	Resources []string      // for Suspended and Resumed
-	Duration  time.Duration // for Resumed
+	Duration  time.Duration // for Resumed and StoppedLate
+	Ago       time.Duration // for StoppedLate
 	Spared    []string      // for Halting: the resources that are not stopped
 }
 

@@ -191,6 +191,11 @@ func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
 		if msg.Decode(&h) == nil {
 			m.held(msg.Op, h)
 		}
+	case guard.OpLate:
+		var late guard.LateStop
+		if msg.Decode(&late) == nil {
+			m.reportLate(late)
+		}
 	case guard.OpRefused:
 		var h guard.Held
 		if msg.Decode(&h) == nil {

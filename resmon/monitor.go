@@ -119,6 +119,7 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		return nil, fmt.Errorf("adopt resources: %w", err)
 	}
 	m.reportLeft(g.welcome.Left)
+	m.reportLate(guard.TakeLateStops(o.Dir)...)
 	m.setGuardian(g)
 	m.wg.Go(m.sendLeases)
 	m.wg.Go(m.watchGuardian)

@@ -59,6 +59,9 @@ func (m *Monitor) held(op string, h guard.Held) {
 			s.postpone(0)
 		case guard.OpCleanStop:
 			s.cleanStopEnd = time.Now().Add(time.Duration(h.Within))
+			if s.host != nil { // a forced stop may spare it after all
+				s.host.ending = ""
+			}
 		}
 	}
 	switch op {

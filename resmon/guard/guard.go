@@ -98,6 +98,7 @@ type guardian struct {
 	killed   []int // hosts that had not exited after the last forced stop killed them
 
 	holds      map[string]*hold // for entries whose lease has ended
+	outside    map[string]bool  // entries whose work only their stop program ends
 	lastUntil  int64            // the end of the last lease; unlike lease.Until it survives the end of the incarnation
 	turn       uint64           // numbers suspensions and resumptions for the hosts
 	cleanStops int              // in progress

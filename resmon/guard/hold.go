@@ -17,6 +17,10 @@ type hold struct {
 	frozen      bool   // not stopped, but none of it is running
 	end         int64  // end of the suspension limit or the stop time, or 0
 
+	began     int64 // when the hold was set
+	leaseEnd  int64 // the end of the lease at that time
+	stoppedAt int64 // when a stop that went on has succeeded, or 0
+
 	reason   string             // why it was doomed, if that is not the end of the lease
 	proved   bool               // its host has proved it stopped at the end of a clean stop
 	reported bool               // clusd knows that it is doomed
@@ -51,7 +55,7 @@ func (g *guardian) setHold(e Entry, h hold) bool {
 	if g.holds == nil {
 		g.holds = map[string]*hold{}
 	}
-	h.incarnation = g.lease.Incarnation
+	h.incarnation, h.began, h.leaseEnd = g.lease.Incarnation, Now(), g.lastUntil
 	g.holds[e.ID] = &h
 	return true
 }
@@ -78,6 +82,10 @@ func (g *guardian) doomAll() {
 // case its control group may still be frozen. g.mu is held.
 func (g *guardian) drop(id string) (held bool) {
 	held = g.holds[id] != nil
+	if held {
+		g.noteIfLate(id, g.holds[id])
+	}
+	delete(g.outside, id)
 	delete(g.entries, id)
 	delete(g.holds, id)
 	return held

@@ -152,10 +152,13 @@ func (g *guardian) unlist(id string) error {
 func (g *guardian) fromHost(h *host, m link.Message) {
 	var t Thing
 	err := m.Decode(&t)
-	if m.Op != OpThing {
+	switch {
+	case m.Op != OpThing && m.Op != OpOutside:
 		err = fmt.Errorf("unknown message %q", m.Op)
-	}
-	if err == nil {
+	case err != nil:
+	case m.Op == OpOutside:
+		g.noteOutside(t.Resource)
+	default:
 		err = g.register(t)
 	}
 	h.link.Reply(m, nil, err)

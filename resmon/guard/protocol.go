@@ -32,6 +32,8 @@ const (
 	OpRefused   = "refused"             // G notification: Held. The lease forbids a start; the reply follows
 	OpLog       = "log"                 // G notification: Log
 	OpThing     = "thing"               // H request: Thing. Adds it to the journal
+	OpOutside   = "outside"             // H request: Thing with only a Resource. A kill does not stop it
+	OpLate      = "late"                // G notification: LateStop
 	MaxDir      = 64                    // maximum bytes in Settings.Dir, as socket paths are limited
 	Shared      = "shared"              // name of the shared host
 	EnvHost     = "CLUSD_RESOURCE_HOST" // environment variable with a host's HostSettings

@@ -20,6 +20,12 @@ type purge struct {
 	holds   map[string]hold // of entries, as they were at the beginning
 	spared  []string        // IDs of the other entries
 	hosts   map[string]int  // process IDs of the spared hosts, by name
+
+	// For the first attempt, hosts also has those with outside work. Such a host is patient if nothing
+	// else spares it.
+	patient map[string]bool // by name
+	outside map[string]bool // by ID
+	goesOn  map[string]bool // IDs of the entries whose stops have outlasted that attempt
 }
 
 func (p *purge) sparedProcesses() []int { return slices.Collect(maps.Values(p.hosts)) }
@@ -30,6 +36,7 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 	g.mu.Lock()
 	g.stopping = true
 	p := &purge{entries: g.unspared(), holds: map[string]hold{}, hosts: map[string]int{}}
+	p.patient, p.outside, p.goesOn = map[string]bool{}, maps.Clone(g.outside), map[string]bool{}
 	for _, e := range p.entries {
 		g.setHold(e, hold{state: guardrules.Killing})
 		g.holds[e.ID].reported = true
@@ -48,13 +55,19 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 	g.mu.Unlock()
 	ending.Spared, ending.SparedHosts = p.spared, slices.Collect(maps.Keys(p.hosts))
 	g.notify(OpEnding, ending)
+	for _, e := range p.entries {
+		i := slices.IndexFunc(hosts, func(h *host) bool { return h.Name == e.Host })
+		if p.outside[e.ID] && !p.holds[e.ID].proved && i >= 0 && p.hosts[e.Host] == 0 {
+			p.hosts[e.Host], p.patient[e.Host] = hosts[i].Process, true
+		}
+	}
 	return p
 }
 
 // stopInSparedHosts terminates the purge's resources that live in spared hosts, and returns the ones
-// that are proved stopped. An error means that such a host could still act on one of them, so it
+// that are proved stopped. A host with an error in unsettled could still act on one of them, so it
 // cannot be spared.
-func (g *guardian) stopInSparedHosts(p *purge, deadline int64) (proved map[string]bool, err error) {
+func (g *guardian) stopInSparedHosts(p *purge, deadline int64) (proved map[string]bool, unsettled map[string]error) {
 	entries := slices.DeleteFunc(slices.Clone(p.entries), func(e Entry) bool {
 		h := p.holds[e.ID]
 		return p.hosts[e.Host] == 0 || h.proved || h.frozen && e.Bare // its start is complete, and the guardian kills it
@@ -67,20 +80,32 @@ func (g *guardian) stopInSparedHosts(p *purge, deadline int64) (proved map[strin
 	defer cancel()
 	order, cancel := context.WithTimeout(ctx, min(try/2, try-DefaultStop)) // as in the host's StopAll
 	defer cancel()
-	settle, cancel := context.WithTimeout(context.Background(), try+max(try/3, minStep))
+	settleTime := max(try/3, minStep)
+	if len(p.spared) == 0 { // a hung host should leave the fresh ones their time
+		settleTime = max(try/10, minStep)
+	}
+	settle, cancel := context.WithTimeout(context.Background(), try+settleTime)
 	defer cancel()
-	proved = map[string]bool{}
-	var mu sync.Mutex
-	err = dependentsFirst(order, entries, func(e Entry) error {
-		if g.callHost(ctx, e, pb.Verb_TERMINATE, e.Number) != nil {
-			return g.callHost(settle, e, pb.Verb_SETTLE, e.Number) // then a fresh host may try
+	proved, unsettled = map[string]bool{}, map[string]error{}
+	var mu sync.Mutex // guards both, and p.goesOn
+	_ = dependentsFirst(order, entries, func(e Entry) error {
+		var goesOn bool
+		var failure, hung error
+		if p.outside[e.ID] {
+			goesOn, failure = g.terminatePatiently(ctx, e)
+		} else {
+			failure = g.callHost(ctx, e, pb.Verb_TERMINATE, e.Number)
+		}
+		if failure != nil {
+			hung = g.callHost(settle, e, pb.Verb_SETTLE, e.Number) // then a fresh host may try
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		proved[e.ID] = true
+		proved[e.ID], p.goesOn[e.ID] = failure == nil && !goesOn, goesOn
+		unsettled[e.Host] = errors.Join(unsettled[e.Host], hung)
 		return nil
 	})
-	return proved, err
+	return proved, unsettled
 }
 
 // callHost runs a verb for a resource in the host that brought it online.

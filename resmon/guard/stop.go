@@ -29,12 +29,18 @@ const (
 )
 
 // stopAll stops every resource of the journal by force, including those that are suspended or are
-// stopping cleanly.
+// stopping cleanly. It waits for slow stops of outside work.
 func (g *guardian) stopAll(reason string, deadline int64) []Result {
 	g.mu.Lock()
 	g.doomAll()
+	entries := len(g.entries)
 	g.mu.Unlock()
-	return g.stopUnspared(reason, deadline)
+	results := g.stopUnspared(reason, deadline)
+	if len(results) >= entries {
+		return results
+	}
+	g.awaitStops()
+	return append(slices.DeleteFunc(results, unproved), g.stopUnspared(reason, g.deadline())...)
 }
 
 // stopUnspared stops by force the resources that are neither suspended nor stopping cleanly, and
@@ -62,6 +68,7 @@ func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 		g.doomAll()
 		g.mu.Unlock()
 		p = g.beginPurge(reason, deadline)
+		p.spareStops() // none goes on, so this spares no host
 	}
 	entries := p.entries
 	// No host may start anything after this. Kill the processes that the types failed to stop in
@@ -307,8 +314,8 @@ func tryTime(deadline int64) time.Duration {
 }
 
 // stopInHosts kills the processes of the purge's bare entries, and has the running hosts terminate
-// the others in one try. It returns the entries that the hosts have proved stopped, and the error
-// of stopInSparedHosts.
+// the others in one try. It returns the entries that the hosts have proved stopped, and an error
+// if a host that should be spared hangs.
 func (g *guardian) stopInHosts(p *purge, deadline int64) (map[string]bool, error) {
 	for _, e := range p.entries {
 		g.strike(e) // kill all before waiting for any
@@ -316,8 +323,13 @@ func (g *guardian) stopInHosts(p *purge, deadline int64) (map[string]bool, error
 	var inOthers map[string]bool
 	var wg sync.WaitGroup
 	wg.Go(func() { inOthers = g.stopAllInHosts(p, deadline) })
-	proved, err := g.stopInSparedHosts(p, deadline)
+	proved, unsettled := g.stopInSparedHosts(p, deadline)
 	wg.Wait()
+	p.spareStops()
+	var err error
+	for name := range p.hosts {
+		err = errors.Join(err, unsettled[name])
+	}
 	maps.Copy(proved, inOthers)
 	for id, h := range p.holds {
 		proved[id] = proved[id] || h.proved

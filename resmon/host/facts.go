@@ -42,10 +42,14 @@ func (r *resource) storeTrouble(subject string, t types.Trouble) {
 func (r *resource) SetWork(w types.Work) {
 	w.Reason = clip(r.hide.remove(w.Reason))
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.facts.Work == nil || *r.facts.Work != w {
+	changed := r.facts.Work == nil || *r.facts.Work != w
+	if changed {
 		r.facts.Work = &w
 		r.changed()
+	}
+	r.mu.Unlock()
+	if changed {
+		r.announceOutside()
 	}
 }
 

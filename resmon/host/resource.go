@@ -39,6 +39,8 @@ type resource struct {
 	hide   passwords
 	final  atomic.Pointer[finalStop] // nil until StopAll
 
+	running atomic.Pointer[finalStop] // the termination of outside work in progress, or nil
+
 	mu           sync.Mutex // guards what follows; never held while calling the type
 	instance     types.Instance
 	info         types.Info // describes its type
@@ -143,6 +145,7 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	r.turn.Lock()
 	defer r.turn.Unlock()
+	defer r.announceOutside() // each run has a new entry in the journal
 	r.mu.Lock()
 	spec, on, idle := r.spec, r.phase == pb.Phase_ON, r.phase == pb.Phase_IDLE
 	if !on { // another node or a client may have changed the properties that the last run published
@@ -273,6 +276,9 @@ type finalStop struct {
 // start StopAll has interrupted, and two terminations would kill each other's programs.
 func (r *resource) terminateOrJoin(ctx context.Context, number uint64) error {
 	stop := r.final.Load()
+	if stop == nil && r.stopsByProgram() {
+		return r.terminateInTurn(ctx, number)
+	}
 	if stop == nil {
 		return r.terminate(ctx, number)
 	}
