@@ -22,7 +22,10 @@ var properties = map[string]string{
 }
 
 // notProperties are the configuration fields that clients cannot set as properties.
-var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true, "ruleMoves": true, "role,omitempty": true}
+var notProperties = map[string]bool{
+	"stopBudget,omitempty": true, "stopSeen,omitempty": true, "stopSeenFor,omitempty": true,
+	"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true, "ruleMoves": true, "role,omitempty": true,
+}
 
 // TestBounds requires a case for the minimum and the maximum of each failover property. The first
 // line of the case must name the property.

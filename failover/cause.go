@@ -33,6 +33,10 @@ func (s *State) describe(e Event) string {
 		return "node " + node + " probed " + s.resourceName(e.Resource) + suffix(0, e.Text)
 	case EventReadiness:
 		return "node " + node + " checked whether " + s.resourceName(e.Resource) + " could start there"
+	case EventWork:
+		return "node " + node + " judged where " + s.resourceName(e.Resource) + " works"
+	case EventStopTook:
+		return "node " + node + " took " + e.Duration.String() + " to stop " + s.resourceName(e.Resource)
 	case EventResumed:
 		return "node " + node + " lost its lease and got it back"
 	case EventChecked:

@@ -28,6 +28,9 @@ func (s *State) planStopTimes(g string) {
 			l.StopTime, l.StopWait = want, max(l.StopWait, want)
 			l.StopVersion++
 		}
+		if wait := s.outsideWait(r); s.Live.Resources[r].OutsideWait != wait {
+			s.editResource(r).OutsideWait = wait
+		}
 		s.endCleanStops(r)
 	}
 }
@@ -37,7 +40,7 @@ func (s *State) endCleanStops(r string) {
 	ended := func(x Stray) bool { return x.Until != 0 && x.Until <= s.Now }
 	for i, x := range s.Live.Resources[r].Strays {
 		if ended(x) && x.Reason != "" {
-			x.StopTime, x.Until = 0, 0
+			x.StopTime, x.Until, x.Outside = 0, 0, false
 			s.editResource(r).Strays[i] = x
 		}
 	}
@@ -52,13 +55,20 @@ func (s *State) stopTimeConfirmed(e Event) {
 	}
 }
 
-// awaitCleanStop blocks a resource whose node has lost its lease, until that node has killed it.
-func (s *State) awaitCleanStop(r string) {
+// awaitCleanStop blocks a resource whose node has lost its lease, until that node has stopped it.
+// A node that fences itself has ended outside work with the lease.
+func (s *State) awaitCleanStop(r string, fencesItself bool) {
 	l := s.Live.Resources[r]
-	if old, known := l.strayOn(l.At.Node); l.StopWait == 0 || known && !old.Unconfirmed && old.Until == 0 {
+	wait := l.StopWait
+	if !fencesItself {
+		wait = max(wait, s.outsideWait(r))
+	}
+	if old, known := l.strayOn(l.At.Node); wait == 0 || known && !old.Unconfirmed && old.Until == 0 {
 		return
 	}
-	s.setStray(r, s.stopping(*l.At, l.StopWait))
+	x := s.stopping(*l.At, wait)
+	x.Outside = l.StopWait == 0
+	s.setStray(r, x)
 }
 
 // stopping returns the stray of a clean stop that may begin now. The extra 1% covers clock drift.

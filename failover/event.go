@@ -24,6 +24,8 @@ type Event struct {
 	// Expired means, for EventNodeDown, that lease expiry is the only evidence. Groups with a stop
 	// time may still be stopping.
 	Expired bool `json:"expired,omitempty"`
+	// FencesItself accompanies Expired if the node resets itself when a stop outlasts its lease.
+	FencesItself bool `json:"fencesItself,omitempty"`
 
 	Resource string  `json:"resource,omitempty"` // results and health
 	Number   uint64  `json:"number,omitempty"`   // results: the action; health: the Online action
@@ -49,7 +51,8 @@ type Event struct {
 	Obstacle *health.Obstacle `json:"obstacle,omitempty"` // EventReadiness: nil if the node is ready
 
 	Count    int           `json:"count,omitempty"`    // EventResumed
-	Duration time.Duration `json:"duration,omitempty"` // EventResumed
+	Duration time.Duration `json:"duration,omitempty"` // EventResumed, EventWork, EventStopTook
+	Ago      time.Duration `json:"ago,omitempty"`      // EventStopTook: since the end of a late stop
 
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
 	// Objections are, for EventScores, the reasons why instances have no score, by clone.
@@ -105,6 +108,12 @@ const (
 	EventFenced  EventKind = "fenced"  // the device named by Text has switched a lost incarnation off
 
 	EventReadiness EventKind = "readiness" // a node says whether a resource could start there
+
+	// EventWork is the owner's verdict. With OK, the resource has work outside of its processes, and
+	// Duration may be the expected time of a forced stop.
+	EventWork EventKind = "work"
+	// EventStopTook gives the Duration of an orderly stop or, without OK, of one that outlasted a lease.
+	EventStopTook EventKind = "stop-took"
 
 	EventScores   EventKind = "scores"   // the promotion scores of a node changed
 	EventNotified EventKind = "notified" // an instance has handled the notice with that Number

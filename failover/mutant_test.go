@@ -150,6 +150,12 @@ var mutants = map[string]func(*State) func(){
 		}
 		return func() {}
 	},
+	"a takeover does not wait for outside work": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			l.Outside = false
+		}
+		return func() {}
+	},
 	"a move forgets what a client took offline": func(s *State) func() {
 		for _, l := range s.Live.Resources {
 			if g := s.Live.Groups[l.Group]; l.Wish == WishStayOffline && g != nil && g.Move != nil {

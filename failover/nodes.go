@@ -96,7 +96,7 @@ func (s *State) loseResource(r string, e Event) {
 			s.blockDisk(n, r)
 		}
 		if e.Expired {
-			s.awaitCleanStop(r)
+			s.awaitCleanStop(r, e.FencesItself)
 		}
 		s.lost(r)
 	}

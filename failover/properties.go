@@ -21,6 +21,8 @@ type ClusterConfig struct {
 	Strays bool `json:"strays"`
 	// Every node supports moves that affinity rules cause, and enforces those rules.
 	RuleMoves bool `json:"ruleMoves"`
+	// How many milliseconds before the end of its lease a node begins to stop its resources.
+	StopBudget uint32 `json:"stopBudget,omitempty"`
 
 	Maintenance bool `json:"maintenance"` // the whole cluster is in maintenance mode
 }
@@ -104,6 +106,9 @@ type ResourceConfig struct {
 	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
 	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node
 	MayRunOn map[uint32]uint32 `json:"mayRunOn,omitempty"` // the nonzero ValueMayRunOn values, by node
+
+	StopSeen    uint32 `json:"stopSeen,omitempty"`    // ValueStopSeen
+	StopSeenFor uint32 `json:"stopSeenFor,omitempty"` // ValueStopSeenFor
 
 	// Clone names, in lower case, the clone whose instance or role the resource is.
 	Clone string `json:"clone,omitempty"`

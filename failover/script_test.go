@@ -171,6 +171,8 @@ func (x *script) event(w []string) (Event, error) {
 		return x.strayEvent(w)
 	case "ready", "unready", "doubt", "by-hand":
 		return x.readinessEvent(w)
+	case "outside", "inside", "took", "late":
+		return x.workEvent(w)
 	case "suspect", "renewed":
 		n, err := nodeID(w[1])
 		return Event{Kind: EventLease, Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), OK: w[0] == "renewed"}, err
@@ -207,7 +209,7 @@ func (x *script) nodeEvent(w []string) (Event, error) {
 		return Event{Kind: EventChecked, Node: n, Incarnation: last}, err
 	}
 	e := Event{Kind: EventNodeDown, Node: n, Incarnation: last, Clean: w[0] == "left", Expired: w[0] == "expired"}
-	if len(w) > 2 {
+	if e.FencesItself = w[len(w)-1] == "self-fenced"; len(w) > 2 && !e.FencesItself {
 		e.Writes = strings.Split(strings.TrimPrefix(w[2], "writes="), ",")
 	}
 	return e, err

@@ -115,7 +115,7 @@ func setFields(to any, words []string) error {
 		}
 		f := v.FieldByNameFunc(func(name string) bool {
 			sf, _ := v.Type().FieldByName(name)
-			return strings.EqualFold(sf.Tag.Get("json"), key)
+			return strings.EqualFold(strings.TrimSuffix(sf.Tag.Get("json"), ",omitempty"), strings.TrimSuffix(key, ",omitempty"))
 		})
 		if !f.IsValid() {
 			return fmt.Errorf("no field %s", key)

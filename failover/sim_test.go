@@ -31,6 +31,7 @@ type world struct {
 	err     error
 
 	maintains bool // administrators use maintenance mode
+	outside   bool // resources have work outside of their processes
 }
 
 // simNode is the real state of a simulated node.
@@ -79,6 +80,7 @@ func newWorld(seed uint64) *world {
 	c := w.randomConfig()
 	addRules(seed, c)
 	c.Cluster.Strays, w.maintains = seed%3 != 0, seed%5 < 2
+	w.outside = c.Cluster.Strays && seed%7 < 2
 	for _, r := range sortedKeys(c.Resources) {
 		if w.maintains && c.Cluster.Strays && w.r.IntN(3) > 0 {
 			c.Resources[r].Identity = "first" // a probe can find a copy that was started by hand
@@ -428,6 +430,8 @@ func (w *world) mischief() {
 		w.plant(n)
 	case p < 62 && w.s.Config.Cluster.Strays:
 		w.changeStopTime(pick(w.r, sortedKeys(w.s.Config.Groups)...))
+	case p < 72 && w.outside:
+		w.workOutside(pick(w.r, sortedKeys(w.s.Config.Resources)...))
 	case p >= 95 && w.maintains:
 		w.toggleMaintenance()
 	default:

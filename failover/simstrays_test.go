@@ -15,6 +15,7 @@ type simStrays struct {
 	probes   map[string]uint64        // the last probe that the node has seen, by resource
 	stop     map[string]simStop       // by running resource
 	stopping map[string]time.Duration // until when a resource runs on after the lease
+	outside  map[string]simOutside    // by resource
 	lastSent time.Duration            // when the node's last report arrives
 }
 
@@ -27,7 +28,7 @@ type simStop struct {
 func newSimStrays() simStrays {
 	return simStrays{
 		foreign: map[string]bool{}, reported: map[string]bool{}, probes: map[string]uint64{},
-		stop: map[string]simStop{}, stopping: map[string]time.Duration{},
+		stop: map[string]simStop{}, stopping: map[string]time.Duration{}, outside: map[string]simOutside{},
 	}
 }
 
@@ -58,6 +59,9 @@ func (w *world) plant(n *simNode) {
 func (w *world) changeStopTime(g string) {
 	c := w.s.Config.clone()
 	c.Groups[g].StopTime = pick[uint32](w.r, 0, 0, 5_000, MaxStopTime)
+	if slices.ContainsFunc(w.s.members(g), func(r string) bool { return w.s.Live.Resources[r].Outside }) {
+		return // a CleanStopTime replaces the wait, and may be too short
+	}
 	w.feed(Event{Kind: EventConfig, Config: &c})
 	switch owner := w.nodes[w.s.Live.Groups[g].Owner]; {
 	case w.chance(50):
@@ -132,7 +136,7 @@ func (w *world) rejoin(n *simNode) {
 // stopCleanly lets resources run for their whole stop time after the lease has expired.
 func (w *world) stopCleanly(n *simNode, leaseEnd time.Duration) {
 	for r := range n.running {
-		n.stopping[r] = leaseEnd + n.stop[r].time
+		n.stopping[r] = leaseEnd + max(n.stop[r].time, w.outsideTime(n, r))
 	}
 }
 

@@ -61,6 +61,10 @@ func (s *State) applyEvent(e Event) {
 		s.onAbsent(e)
 	case EventReadiness:
 		s.onReadiness(e)
+	case EventWork:
+		s.onWork(e)
+	case EventStopTook:
+		s.onStopTook(e)
 	case EventResumed:
 		s.onResumed(e)
 	case EventChecked:

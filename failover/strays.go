@@ -19,6 +19,7 @@ type Stray struct {
 	// node has killed it by Until.
 	StopTime uint32        `json:"stopTime,omitempty"`
 	Until    time.Duration `json:"until,omitempty"`
+	Outside  bool          `json:"outside,omitempty"` // the time is for outside work, and no CleanStopTime
 }
 
 // ValueMayRunOn and a node id form the name of the registry value that keeps a stray for the next
@@ -243,8 +244,8 @@ func (s *State) mayRunOn(r string) (waits map[uint32]uint32) {
 	if l == nil {
 		return nil
 	}
-	if l.At != nil && l.StopWait != 0 {
-		add(l.At.Node, l.StopWait)
+	if wait := max(l.StopWait, l.OutsideWait); l.At != nil && wait != 0 {
+		add(l.At.Node, wait)
 	}
 	for _, x := range l.Strays {
 		if !x.Unconfirmed {

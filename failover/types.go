@@ -341,6 +341,13 @@ type ResourceLive struct {
 	StopVersion uint64 `json:"stopVersion,omitempty"` // counts the changes of StopTime
 	Mount       Mount  `json:"mount,omitzero"`        // ResourceConfig.Mount when the start was ordered
 
+	// Outside says that its work outlives its processes. StopGuess is the time that its type expects
+	// for a forced stop, and OutsideWait the resulting wait of a takeover, both in milliseconds.
+	Outside     bool     `json:"outside,omitempty"`
+	StopGuess   uint32   `json:"stopGuess,omitempty"`
+	OutsideWait uint32   `json:"outsideWait,omitempty"`
+	Overlap     *Overlap `json:"overlap,omitempty"` // the last one; replaced, never modified
+
 	Clone *CloneRun `json:"clone,omitempty"` // set with At for an instance or a role
 	// A client or a planned move has chosen the owner for this role, whatever the scores are.
 	Assigned bool   `json:"assigned,omitempty"`

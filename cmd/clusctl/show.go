@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"clusd/failover/query"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -25,6 +27,7 @@ type description struct {
 	LastFailure *failure       `json:"lastFailure,omitempty"` // of a resource
 	Maintenance string         `json:"maintenance,omitempty"` // whose mode applies: resource, group or cluster
 	Resources   []member       `json:"resources,omitempty"`   // of a group
+	Stop        *query.Stop    `json:"stop,omitempty"`        // of a resource
 	Common      map[string]any `json:"properties"`
 	Private     map[string]any `json:"privateProperties"`
 
@@ -94,6 +97,7 @@ func (d *description) readState(c *client.Client, o *client.Object) (err error) 
 	}
 	if d.why != nil && len(d.why.Members) > 0 {
 		d.LastFailure, d.Maintenance = d.why.Members[0].Failure, d.why.Members[0].Maintenance
+		d.Stop = d.why.Members[0].Stop
 	}
 	d.DependsOn, err = o.Dependencies()
 	return err
@@ -153,6 +157,7 @@ func (d *description) writeState(s *screen) {
 	if d.class == client.Resources {
 		field("Depends on", cmp.Or(d.DependsOn, "nothing"))
 	}
+	field("Stop", describeStop(d.Stop))
 	var members []string
 	for i := range d.Resources {
 		if m := &d.Resources[i]; m.State != "" {
@@ -163,6 +168,21 @@ func (d *description) writeState(s *screen) {
 	if d.why != nil {
 		d.why.writeTrouble(s, true)
 	}
+}
+
+// describeStop gives the verdict on a resource's work, its reason, and the wait of a takeover.
+func describeStop(s *query.Stop) string {
+	if s == nil {
+		return ""
+	}
+	text := "its work ends with its processes (" + s.Reason + ")"
+	if s.WorkOutside {
+		text = "must succeed, because its work outlives its processes (" + s.Reason + ")"
+	}
+	if s.Wait == 0 {
+		return text + "; a takeover does not wait"
+	}
+	return fmt.Sprintf("%s; a takeover waits up to %v", text, time.Duration(s.Wait)*time.Millisecond)
 }
 
 // propertyList is a view of properties.

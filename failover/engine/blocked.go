@@ -91,6 +91,10 @@ func awaited(tx *registry.Tx, c *failover.Config, id string, l *failover.Resourc
 		if line := lines[x.Node]; line != "" {
 			return line, nil
 		}
+		if x.Until != 0 && (x.Outside || x.Incarnation == 0) { // a cold start does not know which kind it is
+			return fmt.Sprintf("%s was lost and may still be stopping %s: the group waits %v for that stop, or until that node is back",
+				nodeName(c, x.Node), r.Name, time.Duration(x.StopTime)*time.Millisecond), nil
+		}
 		if x.Until != 0 {
 			return fmt.Sprintf("%s was lost and may still be stopping %s: the group waits for its CleanStopTime of %v, or until that node is back",
 				nodeName(c, x.Node), r.Name, time.Duration(x.StopTime)*time.Millisecond), nil

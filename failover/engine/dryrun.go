@@ -159,6 +159,7 @@ func (d *DryRun) reload() error {
 func (d *DryRun) configure(e failover.Event) {
 	now := &d.planner.state.Config.Cluster
 	e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = now.Strays, now.RuleMoves
+	e.Config.Cluster.StopBudget = now.StopBudget
 	d.forecaster.Step(e)
 }
 

@@ -15,8 +15,11 @@ import (
 func (x *executor) event(ev resmon.Event) {
 	text := ""
 	x.halts(ev)
+	x.noteWork(ev)
 	switch ev.Kind { //nolint:exhaustive // the others end commands or are about resources
 	case resmon.Suspended: // the guardian logs it, and the planner cannot be reached now
+		return
+	case resmon.StoppedLate:
 		return
 	case resmon.Resumed:
 		x.send(failover.Event{Kind: failover.EventResumed, Count: len(ev.Resources), Duration: ev.Duration})

@@ -56,6 +56,8 @@ type executor struct {
 	started claims.Table // the claims with which each resource last started here
 	skipped bool         // skipClaimed has ended a probe, and afterSkips has not run since
 
+	late map[string]lateStop // by resource
+
 	halting string // why the guardian is stopping resources; "" if it is not
 	sweep
 	out    bool            // the node has not joined: no action begins until the sweep is done
@@ -84,7 +86,7 @@ type run struct {
 	told        bool   // its failure was reported
 	planned     bool   // the plan has it as Failed or OfflinePending
 	maintenance bool
-	restartWish bool // as in its facts
+	restartWish bool            // as in its facts
 	as          resmon.Resource // the configuration that the monitor has
 	public      string          // digest of the properties that its type last published
 	halted      string          // why the guardian has stopped it; "" when it has not
@@ -92,13 +94,14 @@ type run struct {
 	stopTime    uint32          // committed by the planner, in milliseconds
 	stopVersion uint64          // of stopTime
 	configuring uint64          // the monitor's number of the Configure that has passed stopTime on
+	work        outsideWork
 }
 
 func newExecutor(e *Engine) *executor {
 	return &executor{
 		e: e, reports: newReporter(e), ended: make(chan uint64, 1), able: make(chan struct{}, 1), yields: make(chan chan *Succession),
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
-		failed: map[string]bool{}, dependents: map[string]map[string]bool{},
+		late: map[string]lateStop{}, failed: map[string]bool{}, dependents: map[string]map[string]bool{},
 		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
 		standby: newStandby(), edited: make(chan struct{}, 1), readiness: make(chan map[string]health.Obstacle),
 		notified: make(chan failover.Event), stopped: make(chan struct{}),
@@ -147,6 +150,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			x.retry()
 			x.tickStandby()
 			x.reportObstacles()
+			x.reportOutside()
 		case obstacles := <-x.readiness:
 			x.takeReadiness(obstacles)
 		case <-x.able:
@@ -433,6 +437,7 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 		return
 	}
 	r.planned = l.Run == r.number && (l.State == failover.ResourceFailed || l.State == failover.ResourceOfflinePending)
+	r.work.planned = l.Outside
 	if (l.Maintenance != 0) != r.maintenance {
 		r.maintenance = !r.maintenance
 		x.configure(id)
@@ -521,6 +526,9 @@ func (x *executor) begin(a failover.Action) {
 		x.clean[a.Resource] = identityOf(&r)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 	case failover.ActionOffline:
+		if run := x.runs[a.Resource]; run != nil {
+			run.work.stopped = x.e.wall()
+		}
 		x.command(resmon.Offline, r, a)
 	case failover.ActionTerminate:
 		x.command(resmon.Terminate, r, a)

@@ -176,7 +176,7 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 			return g, err
 		}
 		quiet := live.State == failover.ResourceOnline || !m.inspector.Expected(member) && live.State == failover.ResourceOffline
-		if quiet && live.Restarts == nil && live.Strays == nil && config.Maintenance == 0 {
+		if quiet && live.Restarts == nil && live.Strays == nil && live.Overlap == nil && config.Maintenance == 0 {
 			continue
 		}
 		r, err := m.resourceHealth(tx, member)
@@ -208,6 +208,9 @@ func (m *mirror) resourceHealth(tx *registry.Tx, id string) (health.Resource, er
 	if m.inspector.Expected(id) {
 		r.FailedStarts = l.FailedStarts
 		r.Restarts = len(slices.DeleteFunc(slices.Clone(l.Restarts), func(at time.Duration) bool { return m.now-at > health.RestartWindow }))
+	}
+	if o := l.Overlap; o != nil && m.now-o.At < health.OverlapWindow {
+		r.Overlap = &health.Overlap{Node: nodeName(c, o.Node), For: o.For}
 	}
 	lines, err := strayLines(tx, c, id, l)
 	for _, node := range slices.Sorted(maps.Keys(lines)) {

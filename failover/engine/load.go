@@ -150,6 +150,7 @@ func (o *read) readResource(b valueMap) {
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)
 	r.MayRunOn = b.mayRunOn()
+	r.StopSeen, r.StopSeenFor = b.dword(failover.ValueStopSeen, 0), b.dword(failover.ValueStopSeenFor, 0)
 	r.Clone, r.Role = cloneKey(b.text(clonestore.ValClone)), isRole(r.Type)
 	_, o.pending = b[strings.ToLower(schema.ValPendingTimeout)]
 	r.PendingTimeout = b.dword(schema.ValPendingTimeout, r.PendingTimeout)

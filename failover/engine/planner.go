@@ -415,6 +415,10 @@ func (p *planner) due() ([]input, error) {
 	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays || c.RuleMoves != rules { // the last node was upgraded
 		p.configStale, p.loader.stale = true, true
 	}
+	budget := uint32(p.e.db.Constants().Stop.Milliseconds())
+	if p.state.Config.Cluster.StopBudget != budget {
+		p.configStale, p.loader.stale = true, true
+	}
 	if known := p.e.db.AllKnow(registry.SecretsVersion); known != p.lineages {
 		p.lineages, p.configStale, p.loader.stale = known, true, true
 	}
@@ -429,6 +433,7 @@ func (p *planner) due() ([]input, error) {
 		}
 		if p.configStale = false; e.Config != nil {
 			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules
+			e.Config.Cluster.StopBudget = budget
 			p.noteClones(e, rules)
 			e.Who, p.membersBy = p.membersBy, ""
 			list = append(list, input{event: e})

@@ -50,7 +50,8 @@ func (fencingPlanner) Loss(tx *registry.Tx, lost failover.Place) (loss fencing.L
 			return loss, err
 		}
 		loss.Disks = loss.Disks || l.Writer == lost.Node
-		loss.Stopping = loss.Stopping || slices.ContainsFunc(l.Strays, func(x failover.Stray) bool { return x.Node == lost.Node && x.Until != 0 })
+		stopsCleanly := func(x failover.Stray) bool { return x.Node == lost.Node && x.Until != 0 && !x.Outside }
+		loss.Stopping = loss.Stopping || slices.ContainsFunc(l.Strays, stopsCleanly)
 	}
 	return loss, nil
 }

@@ -164,6 +164,10 @@ func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 		if l.Failure != "" {
 			m.Failure = &query.LastFailure{Cause: l.Failure, Time: clock.at(l.FailedAt), Node: l.FailedOn}
 		}
+		var err error
+		if m.Stop, err = stopOf(tx, id, l); err != nil {
+			return nil, err
+		}
 		d.Members = append(d.Members, m)
 	}
 	slices.SortFunc(d.Members, func(a, b query.Member) int { return cmp.Compare(a.Name, b.Name) })

@@ -42,7 +42,11 @@ func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list [
 		})
 		if ev.Kind == failover.EventNodeDown && !stopped {
 			ev.Expired = true
-			if ev.Writes, err = p.writes(tx, failover.Place{Node: ev.Node, Incarnation: ev.Incarnation}); err != nil {
+			at := failover.Place{Node: ev.Node, Incarnation: ev.Incarnation}
+			if ev.Writes, err = p.writes(tx, at); err != nil {
+				return err
+			}
+			if ev.FencesItself, err = fencesItself(tx, at); err != nil {
 				return err
 			}
 		}
@@ -82,15 +86,20 @@ func (p *planner) disks() (list []*read) {
 	return list
 }
 
-// writesAmong is like writes, for a part of the result of disks.
-func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*read) ([]string, error) {
+// fencesItself reports whether an incarnation has said that it resets its machine if a stop is late.
+func fencesItself(tx *registry.Tx, at failover.Place) (bool, error) {
 	data, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return nil, err
+		return false, err
 	}
 	var r detect.Report
-	if json.Unmarshal(data, &r) == nil && r.Incarnation == at.Incarnation && !r.Unfenced {
-		return nil, nil
+	return json.Unmarshal(data, &r) == nil && r.Incarnation == at.Incarnation && !r.Unfenced, nil
+}
+
+// writesAmong is like writes, for a part of the result of disks.
+func (p *planner) writesAmong(tx *registry.Tx, at failover.Place, candidates []*read) ([]string, error) {
+	if fenced, err := fencesItself(tx, at); err != nil || fenced {
+		return nil, err
 	}
 	var disks []string
 	for _, o := range candidates {

@@ -29,6 +29,7 @@ type Member struct {
 	Decided time.Time    `json:"decided,omitzero"`  // time of its last action
 	Blocked string       `json:"blocked,omitempty"` // why it cannot be stopped
 	Failure *LastFailure `json:"failure,omitempty"`
+	Stop    *Stop        `json:"stop,omitempty"`
 
 	// Maintenance is InResource, InGroup or InCluster if the resource is in maintenance mode.
 	Maintenance string `json:"maintenance,omitempty"`
@@ -56,4 +57,11 @@ type LastFailure struct {
 type Down struct {
 	Since time.Time `json:"since,omitzero"` // zero if it is unknown
 	Cause string    `json:"cause"`
+}
+
+// Stop says how a resource is stopped.
+type Stop struct {
+	WorkOutside bool   `json:"workOutside"` // its work outlives its processes
+	Reason      string `json:"reason"`
+	Wait        uint32 `json:"takeoverWaitMilliseconds"` // after the lease of a lost node
 }

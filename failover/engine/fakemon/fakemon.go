@@ -254,6 +254,14 @@ func (m *Monitor) Lease(incarnation uint64, until int64) {
 	})
 }
 
+// Report emits an event that no command causes.
+func (m *Monitor) Report(e resmon.Event) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	e.Number = m.runs[e.Resource]
+	m.emit(e)
+}
+
 // Say reports a new StatusInformation for a running resource.
 func (m *Monitor) Say(resource string, information uint64) {
 	m.mu.Lock()

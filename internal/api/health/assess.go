@@ -50,6 +50,7 @@ func Assess(s Snapshot) Report {
 		a.judgeChecks()
 		a.judgeGroups()
 		a.judgeResourceReports()
+		a.judgeOverlaps()
 		a.judgeMaintenance()
 		a.judgeAgents()
 		a.judgeDNS()

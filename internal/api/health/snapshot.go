@@ -132,6 +132,8 @@ type Resource struct {
 
 	Blocked string  // why it cannot be stopped
 	Strays  []Stray // copies that keep it from starting
+
+	Overlap *Overlap // within OverlapWindow, or nil
 }
 
 // RestartWindow is the period for Resource.Restarts.

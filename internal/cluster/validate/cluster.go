@@ -115,7 +115,7 @@ func checkFencing(f *Facts, out *findings) string {
 		case len(n.FenceDevices) == 0:
 			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml and reload clusd, or add a fencing device for it.",
 				"%s is unfenced. If it hangs, its shared disks and groups with WaitForPowerOff do not fail over, "+
-					"and its other resources may run twice.", n.Name)
+					"and its other resources may run twice. So may a resource whose stop outlasts the wait of a takeover.", n.Name)
 		}
 		if b.NoCgroups {
 			out.warn(n.Name, "Run clusd as a systemd service on a machine with cgroup v2.",

@@ -42,6 +42,8 @@ type Member struct {
 	Blocked     string   `json:"cannotStop,omitempty"`
 	Maintenance string   `json:"maintenance,omitempty"` // whose mode applies: resource, group or cluster
 	Failure     *Failure `json:"lastFailure,omitempty"`
+
+	Stop *query.Stop `json:"stop,omitempty"`
 }
 
 // Failure is the last failure of a resource.
@@ -107,6 +109,7 @@ func Explain(group string, answer *client.Answer, detail *query.Detail, node fun
 
 func newMember(from *query.Member, answer *client.Answer, node func(uint32) string) Member {
 	m := Member{Name: from.Name, ID: from.ID, Since: MachineTime(from.Since), Blocked: from.Blocked, Maintenance: from.Maintenance}
+	m.Stop = from.Stop
 	if from.State != 0 {
 		m.State = client.Resources.StateName(from.State)
 	}

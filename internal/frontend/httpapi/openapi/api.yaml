@@ -1336,6 +1336,13 @@ components:
         cannotStop: {type: string}
         maintenance: {type: string, enum: [resource, group, cluster]}
         lastFailure: {$ref: '#/components/schemas/Failure'}
+        stop:
+          type: object
+          required: [workOutside, reason, takeoverWaitMilliseconds]
+          properties:
+            workOutside: {type: boolean, description: 'Its work outlives its processes, so its stop must succeed'}
+            reason: {type: string}
+            takeoverWaitMilliseconds: {type: integer, description: After the lease of a lost node}
     Failure:
       type: object
       required: [cause]
