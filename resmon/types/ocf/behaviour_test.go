@@ -135,7 +135,7 @@ func TestBehaviour(t *testing.T) {
 	// A degraded resource is alive, and its status says so.
 	for _, code := range []string{"190", "191"} {
 		tell("monitor", code)
-		if e, _ := n.AwaitTrouble(types.InDanger, "degraded"); !strings.Contains(e.Text, "degraded") || e.StatusInformation != 0 {
+		if e, _ := n.AwaitTrouble(types.InDanger, "agent"); !strings.Contains(e.Text, "degraded") || e.StatusInformation != 0 {
 			t.Errorf("%s: %+v", code, e) // bit 2 would cause a restart
 		}
 		untell("monitor")

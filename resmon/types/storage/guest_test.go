@@ -236,7 +236,7 @@ func TestMachine(t *testing.T) {
 	n.Run(resmon.Configure, r, resmon.Configured)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "echo 'paused (I/O error)' >%s", filepath.Join(filepath.Dir(calls), "state"))
-	if e, _ := n.AwaitTrouble(types.CannotServe, "its disk cannot be written"); !strings.Contains(e.Text, "make room") {
+	if e, _ := n.AwaitTrouble(types.CannotServe, "guest"); !strings.Contains(e.Text, "make room") {
 		t.Errorf("%+v", e)
 	}
 	shell(t, "echo 'crashed (panicked)' >%s", filepath.Join(filepath.Dir(calls), "state"))

@@ -353,7 +353,7 @@ func TestFileShare(t *testing.T) {
 	n.Run(resmon.Online, server, resmon.Onlined)
 	shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
 	replace(t, "/usr/sbin/smbd", n.Dir+"/new")
-	if _, trouble := n.AwaitTrouble(types.InDanger, "upgraded"); trouble.Advice != `clusctl resource restart 'File Server'` {
+	if _, trouble := n.AwaitTrouble(types.InDanger, "upgrade"); trouble.Advice != `clusctl resource restart 'File Server'` {
 		t.Errorf("%+v", trouble)
 	}
 	n.Run(resmon.Offline, server, resmon.Stopped)

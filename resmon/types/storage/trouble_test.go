@@ -14,9 +14,9 @@ import (
 )
 
 // followAdvice waits for a trouble, runs the command that it names, and waits for its end.
-func followAdvice(n *typetest.Node, part string) {
+func followAdvice(n *typetest.Node, subject string) {
 	n.T.Helper()
-	_, trouble := n.AwaitTrouble(types.CannotServe, part)
+	_, trouble := n.AwaitTrouble(types.CannotServe, subject)
 	_, command, _ := strings.Cut(trouble.Advice, "on n1, run: ")
 	shell(n.T, "%s", command)
 	n.AwaitNoTrouble()
@@ -31,11 +31,11 @@ func TestGuestTroubles(t *testing.T) {
 	r.LooksAlive = 100 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "virsh -c '%s' suspend test", uri)
-	followAdvice(n, "the guest is paused")
+	followAdvice(n, "guest")
 
 	dir := filepath.Dir(calls)
 	shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
-	n.AwaitTrouble(types.CannotCheck, "virsh")
+	n.AwaitTrouble(types.CannotCheck, "tool")
 	shell(t, "cat %s/saved >%[1]s/script", dir)
 	n.AwaitNoTrouble()
 	n.Run(resmon.Check, r, resmon.Active)
@@ -50,10 +50,10 @@ func TestContainerTroubles(t *testing.T) {
 	n.Run(resmon.Online, r, resmon.Onlined)
 	conmon, program := sleeperPIDs(t)
 	shell(t, "podman pause sleeper")
-	followAdvice(n, "the container is paused")
+	followAdvice(n, "container")
 
 	shell(t, "touch %s/fails", dir)
-	n.AwaitTrouble(types.CannotCheck, "podman")
+	n.AwaitTrouble(types.CannotCheck, "tool")
 	if !lives(program) {
 		t.Error("the container was killed")
 	}
@@ -74,7 +74,7 @@ func TestDiskFull(t *testing.T) {
 		t.Errorf("an empty disk has %+v", e.Facts.Troubles)
 	}
 	shell(t, "! cat /dev/zero >%s/large", point)
-	n.AwaitTrouble(types.InDanger, "is full")
+	n.AwaitTrouble(types.InDanger, "space")
 	shell(t, "rm %s/large", point)
 	n.AwaitNoTrouble()
 	n.Run(resmon.Check, r, resmon.Active)
@@ -103,7 +103,9 @@ func TestContainerVolumes(t *testing.T) {
 		n.Run(end, r, resmon.Stopped)
 		want("an empty volume", 0)
 	}
-	n.AwaitTrouble(types.InDanger, "its files in /data are on no disk")
+	if _, trouble := n.AwaitTrouble(types.InDanger, "volumes"); !strings.Contains(trouble.Advice, "--tmpfs=/data ") {
+		t.Errorf("%+v", trouble)
+	}
 
 	n.Run(resmon.Online, r, resmon.Onlined)
 	write()

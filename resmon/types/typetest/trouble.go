@@ -1,8 +1,6 @@
 package typetest
 
 import (
-	"strings"
-
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -14,18 +12,13 @@ func (n *Node) nextStatus(what string) resmon.Event {
 	return n.Wait(what, func(e resmon.Event) bool { return e.Kind == resmon.StatusText })
 }
 
-// AwaitTrouble waits until a resource has a trouble of the given kind whose text contains part.
-func (n *Node) AwaitTrouble(kind types.TroubleKind, part string) (resmon.Event, types.Trouble) {
+// AwaitTrouble waits until a resource has a trouble of the given kind for a subject.
+func (n *Node) AwaitTrouble(kind types.TroubleKind, subject string) (resmon.Event, types.Trouble) {
 	n.T.Helper()
 	for {
-		e := n.nextStatus("the trouble " + part)
-		if e.Facts == nil {
-			continue
-		}
-		for _, t := range e.Facts.Troubles {
-			if t.Kind == kind && strings.Contains(t.Text, part) {
-				return e, t
-			}
+		e := n.nextStatus("the trouble of the " + subject)
+		if e.Facts != nil && e.Facts.Troubles[subject].Kind == kind {
+			return e, e.Facts.Troubles[subject]
 		}
 	}
 }
