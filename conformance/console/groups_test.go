@@ -3,6 +3,8 @@
 package console
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"clusd/conformance/nodes"
@@ -31,7 +33,12 @@ func (s *session) fillForms(t *testing.T) {
 }
 
 func (s *session) actOnSeveral(t *testing.T) {
-	broken := application("Broken service", "/no/such/program")
+	// The forecast would know of a missing program. Only a start finds that this one cannot run.
+	program := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(program, []byte("\x7fELF"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	broken := application("Broken service", program)
 	broken.Properties = append(broken.Properties, "RestartAction=0")
 	s.c.Group(t, "Broken", broken)
 	for _, name := range []string{"Mail", "Ledger"} {
