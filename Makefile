@@ -155,7 +155,7 @@ smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and N
 conformance: build deps ## list the methods, run the conformance suite and regenerate docs/reference/conformance.md
 	bin/clusd coverage
 	UPDATE=1 $(SUITE_TEST) -run '^TestSuite$$' ./conformance/resources
-mutants fuzz-rpc soak test-vm bench bench-failover bench-postgresql bench-console: TAGS := long
+mutants fuzz-rpc soak twin test-vm bench bench-failover bench-postgresql bench-console: TAGS := long
 mutants: build deps ## inject bugs into the server, and list the conformance case that detects each
 	MUTANTS=all $(SUITE_TEST) -v -run '^TestMutants$$' ./conformance/resources
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m)
@@ -163,6 +163,8 @@ fuzz-rpc: build ## call every method on three nodes with random arguments for TI
 soak: build deps witness-tools newest-postgresql pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
 	SOAK=$(or $(FOR),1) $(SUITE_TEST) -v -p 1 -parallel 2 -timeout 24h -skip '^TestGuests$$' $(PKG) 2>&1 | tee .cache/soak.log | \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
+twin: build deps ## compare clustered services with their twins under random chores, for FOR=1h (SEED=1, or SEQUENCE='restart; reboot nginx')
+	SOAK=$(or $(FOR),$(SOAK),1h) $(SUITE_TEST) -v -timeout 24h -run '^Test$(if $(SEQUENCE),Round,Random)$$' ./conformance/twin
 test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial and the guides in QEMU guests (CASE=Tutorial, CASE=Cluster/regexp, CASE=Replicated/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
 	$(MAKE) package ARCH=amd64 FORMATS=deb
@@ -233,4 +235,4 @@ help: ## print this list
 
 .PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
 	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
-	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm unit vet vuln witness-tools
+	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm twin unit vet vuln witness-tools

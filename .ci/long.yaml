@@ -22,6 +22,7 @@
 - {name: resources, run: make long-part, packages: [./conformance/resources/...]}
 - {name: setup, run: make long-part, packages: [./conformance/setup]}
 - {name: systemd, run: make long-part, packages: [./conformance/systemd]}
+- {name: twin-random, run: make long-part, packages: [./conformance/twin], tests: ^TestRandom$}
 - {name: clients, run: make long-part, packages: [./conformance/clients]}
 - {name: databases-random-postgresql, run: make long-part, packages: [./conformance/databases], tests: ^TestRandom$/^pgsql}
 - {name: databases-random, run: make long-part, packages: [./conformance/databases], tests: ^TestRandom$}

@@ -1,0 +1,14 @@
+//go:build system || long
+
+package twin
+
+import (
+	"cmp"
+	"os"
+	"testing"
+)
+
+// TestRound does a few quick chores, or those of SEQUENCE.
+func TestRound(t *testing.T) {
+	playRound(t, cmp.Or(os.Getenv("SEQUENCE"), "restart; wrong-unit; reinstall-nginx; enable"))
+}
