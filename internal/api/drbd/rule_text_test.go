@@ -40,6 +40,20 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
+func TestAwaitsConnection(t *testing.T) {
+	for given, want := range map[string]bool{
+		"unproven/current attached hears-current": true,
+		"unproven/current attached":               false, // the peer does not run
+		"attached refused hears-current":          false,
+		"behind/lost attached hears-current":      false,
+		"current/behind attached hears-current":   false, // it waits for nothing
+	} {
+		if d := situation(given); AwaitsConnection(d.record, d.Facts) != want {
+			t.Errorf("%s: want %t", given, want)
+		}
+	}
+}
+
 // FuzzDescribe checks that only a promotable copy is called usable, and that a wait has a reason.
 func FuzzDescribe(f *testing.F) {
 	words, standings := slices.Sorted(maps.Keys(traits)), []Standing{Unknown, Current, Unproven, Behind, Lost}

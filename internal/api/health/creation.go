@@ -28,10 +28,10 @@ func (a *assessment) noteCreations() {
 	}
 	for i := range a.Disks {
 		d := &a.Disks[i]
-		faulty := func(c DiskCopy) bool {
-			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.runs() && c.Report.State == drbd.Broken
+		reportable := func(c DiskCopy) bool {
+			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.runs() && (c.Report.State == drbd.Broken || c.Report.State == drbd.Resyncing)
 		}
-		if d.New && d.Missing == nil && !slices.ContainsFunc(d.Copies, faulty) {
+		if d.New && d.Missing == nil && !slices.ContainsFunc(d.Copies, reportable) {
 			a.noteCreation(d.object(), "disk", "", false)
 		}
 	}

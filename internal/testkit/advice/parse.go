@@ -14,7 +14,7 @@ import (
 
 // prose has the words that follow the name of a command in a sentence. Any other word in the place
 // of a subcommand is a mistake.
-var prose = strings.Fields(`a and as at does for has in is of on only or shows that the there to when with without`)
+var prose = strings.Fields(`a and as at can does for has in is lacks of on only or shows that the there to when with without`)
 
 var lowerCase = regexp.MustCompile(`^[a-z][a-z-]*$`)
 
