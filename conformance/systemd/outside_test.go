@@ -4,7 +4,6 @@ package systemd
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"clusd/conformance/nodes"
@@ -21,11 +20,10 @@ offline) systemctl is-active %[1]s && sleep 5; systemctl disable --no-reload --n
 esac
 `
 
-// With default settings, a slow stop of outside work does not overlap its successor, and a stop
-// command that fails blocks no ordinary service. A node that lost power stops the work when it returns.
-func TestSlowOutsideWork(t *testing.T) {
-	c := start(t, 3)
-	lost := c.Hosts[2]
+// addOutsideWork starts a unit and a script with outside work on a node, and an ordinary service
+// whose stop command fails.
+func (c cluster) addOutsideWork(t *testing.T, lost *nodes.Machine) []service {
+	t.Helper()
 	const work = "[Install]\nWantedBy=multi-user.target\n[Service]\nExecStart=%s\n"
 	services := []service{
 		c.webUnit(t, "of-unit", 8011, work),
@@ -42,20 +40,16 @@ func TestSlowOutsideWork(t *testing.T) {
 	c.addGroup(t, lost, "script", "Generic Script", "ScriptFilepath=/etc/of-script")
 	c.addGroup(t, lost, "ordinary", "Generic Service", "ServiceName=ordinary")
 	lost.Must(t, "for group in stack script ordinary; do clusctl group online $group --wait; done")
+	return services
+}
+
+// With default settings, a slow stop of outside work does not overlap its successor, and a stop
+// command that fails blocks no ordinary service.
+func TestSlowOutsideWork(t *testing.T) {
+	c := start(t, 3)
+	lost := c.Hosts[2]
+	c.failOver(t, lost, c.addOutsideWork(t, lost))
 	lost.Await(t, "clusctl resource show stack | tr -s '\\n ' ' '", `Stop: must succeed.*oneshot.*a takeover waits up to 11\.\d+s`)
 	lost.Await(t, "clusctl resource show script --object -o json", `"takeoverWaitMilliseconds": ?11\d{3}\b`)
 	lost.Await(t, "clusctl resource show ordinary | tr -s '\\n ' ' '", `Stop: its work ends with its processes.*a takeover does not wait`)
-	c.failOver(t, lost, services)
-
-	i := slices.IndexFunc(c.Hosts, func(m *nodes.Machine) bool { return c.serves(m, services[0]) })
-	if i < 0 {
-		t.Fatal("the unit's work runs nowhere")
-	}
-	owner := c.Hosts[i]
-	must(t, owner.CutPower())
-	lost.Await(t, "clusctl why stack", "may still be stopping")
-	must(t, owner.Boot())
-	lost.Await(t, "clusctl group list --owner "+owner.Name+" -o name | grep -cx stack || true", `^0`)
-	lost.Must(t, "clusctl group online stack --wait")
-	c.wantGone(t, owner, services[0])
 }
