@@ -121,7 +121,7 @@ linters:
         failover-core:
           files: ["**/failover/*.go", "!$test"]
           list-mode: strict
-          allow: [cmp, errors, fmt, maps, slices, strconv, strings, time, clusd/internal/api]
+          allow: [cmp, errors, fmt, hash/crc32, maps, slices, strconv, strings, time, clusd/internal/api]
         engine:
           files: ["**/failover/*/**"]
           list-mode: lax

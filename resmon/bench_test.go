@@ -50,7 +50,7 @@ func BenchmarkThousandApplications(b *testing.B) {
 			on++
 			host = e.Host
 		case StatusText, Progress, Opened, Published, Halting, Halted, Suspended, Resumed: // it rehearses stopping
-		case OpenFailed, OnlineFailed, Stopped, NotStopped, Closed, Active, Configured, Failed, Failing, HostLost, FoundLeft, Guardian:
+		case OpenFailed, OnlineFailed, Stopped, NotStopped, Closed, Active, Configured, Failed, Failing, HostLost, FoundLeft, Guardian, StoppedLate:
 			b.Fatalf("%+v", e)
 		}
 	}

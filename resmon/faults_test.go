@@ -99,7 +99,7 @@ func (c *chaos) take(e Event) {
 		c.halts = true
 	case Halted, Guardian:
 		c.halts = false
-	case Opened, OpenFailed, Active, Configured, Failing, Progress, StatusText, HostLost, FoundLeft, Published, Suspended, Resumed:
+	case Opened, OpenFailed, Active, Configured, Failing, Progress, StatusText, HostLost, FoundLeft, Published, Suspended, Resumed, StoppedLate:
 	}
 }
 

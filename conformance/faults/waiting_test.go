@@ -32,7 +32,7 @@ func awaitWait(t *testing.T, n *nodes.Node, reason string) (command string) {
 		out, failed := n.Clusd("", "status", "--output", "json")
 		var s struct{ Waiting controlsock.Wait }
 		if failed == nil || json.NewDecoder(strings.NewReader(out)).Decode(&s) != nil || !strings.Contains(s.Waiting.Reason, reason) {
-			return fmt.Errorf("%s does not wait because of %q: %s, %v", n, reason, out, failed)
+			return fmt.Errorf("%s does not wait because of %q (status has failed: %t): %s", n, reason, failed != nil, out)
 		}
 		command = s.Waiting.Command
 		return nil

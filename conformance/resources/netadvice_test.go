@@ -16,11 +16,11 @@ import (
 
 // followNetworkAdvice waits until the status has advice that matches a pattern. It runs the command
 // in the pattern's first group in a shell, with the clients' address as ROUTER.
-func followNetworkAdvice(t *testing.T, n *nodes.Node, pattern string) (status string) {
+func followNetworkAdvice(t *testing.T, n *nodes.Node, pattern string) {
 	t.Helper()
 	var found []string
 	nodes.Wait(t, func() error {
-		status, _ = clusctlLine(n, "status")
+		status, _ := clusctlLine(n, "status")
 		if found = regexp.MustCompile(pattern).FindStringSubmatch(status); found == nil {
 			return fmt.Errorf("the status does not match %s: %s", pattern, status)
 		}
@@ -33,7 +33,6 @@ func followNetworkAdvice(t *testing.T, n *nodes.Node, pattern string) (status st
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", line, err, out)
 	}
-	return status
 }
 
 // A network whose addresses were removed is a problem until it gets the Role 0.

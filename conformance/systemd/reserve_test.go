@@ -10,22 +10,22 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// awaitReserved waits until systemd knows that a unit is reserved, or that it is not.
-func awaitReserved(t *testing.T, m *nodes.Machine, unit string, want bool) {
+// awaitReserved waits until systemd knows that the unit web is reserved, or that it is not.
+func awaitReserved(t *testing.T, m *nodes.Machine, want bool) {
 	t.Helper()
 	count := "0"
 	if want {
 		count = "1"
 	}
-	m.Await(t, "systemctl show -p DropInPaths "+unit+" | grep -c clusd-owner || true", "(?m)^"+count+"$")
+	m.Await(t, "systemctl show -p DropInPaths web | grep -c clusd-owner || true", "(?m)^"+count+"$")
 }
 
-// wantRestart restarts a unit by hand, which must succeed, and checks the state that follows.
-func wantRestart(t *testing.T, m *nodes.Machine, unit, want string) {
+// wantRestart restarts the unit web by hand, which must succeed, and checks the state that follows.
+func wantRestart(t *testing.T, m *nodes.Machine, want string) {
 	t.Helper()
-	got := m.Must(t, "systemctl reset-failed; systemctl restart "+unit+"; systemctl show --value -p ActiveState "+unit)
+	got := m.Must(t, "systemctl reset-failed; systemctl restart web; systemctl show --value -p ActiveState web")
 	if strings.TrimSpace(got) != want {
-		t.Fatalf("after a restart on %s, %s is %s, want %s", m.Name, unit, got, want)
+		t.Fatalf("after a restart on %s, web is %s, want %s", m.Name, got, want)
 	}
 }
 
@@ -37,19 +37,19 @@ func TestOnlyOwnerStartsUnit(t *testing.T) {
 	c.addGroup(t, owner, "web", "Generic Service", "ServiceName=web")
 	owner.Must(t, "clusctl group online web --wait")
 	for _, m := range c.Hosts {
-		awaitReserved(t, m, "web", true)
+		awaitReserved(t, m, true)
 	}
-	wantRestart(t, owner, "web", "active")
-	wantRestart(t, standby, "web", "inactive")
+	wantRestart(t, owner, "active")
+	wantRestart(t, standby, "inactive")
 
 	// In maintenance mode it can be started by hand on its owner, even if it is offline.
 	owner.Must(t, "clusctl group offline web --wait --yes")
-	wantRestart(t, owner, "web", "inactive")
+	wantRestart(t, owner, "inactive")
 	owner.Must(t, "clusctl group maintenance web on")
 	owner.Await(t, "systemctl start web; systemctl is-active web", `(?m)^active`)
-	wantRestart(t, standby, "web", "inactive")
+	wantRestart(t, standby, "inactive")
 	owner.Must(t, "clusctl group online web --wait; clusctl group maintenance web off")
-	wantRestart(t, owner, "web", "active")
+	wantRestart(t, owner, "active")
 
 	// An enabled unit does not start at boot, and the command in its drop-in works without clusd.
 	standby.Must(t, "systemctl enable web; systemctl disable clusd; sync")
@@ -58,15 +58,15 @@ func TestOnlyOwnerStartsUnit(t *testing.T) {
 	standby.Await(t, "systemctl status web || true", "ConditionPathExists=.* was not met")
 	c.wantGone(t, standby, s)
 	standby.Must(t, regexp.MustCompile(`clusd [a-z-]+\n`).FindString(standby.Must(t, "systemctl cat web | grep emergency; echo")))
-	wantRestart(t, standby, "web", "active")
+	wantRestart(t, standby, "active")
 	standby.Must(t, "systemctl stop web; systemctl start clusd")
-	awaitReserved(t, standby, "web", true)
+	awaitReserved(t, standby, true)
 
 	owner.Await(t, "clusctl node list", `NODE3\s+Up`)
 	owner.Must(t, "clusctl resource owners web NODE1 NODE3")
-	awaitReserved(t, other, "web", false)
+	awaitReserved(t, other, false)
 	owner.Must(t, "clusd evict NODE3")
-	awaitReserved(t, standby, "web", false)
+	awaitReserved(t, standby, false)
 	owner.Must(t, "clusctl group offline web --wait --yes; clusctl resource set web ServiceName=next")
 	owner.Await(t, "systemctl start web; systemctl is-active web", `(?m)^active`)
 	owner.Must(t, "test -e /etc/systemd/system/next.service.d/zzz-clusd-owner.conf; clusctl resource delete web --yes")

@@ -144,8 +144,9 @@ func (s *Session) ObserveDrain(node Named) (Progress, error) {
 	return newProgress(r, reason.Why.Node(node.Name)), err
 }
 
-func (s *Session) drainReport(node Named) (r progress.Report, err error) {
-	err = s.read(func(tx *registry.Tx) error {
+func (s *Session) drainReport(node Named) (progress.Report, error) {
+	var r progress.Report
+	err := s.read(func(tx *registry.Tx) error {
 		n, err := s.node(tx, node.Object)
 		if err != nil {
 			return err

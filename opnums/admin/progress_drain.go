@@ -78,8 +78,9 @@ func (d *DrainObserver) addMoved() error {
 // groupSource reads the facts about all groups from the database. It is a progress.GroupSource.
 type groupSource struct{ *Session }
 
-func (s groupSource) Groups() (list []progress.Group, err error) {
-	err = s.read(func(tx *registry.Tx) error {
+func (s groupSource) Groups() ([]progress.Group, error) {
+	var list []progress.Group
+	err := s.read(func(tx *registry.Tx) error {
 		groups, err := s.catalog(tx, schema.ClassGroup)
 		if err != nil {
 			return err

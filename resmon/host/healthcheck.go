@@ -182,7 +182,7 @@ func (c *checker) awaitKilled(ended <-chan error) {
 		case <-ended:
 			return
 		case <-time.After(healthcheck.Timeout):
-			c.judge(began, time.Time{}, healthcheck.ErrTimeout)
+			_ = c.judge(began, time.Time{}, healthcheck.ErrTimeout) // the wait replaces the pause
 		}
 	}
 }

@@ -109,9 +109,9 @@ func (c *checked) restart() {
 }
 
 // after lets time pass. The resource must then be "well", "failed", or have that kind of trouble.
-func (c *checked) after(seconds time.Duration, want string) (text string) {
+func (c *checked) after(seconds int, want string) (text string) {
 	c.t.Helper()
-	time.Sleep(seconds * time.Second)
+	time.Sleep(time.Duration(seconds) * time.Second)
 	synctest.Wait()
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()

@@ -15,7 +15,8 @@ func Generic() []Kind {
 		}})},
 		{Code: service{}, Info: WithHealthCheck(Info{Name: genericService, Check: checkService, Properties: []Property{
 			Must("ServiceName"), Text("StartupParameters"), YesNo("UseNetworkName"),
-			{Name: AllowSuspend, Format: DWORD, Default: suspendIfSafe, Max: suspendIfSafe}, workProperty,
+			{Name: AllowSuspend, Format: DWORD, Default: suspendIfSafe, Max: suspendIfSafe},
+			workProperty,
 		}})},
 		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath"), YesNo(AllowSuspend), workProperty}}},
 	}

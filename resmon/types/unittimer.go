@@ -97,9 +97,9 @@ func (t *timer) Terminate(ctx context.Context) error {
 
 func (t *timer) Active(ctx context.Context) (active bool, err error) {
 	err = t.eachUnit(ctx, func(u *unit) error {
-		runs, err := u.Active(ctx)
+		runs, failed := u.Active(ctx)
 		active = active || runs
-		return err
+		return failed
 	})
 	return active, err
 }

@@ -59,7 +59,7 @@ func TestDatabaseIsBeingCreated(t *testing.T) {
 }
 
 func TestDiskIsBeingCreated(t *testing.T) {
-	for state, well := range map[drbd.State]bool{drbd.Waiting: true, drbd.Broken: false, drbd.Resyncing: false} {
+	for state, well := range map[drbd.State]bool{drbd.Waiting: true, drbd.Broken: false, drbd.Resyncing: false} { //nolint:exhaustive // the others are past the creation
 		s := disk(&drbd.Report{State: drbd.Waiting}, &drbd.Report{State: state})
 		s.Disks[0].New = true
 		s.stop("DB", "Offline")

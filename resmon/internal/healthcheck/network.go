@@ -54,7 +54,7 @@ func Get(ctx context.Context, url string) error {
 	if err != nil {
 		return explain(ctx, err)
 	}
-	defer response.Body.Close()                           //nolint:errcheck // only read
+	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the server logs no lost client
 	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusBadRequest {
 		return fmt.Errorf("HTTP status %d", response.StatusCode)
@@ -75,7 +75,7 @@ func (p *Port) Connect(ctx context.Context, address string) error {
 	if err != nil {
 		return explain(ctx, err)
 	}
-	defer conn.Close() //nolint:errcheck // nothing is written
+	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	_ = conn.(*net.TCPConn).CloseWrite() // the server may have closed it already
 	_, _ = conn.Read(make([]byte, 1))    // data, the end and a reset are all reactions

@@ -29,8 +29,13 @@ func TestUnitRoutine(t *testing.T) {
 			name  string
 			check func(routine)
 		}{
-			{"permit", routine.permit}, {"loan", routine.loan}, {"companions", routine.companions}, {"slips", routine.slips},
-			{"silence", routine.silence}, {"wish", routine.wish}, {"timer", routine.timer},
+			{"permit", routine.permit},
+			{"loan", routine.loan},
+			{"companions", routine.companions},
+			{"slips", routine.slips},
+			{"silence", routine.silence},
+			{"wish", routine.wish},
+			{"timer", routine.timer},
 		} {
 			t.Run(c.name, func(t *testing.T) { c.check(newRoutine(t)) })
 		}

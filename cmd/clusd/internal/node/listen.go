@@ -71,7 +71,7 @@ func (a *missingAddressError) worthWaiting() bool {
 
 func (a *missingAddressError) asWait() controlsock.Wait {
 	return controlsock.Wait{
-		Reason:  a.Addr.String() + " is not an address of this machine",
+		Reason:  a.String() + " is not an address of this machine",
 		Advice:  "it continues when an adapter has it; or set node.address in clusd.yaml to one that ip addr shows, and run systemctl restart clusd",
 		Command: "systemctl restart clusd",
 	}
