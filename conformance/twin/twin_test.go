@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestRound does a few quick chores, or those of SEQUENCE.
+// TestRound does a few chores of each kind, or those of SEQUENCE.
 func TestRound(t *testing.T) {
-	playRound(t, cmp.Or(os.Getenv("SEQUENCE"), "restart; wrong-unit; reinstall-nginx; enable"))
+	playRound(t, cmp.Or(os.Getenv("SEQUENCE"), "restart; wrong-unit; reinstall-nginx; enable; power-cut restarting"))
 }

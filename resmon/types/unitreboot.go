@@ -20,9 +20,10 @@ import (
 // restarters are the units that start containers and guests at boot.
 var restarters = []string{"docker.service", "containerd.service", "podman-restart.service", "libvirtd.service", "libvirt-guests.service"}
 
-// diedWithWork reports whether the machine went down while the unit had outside work.
+// diedWithWork reports whether the machine went down while the unit had outside work. A queued
+// start changes nothing: an enabled unit has one during the boot, while it waits for Docker.
 func (p unitProperties) diedWithWork() bool {
-	return p.idle() && p.bootRecord().exists() && !exists(verdictFile(p)) && len(p.stopCommands()) > 0
+	return p.is("ActiveState", "inactive", "failed") && p.bootRecord().exists() && !exists(verdictFile(p)) && len(p.stopCommands()) > 0
 }
 
 // owesStop reports whether the stop commands of an earlier boot are due now. While Docker is off,
