@@ -72,6 +72,11 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 			return errors.Join(halt(conn, p, nil), u.stopAfterReboot(ctx, conn, p))
 		}
 		record := u.beginStop(p)
+		// A failed start proves nothing after a failed stop, as in a restart with a wrong Compose file.
+		if record != nil && !record.MustSucceed && p.idle() && u.work(p).Outside && p.dockerContainer(ctx) != "" {
+			record.MustSucceed = true
+			record.save()
+		}
 		if err = halt(conn, p, record); err == nil && record != nil {
 			err = u.completeStop(ctx, conn, record)
 		}
