@@ -171,9 +171,25 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 	return s.workload.stopped("terminate or offline", err)
 }
 
+// poll runs a verb that checks the resource. While the resource's processes run, a script that is
+// missing or not executable is a finding and no failure, because a deployment can leave it so.
+func (s *scriptInstance) poll(ctx context.Context, verb string) error {
+	path := s.resource.Properties.Text("ScriptFilepath")
+	var trouble Trouble
+	err := s.run(ctx, verb)
+	if unusable := unix.Access(path, unix.X_OK); err != nil && unusable != nil {
+		if empty, unknown := s.env.Scope().Empty(); unknown == nil && !empty {
+			err = nil
+			trouble = Trouble{Kind: CannotCheck, Text: "cannot run " + path + ": " + unusable.Error(), Advice: "restore the script on that node, and make it executable"}
+		}
+	}
+	SetTrouble(s.env, "script", trouble)
+	return err
+}
+
 // LooksAlive turns its polls off if the script does not implement the verb.
 func (s *scriptInstance) LooksAlive(ctx context.Context) error {
-	err := s.run(ctx, "looksalive")
+	err := s.poll(ctx, "looksalive")
 	if errors.Is(err, errUnknownVerb) {
 		s.env.PollLooksAlive(false)
 		return nil
@@ -183,7 +199,7 @@ func (s *scriptInstance) LooksAlive(ctx context.Context) error {
 
 // IsAlive also records an external workload.
 func (s *scriptInstance) IsAlive(ctx context.Context) error {
-	return s.workload.check(func() error { return s.run(ctx, "isalive") })
+	return s.workload.check(func() error { return s.poll(ctx, "isalive") })
 }
 
 // Active runs isalive. If the script is missing, only processes in the scope can be running. A
