@@ -66,8 +66,8 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 			return err
 		}
 		if p.diedWithWork() {
-			if owed, err := owesStop(ctx, conn, p); err != nil || !owed {
-				return errors.Join(err, halt(conn, p, nil))
+			if owed, unknown := owesStop(ctx, conn, p); unknown != nil || !owed {
+				return errors.Join(unknown, halt(conn, p, nil))
 			}
 			return errors.Join(halt(conn, p, nil), u.stopAfterReboot(ctx, conn, p))
 		}
