@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func (n *node) routine(r Resource) uint64 {
@@ -80,4 +81,33 @@ func TestPendingProperties(t *testing.T) {
 	awaitPending("CurrentDirectory")
 	n.run(Offline, changed, Stopped)
 	awaitPending()
+}
+
+// A script that cannot be run is trouble and no failure, wherever its work is.
+func TestScriptCannotRun(t *testing.T) {
+	for name, verbs := range map[string]string{
+		"daemon":  `online) sleep 1000 >/dev/null 2>&1 & touch on;; offline) rm on;; isalive) test -e on;;`,
+		"outside": `online) touch on;; offline) rm on;; isalive) test -e on;;`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t, nil)
+			r := n.script(verbs)
+			r.IsAlive = 50 * time.Millisecond
+			n.run(Online, r, Onlined)
+			for _, mode := range []os.FileMode{0o600, 0o700} {
+				if err := os.Chmod(r.Properties.Text("ScriptFilepath"), mode); err != nil {
+					t.Fatal(err)
+				}
+				e := n.wait("a change of the trouble", func(e Event) bool {
+					troubled := e.Facts != nil && len(e.Facts.Troubles) > 0
+					return e.Kind == Failing || e.Kind == StatusText && troubled == (mode == 0o600)
+				})
+				if e.Kind == Failing {
+					t.Fatalf("%+v", e)
+				}
+				n.seen = nil // earlier events have no trouble either
+			}
+			n.run(Offline, r, Stopped)
+		})
+	}
 }

@@ -171,14 +171,15 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 	return s.workload.stopped("terminate or offline", err)
 }
 
-// poll runs a verb that checks the resource. While the resource's processes run, a script that is
-// missing or not executable is a finding and no failure, because a deployment can leave it so.
+// poll runs a verb that checks the resource. While the resource's processes or its outside work may
+// run, a script that is missing or not executable is a finding and no failure. A deployment can leave
+// it so.
 func (s *scriptInstance) poll(ctx context.Context, verb string) error {
 	path := s.resource.Properties.Text("ScriptFilepath")
 	var trouble Trouble
 	err := s.run(ctx, verb)
 	if unusable := unix.Access(path, unix.X_OK); err != nil && unusable != nil {
-		if empty, unknown := s.env.Scope().Empty(); unknown == nil && !empty {
+		if empty, unknown := s.env.Scope().Empty(); unknown == nil && !empty || s.workload.outside() {
 			err = nil
 			trouble = Trouble{Kind: CannotCheck, Text: "cannot run " + path + ": " + unusable.Error(), Advice: "restore the script on that node, and make it executable"}
 		}
