@@ -179,6 +179,7 @@ func (x *executor) progress(e failover.Event, ev resmon.Event, r *run) {
 func (x *executor) health(ev resmon.Event) {
 	r := x.runs[ev.Resource]
 	if r == nil {
+		x.noteLateLack(ev)
 		return
 	}
 	switch ev.Kind { //nolint:exhaustive // the others are no news

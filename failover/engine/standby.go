@@ -178,6 +178,13 @@ func (x *executor) probeEnded(ev resmon.Event) {
 	}
 }
 
+// noteLateLack takes what a probe has missed, if that arrives after the probe's result.
+func (x *executor) noteLateLack(ev resmon.Event) {
+	if ev.Kind == resmon.StatusText && ev.Facts != nil && ev.Facts.Lack != "" {
+		x.noteProbe(ev.Resource, x.lack(ev.Resource, ev.Facts.Lack))
+	}
+}
+
 // foundCopy has a second copy stopped. A copy of a resource that the cluster runs nowhere is only
 // reported: an administrator may be repairing it, or a newer resource may manage the same service.
 func (x *executor) foundCopy(id string) {
@@ -215,7 +222,7 @@ func (x *executor) lack(id, problem string) health.Obstacle {
 	if slices.ContainsFunc(x.resource(id).Providers, mayProvide) {
 		return health.Obstacle{}
 	}
-	return health.Obstacle{Problem: short(problem), Advice: "install what it needs there, or remove the node from its possible owners"}
+	return health.Obstacle{Problem: short(problem), Advice: "provide that there, or remove the node from its possible owners"}
 }
 
 // probeFailed counts a probe that could not tell whether the resource runs here.

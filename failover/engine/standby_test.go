@@ -18,6 +18,7 @@ import (
 	"clusd/failover/engine/fakemon"
 	"clusd/internal/api/health"
 	"clusd/resmon"
+	"clusd/resmon/types"
 )
 
 func (m *machine) readiness(context.Context) (map[string]health.Obstacle, error) {
@@ -169,6 +170,23 @@ func TestFailingStandbyProbe(t *testing.T) {
 		m.until(failover.GroupOnline, 2)
 		time.Sleep(4 * round)
 		if _, found := m.report(); found != "" {
+			t.Errorf("findings %q", found)
+		}
+	})
+}
+
+// What a probe misses is an obstacle until a later probe no longer does.
+func TestProbeMissesSomething(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		w.list[1].mon.Report(resmon.Event{Kind: resmon.StatusText, Resource: "r1", Facts: &types.Facts{Lack: "no device"}})
+		time.Sleep(5 * time.Second)
+		if _, found := w.list[0].report(); found != "cannot-start: resource \"r1\" could not start on NODE2: no device\n" {
+			t.Errorf("findings %q", found)
+		}
+		time.Sleep(2 * round)
+		if _, found := w.list[0].report(); found != "" {
 			t.Errorf("findings %q", found)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,6 +37,17 @@ func deviceNames(p types.Properties) []string {
 		return []string{name}
 	}
 	return p.Texts("Devices")
+}
+
+// missingDevice says which device of a resource this node does not see, or returns "". It skips
+// tags, because finding one may read every disk.
+func missingDevice(r types.Resource) string {
+	for _, name := range deviceNames(r.Properties) {
+		if _, err := os.Stat(name); filepath.IsAbs(name) && errors.Is(err, fs.ErrNotExist) {
+			return "the device " + name + " does not exist"
+		}
+	}
+	return ""
 }
 
 // devicesOf returns the paths on this node of the devices or files of a disk or a pool.

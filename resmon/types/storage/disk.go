@@ -246,6 +246,7 @@ func (d *disk) driverEnds(ctx context.Context) error {
 // Active reports whether the disk is mounted on this node, whoever mounted it.
 func (d *disk) Active(ctx context.Context) (bool, error) {
 	findMounted(ctx, d.env, d.resource)
+	types.SetLack(d.env, missingDevice(d.resource))
 	return d.hold.active(ctx)
 }
 
