@@ -209,6 +209,11 @@ func (c *checker) note(e Event, s *State) {
 		maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node && c.up[n] == e.Incarnation })
 	case EventHealth, EventTick, EventStray, EventAbsent, EventResumed:
 	}
+	// UnfencedDiskTakeover releases a disk for good, even if it later joins a group that waits.
+	maps.DeleteFunc(c.written, func(r string, _ uint32) bool {
+		config := s.Config.Resources[r]
+		return s.Config.Cluster.UnfencedDiskTakeover && config != nil && !hasWait(s.Config, config.Group)
+	})
 }
 
 // vouch records that a client brings disks online, and so asserts that no other node writes to
