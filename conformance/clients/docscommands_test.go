@@ -86,6 +86,7 @@ func checkFile(t *testing.T, file, dir, text string) {
 		return // rules for Prometheus
 	case strings.HasPrefix(text, "groups:") || strings.HasPrefix(text, "clones:") || strings.Contains(text, "\ngroups:"):
 		text = strings.ReplaceAll(text, "NODE2", "NODE1") // apply checks the nodes, and this cluster has one
+		text = strings.ReplaceAll(text, "[NODE1, NODE1]", "[NODE1]")
 		args = []string{"clusctl", "apply", "--dry-run", "-f"}
 	default:
 		text += "node: {name: NODE1, address: 127.0.0.1}\ndir: " + dir + "\n"
@@ -97,6 +98,9 @@ func checkFile(t *testing.T, file, dir, text string) {
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "bin", args[0]), append(args[1:], path)...)
 	cmd.Env = append(os.Environ(), "CLUSCTL_HOST="+demo.address+":"+demo.epm, "CLUSCTL_USER="+user, "CLUSCTL_PASSWORD="+password, "HOME="+dir)
+	for _, secret := range regexp.MustCompile(`secretEnv: (\w+)`).FindAllStringSubmatch(text, -1) {
+		cmd.Env = append(cmd.Env, secret[1]+"=Secret-1")
+	}
 	const wrongFile = 3 // clusd's exit status for a bad file; a good one fails later
 	if out, err := cmd.CombinedOutput(); err != nil && (args[0] == "clusctl" || cmd.ProcessState.ExitCode() == wrongFile) {
 		t.Errorf("%s: %v refuses\n%s: %v\n%s", file, args, text, err, out)

@@ -219,13 +219,15 @@ func awaitReady(t *testing.T, notify *net.UnixConn) (port string) {
 		t.Fatal(err)
 	}
 	said := make([]byte, 4096)
-	n, err := notify.Read(said)
-	if err != nil {
-		t.Fatalf("the node is not ready: %v", err)
-	}
-	for line := range strings.Lines(string(said[:n])) {
-		if p, ok := strings.CutPrefix(strings.TrimSpace(line), "X_CLUSD_RPC="); ok {
-			port = p
+	for port == "" { // a node that waits sends other notifications first
+		n, err := notify.Read(said)
+		if err != nil {
+			t.Fatalf("the node is not ready: %v", err)
+		}
+		for line := range strings.Lines(string(said[:n])) {
+			if p, ok := strings.CutPrefix(strings.TrimSpace(line), "X_CLUSD_RPC="); ok {
+				port = p
+			}
 		}
 	}
 	return port
