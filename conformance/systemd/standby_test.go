@@ -29,9 +29,9 @@ func TestStandbyReadiness(t *testing.T) {
 
 	owner.Await(t, "clusctl resource set Site StartupParameters=-v --dry-run 2>&1", "change of StartupParameters may wait for its next start")
 	owner.Must(t, "clusctl resource set Site StartupParameters=-v")
-	owner.Await(t, "clusctl status", `restart pending: "Site" \(the change of StartupParameters`)
+	owner.Await(t, "clusctl status -o wide", `restart pending: "Site" \(the change of StartupParameters`)
 	owner.Await(t, "clusctl node drain NODE1 --dry-run 2>&1", `"Site" would start with an earlier change of StartupParameters`)
-	advice := regexp.MustCompile(`restart pending.*run (clusctl .*)\)`).FindStringSubmatch(owner.Must(t, "clusctl status"))
+	advice := regexp.MustCompile(`restart pending.*run (clusctl .*)\)`).FindStringSubmatch(owner.Must(t, "clusctl status -o wide"))
 	owner.Must(t, advice[1])
 	owner.Await(t, "clusctl status | grep -c 'restart pending' || true", `\A0\s*\z`)
 }
