@@ -32,6 +32,6 @@ func TestStandbyReadiness(t *testing.T) {
 	owner.Await(t, "clusctl status -o wide", `restart pending: "Site" \(the change of StartupParameters`)
 	owner.Await(t, "clusctl node drain NODE1 --dry-run 2>&1", `"Site" would start with an earlier change of StartupParameters`)
 	advice := regexp.MustCompile(`restart pending.*run (clusctl .*)\)`).FindStringSubmatch(owner.Must(t, "clusctl status -o wide"))
-	owner.Must(t, advice[1])
+	owner.Must(t, advice[1]+" --yes") // answers its question, as a user at a terminal does
 	owner.Await(t, "clusctl status | grep -c 'restart pending' || true", `\A0\s*\z`)
 }
