@@ -179,10 +179,10 @@ func (c *checker) awaitKilled(ended <-chan error) {
 	for {
 		began := time.Now()
 		select {
-		case <-ended:
+		case <-ended: //nolint:errcheck // it was killed
 			return
 		case <-time.After(healthcheck.Timeout):
-			_ = c.judge(began, time.Time{}, healthcheck.ErrTimeout) // the wait replaces the pause
+			c.judge(began, time.Time{}, healthcheck.ErrTimeout)
 		}
 	}
 }
