@@ -40,7 +40,9 @@ func (s *State) endCleanStops(r string) {
 	ended := func(x Stray) bool { return x.Until != 0 && x.Until <= s.Now }
 	for i, x := range s.Live.Resources[r].Strays {
 		if ended(x) && x.Reason != "" {
-			x.StopTime, x.Until, x.Outside = 0, 0, false
+			x.StopTime = 0
+			x.Until = 0
+			x.Outside = false
 			s.editResource(r).Strays[i] = x
 		}
 	}

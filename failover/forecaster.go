@@ -124,7 +124,10 @@ func (f *Forecaster) results() (events []*Event) {
 func (f *Forecaster) result(r string, op *Op) *Event {
 	e := success(r, op)
 	if why := f.State.cannotStart(r, op.Place.Node); why != "" && op.Kind == ActionOnline {
-		e.Outcome, e.Code, e.Text, e.Retry = OutcomeFailed, CodeResourceFailed, why, RetryElsewhere
+		e.Outcome = OutcomeFailed
+		e.Code = CodeResourceFailed
+		e.Text = why
+		e.Retry = RetryElsewhere
 	}
 	return e
 }

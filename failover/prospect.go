@@ -25,7 +25,8 @@ func (s *State) setProspects(n uint32, prospects map[string]Prospect) {
 			continue
 		}
 		l := s.editClone(name)
-		if delete(l.Prospects, n); prospects[name] != "" {
+		delete(l.Prospects, n)
+		if prospects[name] != "" {
 			if l.Prospects == nil {
 				l.Prospects = map[uint32]Prospect{}
 			}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,5 +65,8 @@ func showWait(out io.Writer, format, name string, wait *controlsock.Wait) (err e
 	} else {
 		_, err = fmt.Fprintf(out, "%s: %s\n%s\n", name, v.State, wait.Advice)
 	}
-	return cmp.Or(err, exit.Errorf(exit.Access, "%s is not running while it waits", name))
+	if err != nil {
+		return err
+	}
+	return exit.Errorf(exit.Access, "%s is not running while it waits", name)
 }

@@ -54,7 +54,8 @@ func (d *DryRun) noteChanges(tx *registry.Tx, after uint64) error {
 		if err != nil {
 			return err
 		}
-		if d.pending.changed[id] = names; names != nil {
+		d.pending.changed[id] = names
+		if names != nil {
 			d.forecaster.ForgetObstacles(id)
 		}
 	}

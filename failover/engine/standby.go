@@ -59,7 +59,9 @@ func (x *executor) tickStandby() {
 	}
 	s.ticks++
 	if s.ticks >= roundTicks && s.position == len(s.round) {
-		s.ticks, s.position, s.round = 0, 0, x.resourceIDs()
+		s.ticks = 0
+		s.position = 0
+		s.round = x.resourceIDs()
 	}
 	x.probeDue()
 }

@@ -55,7 +55,9 @@ func (g *guardian) setHold(e Entry, h hold) bool {
 	if g.holds == nil {
 		g.holds = map[string]*hold{}
 	}
-	h.incarnation, h.began, h.leaseEnd = g.lease.Incarnation, Now(), g.lastUntil
+	h.incarnation = g.lease.Incarnation
+	h.began = Now()
+	h.leaseEnd = g.lastUntil
 	g.holds[e.ID] = &h
 	return true
 }

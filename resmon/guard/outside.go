@@ -60,8 +60,11 @@ func (g *guardian) terminatePatiently(try context.Context, e Entry) (goesOn bool
 		abort()
 		return false, try.Err()
 	}
-	h.state, h.end, h.reported, h.abort = guardrules.Stopping, 0, false, abort // it is still due at the end of the lease
-	delete(g.outside, e.ID)                                                    // after a failure, fresh hosts try
+	h.state = guardrules.Stopping
+	h.end = 0 // it is still due at the end of the lease
+	h.reported = false
+	h.abort = abort
+	delete(g.outside, e.ID) // after a failure, fresh hosts try
 	g.cleanStops++
 	if g.clusd != nil {
 		_ = g.clusd.Notify(OpCleanStop, Held{Reason: leaseOver, IDs: []string{e.ID}, Within: int64(limit)}) // a lost clusd is noticed elsewhere
@@ -76,7 +79,8 @@ func (g *guardian) terminatePatiently(try context.Context, e Entry) (goesOn bool
 // endPatientStop dooms a resource whose stop has gone on, so that the loop proves it stopped.
 func (g *guardian) endPatientStop(h *hold, result error) {
 	g.mu.Lock()
-	if h.proved = result == nil; h.proved {
+	h.proved = result == nil
+	if h.proved {
 		h.stoppedAt = Now()
 	}
 	h.doom("")

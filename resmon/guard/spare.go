@@ -36,7 +36,9 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 	g.mu.Lock()
 	g.stopping = true
 	p := &purge{entries: g.unspared(), holds: map[string]hold{}, hosts: map[string]int{}}
-	p.patient, p.outside, p.goesOn = map[string]bool{}, maps.Clone(g.outside), map[string]bool{}
+	p.patient = map[string]bool{}
+	p.outside = maps.Clone(g.outside)
+	p.goesOn = map[string]bool{}
 	for _, e := range p.entries {
 		g.setHold(e, hold{state: guardrules.Killing})
 		g.holds[e.ID].reported = true

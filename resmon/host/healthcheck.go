@@ -56,7 +56,8 @@ func (r *resource) planHealthCheck() {
 	if check != h.check || r.spec.Maintenance {
 		r.storeTrouble(healthSubject, types.Trouble{})
 	}
-	if h.check = check; check == "" || !r.polled() {
+	h.check = check
+	if check == "" || !r.polled() {
 		return
 	}
 	h.judge.Interrupt()

@@ -99,7 +99,10 @@ func (m *Moves) Observe(node Report, source GroupSource, now time.Time) (Report,
 // blame gives the report on a node the result of one of its groups.
 func blame(node, r Report, g Group, move Move) Report {
 	g.State, g.Node = r.State, r.Node
-	node.Result, node.Busy, node.Confirming, node.Group = r.Result, r.Busy, r.Confirming, g
+	node.Result = r.Result
+	node.Busy = r.Busy
+	node.Confirming = r.Confirming
+	node.Group = g
 	node.Cause = fmt.Sprintf("group %q is %s on %s", g.Name, g.State, g.Node)
 	if !move.Arrived(g.Node) {
 		node.Cause += " again"

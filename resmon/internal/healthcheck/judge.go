@@ -40,7 +40,9 @@ type Judge struct {
 
 // Start notes that the cluster has started the service.
 func (j *Judge) Start(now time.Time) {
-	j.started, j.passed, j.attempts = now, time.Time{}, 0
+	j.started = now
+	j.passed = time.Time{}
+	j.attempts = 0
 }
 
 // Forget drops what earlier attempts have shown, because the check or the service may be another.
@@ -51,7 +53,10 @@ func (j *Judge) Interrupt() { j.attempts = 0 }
 
 // Pass notes an attempt that has passed.
 func (j *Judge) Pass(now time.Time) {
-	j.trusted, j.passed, j.repair, j.attempts = true, now, false, 0
+	j.trusted = true
+	j.passed = now
+	j.repair = false
+	j.attempts = 0
 }
 
 // Miss notes an attempt that failed between began and now. restarted is the last start of the

@@ -37,7 +37,8 @@ func (n *nodeEngine) lendPermits(ctx context.Context) {
 			if stale || l.unplanned {
 				err = l.findCandidates(tx)
 			}
-			if stale = err != nil; !stale {
+			stale = err != nil
+			if !stale {
 				units, err = l.borrowers(tx)
 			}
 			return err
