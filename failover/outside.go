@@ -22,7 +22,7 @@ const (
 	unknownStop = 13 * time.Second
 	// stopStep is the precision of a stop's time. Smaller changes cost no write.
 	stopStep = 50 * time.Millisecond
-	// maxLateStop limits what a late stop teaches. It may have failed until somebody repaired it.
+	// maxLateStop limits how far a late stop raises the wait. It may have needed a repair by hand.
 	maxLateStop = time.Minute
 	// minOverlap is the shortest overlap that is reported. A shorter one may be the report's delay.
 	minOverlap = time.Second
