@@ -49,12 +49,9 @@ func TestAdvice(t *testing.T) {
 	c.create()
 	cancel()
 	watcher.Wait()
-	// The primary reports its standbys a moment after it has recorded them, which ends the note.
-	alarming := func(p health.Problem) bool {
-		return p.Kind != health.BeingCreated && p.Kind != health.PrimaryAlone || p.Severity == health.Critical || strings.Contains(p.String(), "clusctl")
-	}
-	if len(seen) == 0 || seen[0].Kind != health.BeingCreated || slices.ContainsFunc(seen, alarming) {
-		t.Errorf("the findings during the creation are %q", slices.Compact(health.Lines(seen)))
+	other := func(p health.Problem) bool { return p.Kind != health.BeingCreated || p.Advice != health.Advice{} }
+	if len(seen) == 0 || slices.ContainsFunc(seen, other) {
+		t.Errorf("%d findings during the creation, among them %q", len(seen), health.Lines(slices.DeleteFunc(seen, func(p health.Problem) bool { return !other(p) })))
 	}
 	c.serve()
 
