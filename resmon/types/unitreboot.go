@@ -1,16 +1,16 @@
 package types
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"clusd/internal/host/docker"
 )
 
 // After a reboot, systemd does not know that a unit was never stopped. Its mounts and processes are
@@ -32,11 +32,11 @@ func owesStop(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, err
 	if !p.diedWithWork() || !p.usesDocker() {
 		return p.diedWithWork(), nil
 	}
-	docker, err := readUnit(ctx, conn, "docker.service")
+	daemon, err := readUnit(ctx, conn, "docker.service")
 	if err != nil {
 		return false, err
 	}
-	return !docker.idle() || docker.is("LoadState", "not-found"), nil
+	return !daemon.idle() || daemon.is("LoadState", "not-found"), nil
 }
 
 func (p unitProperties) usesDocker() bool {
@@ -86,18 +86,14 @@ func (p unitProperties) dockerContainer(ctx context.Context) string {
 	if !p.usesDocker() {
 		return ""
 	}
-	// The stop commands need no help to tell a missing client.
-	list, _ := exec.CommandContext(ctx, "docker", "ps", "--format", `{{.Names}} {{.Label "com.docker.compose.project.working_dir"}}`).Output()
-	mentioned := []string{filepath.Clean(strings.TrimPrefix(property[string](p, "WorkingDirectory"), "!"))}
+	var commands []string
 	for _, c := range p.stopCommands() {
-		for word := range strings.FieldsSeq(c.String()) {
-			mentioned = append(mentioned, word, filepath.Dir(word))
-		}
+		commands = append(commands, c.String())
 	}
-	for line := range bytes.Lines(list) {
-		name, project, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
-		if slices.Contains(mentioned, name) || slices.Contains(mentioned, project) {
-			return name
+	// The stop commands need no help to tell a missing client.
+	for _, c := range docker.Containers(ctx) {
+		if c.Running && c.BelongsTo(property[string](p, "WorkingDirectory"), commands) {
+			return c.Name
 		}
 	}
 	return ""

@@ -76,7 +76,8 @@ func (c stopCase) rebooted() {
 // mockDocker has one container, and cannot stop it while /run/compose.moved exists.
 const mockDocker = `#!/bin/sh
 case $1 in
-ps) echo other /srv/other; test ! -e /run/compose.work || echo shop-web-1 /srv/shop ;;
+ps) echo 1 2 ;;
+inspect) printf '/other\ttrue\tno\t/srv/other\n/shop-web-1\t%s\talways\t/srv/shop\n' "$(test -e /run/compose.work && echo true)" ;;
 rm) test "$3" = shop-web-1 && rm /run/compose.work ;;
 *) test ! -e /run/compose.moved && rm -f /run/compose.work ;;
 esac
