@@ -25,7 +25,7 @@ func TestStandbyRound(t *testing.T) {
 	copied.Must(t, "/etc/work online")
 	unready.Must(t, "rm /etc/work")
 	began := time.Now()
-	must(t, nodes.Poll(t.Context(), 2*time.Minute, func() error {
+	must(t, nodes.Poll(t.Context(), nodes.Patience, func() error {
 		status, _ := owner.Run("clusctl status")
 		if _, err := copied.Run("test ! -e /run/work"); err != nil || !strings.Contains(status, `"Work" could not start on NODE3: /etc/work does not exist`) {
 			return errors.Join(err, errors.New(status))

@@ -331,6 +331,7 @@ func (x *executor) forget(id string) {
 	delete(x.row.Ended, id)
 	delete(x.clean, id)
 	delete(x.probes, id)
+	x.standby.remove(id)
 	x.noteProbe(id, health.Obstacle{})
 	delete(x.failed, id)
 	delete(x.dependents, id)
@@ -431,6 +432,7 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.searchFailed && !known {
 		x.clean[id] = "" // it was created while this node was active
 	}
+	x.standby.add(id)
 	x.takeProbe(id, l.Probe)
 	r := x.runs[id]
 	if r == nil {

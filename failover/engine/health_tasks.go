@@ -12,7 +12,6 @@ import (
 var (
 	planTask      = condition.Spec{Kind: health.FailoverImpaired, Text: "the planner fails", Advice: "see the log there", Expires: 5 * time.Second}
 	probeTask     = condition.Spec{Kind: health.FailoverImpaired, Text: "no resource can start", Advice: "see the log there"}
-	standbyTask   = condition.Spec{Text: "standby resources are not probed", Times: 2, Expires: 3 * time.Minute}
 	readinessTask = condition.Spec{
 		Text: "the readiness of resources is not checked", Advice: "look for a file system that hangs there", Times: 3, Within: 5 * time.Minute,
 	}

@@ -18,8 +18,12 @@ import (
 // This file repeats the probe of the resources that this node could own and does not. A routine
 // probe changes nothing. If it finds a copy, the sweep probes again and stops that.
 
-// roundTicks is the length of a round, in which each resource is probed once.
+// roundTicks is the time between two probes of a resource. The first one comes that long after this
+// node has learned of the resource, because the sweep or the planner has just probed it.
 const roundTicks = int(time.Minute / sweepTick)
+
+// spreadTicks is the time over which probes are spread if all are due at once, as after a start.
+const spreadTicks = 10
 
 // maxRoutineProbes limits the routine probes that run at the same time.
 const maxRoutineProbes = 4
@@ -33,11 +37,13 @@ const (
 
 // standby is the state of the routine probes. It is owned by the executor's goroutine.
 type standby struct {
-	ticks    int               // since the round began
-	round    []string          // all resources, in the same order in every round
-	position int               // of the next one in round
-	probing  map[uint64]string // the resources whose probe runs, by command number
-	failing  map[string]*failingProbe
+	ticks     int
+	turns     []turn          // one for each resource, the earliest first
+	exists    map[string]bool // has the resources in turns; false if one has been deleted since
+	allowance int             // how many more turns this tick may take
+
+	probing map[uint64]string // the resources whose probe runs, by command number
+	failing map[string]*failingProbe
 
 	probed map[string]health.Obstacle // what the probes have shown
 	// checked holds the last result of Config.Readiness. It is nil until there is one.
@@ -45,52 +51,67 @@ type standby struct {
 	unreported bool // the planner may not know the present answers
 }
 
+// turn is the next probe of a resource.
+type turn struct {
+	resource string
+	due      int // in ticks
+}
+
 type failingProbe struct{ times, skip int }
 
 func newStandby() *standby {
-	return &standby{probing: map[uint64]string{}, failing: map[string]*failingProbe{}, probed: map[string]health.Obstacle{}}
+	return &standby{
+		exists: map[string]bool{}, probing: map[uint64]string{}, failing: map[string]*failingProbe{},
+		probed: map[string]health.Obstacle{},
+	}
 }
 
-// tickStandby begins a round once a minute. A round that is late ends first.
+// add gives a resource a turn, unless it has one.
+func (s *standby) add(id string) {
+	if _, queued := s.exists[id]; !queued {
+		s.turns = append(s.turns, turn{resource: id, due: s.ticks + roundTicks})
+	}
+	s.exists[id] = true
+}
+
+// remove ends the probes of a deleted resource.
+func (s *standby) remove(id string) {
+	if s.exists[id] {
+		s.exists[id] = false
+	}
+}
+
+// next returns a resource whose turn has come, or "". The resource gets a new turn.
+func (s *standby) next() string {
+	for s.allowance > 0 && len(s.turns) > 0 && s.turns[0].due <= s.ticks {
+		id := s.turns[0].resource
+		s.turns = s.turns[1:]
+		exists := s.exists[id]
+		delete(s.exists, id)
+		if exists {
+			s.add(id)
+			s.allowance--
+			return id
+		}
+	}
+	return ""
+}
+
 func (x *executor) tickStandby() {
 	s := x.standby
-	if x.out || x.inc == 0 || x.e.sharesMachine {
-		return
-	}
 	s.ticks++
-	if s.ticks >= roundTicks && s.position == len(s.round) {
-		s.ticks = 0
-		s.position = 0
-		s.round = x.resourceIDs()
-	}
+	s.allowance = maxRoutineProbes + len(s.turns)/spreadTicks
 	x.probeDue()
 }
 
-func (x *executor) resourceIDs() (ids []string) {
-	err := x.e.read(func(tx *registry.Tx) error {
-		top, err := tx.OpenKey(registry.Root, schema.KeyResources)
-		if err != nil {
-			return err
-		}
-		for k, err := range tx.SubKeys(top) {
-			if err != nil {
-				return err
-			}
-			ids = append(ids, k.Name)
-		}
-		return nil
-	})
-	x.e.db.Conditions().Report(standbyTask, err)
-	return ids
-}
-
-// probeDue begins the probes whose turn has come. They are spread evenly over the round.
+// probeDue begins the probes whose turn has come.
 func (x *executor) probeDue() {
 	s := x.standby
-	due := min(len(s.round), len(s.round)*(s.ticks+1)/roundTicks)
-	for s.position < due && len(s.probing) < maxRoutineProbes && !x.out {
-		id := s.round[s.position]
-		s.position++
+	for len(s.probing) < maxRoutineProbes && !x.out && x.inc != 0 {
+		id := s.next()
+		if id == "" {
+			return
+		}
 		if f := s.failing[id]; f != nil && f.skip > 0 {
 			f.skip--
 			continue
@@ -109,7 +130,7 @@ func (x *executor) probeDue() {
 // standbyResource returns the configuration of a resource, and reports whether a copy of it on
 // this node would be a second one that a probe can recognize.
 func (x *executor) standbyResource(id string) (r resmon.Resource, is bool) {
-	if x.runs[id] != nil || x.left[id] != nil {
+	if x.e.sharesMachine || x.runs[id] != nil || x.left[id] != nil {
 		return r, false
 	}
 	err := x.e.read(func(tx *registry.Tx) (err error) {

@@ -61,7 +61,13 @@ func (m *machine) routineProbes() (count int) {
 // the result is true.
 func standbyWorld(t *testing.T) (w *world, copyRuns *atomic.Bool) {
 	t.Helper()
-	w, copyRuns = newWorld(t, 2), &atomic.Bool{}
+	w = newWorld(t, 2)
+	return w, w.addService()
+}
+
+func (w *world) addService() (copyRuns *atomic.Bool) {
+	w.t.Helper()
+	copyRuns = &atomic.Bool{}
 	w.group("g", "r1")
 	w.service("a")
 	w.list[1].mon.Script(func(c resmon.Command) fakemon.Behaviour {
@@ -72,7 +78,7 @@ func standbyWorld(t *testing.T) (w *world, copyRuns *atomic.Bool) {
 	})
 	w.list[0].do(online("g"))
 	w.list[0].until(failover.GroupOnline, 1)
-	return w, copyRuns
+	return copyRuns
 }
 
 const round = time.Minute + 5*time.Second
@@ -111,6 +117,50 @@ func TestSecondCopyIsStopped(t *testing.T) {
 			t.Errorf("the owner got %v", kinds)
 		}
 	})
+}
+
+// The probes of a new resource begin after a minute, whenever the resource was created.
+func TestSecondCopyOfNewResource(t *testing.T) {
+	t.Parallel()
+	for _, age := range []time.Duration{0, 65 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 2)
+			time.Sleep(age)
+			copyRuns := w.addService()
+			copyRuns.Store(true)
+			time.Sleep(round)
+			if copyRuns.Load() {
+				t.Errorf("the copy still runs in a cluster that was %v old", age)
+			}
+		})
+	}
+}
+
+// Many resources are probed in a few ticks, and a deleted one loses its turn.
+func TestStandbyTurns(t *testing.T) {
+	x := &executor{standby: newStandby(), out: true}
+	s := x.standby
+	for i := range 1000 {
+		s.add(fmt.Sprint(i))
+		s.add("7")
+	}
+	s.remove("3")
+	probes := map[string]int{}
+	for range 2*roundTicks + spreadTicks {
+		x.tickStandby()
+		count := 0
+		for id := s.next(); id != ""; id = s.next() {
+			probes[id]++
+			count++
+		}
+		if count > 110 {
+			t.Fatalf("%d probes in tick %d", count, s.ticks)
+		}
+	}
+	maps.DeleteFunc(probes, func(_ string, count int) bool { return count != 2 })
+	if len(probes) != 999 || len(s.turns) != 999 || len(s.exists) != 999 {
+		t.Errorf("%d resources were probed twice; %d turns of %d resources are left", len(probes), len(s.turns), len(s.exists))
+	}
 }
 
 func TestCopyInMaintenanceStays(t *testing.T) {
