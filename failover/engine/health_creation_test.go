@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +29,8 @@ func (w *recordWorld) judged() health.Report {
 	return health.Assess(s)
 }
 
-// A new database is a note until its record has all standbys. Data that it finds ends that early.
+// A new database is a note until all instances report that they are in sync. Data that it finds
+// ends that early.
 func TestHealthOfNewDatabase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -55,7 +57,41 @@ func TestHealthOfNewDatabase(t *testing.T) {
 		record(postgres.Record{Term: 1})
 		want(true)
 		record(postgres.Record{Term: 1, Standbys: []postgres.Member{{Node: "node2"}}})
+		want(true) // the reports lag behind the record
+		report := func(i int, r postgres.Report) {
+			w.set(i, map[string]*string{postgres.ReportAttribute("Db"): new(r.Encode())})
+		}
+		report(0, postgres.Report{State: postgres.Primary})
+		report(1, postgres.Report{State: postgres.Streaming})
+		want(true)
+		report(1, postgres.Report{State: postgres.Streaming, Synchronous: true})
 		want(false)
+
+		w.edit(func(tx *registry.Tx, c *clonestore.Clone) error { return c.MarkNew(tx) })
+		want(true)
+		record(postgres.Record{Term: 2})
+		want(false)
+	})
+}
+
+func TestSimultaneousReportsEndCreation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newRecordWorld(t)
+		reports := []postgres.Report{{State: postgres.Primary}, {State: postgres.Streaming, Synchronous: true}}
+		for round := range 5 {
+			w.objects(0, postgres.Starting)
+			w.objects(1, postgres.Empty)
+			w.edit(func(tx *registry.Tx, c *clonestore.Clone) error { return c.MarkNew(tx) })
+			var wg sync.WaitGroup
+			for i, r := range reports {
+				wg.Go(func() { w.set(i, map[string]*string{postgres.ReportAttribute("Db"): new(r.Encode())}) })
+			}
+			wg.Wait()
+			if slices.ContainsFunc(w.judged().Notes, func(p health.Problem) bool { return p.Kind == health.BeingCreated }) {
+				t.Fatalf("the creation has not ended in round %d", round)
+			}
+		}
 	})
 }
 

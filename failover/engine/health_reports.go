@@ -37,17 +37,6 @@ func Databases(tx *registry.Tx) ([]health.Database, error) {
 	})
 }
 
-// isNewDatabase reports whether a database is being created. A new clone that finds the data of an
-// earlier one waits for an administrator instead.
-func isNewDatabase(tx *registry.Tx, c *clonestore.Clone, instances []health.DatabaseInstance) (bool, error) {
-	if marked, err := c.IsNew(tx); !marked {
-		return false, err
-	}
-	record, err := c.Record(tx)
-	hasData := func(i health.DatabaseInstance) bool { return i.Report != nil && i.Report.State == postgres.Waiting }
-	return record != "" || !slices.ContainsFunc(instances, hasData), err
-}
-
 // admitted returns the networks that a database admits, and those of the cluster that are for
 // clients. Both are nil if other rules may admit clients.
 func admitted(tx *registry.Tx, c *clonestore.Clone) (allow, networks []netip.Prefix, err error) {

@@ -83,7 +83,7 @@ func (v agentView) SwapRecord(ctx context.Context, resource, old, next string) e
 	})
 }
 
-func (v agentView) SetAttributes(ctx context.Context, _ string, values map[string]*string) error {
+func (v agentView) SetAttributes(ctx context.Context, resource string, values map[string]*string) error {
 	changes := make(map[string]*string, len(values))
 	for name, value := range values {
 		name = strings.ToLower(name)
@@ -92,7 +92,12 @@ func (v agentView) SetAttributes(ctx context.Context, _ string, values map[strin
 		}
 		changes[name] = value
 	}
-	return v.commitStably(ctx, func(tx *registry.Tx) error { return writeReboot(tx, v.e.node, changes) })
+	return v.commitStably(ctx, func(tx *registry.Tx) error {
+		if err := writeReboot(tx, v.e.node, changes); err != nil {
+			return err
+		}
+		return v.endCreation(tx, resource)
+	})
 }
 
 func (v agentView) ViewClone(ctx context.Context, resource string) (view *types.CloneView, err error) {

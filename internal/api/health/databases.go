@@ -106,15 +106,6 @@ func (a *assessment) judgeDatabase(d *Database) *Problem {
 	return a.add(kind, d.object(), text, detail, advice)
 }
 
-// reportsLag reports whether the primary of a database has recorded a standby that has yet to notice
-// it, and to give itself a score. That ends a creation.
-func (a *assessment) reportsLag(clone string) bool {
-	return slices.ContainsFunc(a.Databases, func(d Database) bool {
-		joining := d.nodesThat(func(r *postgres.Report) bool { return r.State == postgres.Streaming && !r.Synchronous })
-		return d.Name == clone && d.primary() != nil && !d.Alone() && len(joining) == len(d.Instances)-1
-	})
-}
-
 // joins reports whether a standby is about to stream, with nothing in its way.
 func joins(r *postgres.Report) bool {
 	return r.Findings == nil && !r.Obstructed && (r.State == postgres.Starting || r.State == postgres.CatchingUp || r.State == postgres.Streaming)

@@ -46,11 +46,10 @@ func TestDatabaseProblems(t *testing.T) {
 		*Snapshot
 		want []string
 	}{
-		"settled":                               {database(leading, following, following), nil},
-		"settled and strict":                    {database(strict, following), nil},
-		"standbys that have just been recorded": {database(leading, joining, joining), nil},
-		"one instance":                          {database(lonely), nil},
-		"the role was taken offline":            {stopped, nil},
+		"settled":                    {database(leading, following, following), nil},
+		"settled and strict":         {database(strict, following), nil},
+		"one instance":               {database(lonely), nil},
+		"the role was taken offline": {stopped, nil},
 		"one strict instance": {database(strict), []string{
 			`commits-wait critical: clone "pg" has no synchronous standby: its commits wait (to accept them on N1 alone, and lose them with it: clusctl clone set pg Durability=available); give`,
 		}},

@@ -73,7 +73,7 @@ func (a *assessment) judgeGroups() {
 		alone[a.Disks[i].Name] = a.judgeDisk(&a.Disks[i])
 	}
 	for i := range a.Clones {
-		if c := &a.Clones[i]; led[c.Name] && a.creations[c.Name].note == nil && !a.reportsLag(c.Name) {
+		if c := &a.Clones[i]; led[c.Name] && a.creations[c.Name].note == nil {
 			a.judgeReplicas(c, alone[c.Name])
 		}
 	}

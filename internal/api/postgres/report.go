@@ -76,6 +76,11 @@ func DecodeReport(text string) *Report {
 	return &r
 }
 
+// InSync reports whether the instance is a synchronous standby that streams, or a primary with one.
+func (r Report) InSync() bool {
+	return r.State == Streaming && r.Synchronous || r.State == Primary && !r.Alone
+}
+
 // Summary returns the report as one line without control characters, such as "streaming,
 // synchronous, 16 KiB behind" or "copying: 40%".
 func (r Report) Summary() string {

@@ -12,8 +12,8 @@ import (
 
 func (c *Clone) markName() string { return c.recordName() + `\new` }
 
-// MarkNew records that a database is being created. SetRecord removes the mark, so all nodes must
-// know registry.RoutineVersion.
+// MarkNew records that a database is being created. Any node may have to remove the mark, so all
+// must know registry.RoutineVersion.
 func (c *Clone) MarkNew(tx *registry.Tx) error { return tx.SetHidden(c.markName(), []byte{1}) }
 
 // IsNew reports whether a database has yet to have its first primary with all standbys.
@@ -22,19 +22,16 @@ func (c *Clone) IsNew(tx *registry.Tx) (bool, error) {
 	return len(mark) > 0, err
 }
 
-func (c *Clone) dropMark(tx *registry.Tx) error {
+// EndCreation removes the mark, if there is one.
+func (c *Clone) EndCreation(tx *registry.Tx) error {
 	if marked, err := c.IsNew(tx); !marked {
 		return err
 	}
 	return tx.SetHidden(c.markName(), nil)
 }
 
-// endsCreation reports whether a record shows that a database is complete, or has had a second
-// promotion.
-func (c *Clone) endsCreation(record string) bool {
+// showsFailover reports whether a record is that of a database after its second promotion.
+func (c *Clone) showsFailover(record string) bool {
 	var r postgres.Record
-	if !postgres.IsType(c.Type) || json.Unmarshal([]byte(record), &r) != nil {
-		return false
-	}
-	return r.Term > 1 || r.Term == 1 && len(r.Standbys) >= len(c.Instances)-1
+	return postgres.IsType(c.Type) && json.Unmarshal([]byte(record), &r) == nil && r.Term > 1
 }

@@ -30,8 +30,8 @@ func (c *Clone) SetRecord(tx *registry.Tx, text string) error {
 		return fmt.Errorf("the record of clone %s has %d bytes, and at most %d can be stored", c.Name, len(text), MaxRecordBytes)
 	}
 	tx.Requires(registry.SecretsVersion)
-	if c.endsCreation(text) {
-		if err := c.dropMark(tx); err != nil {
+	if c.showsFailover(text) {
+		if err := c.EndCreation(tx); err != nil {
 			return err
 		}
 	}
@@ -40,7 +40,7 @@ func (c *Clone) SetRecord(tx *registry.Tx, text string) error {
 
 // dropRecord deletes the record of a clone. It writes nothing if there is none.
 func (c *Clone) dropRecord(tx *registry.Tx) error {
-	if err := c.dropMark(tx); err != nil {
+	if err := c.EndCreation(tx); err != nil {
 		return err
 	}
 	if text, err := c.Record(tx); text == "" {

@@ -53,7 +53,7 @@ func (v *voice) abstains() bool { return time.Now().Before(v.abstainUntil) }
 // unsettled reports whether a next step is likely to be due soon.
 func (v *voice) unsettled() bool {
 	r := v.last.report
-	settled := r.State == postgres.Broken || r.State == postgres.Streaming && r.Synchronous || r.State == postgres.Primary && !r.Alone
+	settled := r.State == postgres.Broken || r.InSync()
 	return !settled && time.Since(v.changed) < quickTime
 }
 
