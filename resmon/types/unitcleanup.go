@@ -76,6 +76,8 @@ func runDueCommands(ctx context.Context, conn *dbus.Conn, p unitProperties, reco
 	switch {
 	case err != nil || len(due) == 0:
 		return err
+	case result == resultLost:
+		return runDueCommands(ctx, conn, p, record)
 	case !record.MustSucceed && len(due) < before: // a timeout has skipped the others
 		return runDueCommands(ctx, conn, p, record)
 	case !record.MustSucceed: // they cannot run, as without their EnvironmentFile
@@ -84,6 +86,9 @@ func runDueCommands(ctx context.Context, conn *dbus.Conn, p unitProperties, reco
 	// The arguments may hold a secret.
 	return fmt.Errorf("its stop command %s has failed (%s), see journalctl -u '%s'", due[0].path, result, cleanupUnit(p))
 }
+
+// resultLost is the result of a cleanup unit whose commands a reload of systemd has dropped.
+const resultLost = "lost"
 
 // awaitCleanup waits for the cleanup unit, if there is one, records its progress and removes it.
 func awaitCleanup(ctx context.Context, conn *dbus.Conn, name string, record *stopRecord) (result string, err error) {
@@ -101,6 +106,9 @@ func awaitCleanup(ctx context.Context, conn *dbus.Conn, name string, record *sto
 			}
 			record.note(p, commands)
 			record.save()
+			if len(commands) == 0 {
+				return resultLost, removeCleanup(ctx, conn, name)
+			}
 			return property[string](p, "Result"), removeCleanup(ctx, conn, name)
 		}
 		if record.overdue() {
@@ -148,7 +156,9 @@ func cleanupProperties(p unitProperties, record *stopRecord) []dbus.Property {
 		if property[bool](p, "PermissionsStartOnly") {
 			prefixes = append(prefixes, "privileged")
 		}
-		if p["ExecStopEx"] == nil {
+		// systemd 252 loses ExecStartEx in a reload, so only a command that needs it gets it.
+		needsPrefix := slices.ContainsFunc(prefixes, func(prefix string) bool { return prefix != "ignore-failure" })
+		if p["ExecStopEx"] == nil || !needsPrefix {
 			list = append(list, setting("ExecStart", []execLine[bool]{{c.path, c.args, mayFail}}))
 		} else {
 			list = append(list, setting("ExecStartEx", []execLine[[]string]{{c.path, c.args, prefixes}}))

@@ -63,7 +63,7 @@ func startSystemd(t *testing.T, services map[string]string) (pid int, group stri
 	}
 	// A cgroup namespace is rooted at its first process's cgroup, so start that process there.
 	cmd := inGroup(t, group, "unshare", "--cgroup", "--mount", "sh", "-c", boot)
-	cmd.Env = append(os.Environ(), "container=test", "SYSTEMD_UNIT_PATH=/etc/systemd/system:"+units, "SYSTEMD_GENERATOR_PATH=/nowhere")
+	cmd.Env = append(os.Environ(), "container=test", "SYSTEMD_UNIT_PATH=/run/systemd/transient:/etc/systemd/system:"+units, "SYSTEMD_GENERATOR_PATH=/nowhere")
 	cmd.SysProcAttr.Cloneflags = unix.CLONE_NEWPID
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -25,6 +25,7 @@ const (
 	removeWork = "ExecStop=rm /run/%N.work\n"
 	awaitGo    = "/bin/sh -c 'until test -e /run/%N.go; do sleep 0.01; done'\n"
 	needGo     = "test -e /run/%N.go\n"
+	reloadOnce = "mkdir /run/%N.once && systemctl daemon-reload" // it fails if it runs twice
 )
 
 var stopCases = map[string]struct {
@@ -41,6 +42,8 @@ var stopCases = map[string]struct {
 	"dead-daemon":  {daemon + "ExecStop=false\n" + removeWork, stopCase.killedMain},
 	"forking":      {"Type=forking\nExecStart=/bin/sh -c 'touch /run/%N.work; sleep 1000 &'\nExecStop=false\n" + removeWork, stopCase.forcedStop},
 	"half-started": {oneshot + "ExecStart=" + awaitGo + removeWork, stopCase.interruptedStart},
+	"reloaded":     {oneshot + "ExecStart=" + awaitGo + "ExecStop=/bin/sh -c '" + reloadOnce + "'\n" + removeWork, stopCase.interruptedStart},
+	"reloaded-ex":  {oneshot + "ExecStart=" + awaitGo + "ExecStop=+/bin/sh -c '" + reloadOnce + "; true'\nExecStop=+rm /run/%N.work", stopCase.interruptedStart},
 	"failing":      {oneshot + "ExecStop=mkdir /run/%N.once\nExecStop=" + needGo + removeWork, stopCase.failedStop},
 	"failing-post": {client + "ExecStopPost=" + needGo + "ExecStopPost=rm /run/%N.work", stopCase.failedStop},
 	"timeout":      {client + "TimeoutStopSec=1\nExecStop=-" + awaitGo + removeWork, stopCase.failedStop},
