@@ -37,7 +37,7 @@ var chores = map[string]chore{
 
 	"wrong-unit":            slip(breakUnits, repairUnits),
 	"wrong-config":          slip(breakConfigs+"systemctl reload nginx || true", repairConfigs+"systemctl try-reload-or-restart nginx"),
-	"wrong-config-restart":  slip(breakConfigs+"systemctl restart "+units+" || true", repairConfigs+"systemctl restart "+units),
+	"wrong-config-restart":  {do: (*round).restartWithWrongConfig},
 	"script-not-executable": slip("chmod -x /opt/app/script", "chmod +x /opt/app/script"),
 	"database-away":         {do: (*round).takeDatabaseAway},
 	"full-disk":             {do: (*round).fillDisks},
@@ -83,6 +83,11 @@ func slip(script, repair string) chore {
 		time.Sleep(slipTime)
 		r.run(repair, r.Hosts...)
 	}}
+}
+
+func (r *round) restartWithWrongConfig(string) {
+	r.watcher.each(func(name string, e *episode) { e.restartAsked = name == "compose" || name == "restarting" })
+	slip(breakConfigs+"systemctl restart "+units+" || true", repairConfigs+"systemctl restart "+units).do(r, "")
 }
 
 // signal sends a signal to the oldest process of a workload and of its twin.

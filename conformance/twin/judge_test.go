@@ -41,6 +41,9 @@ type episode struct {
 
 	// selfStarting means that Docker starts the workload at boot, before clusd can act.
 	selfStarting bool
+	// restartAsked means that the chore restarts the workload's unit while its stop command fails.
+	// systemd then skips that stop for the twin. The cluster completes it, as it must for outside work.
+	restartAsked bool
 }
 
 // judge returns the rules that the episode breaks.
@@ -94,7 +97,8 @@ func (e *episode) lagged() error {
 // the same chore has interrupted. If the chore switched off nodes, only their copies need to end.
 func (e *episode) restarted() error {
 	first := e.samples[0]
-	interrupted := slices.ContainsFunc(e.samples, func(s sample) bool { return !s.twinAnswers || s.twinCopy != first.twinCopy })
+	interrupted := e.restartAsked ||
+		slices.ContainsFunc(e.samples, func(s sample) bool { return !s.twinAnswers || s.twinCopy != first.twinCopy })
 	for node, id := range first.copies {
 		if slices.Contains(e.hit, node) || e.hit == nil && interrupted {
 			continue
@@ -176,6 +180,7 @@ func TestJudge(t *testing.T) {
 		"Docker starts at boot":    {play(episode{hit: a, selfStarting: true}, before, span{80, twice}, span{5, moved}), ""},
 		"its copy stays":           {play(episode{hit: a, selfStarting: true}, before, span{81, twice}), "lasting second copy"},
 		"Docker without a boot":    {play(episode{selfStarting: true}, before, span{2, twice}), "runs twice"},
+		"a restart that was asked": {play(episode{restartAsked: true}, before, span{5, sameTwin}), ""},
 		"a minute behind":          {play(episode{}, before, span{60, onlyTwin}, span{5, moved}), ""},
 		"more than a minute":       {play(episode{}, before, span{61, onlyTwin}, span{5, moved}), "outage"},
 		"both are down":            {play(episode{}, before, span{200, sample{}}, span{5, moved}), ""},
