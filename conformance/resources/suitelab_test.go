@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,9 +25,10 @@ remove) ! ip link show own >/dev/null 2>&1 || ip link del own ;;
 esac
 `
 
-// stubborn is a script for a resource that goes offline only by force. Some never come online.
+// stubborn is a script for a resource that goes offline only by force. Some never come online. The
+// nodes share their files, and a standby must not take the owner's file for a second copy.
 const stubborn = `#!/bin/sh
-on="$0-$CLUSD_RESOURCE_NAME"
+on="$0-$(stat -Lc %i /proc/self/ns/net)-$CLUSD_RESOURCE_NAME"
 case "$1" in
 online) case "$on" in *-slow) exec sleep 1000000 ;; esac; touch "$on" ;;
 offline) exec sleep 1000000 ;;
@@ -177,6 +179,8 @@ func (lab *suiteLab) allOptions() []string {
 	}
 }
 
+var failedCase = regexp.MustCompile(`FAIL .*`)
+
 // runSuite runs the suite's program on the clients' host. The accounts name the given domain.
 func (lab *suiteLab) runSuite(domain string, args ...string) (string, error) {
 	program, err := nodes.ConformanceSuite()
@@ -184,8 +188,12 @@ func (lab *suiteLab) runSuite(domain string, args ...string) (string, error) {
 		return "", err
 	}
 	account := func(name string) string { return domain + `\` + name + "%" + nodes.Password }
-	return nodes.Output("", "ip", slices.Concat([]string{
+	out, err := nodes.Output("", "ip", slices.Concat([]string{
 		"netns", "exec", lab.Network.Clients, program, "--target", lab.target.Address(), "--deviations", "../suite/deviations/clusd.csv",
 		"--user", account(nodes.User), "--reader", account("reader"), "--nobody", account("nobody"), "--program", "/bin/sleep 1000000",
 	}, args)...)
+	if err != nil { // a summary shows only the first line of an error
+		return out, fmt.Errorf("%q\n%w", failedCase.FindAllString(out, -1), err)
+	}
+	return out, nil
 }
