@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -38,6 +39,10 @@ func standby(b *testing.B, kind, property, value string) {
 	measured := c.Next(leader)
 	nodes.Sleep(b.Context(), 5*time.Second) // the last node gets its vote and joins gossip
 	idle := percentOfCore(b, measured, 30*time.Second)
+	var owner wire.OpenNodeOut
+	if err = s.Call(66, &wire.OpenNodeIn{NodeName: leader.Name}, &owner, &owner.Status); err != nil {
+		b.Fatal(err)
+	}
 	for i := range 10 {
 		var g wire.CreateGroupOut
 		name := fmt.Sprint("group", i)
@@ -48,9 +53,13 @@ func standby(b *testing.B, kind, property, value string) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		c.Move(b, name, leader)
+		var moved wire.Result
+		err = s.Call(52, &wire.MoveGroupToNodeIn{Group: g.Group, Node: owner.Node}, &moved, &moved.Status)
+		if err != nil && !errors.Is(err, win32.ErrIOPending) {
+			b.Fatal(err)
+		}
 	}
-	nodes.Sleep(b.Context(), 100*time.Second) // the first round opens the resources
+	nodes.Sleep(b.Context(), 75*time.Second) // the first round opens the resources
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(idle, "idle-%cpu")
 	b.ReportMetric(percentOfCore(b, measured, time.Minute)-idle, "added-%cpu")

@@ -91,18 +91,18 @@ func (c cluster) wantGone(t *testing.T, m *nodes.Machine, s service) {
 	}
 }
 
-func (c cluster) addUnit(t *testing.T, name, text string) {
-	t.Helper()
+func (c cluster) addUnit(tb testing.TB, name, text string) {
+	tb.Helper()
 	for _, m := range c.Hosts {
-		m.WriteFile(t, "/etc/systemd/system/"+name+".service", text)
+		m.WriteFile(tb, "/etc/systemd/system/"+name+".service", text)
 	}
 }
 
 // webUnit installs a unit whose text has a %s for the command line of a small web server.
-func (c cluster) webUnit(t *testing.T, name string, port uint16, text string) service {
-	t.Helper()
+func (c cluster) webUnit(tb testing.TB, name string, port uint16, text string) service {
+	tb.Helper()
 	command := fmt.Sprint("/bin/busybox httpd -f -p ", port)
-	c.addUnit(t, name, fmt.Sprintf(text, command))
+	c.addUnit(tb, name, fmt.Sprintf(text, command))
 	return service{name, port, command, httpRequest}
 }
 
