@@ -46,7 +46,8 @@ func (s *State) expire(g string) {
 		}
 		switch op.Kind {
 		case ActionTerminate:
-			s.block(r, "the node did not answer the order to terminate it")
+			// An order that has failed expires too, and its reason still holds.
+			s.block(r, or(l.Blocked, "the node did not answer the order to terminate it"))
 		case ActionOffline:
 			s.stopFailed(r, CodeTimeout, "it did not stop within PendingTimeout")
 		case ActionOnline:

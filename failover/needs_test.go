@@ -279,3 +279,16 @@ func TestLossesFollowRelations(t *testing.T) {
 		t.Errorf("the forecast is %+v", e)
 	}
 }
+
+// A failed stop is repeated when its order expires. That does not replace its reason.
+func TestFailedStopKeepsItsReason(t *testing.T) {
+	c := newNeedsCase(t, tapeWithBase)
+	c.refuses = func(r string, kind ActionKind) bool { return r == "tape" && kind != ActionOnline }
+	c.request(Request{Kind: RequestOfflineResource, Object: "tape"})
+	before := *c.s.Live.Resources["tape"]
+	number := before.Op.Number
+	Step(c.s, Event{Kind: EventTick, At: before.Op.Deadline})
+	if l := c.s.Live.Resources["tape"]; l.Op.Number == number || l.Blocked == "" || l.Blocked != before.Blocked {
+		t.Errorf("after order %d, order %d is blocked because %q", number, l.Op.Number, l.Blocked)
+	}
+}
