@@ -4,7 +4,7 @@ test "$(findmnt -n -o SOURCE,FSTYPE / | xargs)" = "root overlay" # never on the 
 
 # Start nothing that the host's packages have enabled.
 units=/lib/systemd/system
-rm -rf /etc/systemd/system/* $units/*.target.wants /etc/rc?.d/* /etc/clusd /var/lib/clusd /.dockerenv
+rm -rf /etc/systemd/system/* $units/*.target.wants /etc/rc?.d/* /etc/clusd /var/lib/clusd /var/lib/clusd-work /.dockerenv
 rm -f /usr/sbin/policy-rc.d # it would keep the scripts of packages from starting and stopping units
 find $units-generators ! -type d ! -name systemd-sysv-generator ! -name postgresql-generator -delete
 mkdir $units/sysinit.target.wants $units/sockets.target.wants $units/multi-user.target.wants
