@@ -60,7 +60,7 @@ func guardedReport(tx *registry.Tx, c *clonestore.Clone, node uint32) (*postgres
 	if incarnation == 0 || err != nil {
 		return nil, err
 	}
-	if err := tx.GuardVolatile(attributesRecord(incarnation)); err != nil {
+	if err = tx.GuardVolatile(attributesRecord(incarnation)); err != nil {
 		return nil, err
 	}
 	attributes, err := rebootAttributes(tx, incarnation)
