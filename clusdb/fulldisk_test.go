@@ -3,6 +3,7 @@
 package clusdb
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -78,6 +79,44 @@ func TestSpaceReserve(t *testing.T) {
 	}
 	if err := write(); err != nil {
 		t.Fatalf("write after space was made: %v", err)
+	}
+}
+
+// Another program takes the last free byte. The cluster's own writes go on, also in a later memtable.
+func TestNoFreeByte(t *testing.T) {
+	t.Parallel()
+	disk := mounted(t, "-t", "tmpfs", "-o", "size=192m", "tmpfs")
+	dir := filepath.Join(disk, "db")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	formIn(t, dir)
+	db, err := Open(Options{Dir: dir, Logger: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if err = db.WaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	write := func(count int) {
+		t.Helper()
+		for i := range count {
+			data := bytes.Repeat([]byte{byte(i)}, 32<<10)
+			set := func(tx *registry.Tx) error { return tx.SetHidden("data", data) }
+			if err = db.Commit(t.Context(), registry.Who{}, set); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for range 2 {
+		write(1)
+		ballast := fill(t, disk, 0)
+		write(8)
+		if err = os.Remove(ballast); err != nil {
+			t.Fatal(err)
+		}
+		write(store.MemTableSize/(32<<10) + 16)
 	}
 }
 

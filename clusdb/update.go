@@ -298,6 +298,7 @@ func (db *DB) applyLoop(a *registry.Applier) error {
 		if a, err = db.applyAll(a, db.node.queue.take()); err != nil {
 			return err
 		}
+		a.Store.AllocateLog()
 		if batches++; batches%64 == 0 {
 			a.Store.Retire()
 		}

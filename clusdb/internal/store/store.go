@@ -44,6 +44,9 @@ type Store struct {
 	Compacting sync.Mutex    // held during a compaction, and for ever after stopCompaction
 	closing    chan struct{} // closed by stopCompaction
 
+	dir       string    // "" for a store in memory
+	allocated time.Time // when dir last changed before AllocateLog
+
 	Mu   sync.Mutex // protects the following
 	Old  []*Generation
 	Keep uint64 // index of the log's snapshot; later versions are kept
@@ -114,7 +117,7 @@ func (s *Store) Idle() bool {
 
 // NewStore returns the store of an open Badger database, which it closes on error.
 func NewStore(bdb *badger.DB, mark *pb.Mark, keep uint64) (*Store, error) {
-	s := &Store{Badger: bdb, Keep: keep, closing: make(chan struct{})}
+	s := &Store{Badger: bdb, Keep: keep, closing: make(chan struct{}), dir: bdb.Opts().Dir}
 	rev, err := loadRevision(s, mark)
 	if err != nil {
 		return nil, errors.Join(err, bdb.Close())
