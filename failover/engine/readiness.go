@@ -15,9 +15,11 @@ import (
 
 // This file tells the planner which resources could not start on this node.
 
-// Readiness is checked at every readinessInterval, and readinessDelay after a change.
+// Readiness is checked at every readinessInterval, and readinessDelay after a change. While a
+// resource cannot start, the interval is unreadyInterval, so that a repair soon ends the finding.
 const (
 	readinessInterval = time.Minute
+	unreadyInterval   = 5 * time.Second
 	readinessDelay    = time.Second
 )
 
@@ -30,8 +32,9 @@ const readinessPauseFactor = 100
 func (e *Engine) checkReadiness(ctx context.Context) {
 	task := e.db.Conditions().Register(readinessTask)
 	defer task.Close()
+	interval := readinessInterval
 	for pause := readinessDelay; ; {
-		next := time.After(readinessInterval)
+		next := time.After(interval)
 		wait(ctx, pause)
 		select {
 		case <-ctx.Done():
@@ -46,6 +49,12 @@ func (e *Engine) checkReadiness(ctx context.Context) {
 		task.Report(err)
 		if err != nil {
 			continue
+		}
+		interval = readinessInterval
+		for _, o := range obstacles {
+			if !o.Doubt {
+				interval = unreadyInterval
+			}
 		}
 		select {
 		case e.executor.readiness <- obstacles:

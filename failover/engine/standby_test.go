@@ -273,6 +273,22 @@ func TestUnreadyStandby(t *testing.T) {
 	})
 }
 
+func TestRepairEndsFindingSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		w.list[1].setObstacles(map[string]health.Obstacle{"r1": {Problem: "the unit b.service is not installed"}})
+		w.service("b")
+		time.Sleep(5 * time.Second)
+		_, before := w.list[0].report()
+		w.list[1].setObstacles(nil)
+		time.Sleep(6 * time.Second)
+		if _, after := w.list[0].report(); before == "" || after != "" {
+			t.Errorf("findings %q, and after the repair %q", before, after)
+		}
+	})
+}
+
 // drainIsOutage forecasts the drain of the first node, after a change of ServiceName unless that is "".
 func (w *world) drainIsOutage(service string) bool {
 	w.t.Helper()
