@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
 
@@ -42,7 +43,7 @@ func TestHealthOfNewDatabase(t *testing.T) {
 				t.Fatalf("problems %q, notes %q", health.Lines(r.Problems), health.Lines(r.Notes))
 			}
 		}
-		record := func(r postgres.Record) {
+		record := func(r rule.Record) {
 			text, err := json.Marshal(r)
 			w.must(err)
 			w.edit(func(tx *registry.Tx, c *clonestore.Clone) error { return c.SetRecord(tx, string(text)) })
@@ -54,9 +55,9 @@ func TestHealthOfNewDatabase(t *testing.T) {
 		want(true)
 		w.objects(0, postgres.Waiting)
 		want(false)
-		record(postgres.Record{Term: 1})
+		record(rule.Record{Term: 1})
 		want(true)
-		record(postgres.Record{Term: 1, Standbys: []postgres.Member{{Node: "node2"}}})
+		record(rule.Record{Term: 1, Standbys: []rule.Member{{Node: "node2"}}})
 		want(true) // the reports lag behind the record
 		report := func(i int, r postgres.Report) {
 			w.set(i, map[string]*string{postgres.ReportAttribute("Db"): new(r.Encode())})
@@ -69,7 +70,7 @@ func TestHealthOfNewDatabase(t *testing.T) {
 
 		w.edit(func(tx *registry.Tx, c *clonestore.Clone) error { return c.MarkNew(tx) })
 		want(true)
-		record(postgres.Record{Term: 2})
+		record(rule.Record{Term: 2})
 		want(false)
 	})
 }

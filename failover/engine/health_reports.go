@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon"
 )
 
@@ -97,7 +98,7 @@ func ReplicatedDisks(tx *registry.Tx) ([]health.ReplicatedDisk, error) {
 		if err != nil {
 			return d, err
 		}
-		record, unreadable := drbd.DecodeRecord(text) // the instances report that
+		record, unreadable := rule.DecodeRecord(text) // the instances report that
 		d.New = text != "" && unreadable == nil && record.New()
 		d.Missing, err = missingCopies(tx, c, instances)
 		return d, err

@@ -15,6 +15,8 @@ import (
 	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	drbdrule "clusd/internal/workload/drbd/rule"
+	postgresrule "clusd/internal/workload/postgres/rule"
 )
 
 // ErrOnlyCopy is wrapped by the refusal to remove the nodes or instances that a clone's data needs.
@@ -111,11 +113,11 @@ func recordedCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) (
 	if text == "" {
 		return nil, err
 	}
-	var record postgres.Record
+	var record postgresrule.Record
 	if err = json.Unmarshal([]byte(text), &record); err != nil {
 		return nil, fmt.Errorf("read the record of clone %q: %w", c.Name, err)
 	}
-	nodeOf := func(m postgres.Member) uint32 {
+	nodeOf := func(m postgresrule.Member) uint32 {
 		for _, n := range nodes {
 			if _, at := c.On(n.ID); at >= 0 && registry.SameName(n.Name, m.Node) {
 				return n.ID
@@ -138,7 +140,7 @@ func recordedCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) (
 // only current one. If no copy counts, all are needed.
 func diskCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
 	text, textErr := c.Record(tx)
-	record, recordErr := drbd.DecodeRecord(text)
+	record, recordErr := drbdrule.DecodeRecord(text)
 	live, err := ViewClone(tx, c.Name)
 	if err = errors.Join(textErr, recordErr, err); err != nil {
 		return nil, fmt.Errorf("read the copies of clone %q: %w", c.Name, err)
@@ -149,7 +151,7 @@ func diskCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, onlin
 			continue
 		}
 		all = append(all, n.ID)
-		isCurrent := func(x drbd.Copy) bool { return x.Standing == drbd.Current && registry.SameName(x.Node, n.Name) }
+		isCurrent := func(x drbdrule.Copy) bool { return x.Standing == drbdrule.Current && registry.SameName(x.Node, n.Name) }
 		if slices.ContainsFunc(record.Copies[:], isCurrent) {
 			current = append(current, n.ID)
 		}

@@ -14,6 +14,7 @@ import (
 	"clusd/failover/engine/fakemon"
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon"
 )
 
@@ -173,11 +174,11 @@ func TestOnlyCopyOfDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newDiskWorld(t)
-		check := func(first, second drbd.Standing, needed ...uint32) {
+		check := func(first, second rule.Standing, needed ...uint32) {
 			t.Helper()
 			w.edit(func(tx *registry.Tx, c *clonestore.Clone) error {
-				r := drbd.Record{Copies: [2]drbd.Copy{{Node: "node2", Standing: second}, {Node: "node1", Standing: first}}}
-				if first == drbd.Unknown {
+				r := rule.Record{Copies: [2]rule.Copy{{Node: "node2", Standing: second}, {Node: "node1", Standing: first}}}
+				if first == rule.Unknown {
 					return c.SetRecord(tx, "")
 				}
 				return c.SetRecord(tx, r.Encode())
@@ -191,14 +192,14 @@ func TestOnlyCopyOfDisk(t *testing.T) {
 				return nil
 			})
 		}
-		check(drbd.Current, drbd.Current)
-		check(drbd.Behind, drbd.Current, 2)
-		check(drbd.Current, drbd.Lost, 1)
-		check(drbd.Unproven, drbd.Current, 2)
-		check(drbd.Unproven, drbd.Unproven, 1, 2)
-		check(drbd.Unknown, drbd.Unknown, 1, 2)
+		check(rule.Current, rule.Current)
+		check(rule.Behind, rule.Current, 2)
+		check(rule.Current, rule.Lost, 1)
+		check(rule.Unproven, rule.Current, 2)
+		check(rule.Unproven, rule.Unproven, 1, 2)
+		check(rule.Unknown, rule.Unknown, 1, 2)
 		w.report(0, drbd.Report{State: drbd.Broken}) // the record does not know that yet
-		check(drbd.Current, drbd.Current, 2)
-		check(drbd.Current, drbd.Behind, 1, 2)
+		check(rule.Current, rule.Current, 2)
+		check(rule.Current, rule.Behind, 1, 2)
 	})
 }

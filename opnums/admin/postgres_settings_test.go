@@ -14,10 +14,10 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/agent"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/resmon/types"
-	"clusd/resmon/types/postgresql"
 )
 
 func createShop(t *testing.T, s *Session, list ...bulk.Property) {
@@ -123,7 +123,7 @@ func TestNewerPropertiesWaitForUpgrade(t *testing.T) {
 	}
 	succeed(t, s.ChangeSettings(postgres.SettingsChange{Name: "shop", Set: []string{"jit=off"}}))
 	released := strings.Fields("Port User Durability DataDirectory BinDirectory Adopt Allow Parameters Password ReplicationPassword")
-	for _, p := range postgresql.Kind().Properties {
+	for _, p := range agent.Kind().Properties {
 		value := textProperty(p.Name, "x")
 		if p.Format == types.DWORD {
 			value = privateProperty(p.Name, proplist.SyntaxDWord, registry.EncodeDWord(3))

@@ -21,10 +21,10 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
+	"clusd/internal/workload/postgres/agent"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
-	"clusd/resmon/types/postgresql"
 )
 
 // surveyEngine answers every survey alike, and accepts every request.
@@ -59,7 +59,7 @@ func (*surveyEngine) Do(context.Context, registry.Who, failover.Request) (uint32
 
 func (*surveyEngine) FindType(name string) (engine.TypeInfo, error) {
 	if postgres.IsType(name) {
-		return postgresql.Kind().Info, nil
+		return agent.Kind().Info, nil
 	}
 	return engine.TypeInfo{}, win32.ErrNotSupported
 }

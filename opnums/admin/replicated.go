@@ -15,6 +15,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -247,10 +248,10 @@ func (d *diskPlan) assignNodes() error {
 // firstRecord returns the record of a new disk after the second copy has found its device blank. The
 // disk then starts on the first. Without it, the instances would race, and the group would have to
 // follow the result.
-func (d *diskPlan) firstRecord() *drbd.Record {
+func (d *diskPlan) firstRecord() *rule.Record {
 	first, second := strings.ToLower(d.will.copies[d.first].Node), strings.ToLower(d.will.copies[1-d.first].Node)
-	record, self, _ := drbd.Enroll(drbd.Record{}, second, first) // an empty record takes any nodes
-	return drbd.Next(record, drbd.Facts{Self: self, Backing: drbd.Backing{Content: drbd.Blank}}).Record
+	record, self, _ := rule.Enroll(rule.Record{}, second, first) // an empty record takes any nodes
+	return rule.Next(record, rule.Facts{Self: self, Backing: rule.Backing{Content: rule.Blank}}).Record
 }
 
 // confirm repeats, in the update that stores the clone, the checks that must still hold. It also

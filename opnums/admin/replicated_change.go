@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/clones"
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/opnums/win32"
 )
 
@@ -215,11 +216,11 @@ func (d *diskPlan) whyNotCurrent(tx *registry.Tx, c *clonestore.Clone, p drbd.Pl
 	live, errLive := d.liveResource(tx, &entry{id: instance.Resource})
 	attributes, _, errReport := engine.NodeAttributes(tx, instance.Node)
 	text, errText := c.Record(tx)
-	record, errRecord := drbd.DecodeRecord(text)
+	record, errRecord := rule.DecodeRecord(text)
 	if err := cmp.Or(errLive, errReport, errText, errRecord); err != nil {
 		return "", err
 	}
-	current := func(x drbd.Copy) bool { return registry.SameName(x.Node, p.Node) && x.Standing == drbd.Current }
+	current := func(x rule.Copy) bool { return registry.SameName(x.Node, p.Node) && x.Standing == rule.Current }
 	switch report := drbd.DecodeReport(attributes[drbd.ReportAttribute(c.Name)]); {
 	case live.State != failover.ResourceOnline:
 		return "its instance is not online", nil

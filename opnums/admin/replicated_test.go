@@ -19,6 +19,7 @@ import (
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/testkit/diskcluster"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
@@ -140,7 +141,7 @@ func TestReplicatedDiskIsCompletedAndGuarded(t *testing.T) {
 	succeed(t, d.replicate("data", twoCopies, drbd.CreateRequest{Group: "Files", MountPoint: "/srv/files"}))
 	d.stored("data", "[N1 N2] [N1=/dev/vg/a N2=/dev/vg/b] [- -] 7789 1 1020")
 	d.awaitOnline("data-N1", "data-N2")
-	d.nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, drbd.Current)
+	d.nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, rule.Current)
 	d.awaitOnline("data-disk")
 
 	d.refused(d.replicate("more", "N1=/dev/vg/a N3=/dev/vg/a", drbd.CreateRequest{Port: 7789}),
@@ -182,7 +183,7 @@ func TestNewDiskStartsBesideItsGroup(t *testing.T) {
 	succeed(t, d.replicate("data", "N2=/dev/a N1=/dev/a", drbd.CreateRequest{Group: "Files"}))
 	d.wantStartOn("data", "n2")
 	d.awaitOnline("data-N1", "data-N2")
-	d.nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, drbd.Current)
+	d.nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, rule.Current)
 	d.awaitOnline("data-primary")
 	succeed(t, d.replicate("logs", "N1=/dev/b N2=/dev/b", drbd.CreateRequest{Group: "Files"}))
 	d.wantStartOn("logs", "n2")
@@ -198,11 +199,11 @@ func (d *diskTest) wantStartOn(name string, want ...string) {
 		text, failed = (&clonestore.Clone{Name: name}).Record(tx)
 		return failed
 	}))
-	record, err := drbd.DecodeRecord(text)
+	record, err := rule.DecodeRecord(text)
 	succeed(d.T, err)
 	var got []string
 	for i, c := range record.Copies {
-		if drbd.Next(record, drbd.Facts{Self: i, Backing: drbd.Backing{Content: drbd.Blank}}).Action == drbd.Empty {
+		if rule.Next(record, rule.Facts{Self: i, Backing: rule.Backing{Content: rule.Blank}}).Action == rule.Empty {
 			got = append(got, c.Node)
 		}
 	}
@@ -239,14 +240,14 @@ func TestReplaceDiskCopy(t *testing.T) {
 	succeed(t, d.s.SetPossibleOwners(role, []string{"N1", "N2"}))
 	d.awaitOnline("data-N1", "data-N2")
 	primary := drbd.Report{State: drbd.Primary, Device: "/dev/vg/a"}
-	d.nodes[0].Publish(t, "data", primary, drbd.Behind)
+	d.nodes[0].Publish(t, "data", primary, rule.Behind)
 	d.awaitOnline("data-primary")
 	d.refused(d.replace("N2", "N3=/dev/c"), "record does not call it current")
-	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.Resyncing, Device: primary.Device}, drbd.Current)
+	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.Resyncing, Device: primary.Device}, rule.Current)
 	d.refused(d.replace("N2", "N2=/dev/c"), "it is resyncing")
-	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.UpToDate, Device: "/dev/earlier"}, drbd.Current)
+	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.UpToDate, Device: "/dev/earlier"}, rule.Current)
 	d.refused(d.replace("N2", "N3=/dev/c"), "has not reported on /dev/vg/a")
-	d.nodes[0].Publish(t, "data", primary, drbd.Current)
+	d.nodes[0].Publish(t, "data", primary, rule.Current)
 	d.refused(d.replace("N1", "N3=/dev/c"), `group move "data-primary" N2`)
 	d.refused(d.replace("N2", "N2=/dev/vg/b"), "is a copy of")
 	d.refused(d.replace("N2", "N1=/dev/c"), "both copies are on N1")
@@ -264,9 +265,9 @@ func TestReplaceDiskCopy(t *testing.T) {
 	moved := listProperty(drbd.PropDevices, []string{"N3=/dev/c", "N1=/dev/vg/a"})
 	late := &cloneEdit{Session: d.s, Change: &clones.Change{Verb: clones.Update, Name: "data", Properties: []bulk.Property{moved}}}
 	succeed(t, late.prepare())
-	d.nodes[0].Publish(t, "data", primary, drbd.Behind)
+	d.nodes[0].Publish(t, "data", primary, rule.Behind)
 	d.refused(d.s.Update(late.apply), "may lack writes")
-	d.nodes[0].Publish(t, "data", primary, drbd.Current)
+	d.nodes[0].Publish(t, "data", primary, rule.Current)
 
 	old := d.open(schema.ClassResource, "data-N2")
 	succeed(t, d.set(moved))
@@ -296,7 +297,7 @@ func TestReplaceAdoptedCopyWithSameSize(t *testing.T) {
 	d := newDiskTest(t)
 	succeed(t, d.replicate("data", twoCopies, drbd.CreateRequest{Adopt: "data"}))
 	d.awaitOnline("data-N1", "data-N2")
-	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/vg/a"}, drbd.Current)
+	d.nodes[0].Publish(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/vg/a"}, rule.Current)
 	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size - 2*diskBlockSize})
 	d.refused(d.replace("N2", "N2=/dev/new"), "use a larger device")
 	d.nodes[1].SetSurvey(drbd.Survey{Size: diskcluster.Size - diskBlockSize})
@@ -327,7 +328,7 @@ func TestStoredCloneOfDRBDAgentKeepsRunning(t *testing.T) {
 				c.AddSet(tx), c.AddRole(tx), c.Reconcile(tx, []schema.Node{{ID: 1, Name: "N1"}}, func(string) bool { return false }))
 		}))
 		d.awaitOnline(name + "-N1")
-		d.nodes[0].Publish(t, name, drbd.Report{}, drbd.Unknown) // for the score
+		d.nodes[0].Publish(t, name, drbd.Report{}, rule.Unknown) // for the score
 		d.awaitOnline(name + "-primary")
 		succeed(t, d.s.ChangeClone(clones.Change{Verb: clones.Update, Name: name, Nodes: &[]string{"N1", "N2"}}))
 		d.awaitOnline(name + "-N2")

@@ -30,9 +30,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"clusd/internal/host/grace"
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/crm"
-	"clusd/resmon/internal/grace"
 	"clusd/resmon/internal/seal"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
 )

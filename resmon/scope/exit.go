@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 )
 
 var _ grace.Asker = (*Scope)(nil)

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 )
 
 // application implements Generic Application: a program that runs while the resource is online. If

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 )
 
 // unitProcesses are the processes of a unit at one moment.

@@ -10,7 +10,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 )
 
 // A unit has stopped when systemd has no work for it or its triggers, its processes are gone, and

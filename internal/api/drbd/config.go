@@ -1,5 +1,5 @@
 // Package drbd has what the server, the clients and the resource type Replicated Disk share: its
-// properties, its reports, and the rule that loses no write. DESIGN.md proves the rule.
+// properties, requests and reports.
 package drbd
 
 import (

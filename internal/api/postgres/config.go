@@ -1,6 +1,5 @@
 // Package postgres has what the resource type PostgreSQL shares with the server and its clients:
-// the properties, the reports of instances, and the rule that loses no commit. It does no I/O.
-// DESIGN.md has the proof of the rule.
+// the properties, the requests and the reports of instances. It does no I/O.
 package postgres
 
 import (

@@ -50,6 +50,15 @@ type Report struct {
 	Position *Position `json:"position,omitempty"` // set while the database has no primary
 }
 
+// LSN is a position in the write-ahead log (WAL).
+type LSN uint64
+
+// Point is the end of a complete record of the WAL. Timeline is 0 if it is unknown.
+type Point struct {
+	Timeline uint64 `json:"timeline"`
+	LSN      LSN    `json:"lsn"`
+}
+
 // Position says where the WAL of a member ends. It was read after the primary of Term had stopped.
 type Position struct {
 	Member string `json:"member"` // the ID

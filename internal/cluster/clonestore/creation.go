@@ -5,6 +5,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
 )
 
 // A new database has no record, and neither has one after a restore or forced quorum. A mark tells
@@ -32,6 +33,6 @@ func (c *Clone) EndCreation(tx *registry.Tx) error {
 
 // showsFailover reports whether a record is that of a database after its second promotion.
 func (c *Clone) showsFailover(record string) bool {
-	var r postgres.Record
+	var r rule.Record
 	return postgres.IsType(c.Type) && json.Unmarshal([]byte(record), &r) == nil && r.Term > 1
 }

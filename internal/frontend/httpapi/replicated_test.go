@@ -5,6 +5,7 @@ import (
 
 	"clusd/internal/api/drbd"
 	"clusd/internal/testkit/diskcluster"
+	"clusd/internal/workload/drbd/rule"
 )
 
 func TestReplicateDiskAndReplaceCopy(t *testing.T) {
@@ -23,7 +24,7 @@ func TestReplicateDiskAndReplaceCopy(t *testing.T) {
 
 	const replace, body = "POST /replicated-disks/data/replace", `{"node":"N2","with":"N3=/dev/c"}`
 	u.inert(409, replace, body, "may lack writes")
-	nodes[0].Publish(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/a"}, drbd.Current)
+	nodes[0].Publish(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/a"}, rule.Current)
 	u.await("GET /groups/data-primary", `"state":"Online"`)
 	u.inert(204, replace+"?dryRun=true", body)
 	u.want(200, replace, body)

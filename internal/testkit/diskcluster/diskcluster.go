@@ -26,6 +26,7 @@ import (
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/testkit/testnode"
+	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"
@@ -125,9 +126,9 @@ func (n *Node) SetSurvey(s drbd.Survey) {
 }
 
 // Publish stores the report of the node's copy, a score, and a record that has only this copy.
-func (n *Node) Publish(tb testing.TB, clone string, report drbd.Report, standing drbd.Standing) {
+func (n *Node) Publish(tb testing.TB, clone string, report drbd.Report, standing rule.Standing) {
 	tb.Helper()
-	record := drbd.Record{Serial: 1, Copies: [2]drbd.Copy{{Node: strings.ToLower(n.Name), Standing: standing}}}
+	record := rule.Record{Serial: 1, Copies: [2]rule.Copy{{Node: strings.ToLower(n.Name), Standing: standing}}}
 	values := map[string]*string{drbd.ReportAttribute(clone): new(report.Encode()), types.ScorePrefix + clone: new("1")}
 	n.update(tb, func(tx *registry.Tx) error {
 		return errors.Join((&clonestore.Clone{Name: clone}).SetRecord(tx, record.Encode()),

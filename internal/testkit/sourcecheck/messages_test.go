@@ -15,16 +15,16 @@ import (
 
 // mayReadMessages lists the files that may search the text of a message, and why.
 var mayReadMessages = map[string]string{
-	"clusdb/internal/disk/disk.go":          "Badger has no error value for a locked directory",
-	"internal/host/kdc/kdc.go":              "the Kerberos library gives the code only as text",
-	"opnums/client/kerberos.go":             "the Kerberos library gives the code only as text",
-	"internal/text/yamltext/parse.go":       "the YAML library has no error values",
-	"internal/api/reason/reason.go":         "it only avoids naming the subject twice",
-	"resmon/blame.go":                       "the guardian of a release sends no flag",
-	"internal/frontend/manifest/restore.go": "the server of a release sends no flag",
-	"resmon/types/postgresql/copy.go":       "pg_basebackup has one exit status for all failures",
-	"resmon/types/postgresql/rewind.go":     "pg_rewind has one exit status for all failures",
-	"resmon/types/postgresql/inspect.go":    "postgres has one exit status for all failures",
+	"clusdb/internal/disk/disk.go":                "Badger has no error value for a locked directory",
+	"internal/host/kdc/kdc.go":                    "the Kerberos library gives the code only as text",
+	"opnums/client/kerberos.go":                   "the Kerberos library gives the code only as text",
+	"internal/text/yamltext/parse.go":             "the YAML library has no error values",
+	"internal/api/reason/reason.go":               "it only avoids naming the subject twice",
+	"resmon/blame.go":                             "the guardian of a release sends no flag",
+	"internal/frontend/manifest/restore.go":       "the server of a release sends no flag",
+	"internal/workload/postgres/agent/copy.go":    "pg_basebackup has one exit status for all failures",
+	"internal/workload/postgres/agent/rewind.go":  "pg_rewind has one exit status for all failures",
+	"internal/workload/postgres/agent/inspect.go": "postgres has one exit status for all failures",
 }
 
 var (

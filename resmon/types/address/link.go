@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/carrier"
-	"clusd/resmon/internal/sockets"
+	"clusd/internal/host/sockets"
 )
 
 // link is an interface of this machine.

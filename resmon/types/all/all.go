@@ -5,13 +5,13 @@ package all
 import (
 	"slices"
 
-	"clusd/resmon/internal/replicated"
+	disk "clusd/internal/workload/drbd/agent"
+	database "clusd/internal/workload/postgres/agent"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 	"clusd/resmon/types/connectivity"
 	"clusd/resmon/types/ocf"
 	"clusd/resmon/types/plugin"
-	"clusd/resmon/types/postgresql"
 	"clusd/resmon/types/stonith"
 	"clusd/resmon/types/storage"
 )
@@ -53,6 +53,6 @@ func New(f Folders) (*types.Registry, error) {
 		types.Generic(),
 		address.Kinds(),
 		storage.Kinds(),
-		[]types.Kind{connectivity.Kind(), postgresql.Kind(), replicated.Kind()},
+		[]types.Kind{connectivity.Kind(), database.Kind(), disk.Kind()},
 	), families...)
 }

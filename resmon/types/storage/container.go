@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
 

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 )
 
 // This file finds and removes the users of a block device that another type provides. It reads

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"clusd/internal/api/reason"
+	"clusd/internal/host/grace"
 	"clusd/internal/text/usertext"
-	"clusd/resmon/internal/grace"
 	"clusd/resmon/types"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
 

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
 

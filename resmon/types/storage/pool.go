@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/internal/sockets"
+	"clusd/internal/host/sockets"
 )
 
 // This file makes sure that the clients of a File Server reach it, and not the node's own Samba.

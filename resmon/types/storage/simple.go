@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/location"
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )

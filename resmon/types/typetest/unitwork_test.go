@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/resmon/internal/grace"
+	"clusd/internal/host/grace"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )

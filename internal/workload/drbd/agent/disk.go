@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"clusd/internal/api/drbd"
+	"clusd/internal/workload/drbd/drbddev"
+	"clusd/internal/workload/drbd/rule"
+)
+
+const (
+	inspectTime   = 20 * time.Second
+	stampInterval = time.Second
+	// hangTime is how long a backing device may complete nothing.
+	hangTime = 30 * time.Second
+
+	// The delay before another attach doubles while a disk keeps failing.
+	minAttachDelay = 2 * time.Second
+	maxAttachDelay = time.Minute
+)
+
+// disk is what the supervisor remembers of its backing device.
+type disk struct {
+	*drbddev.Backing
+	unreadable error
+	refused    error // the result of the last attach
+
+	attached time.Time // the last attempt
+	delay    time.Duration
+
+	stamped    time.Time
+	stampedKiB uint64 // written before the last stamp
+
+	progressed    time.Time
+	progressedKiB uint64
+	hung          bool
+}
+
+func (d *disk) mayAttach() bool { return time.Since(d.attached) >= d.delay }
+
+// observeDisk fills in the facts of the backing device.
+func (s *supervisor) observeDisk(ctx context.Context) {
+	d, layout := &s.disk, s.config.layout
+	s.facts.Backing, d.unreadable = rule.Backing{Stamp: d.Count()}, nil
+	if s.claim != nil {
+		return
+	}
+	if d.Release(); d.Layout != layout {
+		*d = disk{Backing: drbddev.NewBacking(layout)}
+	}
+	if foreign, _, _ := drbddev.ReadStatus(layout.Minor); foreign.Exists {
+		d.unreadable = fmt.Errorf("%s was not started by clusd: stop it with drbdadm down, and disable drbd.service", drbd.DevicePath(layout.Minor))
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTime)
+	defer cancel()
+	s.facts.Backing, d.unreadable = d.Inspect(ctx)
+}
+
+// attach stamps the backing device, and creates the DRBD device on it.
+func (s *supervisor) attach(ctx context.Context, empty bool) error {
+	d := &s.disk
+	if d.delay = min(max(2*d.delay, minAttachDelay), maxAttachDelay); time.Since(d.attached) > 2*maxAttachDelay {
+		d.delay = minAttachDelay
+	}
+	if d.attached = time.Now(); empty {
+		s.log("writing new metadata to " + d.Path)
+	}
+	if err := d.Open(ctx, s.record.Copies[s.facts.Self].Stamp+1, empty); err != nil {
+		return err
+	}
+	s.facts.Emptied, d.stampedKiB = empty, 0
+	if err := s.run.writeClaim(&claim{Layout: d.Layout}); err != nil {
+		return err
+	}
+	return s.run.hold(ctx, func(h *held) error { return h.Attach(ctx, cmp.Or(s.config.adopt, s.config.clone), d.Layout) })
+}
+
+// stamp raises the stamp after writes, and reports whether there is a new one to record. It does not
+// wait for a slow disk, because a frozen primary needs the supervisor.
+func (s *supervisor) stamp(ctx context.Context, now rule.Counters) bool {
+	d, recorded := &s.disk, s.record.Copies[s.facts.Self].Stamp
+	due := now.WrittenKiB != d.stampedKiB && time.Since(d.stamped) >= stampInterval
+	if due && s.facts.Disk != rule.DiskDetached && d.Count() == recorded {
+		limited, cancel := context.WithTimeout(ctx, tick)
+		defer cancel()
+		if d.stamped = time.Now(); d.Advance(limited, recorded) == nil {
+			d.stampedKiB = now.WrittenKiB
+		}
+	}
+	return d.Count() != s.facts.Backing.Stamp
+}
+
+// watchProgress notices a backing device that has stopped answering. A secondary drops it if the peer
+// has the data. A primary cannot, see DropDisk, so it only reports that and gives up the role.
+func (s *supervisor) watchProgress(ctx context.Context) error {
+	d, f, done := &s.disk, s.facts, s.counters.WrittenKiB+s.counters.ReadKiB
+	if f.Disk == rule.DiskDetached || f.Frozen || s.counters.LocalRequests == 0 || done != d.progressedKiB || d.progressed.IsZero() {
+		d.progressed, d.progressedKiB = time.Now(), done
+	}
+	d.hung = time.Since(d.progressed) >= hangTime
+	if !d.hung || f.Primary || f.PeerDisk != rule.DiskUpToDate || s.env.InMaintenance() {
+		return nil
+	}
+	return s.run.hold(ctx, func(h *held) error { return h.DropDisk(ctx) })
+}

@@ -1,0 +1,123 @@
+package rule
+
+// This file has the faults of the model, and the ends of faults.
+
+type fault struct {
+	name   string
+	inject func(*node)
+}
+
+// mildFaults harm no device.
+var mildFaults = []fault{
+	{"reset the connection", func(n *node) { n.w.dropWire() }},
+	{"reset the connection", func(n *node) { n.w.dropWire() }},
+	{"cut the replication", (*node).cutWire},
+	{"isolate", func(n *node) { n.isolated = true }},
+	{"cut both networks", func(n *node) { n.isolated = true; n.cutWire() }},
+	{"crash", (*node).crash},
+	{"crash both", func(n *node) { n.crash(); n.peer.crash() }},
+	{"stop", (*node).stop},
+	{"move the role", func(n *node) { n.w.owner = n }},
+	{"switch the role", func(n *node) { n.w.offline = !n.w.offline }},
+}
+
+var allFaults = append([]fault{
+	{"fail the disk", func(n *node) { n.failing = true }},
+	{"fail the disk", func(n *node) { n.failing = true }},
+	{"wipe", (*node).wipe},
+	{"replace", (*node).replace},
+	{"roll back", (*node).rollBack},
+	{"force quorum", (*node).forceQuorum},
+	{"force a promotion", (*node).force},
+}, mildFaults...)
+
+// dropWire ends the connection. Packets that have arrived can still be read.
+func (w *world) dropWire() {
+	if w.wire {
+		w.wire = false
+		for _, n := range w.nodes {
+			n.inbox = n.inbox[:w.pick(len(n.inbox)+1)]
+		}
+	}
+}
+
+func (n *node) cutWire() {
+	n.w.cut = true
+	n.w.dropWire()
+}
+
+func (n *node) crash() {
+	n.forget()
+	n.instance, n.off, n.expelled, n.named = instance{}, true, false, false
+}
+
+func (n *node) stop() {
+	if n.primary && n.flight.block == 0 && !n.frozen {
+		n.demote()
+	}
+	n.takeDown()
+	n.crash()
+}
+
+func (n *node) repair() {
+	if n.diskWorks(); n.expelled {
+		n.stop()
+	}
+	if n.device.Content == Foreign {
+		n.device.Content = Blank
+	}
+	n.off, n.isolated, n.failing, n.w.cut = false, false, false, false
+}
+
+func (n *node) restore(to image) {
+	n.crash()
+	n.device, n.damaged, n.disguised, n.off = to, true, false, n.w.oneIn(2)
+}
+
+func (n *node) wipe() {
+	b := Backing{Content: []Content{Foreign, Blank, Wiped}[n.w.pick(3)]}
+	if b.Content == Wiped {
+		b.Stamp, b.Closed = n.device.Stamp, n.device.Closed
+	}
+	n.restore(image{Backing: b})
+}
+
+// replace moves a copy to a new node. The other copy's node has to be in the record.
+func (n *node) replace() {
+	if n.w.record.Copies[n.peer.index].Node == n.peer.name {
+		n.restore(image{Backing: Backing{Content: Blank}})
+		n.name, n.snapshots = n.name+"'", nil
+	}
+}
+
+func (n *node) rollBack() {
+	if len(n.snapshots) == 0 {
+		return
+	}
+	old := n.snapshots[n.w.pick(len(n.snapshots))]
+	disguised := old.Stamp >= n.w.record.Copies[n.index].Stamp
+	// A limit: a fine stamp misses a snapshot that was taken after the last recorded one.
+	if old.Content == Stamped && (!disguised || n.w.coarse && !old.Closed && n.w.record.Copies[n.index].Stamp > 0) {
+		n.restore(old)
+		n.disguised = disguised
+	}
+}
+
+func (n *node) forceQuorum() {
+	w := n.w
+	for _, m := range w.nodes {
+		// A limit: only the record knows that a copy was rolled back or given up, or has no file system.
+		if m.device.Content == Stamped && (m.damaged || w.record.Copies[m.index].Standing == Lost) || w.record.Unformatted {
+			return
+		}
+	}
+	n.stop()
+	n.snapshots, n.peer.snapshots, n.peer.expelled = nil, nil, true
+	w.record, w.late, w.forgotten = Record{}, nil, true
+}
+
+func (n *node) force() {
+	if n.reachable() && !n.score && !n.serving && Forcible(n.facts) {
+		n.named, n.peer.named, n.w.owner, n.w.offline = true, false, n, false
+	}
+}

@@ -1,0 +1,236 @@
+package rule
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
+
+// The model runs the rule on two nodes. A fault can come between any two events, and each kind of
+// event can stall on either node.
+
+var (
+	seedCount  = flag.Uint64("seeds", 10000, "how many runs of the model to try")
+	tracedSeed = flag.Int64("seed", -1, "print the events of this run of the model")
+)
+
+type world struct {
+	rule       func(Record, Facts) Step
+	promotable func(Record, Facts) bool
+	random     rand.PCG
+	seen       map[string]int
+	trace      func(event string)
+	err        error
+
+	eager  bool   // DRBD starts a new generation even while it is frozen
+	coarse bool   // the disk was adopted
+	hot    blocks // what the activity log covers besides the last write
+
+	nodes     [2]*node
+	record    Record
+	version   int // counts the swaps
+	late      []swap
+	wire      bool // a connection carries packets
+	cut       bool
+	owner     *node // of the role
+	offline   bool  // the role is not to run
+	stalled   uint64
+	calm      bool // the faults have ended
+	idle      bool // the users have stopped writing
+	ids       uint32
+	changes   int    // counts what happens, other than writes
+	block     blocks // of the last write
+	writtenIn [2]state
+
+	promoted  *node // last
+	acked     blocks
+	forgotten bool // the record was deleted since the copies were last in sync
+}
+
+var events = [...]func(*node){
+	(*node).supervise, (*node).supervise, (*node).supervise, (*node).receive, (*node).network, (*node).write, (*node).place,
+	func(n *node) { n.diskWorks(); n.w.landLate() },
+}
+
+// The bits of world.stalled, for the first node. Those of the second are one higher.
+const (
+	stalledSupervisor = 0b010101
+	pausedNode        = 0b010101010101
+	staleReport       = 1 << 16 // after those of the events
+)
+
+func (w *world) pick(n int) int   { return int(w.random.Uint64() >> 32 * uint64(n) >> 32) }
+func (w *world) oneIn(n int) bool { return w.pick(n) == 0 }
+
+func (w *world) newID() uint32 {
+	w.ids += generationGap
+	return w.ids
+}
+
+func (w *world) note(event string) {
+	if w.seen != nil {
+		w.seen[event]++
+	}
+	if w.trace != nil {
+		w.trace(event)
+	}
+}
+
+// write saves most of the few blocks for situations that are new.
+func (n *node) write() {
+	w := n.w
+	if !n.serving || n.frozen || n.flight.block != 0 || w.idle || w.calm && w.owner != n || w.block<<1 == garbage {
+		return
+	}
+	if now := [2]state{n.state, n.peer.state}; now != w.writtenIn || n.failing || n.peer.failing || w.oneIn(12) {
+		w.writtenIn, w.block = now, w.block<<1
+		n.submit(w.block)
+	}
+}
+
+func (w *world) run(count int) {
+	for ; count > 0 && w.err == nil; count-- {
+		if i := w.pick(2 * len(events)); w.stalled>>i&1 == 0 {
+			changes, acked := w.changes, w.acked
+			if events[i/2](w.nodes[i%2]); w.changes != changes || w.acked != acked {
+				w.check()
+			}
+			if w.trace != nil {
+				w.trace("")
+			}
+		}
+	}
+}
+
+// runChanges stops right after a change, because that is where a fault hurts.
+func (w *world) runChanges(count int) {
+	const patience = 50
+	for quiet := 0; count > 0 && quiet < patience; quiet++ {
+		before := w.changes
+		if w.run(1); w.changes != before {
+			count, quiet = count-1, 0
+		}
+	}
+}
+
+func newWorld(seed uint64) *world {
+	w := &world{rule: Next, promotable: Promotable, block: fileSystem, acked: fileSystem}
+	w.random.Seed(seed, seed)
+	a, b := &node{w: w, name: "a"}, &node{w: w, name: "b", index: 1}
+	w.nodes, a.peer, b.peer = [2]*node{a, b}, b, a
+	if w.eager = w.oneIn(2); w.oneIn(2) {
+		w.hot = allBlocks
+	}
+	for _, n := range w.nodes {
+		n.device.Content = Blank
+		n.forget()
+	}
+	if w.oneIn(4) {
+		w.adopt()
+	}
+	return w
+}
+
+func (w *world) adopt() {
+	old := image{Backing: Backing{Content: Unstamped}, data: fileSystem, disk: DiskConsistent}
+	old.current = w.newID()
+	w.nodes[0].device, w.nodes[1].device, w.coarse, w.forgotten = old, old, true, true
+}
+
+// suffer injects faults of a few kinds only, so that rare sequences of them come up.
+func (w *world) suffer(faults []fault) {
+	const rounds, fewestKinds, longestRound = 30, 2, 6
+	kinds := make([]fault, fewestKinds+w.pick(5))
+	for i := range kinds {
+		kinds[i] = faults[w.pick(len(faults))]
+	}
+	w.runChanges(w.pick(rounds * 3))
+	for i := w.pick(rounds); i >= 0 && w.err == nil; i-- {
+		if n := w.nodes[w.pick(2)]; !w.oneIn(3) {
+			f := kinds[w.pick(len(kinds))]
+			w.note(f.name)
+			f.inject(n)
+		} else {
+			n.snapshots = append(n.snapshots, n.device)
+		}
+		if w.oneIn(2) {
+			some := w.random.Uint64()
+			w.stalled = []uint64{0, 0, 0, stalledSupervisor, pausedNode, some & (some >> 32)}[w.pick(6)] << w.pick(2)
+		}
+		w.runChanges(w.pick(1 + 1<<w.pick(longestRound)))
+		for _, n := range w.nodes {
+			if w.oneIn(2) {
+				n.repair()
+			}
+		}
+		w.runChanges(w.pick(1 << w.pick(longestRound)))
+	}
+}
+
+func (w *world) simulate() error {
+	if w.suffer(allFaults); w.heal() && w.oneIn(4) {
+		w.drill()
+	}
+	if errors.Is(w.err, errLimit) {
+		w.note("limit")
+		return nil
+	}
+	return w.err
+}
+
+func (n *node) String() string {
+	return fmt.Sprintf("%v frozen=%t failing=%t off=%t %x data=%x stamp=%d dirty=%x", n.state, n.frozen, n.failing, n.off,
+		n.meta.generations, n.device.data, n.device.Stamp, n.meta.dirty)
+}
+
+func traceRun(t *testing.T, seed uint64) {
+	t.Helper()
+	w, last := newWorld(seed), [3]string{}
+	w.trace = func(event string) {
+		now := [3]string{"a " + w.nodes[0].String(), "b " + w.nodes[1].String(), fmt.Sprintf("%v acked=%x", w.record, w.acked)}
+		for i := range now {
+			if now[i] != last[i] {
+				fmt.Fprintln(t.Output(), " ", now[i])
+			}
+		}
+		if last = now; event != "" {
+			fmt.Fprintln(t.Output(), event)
+		}
+	}
+	if err := w.simulate(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestModel(t *testing.T) {
+	if *tracedSeed >= 0 {
+		traceRun(t, uint64(*tracedSeed))
+		return
+	}
+	seen := map[string]int{}
+	for seed := range *seedCount {
+		w := newWorld(seed)
+		w.seen = seen
+		if err := w.simulate(); err != nil {
+			t.Errorf("-seed %d: %v", seed, err)
+		}
+	}
+	t.Log(seen)
+	for _, event := range append([]string{"split brain", "thaw by a connection", "late swap", "forced", "help"}, actionNames[Attach:]...) {
+		if seen[event] < 20 {
+			t.Errorf("the model reached %q only %d times", event, seen[event])
+		}
+	}
+}
+
+// FuzzModel tries more seeds.
+func FuzzModel(f *testing.F) {
+	f.Add(uint64(1 << 32))
+	f.Fuzz(func(t *testing.T, seed uint64) {
+		if err := newWorld(seed).simulate(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}

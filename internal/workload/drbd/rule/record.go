@@ -1,0 +1,59 @@
+package rule
+
+import (
+	"encoding/json"
+	"fmt"
+)
+
+// Standing is what the cluster knows of a copy's data.
+type Standing string
+
+// The standings.
+const (
+	Unknown  Standing = ""         // the record is younger than the data
+	Current  Standing = "current"  // it has every write, unless its disk has dropped out since
+	Unproven Standing = "unproven" // it was current, and then its disk dropped out or its node crashed
+	Behind   Standing = "behind"   // it may lack writes, and DRBD knows which
+	Lost     Standing = "lost"     // it must be copied in full
+)
+
+// Copy is the entry of one copy in a Record.
+type Copy struct {
+	Node     string   `json:"node"` // in lower case
+	Standing Standing `json:"standing,omitempty"`
+	// Stamp is a count that was on the device. A device with a lower one was rolled back.
+	Stamp uint32 `json:"stamp,omitempty"`
+	// Unverified says that the stamp could not rule out a rollback.
+	Unverified bool `json:"unverified,omitempty"`
+}
+
+// Record is what the cluster database holds for a replicated disk.
+type Record struct {
+	// Serial and Writer make each record differ from all others.
+	Serial uint64  `json:"serial"`
+	Writer int     `json:"writer"`
+	Copies [2]Copy `json:"copies"`
+	// Alone says that one copy is current, and that the copies are not connected.
+	Alone bool `json:"alone,omitempty"`
+	// Epoch rises when a copy is attached or is left alone. A connection belongs to one epoch.
+	Epoch uint64 `json:"epoch,omitempty"`
+	// Unformatted says that the disk is new, and has never been in use.
+	Unformatted bool `json:"unformatted,omitempty"`
+}
+
+// DecodeRecord parses a stored record. A missing one is "", and gives the zero Record.
+func DecodeRecord(text string) (r Record, err error) {
+	if text == "" {
+		return r, nil
+	}
+	if err = json.Unmarshal([]byte(text), &r); err != nil {
+		return r, fmt.Errorf("decode the record of the replicated disk: %w", err)
+	}
+	return r, nil
+}
+
+// Encode returns the stored form.
+func (r *Record) Encode() string {
+	text, _ := json.Marshal(r) //nolint:errchkjson // all fields can be encoded
+	return string(text)
+}

@@ -1,0 +1,280 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
+// it has got. Each standby keeps all later segments, and fetches those that it lacks. A new primary
+// hands them to its archiver before that may begin.
+
+const (
+	// searchTime is how long a new primary asks the other members for a segment that it lacks.
+	searchTime = 10 * time.Second
+	// handOverTime is how long a switchover waits for the last ledger of the primary.
+	handOverTime = 500 * time.Millisecond
+)
+
+// archivist is the state of the task that looks after archiving.
+type archivist struct {
+	s           *supervisor
+	state, work directory // beside the data directory, and in the run directory
+	own         ownArchiving
+	active      bool // WAL goes to a repository, or to the administrator's archive
+	ledger      ledger
+
+	sent   string // the last value of the attribute
+	sentAt time.Time
+
+	opened    string    // the run of the server whose archiver may work
+	forks     string    // the run of the server whose forks have been restored
+	searching time.Time // since when this primary has missed a segment
+	askAt     time.Time // when this standby may ask the others again
+	rescued   hole      // the last that this standby has looked into
+	watch     archiveWatch
+}
+
+func (s *supervisor) runArchivist(ctx context.Context) {
+	a := &archivist{s: s, state: s.dir.beside(archiveEnding), work: s.archiveWork()}
+	text, _ := a.state.read(ledgerFile) // the other members have it too
+	a.ledger = decodeLedger(text)
+	a.rescued = a.ledger.Hole
+	for ; ctx.Err() == nil; pause(ctx, quickTick) {
+		now, asked := s.situation.Load(), s.backups.handOver.Swap(nil)
+		switch {
+		case s.suspended.Load():
+			a.watch = archiveWatch{}
+		case asked != nil:
+			a.ledger = a.ledger.withReceipt(a.state)
+			_ = a.shareLedger(ctx, now) // the next step reports a lasting failure
+			close(*asked)
+		case !runsMember(now):
+			a.watch = archiveWatch{}
+			s.findings.set(postgres.ArchiveFailing, "", "")
+			s.findings.set(postgres.BackupOld, "", "")
+		case time.Since(a.watch.looked) >= slowTick:
+			w, err := a.step(ctx, now)
+			a.report(now, w, errors.Join(err, a.shareLedger(ctx, now)))
+		}
+	}
+}
+
+func (s *supervisor) archiveWork() directory { return directory{s.run.path("archive"), s.dir.owner} }
+
+// handOverArchive publishes what a primary has archived while it shut down, because an
+// administrator's command may refuse to archive that again.
+func (s *supervisor) handOverArchive(ctx context.Context) {
+	if !s.backups.ownCommand.Load() {
+		return
+	}
+	done := make(chan struct{})
+	s.backups.handOver.Store(&done)
+	select {
+	case <-done:
+	case <-ctx.Done():
+	case <-time.After(handOverTime):
+	}
+}
+
+// runsMember reports whether a server runs in a directory of the recorded epoch.
+func runsMember(now *situation) bool {
+	return now != nil && now.record != nil && now.self.Epoch == now.record.Epoch && now.report.Run != "" &&
+		now.report.State != postgres.Copying && now.report.State != postgres.Rewinding
+}
+
+func runsPrimary(now *situation) bool {
+	return runsMember(now) && now.primary && now.report.State == postgres.Primary
+}
+
+// step returns the WAL that it has seen, or nil.
+func (a *archivist) step(ctx context.Context, now *situation) (*walListing, error) {
+	if runsPrimary(now) && a.forks != now.report.Run {
+		a.forks = now.report.Run
+		if err := restoreForks(a.s.dir); err != nil {
+			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
+		}
+	}
+	if err := a.own.refresh(a.s.dir, now, *a.s.backups.parameters.Load()); err != nil && a.own.source == "" {
+		return nil, err
+	}
+	a.active = a.own.on || now.config.backup.Repository.Location != ""
+	a.s.backups.ownCommand.Store(a.own.command != "")
+	a.ledger = a.ledger.withReceipt(a.state).of(now.self)
+	if !a.active {
+		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); runsPrimary(now) {
+			a.opened = now.report.Run // it has inherited nothing
+		}
+		a.plan(now, nil)
+		return nil, nil
+	}
+	w, err := listWAL(a.s.dir)
+	if err = errors.Join(err, ensureDirectories(a.work, a.state, a.s.asideDirectory(a.ledger.Epoch))); err != nil {
+		return nil, err
+	}
+	if a.opened == now.report.Run {
+		return w, a.lead(now, w)
+	}
+	for _, p := range now.view.Peers {
+		a.ledger = a.ledger.merged(ledgerOf(now, p))
+	}
+	if runsPrimary(now) {
+		return nil, a.open(ctx, now, w)
+	}
+	return nil, a.follow(ctx, now, w)
+}
+
+// ensureDirectories creates those that are missing. Unlike renew, it never empties one.
+func ensureDirectories(list ...directory) error {
+	for _, d := range list {
+		if info, err := os.Lstat(d.path); err == nil && info.Sys().(*syscall.Stat_t).Uid == d.owner.Uid {
+			continue
+		}
+		if err := os.Mkdir(d.path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+			return err
+		}
+		if err := errors.Join(os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid)), syncDirectory(filepath.Dir(d.path))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lead is the step of a primary whose archiver may work.
+func (a *archivist) lead(now *situation, w *walListing) error {
+	before, l := a.ledger, &a.ledger
+	if now.record.Primary == now.self.Member {
+		l.Term = now.record.Term
+	}
+	if later := a.s.situation.Load(); later.report.Run != a.opened { // the marks may be those of a standby
+		return nil
+	}
+	l.Archived = max(l.Archived, w.archived())
+	if !slices.ContainsFunc(w.ready, historyFileName.MatchString) {
+		l.Timeline = w.history.timeline
+	}
+	switch seen, place := a.s.backups.seen.Load(), now.config.backup.Repository.Place(); {
+	case place == "":
+		l.Place, l.Backup = "", backupAge{}
+	case seen != nil && seen.place == place && seen.run == a.opened:
+		if l.Backup = seen.last; l.Place != place {
+			l.Place, l.Unbroken = place, l.Archived
+		}
+	}
+	if *l != before {
+		l.Serial++
+	}
+	if err := a.writeScript(now, w, l.Place != ""); err != nil {
+		*l = before
+		return err
+	}
+	a.plan(now, w)
+	return nil
+}
+
+// follow is the step of a standby.
+func (a *archivist) follow(ctx context.Context, now *situation, w *walListing) error {
+	a.searching = time.Time{}
+	if h := a.ledger.Hole; h != a.rescued { // before the server may remove those segments
+		a.s.setAside(ctx, w, a.ledger.Epoch, h.has)
+		a.rescued = h
+	}
+	a.plan(now, w)
+	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.backup.Repository.Location != "")
+	if now.report.State != postgres.Streaming || time.Now().Before(a.askAt) || standbysArchive(a.own.parameters) {
+		return err
+	}
+	peers := a.s.walPeers(now)
+	defer peers.close()
+	if bound, asked := peers.boundWithoutLedger(ctx, now, a.ledger.Archived <= w.newest()); asked {
+		a.askAt = time.Now().Add(time.Second)
+		if bound != "" {
+			a.ledger.Term, a.ledger.Archived = now.record.Term, bound
+		}
+	}
+	began := time.Now()
+	for name := range w.between(a.ledger.Archived, boundAfter(w.newest())) {
+		if time.Since(began) > askTime || a.s.run.granted() { // the ledger may have changed, or the server may be promoted
+			break
+		}
+		switch has := inSorted(w.files, name); {
+		case !has && peers.fetch(ctx, w, name) != nil: // it may just have been archived
+			a.askAt = time.Now().Add(searchTime / 2)
+			return err
+		case has && !inSorted(w.done, name) && !inSorted(w.ready, name): // the others fetch only what has a status
+			err = cmp.Or(err, w.mark(name, false))
+		}
+	}
+	return err
+}
+
+// open marks the files of earlier timelines for the archiver of a new primary, and lets it begin.
+func (a *archivist) open(ctx context.Context, now *situation, w *walListing) error {
+	l, timeline := &a.ledger, w.history.timeline
+	if timelineOfFile(l.Archived) >= timeline { // that was another timeline of the same number
+		l.Archived = ""
+	}
+	if l.Archived != "" && !standbysArchive(a.own.parameters) {
+		own := fmt.Sprintf("%08X", timeline)
+		pending := slices.Collect(w.between(l.Archived, own))
+		if !a.gather(ctx, now, w, pending) {
+			return nil
+		}
+		fresh, err := listWAL(a.s.dir)
+		if err != nil {
+			return err
+		}
+		for _, name := range fresh.files {
+			switch of := timelineOfFile(name); {
+			case of == 0 || of >= timeline:
+			case historyFileName.MatchString(name):
+				err = cmp.Or(err, w.mark(name, of > max(l.Timeline, timelineOfFile(l.Archived))))
+			case !strings.HasSuffix(name, ".partial"):
+				err = cmp.Or(err, w.mark(name, inSorted(pending, name)))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	marked, err := listWAL(a.s.dir)
+	if err = errors.Join(err, a.work.remove("failure")); err != nil {
+		return err
+	}
+	a.opened, a.searching = now.report.Run, time.Time{}
+	return a.lead(now, marked)
+}
+
+// gather fetches the pending segments that a new primary lacks. It returns false while one may still
+// turn up, and then notes the hole.
+func (a *archivist) gather(ctx context.Context, now *situation, w *walListing, pending []string) bool {
+	peers := a.s.walPeers(now)
+	defer peers.close()
+	var h hole
+	for _, name := range pending {
+		if !inSorted(w.files, name) && peers.fetch(ctx, w, name) != nil {
+			h = hole{cmp.Or(h.First, name), name, time.Now().Unix()}
+		}
+	}
+	if a.searching.IsZero() {
+		a.searching = time.Now()
+	}
+	if ctx.Err() != nil || !peers.current() || h.First != "" && time.Since(a.searching) < searchTime {
+		return false
+	}
+	if h.First != "" {
+		a.s.log("no running member has the unarchived WAL from %s to %s", h.First, h.Last)
+		a.ledger.Hole, a.ledger.Unbroken, a.rescued = h, boundAfter(h.Last), h
+	}
+	return true
+}

@@ -1,0 +1,110 @@
+package agent
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+// walPeers are the other members, as sources of unarchived segments.
+type walPeers struct {
+	sessions map[string]*session // by node
+	current  func() bool         // reports whether the local server is still the same
+}
+
+func (s *supervisor) walPeers(now *situation) walPeers {
+	peers := walPeers{map[string]*session{}, func() bool {
+		later := s.situation.Load()
+		return runsMember(later) && later.report.Run == now.report.Run && !s.suspended.Load()
+	}}
+	for _, p := range now.view.Peers {
+		sameEpoch := p.Node == now.record.Primary.Node || ledgerOf(now, p).Epoch == now.record.Epoch
+		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.node && sameEpoch {
+			peers.sessions[p.Node] = s.sessionOn(p)
+		}
+	}
+	return peers
+}
+
+func (p walPeers) close() {
+	for _, c := range p.sessions {
+		c.close()
+	}
+}
+
+// boundWithoutLedger asks a primary that publishes no ledger, such as one of clusd 0.3, how far it
+// has archived. It does so only if this standby holds a segment for it. The bound is "" on failure.
+func (p walPeers) boundWithoutLedger(ctx context.Context, now *situation, holds bool) (bound string, asked bool) {
+	for _, peer := range now.view.Peers {
+		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
+			row, err := c.row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",
+				(select min(left(name, 24) collate "C") from pg_ls_archive_statusdir() where name ~ '^[0-9A-F]{24}[.]ready$'))`)
+			if err != nil {
+				return "", true
+			}
+			return row[0], true
+		}
+	}
+	return "", false
+}
+
+// fetch copies a segment from any member that has all of it.
+func (p walPeers) fetch(ctx context.Context, w *walListing, name string) error {
+	for node, c := range p.sessions {
+		row, err := c.row(ctx, 1, "select count(*) > 0 from pg_ls_archive_statusdir() where name in ('"+name+".ready', '"+name+".done')")
+		if err != nil {
+			c.close()
+			delete(p.sessions, node)
+		} else if row[0] == "t" && storeSegment(w.dir, name, w.size, func(to io.Writer) error { return p.download(ctx, c, name, to) }) == nil {
+			return w.mark(name, false)
+		}
+	}
+	return errors.New("no member has sent " + name)
+}
+
+// download reads beyond the end, which proves that the file has not been recycled meanwhile.
+func (p walPeers) download(ctx context.Context, c *session, name string, to io.Writer) error {
+	const chunk = 512 << 10
+	for at := 0; ; at += chunk {
+		row, err := c.row(ctx, 1, fmt.Sprintf("select encode(pg_read_binary_file('pg_wal/%s', %d, %d), 'hex')", name, at, chunk))
+		switch {
+		case !p.current():
+			return errors.New("the local server has stopped")
+		case err != nil || row[0] == "":
+			return err
+		}
+		if _, err = io.Copy(to, hex.NewDecoder(strings.NewReader(row[0]))); err != nil {
+			return err
+		}
+	}
+}
+
+// storeSegment creates a segment atomically and durably. It leaves room for the server.
+func storeSegment(d directory, name string, size uint64, fill func(io.Writer) error) error {
+	if room, err := d.room(); err == nil && room < size+4*promotionRoom {
+		return fmt.Errorf("the disk of %s is nearly full", d.path)
+	}
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // a directory
+	const temporary = "pgsql_tmp.segment"
+	_ = root.Remove(temporary) // the next line reports a failure
+	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(f.Chown(int(d.owner.Uid), int(d.owner.Gid)), fill(f), f.Sync())
+	if length, _ := f.Seek(0, io.SeekCurrent); err == nil && uint64(length) != size {
+		err = fmt.Errorf("%s has only %d bytes", name, length)
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, root.Remove(temporary))
+	}
+	return errors.Join(root.Rename(temporary, name), syncDirectory(d.path))
+}

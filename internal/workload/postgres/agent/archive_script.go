@@ -1,0 +1,51 @@
+package agent
+
+import (
+	_ "embed" // for the script
+	"fmt"
+	"path/filepath"
+	"strings"
+)
+
+const scriptFile = "archive"
+
+//go:embed archive.sh
+var archiveScript string
+
+// shellWords quotes words for sh.
+func shellWords(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return strings.Join(quoted, " ")
+}
+
+// ownCommandLine returns a line of sh that runs an archive_command as PostgreSQL would, for the path
+// $1 and the name $2.
+func ownCommandLine(command string) string {
+	return "/bin/sh -c " + strings.NewReplacer("%%", "%", "%p", `'"$1"'`, "%f", `'"$2"'`).Replace(shellWords(command))
+}
+
+// writeScript brings the archive_command up to date. A database's first repository gets WAL only
+// once it has been set up, so that a mistake in its name fills no disk.
+func (a *archivist) writeScript(now *situation, w *walListing, toRepository bool) error {
+	repository, own := ":", ":"
+	if toRepository {
+		b := a.s.backRestOf(now, a.work)
+		if err := b.configure(); err != nil {
+			return err
+		}
+		repository = shellWords(b.command(b.stanzaFlag(), "archive-push")...) + ` "$1"`
+	}
+	switch {
+	case a.own.command != "":
+		own = ownCommandLine(a.own.command)
+	case a.own.on && !toRepository:
+		own = "echo archive_mode is on, but archive_command is empty; false"
+	}
+	return a.work.write(scriptFile, fmt.Sprintf(
+		"to_repository() { %s; }\nto_own_archive() { %s; }\ntimeline=%08X receipt_prefix=%s receipt=%s aside=%s work=%s\n%s",
+		repository, own, w.history.timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.path, receiptFile)),
+		shellWords(a.s.asideDirectory(a.ledger.Epoch).path), shellWords(a.work.path), archiveScript))
+}

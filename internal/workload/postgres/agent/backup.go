@@ -1,0 +1,250 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/api/walltime"
+	"clusd/resmon/types"
+)
+
+// This file takes the backups. The primary reads from the repository which one is due, so the
+// schedule survives a failover.
+
+const (
+	// visitPause is the time between two looks at a repository, and visitTime limits one.
+	visitPause = time.Minute
+	visitTime  = 30 * time.Second
+	// After a failure the pause is firstBackupPause. It doubles for each backup that has begun and
+	// failed, because those load the server.
+	firstBackupPause = 5 * time.Second
+	maxBackupPause   = 30 * time.Minute
+)
+
+var backupProperties = func() []types.Property {
+	list := []types.Property{
+		{Name: postgres.PropBackupSchedule, Format: types.SZ, Default: postgres.DefaultBackupSchedule},
+		{Name: postgres.PropBackupFullSchedule, Format: types.SZ, Default: postgres.DefaultBackupFullSchedule},
+		{Name: postgres.PropBackupKeep, Format: types.DWORD, Default: uint32(postgres.DefaultBackupKeep), Min: 1, Max: postgres.MaxBackupKeep},
+		types.Text(postgres.PropRestoreTime),
+	}
+	for _, field := range postgres.RepositoryFields {
+		for _, use := range []string{postgres.ForBackup, postgres.ForRestore} {
+			p := types.Text(use + field)
+			p.Lines = field == postgres.FieldCA
+			list = append(list, p)
+		}
+	}
+	return list
+}()
+
+// backupConfig is the part of the configuration that concerns backups.
+type backupConfig struct {
+	postgres.BackupConfig
+	keep uint32
+}
+
+func (c *config) parseBackup(p types.Properties) (err error) {
+	c.backup.keep = cmp.Or(p.Number(postgres.PropBackupKeep), postgres.DefaultBackupKeep)
+	c.backup.BackupConfig, err = postgres.ParseBackupConfig(p.Text)
+	return err
+}
+
+// backups is what the loop, the tasks of archiving and backups, and the controls tell each other.
+type backups struct {
+	parameters atomic.Pointer[[]postgres.Setting] // from the loop: those of archiving
+	handOver   atomic.Pointer[chan struct{}]      // from the loop
+	plan       atomic.Pointer[archivePlan]        // from the archivist
+	ledger     atomic.Pointer[ledger]             // from the archivist
+	ownCommand atomic.Bool                        // from the archivist
+	asideFault atomic.Pointer[string]             // from runAside
+	seen       atomic.Pointer[sighting]           // from the scheduler
+	order      atomic.Pointer[backupOrder]        // from a control, until the scheduler has answered
+	orders     sync.Map                           // of *backupOrder by token, until the answer is fetched
+
+	settingAside sync.Mutex
+	restore      restoreFailure // belongs to the loop
+}
+
+// sighting is what a primary has found in a repository that it has set up.
+type sighting struct {
+	run, place string
+	last       backupAge
+}
+
+// backupOrder is an administrator's request for a backup.
+type backupOrder struct {
+	full   bool
+	done   chan struct{}
+	backup postgres.Backup // set before done is closed, like err
+	err    error
+}
+
+// duty is all that decides what the scheduler does. It starts afresh when that changes.
+type duty struct {
+	run      string // "" if there is nothing to do
+	primary  bool
+	config   backupConfig
+	setUp    bool
+	unbroken string
+}
+
+func (s *supervisor) duty() (*situation, duty) {
+	now, l := s.situation.Load(), s.backups.ledger.Load()
+	if !runsMember(now) || l == nil || now.config.backup.Repository.Location == "" {
+		return now, duty{}
+	}
+	c := now.config.backup
+	return now, duty{now.report.Run, now.primary && l.Term == now.record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
+}
+
+// scheduler is the state of the task that takes backups.
+type scheduler struct {
+	s        *supervisor
+	duty     duty
+	next     time.Time
+	failures int
+}
+
+var errNotPrimary = errors.New("this instance is not the primary of a database with a repository")
+
+func (s *supervisor) runBackups(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.runArchivist(ctx) })
+	wg.Go(func() { s.runAside(ctx) })
+	for k := (scheduler{s: s}); ctx.Err() == nil; pause(ctx, slowTick) {
+		now, d := s.duty()
+		if d != k.duty {
+			k = scheduler{s: s, duty: d}
+			s.findings.set(postgres.BackupFailing, "", "")
+		}
+		switch order := s.backups.order.Load(); {
+		case s.suspended.Load():
+		case order != nil && (!now.primary || s.latest.Load().backup.Repository.Location == ""):
+			k.answer(order, postgres.Backup{}, errNotPrimary)
+		case d.run == "":
+			s.backups.seen.Store(nil)
+		case order != nil && d.primary || !time.Now().Before(k.next):
+			k.step(ctx, now, order)
+		}
+	}
+}
+
+func (k *scheduler) answer(order *backupOrder, b postgres.Backup, err error) {
+	order.backup, order.err = b, err
+	k.s.backups.order.Store(nil)
+	close(order.done)
+}
+
+// step visits the repository, and reports the result. It gives up when the server or the repository
+// changes.
+func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel(nil)
+	wg.Go(func() {
+		for ; ctx.Err() == nil; pause(ctx, slowTick) {
+			if _, d := k.s.duty(); d.run != k.duty.run || d.primary != k.duty.primary || d.config.Repository != k.duty.config.Repository {
+				cancel(errors.New("the primary or the repository has changed"))
+			}
+		}
+	})
+	k.next = time.Now().Add(visitPause)
+	b := k.s.backRestOf(now, directory{k.s.run.path("backup"), k.s.dir.owner})
+	c, err := k.visit(ctx, now, b)
+	if err == nil && k.duty.primary && k.duty.setUp {
+		if kind := k.due(c, b.stanza, order); kind != "" {
+			c, err = k.backUp(ctx, now, b, kind)
+		}
+	}
+	last := c.last(b.stanza, "")
+	switch {
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	case err != nil:
+		k.next = time.Now().Add(min(firstBackupPause<<min(k.failures, 10), maxBackupPause))
+		k.s.findings.set(postgres.BackupFailing, err.Error(), "")
+	case last.Damaged:
+		k.s.findings.set(postgres.BackupFailing, "the backup "+last.Label+" has pages with wrong checksums",
+			"switch over to a sound standby, and take a full backup")
+	default:
+		k.s.findings.set(postgres.BackupFailing, "", "")
+	}
+	if order != nil && k.duty.primary && (err != nil || k.duty.setUp) {
+		pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
+		k.answer(order, last, err)
+	}
+}
+
+// visit sets the repository up and lists it. A standby only checks that it could take over.
+func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c catalog, err error) {
+	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	defer cancel()
+	self, err := k.s.tenant(now)
+	switch err = cmp.Or(err, b.prepare(ctx, now.record.Major)); {
+	case err != nil:
+	case k.duty.primary:
+		c, err = b.setUp(ctx, self, k.duty.setUp)
+	case k.duty.setUp:
+		_, err = b.admit(ctx, self, true)
+	}
+	if err != nil {
+		return c, fmt.Errorf("it cannot use its repository: %w", err)
+	}
+	if k.duty.primary {
+		seen := &sighting{run: k.duty.run, place: b.repository.Place()}
+		if last := c.last(b.stanza, ""); last.Label != "" {
+			seen.last = backupAge{last.Began.Unix(), last.Ended.Unix(), last.FirstWAL}
+			k.next = time.Now().Add(min(time.Until(k.duty.config.Schedule.Next(last.Began)), visitPause))
+		}
+		k.s.backups.seen.Store(seen)
+	}
+	return c, nil
+}
+
+// due returns the kind of the backup to take now, or "".
+func (k *scheduler) due(c catalog, stanza string, order *backupOrder) string {
+	last, now := c.last(stanza, ""), time.Now()
+	w, unread := listWAL(k.s.dir)
+	switch {
+	case last.Label == "" || order != nil && order.full:
+		return "full"
+	case unread == nil && w.history.excludes(c.ends[last.Label]): // it ended with WAL that a failover has dropped
+		return "full"
+	case order == nil && last.FirstWAL >= k.duty.unbroken && now.Before(k.duty.config.Schedule.Next(last.Began)) &&
+		!walltime.Postdated(last.Began, now):
+		return ""
+	}
+	// A backup begins a moment after it is due. That must not put the next full one off by a day.
+	if now.Add(min(k.duty.config.Schedule.Every/2, time.Minute)).Before(k.duty.config.Full.Next(c.last(stanza, "full").Began)) {
+		return "incr"
+	}
+	return "full"
+}
+
+// backUp takes a backup, after which pgBackRest removes those that are too old.
+func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, kind string) (catalog, error) {
+	p, said, err := k.s.launchBackRest(b, "backup", "--type="+kind, "--start-fast", "--repo1-bundle", "--exclude="+markerFile,
+		fmt.Sprint("--repo1-retention-full=", k.duty.config.keep))
+	if err == nil {
+		err = said.explain(p.wait(ctx), b.repository)
+		p.Signal(syscall.SIGKILL)
+	}
+	if err != nil {
+		k.failures++
+		k.s.log("a backup has failed: %v", err)
+		return catalog{}, fmt.Errorf("its backup has failed: %w", err)
+	}
+	k.failures = 0
+	k.s.log("a backup of the kind %s is complete", kind)
+	return k.visit(ctx, now, b)
+}

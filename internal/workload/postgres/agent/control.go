@@ -1,0 +1,43 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+
+	"clusd/internal/api/control"
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+	"clusd/resmon/types/address"
+)
+
+// Win32 codes of TypeControl.
+const (
+	statusBadFunction  = 1
+	statusBadParameter = 87
+)
+
+// TypeControl implements control.SurveyPostgreSQL and control.CallPostgreSQLRepository.
+func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
+	if sent == control.CallPostgreSQLRepository {
+		return answerBackupCall(ctx, in, func(ctx context.Context, call postgres.BackupCall) (postgres.BackupAnswer, error) {
+			return serveBackupCall(ctx, call, nil)
+		})
+	}
+	if sent != control.SurveyPostgreSQL {
+		return nil, statusBadFunction
+	}
+	var r postgres.SurveyRequest
+	if json.Unmarshal(in, &r) != nil {
+		return nil, statusBadParameter
+	}
+	found := Survey(r.Clone, r.Node, types.Properties{
+		postgres.PropPort: r.Port, postgres.PropDataDirectory: r.DataDirectory, postgres.PropBinDirectory: r.BinDirectory,
+		postgres.PropUser: r.User, postgres.PropAdopt: r.Adopt, postgres.PropWALDirectory: r.WALDirectory,
+	})
+	if r.Address.IsValid() {
+		holder, _ := address.Holder(ctx, r.Address) // the start of the address reports such an error
+		found.AddressHolder = holder.String()
+	}
+	out, _ := json.Marshal(found) //nolint:errchkjson // all fields can be encoded
+	return out, 0
+}

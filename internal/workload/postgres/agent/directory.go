@@ -1,0 +1,348 @@
+package agent
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"clusd/internal/workload/postgres/rule"
+)
+
+// The directories beside a data directory have its name and one of these endings.
+const (
+	stagedEnding   = "~copy"     // a copy or a new database that is not complete
+	oldEnding      = "~old"      // what the last copy replaced; the primary has all its commits
+	keptEnding     = "~kept-"    // and a time: may hold the only copy of something, so it is never deleted
+	divergedEnding = "~diverged" // the WAL that the last rewind dropped
+	ownEnding      = "~own"      // the node's own files during a rewind
+)
+
+const (
+	markerFile  = "clusd.member"
+	maxFileSize = 16 << 20 // bytes of a configuration file
+)
+
+// marker is the file that makes a directory a member.
+type marker struct {
+	rule.Member
+	System string `json:"system"`
+	Epoch  string `json:"epoch"`
+}
+
+func newID() string {
+	var random [8]byte
+	rand.Read(random[:])
+	return hex.EncodeToString(random[:])
+}
+
+// A member's ID is the cluster_name of its server, and its name in synchronous_standby_names.
+var memberID = regexp.MustCompile(`^clusd_[0-9a-f]{16}$`)
+
+func newMember(node string) rule.Member {
+	return rule.Member{Node: node, ID: "clusd_" + newID()}
+}
+
+// directory is a directory of PostgreSQL's account. That account may put links into it, so root
+// never follows one to the outside.
+type directory struct {
+	path  string
+	owner *account
+}
+
+func (d directory) beside(ending string) directory { return directory{d.path + ending, d.owner} }
+
+func (d directory) below(name string) directory {
+	return directory{filepath.Join(d.path, name), d.owner}
+}
+
+// owned reports whether the directory exists and belongs to the account.
+func (d directory) owned() bool {
+	root, err := d.open()
+	return err == nil && root.Close() == nil
+}
+
+func (d directory) open() (*os.Root, error) {
+	root, err := os.OpenRoot(d.path)
+	if err != nil {
+		return nil, err
+	}
+	info, err := root.Stat(".")
+	if err == nil && info.Sys().(*syscall.Stat_t).Uid != d.owner.Uid {
+		err = fmt.Errorf("%s does not belong to the account %s", d.path, d.owner.name)
+	}
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	return root, nil
+}
+
+func (d directory) read(name string) (string, error) {
+	root, err := d.open()
+	if err != nil {
+		return "", err
+	}
+	defer root.Close() //nolint:errcheck // a directory
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close() //nolint:errcheck // nothing is written
+	text, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if len(text) > maxFileSize {
+		return "", fmt.Errorf("%s is larger than %d MiB", filepath.Join(d.path, name), maxFileSize>>20)
+	}
+	return string(text), err
+}
+
+// write replaces a file atomically and durably, unless it has the text already.
+func (d directory) write(name, text string) error {
+	if old, unread := d.read(name); unread == nil && old == text {
+		return nil
+	}
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // a directory
+	// Copies and rewinds leave out the files with this prefix.
+	const temporary = "pgsql_tmp.clusd"
+	if err = ignoreMissing(root.Remove(temporary)); err != nil {
+		return err
+	}
+	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	err = f.Chown(int(d.owner.Uid), int(d.owner.Gid))
+	_, writeErr := f.WriteString(text)
+	if err = errors.Join(err, writeErr, f.Sync(), f.Close()); err != nil {
+		return fmt.Errorf("write %s: %w", filepath.Join(d.path, name), err)
+	}
+	if err = root.Rename(temporary, name); err != nil {
+		return err
+	}
+	return syncDirectory(d.path)
+}
+
+// edit rewrites a file. A missing file counts as empty.
+func (d directory) edit(name string, change func(string) string) error {
+	text, err := d.read(name)
+	if ignoreMissing(err) != nil {
+		return err
+	}
+	return d.write(name, change(text))
+}
+
+func (d directory) remove(name string) error {
+	root, err := d.open()
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	return errors.Join(ignoreMissing(root.Remove(name)), root.Close())
+}
+
+func (d directory) removeAll(names ...string) error {
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		err = errors.Join(err, root.RemoveAll(name))
+	}
+	return errors.Join(err, root.Close())
+}
+
+// discard deletes the directory and its WAL.
+func (d directory) discard() error {
+	if err := errors.Join(d.removeLinkedWAL(walLink), d.removeLinkedWAL(spareLink)); err != nil {
+		return err
+	}
+	return os.RemoveAll(d.path)
+}
+
+func (d directory) has(name string) bool {
+	_, err := os.Lstat(filepath.Join(d.path, name))
+	return err == nil
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func syncDirectory(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// marker returns the marker, or a zero one if there is no valid one.
+func (d directory) marker() (m marker, err error) {
+	text, err := d.read(markerFile)
+	if err != nil || json.Unmarshal([]byte(text), &m) != nil {
+		return marker{}, ignoreMissing(err)
+	}
+	return m, nil
+}
+
+func (d directory) mark(m marker) error {
+	text, err := json.Marshal(m)
+	if err == nil {
+		err = d.write(markerFile, string(text)+"\n")
+	}
+	return err
+}
+
+// major returns the version of the database in the directory, or 0.
+func (d directory) major() int {
+	text, _ := d.read("PG_VERSION") // whoever needs the file reports its lack
+	first, _, _ := strings.Cut(strings.TrimSpace(text), ".")
+	major, _ := strconv.Atoi(first)
+	return major
+}
+
+// names lists a directory. A missing one is empty.
+func (d directory) names() (names []string, err error) {
+	entries, err := os.ReadDir(d.path)
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, ignoreMissing(err)
+}
+
+var ownNames = regexp.MustCompile(`^(PG_VERSION|base|global|log|conf\.d|core|current_logfiles|promote|(pg_|pgsql_|postgresql\.|postmaster\.|clusd\.|backup_|standby\.).*)$`)
+
+// onlyOfPostgreSQL reports whether the names are those of a data directory.
+func onlyOfPostgreSQL(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !ownNames.MatchString(name) })
+}
+
+// runningServer returns the ID of the postmaster that uses the directory, or 0. The ID in the lock
+// file alone proves nothing, because another process may have it after a reboot.
+func (d directory) runningServer() uint64 {
+	text, _ := d.read("postmaster.pid") // without it, no server runs
+	first, _, _ := strings.Cut(text, "\n")
+	pid := number(strings.TrimPrefix(first, "-")) // negative in single-user mode
+	if !d.usedBy(pid) {
+		return 0
+	}
+	return pid
+}
+
+// usedBy reports whether a process works in the directory, as all processes of its server do.
+func (d directory) usedBy(pid uint64) bool {
+	theirs, theirErr := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
+	ours, ourErr := os.Stat(d.path)
+	return theirErr == nil && ourErr == nil && os.SameFile(theirs, ours)
+}
+
+// checkMovable refuses a directory that a copy could not replace.
+func (d directory) checkMovable() error {
+	own, err := os.Lstat(d.path)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	parent, err := os.Stat(filepath.Dir(d.path))
+	switch {
+	case err != nil:
+		return err
+	case !own.IsDir():
+		return fmt.Errorf("%s is a file or a link: name a directory", d.path)
+	case own.Sys().(*syscall.Stat_t).Dev != parent.Sys().(*syscall.Stat_t).Dev:
+		return fmt.Errorf("%s is a mount point, so a copy could not replace it: use a directory below it", d.path)
+	}
+	return nil
+}
+
+// renew replaces the directory with an empty one. It is only for those that hold nothing unique.
+func (d directory) renew() error {
+	if err := errors.Join(makeReachable(filepath.Dir(d.path)), d.discard()); err != nil {
+		return err
+	}
+	return d.make()
+}
+
+func (d directory) make() error {
+	if err := os.Mkdir(d.path, 0o700); err != nil {
+		return err
+	}
+	return os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid))
+}
+
+// makeReachable creates a directory and its parents, so that all accounts can pass whatever the
+// umask.
+func makeReachable(path string) error {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeReachable(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(path, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Chmod(0o755), f.Close(), syncDirectory(filepath.Dir(path)))
+}
+
+// install replaces the directory with the staged one. Its files move aside, and are kept for good
+// unless they are superseded.
+func (d directory) install(superseded bool) error {
+	names, err := d.names()
+	switch {
+	case err != nil:
+	case len(names) == 0:
+		err = ignoreMissing(syscall.Rmdir(d.path))
+	case superseded:
+		if err = d.beside(oldEnding).discard(); err == nil {
+			err = os.Rename(d.path, d.path+oldEnding)
+		}
+	default:
+		err = os.Rename(d.path, d.path+keptEnding+time.Now().UTC().Format("20060102T150405.000"))
+	}
+	if err == nil {
+		err = os.Rename(d.path+stagedEnding, d.path)
+	}
+	if err != nil {
+		return fmt.Errorf("replace %s: %w", d.path, err)
+	}
+	return syncDirectory(filepath.Dir(d.path))
+}
+
+// kept returns the newest directory that is kept for good, or "".
+func (d directory) kept() (path string) {
+	parent, base := filepath.Split(d.path)
+	entries, _ := os.ReadDir(parent) // then there is none to report
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), base+keptEnding) {
+			path = parent + e.Name()
+		}
+	}
+	return path
+}
+
+// room returns the bytes that PostgreSQL's account may still write there.
+func (d directory) room() (uint64, error) {
+	var s syscall.Statfs_t
+	err := syscall.Statfs(d.path, &s)
+	return s.Bavail * uint64(s.Bsize), err
+}

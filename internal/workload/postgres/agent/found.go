@@ -1,0 +1,202 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
+)
+
+// This file makes the first member of a database. Its record is stored before the directory becomes
+// a member, and has Term 0. So an interrupted attempt can go on, and a second one cannot begin.
+
+// createRole is one line, because single-user mode ends a statement at a line break.
+const createRole = `do $$ begin if not exists (select from pg_roles where rolname = '` + postgres.Role + `') then create role ` +
+	postgres.Role + `; end if; alter role ` + postgres.Role + " superuser replication login; end $$\n"
+
+const noRecord = "the cluster has no record of which instance has the latest data"
+
+// found is the step of an instance without a member, in a clone that never had a primary.
+func (s *supervisor) found(ctx context.Context, held holding) (statement, error) {
+	empty := postgres.Report{State: postgres.Empty}
+	creating := "creating the database"
+	if s.config.restores() {
+		creating = "restoring the database"
+	}
+	switch {
+	case held == holdsAdoptable:
+		return s.founded(ctx, "adopting the database", s.adopt)
+	case held == holdsRemains:
+		return statement{}, cmp.Or(s.dir.checkWALDisk(), fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.path))
+	case s.config.adopts():
+		return statement{}, fmt.Errorf("there is no database to adopt in %s", s.dir.path)
+	case s.record != nil:
+		return s.founded(ctx, creating, s.create)
+	case s.config.adopter != "":
+		return s.object(empty, "it has no data, and waits for the database of "+s.peer(s.config.adopter).Name), nil
+	}
+	for _, p := range s.view.Peers {
+		r := postgres.DecodeReport(p.Attributes[postgres.ReportAttribute(s.config.clone)])
+		if p.Node != s.config.node && (r == nil || r.State != postgres.Empty) {
+			return s.object(empty, "it has no data, and "+p.Name+" has not shown that it has none"), nil
+		}
+	}
+	if s.view.Peers[0].Node != s.config.node {
+		return s.object(empty, "it has no data yet"), nil
+	}
+	return s.founded(ctx, creating, s.create)
+}
+
+// founded runs a way to make the first member.
+func (s *supervisor) founded(ctx context.Context, what string, way func(context.Context) error) (statement, error) {
+	now := s.object(postgres.Report{State: postgres.Starting, Detail: what}, "it is "+what)
+	return now, s.attempt(ctx, now, way)
+}
+
+// create makes a new database beside the data directory, which is empty.
+func (s *supervisor) create(ctx context.Context) error {
+	staged := s.dir.beside(stagedEnding)
+	if m, err := staged.marker(); err == nil && s.record != nil && m.Member == s.record.Primary {
+		return s.dir.install(false)
+	}
+	if err := staged.renew(); err != nil {
+		return err
+	}
+	if err := s.initialize(ctx, staged); err != nil {
+		return err
+	}
+	m, err := s.prepare(ctx, staged)
+	if err == nil {
+		err = staged.mark(m)
+	}
+	if err == nil {
+		err = s.storeFirst(ctx, m)
+	}
+	if err != nil {
+		return err
+	}
+	return s.dir.install(false)
+}
+
+// initialize fills an empty directory with a database.
+func (s *supervisor) initialize(ctx context.Context, d directory) error {
+	if s.config.restores() {
+		return s.restore(ctx, d)
+	}
+	return s.withNewWAL(s.config.storage.wal, func(args ...string) error {
+		return s.runTool(ctx, s.programs.path("initdb"), "", append(args, "--pgdata", d.path, "--username", postgres.Superuser,
+			"--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=scram-sha-256")...)
+	})
+}
+
+// adopt makes an existing database the first member.
+func (s *supervisor) adopt(ctx context.Context) error {
+	if faults := adoptionFaults(s.dir, s.programs); faults != nil {
+		return errors.New(faults[0])
+	}
+	if err := s.takeConfiguration(ctx); err != nil {
+		return err
+	}
+	m, err := s.prepare(ctx, s.dir)
+	if err == nil {
+		err = s.storeFirst(ctx, m)
+	}
+	if err != nil {
+		return err
+	}
+	return s.dir.mark(m)
+}
+
+// prepare creates postgres.Role in a database that no server runs, and returns a marker for it.
+func (s *supervisor) prepare(ctx context.Context, d directory) (marker, error) {
+	if err := s.runTool(ctx, s.programs.path("postgres"), createRole, "--single", "-D", d.path, "-c", "exit_on_error=on",
+		"-c", "synchronous_commit=local", "-c", "default_transaction_read_only=off", "postgres"); err != nil {
+		return marker{}, err
+	}
+	control, err := readControlFile(d.owner, s.programs, d.path)
+	return marker{Member: newMember(s.config.node), System: control.system(), Epoch: newID()}, err
+}
+
+func (s *supervisor) storeFirst(ctx context.Context, m marker) error {
+	if s.record != nil && s.record.Term != 0 {
+		return errors.New("another instance has become the primary")
+	}
+	return s.store(ctx, rule.Record{System: m.System, Major: s.programs.major, Epoch: m.Epoch, Primary: m.Member})
+}
+
+var dataDirectoryLine = regexp.MustCompile(`(?m)^\s*data_directory\s*=?\s*'([^']*)'`)
+
+// debianConfiguration returns the directory in which Debian keeps the configuration of a database,
+// or "".
+func debianConfiguration(d directory) string {
+	files, _ := filepath.Glob(fmt.Sprintf("/etc/postgresql/%d/*/postgresql.conf", d.major())) // the pattern is valid
+	for _, file := range files {
+		text, _ := directory{filepath.Dir(file), d.owner}.read("postgresql.conf") // then it is not this one
+		if line := dataDirectoryLine.FindStringSubmatch(text); line != nil && filepath.Clean(line[1]) == d.path {
+			return filepath.Dir(file)
+		}
+	}
+	return ""
+}
+
+// takeConfiguration puts the configuration into the data directory, where copies include it. It
+// keeps Debian from starting a second server there.
+func (s *supervisor) takeConfiguration(ctx context.Context) error {
+	if from := (directory{debianConfiguration(s.dir), s.dir.owner}); from.path != "" {
+		args := []string{"--recursive", "--dereference", "--target-directory", s.dir.path}
+		for _, name := range []string{"pg_hba.conf", "pg_ident.conf", "conf.d", "postgresql.conf"} {
+			if from.has(name) {
+				args = append(args, filepath.Join(from.path, name))
+			}
+		}
+		if err := s.runTool(ctx, "/bin/cp", "", args...); err != nil {
+			return err
+		}
+		if err := from.write("start.conf", "# clusd runs this database, with the configuration in its data directory.\ndisabled\n"); err != nil {
+			return err
+		}
+		if err := s.runTool(ctx, "/bin/chmod", "", "a+r", filepath.Join(from.path, "start.conf")); err != nil {
+			return err
+		}
+	}
+	err := s.dir.edit("postgresql.conf", without(func(name string) bool {
+		return slices.Contains([]string{"data_directory", "hba_file", "ident_file", "external_pid_file"}, name) || strings.HasPrefix(name, "recovery_target")
+	}))
+	return err
+}
+
+// adoptionFaults says why a directory that never was a member cannot be adopted.
+func adoptionFaults(d directory, p programs) (faults []string) {
+	control, err := readControlFile(d.owner, p, d.path)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	add := func(fault bool, text string) {
+		if fault {
+			faults = append(faults, d.path+" "+text)
+		}
+	}
+	if err = checkUnused(d); err != nil {
+		faults = append(faults, err.Error())
+	}
+	tablespaces, _ := os.ReadDir(filepath.Join(d.path, "pg_tblspc")) // the server reports its lack
+	add(p.major < postgres.OldestMajor, fmt.Sprintf("is of PostgreSQL %d: upgrade it to version %d or later", p.major, postgres.OldestMajor))
+	add(control.ofStandby() || d.has(standbyFile) || d.has("recovery.signal") || d.has("backup_label"),
+		"is a standby or a backup: adopt the directory of the primary")
+	add(d.lacksWAL(), "has no WAL in pg_wal: mount its disk")
+	if paths := d.unreadable(); paths != nil {
+		faults = append(faults, fmt.Sprintf("the account %s cannot read %s, so no standby could be copied: move it away", d.owner.name, paths[0]))
+	}
+	add(len(tablespaces) > 0, "has tablespaces, which a copy could not replace safely: move their tables into the default one")
+	add(control["wal_level setting"] == "minimal", "has wal_level minimal: start it once with wal_level replica")
+	add(debianConfiguration(d) == "" && (!d.has("postgresql.conf") || !d.has("pg_hba.conf")), "lacks postgresql.conf or pg_hba.conf: copy them into it")
+	return faults
+}

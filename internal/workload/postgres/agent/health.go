@@ -1,0 +1,178 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+)
+
+// This file decides when a server is reported and killed. It runs beside the loop, which may be
+// waiting for the same disk as the server.
+
+const (
+	checkInterval = 2 * time.Second
+	// A check that has failed for reportTime is reported. After hangTime the server is killed.
+	reportTime = 5 * time.Second
+	hangTime   = 20 * time.Second
+)
+
+// fault says why an instance serves no client.
+type fault struct {
+	cause  error
+	server *server // nil for a fault of the disk, which outlasts the server
+	final  bool    // it has lasted for hangTime
+}
+
+// repeatedCheck runs a check that may never return. It counts ticks, so the time in which the
+// machine stood still does not count.
+type repeatedCheck struct {
+	result  chan error    // nil unless the check is running
+	failure error         // of the last check
+	age     time.Duration // since the last check began
+	failing time.Duration // since the first check began that has not succeeded
+}
+
+// tick starts the check if it is due. silence is the failure of one that takes too long.
+func (t *repeatedCheck) tick(check func() error, silence error) {
+	t.age += slowTick
+	select {
+	case t.failure = <-t.result:
+		if t.result = nil; t.failure == nil {
+			t.failing = 0
+		}
+	default:
+	}
+	if t.result != nil || t.failure != nil {
+		t.failing += slowTick
+	}
+	if t.result != nil && t.age >= reportTime {
+		t.failure = silence
+	}
+	if t.result == nil && t.age >= checkInterval {
+		result := make(chan error, 1)
+		t.result, t.age = result, 0
+		go func() { result <- check() }() // nothing can end it while the kernel holds it
+	}
+}
+
+var errSilent = errors.New("the server does not answer")
+
+// checkHealth checks the disks and what a client needs.
+func (s *supervisor) checkHealth(ctx context.Context) {
+	var disk, session repeatedCheck
+	client := &clientCheck{}
+	errDisk := s.silentDisk()
+	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+		now := s.situation.Load()
+		v := now.server
+		serves := now.answered && v.end() == nil && !v.stopping.Load()
+		if !serves || v != client.server || s.suspended.Load() {
+			session, client = repeatedCheck{}, &clientCheck{supervisor: s, server: v}
+		}
+		if s.suspended.Load() || now.self.ID == "" || now.report.State == postgres.Copying || now.report.State == postgres.Rewinding {
+			disk.failing = 0
+		} else {
+			disk.tick(s.touchDisks, errDisk)
+		}
+		if c := client; serves {
+			session.tick(func() error { return c.run(ctx) }, errSilent)
+		}
+		// A disk that is slow under load still lets the WAL grow.
+		slow := disk.failing >= reportTime && disk.failing < 3*hangTime && errors.Is(disk.failure, errDisk) && client.progresses()
+		client.report(&s.findings, slow)
+		var f *fault
+		switch {
+		case disk.failing >= reportTime && !slow:
+			f = &fault{cause: disk.failure, final: max(disk.failing, session.failing) >= hangTime}
+		case session.failing >= reportTime:
+			f = &fault{cause: session.failure, server: v, final: session.failing >= hangTime}
+		}
+		s.declare(ctx, now, f)
+	}
+}
+
+func (s *supervisor) silentDisk() error {
+	return fmt.Errorf("the disk of %s, or of its WAL, does not answer", s.dir.path)
+}
+
+// checkDisks refuses a disk on which a promotion would hang while no other member is eligible.
+func (s *supervisor) checkDisks(ctx context.Context) error {
+	if len(s.record.Standbys) == 0 {
+		return nil
+	}
+	result := make(chan error, 1)
+	go func() { result <- s.touchDisks() }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(reportTime):
+		return s.silentDisk()
+	}
+}
+
+// touchDisks writes to the disks of the data and the WAL. It makes no file and no WAL.
+func (s *supervisor) touchDisks() error {
+	for _, d := range []directory{s.dir, {filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}} {
+		root, err := d.open()
+		if err == nil {
+			err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), syncDirectory(d.path))
+		}
+		// The loop deals with a directory that is full, missing or another account's.
+		for _, cause := range []error{syscall.EIO, syscall.EROFS, syscall.ESTALE} {
+			if errors.Is(err, cause) {
+				return fmt.Errorf("the disk of %s has failed: %w", d.path, cause)
+			}
+		}
+	}
+	return nil
+}
+
+// declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.
+func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
+	// No restart cures a disk, so that kills only a server whose role another member can take.
+	replaceable := s.run.granted() && (!now.primary || now.record != nil && len(now.record.Standbys) > 0)
+	if f != nil && (s.env.InMaintenance() || f.server == nil && !replaceable) {
+		f.final = false
+	}
+	if f != nil && f.final && now.server != nil {
+		now.server.condemned.CompareAndSwap(nil, &f.cause)
+	}
+	if old := s.fault.Swap(f); (old == nil) != (f == nil) || f != nil && f.final != old.final {
+		s.wake()
+	}
+	if f == nil || f.server != nil || !s.heldUp() {
+		return
+	}
+	clone, report := strings.ToLower(now.config.clone), now.report
+	report.State, report.Detail = postgres.Broken, f.cause.Error()
+	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode())}
+	if f.final || !s.run.granted() {
+		values[types.ScorePrefix+clone], values[types.ObjectionPrefix+clone] = nil, &report.Detail
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	_ = s.env.RecordKeeper().SetAttributes(ctx, s.id, values) // the next tick repeats it
+}
+
+// endure is the step of an instance with a fault. A primary keeps the role until that is final.
+func (s *supervisor) endure(ctx context.Context, f *fault) statement {
+	s.heard, s.leader.streams = time.Now(), nil
+	r := postgres.Report{State: postgres.Broken, Detail: f.cause.Error()}
+	switch {
+	case f.final:
+	case s.leader.leads:
+		return s.offer(r, primaryScore)
+	case f.server != nil && s.isRecordedStandby() && s.foresee(ctx) == "": // a promotion ends what blocks it
+		return s.offer(r, lastScore)
+	}
+	return s.object(r, r.Detail)
+}

@@ -1,0 +1,108 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+
+	"clusd/internal/api/postgres"
+)
+
+// holding says what is in the data directory.
+type holding int
+
+const (
+	holdsNothing   holding = iota
+	holdsMember            // a directory that this node has created, copied or rewound
+	holdsAdoptable         // the database that the property Adopt names
+	holdsRemains           // files of this database that no server may use, as after an interrupted rewind
+)
+
+// choosePrograms selects the programs that match the database.
+func (s *supervisor) choosePrograms() (err error) {
+	major := s.dir.major()
+	if s.record != nil {
+		major = s.record.Major
+	}
+	if s.programs.dir == "" || major != 0 && major != s.programs.major {
+		s.programs, err = findPrograms(s.dir.owner, s.config.bin, major)
+	}
+	return err
+}
+
+// identifyRunning is identify for an instance that may have a server. It kills a server whose
+// directory was wiped or replaced.
+func (s *supervisor) identifyRunning(ctx context.Context) (holding, error) {
+	if s.server != nil {
+		m, err := s.dir.marker()
+		if err == nil && m == s.self && s.dir.reachesWAL() && (s.record == nil || s.record.System == m.System) {
+			return holdsMember, nil
+		}
+		s.log("%s is not the directory in which the server started, or has lost its WAL, so the server is killed", s.dir.path)
+		if err = s.kill(ctx); err != nil {
+			return holdsNothing, err
+		}
+	}
+	if err := s.choosePrograms(); err != nil {
+		return holdsNothing, err
+	}
+	held, err := s.identify()
+	if held == holdsMember {
+		s.applyWALDirectory()
+	}
+	return held, err
+}
+
+// identify sets self. It refuses a directory that holds anything but this database.
+func (s *supervisor) identify() (holding, error) {
+	s.self = marker{}
+	if err := s.endInterruptedRewind(); err != nil {
+		return holdsNothing, err
+	}
+	names, err := s.dir.names()
+	if err != nil || len(names) == 0 {
+		return holdsNothing, err
+	}
+	m, err := s.dir.marker()
+	if err != nil {
+		return holdsNothing, err
+	}
+	control, unread := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	own := unread == nil && m.Node == s.config.node && memberID.MatchString(m.ID) && m.System == control.system()
+	founding := s.record == nil || s.record.Term == 0 && s.record.Primary.Node == s.config.node
+	switch {
+	case own && s.record != nil && s.record.System == m.System && m.Member != s.record.Primary && ranAlone(s.dir, control):
+		s.log("%s has run as a primary without the cluster, so it is kept aside", s.dir.path)
+		return holdsRemains, s.dir.mark(marker{System: m.System})
+	case own && (s.record == nil || s.record.System == m.System) && s.dir.lacksWAL(): // a member again if the WAL returns
+		return holdsRemains, nil
+	case own && (s.record == nil || s.record.System == m.System):
+		s.self = m
+		return holdsMember, nil
+	case unread == nil && founding && s.config.adopts() && m.System != control.system():
+		return holdsAdoptable, nil
+	case s.record != nil && unread == nil && control.system() == s.record.System:
+		return holdsRemains, nil
+	case s.record != nil && !s.dir.has("global/pg_control") && onlyOfPostgreSQL(names):
+		return holdsRemains, nil
+	case s.record != nil && unread != nil && m.System == s.record.System:
+		return holdsRemains, nil
+	case s.record == nil && unread == nil && m.System == control.system():
+		return holdsRemains, nil
+	case s.dir.has("global/pg_control"):
+		return holdsNothing, fmt.Errorf("%s holds another database: move it away, or set the property %s", s.dir.path, postgres.PropDataDirectory)
+	}
+	return holdsNothing, fmt.Errorf("%s is not empty: move it away, or set the property %s", s.dir.path, postgres.PropDataDirectory)
+}
+
+// ranAlone reports whether an administrator has started or promoted the server by hand. A primary
+// that clusd has promoted still has standby.signal.
+func ranAlone(d directory, control controlFile) bool {
+	return !control.ofStandby() && !d.has(standbyFile) && !d.has("backup_label")
+}
+
+// discardStaged frees the room of a copy that has failed.
+func (s *supervisor) discardStaged() {
+	if err := s.dir.beside(stagedEnding).discard(); err != nil {
+		s.log("failed to remove an incomplete copy: %v", err)
+	}
+}

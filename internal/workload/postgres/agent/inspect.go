@@ -1,0 +1,223 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file looks for what will cause trouble later. It connects to no database but postgres, so it
+// never holds up CREATE DATABASE or DROP DATABASE.
+
+const (
+	inspectionInterval = 5 * time.Second
+	// A disk is low below leastRoom, or below both ampleRoom and a twentieth of its size.
+	leastRoom = 128 << 20
+	ampleRoom = 5 << 30
+)
+
+// remarks are the parts of one finding.
+type remarks struct{ details, advice []string }
+
+// add notes a trouble if it has any subjects. The format has one %s for them.
+func (r *remarks) add(subjects []string, format, advice string) {
+	const most = 3
+	if len(subjects) == 0 {
+		return
+	}
+	list := strings.Join(subjects[:min(len(subjects), most)], ", ")
+	if len(subjects) > most {
+		list += " and more"
+	}
+	r.details, r.advice = append(r.details, fmt.Sprintf(format, list)), append(r.advice, advice)
+}
+
+func (s *supervisor) remark(kind postgres.FindingKind, r remarks) {
+	s.findings.set(kind, strings.Join(r.details, "; "), strings.Join(r.advice, "; "))
+}
+
+// inspector is the state of the inspections.
+type inspector struct {
+	unlogged     unloggedScan
+	lackingSlots []string
+	failure      string // of the last inspection
+}
+
+// runInspections inspects at intervals, and when the state of the instance has changed.
+func (s *supervisor) runInspections(ctx context.Context) {
+	s.slots.synchronize.Store(s.dir.hasLogicalSlots())
+	var in inspector
+	var last postgres.Report
+	for due := time.Now(); ctx.Err() == nil; pause(ctx, slowTick) {
+		now := s.situation.Load()
+		if s.suspended.Load() || time.Now().Before(due) && now.report.State == last.State && now.report.Run == last.Run {
+			continue
+		}
+		last, due = now.report, time.Now().Add(inspectionInterval)
+		s.inspectDisks()
+		s.forgetDamage(now)
+		if err := s.inspectServer(ctx, &in, now); err != nil && err.Error() != in.failure && ctx.Err() == nil {
+			in.failure = err.Error()
+			s.log("failed to inspect the database: %v", err)
+		}
+	}
+}
+
+func (s *supervisor) inspectDisks() {
+	var low []string
+	for _, path := range []string{s.dir.path, s.dir.walHome()} {
+		var disk syscall.Statfs_t
+		if syscall.Statfs(path, &disk) == nil && runsLow(&disk) {
+			low = append(low, path)
+		}
+	}
+	var r remarks
+	r.add(low, "the disk of %s is nearly full", "make room, but delete no WAL that is in use")
+	s.remark(postgres.LowSpace, r)
+}
+
+func runsLow(disk *syscall.Statfs_t) bool {
+	const leastFiles = 1000
+	room := disk.Bavail * uint64(disk.Bsize)
+	return disk.Blocks > 0 && (room < leastRoom || room < ampleRoom && disk.Bavail < disk.Blocks/20) || disk.Files > 0 && disk.Ffree < leastFiles
+}
+
+// inspectionQuery yields pairs of a topic and a name. The columns failover and synced are read
+// through JSON, because older versions lack them.
+const inspectionQuery = `with slots as (
+		select slot_name::text as name, slot_type, active, to_jsonb(s) as more,
+			case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - restart_lsn as behind
+		from pg_replication_slots s where not ` + isOwnSlot + ` and not temporary and wal_status <> 'lost')
+	select 'retaining', name from slots where not (pg_is_in_recovery() and more @> '{"synced": true}')
+		and behind > case when active then 1 << 30 when pg_is_in_recovery() then 0 else 64 << 20 end
+	union select 'logical', name from slots where slot_type = 'logical' and not more @> '{"failover": true}'
+	union select 'tablespace', quote_ident(spcname) from pg_tablespace where spcname !~ '^pg_'
+	union select 'lowered', coalesce(nullif(concat_ws(' in ', 'role ' || quote_ident(rolname), 'database ' || quote_ident(datname)), ''), 'all roles')
+		from pg_db_role_setting left join pg_roles r on r.oid = setrole left join pg_database d on d.oid = setdatabase, unnest(setconfig) c
+		where c ~* '^synchronous_commit=(?!(on|true|yes|1|remote_apply)$)' and rolname is distinct from '` + postgres.Role + `'
+	union select 'locale', unnest(array[datcollate::text, datctype::text]) from pg_database
+	union select oid::text, quote_ident(datname) from pg_database
+	order by 1, 2`
+
+// inspectServer leaves the findings as they are while the server cannot be asked.
+func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situation) (failed error) {
+	if now.primary {
+		in.lackingSlots = nil
+		s.slots.synchronize.Store(false)
+	}
+	state := now.report.State
+	if !slices.Contains([]postgres.State{postgres.Primary, postgres.Streaming, postgres.CatchingUp, postgres.Waiting}, state) {
+		s.remark(postgres.Unsupported, remarks{})
+		s.remark(postgres.WALRetained, remarks{})
+		return nil
+	}
+	c := s.localSession()
+	defer c.close()
+	if state == postgres.Streaming && !now.primary && now.record != nil {
+		var lacking []string
+		if lacking, failed = s.followSlots(ctx, c, now); failed == nil {
+			in.lackingSlots = lacking
+		}
+	}
+	rows, err := c.rows(ctx, inspectionQuery)
+	if err != nil {
+		return err
+	}
+	found := map[string][]string{}
+	for _, row := range rows {
+		found[row[0]] = append(found[row[0]], row[1])
+	}
+	var retained, missing remarks
+	if state == postgres.Primary || state == postgres.Streaming { // otherwise its slots may soon be in use again
+		retained.add(found["retaining"], "WAL piles up for the replication slot %s",
+			"let its consumer catch up, or run pg_drop_replication_slot on this node")
+	}
+	retained.add(s.dir.strayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
+	missing.add(s.missingLocales(now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
+		"install the locale, and restart the instance")
+	missing.add(in.lackingSlots, "the logical slot %s is not synchronized yet, so a promotion of this node would lose it",
+		"keep its consumer running")
+	s.remark(postgres.WALRetained, retained)
+	s.remark(postgres.MissingOnNode, missing)
+	s.remark(postgres.Unsupported, s.unsupported(in, now, found))
+	return failed
+}
+
+// unsupported leaves what all nodes have in common to the primary.
+func (s *supervisor) unsupported(in *inspector, now *situation, found map[string][]string) (r remarks) {
+	if err := s.slots.unmoved.Load(); err != nil {
+		r.add([]string{(*err).Error()}, "the WAL was not moved (%s)", "remove the cause, and restart the instance")
+	}
+	r.add(s.dir.unreadable(), "the server cannot read %s, so no node can be repaired from it", "move that out of the data directory")
+	if !now.primary {
+		return r
+	}
+	var unlogged []string
+	for _, oid := range in.unlogged.databases(s.dir) {
+		unlogged = append(unlogged, found[oid]...)
+	}
+	advice := "create the slot with the option failover"
+	if now.programs.major < syncMajor {
+		advice = fmt.Sprintf("only PostgreSQL %d and later can synchronize slots", syncMajor)
+	}
+	r.add(found["lowered"], "synchronous_commit is lowered for %s, so a failover can lose commits", "reset synchronous_commit")
+	r.add(found["tablespace"], "the tablespace %s prevents copies to standbys", "empty and drop the tablespace")
+	r.add(unlogged, "every restart or failover empties the unlogged tables in %s", "run ALTER TABLE ... SET LOGGED")
+	r.add(found["logical"], "a failover loses the logical slot %s", advice)
+	return r
+}
+
+// missingLocales returns the locales that PostgreSQL's programs cannot load on this node.
+func (s *supervisor) missingLocales(p programs, locales []string) (missing []string) {
+	for _, name := range locales {
+		if name == "C" || name == "POSIX" || name == "C.UTF-8" {
+			continue
+		}
+		_, err := s.dir.owner.query(p.path("postgres"), "-C", "lc_time", "-D", s.dir.path, "--config-file="+os.DevNull, "--lc-time="+name)
+		if err != nil && strings.Contains(err.Error(), `"lc_time"`) {
+			missing = append(missing, strconv.Quote(name))
+		}
+	}
+	return missing
+}
+
+// unloggedScan finds unlogged tables by their files. It remembers each database by its OID, and
+// lists only the directories that have changed.
+type unloggedScan map[string]scannedDatabase
+
+type scannedDatabase struct {
+	changed  time.Time
+	unlogged bool
+}
+
+// databases returns the OIDs of the databases that have unlogged tables or sequences.
+func (u *unloggedScan) databases(d directory) (oids []string) {
+	next := unloggedScan{}
+	all, _ := d.below("base").names() // the server reports its lack
+	for _, oid := range all {
+		database, seen := d.below("base").below(oid), (*u)[oid]
+		info, err := os.Stat(database.path)
+		if err != nil {
+			continue
+		}
+		if !info.ModTime().Equal(seen.changed) {
+			names, _ := database.names() // it was dropped
+			seen = scannedDatabase{info.ModTime(), slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "_init") })}
+		}
+		if time.Since(seen.changed) > inspectionInterval { // otherwise the next change may get the same time
+			next[oid] = seen
+		}
+		if seen.unlogged {
+			oids = append(oids, oid)
+		}
+	}
+	*u = next
+	return oids
+}

@@ -1,0 +1,60 @@
+package agent
+
+import (
+	"context"
+
+	"clusd/internal/api/postgres"
+)
+
+// probe is what a server says of itself.
+type probe struct {
+	id                 string
+	standby, streaming bool
+	replayed           postgres.LSN
+	// position is the end of a standby's WAL. It is 0 until the server has read all that it has.
+	position       postgres.LSN
+	sent           postgres.LSN // the end of the WAL of the server from which it streams
+	starved        bool         // it has replayed every complete record, and has no stream
+	blocked        bool         // its replay waits for a session
+	paused         bool
+	pendingRestart bool
+	standbyNames   string
+	overridden     bool   // another file overrides a setting of replication
+	soundRole      bool   // postgres.Role has its rights
+	superuser      string // another one that may log on
+}
+
+// The server asks for a stream, or waits for more, only when it has read its own WAL to the end.
+// The positions are read after that is known, because the columns are evaluated in order.
+const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
+	case when exists (select from pg_stat_activity where backend_type = 'startup' and wait_event = 'RecoveryRetrieveRetryInterval')
+		then 'starved' when pg_last_wal_receive_lsn() is not null then 'asked' end,
+	pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn(),
+	(select latest_end_lsn from pg_stat_wal_receiver where status = 'streaming' and last_msg_receipt_time is not null),
+	case when pg_is_in_recovery() then pg_is_wal_replay_paused() end,
+	bool_or(pending_restart),
+	bool_or(name in ('synchronous_standby_names', 'synchronous_commit', 'primary_conninfo', 'primary_slot_name')
+		and source = 'configuration file' and sourcefile not like '%/` + settingsFile + `'),
+	current_setting('synchronous_standby_names'),
+	exists (select from pg_stat_activity where backend_type = 'startup'
+		and (wait_event_type in ('Lock', 'BufferPin') or wait_event like 'RecoveryConflict%')),
+	exists (select from pg_authid where rolname = '` + postgres.Role + `' and rolsuper and rolreplication and rolcanlogin
+		and coalesce(rolvaliduntil = 'infinity', true) and oid not in (select setrole from pg_db_role_setting)),
+	(select rolname from pg_authid where rolname <> '` + postgres.Role + `' and rolsuper and rolcanlogin order by oid limit 1)
+	from pg_settings`
+
+func (c *session) probe(ctx context.Context) (probe, error) {
+	row, err := c.row(ctx, 13, probeQuery)
+	if err != nil {
+		return probe{}, err
+	}
+	p := probe{
+		id: row[0], standby: row[1] == "t", replayed: parseLSN(row[3]), streaming: row[5] != "", sent: parseLSN(row[5]),
+		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", standbyNames: row[9],
+		starved: row[2] == "starved", blocked: row[10] == "t", soundRole: row[11] == "t", superuser: row[12],
+	}
+	if p.standby && row[2] != "" {
+		p.position = max(p.replayed, parseLSN(row[4]))
+	}
+	return p, nil
+}

@@ -1,0 +1,139 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file reads the configuration files as PostgreSQL does.
+
+const (
+	mainFile    = "postgresql.conf"
+	alteredFile = "postgresql.auto.conf" // ALTER SYSTEM writes it
+	accessFile  = "pg_hba.conf"
+
+	maxIncludeDepth = 10 // as in PostgreSQL
+
+	letters    = `A-Za-z_\x{80}-\x{10FFFF}`
+	identifier = `[` + letters + `][0-9` + letters + `]*`
+	bareWord   = `[` + letters + `][-.:/0-9` + letters + `]*`
+	numeral    = `[-+]?(?:(?:0x[0-9a-fA-F]+|\d+)[a-zA-Z]*|\d*\.\d*(?:[Ee][-+]?\d+)?)`
+)
+
+var (
+	leadingWord   = regexp.MustCompile(`^` + bareWord)
+	settingName   = regexp.MustCompile(`^` + identifier + `(\.` + identifier + `)?$`)
+	settingValue  = regexp.MustCompile(`^[ \t\r]*=?[ \t\r]*(?:'((?:[^'\\]|\\.|'')*)'|(` + bareWord + `|` + numeral + `))[ \t\r]*(?:#.*)?$`)
+	settingEscape = regexp.MustCompile(`''|\\[0-7]{1,3}|\\.`)
+)
+
+// parseSettingLine parses a line of a configuration file. The setting is zero for a comment.
+func parseSettingLine(line string) (s postgres.Setting, ok bool) {
+	if line = strings.Trim(line, " \t\r\n"); line == "" || line[0] == '#' {
+		return s, true
+	}
+	name := leadingWord.FindString(line)
+	value := settingValue.FindStringSubmatch(line[len(name):])
+	// PostgreSQL takes a word with one dot for a name, and never for a value.
+	if value == nil || !settingName.MatchString(name) || strings.Contains(value[2], ".") && settingName.MatchString(value[2]) {
+		return s, false
+	}
+	return postgres.Setting{Name: strings.ToLower(name), Value: settingEscape.ReplaceAllStringFunc(value[1], unescapeSetting) + value[2]}, true
+}
+
+func unescapeSetting(escape string) string {
+	if n, err := strconv.ParseUint(escape[1:], 8, 16); err == nil {
+		return string([]byte{byte(n)})
+	}
+	if at := strings.IndexByte("bfnrt", escape[1]); at >= 0 {
+		return "\b\f\n\r\t"[at : at+1]
+	}
+	return escape[1:]
+}
+
+// readAsOwner reads a file that the configuration names. It may be outside the directory.
+func (d directory) readAsOwner(path string) (string, error) {
+	if _, err := os.Stat(path); err != nil {
+		return "", err
+	}
+	if name, inside := strings.CutPrefix(path, d.path+"/"); inside && d.ownerHas(path) {
+		if text, err := d.read(name); err == nil {
+			return text, nil
+		}
+	}
+	return d.owner.query("/usr/bin/head", "-c", strconv.Itoa(maxFileSize), path)
+}
+
+// ownerHas reports whether a file belongs to the directory's owner, who may read it.
+func (d directory) ownerHas(path string) bool {
+	var info unix.Stat_t
+	return unix.Stat(path, &info) == nil && info.Uid == d.owner.Uid && info.Mode&unix.S_IRUSR != 0
+}
+
+func absolute(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+// readSettings returns the settings of a file and of those that it includes, but for clusd's own.
+// It stops at the first error.
+func (d directory) readSettings(path string, depth int) (settings []postgres.Setting, err error) {
+	switch {
+	case path == filepath.Join(d.path, settingsFile):
+		return nil, nil
+	case depth > maxIncludeDepth:
+		return nil, fmt.Errorf("%s includes itself, or is nested too deeply", path)
+	}
+	text, err := d.readAsOwner(path)
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(text, "\n") {
+		s, ok := parseSettingLine(line)
+		if !ok {
+			return settings, fmt.Errorf("line %d of %s has a syntax error", i+1, path)
+		}
+		more, failed := d.expand(s, filepath.Dir(path), depth+1)
+		if settings = append(settings, more...); failed != nil {
+			return settings, failed
+		}
+	}
+	return settings, nil
+}
+
+// expand returns the settings for which a line of a file in dir stands.
+func (d directory) expand(s postgres.Setting, dir string, depth int) (settings []postgres.Setting, err error) {
+	if s.Name == "" {
+		return nil, nil
+	}
+	switch path := absolute(dir, s.Value); s.Name {
+	case "include", "include_if_exists":
+		if _, err = os.Stat(path); errors.Is(err, fs.ErrNotExist) && s.Name != "include" {
+			return nil, nil
+		}
+		return d.readSettings(path, depth)
+	case "include_dir":
+		entries, failed := os.ReadDir(path)
+		for _, e := range entries {
+			if failed == nil && !e.IsDir() && strings.HasSuffix(e.Name(), ".conf") && !strings.HasPrefix(e.Name(), ".") {
+				var more []postgres.Setting
+				more, failed = d.readSettings(filepath.Join(path, e.Name()), depth)
+				settings = append(settings, more...)
+			}
+		}
+		return settings, failed
+	}
+	return []postgres.Setting{s}, nil
+}

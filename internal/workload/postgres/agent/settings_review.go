@@ -1,0 +1,261 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file decides which of the wanted settings the server gets.
+
+// retrialTime is the pause before refused settings are tried again. A missing file may have come.
+const retrialTime = 15 * time.Second
+
+// proposal is what the properties and the files ask for.
+type proposal struct {
+	config    *config
+	wanted    choices
+	instances int
+	access    string // the text of pg_hba.conf
+	fileFault string // why postgresql.conf cannot be read
+	garbled   bool   // postgresql.auto.conf has a line that is no setting
+	disabled  string // why clusd has disabled lines of that file
+}
+
+func (p proposal) equals(q proposal) bool {
+	return p.config == q.config && maps.Equal(p.wanted, q.wanted) && p.instances == q.instances &&
+		p.access == q.access && p.fileFault == q.fileFault && p.garbled == q.garbled && p.disabled == q.disabled
+}
+
+// review is the outcome for a proposal. Nothing changes it once it is shared.
+type review struct {
+	proposal
+	accepted  choices
+	refused   []refusal
+	rollback  *rollback
+	ruleFault string    // why PostgreSQL cannot load pg_hba.conf
+	failure   error     // why the trials had no outcome
+	failures  int       // in a row
+	tried     time.Time // when it was tried beside the running server
+}
+
+// propose reads what is wanted. If postgresql.conf is broken, earlier stands in for it.
+func propose(d directory, c *config, instances int, earlier choices) proposal {
+	p := proposal{config: c, wanted: choices{}, instances: instances}
+	settings, err := d.readSettings(filepath.Join(d.path, mainFile), 0)
+	if err != nil {
+		if p.fileFault = err.Error(); earlier != nil {
+			settings = earlier.from(fromFiles)
+		}
+	}
+	p.wanted.add(fromFiles, settings...)
+	p.wanted.add(fromParameters, c.parameters...)
+	if c.rules != nil {
+		p.wanted[rulesKey] = strings.Join(c.rules, "\n")
+	}
+	altered, _ := d.read(alteredFile) // it is optional
+	for line := range strings.Lines(altered) {
+		s, ok := parseSettingLine(line)
+		if p.garbled = p.garbled || !ok; s.Name != "" && !notAlterable(s.Name) {
+			p.wanted.add(fromAlter, s)
+		}
+		if why, found := strings.CutPrefix(line, disabledMark); found {
+			p.disabled = strings.TrimSpace(why)
+		}
+	}
+	p.access, _ = d.read(accessFile) // the trial reports the fault
+	return p
+}
+
+// newReview begins the review that follows last. It accepts all that is not rolled back.
+func newReview(p proposal, last *review) *review {
+	r := &review{proposal: p, accepted: p.wanted}
+	if b := last.rollback; b != nil && maps.Equal(p.wanted, p.wanted.taking(b.failed, b.keys...)) {
+		r.rollback, r.accepted, r.refused = b, p.wanted.taking(b.working, b.keys...), []refusal{b.refusal}
+	}
+	return r
+}
+
+func (s *supervisor) newTrial(p proposal, with programs) *trial {
+	t := &trial{dir: s.dir, run: s.run, programs: with, tls: p.config.tls, instances: p.instances}
+	t.environ = slices.DeleteFunc(s.env.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") })
+	t.control, t.err = s.dir.read("global/pg_control")
+	return t
+}
+
+// conduct takes back the accepted changes that fail a trial. After an error, it has changed nothing.
+func (r *review) conduct(ctx context.Context, t *trial, working choices) error {
+	try := func(c choices) string { return t.try(ctx, c) }
+	accepted := r.accepted
+	var refused []refusal
+	sound := working
+	if try(accepted) != "" {
+		if try(working) != "" { // the node has lost something that they need
+			if reason := try(nil); reason != "" {
+				return errors.New(reason)
+			}
+			sound, _ = approach(choices{}, working, try)
+		}
+		accepted, refused = approach(sound, accepted, try)
+	}
+	fault := t.start(ctx, accepted, filepath.Join(t.dir.path, accessFile))
+	if t.err != nil {
+		return t.err
+	}
+	// A server that has loaded a certificate goes on without its file, so a trial alone takes away
+	// nothing that has worked.
+	for i, f := range refused {
+		if !t.afterFailure && f.reason != tlsIsRequired && !slices.Contains(sessionLibraries, nameInKey(f.keys[0])) {
+			accepted = accepted.taking(working, f.keys...)
+			refused[i].kept = maps.Equal(accepted, accepted.taking(r.accepted, f.keys...))
+		}
+	}
+	r.accepted, r.refused, r.ruleFault = accepted, append(r.refused, refused...), fault
+	return nil
+}
+
+// reviewForStart chooses the settings of the next start. Only a change or a failure makes it wait
+// for a trial.
+func (s *supervisor) reviewForStart() {
+	last := s.review.Load()
+	if last == nil {
+		s.proven = s.dir.readProven()
+		last = &review{accepted: s.proven.Tried}
+	}
+	r := newReview(propose(s.dir, s.config, len(s.view.Peers), last.accepted), last)
+	if s.failedStarts == 0 && last.failure == nil && r.equals(last.proposal) {
+		return
+	}
+	defer s.review.Store(r)
+	t := s.newTrial(r.proposal, s.programs)
+	if last.accepted == nil { // there is nothing to return to, so the start itself is the trial
+		r.accepted, r.refused = approach(choices{}, r.wanted, t.checkValues)
+		return
+	}
+	for _, name := range sessionLibraries { // a change waits for a server on which it can be tried
+		r.accepted = r.accepted.taking(last.accepted, fromFiles+name, fromParameters+name)
+	}
+	if t.afterFailure = s.failedStarts > 0; !t.afterFailure && maps.Equal(r.accepted, last.accepted) {
+		return
+	}
+	if r.failure = r.conduct(s.lifetime, t, last.accepted); t.err != nil {
+		r.accepted = last.accepted
+	} else if r.failure != nil {
+		s.log("the server starts with untried settings, because even the defaults fail a trial: %v", r.failure)
+	}
+}
+
+// runTrials reviews each change of the properties or the files while a server runs.
+func (s *supervisor) runTrials(ctx context.Context) {
+	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+		now, last := s.situation.Load(), s.review.Load()
+		if now == nil || last == nil || now.report.Run == "" || s.suspended.Load() || s.dir.runningServer() == 0 {
+			continue
+		}
+		p := propose(s.dir, s.latest.Load(), len(now.view.Peers), last.accepted)
+		if p.equals(last.proposal) && !last.due() {
+			continue
+		}
+		r, t := newReview(p, last), s.newTrial(p, now.programs)
+		t.session, t.current = s.localSession(), last.accepted
+		if r.failure = r.conduct(ctx, t, last.accepted); r.failure != nil {
+			r.accepted, r.failures = last.accepted, last.failures+1
+		}
+		if r.tried = time.Now(); s.review.CompareAndSwap(last, r) { // a start has precedence
+			s.wake()
+		}
+	}
+}
+
+// due reports whether the same proposal should be tried again.
+func (r *review) due() bool {
+	if r.failure != nil {
+		return time.Since(r.tried) > min(time.Duration(r.failures)*slowTick, retrialTime)
+	}
+	return r.tried.IsZero() || (r.refused != nil || r.ruleFault != "") && time.Since(r.tried) > retrialTime
+}
+
+// needsEdit reports whether an administrator's change of the files must be corrected at once.
+// access is the block that pg_hba.conf must begin with.
+func (r *review) needsEdit(access string) bool {
+	return r.garbled || slices.ContainsFunc(r.refused, refusal.blocksServer) || !strings.HasPrefix(r.access, blockBegin+access+blockEnd)
+}
+
+// fileSettings returns the line that includes postgresql.conf, or else what is accepted of it.
+func (r *review) fileSettings(d directory) []postgres.Setting {
+	if accepted := r.accepted.from(fromFiles); r.fileFault != "" || !slices.Equal(accepted, r.wanted.from(fromFiles)) {
+		return accepted
+	}
+	return []postgres.Setting{{Name: "include", Value: filepath.Join(d.path, mainFile)}}
+}
+
+// complaints says what the server has not been given.
+func (r *review) complaints() (list []string) {
+	for _, refused := range r.refused {
+		list = append(list, refused.String())
+	}
+	if r.fileFault != "" {
+		list = append(list, fmt.Sprintf("changes of %s are not applied (%s)", mainFile, r.fileFault))
+	}
+	if r.ruleFault != "" {
+		list = append(list, fmt.Sprintf("%s is broken, so no access rule can change and the server cannot start again (%s)", accessFile, r.ruleFault))
+	}
+	if r.disabled != "" {
+		list = append(list, r.disabled)
+	}
+	if r.failures > 2 && !maps.Equal(r.accepted, r.wanted) {
+		list = append(list, fmt.Sprintf("changed settings are not applied, because they cannot be tried (%v)", r.failure))
+	}
+	return list
+}
+
+// ignored says which parameters have no effect, although they are valid.
+func (r *review) ignored() (list []string) {
+	for _, p := range r.config.parameters {
+		if why := postgres.Overridden(p.Name); why != "" && p.Value != "" {
+			list = append(list, "the parameter "+p.Name+" is ignored, because "+why)
+		}
+		if value, ok := r.accepted[fromAlter+p.Name]; ok && value != p.Value {
+			list = append(list, "the parameter "+p.Name+" is ignored, because ALTER SYSTEM overrides it")
+		}
+	}
+	return list
+}
+
+// reportSettings publishes a review that the server has been given.
+func (s *supervisor) reportSettings(r *review) {
+	advice := "correct or remove it"
+	if r.disabled != "" {
+		advice += "; any ALTER SYSTEM RESET on that node clears a line that clusd has disabled"
+	}
+	s.findings.set(postgres.SettingRefused, strings.Join(r.complaints(), "; "), advice)
+	s.findings.set(postgres.SettingIgnored, strings.Join(r.ignored(), "; "), "remove the parameter, or what overrides it")
+	if !r.tried.IsZero() && r.failure == nil && !s.awaitsApplication() {
+		s.judged = r.config.digest
+	}
+	var names, values []string
+	for _, setting := range r.accepted.from(fromAlter) {
+		names, values = append(names, setting.Name), append(values, setting.Value)
+	}
+	if s.altered = ""; names != nil {
+		s.altered = postgres.Digest(names, values)
+	}
+	differs := ""
+	for _, p := range s.view.Peers {
+		if names == nil || p.Node == s.config.node {
+			continue
+		}
+		theirs := postgres.DecodeReport(p.Attributes[postgres.ReportAttribute(s.config.clone)])
+		if theirs != nil && theirs.Settings != "" && theirs.Altered != s.altered {
+			differs = "ALTER SYSTEM has set " + strings.Join(names, ", ") + ", and another node differs, so a failover would change settings"
+		}
+	}
+	s.findings.set(postgres.SettingsDiffer, differs, "use clusctl postgres set, and run ALTER SYSTEM RESET on that node")
+}

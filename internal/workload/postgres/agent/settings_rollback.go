@@ -1,0 +1,113 @@
+package agent
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file keeps the settings that have worked, and returns to them.
+
+const (
+	provenFile = "clusd.settings"
+	// reloadTime is how long a server may take to show that a setting waits for a restart.
+	reloadTime = 2 * time.Second
+	// disabledMark begins the comment above a line of postgresql.auto.conf that clusd has disabled.
+	disabledMark = "# clusd has disabled the next line: "
+)
+
+// provenSettings is the content of provenFile.
+type provenSettings struct {
+	Tried choices `json:"tried"` // the last that have passed a trial
+	Used  choices `json:"used"`  // the last that a server has had in full
+}
+
+func (d directory) readProven() (p provenSettings) {
+	text, err := d.read(provenFile)
+	if err != nil || json.Unmarshal([]byte(text), &p) != nil {
+		return provenSettings{}
+	}
+	return p
+}
+
+// keepProven notes the settings that the server has been given.
+func (s *supervisor) keepProven(accepted choices, thorough bool) {
+	next, v, report := provenSettings{Tried: accepted, Used: s.proven.Used}, s.server, s.voice.last.report
+	changed := !maps.Equal(accepted, s.proven.Tried)
+	if changed && v != nil {
+		s.changed = time.Now()
+	}
+	serves := report.State == postgres.Primary || report.State == postgres.Streaming
+	if v != nil && !v.raised && report.Run == v.id && serves && !report.PendingRestart && s.heard.Sub(s.changed) > reloadTime {
+		next.Used = accepted
+	}
+	if !thorough && !changed && maps.Equal(next.Used, s.proven.Used) {
+		return
+	}
+	s.proven = next
+	text, err := json.Marshal(next)
+	if err == nil {
+		err = s.dir.write(provenFile, string(text)+"\n")
+	}
+	if err != nil { // a full disk must not keep the server from starting
+		s.log("failed to keep the settings that work: %v", err)
+	}
+}
+
+// rollback undoes changes that have passed a trial, but with which the real server did not start.
+// They may conflict with its data. It lasts until one of them is changed again.
+type rollback struct {
+	refusal
+	failed, working choices
+}
+
+// rollBack has the next start use the settings with which a server ran last. If the failed start
+// had those already, the changes are not at fault, and come back.
+func (s *supervisor) rollBack(cause error) {
+	last := s.review.Load()
+	if last == nil || s.proven.Used == nil {
+		return
+	}
+	next := *last
+	keys := slices.DeleteFunc(last.accepted.differences(s.proven.Used), func(key string) bool { return key == rulesKey })
+	if next.rollback = nil; last.rollback == nil && len(keys) > 0 {
+		next.rollback = &rollback{refusal{keys: keys, reason: cause.Error()}, last.wanted, s.proven.Used}
+	}
+	s.review.Store(&next)
+}
+
+// blocksServer reports whether a refused line of postgresql.auto.conf harms a running server. The
+// others stay until the next start, because further statements may complete them.
+func (r refusal) blocksServer() bool {
+	name := nameInKey(r.keys[0])
+	return !r.kept && strings.HasPrefix(r.keys[0], fromAlter) && (strings.HasPrefix(r.reason, "unrecognized") || r.reason == tlsIsRequired ||
+		slices.Contains(sessionLibraries, name) || strings.HasSuffix(name, "_auth_delay"))
+}
+
+// withoutRefused disables the refused lines of postgresql.auto.conf, which a server always reads,
+// and restores their earlier values.
+func (r *review) withoutRefused(text string, running bool) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		s, ok := parseSettingLine(line)
+		key := fromAlter + s.Name
+		at := slices.IndexFunc(r.refused, func(f refusal) bool { return slices.Contains(f.keys, key) && (!running || f.blocksServer()) })
+		earlier, had := r.accepted[key]
+		switch {
+		case !ok:
+			b.WriteString(disabledMark + "a line of " + alteredFile + " is not applied (syntax error)\n# " + line)
+		case at < 0 || s.Value != r.wanted[key] || had && s.Value == earlier:
+			b.WriteString(line)
+		default:
+			if had {
+				b.WriteString(settingLine(postgres.Setting{Name: s.Name, Value: earlier}))
+			}
+			b.WriteString(disabledMark + strings.ReplaceAll(r.refused[at].String(), "\n", " ") + "\n# " + line)
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,263 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file keeps the WAL outside the data directory. The property WALDirectory names a "home", in
+// which each data directory has a directory of its own. Its pg_wal is a link to that. So one rename
+// moves a data directory aside together with its WAL.
+
+const (
+	walLink = "pg_wal"
+	// spareLink is the new WAL before a move takes effect, and the old WAL afterwards. So it can
+	// always be deleted. Copies and rewinds leave it out.
+	spareLink = "pgsql_tmp.wal"
+)
+
+var (
+	// A directory in a home is named CLONE.wal-DEPTH-RANDOM. DEPTH is the mountDepth that the home
+	// had, which tells a disk that is not mounted from one that was wiped.
+	placedWAL = regexp.MustCompile(`\.wal-(\d+)-[0-9a-f]{16}$`)
+	walEntry  = regexp.MustCompile(`^([0-9A-F]{24}(\..*)?|[0-9A-F]{8}\.history|archive_status|summaries)$`)
+)
+
+func walPrefix(clone string) string { return filepath.Base(postgres.DefaultDirectory(clone)) + ".wal-" }
+
+// mountDepth returns the number of names in the path of the mount point that holds a path.
+func mountDepth(path string) uint64 {
+	for ; path != "/"; path = filepath.Dir(path) {
+		var own, parent unix.Statx_t
+		if unix.Statx(unix.AT_FDCWD, path, 0, 0, &own) != nil || unix.Statx(unix.AT_FDCWD, filepath.Dir(path), 0, 0, &parent) != nil {
+			continue
+		}
+		if own.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 || own.Dev_major != parent.Dev_major || own.Dev_minor != parent.Dev_minor {
+			return uint64(strings.Count(path, "/"))
+		}
+	}
+	return 0
+}
+
+// linked returns the target of a link in the directory, or "".
+func (d directory) linked(name string) string {
+	target, err := os.Readlink(filepath.Join(d.path, name))
+	switch {
+	case err != nil:
+		return ""
+	case filepath.IsAbs(target):
+		return filepath.Clean(target)
+	}
+	return filepath.Join(d.path, target)
+}
+
+// walHome returns the home that the directory uses, or "". The target of a link that clusd has not
+// made counts as a home.
+func (d directory) walHome() string {
+	home := d.linked(walLink)
+	if placedWAL.MatchString(home) {
+		home = filepath.Dir(home)
+	}
+	if postgres.CheckWALDirectory(home, d.path) != nil {
+		return ""
+	}
+	return home
+}
+
+// lacksWAL reports whether the directory has no WAL that can be read.
+func (d directory) lacksWAL() bool {
+	names, _ := d.below(walLink).names() // a disk that fails has none
+	return !slices.ContainsFunc(names, segmentName.MatchString)
+}
+
+// reachesWAL reports whether a running server can still create files of WAL.
+func (d directory) reachesWAL() bool {
+	_, err := os.Stat(d.below(walLink).path)
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// checkWALDisk refuses to replace WAL whose disk may only be unmounted.
+func (d directory) checkWALDisk() error {
+	target := d.linked(walLink)
+	if target == "" || !d.lacksWAL() {
+		return nil
+	}
+	name := placedWAL.FindStringSubmatch(target)
+	if name != nil && mountDepth(target) >= number(name[1]) || name == nil && (directory{target, d.owner}).owned() {
+		return nil
+	}
+	return fmt.Errorf("the disk of its WAL in %s is not mounted: mount it, or delete the link %s to have the database copied",
+		cmp.Or(d.walHome(), target), d.below(walLink).path)
+}
+
+// checkHome refuses a directory that cannot be given to PostgreSQL's account.
+func checkHome(home directory) error {
+	names, err := home.names()
+	if err == nil && !home.owned() && slices.ContainsFunc(names, func(name string) bool { return name != "lost+found" }) {
+		err = fmt.Errorf("%s is not empty, and does not belong to the account %s: name a directory below it", home.path, home.owner.name)
+	}
+	if err != nil {
+		return propertyError(postgres.PropWALDirectory, err)
+	}
+	return nil
+}
+
+// newWAL creates an empty directory in a home.
+func newWAL(home directory, clone string) (directory, error) {
+	if err := checkHome(home); err != nil {
+		return directory{}, err
+	}
+	if !home.owned() {
+		if err := cmp.Or(makeReachable(home.path), os.Lchown(home.path, int(home.owner.Uid), int(home.owner.Gid))); err != nil {
+			return directory{}, err
+		}
+	}
+	root, err := home.open()
+	if err != nil {
+		return directory{}, err
+	}
+	name := fmt.Sprintf("%s%d-%s", walPrefix(clone), mountDepth(home.path), newID())
+	return home.below(name), cmp.Or(root.Mkdir(name, 0o700), root.Lchown(name, int(home.owner.Uid), int(home.owner.Gid)),
+		root.Close(), syncDirectory(home.path))
+}
+
+// withNewWAL runs initdb or pg_basebackup with the arguments that put the WAL into a home, which
+// may be "".
+func (s *supervisor) withNewWAL(home string, run func(args ...string) error) error {
+	if home == "" {
+		return run()
+	}
+	wal, err := newWAL(directory{home, s.dir.owner}, s.config.clone)
+	if err != nil {
+		return err
+	}
+	if err = run("--waldir", wal.path); err != nil {
+		_ = unix.Rmdir(wal.path) // if it has files, it has a link too, and is discarded with that
+	}
+	return err
+}
+
+// walNames lists what belongs to the WAL at a name of the directory. The target of a link that
+// clusd has not made may hold other things.
+func (d directory) walNames(name string) ([]string, error) {
+	names, err := d.below(name).names()
+	if target := d.linked(name); target != "" && !placedWAL.MatchString(target) {
+		names = slices.DeleteFunc(names, func(entry string) bool { return !walEntry.MatchString(entry) })
+	}
+	return names, err
+}
+
+// walUsers counts the links to some WAL in the data directory and in those beside it. An
+// administrator's copy of a directory has the same link as the original.
+func (d directory) walUsers(wal string) (count int) {
+	parent := directory{filepath.Dir(d.path), d.owner}
+	names, _ := parent.names() // then there are none
+	for _, name := range names {
+		for _, link := range []string{walLink, spareLink} {
+			if parent.below(name).linked(link) == wal {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// removeLinkedWAL deletes the WAL to which a link leads, unless another link leads there too.
+func (d directory) removeLinkedWAL(name string) error {
+	wal := directory{d.linked(name), d.owner}
+	if wal.path == "" || !wal.owned() || d.walUsers(wal.path) > 1 {
+		return nil
+	}
+	names, err := d.walNames(name)
+	if err = cmp.Or(err, wal.removeAll(names...)); err != nil || !placedWAL.MatchString(wal.path) {
+		return err
+	}
+	return cmp.Or(unix.Rmdir(wal.path), syncDirectory(filepath.Dir(wal.path)))
+}
+
+func (d directory) removeSpareWAL() error {
+	if !d.has(spareLink) {
+		return nil
+	}
+	if err := syncDirectory(d.path); err != nil { // the move must outlast the old WAL
+		return err
+	}
+	if err := d.removeLinkedWAL(spareLink); err != nil {
+		return err
+	}
+	return d.removeAll(spareLink)
+}
+
+// placeWAL moves the WAL into a home, unless it is there. No server runs. After a failure or a loss
+// of power, pg_wal has either all the old files or all the new ones.
+func (s *supervisor) placeWAL(ctx context.Context, home string) error {
+	if err := s.dir.removeSpareWAL(); err != nil || home == "" || s.dir.walHome() == home && placedWAL.MatchString(s.dir.linked(walLink)) {
+		return err
+	}
+	if err := checkUnused(s.dir); err != nil {
+		return err
+	}
+	s.log("moving the WAL to %s", home)
+	wal, err := newWAL(directory{home, s.dir.owner}, s.config.clone)
+	if err != nil {
+		return err
+	}
+	if err = s.fillSpareWAL(ctx, wal); err == nil {
+		err = os.NewSyscallError("exchange pg_wal",
+			unix.Renameat2(unix.AT_FDCWD, s.dir.below(spareLink).path, unix.AT_FDCWD, s.dir.below(walLink).path, unix.RENAME_EXCHANGE))
+	}
+	return errors.Join(err, s.dir.removeSpareWAL())
+}
+
+func (s *supervisor) fillSpareWAL(ctx context.Context, wal directory) error {
+	names, err := s.dir.walNames(walLink)
+	if err = cmp.Or(err, s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path), syncDirectory(s.dir.path)); err != nil {
+		return err
+	}
+	args := []string{"--archive", "--target-directory", wal.path}
+	if s.dir.linked(walLink) == filepath.Dir(wal.path) { // the disk need not have room for both
+		args = append(args, "--link")
+	}
+	for _, name := range names {
+		args = append(args, filepath.Join(s.dir.path, walLink, name))
+	}
+	if err = s.runTool(ctx, "/bin/cp", "", args...); err != nil {
+		return err
+	}
+	return s.runTool(ctx, "/bin/sync", "", "--file-system", wal.path)
+}
+
+// applyWALDirectory runs before the server of a member starts. If the WAL cannot move, the server
+// runs with it where it is, and the move is tried again at the next start of the instance.
+func (s *supervisor) applyWALDirectory() {
+	if s.slots.unmoved.Load() != nil {
+		return
+	}
+	if err := s.placeWAL(s.lifetime, s.config.storage.wal); err != nil {
+		s.slots.unmoved.Store(&err)
+	}
+}
+
+// strayWAL returns the WAL of this clone whose data directory was deleted or moved away. It may be
+// the only copy of something.
+func (d directory) strayWAL(clone string) (paths []string) {
+	home := directory{d.walHome(), d.owner}
+	names, _ := home.names() // the server reports a disk that fails
+	for _, name := range names {
+		if wal := home.below(name); strings.HasPrefix(name, walPrefix(clone)) && wal.has("archive_status") && d.walUsers(wal.path) == 0 {
+			paths = append(paths, wal.path)
+		}
+	}
+	return paths
+}
