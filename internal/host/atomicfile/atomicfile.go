@@ -8,7 +8,9 @@
 package atomicfile
 
 import (
+	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,7 +21,11 @@ import (
 )
 
 const (
-	suffix = ".new"
+	suffix  = ".new"
+	private = 0o600 // the mode of a temporary file while it is written
+	// maxNameBytes limits the part of a temporary name that comes from the file, so that the whole
+	// name fits into 255 bytes.
+	maxNameBytes = 230
 	// abandonedAfter is the age at which a temporary file with a random name has no writer any more.
 	abandonedAfter = time.Hour
 )
@@ -48,6 +54,8 @@ type Options struct {
 	// Concurrent gives the temporary file a random name, so that writers need no lock. The last one
 	// wins. Each write lists the directory, to remove old temporary files of the same file.
 	Concurrent bool
+	// Exclusive keeps a file that exists, and fails with fs.ErrExist. It needs hard links.
+	Exclusive bool
 }
 
 // Write replaces a file with data.
@@ -58,15 +66,16 @@ func (o Options) Write(path string, data []byte) error {
 	})
 }
 
-// Stream replaces a file with the content that fill writes. fill may also set the owner, and must
-// not close the file. If it fails, the old file stays.
+// Stream replaces a file with the content that fill writes. fill may also read the file and set its
+// owner, and must not close it. If it fails, the old file stays.
 func (o Options) Stream(path string, fill func(*os.File) error) error {
-	dir, err := os.OpenRoot(filepath.Dir(path))
+	parent, name := filepath.Split(path) // unlike Dir, this keeps the meaning of "link/.."
+	dir, err := os.OpenRoot(cmp.Or(parent, "."))
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	defer dir.Close() //nolint:errcheck // a directory
-	return o.StreamIn(dir, filepath.Base(path), fill)
+	return o.StreamIn(dir, name, fill)
 }
 
 // StreamIn is like Stream for a file in or below root. It follows no link that leads out of root.
@@ -82,14 +91,14 @@ func (o Options) replace(root *os.Root, name string, fill func(*os.File) error) 
 	if err != nil {
 		return err
 	}
-	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := root.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_EXCL, private)
 	if err != nil {
 		return err
 	}
 	err = o.complete(f, fill)
 	err = errors.Join(err, f.Close())
 	if err == nil {
-		err = rename(root, temporary, name)
+		err = o.publish(root, temporary, name)
 	}
 	if err != nil {
 		_ = root.Remove(temporary) // if this fails too, a later write removes the file
@@ -98,16 +107,26 @@ func (o Options) replace(root *os.Root, name string, fill func(*os.File) error) 
 	if o.Volatile {
 		return nil
 	}
-	dir, err := root.Open(filepath.Dir(name))
-	if err != nil {
+	return SyncDirIn(root, filepath.Dir(name))
+}
+
+// publish gives the temporary file its final name.
+func (o Options) publish(root *os.Root, temporary, name string) error {
+	if !o.Exclusive {
+		return rename(root, temporary, name)
+	}
+	if err := root.Link(temporary, name); err != nil {
 		return err
 	}
-	return syncAndClose(dir)
+	return root.Remove(temporary)
 }
 
 // freeName returns an unused name for the temporary file. It removes the leftovers of a crash.
 func (o Options) freeName(root *os.Root, name string) (string, error) {
 	dir, base := filepath.Split(name)
+	if len(base) > maxNameBytes {
+		base = fmt.Sprintf("%x", sha256.Sum256([]byte(base)))
+	}
 	if o.Concurrent {
 		prefix := "." + base + "~"
 		removeAbandoned(root, filepath.Dir(name), prefix)
@@ -141,7 +160,8 @@ func (o Options) complete(f *os.File, fill func(*os.File) error) error {
 	if err := fill(f); err != nil {
 		return err
 	}
-	if err := f.Chmod(o.Mode); err != nil {
+	// FAT and some network file systems refuse any chmod. A private file does not depend on it.
+	if err := f.Chmod(o.Mode); err != nil && o.Mode != private {
 		return err
 	}
 	if o.Volatile {

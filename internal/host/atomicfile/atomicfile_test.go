@@ -104,6 +104,24 @@ func TestStreamInStaysInItsRoot(t *testing.T) {
 	wantNames(t, outside)
 }
 
+func TestExclusiveKeepsAFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	o := Options{Mode: 0o600, Exclusive: true}
+	must(t, o.Write("file", []byte("first")))
+	if err := o.Write("file", []byte("second")); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("the second write returned %v", err)
+	}
+	wantContent(t, "file", "first")
+	wantNames(t, ".", "file")
+}
+
+func TestLongestName(t *testing.T) {
+	dir := t.TempDir()
+	for _, length := range []int{maxNameBytes, 255} {
+		must(t, Options{Mode: 0o600, Concurrent: true}.Write(filepath.Join(dir, strings.Repeat("n", length)), nil))
+	}
+}
+
 func TestConcurrentWriters(t *testing.T) {
 	const size = 64 << 10
 	dir := t.TempDir()

@@ -17,6 +17,15 @@ func SyncDir(dir string) error {
 	return syncAndClose(d)
 }
 
+// SyncDirIn is like SyncDir for root itself (".") or a directory below it.
+func SyncDirIn(root *os.Root, name string) error {
+	d, err := root.Open(name)
+	if err != nil {
+		return err
+	}
+	return syncAndClose(d)
+}
+
 func syncAndClose(dir *os.File) error {
 	err := dir.Sync()
 	if cannotSyncDir(err) {
