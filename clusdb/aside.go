@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/quorum"
+	"clusd/internal/host/atomicfile"
 )
 
 // An obsolete database directory is renamed, so that an administrator can inspect it. Its
@@ -36,7 +37,7 @@ func Exists(dir string) (bool, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return false, nil
 	}
-	return true, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
+	return true, errors.Join(os.Rename(fresh, dir), atomicfile.SyncDir(filepath.Dir(dir)))
 }
 
 // removeLeftovers removes unfinished files: a replacement directory, which would become the
@@ -76,7 +77,7 @@ func SetAside(dir, why string) (string, error) {
 		if err := os.Rename(dir, to); err != nil {
 			return "", fmt.Errorf("set the database aside: %w", err)
 		}
-		return to, disk.SyncDir(filepath.Dir(dir))
+		return to, atomicfile.SyncDir(filepath.Dir(dir))
 	}
 }
 
@@ -125,7 +126,7 @@ func replaceWithHook(dir, why string, hook func(point string), make func(fresh s
 		return "", err
 	}
 	hook("between renames")
-	return aside, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
+	return aside, errors.Join(os.Rename(fresh, dir), atomicfile.SyncDir(filepath.Dir(dir)))
 }
 
 // firstEpoch is the epoch of a cluster whose quorum was never forced.

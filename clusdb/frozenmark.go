@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/peer"
+	"clusd/internal/host/atomicfile"
 )
 
 // frozenFile marks a replica of which a snapshot may have been taken. Only its existence matters to
@@ -64,7 +64,7 @@ func writeFrozenMark(dir string, life time.Duration) error {
 func removeFrozenMark(dir string) error {
 	err := os.Remove(filepath.Join(dir, frozenFile))
 	if err == nil {
-		err = disk.SyncDir(dir)
+		err = atomicfile.SyncDir(dir)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the mark of the freeze: %w", err)

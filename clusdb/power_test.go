@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/testkit/sigstop"
 )
 
@@ -220,7 +220,7 @@ func writeBack(t *testing.T, tree string) {
 	if err != nil || len(logs) == 0 {
 		t.Fatal("no memtable log", err)
 	}
-	if err := disk.SyncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := atomicfile.SyncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
 }

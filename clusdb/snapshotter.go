@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/internal/store"
 	"clusd/clusdb/registry"
+	"clusd/internal/host/atomicfile"
 )
 
 // Log growth that triggers a snapshot. An idle cluster needs months to reach the byte limit, with
@@ -303,7 +304,7 @@ func (db *DB) buildStore(index uint64, replay func(*store.Store) error) (*store.
 	if err = os.Rename(fresh, dir); err != nil {
 		return nil, err
 	}
-	if err = disk.SyncDir(db.o.Dir); err != nil {
+	if err = atomicfile.SyncDir(db.o.Dir); err != nil {
 		return nil, err
 	}
 	db.hook("after tree rebuilt")

@@ -7,15 +7,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // The trailer is a skippable zstd frame (RFC 8878, 3.1.2) that ends the file. After trailerPrefix,
@@ -80,39 +79,15 @@ func appendTrailer(frames []byte) []byte {
 
 // WriteFile stores an archive with mode 0600, replacing any file at path. The file gets its name
 // only after it has been synced and read back, so a failure leaves an earlier file as it was.
-func WriteFile(path string, data []byte) error { return store(path, data, os.Rename) }
+func WriteFile(path string, data []byte) error {
+	o := atomicfile.Options{Mode: 0o600, Concurrent: true}
+	return o.Stream(path, func(f *os.File) error { return writeChecked(f, data) })
+}
 
 // CreateFile is like WriteFile, but fails with fs.ErrExist if the file exists.
 func CreateFile(path string, data []byte) error {
-	return store(path, data, func(temporary, final string) error {
-		if err := os.Link(temporary, final); err != nil {
-			return err
-		}
-		return os.Remove(temporary)
-	})
-}
-
-func store(path string, data []byte, rename func(temporary, final string) error) error {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, ".clusbak-*.tmp")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	err = errors.Join(writeChecked(f, data), f.Close())
-	if err == nil {
-		err = rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("write %s: %w", path, err), os.Remove(f.Name()))
-	}
-	if runtime.GOOS == "windows" { // cannot sync a directory
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	o := atomicfile.Options{Mode: 0o600, Concurrent: true, Exclusive: true}
+	return o.Stream(path, func(f *os.File) error { return writeChecked(f, data) })
 }
 
 // writeChecked writes data to an empty file, syncs it and reads it back.

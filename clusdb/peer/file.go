@@ -5,7 +5,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
+
+	"clusd/internal/host/atomicfile"
 )
 
 const maxSecretFile = 256 << 10
@@ -13,38 +14,7 @@ const maxSecretFile = 256 << 10
 // WriteSecret writes a file that only its owner can read. After a power cut, path holds the old or
 // the complete new content.
 func WriteSecret(path string, data []byte) error {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	if e := d.Close(); err == nil {
-		err = e
-	}
-	return err
+	return atomicfile.Options{Mode: 0o600, Concurrent: true}.Write(path, data)
 }
 
 // ReadSecret reads a file, and fails if anyone but its owner has access to it.

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +18,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/text/usertext"
 )
 
@@ -202,46 +201,14 @@ func readUsers(path string) (*usersFile, fileStamp, error) {
 }
 
 // writeUsers replaces the file atomically: after a crash, either the old or the new version exists.
-func writeUsers(path string, f *usersFile) (err error) {
+// The caller holds the writers' lock.
+func writeUsers(path string, f *usersFile) error {
 	data, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {
 		return fmt.Errorf("users file %s: %w", path, err)
 	}
-	dir := filepath.Dir(path)
-	tmp, err := os.CreateTemp(dir, filepath.Base(path)+".new-*") // mode 0600
-	if err != nil {
+	if err = atomicfile.Write(path, append(data, '\n'), 0o600); err != nil {
 		return fmt.Errorf("users file: %w", err)
 	}
-	defer func() {
-		if err != nil {
-			_ = tmp.Close()
-			_ = os.Remove(tmp.Name())
-			err = fmt.Errorf("users file: %w", err)
-		}
-	}()
-	if _, err = tmp.Write(append(data, '\n')); err != nil {
-		return err
-	}
-	if err = tmp.Sync(); err != nil {
-		return err
-	}
-	if err = tmp.Close(); err != nil {
-		return err
-	}
-	if err = os.Rename(tmp.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	if closeErr := d.Close(); err == nil {
-		err = closeErr
-	}
-	return err
+	return nil
 }

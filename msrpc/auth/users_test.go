@@ -104,7 +104,7 @@ func TestUsersFileIsPrivate(t *testing.T) {
 	if err != nil || fi.Mode().Perm() != 0o600 {
 		t.Errorf("mode %v, %v", fi.Mode(), err)
 	}
-	left, err := filepath.Glob(path + ".new*")
+	left, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*.new"))
 	if err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v %v", left, err)
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/internal/dberr"
+	"clusd/internal/host/atomicfile"
 )
 
 // FreshDir returns the name under which a replacement for dir is built.
@@ -30,32 +31,18 @@ func SyncFiles(dir string) error {
 	}
 	for _, e := range entries {
 		if e.Type().IsRegular() {
-			if err := SyncFile(filepath.Join(dir, e.Name())); err != nil {
+			if err := atomicfile.SyncFile(filepath.Join(dir, e.Name())); err != nil {
 				return err
 			}
 		}
 	}
-	return SyncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 // WriteFile creates a file atomically and durably.
 func WriteFile(dir, name string, write func(io.Writer) error) error {
-	tmp := filepath.Join(dir, name+".tmp")
-	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	err = write(&syncingWriter{f: f})
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(tmp))
-	}
-	if err := os.Rename(tmp, filepath.Join(dir, name)); err != nil {
-		return err
-	}
-	return SyncDir(dir)
+	o := atomicfile.Options{Mode: 0o600, Temporary: name + ".tmp"}
+	return o.Stream(filepath.Join(dir, name), func(f *os.File) error { return write(&syncingWriter{f: f}) })
 }
 
 // syncingWriter syncs as it writes, so that one large sync at the end does not delay the log. It
@@ -81,24 +68,6 @@ func (p *syncingWriter) Write(b []byte) (int, error) {
 		err = p.f.Sync()
 	}
 	return n, err
-}
-
-// SyncDir makes the entries of a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
-// SyncFile makes the content of a file durable.
-func SyncFile(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // OpenSpace is the free space that opening the database needs, so that Badger's memory maps do not

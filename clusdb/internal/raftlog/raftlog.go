@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/pb"
+	"clusd/internal/host/atomicfile"
 )
 
 // Log is the durable log, with the newest entries in memory.
@@ -80,7 +81,7 @@ func Create(dir string, id *pb.LogID, hs *raftpb.HardState, m *raftpb.SnapshotMe
 	if err != nil {
 		return fmt.Errorf("create log: %w", err)
 	}
-	return disk.SyncDir(filepath.Dir(dir))
+	return atomicfile.SyncDir(filepath.Dir(dir))
 }
 
 func markOf(m *raftpb.SnapshotMetadata) *walpb.Snapshot {

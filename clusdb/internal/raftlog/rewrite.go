@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/internal/disk"
+	"clusd/internal/host/atomicfile"
 )
 
 // Rewrite replaces the log files with new ones that have the same state, snapshot record and later
@@ -25,7 +26,7 @@ func (l *Log) Rewrite(stop func(error)) error {
 		return errors.Join(fmt.Errorf("exchange %s and %s: %w", fresh, l.Dir, err), os.RemoveAll(fresh))
 	}
 	_ = l.WAL.Close() // nothing depends on the old files any more
-	err := disk.SyncDir(filepath.Dir(l.Dir))
+	err := atomicfile.SyncDir(filepath.Dir(l.Dir))
 	var next *Log
 	if err == nil {
 		next, err = reopenLog(l.Dir)

@@ -18,6 +18,7 @@ import (
 
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/pb"
+	"clusd/internal/host/atomicfile"
 )
 
 // Scan checks the whole log and removes a write that a crash or power cut left unfinished. It
@@ -131,7 +132,7 @@ func rewriteRange(path string, from, to int64) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	return errors.Join(err, f.Close(), disk.SyncDir(filepath.Dir(path)))
+	return errors.Join(err, f.Close(), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
 // readTail returns the content of a file from off on, or nil if it is all zeros, as it usually is.

@@ -26,6 +26,7 @@ import (
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/internal/disk"
 	"clusd/clusdb/pb"
+	"clusd/internal/host/atomicfile"
 )
 
 // Store is one Badger directory and its readers.
@@ -437,9 +438,9 @@ func SyncTree(dir string) error {
 		if !strings.HasSuffix(f.Name(), ".mem") {
 			continue
 		}
-		if err := disk.SyncFile(filepath.Join(dir, f.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := atomicfile.SyncFile(filepath.Join(dir, f.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err // one that is gone was flushed to a synced table
 		}
 	}
-	return disk.SyncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
