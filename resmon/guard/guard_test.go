@@ -3,7 +3,7 @@ package guard
 import (
 	"context"
 	"errors"
-	"io"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
@@ -311,9 +312,11 @@ func TestJournalHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	disk := j.path("r") + ".new"
-	if err = unix.Mkfifo(disk, 0o600); err != nil {
-		t.Fatal(err)
+	writing, written := make(chan struct{}), make(chan struct{})
+	j.write = func(path string, data []byte, mode fs.FileMode) error {
+		close(writing)
+		<-written
+		return atomicfile.WriteVolatile(path, data, mode)
 	}
 	a, err := newAlarm()
 	if err != nil {
@@ -328,21 +331,16 @@ func TestJournalHangs(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	started := make(chan error, 1)
-	go func() {
-		long := Entry{ID: "r", Resource: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)} // more than a pipe holds
-		started <- clusd.Call(ctx, OpStart, long, nil)
-	}()
-	f, err := os.Open(disk) // returns once there is a writer
-	if err != nil {
-		t.Fatal(err)
+	go func() { started <- clusd.Call(ctx, OpStart, Entry{ID: "r"}, nil) }()
+	select {
+	case <-writing:
+	case err = <-started:
+		t.Fatalf("the start has ended without a write: %v", err)
 	}
-	defer f.Close()
 	if err = clusd.Call(ctx, OpLease, Lease{Incarnation: 1}, nil); err != nil {
 		t.Fatalf("tell of the end of the lease: %v", err)
 	}
-	if _, err = io.Copy(io.Discard, f); err != nil {
-		t.Fatal(err)
-	}
+	close(written)
 	if err = <-started; err == nil {
 		t.Error("something may start after the end of the lease")
 	}

@@ -7,18 +7,22 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // journal holds an Entry for each resource that may be running. It is not synced: it only has to
 // survive the death of processes, since nothing that it lists is running after a machine crash.
-type journal struct{ dir string }
+type journal struct {
+	dir   string
+	write func(path string, data []byte, mode fs.FileMode) error
+}
 
 func openJournal(dir string) (*journal, error) {
-	j := &journal{filepath.Join(dir, JournalOf)}
+	j := &journal{dir: filepath.Join(dir, JournalOf), write: atomicfile.WriteVolatile}
 	files, _ := os.ReadDir(j.dir) // ReadJournal reports a failure
 	for _, f := range files {
-		if strings.HasSuffix(f.Name(), ".new") { // one of release 0.3.0 may hold a secret
+		if atomicfile.IsTemporary(f.Name()) { // one of release 0.3.0 may hold a secret
 			_ = j.remove(f.Name()) // a read-only disk must not prevent a stop
 		}
 	}
@@ -33,11 +37,7 @@ func (j *journal) put(e Entry) error {
 	if err != nil {
 		return err
 	}
-	name := j.path(e.ID)
-	if err := os.WriteFile(name+".new", b, 0o600); err != nil {
-		return fmt.Errorf("journal: %w", err)
-	}
-	if err := os.Rename(name+".new", name); err != nil {
+	if err = j.write(j.path(e.ID), b, 0o600); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
@@ -62,7 +62,7 @@ func ReadJournal(dir string) ([]Entry, error) {
 	}
 	var entries []Entry
 	for _, f := range files {
-		if strings.HasSuffix(f.Name(), ".new") {
+		if atomicfile.IsTemporary(f.Name()) {
 			continue // never acknowledged
 		}
 		b, err := os.ReadFile(filepath.Join(dir, JournalOf, f.Name()))

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // stopRecordDir has a file for each unit whose stop commands are due. A resource host may be killed
@@ -113,7 +115,6 @@ func (r *stopRecord) load() bool {
 // save writes the record's file. A full /run must not prevent a stop, so an error only clears saved.
 func (r *stopRecord) save() {
 	data, err := json.Marshal(r)
-	partial := r.file + ".new"
-	err = errors.Join(err, os.MkdirAll(filepath.Dir(r.file), 0o755), os.WriteFile(partial, data, 0o600))
-	r.saved = err == nil && os.Rename(partial, r.file) == nil
+	err = errors.Join(err, os.MkdirAll(filepath.Dir(r.file), 0o755))
+	r.saved = err == nil && atomicfile.WriteVolatile(r.file, data, 0o600) == nil
 }

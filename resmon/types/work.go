@@ -2,10 +2,11 @@ package types
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 	"time"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // WorkOutside names the DWORD property that overrides clusd's verdict on a service or a script.
@@ -74,13 +75,10 @@ func (b bootRecord) write() error {
 	if b.exists() {
 		return nil
 	}
-	if err := os.MkdirAll(bootRecordDir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(bootRecordDir, 0o700); err != nil {
 		return err
 	}
-	if err := os.WriteFile(b.path(), nil, 0o600); err != nil {
-		return err
-	}
-	err := errors.Join(syncFile(b.path()), syncFile(bootRecordDir), syncFile(filepath.Dir(bootRecordDir)))
+	err := atomicfile.Write(b.path(), nil, 0o600)
 	if err != nil {
 		b.remove() // so that the next call tries again
 	}
@@ -89,14 +87,6 @@ func (b bootRecord) write() error {
 
 // remove ends the record. If that fails or is lost in a power cut, the stop only runs once more.
 func (b bootRecord) remove() { _ = os.Remove(b.path()) }
-
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
 
 func exists(path string) bool {
 	_, err := os.Stat(path)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // workload records what a script may have started outside its scope, such as a systemd unit or a
@@ -86,9 +88,9 @@ func (w workload) record(state workloadState) error {
 	if state == workloadNone {
 		return w.forget()
 	}
-	err := errors.Join(os.MkdirAll(markerDir, 0o755), os.WriteFile(w.path+".new", []byte(state), 0o600))
+	err := os.MkdirAll(markerDir, 0o755)
 	if err == nil {
-		err = os.Rename(w.path+".new", w.path)
+		err = atomicfile.WriteVolatile(w.path, []byte(state), 0o600)
 	}
 	// Only root can write the record, or start system units and containers.
 	if err != nil && os.Geteuid() == 0 {

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // RuntimeDir exists if systemd booted the system. sd_booted(3) makes the same check.
@@ -201,23 +203,10 @@ func writeGates(have, want gates) (err error) {
 
 // writeDropIn writes a file so that it survives a power cut, and systemd never reads a part of it.
 func writeDropIn(file, text string) error {
-	dir := filepath.Dir(file)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	partial := file + ".new"
-	if err := errors.Join(os.WriteFile(partial, []byte(text), 0o644), flush(partial)); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(partial, file), flush(dir), flush(unitDir))
-}
-
-func flush(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return atomicfile.Write(file, []byte(text), 0o644)
 }
 
 func removeDropIn(file string) error {

@@ -6,11 +6,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
+
+	"clusd/internal/host/atomicfile"
 )
 
 const keyBytes = 32
@@ -42,16 +42,10 @@ func (files keyFiles) ensure() (cipher.AEAD, error) {
 
 // createKey stores a new key. If another caller is faster, it returns that caller's key.
 func createKey(file string) (cipher.AEAD, error) {
-	draft, err := os.CreateTemp(filepath.Dir(file), ".clusd-key-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.Remove(draft.Name()) //nolint:errcheck // a reboot removes it
-	_, err = io.CopyN(draft, rand.Reader, keyBytes)
-	if err = errors.Join(err, draft.Close()); err != nil {
-		return nil, err
-	}
-	if err = os.Link(draft.Name(), file); err != nil && !errors.Is(err, fs.ErrExist) {
+	key := make([]byte, keyBytes)
+	rand.Read(key)
+	o := atomicfile.Options{Mode: 0o600, Volatile: true, Concurrent: true, Exclusive: true}
+	if err := o.Write(file, key); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
 	return readKey(file)

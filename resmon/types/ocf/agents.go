@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/resmon/types"
 )
 
@@ -166,18 +167,7 @@ func keep(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return atomicfile.Options{Mode: 0o600, Volatile: true, Concurrent: true}.Write(path, text)
 }
 
 // askMetadata runs an agent's meta-data action.
