@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/schema"
+	"clusd/internal/host/atomicfile"
 )
 
 // Limits of one checkpoint. Together with the file metadata, it must fit in one database value.
@@ -313,7 +314,7 @@ func restore(ctx context.Context, at string, want []file) error {
 	if err = p.Rename(temporary(at), p.name); err != nil {
 		return err
 	}
-	return p.sync()
+	return atomicfile.SyncDirIn(p.Root, ".")
 }
 
 // others returns the files in list that are missing from than or differ there.
@@ -425,7 +426,7 @@ func setAside(ctx context.Context, at string, files []file) (string, error) {
 	if errors.Is(err, unix.EBUSY) && files != nil {
 		return to, restore(ctx, to, files)
 	}
-	return to, errors.Join(err, p.sync())
+	return to, errors.Join(err, atomicfile.SyncDirIn(p.Root, "."))
 }
 
 // prune removes files that are not in the checkpoint or have a different type there.
@@ -525,13 +526,4 @@ func (f *file) ownDirectory(at string) error {
 		return err
 	}
 	return errors.Join(f.own(d), d.Close())
-}
-
-// sync makes the directory's entries durable.
-func (p place) sync() error {
-	d, err := p.Open(".")
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

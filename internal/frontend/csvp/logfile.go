@@ -3,14 +3,13 @@ package csvp
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/text/clusterlog"
 )
 
@@ -39,14 +38,8 @@ func (s *Server) write(ctx context.Context, f logFile) (name string, err error) 
 		return "", err
 	}
 	name = s.cfg.NodeName + "_" + f.kind + ".log"
-	temp := filepath.Join(s.cfg.Dir, ".incomplete")
-	if err = os.WriteFile(temp, s.render(f), 0o600); err == nil {
-		return name, os.Rename(temp, filepath.Join(s.cfg.Dir, name))
-	}
-	if e := os.Remove(temp); !errors.Is(e, fs.ErrNotExist) { // free the space on a full disk
-		err = errors.Join(err, e)
-	}
-	return "", err
+	o := atomicfile.Options{Mode: 0o600, Volatile: true, Temporary: ".incomplete"}
+	return name, o.Write(filepath.Join(s.cfg.Dir, name), s.render(f))
 }
 
 // render returns the text of a file. It is UTF-8 with a byte order mark, without which Windows

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // savePause is the shortest time between two writes of the file.
@@ -80,10 +82,7 @@ func (l *Log) keepSaved(path string, done <-chan struct{}, failed func(error)) {
 func (l *Log) save(path string) error {
 	data, err := json.Marshal(l.Entries())
 	if err == nil {
-		err = os.WriteFile(path+".new", data, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
+		err = atomicfile.WriteVolatile(path, data, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("save the refused requests: %w", err)

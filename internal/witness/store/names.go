@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/internal/api/location"
+	"clusd/internal/host/atomicfile"
 )
 
 const (
@@ -224,7 +225,5 @@ func (n *names) save(host string, list []netip.Addr) {
 	}
 	b, _ := json.Marshal(savedAddresses{list, time.Now()}) // addresses and the present time cannot fail
 	_ = os.Mkdir(n.dir, 0o700)
-	if next := n.file(host) + ".new"; os.WriteFile(next, b, 0o600) == nil {
-		_ = os.Rename(next, n.file(host))
-	}
+	_ = atomicfile.Options{Mode: 0o600, Volatile: true, Concurrent: true}.Write(n.file(host), b)
 }

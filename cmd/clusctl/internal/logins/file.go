@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"github.com/rogpeppe/go-internal/lockedfile"
-	"github.com/rogpeppe/go-internal/robustio"
 
 	"clusd/internal/frontend/exit"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/text/usertext"
 	"clusd/internal/text/yamltext"
 )
@@ -131,24 +131,5 @@ func replace(path string, text []byte) error {
 		path = target
 	}
 	// With a fixed name, the passwords of an interrupted write do not outlast the next one.
-	temporary := path + ".writing"
-	_ = os.Remove(temporary) // usually there is none
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temporary) //nolint:errcheck // it is gone after the rename
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err = robustio.Rename(temporary, path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	_ = dir.Sync() // Windows and some network file systems cannot sync a directory
-	return dir.Close()
+	return atomicfile.Options{Mode: 0o600, Temporary: filepath.Base(path) + ".writing"}.Write(path, text)
 }
