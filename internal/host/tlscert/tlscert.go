@@ -10,15 +10,13 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/text/usertext"
 )
 
@@ -166,15 +164,6 @@ func template(names []string, now time.Time) *x509.Certificate {
 
 // writePEM replaces a file with one that only its owner can read.
 func writePEM(path, kind string, der []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(pem.Encode(f, &pem.Block{Type: kind, Bytes: der}), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	text := pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+	return atomicfile.Options{Mode: 0o600, Concurrent: true}.Write(path, text)
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // upgradeDLL is CLUSCTL_RESOURCE_UPGRADE_DLL ([MS-CMRP] 3.1.4.3.1.27): the input is the path of the
@@ -48,17 +50,8 @@ func (c *code) replace(ctx context.Context, file string) error {
 		return err
 	}
 	defer from.Close() //nolint:errcheck // only read
-	to, err := os.CreateTemp(filepath.Dir(c.file), ".new-")
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(to, from)
-	err = errors.Join(err, to.Chmod(0o755), to.Sync(), to.Close())
-	if err == nil {
-		err = os.Rename(to.Name(), c.file)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(to.Name()))
-	}
-	return nil
+	return atomicfile.Options{Mode: 0o755, Concurrent: true}.Stream(c.file, func(to *os.File) error {
+		_, failed := io.Copy(to, from)
+		return failed
+	})
 }
