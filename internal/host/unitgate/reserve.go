@@ -214,7 +214,11 @@ func removeDropIn(file string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	_ = os.Remove(filepath.Dir(file)) // only if it is empty
+	if err != nil {
+		return err
+	}
+	err = atomicfile.SyncDir(filepath.Dir(file)) // a gate that came back would block the unit
+	_ = os.Remove(filepath.Dir(file))            // only if it is empty
 	return err
 }
 
