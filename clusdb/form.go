@@ -25,6 +25,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/internal/api/routed"
+	"clusd/internal/host/atomicfile"
 )
 
 // FormOptions describe a new cluster of one node.
@@ -60,7 +61,7 @@ func Form(dir string, o FormOptions) error {
 	if err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	if err = os.MkdirAll(dir, 0o700); err != nil {
+	if err = atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	mem, err := store.OpenMemory(&pb.Mark{})

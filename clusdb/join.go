@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/walltime"
+	"clusd/internal/host/atomicfile"
 )
 
 // maxSkew limits the clock difference of a joining node. Leases do not depend on the wall clock,
@@ -91,7 +92,7 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	}
 	keyFile := filepath.Join(dir, joinKeyFile)
 	r, err := requestJoin(ctx, o, func() (*ecdsa.PrivateKey, error) {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
+		if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 			return nil, err
 		}
 		return peer.KeyFile(keyFile)

@@ -25,6 +25,7 @@ import (
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/host/atomicfile"
 )
 
 // Errors of a restore of the cluster.
@@ -337,7 +338,7 @@ func (r *ClusterRestore) Commit(ctx context.Context) (done Restored, err error) 
 // claimVacant removes the vacant directory dir. It returns the parent directory with a lock that
 // keeps a second restore out.
 func claimVacant(dir string) (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
 		return nil, err
 	}
 	parent, err := os.Open(filepath.Dir(dir))

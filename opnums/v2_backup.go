@@ -9,6 +9,7 @@ import (
 
 	"clusd/clusdb/archive"
 	"clusd/internal/api/reason"
+	"clusd/internal/host/atomicfile"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -27,7 +28,7 @@ func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.Ba
 	if in.PathName != name && in.PathName != filepath.Join(c.backupDir, name) {
 		return reason.Errorf(win32.ErrPathNotFound, "backups are written only to %s: give a file name without a directory", c.backupDir)
 	}
-	if err := os.MkdirAll(c.backupDir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(c.backupDir, 0o700); err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
 	b, err := c.session.Backup()

@@ -18,6 +18,7 @@ import (
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/text/usertext"
 )
 
@@ -188,7 +189,7 @@ func (x *nodeRestore) writeFiles() (err error) {
 		err = peer.WriteSecret(x.config.UsersFile(), x.accounts)
 	}
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(x.configPath), 0o755)
+		err = atomicfile.MkdirAll(filepath.Dir(x.configPath), 0o755)
 	}
 	if err == nil {
 		err = peer.WriteSecret(x.configPath, x.settings)

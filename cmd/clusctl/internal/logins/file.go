@@ -70,7 +70,7 @@ func read(path string, named bool) ([]*Login, error) {
 // Update changes the logins under a lock. It writes the profile last, so the former one is among
 // the saved logins before it is replaced.
 func Update(path string, change func(*Set) error) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}
 	lock, err := lockedfile.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)

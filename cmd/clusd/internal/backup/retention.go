@@ -12,6 +12,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
+	"clusd/internal/host/atomicfile"
 )
 
 // series is the scheduled archives of one node of one cluster. Other nodes, and a cluster that the
@@ -74,7 +75,7 @@ func (s space) spare() int64 {
 
 // add stores an archive and returns its name. The file has been synced and read back by then.
 func (s series) add(b *clusdb.Backup) (string, error) {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(s.dir, 0o700); err != nil {
 		return "", err
 	}
 	if err := s.removePartial(); err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 
 	"clusd/clusdb"
@@ -17,6 +16,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/status"
+	"clusd/internal/host/atomicfile"
 )
 
 // backupTimeout limits a request for an archive, including the wait for an earlier backup.
@@ -104,7 +104,7 @@ func fetchBackup(ctx context.Context, c *config.Config, o clusdb.BackupOptions) 
 func PrepareBackup(ctx context.Context, c *config.Config, o BackupOptions) (*clusdb.Backup, error) {
 	b, err := Backup(ctx, c, o)
 	if err == nil {
-		err = os.MkdirAll(c.BackupDir(), 0o700)
+		err = atomicfile.MkdirAll(c.BackupDir(), 0o700)
 	}
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"clusd/internal/api/routed"
 	"clusd/internal/api/timing"
 	"clusd/internal/cluster/netmon"
+	"clusd/internal/host/atomicfile"
 	"clusd/msrpc/auth"
 )
 
@@ -57,7 +57,7 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 	if HasDatabase(c) {
 		return exit.Errorf(exit.Database, "%s holds a cluster already; run it, or remove that directory to start over", c.DatabaseDir())
 	}
-	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
+	if err = atomicfile.MkdirAll(c.Dir, 0o700); err != nil {
 		return exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	if err = endLinger(c); err != nil {
@@ -138,7 +138,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	if err != nil {
 		return clusdb.Joined{}, err
 	}
-	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
+	if err = atomicfile.MkdirAll(c.Dir, 0o700); err != nil {
 		return clusdb.Joined{}, exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	if err = endLinger(c); err != nil {

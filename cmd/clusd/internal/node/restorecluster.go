@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
@@ -14,6 +13,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/netmon"
+	"clusd/internal/host/atomicfile"
 )
 
 // PrepareClusterRestore prepares an authoritative restore on this machine. It sets the options that
@@ -42,7 +42,7 @@ func CheckOthersStopped(ctx context.Context, c *config.Config, r *clusdb.Cluster
 // CommitClusterRestore replaces the node's database.
 func CommitClusterRestore(ctx context.Context, c *config.Config, r *clusdb.ClusterRestore) (clusdb.Restored, error) {
 	// The accounts file comes first, so that the node can start whenever it has a database.
-	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(c.Dir, 0o700); err != nil {
 		return clusdb.Restored{}, exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	if err := CreateUsers(c); err != nil {
