@@ -12,6 +12,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/atomicfile"
 )
 
 // nodeFlags adds --node and --addr to flags.
@@ -30,7 +31,7 @@ func withNodeConfig(path, node, addr string, enter func(*config.Config) error) e
 		if _, err := config.Parse(path, []byte(text)); err != nil {
 			return exit.Errorf(exit.Usage, "--node, --addr: %w", err)
 		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+		if err := errors.Join(atomicfile.MkdirAll(filepath.Dir(path), 0o755), atomicfile.Write(path, []byte(text), 0o644)); err != nil {
 			return exit.Errorf(exit.Access, "write the configuration: %w", err)
 		}
 		made = true

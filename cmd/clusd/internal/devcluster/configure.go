@@ -11,6 +11,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/atomicfile"
 )
 
 // configure returns the configuration of node i, and writes it to path if necessary. A file from an
@@ -32,7 +33,7 @@ func (d *Cluster) configure(path string, i int, addr netip.Addr) (*config.Config
 		}
 		d.notes = append(d.notes, fmt.Sprintf("%s did not match the flags: it was rewritten, and its old content is in %[1]s.old.", path))
 	}
-	if err = os.WriteFile(path, []byte(text), 0o600); err != nil {
+	if err = atomicfile.Write(path, []byte(text), 0o600); err != nil {
 		return nil, exit.Errorf(exit.Access, "write the node's configuration: %w", err)
 	}
 	return c, nil

@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/controlsock"
 )
 
@@ -29,6 +30,9 @@ func setAside(c *config.Config, why string, log zerolog.Logger) error {
 	aside, err := clusdb.SetAside(c.DatabaseDir(), why)
 	if err == nil { // move the key too: the next cluster's key uses the same path
 		err = os.Rename(registry.SecretsFile(c.DatabaseDir()), registry.SecretsFile(aside))
+	}
+	if err == nil {
+		err = atomicfile.SyncDir(filepath.Dir(aside))
 	}
 	if err != nil {
 		return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", err)
