@@ -96,7 +96,7 @@ func (s series) add(b *clusdb.Backup) (string, error) {
 func (s series) removePartial() error {
 	entries, err := os.ReadDir(s.dir)
 	for _, e := range entries {
-		if n := e.Name(); strings.HasPrefix(n, ".") && strings.Contains(n, s.suffix+".") && strings.HasSuffix(n, ".tmp") {
+		if n := e.Name(); strings.HasPrefix(n, ".") && strings.Contains(n, s.suffix) && atomicfile.IsTemporary(n) {
 			err = errors.Join(err, os.Remove(filepath.Join(s.dir, n)))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"golang.org/x/sys/unix"
 
 	"clusd/clusdb"
 	"clusd/clusdb/archive"
@@ -121,19 +122,39 @@ func TestFailedBackupRemovesNothing(t *testing.T) {
 	})
 }
 
+// temporaryName returns the name of the file that an interrupted write of an archive leaves.
+func temporaryName(t *testing.T, name string) string {
+	t.Helper()
+	dir := t.TempDir()
+	events, err := unix.InotifyInit1(unix.IN_CLOEXEC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(events)
+	_, err = unix.InotifyAddWatch(events, dir, unix.IN_CREATE)
+	if err = errors.Join(err, archive.WriteFile(filepath.Join(dir, name), nil)); err != nil {
+		t.Fatal(err)
+	}
+	event := make([]byte, 4096)
+	if _, err = unix.Read(events, event); err != nil {
+		t.Fatal(err)
+	}
+	return unix.ByteSliceToString(event[unix.SizeofInotifyEvent:])
+}
+
 // Retention leaves alone the archives of other nodes, of other clusters and of administrators. An
 // archive from a time when the clock was ahead neither delays backups nor outlives them.
 func TestRetentionRemovesOnlyItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kept := []string{
-			".C-1-19990101T000000Z-1.N2-0123abcd.clusbak.77.tmp",
+			temporaryName(t, "C-1-19990101T000000Z-1.N2-0123abcd.clusbak"),
 			"C-1-19990101T000000Z-1.N1-ffffffff.clusbak",
 			"C-1-19990101T000000Z-1.N2-0123abcd.clusbak",
 			"C-1-19990101T000000Z-1.clusbak",
 			"C-1-19990301T000000Z-3.N1-0123abcd.clusbak",
 		}
 		c := nodeWith(t, "keep: 2", append(kept,
-			".C-1-19990101T000000Z-1.N1-0123abcd.clusbak.77.tmp",
+			temporaryName(t, "C-1-19990101T000000Z-1.N1-0123abcd.clusbak"),
 			"RENAMED-19990201T000000Z-2.N1-0123abcd.clusbak",
 			"C-1-20300101T000000Z-2.N1-0123abcd.clusbak")...)
 		defer Start(t.Context(), c, &fakeDatabase{}, zerolog.Nop()).Stop()
