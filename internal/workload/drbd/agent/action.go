@@ -3,10 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
-	"os"
 	"time"
 
-	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
 )
 
@@ -78,7 +76,7 @@ func (s *supervisor) format(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, formatTime)
 	defer cancel()
-	s.trouble = drbddev.Format(ctx, s.claim.Layout.Minor, s.config.fileSystem)
+	s.trouble = s.run.format(ctx, s.claim.Layout.Minor, s.config.fileSystem)
 	s.formatted = s.trouble == nil
 	return s.trouble
 }
@@ -100,7 +98,7 @@ func (s *supervisor) conclude(ctx context.Context, failure error) error {
 	case err != nil || !f.Wanted:
 		return err
 	case objection != "":
-		return errors.Join(os.WriteFile(s.run.file(refusalFile), []byte(objection), 0o600), s.run.move(wanted, ending))
+		return errors.Join(s.run.write(refusalFile, []byte(objection)), s.run.move(wanted, ending))
 	case f.Primary && !s.record.Unformatted:
 		return s.run.move(wanted, granted)
 	}

@@ -24,7 +24,8 @@ const (
 
 // disk is what the supervisor remembers of its backing device.
 type disk struct {
-	*drbddev.Backing
+	backing
+	drbddev.Layout
 	unreadable error
 	refused    error // the result of the last attach
 
@@ -39,6 +40,8 @@ type disk struct {
 	hung          bool
 }
 
+func newDisk(m machine, l drbddev.Layout) disk { return disk{backing: m.newBacking(l), Layout: l} }
+
 func (d *disk) mayAttach() bool { return time.Since(d.attached) >= d.delay }
 
 // observeDisk fills in the facts of the backing device.
@@ -49,9 +52,9 @@ func (s *supervisor) observeDisk(ctx context.Context) {
 		return
 	}
 	if d.Release(); d.Layout != layout {
-		*d = disk{Backing: drbddev.NewBacking(layout)}
+		*d = newDisk(s.run, layout)
 	}
-	if foreign, _, _ := drbddev.ReadStatus(layout.Minor); foreign.Exists {
+	if foreign, _, _ := s.run.readStatus(layout.Minor); foreign.Exists {
 		d.unreadable = fmt.Errorf("%s was not started by clusd: stop it with drbdadm down, and disable drbd.service", drbd.DevicePath(layout.Minor))
 		return
 	}

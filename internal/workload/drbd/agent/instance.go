@@ -3,10 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
-	"os"
 	"sync/atomic"
 
-	"clusd/internal/workload/drbd/drbddev"
 	"clusd/resmon/types"
 )
 
@@ -40,16 +38,16 @@ func (i *instance) Online(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = drbddev.Prepare(ctx); err != nil {
+	if err = i.run.prepare(ctx); err != nil {
 		return err
 	}
 	if err = i.Terminate(ctx); err != nil { // the rule needs a supervisor that has made the device
 		return err
 	}
-	if err = os.MkdirAll(string(i.run), 0o700); err != nil {
+	if err = i.run.create(); err != nil {
 		return err
 	}
-	i.supervisor.Store(startSupervisor(i.env, i.resource.ID, c))
+	i.supervisor.Store(startSupervisor(i.env, i.resource.ID, i.run, c))
 	return nil
 }
 

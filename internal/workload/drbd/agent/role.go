@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"time"
 
 	"clusd/internal/workload/drbd/rule"
@@ -27,17 +26,17 @@ func (code) OpenRole(env types.Env, r types.Resource) (types.Instance, error) {
 
 // Online asks the supervisor to promote the copy, and waits for its answer.
 func (r *role) Online(ctx context.Context) error {
-	if errors.Join(os.RemoveAll(r.run.file(refusalFile)), os.WriteFile(r.run.file(wanted), nil, 0o600)) != nil {
+	if errors.Join(r.run.remove(refusalFile), r.run.write(wanted, nil)) != nil {
 		return &types.Failure{Retry: types.RetryElsewhere, Err: errors.New("the disk has no online copy on this node")}
 	}
 	defer types.KeepOn(ctx, r.env, "promoting the copy", formatTime)()
-	for ; ctx.Err() == nil; pause(ctx, tick/4) {
+	for ; ctx.Err() == nil; r.run.pause(ctx, tick/4) {
 		switch r.run.phase() {
 		case wanted:
 		case granted:
 			return nil
 		default:
-			why, _ := os.ReadFile(r.run.file(refusalFile)) // it goes with the instance
+			why, _ := r.run.read(refusalFile) // it goes with the instance
 			return errors.New(cmp.Or(string(why), "the copy has stopped"))
 		}
 	}

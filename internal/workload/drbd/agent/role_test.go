@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"clusd/internal/api/drbd"
-	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon/types"
 )
@@ -63,13 +62,13 @@ func asked(t *testing.T, standing rule.Standing) (*supervisor, *recorder, <-chan
 	c, _ := configOf(instanceResource())
 	env, result := &recorder{}, make(chan error, 1)
 	s := &supervisor{
-		env: env, run: runDirectory(t.TempDir()), log: func(string) {}, config: c, view: &types.CloneView{},
-		disk: disk{Backing: drbddev.NewBacking(c.layout)}, record: rule.Record{Copies: [2]rule.Copy{{Standing: standing}, {Standing: rule.Current}}},
+		env: env, run: runDirectory{directory(t.TempDir()), linux{}}, log: func(string) {}, config: c, view: &types.CloneView{},
+		disk: newDisk(linux{}, c.layout), record: rule.Record{Copies: [2]rule.Copy{{Standing: standing}, {Standing: rule.Current}}},
 		facts: rule.Facts{Wanted: true, Status: rule.Status{Disk: rule.DiskUpToDate}},
 	}
 	go func() { result <- (&role{env, s.run}).Online(t.Context()) }()
 	for s.run.phase() != wanted {
-		pause(t.Context(), tick/10)
+		s.run.pause(t.Context(), tick/10)
 	}
 	return s, env, result
 }

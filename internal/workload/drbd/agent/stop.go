@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"clusd/internal/api/drbd"
-	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
 	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
-	"clusd/resmon/types/address"
-	"clusd/resmon/types/storage"
 )
 
 // This file demotes and stops a device. It needs neither the supervisor nor the cluster.
@@ -27,7 +23,7 @@ const (
 
 // held is a claimed device whose lock this process has.
 type held struct {
-	*drbddev.Device
+	device
 	*claim
 	run    runDirectory
 	status rule.Status
@@ -40,8 +36,8 @@ func (r runDirectory) hold(ctx context.Context, use func(*held) error) error {
 		return err
 	}
 	h := &held{run: r}
-	for h.Device == nil {
-		if h.Device, err = drbddev.Acquire(ctx, c.Layout.Minor); errors.Is(err, drbddev.ErrBusy) && ctx.Err() == nil {
+	for h.device == nil {
+		if h.device, err = r.acquire(ctx, c.Layout.Minor); errors.Is(err, drbddev.ErrBusy) && ctx.Err() == nil {
 			err = r.freeLock(ctx)
 		}
 		if err != nil {
@@ -62,7 +58,7 @@ func (r runDirectory) freeLock(ctx context.Context) error {
 	if phase := r.phase(); !status.Frozen || phase == wanted || phase == granted {
 		return err
 	}
-	return (&held{drbddev.Unlocked(c.Layout.Minor), c, r, status}).failIO(ctx)
+	return (&held{r.unlocked(c.Layout.Minor), c, r, status}).failIO(ctx)
 }
 
 // serves reports whether a device can complete I/O, now or after a thaw.
@@ -77,7 +73,7 @@ func (r runDirectory) endRole(ctx context.Context, force bool) error {
 	if err := errors.Join(r.move(wanted, ending), r.move(granted, ending)); err != nil {
 		return err
 	}
-	for limit := time.Now().Add(grace.Period(ctx, demoteTime)); ; pause(ctx, tick/4) {
+	for limit := time.Now().Add(grace.Period(ctx, demoteTime)); ; r.pause(ctx, tick/4) {
 		late := time.Now().After(limit) || ctx.Err() != nil
 		err := r.hold(ctx, func(h *held) error {
 			if !serves(h.status) {
@@ -93,7 +89,7 @@ func (r runDirectory) endRole(ctx context.Context, force bool) error {
 			return err
 		})
 		if err == nil {
-			return os.RemoveAll(r.file(ending))
+			return r.remove(ending)
 		}
 		if late {
 			return err
@@ -104,21 +100,21 @@ func (r runDirectory) endRole(ctx context.Context, force bool) error {
 func (h *held) path() string { return drbd.DevicePath(h.Layout.Minor) }
 
 func (h *held) demote(ctx context.Context) error {
-	if h.status.Frozen || blockdev.Taken(h.path()) {
+	if h.status.Frozen || h.run.taken(h.path()) {
 		return fmt.Errorf("%s cannot be demoted", h.path())
 	}
 	return h.Demote(ctx)
 }
 
 func (h *held) nameUsers(err error) error {
-	if users := storage.Users(h.path()); users != "" {
+	if users := h.run.users(h.path()); users != "" {
 		return fmt.Errorf("%s is in use by %s", h.path(), users)
 	}
 	return err
 }
 
 func (h *held) refresh() (err error) {
-	h.status, _, err = drbddev.ReadStatus(h.Layout.Minor)
+	h.status, _, err = h.run.readStatus(h.Layout.Minor)
 	return err
 }
 
@@ -149,11 +145,11 @@ func (h *held) failIO(ctx context.Context) error {
 		return err
 	}
 	if h.status.Frozen {
-		if err := address.Withdraw(h.Addresses); err != nil {
+		if err := h.run.withdraw(h.Addresses); err != nil {
 			return err
 		}
 	}
-	err := storage.CutOff(h.path())
+	err := h.run.cutOff(h.path())
 	if err == nil {
 		err = h.DropDisk(ctx)
 	}
@@ -169,14 +165,14 @@ func (h *held) closeStamp(ctx context.Context) {
 	if rule.Closes(h.status) {
 		limited, cancel := context.WithTimeout(ctx, closeTime)
 		defer cancel()
-		_ = drbddev.NewBacking(h.Layout).MarkClosed(limited)
+		_ = h.run.newBacking(h.Layout).MarkClosed(limited)
 	}
 }
 
 // remove deletes a device that does not serve, and its claim.
 func (h *held) remove(ctx context.Context) error {
 	// A command would wait for the disk, and DRBD runs one at a time for all devices of the node.
-	if _, now, _ := drbddev.ReadStatus(h.Layout.Minor); h.status.Disk == rule.DiskDetached && now.LocalRequests > 0 {
+	if _, now, _ := h.run.readStatus(h.Layout.Minor); h.status.Disk == rule.DiskDetached && now.LocalRequests > 0 {
 		return fmt.Errorf("%s does not answer", h.Layout.Path)
 	}
 	if err := h.disconnect(ctx); err != nil {
@@ -186,7 +182,7 @@ func (h *held) remove(ctx context.Context) error {
 		return err
 	}
 	h.closeStamp(ctx)
-	return os.Remove(h.run.file(claimFile))
+	return h.run.remove(claimFile)
 }
 
 // stopDevice ends the role and deletes the device. A device without a disk that cannot be deleted
@@ -197,17 +193,10 @@ func (r runDirectory) stopDevice(ctx context.Context) error {
 	}
 	failed := r.hold(ctx, func(h *held) error { return h.remove(ctx) })
 	if failed == nil {
-		return os.RemoveAll(string(r))
+		return r.removeAll()
 	}
 	if _, status, err := r.readClaim(); err != nil || active(status) {
 		return errors.Join(failed, err)
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

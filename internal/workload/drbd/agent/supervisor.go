@@ -11,7 +11,6 @@ import (
 
 	"clusd/internal/api/drbd"
 	"clusd/internal/workload/candidacy"
-	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon/types"
 )
@@ -49,13 +48,19 @@ type supervisor struct {
 	failedPromotions int
 }
 
-func startSupervisor(env instanceEnv, id string, c *config) *supervisor {
-	ctx, cancel := context.WithCancel(context.Background())
+func newSupervisor(env instanceEnv, id string, run runDirectory, c *config) *supervisor {
 	s := &supervisor{
-		env: env, id: id, run: runDirectoryOf(id), log: types.KeepOutput(env, "clusd"), cancel: cancel, ended: make(chan struct{}),
-		config: c, view: &types.CloneView{}, disk: disk{Backing: drbddev.NewBacking(c.layout)},
+		env: env, id: id, run: run, log: types.KeepOutput(env, "clusd"), ended: make(chan struct{}),
+		config: c, view: &types.CloneView{}, disk: newDisk(run, c.layout),
 	}
 	s.latest.Store(c)
+	return s
+}
+
+func startSupervisor(env instanceEnv, id string, run runDirectory, c *config) *supervisor {
+	s := newSupervisor(env, id, run, c)
+	ctx, cancel := context.WithCancel(context.Background())
+	s.cancel = cancel
 	go s.loop(ctx)
 	return s
 }
@@ -82,7 +87,7 @@ func (s *supervisor) loop(ctx context.Context) {
 				logged = err.Error()
 				s.log(logged)
 			}
-			pause(ctx, viewInterval/2)
+			s.run.pause(ctx, viewInterval/2)
 		case !moved:
 			s.rest(ctx)
 		}
@@ -92,13 +97,13 @@ func (s *supervisor) loop(ctx context.Context) {
 // rest returns when the device or the role changes, or the cluster is due to be read.
 func (s *supervisor) rest(ctx context.Context) {
 	for end := time.Now().Add(viewInterval); time.Now().Before(end) && ctx.Err() == nil; {
-		if pause(ctx, tick); s.run.phase() != s.phase {
+		if s.run.pause(ctx, tick); s.run.phase() != s.phase {
 			return
 		}
 		if s.claim == nil {
 			continue
 		}
-		status, counters, err := drbddev.ReadStatus(s.claim.Layout.Minor)
+		status, counters, err := s.run.readStatus(s.claim.Layout.Minor)
 		if err != nil || status != s.facts.Status || s.stamp(ctx, counters) {
 			return
 		}
@@ -154,7 +159,7 @@ func (s *supervisor) look(ctx context.Context) (err error) {
 	if s.observeDisk(ctx); s.claim == nil {
 		return nil
 	}
-	f.Status, s.counters, err = drbddev.ReadStatus(s.claim.Layout.Minor)
+	f.Status, s.counters, err = s.run.readStatus(s.claim.Layout.Minor)
 	f.Dirty = s.counters.OutOfSyncKiB > 0
 	if s.observeLink(); err != nil || slices.Equal(s.claim.Addresses, s.view.Addresses) {
 		return err
