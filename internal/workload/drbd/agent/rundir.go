@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
 )
@@ -106,13 +107,10 @@ func (d directory) write(name string, text []byte) error {
 
 func (d directory) writeClaim(c *claim) error {
 	text, err := json.Marshal(c)
-	if err == nil {
-		err = d.write(claimFile+".new", text)
-	}
 	if err != nil {
 		return err
 	}
-	return d.rename(claimFile+".new", claimFile)
+	return atomicfile.WriteVolatile(d.file(claimFile), text, 0o600)
 }
 
 func (d directory) loadClaim() (*claim, error) {
