@@ -3,11 +3,15 @@ package agent
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"clusd/internal/api/drbd"
+	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
 	"clusd/resmon/types"
 )
@@ -113,5 +117,28 @@ func TestEndedRoleIsNotGranted(t *testing.T) {
 	}
 	if err := <-result; err == nil || s.run.phase() != "" {
 		t.Errorf("the role has the phase %q: %v", s.run.phase(), err)
+	}
+}
+
+func TestClaimFile(t *testing.T) {
+	d := directory(filepath.Join(t.TempDir(), "instance"))
+	want := &claim{Layout: drbddev.Layout{Path: "/dev/b", Minor: 7}, Addresses: []netip.Addr{groupAddress}}
+	if err := errors.Join(d.create(), d.writeClaim(want)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := d.loadClaim(); err != nil || got.Layout != want.Layout || !slices.Equal(got.Addresses, want.Addresses) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if err := d.write(claimFile, []byte("{")); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := d.loadClaim(); err == nil {
+		t.Errorf("a damaged claim is read as %+v", got)
+	}
+	if err := d.removeAll(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := d.loadClaim(); got != nil || err != nil {
+		t.Errorf("after the removal: got %+v, %v", got, err)
 	}
 }

@@ -2,7 +2,6 @@ package rule
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -12,24 +11,23 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// TestMutants compiles the package again, with a copy of rule.go in which a switch can take out any
-// one condition or assignment. So a new condition has its mutant at once.
+// TestMutants compiles the tests of the rule and of the agent with a copy of rule.go in which a switch
+// can take out any one condition or assignment. So a new condition has its mutant at once.
 
 var (
-	mutant      = -1     // the index of the one that is switched on
-	mutantNames []string // set only by that copy
-
-	searchedSeeds = flag.Uint64("search", 0, "look for sharp seeds up to this one")
-	chosenMutants = flag.String("mutants", "", "try only the mutants that match this expression")
+	searchedSeeds = flag.Uint64("search", 150, "how many runs of the model to try for each mutant")
+	chosenMutants = flag.String("mutants", "", "try only the mutants that match this expression, and only on the model")
 )
 
-// sharpSeeds catch mutants that few runs do. A change of the rule or the model can blunt them.
-var sharpSeeds = []uint64{218, 261, 267, 299, 401, 416, 420, 592, 637, 1071, 1215, 1376, 2018, 2063, 3434, 4730, 6128}
+// markOnlyMutant replaces the whole rule. The other mutants are numbered from 1.
+const markOnlyMutant = -1
+
+// markOnlyFunctions are the replacements in testdata/mutant.go.
+var markOnlyFunctions = map[string]string{"Next": "markOnly", "Promotable": "unmarked"}
 
 type mutator struct {
 	source   string
@@ -38,9 +36,9 @@ type mutator struct {
 	names    []string
 }
 
-// wrap surrounds a node with text. before has a verb for the mutant's index.
+// wrap surrounds a node with text. before has a verb for the mutant's number.
 func (m *mutator) wrap(n ast.Node, change, before, after string) {
-	m.inserts[n.Pos()] += fmt.Sprintf(before, len(m.names))
+	m.inserts[n.Pos()] += fmt.Sprintf(before, len(m.names)+1)
 	m.inserts[n.End()] = after + m.inserts[n.End()]
 	m.names = append(m.names, fmt.Sprintf("%s: %s %s", m.function, change, m.source[n.Pos()-1:n.End()-1]))
 }
@@ -71,6 +69,9 @@ func (m *mutator) visit(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.FuncDecl:
 		m.function = n.Name.Name
+		if other := markOnlyFunctions[m.function]; other != "" {
+			m.inserts[n.Body.Lbrace+1] = fmt.Sprintf("if mutant == %d { return %s(r, f) }", markOnlyMutant, other)
+		}
 	case *ast.BinaryExpr:
 		m.drop(n.Op, n.X, n.Y)
 	case *ast.IfStmt:
@@ -84,7 +85,7 @@ func (m *mutator) visit(n ast.Node) bool {
 	return true
 }
 
-func mutatedRule(t *testing.T) (text []byte) {
+func mutatedRule(t *testing.T) (text []byte, names []string) {
 	t.Helper()
 	code, err := os.ReadFile("rule.go")
 	if err != nil {
@@ -99,102 +100,82 @@ func mutatedRule(t *testing.T) (text []byte) {
 	for i, c := range code {
 		text = append(append(text, m.inserts[token.Pos(i+1)]...), c)
 	}
-	return fmt.Appendf(text, "func init() { mutantNames = %#v }\n", m.names)
+	return text, m.names
 }
 
-func TestMutants(t *testing.T) {
-	if mutantNames != nil {
-		catchMutants(t)
-		return
-	}
+// mutatedTests is the directory of the test binaries that have the switch.
+type mutatedTests string
+
+func compileMutants(t *testing.T) (_ mutatedTests, names []string) {
+	t.Helper()
 	dir := t.TempDir()
 	rule, overlay := filepath.Join(dir, "rule.go"), filepath.Join(dir, "overlay.json")
-	replace, _ := json.Marshal(map[string]any{"Replace": map[string]string{"rule.go": rule}})
-	for name, text := range map[string][]byte{rule: mutatedRule(t), overlay: replace} {
+	source, names := mutatedRule(t)
+	replace, _ := json.Marshal(map[string]any{"Replace": map[string]string{"rule.go": rule, "mutant.go": "testdata/mutant.go"}})
+	for name, text := range map[string][]byte{rule: source, overlay: replace} {
 		if err := os.WriteFile(name, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, "-v", "-run", "^TestMutants$",
-		"-search", fmt.Sprint(*searchedSeeds), "-mutants", *chosenMutants).CombinedOutput()
-	if t.Logf("%s", out); err != nil || !strings.Contains(string(out), "the model has caught") {
-		t.Fatalf("the run of the mutants has failed: %v", err)
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", dir+"/", ".", "../agent")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("compile the mutants: %v\n%s", err, out)
 	}
+	return mutatedTests(dir), names
 }
 
-func catchMutants(t *testing.T) {
+// failure runs one test with a mutant. It returns the output, or "" if the test passes.
+func (dir mutatedTests) failure(t *testing.T, mutant int, binary, test string, flags ...string) string {
 	t.Helper()
-	const commonSeeds = 150
-	seeds := append([]uint64{}, sharpSeeds...)
-	for seed := range uint64(commonSeeds) {
-		seeds = append(seeds, seed)
+	cmd := exec.CommandContext(t.Context(), filepath.Join(string(dir), binary), append(flags, "-test.run=^"+test+"$")...)
+	cmd.Env = append(os.Environ(), fmt.Sprint("RULE_MUTANT=", mutant))
+	out, err := cmd.CombinedOutput()
+	if err == nil {
+		return ""
 	}
-	fails := func(seed uint64) bool { return newWorld(seed).simulate() != nil }
-	if slices.ContainsFunc(seeds, fails) || checkCases() != nil {
-		t.Fatal("the rule itself fails")
+	if !strings.Contains(string(out), "--- FAIL: "+test) {
+		t.Fatalf("%s ended without a result: %v\n%s", test, err, out)
 	}
-	caught, chosen := 0, regexp.MustCompile(*chosenMutants)
-	for i, name := range mutantNames {
-		if mutant = i; !chosen.MatchString(name) {
-			continue
-		}
-		found := slices.ContainsFunc(seeds, fails)
-		for seed := uint64(commonSeeds); !found && seed < *searchedSeeds; seed++ {
-			if found = fails(seed); found {
-				t.Logf("the sharp seed %d catches %s: %v", seed, name, newWorld(seed).simulate())
-				seeds = append(seeds, seed)
+	return string(out)
+}
+
+func (dir mutatedTests) caseFailure(t *testing.T, mutant int) string {
+	t.Helper()
+	return dir.failure(t, mutant, "rule.test", "TestCases")
+}
+
+func (dir mutatedTests) modelFailure(t *testing.T, mutant int, seeds uint64) string {
+	t.Helper()
+	return dir.failure(t, mutant, "agent.test", "TestModel", fmt.Sprint("-seeds=", seeds))
+}
+
+func TestMutants(t *testing.T) {
+	tests, names := compileMutants(t)
+	if out := tests.caseFailure(t, 0) + tests.modelFailure(t, 0, 0); out != "" {
+		t.Fatalf("the rule itself fails:\n%s", out)
+	}
+	t.Run("conditions", func(t *testing.T) {
+		chosen, byCases := regexp.MustCompile(*chosenMutants), 0
+		for i, name := range names {
+			if !chosen.MatchString(name) {
+				continue
+			}
+			if *chosenMutants == "" && tests.caseFailure(t, i+1) != "" {
+				byCases++
+				continue
+			}
+			if out := tests.modelFailure(t, i+1, *searchedSeeds); out != "" {
+				t.Logf("the model catches %s with %s", name, regexp.MustCompile(`-seed .*`).FindString(out))
+			} else {
+				t.Errorf("nothing catches %s: remove it, add a case, or try -search", name)
 			}
 		}
-		switch {
-		case found:
-			caught++
-		case checkCases() != nil:
-			t.Logf("only a case catches %s", name)
-		default:
-			t.Errorf("nothing catches %s: remove it, add a case, or try -search", name)
+		t.Logf("the cases catch %d of %d mutants", byCases, len(names))
+	})
+	t.Run("a mark alone loses writes", func(t *testing.T) {
+		out := tests.failure(t, markOnlyMutant, "agent.test", "TestMildFaults", "-seeds=200000")
+		if !strings.Contains(out, "a node serves without an acknowledged write") {
+			t.Errorf("the model does not show why the rule needs more than a mark:\n%s", out)
 		}
-	}
-	t.Logf("the model has caught %d of %d mutants", caught, len(mutantNames))
-}
-
-// markOnly is a simpler rule: the record only marks the copy that is behind.
-func markOnly(r Record, f Facts) Step {
-	d := newDecision(r, f)
-	switch fit := unmarked(r, f); {
-	case f.Disk == DiskDetached:
-		return Step{Action: Attach}
-	case f.Frozen && !fit:
-		return Step{Action: Abandon}
-	case f.Frozen:
-		d.peer.Standing = Behind
-		return d.swap(Thaw)
-	case fit && f.Wanted && !f.Primary && f.Linked() && !f.PeerPrimary:
-		return d.swap(Promote)
-	case fit && f.Wanted && !f.Primary:
-		d.peer.Standing = Behind
-		return d.standingAlone(func() Step { return d.swap(PromoteAlone) })
-	case f.Link == StandAlone:
-		return Step{Action: Connect}
-	case d.own.Standing == Behind && f.InSync():
-		d.own.Standing = Unknown
-		return d.swap(Wait)
-	}
-	return Step{}
-}
-
-func unmarked(r Record, f Facts) bool {
-	return r.Copies[f.Self].Standing != Behind && f.Disk == DiskUpToDate
-}
-
-func TestMarkAloneLosesWrites(t *testing.T) {
-	for seed := range *seedCount {
-		w := newWorld(seed)
-		w.rule, w.promotable, w.eager = markOnly, unmarked, false
-		w.adopt()
-		if w.suffer(mildFaults); errors.Is(w.err, errLost) {
-			t.Logf("seed %d: %v", seed, w.err)
-			return
-		}
-	}
-	t.Error("the model does not show why the rule needs more than a mark")
+	})
 }

@@ -137,6 +137,11 @@ var stepCases = []struct {
 	{"a lost peer is not connected", "current/lost alone attached hears-behind", "", Wait},
 }
 
+var actionNames = [...]string{
+	Wait: "wait", Attach: "attach", Empty: "empty", Detach: "detach", Connect: "connect", Lock: "lock", Disconnect: "disconnect",
+	Promote: "promote", PromoteAlone: "promote alone", Thaw: "thaw", Abandon: "abandon",
+}
+
 func checkCases() (err error) {
 	for _, c := range stepCases {
 		d, want := situation(c.given), Step{Action: c.action}

@@ -1,36 +1,38 @@
-package rule
+package agent
+
+import "clusd/internal/workload/drbd/rule"
 
 // This file models the writes of DRBD, and its commands.
 
 // diskWorks detaches a disk that has begun to fail.
 func (n *node) diskWorks() bool {
-	if n.failing && n.disk != DiskDetached {
+	if n.failing && n.disk != rule.DiskDetached {
 		n.misled = n.primary && (n.phase == beforeSource || n.status().InSync() && n.meta.dirty != 0)
-		n.disk, n.droppedOut = DiskDetached, true
+		n.disk, n.droppedOut = rule.DiskDetached, true
 		n.changed()
 		n.send((*node).onState, 0)
 	}
-	return n.disk != DiskDetached
+	return n.disk != rule.DiskDetached
 }
 
 func (n *node) submit(block blocks) {
 	if !n.device.crashed && !n.diskWorks() && n.frozen {
 		return // the first write goes to the activity log before anything else
 	}
-	remote := n.linked() && (n.peerDisk == DiskUpToDate || n.phase > beforeSource)
+	remote := n.linked() && (n.peerDisk == rule.DiskUpToDate || n.phase > beforeSource)
 	if remote {
 		n.send((*node).onWrite, block)
 	}
-	hadDisk := n.disk != DiskDetached
+	hadDisk := n.disk != rule.DiskDetached
 	if hadDisk {
 		n.device.active = block | n.w.hot | n.meta.dirty&^n.device.dirty
 	}
 	n.flight = request{block, n.diskWorks(), n.w.promoted != n}
-	if !n.flight.local && n.peer.peerDisk != DiskDetached && hadDisk {
+	if !n.flight.local && n.peer.peerDisk != rule.DiskDetached && hadDisk {
 		n.peer.unannounced = block
 	}
 	if n.flight.local {
-		n.device.data, n.written = n.device.data|block, true
+		n.store(block)
 	}
 	if !remote && !n.frozen {
 		n.send((*node).onSkipped, block)
@@ -38,12 +40,17 @@ func (n *node) submit(block blocks) {
 	}
 }
 
+func (n *node) store(block blocks) {
+	n.device.data |= block
+	n.writtenKiB += blockKiB
+}
+
 func (n *node) onSkipped(p *packet) { n.meta.dirty |= p.mask }
 
 func (n *node) onWrite(p *packet) {
-	if n.disk != DiskDetached && !n.failing {
-		n.device.data, n.written = n.device.data|p.mask, true
-		if n.peerDisk == DiskDetached {
+	if n.disk != rule.DiskDetached && !n.failing {
+		n.store(p.mask)
+		if n.peerDisk == rule.DiskDetached {
 			n.meta.dirty |= p.mask
 		}
 	}
@@ -80,10 +87,10 @@ func (n *node) attach() {
 		n.meta.dirty |= d.active
 	}
 	if d.active = 0; d.peerOutdated {
-		n.peerDisk = DiskOutdated
+		n.peerDisk = rule.DiskOutdated
 	}
-	if n.disk == DiskConsistent && n.peerDisk == DiskOutdated {
-		n.disk = DiskUpToDate
+	if n.disk == rule.DiskConsistent && n.peerDisk == rule.DiskOutdated {
+		n.disk = rule.DiskUpToDate
 	}
 	n.changed()
 }
@@ -94,7 +101,7 @@ func (n *node) promote(force bool) bool {
 	}
 	forced := n.lacksData()
 	switch {
-	case n.phase == greeting, n.phase == beforeTarget, forced && (!force || n.disk == DiskDetached):
+	case n.phase == greeting, n.phase == beforeTarget, forced && (!force || n.disk == rule.DiskDetached):
 		return false
 	case n.linked():
 		if !n.w.wire || n.peerPrimary || n.peer.primary {
@@ -104,15 +111,15 @@ func (n *node) promote(force bool) bool {
 		n.peer.changed()
 	case n.peerOutdated():
 	case force:
-		n.peerDisk = DiskOutdated
+		n.peerDisk = rule.DiskOutdated
 	default:
 		return false
 	}
 	if n.primary, n.yields = true, false; forced {
-		n.disk = DiskUpToDate
+		n.disk = rule.DiskUpToDate
 	}
 	n.changed()
-	if forced || n.disk != DiskDetached && n.meta.bitmap == 0 && (!n.linked() || n.peerDisk == DiskDetached) {
+	if forced || n.disk != rule.DiskDetached && n.meta.bitmap == 0 && (!n.linked() || n.peerDisk == rule.DiskDetached) {
 		n.newGeneration()
 	}
 	n.send((*node).onState, 0)
@@ -120,7 +127,7 @@ func (n *node) promote(force bool) bool {
 }
 
 func (n *node) demote() {
-	if n.primary = false; n.disk != DiskDetached && !n.failing {
+	if n.primary = false; n.disk != rule.DiskDetached && !n.failing {
 		n.device.active = 0
 	}
 	n.changed()

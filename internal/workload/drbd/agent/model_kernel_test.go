@@ -1,4 +1,6 @@
-package rule
+package agent
+
+import "clusd/internal/workload/drbd/rule"
 
 // This file models DRBD 8.4 as Linux 6.1 has it. A side knows of the other only through packets.
 
@@ -15,20 +17,20 @@ const (
 	target
 )
 
-const diskUnknown Disk = -1
+const diskUnknown rule.Disk = -1
 
 type state struct {
 	phase                phase
-	disk, peerDisk       Disk
+	disk, peerDisk       rule.Disk
 	primary, peerPrimary bool
 }
 
 func (s state) linked() bool { return s.phase >= established }
 func (s state) peerOutdated() bool {
-	return s.peerDisk == DiskInconsistent || s.peerDisk == DiskOutdated
+	return s.peerDisk == rule.DiskInconsistent || s.peerDisk == rule.DiskOutdated
 }
 func (s state) needsFence() bool { return s.primary && !s.linked() && !s.peerOutdated() }
-func (s state) lacksData() bool  { return s.disk < DiskUpToDate && s.peerDisk < DiskUpToDate }
+func (s state) lacksData() bool  { return s.disk < rule.DiskUpToDate && s.peerDisk < rule.DiskUpToDate }
 
 // normalize applies what a connection implies for the disks.
 func (s *state) normalize() {
@@ -38,23 +40,23 @@ func (s *state) normalize() {
 		}
 		return
 	}
-	if s.disk >= DiskOutdated {
-		s.disk = DiskUpToDate
+	if s.disk >= rule.DiskOutdated {
+		s.disk = rule.DiskUpToDate
 	}
-	if s.peerDisk >= DiskOutdated {
-		s.peerDisk = DiskUpToDate
+	if s.peerDisk >= rule.DiskOutdated {
+		s.peerDisk = rule.DiskUpToDate
 	}
 	switch {
-	case s.disk == DiskDetached || s.peerDisk == DiskDetached:
+	case s.disk == rule.DiskDetached || s.peerDisk == rule.DiskDetached:
 		s.phase = established
 	case s.phase == beforeSource:
-		s.peerDisk = min(s.peerDisk, DiskConsistent)
+		s.peerDisk = min(s.peerDisk, rule.DiskConsistent)
 	case s.phase == beforeTarget:
-		s.disk, s.peerDisk = min(s.disk, DiskOutdated), DiskUpToDate
+		s.disk, s.peerDisk = min(s.disk, rule.DiskOutdated), rule.DiskUpToDate
 	case s.phase == source:
-		s.peerDisk = DiskInconsistent
+		s.peerDisk = rule.DiskInconsistent
 	case s.phase == target:
-		s.disk, s.peerDisk = DiskInconsistent, DiskUpToDate
+		s.disk, s.peerDisk = rule.DiskInconsistent, rule.DiskUpToDate
 	}
 }
 
@@ -81,16 +83,20 @@ type kernel struct {
 	exposed        uint32 // the generation that the users have seen
 	frozen         bool
 	owesGeneration bool
-	secret         uint64
+	exists         bool
+	secret         string
+	locked         bool   // the secret is random
+	epoch          uint64 // for the checks: that of the record at the last connect
+	writtenKiB     uint64
 	yields         bool
 	flight         request
 	misled         bool // for the checks: its disk has failed just when DRBD takes an old copy for UpToDate
 }
 
-func (n *node) status() Status {
-	links := [...]Link{StandAlone, Connecting, Connecting, Connected, Syncing, Syncing, Syncing, Syncing}
-	return Status{
-		Exists: true, Primary: n.primary, PeerPrimary: n.peerPrimary, Disk: n.disk, PeerDisk: max(n.peerDisk, DiskDetached),
+func (n *node) status() rule.Status {
+	links := [...]rule.Link{rule.StandAlone, rule.Connecting, rule.Connecting, rule.Connected, rule.Syncing, rule.Syncing, rule.Syncing, rule.Syncing}
+	return rule.Status{
+		Exists: n.exists, Primary: n.primary, PeerPrimary: n.peerPrimary, Disk: n.disk, PeerDisk: max(n.peerDisk, rule.DiskDetached),
 		Link: links[n.phase], Frozen: n.frozen,
 	}
 }
@@ -102,7 +108,7 @@ func (n *node) changed() {
 	if n.before = n.state; old != n.state {
 		n.w.changes++
 	}
-	if n.disk != DiskDetached && n.needsFence() && !old.needsFence() || n.primary && n.lacksData() && !old.lacksData() {
+	if n.disk != rule.DiskDetached && n.needsFence() && !old.needsFence() || n.primary && n.lacksData() && !old.lacksData() {
 		n.frozen = true
 	}
 	if n.frozen && n.linked() && !old.linked() {
@@ -112,27 +118,27 @@ func (n *node) changed() {
 			n.send((*node).onWrite, n.flight.block)
 		}
 	}
-	hadPeer := old.peerDisk == DiskInconsistent || old.peerDisk >= DiskConsistent || old.peerDisk == diskUnknown
-	lostPeer := hadPeer && n.peerDisk != old.peerDisk && (n.peerDisk <= DiskDetached || n.peerDisk == DiskOutdated)
-	servesPeer := n.peerDisk == DiskDetached && n.peerPrimary && !old.peerPrimary
-	if (lostPeer && (n.primary || n.peerPrimary) || servesPeer) && n.meta.bitmap == 0 && n.disk == DiskUpToDate {
+	hadPeer := old.peerDisk == rule.DiskInconsistent || old.peerDisk >= rule.DiskConsistent || old.peerDisk == diskUnknown
+	lostPeer := hadPeer && n.peerDisk != old.peerDisk && (n.peerDisk <= rule.DiskDetached || n.peerDisk == rule.DiskOutdated)
+	servesPeer := n.peerDisk == rule.DiskDetached && n.peerPrimary && !old.peerPrimary
+	if (lostPeer && (n.primary || n.peerPrimary) || servesPeer) && n.meta.bitmap == 0 && n.disk == rule.DiskUpToDate {
 		if n.owesGeneration = true; !n.frozen || n.w.eager {
 			n.newGeneration()
 		}
 	}
-	if n.disk == DiskUpToDate && n.peerDisk == DiskUpToDate {
+	if n.disk == rule.DiskUpToDate && n.peerDisk == rule.DiskUpToDate {
 		n.meta.crashed = false
 	}
 	n.flush()
 }
 
 func (n *node) flush() {
-	if n.disk == DiskDetached || n.failing {
+	if n.disk == rule.DiskDetached || n.failing {
 		return
 	}
 	d := &n.device
-	d.metadata, d.disk, d.peerOutdated = n.meta, min(n.disk, DiskConsistent), n.peerOutdated()
-	d.crashed = d.crashed || n.primary || n.peerPrimary && n.peerDisk == DiskDetached
+	d.metadata, d.disk, d.peerOutdated = n.meta, min(n.disk, rule.DiskConsistent), n.peerOutdated()
+	d.crashed = d.crashed || n.primary || n.peerPrimary && n.peerDisk == rule.DiskDetached
 }
 
 func (n *node) newGeneration() {
@@ -174,6 +180,8 @@ func (n *node) network() {
 		if w.oneIn(2) {
 			n.peer.refuse()
 		}
+	case n.epoch != n.peer.epoch:
+		w.fail(errEpoch)
 	default:
 		w.wire, n.phase, n.peer.phase = true, greeting, greeting
 		n.send((*node).onGreeting, 0)
@@ -189,21 +197,25 @@ func (n *node) hangUp(next phase) {
 	}
 }
 
-func (n *node) refuse() {
-	n.refusals++
-	n.hangUp(unconfigured)
+func (n *node) refuse() { n.hangUp(unconfigured) }
+
+// forget drops all that the kernel knows.
+func (n *node) forget() {
+	n.w.dropWire()
+	n.kernel, n.inbox = kernel{}, n.inbox[:0]
+	n.changed()
 }
 
 func (n *node) onGreeting(p *packet) {
 	v, ok := equal, true
 	switch {
-	case n.disk != DiskDetached && p.disk != DiskDetached:
+	case n.disk != rule.DiskDetached && p.disk != rule.DiskDetached:
 		v, ok = n.direction(p)
-	case n.primary && n.disk == DiskDetached:
-		ok = n.exposed == p.meta.current && p.disk >= DiskOutdated
+	case n.primary && n.disk == rule.DiskDetached:
+		ok = n.exposed == p.meta.current && p.disk >= rule.DiskOutdated
 	}
 	switch {
-	case ok && v == equal && p.disk == DiskConsistent && n.frozen && n.owesGeneration:
+	case ok && v == equal && p.disk == rule.DiskConsistent && n.frozen && n.owesGeneration:
 		n.complete(false) // the peer has rebooted
 		n.newGeneration()
 		n.hangUp(listening)
@@ -222,7 +234,7 @@ func (n *node) onGreeting(p *packet) {
 	if v == sendAll || v == -sendAll {
 		n.meta.dirty = allBlocks
 	}
-	n.misled = n.disk == DiskDetached && n.w.record.Copies[n.peer.index].Standing != Current
+	n.misled = n.disk == rule.DiskDetached && n.w.record.Copies[n.peer.index].Standing != rule.Current
 	n.peerMeta, n.peerDisk, n.peerPrimary = p.meta, p.disk, p.primary
 	if n.changed(); n.phase == beforeSource {
 		n.send((*node).onBitmap, n.meta.dirty)
@@ -231,17 +243,17 @@ func (n *node) onGreeting(p *packet) {
 }
 
 func (n *node) onGeneration(p *packet) {
-	if n.peerMeta = p.meta; n.disk == DiskDetached {
+	if n.peerMeta = p.meta; n.disk == rule.DiskDetached {
 		n.exposed = p.meta.current
 	}
 }
 
 func (n *node) onState(p *packet) {
 	switch {
-	case n.phase == source && p.phase == established && p.disk == DiskUpToDate:
+	case n.phase == source && p.phase == established && p.disk == rule.DiskUpToDate:
 		n.phase = established
 		n.meta.setBitmap(0)
-	case n.phase == established && n.disk != DiskDetached && (p.phase == beforeSource || p.phase == beforeTarget):
+	case n.phase == established && n.disk != rule.DiskDetached && (p.phase == beforeSource || p.phase == beforeTarget):
 		n.onGreeting(p) // the two sides have judged differently
 		return
 	}
@@ -306,7 +318,7 @@ func (n *node) onResyncEnd(*packet) {
 	n.meta.generations = n.peerMeta.generations
 	n.meta.setBitmap(id)
 	n.meta.setBitmap(0)
-	n.phase, n.disk, n.exposed = established, DiskUpToDate, n.meta.current
+	n.phase, n.disk, n.exposed = established, rule.DiskUpToDate, n.meta.current
 	n.changed()
 	n.send((*node).onState, 0)
 }

@@ -1,11 +1,17 @@
-package rule
+package agent
 
-import "slices"
+import (
+	"slices"
+
+	"clusd/internal/workload/drbd/rule"
+)
 
 // This file models a backing device, and how DRBD 8.4 compares two of them.
 
 // blocks is a set of blocks. Each write has a block of its own, so data is such a set too.
 type blocks uint64
+
+const blockKiB = 4
 
 const (
 	allBlocks  = ^blocks(0)
@@ -42,11 +48,11 @@ type metadata struct {
 
 // image is what a snapshot holds.
 type image struct {
-	Backing
+	rule.Backing
 	metadata
 	data         blocks
 	active       blocks // the activity log
-	disk         Disk
+	disk         rule.Disk
 	peerOutdated bool
 }
 
@@ -115,12 +121,12 @@ func (n *node) direction(p *packet) (v verdict, ok bool) {
 	switch {
 	case v == unrelated:
 		return v, false
-	case (n.disk == DiskInconsistent) != (p.disk == DiskInconsistent):
+	case (n.disk == rule.DiskInconsistent) != (p.disk == rule.DiskInconsistent):
 		all := v == oldSplitBrain || v == sendAll || v == -sendAll
 		if v = sendChanges; all {
 			v = sendAll
 		}
-		if n.disk == DiskInconsistent {
+		if n.disk == rule.DiskInconsistent {
 			v = -v
 		}
 	case v >= splitBrain:
@@ -132,6 +138,6 @@ func (n *node) direction(p *packet) (v verdict, ok bool) {
 			v = -v
 		}
 	}
-	refuses := v > equal && n.disk == DiskInconsistent || v < equal && n.primary && n.disk >= DiskConsistent
+	refuses := v > equal && n.disk == rule.DiskInconsistent || v < equal && n.primary && n.disk >= rule.DiskConsistent
 	return v, !refuses
 }

@@ -1,4 +1,10 @@
-package rule
+package agent
+
+import (
+	"errors"
+
+	"clusd/internal/workload/drbd/rule"
+)
 
 // This file has the faults of the model, and the ends of faults.
 
@@ -29,6 +35,8 @@ var allFaults = append([]fault{
 	{"roll back", (*node).rollBack},
 	{"force quorum", (*node).forceQuorum},
 	{"force a promotion", (*node).force},
+	{"kill the resource host", (*node).restartInstance},
+	{"fail commands", func(n *node) { n.flaky = true }},
 }, mildFaults...)
 
 // dropWire ends the connection. Packets that have arrived can still be read.
@@ -47,15 +55,23 @@ func (n *node) cutWire() {
 }
 
 func (n *node) crash() {
+	n.killProcesses()
 	n.forget()
-	n.instance, n.off, n.expelled, n.named = instance{}, true, false, false
+	n.software = software{}
+	n.off, n.expelled, n.named, n.flaky = true, false, false, false
 }
 
+// stop runs the agent's Terminate without an interruption, and switches the node off.
 func (n *node) stop() {
-	if n.primary && n.flight.block == 0 && !n.frozen {
-		n.demote()
+	n.killProcesses()
+	n.flaky = false
+	if n.flight.block == 0 && !n.frozen {
+		n.serving = false
 	}
-	n.takeDown()
+	direct := &process{n: n}
+	if err := direct.run().stopDevice(forcedStop()); err != nil || n.exists {
+		n.w.fail(errors.Join(errStop, err))
+	}
 	n.crash()
 }
 
@@ -63,10 +79,11 @@ func (n *node) repair() {
 	if n.diskWorks(); n.expelled {
 		n.stop()
 	}
-	if n.device.Content == Foreign {
-		n.device.Content = Blank
+	if n.device.Content == rule.Foreign {
+		n.device.Content = rule.Blank
 	}
 	n.off, n.isolated, n.failing, n.w.cut = false, false, false, false
+	n.flaky = false
 }
 
 func (n *node) restore(to image) {
@@ -75,8 +92,8 @@ func (n *node) restore(to image) {
 }
 
 func (n *node) wipe() {
-	b := Backing{Content: []Content{Foreign, Blank, Wiped}[n.w.pick(3)]}
-	if b.Content == Wiped {
+	b := rule.Backing{Content: []rule.Content{rule.Foreign, rule.Blank, rule.Wiped}[n.w.pick(3)]}
+	if b.Content == rule.Wiped {
 		b.Stamp, b.Closed = n.device.Stamp, n.device.Closed
 	}
 	n.restore(image{Backing: b})
@@ -85,8 +102,11 @@ func (n *node) wipe() {
 // replace moves a copy to a new node. The other copy's node has to be in the record.
 func (n *node) replace() {
 	if n.w.record.Copies[n.peer.index].Node == n.peer.name {
-		n.restore(image{Backing: Backing{Content: Blank}})
+		n.restore(image{Backing: rule.Backing{Content: rule.Blank}})
 		n.name, n.snapshots = n.name+"'", nil
+		if s := n.peer.supervisor; s != nil {
+			s.latest.Store(n.peer.config())
+		}
 	}
 }
 
@@ -97,7 +117,7 @@ func (n *node) rollBack() {
 	old := n.snapshots[n.w.pick(len(n.snapshots))]
 	disguised := old.Stamp >= n.w.record.Copies[n.index].Stamp
 	// A limit: a fine stamp misses a snapshot that was taken after the last recorded one.
-	if old.Content == Stamped && (!disguised || n.w.coarse && !old.Closed && n.w.record.Copies[n.index].Stamp > 0) {
+	if old.Content == rule.Stamped && (!disguised || n.w.coarse && !old.Closed && n.w.record.Copies[n.index].Stamp > 0) {
 		n.restore(old)
 		n.disguised = disguised
 	}
@@ -107,17 +127,18 @@ func (n *node) forceQuorum() {
 	w := n.w
 	for _, m := range w.nodes {
 		// A limit: only the record knows that a copy was rolled back or given up, or has no file system.
-		if m.device.Content == Stamped && (m.damaged || w.record.Copies[m.index].Standing == Lost) || w.record.Unformatted {
+		if m.device.Content == rule.Stamped && (m.damaged || w.record.Copies[m.index].Standing == rule.Lost) || w.record.Unformatted {
 			return
 		}
 	}
 	n.stop()
 	n.snapshots, n.peer.snapshots, n.peer.expelled = nil, nil, true
-	w.record, w.late, w.forgotten = Record{}, nil, true
+	w.record, w.stored = rule.Record{}, ""
+	w.late, w.forgotten = nil, true
 }
 
 func (n *node) force() {
-	if n.reachable() && !n.score && !n.serving && Forcible(n.facts) {
+	if n.reachable() && !n.score && !n.serving && rule.Forcible(n.facts()) {
 		n.named, n.peer.named, n.w.owner, n.w.offline = true, false, n, false
 	}
 }

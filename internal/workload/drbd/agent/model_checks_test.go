@@ -1,8 +1,10 @@
-package rule
+package agent
 
 import (
 	"errors"
 	"fmt"
+
+	"clusd/internal/workload/drbd/rule"
 )
 
 // This file has what the model checks. Each exception is a limit that DESIGN.md lists.
@@ -22,6 +24,10 @@ var (
 	errClaimA      = errors.New("a copy that is recorded as alone can connect")
 	errClaimB      = errors.New("a promotable copy lacks an acknowledged write")
 	errClaimC      = errors.New("a primary can come to write without a current peer")
+	errNoRole      = errors.New("a primary can complete I/O although its role has ended")
+	errStop        = errors.New("a forced stop leaves the device")
+	errReachable   = errors.New("a client of the group's address can learn that an abandoned write has succeeded")
+	errEpoch       = errors.New("copies of different epochs connect")
 	errLimit       = errors.New("the run has met a limit")
 )
 
@@ -46,7 +52,7 @@ func (n *node) overwrites(lost blocks) {
 	}
 }
 
-func (n *node) format() {
+func (n *node) makeFileSystem() {
 	if n.deposed {
 		return
 	}
@@ -57,16 +63,16 @@ func (n *node) format() {
 func (w *world) bothCurrent() bool {
 	a, b := w.nodes[0], w.nodes[1]
 	return w.wire && a.phase == established && len(a.inbox)+len(b.inbox) == 0 && a.status().InSync() && b.status().InSync() &&
-		w.record.Copies[0].Standing == Current && w.record.Copies[1].Standing == Current
+		w.record.Copies[0].Standing == rule.Current && w.record.Copies[1].Standing == rule.Current
 }
 
 // checkProof checks the claims of DESIGN.md, which fail long before a write is lost.
 func (n *node) checkProof() {
 	w, p := n.w, n.peer
-	if w.record.Copies[n.index].Standing != Current || n.disk < DiskConsistent {
+	if w.record.Copies[n.index].Standing != rule.Current || n.disk < rule.DiskConsistent {
 		return
 	}
-	mayReconnect := p.phase != unconfigured && !p.facts.Locked
+	mayReconnect := p.phase != unconfigured && !p.locked
 	switch {
 	case w.record.Alone && n.phase != unconfigured:
 		w.fail(errClaimA)
@@ -80,12 +86,15 @@ func (n *node) checkProof() {
 func (w *world) check() {
 	for _, n := range w.nodes {
 		n.checkProof()
+		if n.role == roleStopped && serves(n.status()) {
+			w.fail(errNoRole)
+		}
 	}
 	if n := w.promoted; n != nil && n.serving && !n.frozen && !n.deposed && !n.misled {
-		if n.disk != DiskUpToDate && w.wire && n.peerDisk == DiskUpToDate {
+		if n.disk != rule.DiskUpToDate && w.wire && n.peerDisk == rule.DiskUpToDate {
 			n = n.peer
 		}
-		if n.disk == DiskUpToDate && w.acked&^n.device.data != 0 {
+		if n.disk == rule.DiskUpToDate && w.acked&^n.device.data != 0 {
 			w.fail(errLost)
 		}
 	}
@@ -104,14 +113,14 @@ func (w *world) acceptLosses(s *swap) {
 	n := s.by
 	was, is, peer := s.old.Copies[n.index].Standing, s.next.Copies[n.index].Standing, s.next.Copies[n.peer.index].Standing
 	switch {
-	case n.disguised && peer != Current, n.peer.disguised && is != Current:
+	case n.disguised && peer != rule.Current, n.peer.disguised && is != rule.Current:
 		w.fail(errLimit)
 	case s.forced:
 		w.note("forced")
 		n.peer.deposed = true
-		n.damaged = n.damaged || n.disk == DiskDetached // if the attach is interrupted, it is forced again
+		n.damaged = n.damaged || n.disk == rule.DiskDetached // if the attach is interrupted, it is forced again
 		w.acked &= n.device.data
-	case was == Unproven && is == Current && n.droppedOut && n.peer.damaged:
+	case was == rule.Unproven && is == rule.Current && n.droppedOut && n.peer.damaged:
 		w.acked &= n.device.data
 	case s.next.Unformatted && w.forgotten && n.destroyed() && n.peer.destroyed():
 		w.acked = fileSystem // nothing is left of the disk
@@ -120,7 +129,7 @@ func (w *world) acceptLosses(s *swap) {
 
 // checkGeneration ends the run if DRBD makes an old copy look like the successor of the complete one.
 func (n *node) checkGeneration() {
-	if n.peerPrimary && n.w.record.Copies[n.index].Standing != Current && n.w.acked&^n.device.data != 0 &&
+	if n.peerPrimary && n.w.record.Copies[n.index].Standing != rule.Current && n.w.acked&^n.device.data != 0 &&
 		n.meta.current == n.peer.device.current {
 		n.w.fail(errLimit)
 	}
@@ -128,21 +137,21 @@ func (n *node) checkGeneration() {
 
 // checkSkippedResync ends the run if DRBD skips a resync, and the record is too young to tell.
 func (n *node) checkSkippedResync(p *packet) {
-	if n.w.forgotten && n.meta.dirty|p.meta.dirty != 0 && n.disk >= DiskOutdated && p.disk >= DiskOutdated {
+	if n.w.forgotten && n.meta.dirty|p.meta.dirty != 0 && n.disk >= rule.DiskOutdated && p.disk >= rule.DiskOutdated {
 		n.w.fail(errLimit)
 	}
 }
 
-func (n *node) destroyed() bool { return n.damaged || n.w.forgotten && n.device.Content == Blank }
+func (n *node) destroyed() bool { return n.damaged || n.w.forgotten && n.device.Content == rule.Blank }
 
 // needsHelp reports whether the rule may wait for an administrator.
 func (w *world) needsHelp() bool {
 	for _, n := range w.nodes {
 		standing := w.record.Copies[n.index].Standing
-		complete := !n.damaged && (standing == Current || standing == Unproven) && n.device.disk == DiskConsistent
-		undecided := w.forgotten && standing == Unknown ||
-			standing == Unproven && (n.disk == DiskInconsistent || n.peer.disk == DiskOutdated)
-		if n.peer.destroyed() && !complete || undecided && n.refusals >= refusalLimit {
+		complete := !n.damaged && (standing == rule.Current || standing == rule.Unproven) && n.device.disk == rule.DiskConsistent
+		undecided := w.forgotten && standing == rule.Unknown ||
+			standing == rule.Unproven && (n.disk == rule.DiskInconsistent || n.peer.disk == rule.DiskOutdated)
+		if n.peer.destroyed() && !complete || undecided && n.facts().Refused {
 			return true
 		}
 	}
@@ -151,7 +160,7 @@ func (w *world) needsHelp() bool {
 
 func (w *world) serves() bool {
 	n := w.owner
-	return n != nil && n.reachable() && n.serving && !n.frozen && n.disk == DiskUpToDate && !n.failing && (w.wire || !n.linked())
+	return n != nil && n.reachable() && n.serving && !n.frozen && n.disk == rule.DiskUpToDate && !n.failing && (w.wire || !n.linked())
 }
 
 func (w *world) healthy() bool { return w.bothCurrent() && w.serves() }
@@ -175,7 +184,7 @@ func (w *world) await(done func() bool) bool {
 }
 
 func (w *world) acting() bool {
-	return w.nodes[0].step.Action != Wait || w.nodes[1].step.Action != Wait
+	return w.nodes[0].nextStep().Action != rule.Wait || w.nodes[1].nextStep().Action != rule.Wait
 }
 
 // heal ends all faults. It reports whether the disk is then healthy.
@@ -191,10 +200,10 @@ func (w *world) heal() bool {
 	}
 	if w.needsHelp() {
 		n := w.nodes[w.pick(2)]
-		if n.device.disk < DiskOutdated {
+		if n.device.disk < rule.DiskOutdated {
 			n = n.peer
 		}
-		if n.device.disk < DiskOutdated {
+		if n.device.disk < rule.DiskOutdated {
 			return false
 		}
 		w.note("help")
@@ -228,7 +237,7 @@ func (w *world) drill() {
 		w.fail(fmt.Errorf("%w when %s", errOutage, d.name))
 	}
 	w.idle = true
-	if !w.await(func() bool { return w.nodes[0].step == Step{} && w.nodes[1].step == Step{} }) {
+	if !w.await(func() bool { return w.nodes[0].nextStep() == rule.Step{} && w.nodes[1].nextStep() == rule.Step{} }) {
 		w.fail(errRestless)
 	}
 	if n := w.owner; n != nil && !w.await(func() bool { return w.record.Copies[n.index].Stamp == n.device.Stamp }) {

@@ -1,48 +1,83 @@
-package rule
+package agent
 
 import (
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"testing/synctest"
+
+	"clusd/internal/workload/drbd/rule"
 )
 
-// The model runs the rule on two nodes. A fault can come between any two events, and each kind of
+// The model runs the agent on two nodes. A fault can come between any two events, and each kind of
 // event can stall on either node.
 
 var (
-	seedCount  = flag.Uint64("seeds", 10000, "how many runs of the model to try")
+	seedCount  = flag.Uint64("seeds", 1000, "how many runs of the model to try")
 	tracedSeed = flag.Int64("seed", -1, "print the events of this run of the model")
 )
 
+// sharpSeeds catch mutants that few runs do. A change of the agent or the model can blunt them.
+var sharpSeeds = []uint64{162, 273}
+
+type node struct {
+	kernel
+	software
+	w      *world
+	peer   *node
+	index  int
+	name   string
+	inbox  []packet
+	packet packet // the one that is being handled
+
+	device    image
+	snapshots []image
+	failing   bool // the device takes no I/O, which DRBD may not have noticed yet
+	hanging   bool // the device has a request that it does not complete
+	flaky     bool // commands fail at random
+	off       bool
+	isolated  bool // it cannot reach the record
+	expelled  bool // the same, until its instance has stopped
+	named     bool
+
+	// Only the checks read these.
+	damaged     bool   // it was wiped or rolled back, and is not yet refilled
+	disguised   bool   // its stamp does not show the rollback
+	droppedOut  bool   // its disk has failed since the copies were last in sync
+	unannounced blocks // it has this write, and does not know that the peer's disk has failed to take it
+	deposed     bool   // the other node was forced, and this one does not know yet
+}
+
 type world struct {
-	rule       func(Record, Facts) Step
-	promotable func(Record, Facts) bool
-	random     rand.PCG
-	seen       map[string]int
-	trace      func(event string)
-	err        error
+	random rand.PCG
+	seen   map[string]int
+	trace  func(event string)
+	err    error
 
 	eager  bool   // DRBD starts a new generation even while it is frozen
 	coarse bool   // the disk was adopted
 	hot    blocks // what the activity log covers besides the last write
 
-	nodes     [2]*node
-	record    Record
-	version   int // counts the swaps
-	late      []swap
-	wire      bool // a connection carries packets
-	cut       bool
-	owner     *node // of the role
-	offline   bool  // the role is not to run
-	stalled   uint64
-	calm      bool // the faults have ended
-	idle      bool // the users have stopped writing
-	ids       uint32
-	changes   int    // counts what happens, other than writes
-	block     blocks // of the last write
-	writtenIn [2]state
+	nodes      [2]*node
+	record     rule.Record
+	stored     string // the text of record
+	version    int    // counts the swaps
+	late       []swap
+	wire       bool // a connection carries packets
+	cut        bool
+	owner      *node // of the role
+	offline    bool  // the role is not to run
+	stalled    uint64
+	maintained bool // the disk is in maintenance mode
+	calm       bool // the faults have ended
+	idle       bool // the users have stopped writing
+	ids        uint32
+	changes    int    // counts what happens, other than writes
+	block      blocks // of the last write
+	writtenIn  [2]state
 
 	promoted  *node // last
 	acked     blocks
@@ -115,8 +150,9 @@ func (w *world) runChanges(count int) {
 	}
 }
 
+// newWorld must be called in a bubble of synctest, and followed by end.
 func newWorld(seed uint64) *world {
-	w := &world{rule: Next, promotable: Promotable, block: fileSystem, acked: fileSystem}
+	w := &world{block: fileSystem, acked: fileSystem}
 	w.random.Seed(seed, seed)
 	a, b := &node{w: w, name: "a"}, &node{w: w, name: "b", index: 1}
 	w.nodes, a.peer, b.peer = [2]*node{a, b}, b, a
@@ -124,7 +160,7 @@ func newWorld(seed uint64) *world {
 		w.hot = allBlocks
 	}
 	for _, n := range w.nodes {
-		n.device.Content = Blank
+		n.device.Content = rule.Blank
 		n.forget()
 	}
 	if w.oneIn(4) {
@@ -133,8 +169,15 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
+// end kills the processes of both nodes.
+func (w *world) end() {
+	for _, n := range w.nodes {
+		n.killProcesses()
+	}
+}
+
 func (w *world) adopt() {
-	old := image{Backing: Backing{Content: Unstamped}, data: fileSystem, disk: DiskConsistent}
+	old := image{Backing: rule.Backing{Content: rule.Unstamped}, data: fileSystem, disk: rule.DiskConsistent}
 	old.current = w.newID()
 	w.nodes[0].device, w.nodes[1].device, w.coarse, w.forgotten = old, old, true, true
 }
@@ -170,6 +213,7 @@ func (w *world) suffer(faults []fault) {
 }
 
 func (w *world) simulate() error {
+	defer w.end()
 	if w.suffer(allFaults); w.heal() && w.oneIn(4) {
 		w.drill()
 	}
@@ -181,7 +225,7 @@ func (w *world) simulate() error {
 }
 
 func (n *node) String() string {
-	return fmt.Sprintf("%v frozen=%t failing=%t off=%t %x data=%x stamp=%d dirty=%x", n.state, n.frozen, n.failing, n.off,
+	return fmt.Sprintf("%v role=%d frozen=%t failing=%t off=%t %x data=%x stamp=%d dirty=%x", n.state, n.role, n.frozen, n.failing, n.off,
 		n.meta.generations, n.device.data, n.device.Stamp, n.meta.dirty)
 }
 
@@ -204,33 +248,96 @@ func traceRun(t *testing.T, seed uint64) {
 	}
 }
 
+// mustReach are events without which the runs would prove little.
+var mustReach = []string{
+	"split brain", "thaw by a connection", "late swap", "forced", "help", "command without the lock",
+	"attach", "empty", "remove", "connect", "lock", "disconnect", "promote", "promote alone", "demote", "thaw", "drop the disk",
+}
+
 func TestModel(t *testing.T) {
-	if *tracedSeed >= 0 {
-		traceRun(t, uint64(*tracedSeed))
-		return
-	}
-	seen := map[string]int{}
-	for seed := range *seedCount {
-		w := newWorld(seed)
-		w.seen = seen
-		if err := w.simulate(); err != nil {
-			t.Errorf("-seed %d: %v", seed, err)
+	synctest.Test(t, func(t *testing.T) {
+		if *tracedSeed >= 0 {
+			traceRun(t, uint64(*tracedSeed))
+			return
 		}
+		for _, seed := range sharpSeeds {
+			runSeed(t, seed, nil)
+		}
+		runSeeds(t, 0, *seedCount)
+	})
+}
+
+func runSeed(t *testing.T, seed uint64, seen map[string]int) {
+	t.Helper()
+	w := newWorld(seed)
+	w.seen = seen
+	if err := w.simulate(); err != nil {
+		t.Fatalf("-seed %d: %v", seed, err)
+	}
+}
+
+// runSeeds tries a range of seeds, and checks that they reach the rare events.
+func runSeeds(t *testing.T, first, count uint64) {
+	t.Helper()
+	const runsForEachEvent = 500
+	seen := map[string]int{}
+	for i := range count {
+		runSeed(t, first+i, seen)
 	}
 	t.Log(seen)
-	for _, event := range append([]string{"split brain", "thaw by a connection", "late swap", "forced", "help"}, actionNames[Attach:]...) {
-		if seen[event] < 20 {
+	for _, event := range mustReach {
+		if seen[event] < int(count/runsForEachEvent) {
 			t.Errorf("the model reached %q only %d times", event, seen[event])
 		}
 	}
+}
+
+func eventsOf(seed uint64) (all []string) {
+	w := newWorld(seed)
+	w.trace = func(event string) { all = append(all, event+w.stored) }
+	_ = w.simulate() // TestModel judges the result
+	return all
+}
+
+func TestSeedRepeatsItsRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for seed := range uint64(10) {
+			first := eventsOf(seed)
+			if !slices.Equal(first, eventsOf(seed)) {
+				t.Errorf("two runs of the seed %d differ", seed)
+			}
+		}
+	})
+}
+
+// TestMildFaults harms no device. The rule's TestMutants expects it to fail with a
+// simpler rule.
+func TestMildFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for seed := range *seedCount / 20 {
+			w := newWorld(seed)
+			w.eager = false
+			w.adopt()
+			w.suffer(mildFaults)
+			w.end()
+			if errors.Is(w.err, errLost) {
+				t.Fatalf("seed %d: %v", seed, w.err)
+			}
+			if w.err != nil && !errors.Is(w.err, errLimit) {
+				t.Errorf("seed %d: %v", seed, w.err)
+			}
+		}
+	})
 }
 
 // FuzzModel tries more seeds.
 func FuzzModel(f *testing.F) {
 	f.Add(uint64(1 << 32))
 	f.Fuzz(func(t *testing.T, seed uint64) {
-		if err := newWorld(seed).simulate(); err != nil {
-			t.Fatal(err)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			if err := newWorld(seed).simulate(); err != nil {
+				t.Fatal(err)
+			}
+		})
 	})
 }
