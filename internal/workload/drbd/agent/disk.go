@@ -71,6 +71,7 @@ func (s *supervisor) attach(ctx context.Context, empty bool) error {
 	}
 	if d.attached = time.Now(); empty {
 		s.log("writing new metadata to " + d.Path)
+		s.formatted = false // the file system may have been on another device
 	}
 	if err := d.Open(ctx, s.record.Copies[s.facts.Self].Stamp+1, empty); err != nil {
 		return err

@@ -207,3 +207,16 @@ func TestInstance(t *testing.T) {
 		wantError(t, i.LooksAlive(t.Context()), "not running")
 	})
 }
+
+func TestReplacedNewDiskIsFormattedAgain(t *testing.T) {
+	scenario(t, func(t *testing.T, w *world) {
+		w.until(t, "a copy has a file system", func() bool { return w.owner != nil && w.owner.device.data == fileSystem })
+		n := w.owner
+		n.expelled, n.failing = true, true // so the record still says Unformatted
+		n.diskWorks()
+		w.until(t, "the role has stopped", func() bool { return n.role == roleStopped })
+		n.device = image{Backing: rule.Backing{Content: rule.Blank}}
+		n.expelled, n.failing = false, false
+		w.healthyPair(t)
+	})
+}
