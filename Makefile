@@ -203,7 +203,7 @@ session: build ## record a failover on three nodes in docs/session.svg (SVG=file
 	go run ./conformance/session -bin bin -out $(or $(SVG),docs/session.svg)
 console: console-deps ## rebuild the embedded files of the web console from its source (Node.js)
 	for script in format types build; do npm --prefix $(WEB) run --silent $$script; done
-console-check: console-deps ## check the console's types, and that its embedded files match the source (Node.js)
+console-check: console-deps ## check the console's types and imports, and that its embedded files match the source (Node.js)
 	npm --prefix $(WEB) run --silent check
 deps: ## install the Debian packages in .ci/packages.txt; without root, list the missing ones
 	.ci/install-packages $(DEBS)
@@ -223,7 +223,7 @@ releases:
 	conformance/compat/build-releases
 console-deps: $(WEB)/node_modules/.package-lock.json
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
-	command -v npm > /dev/null || { echo "the console's source needs Node.js 20 or later, with npm" >&2; exit 1; }
+	command -v npm > /dev/null || { echo "the console's source needs Node.js 20.19 or later, with npm" >&2; exit 1; }
 	npm --prefix $(WEB) ci --ignore-scripts --no-audit --no-fund
 .cache/bin/golangci-lint-%:
 	.ci/install-go-tool $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint v$*

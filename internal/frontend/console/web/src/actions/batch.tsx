@@ -3,37 +3,18 @@
 import { signal } from "@preact/signals";
 import { ArrowRightLeft, Play, Square } from "lucide-preact";
 import { api, byId, call, messageOf, RequestError } from "../api/client";
-import type { Group, Schemas } from "../api/types";
+import type { Group } from "../api/types";
 import { BatchDialog } from "../dialogs/BatchDialog";
 import { BatchResults } from "../dialogs/BatchResults";
+import { verbLabels, type Batch, type Job, type Verb } from "../state/batch";
 import { dialog, openDialog } from "../state/dialog";
 import { runTask } from "../state/tasks";
 import { count } from "../ui/text";
 import { sleep } from "../ui/time";
 import { allowed } from "./action";
 
-export type Verb = Schemas["GroupsWhatIf"]["action"];
-
-/** The request for one group. */
-export interface Job {
-  group: Group;
-  /** The target of a move. */
-  node?: string;
-  /** Absent until the request has ended. */
-  answer?: "accepted" | "refused" | "lost";
-  error?: string;
-}
-
-export interface Batch {
-  jobs: Job[];
-  /** All requests have ended, and the event stream has had time to report their first effects. */
-  sent: boolean;
-}
-
 const parallelRequests = 4;
 const streamDelayMs = 2000;
-
-export const verbLabels = { online: "Bring online", move: "Move", offline: "Take offline" };
 
 export function batchActions(groups: Group[]) {
   const icons = { online: Play, move: ArrowRightLeft, offline: Square };
@@ -42,7 +23,7 @@ export function batchActions(groups: Group[]) {
       label: verbLabels[verb],
       icon: icons[verb],
       main: true,
-      run: () => openDialog(<BatchDialog verb={verb} groups={groups} />),
+      run: () => openDialog(<BatchDialog verb={verb} groups={groups} run={runBatch} />),
     })),
   );
 }
@@ -63,7 +44,7 @@ async function send(verb: Verb, job: Job): Promise<Job> {
 }
 
 /** Sends a request for each job, and shows the results. A refusal does not stop the others. */
-export async function runBatch(title: string, verb: Verb, jobs: Job[]) {
+async function runBatch(title: string, verb: Verb, jobs: Job[]) {
   const batch = signal<Batch>({ jobs, sent: false });
   const results = <BatchResults title={title} verb={verb} batch={batch} />;
   openDialog(results);

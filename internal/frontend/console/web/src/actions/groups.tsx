@@ -22,7 +22,7 @@ import { groupReaches } from "./progress";
 export const createRole: Action = {
   label: "Create role",
   icon: Plus,
-  run: () => openDialog(<CreateRoleDialog />),
+  run: () => openDialog(<CreateRoleDialog launch={launch} />),
 };
 
 export const addResource = (g: Group): Action => ({
@@ -52,6 +52,13 @@ export const moveGroup = ({ id, name }: Group, node?: string) =>
     request: () => call(api.POST("/groups/{id}/move", { ...byId(id), body: { node } })),
     check: groupReaches(id, { node }),
   });
+
+/** Moves a new group from the node that created it to its preferred owner, and starts it. */
+async function launch(group: Group, online: boolean) {
+  const node = group.preferredOwners.find((name) => nodes.named(name)?.state === "Up");
+  if (node && node !== group.owner) await moveGroup(group, node);
+  if (online) onlineGroup(group).run();
+}
 
 function confirmOffline(g: Group) {
   const title = `Take ${g.name} offline`;
@@ -124,7 +131,7 @@ export function groupActions(g: Group) {
       label: "Move",
       icon: ArrowRightLeft,
       main: true,
-      run: () => openDialog(<MoveDialog group={g} />),
+      run: () => openDialog(<MoveDialog group={g} onMove={(node) => moveGroup(g, node)} />),
     },
     (running || g.state !== "Offline") && {
       label: "Take offline",

@@ -1,24 +1,14 @@
 import { ListPlus, Pencil, Plus, Trash2 } from "lucide-preact";
 import { api, byId, callTagged } from "../api/client";
 import { changedFields, checkAndWrite, stillAs } from "../api/edit";
-import type { Schemas } from "../api/types";
 import { JoinRuleDialog } from "../dialogs/JoinRuleDialog";
 import { RuleDialog } from "../dialogs/RuleDialog";
+import { ruleTypes, type Rule } from "../parts/ruleTypes";
 import { change } from "../state/change";
 import { openDialog } from "../state/dialog";
 import { FormDialog } from "../ui/FormDialog";
 import { listNames } from "../ui/text";
 import { allowed, type Action } from "./action";
-
-/** The settings of an affinity rule. */
-export type Rule = Omit<Schemas["AffinityRule"], "violated">;
-
-export const ruleTypes: Record<Rule["type"], string> = {
-  DifferentNode: "On different nodes",
-  SameNode: "On the same node",
-  DifferentFaultDomain: "In different sites",
-  SameFaultDomain: "In the same site",
-};
 
 export function createRule(groups: string[] = []): Action {
   const rule: Rule = { name: "", type: "DifferentNode", enabled: true, soft: false, groups };

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import { runBatch, verbLabels, type Verb } from "../actions/batch";
 import { api, call } from "../api/client";
 import type { Group } from "../api/types";
 import { Dependents } from "../parts/Dependents";
 import { DestinationField } from "../parts/DestinationField";
 import { ForecastView } from "../parts/ForecastView";
+import { verbLabels, type Job, type Verb } from "../state/batch";
 import { useLoad } from "../state/useLoad";
 import { FormDialog } from "../ui/FormDialog";
 import { Notice } from "../ui/Notice";
@@ -12,8 +12,15 @@ import { count, listNames } from "../ui/text";
 
 const maxRefusals = 5;
 
+interface Props {
+  verb: Verb;
+  groups: Group[];
+  /** Sends the requests. The dialog does not wait for them. */
+  run: (title: string, verb: Verb, jobs: Job[]) => Promise<void>;
+}
+
 /** Shows what an action on several groups would cause, and then carries it out. */
-export function BatchDialog({ verb, groups }: { verb: Verb; groups: Group[] }) {
+export function BatchDialog({ verb, groups, run }: Props) {
   const [target, setTarget] = useState("");
   const some = count(groups.length, "group");
   const title = {
@@ -33,7 +40,7 @@ export function BatchDialog({ verb, groups }: { verb: Verb; groups: Group[] }) {
       const to = effects.get(group.id)?.to;
       return { group, node: target || (to === group.owner ? undefined : to) };
     });
-    void runBatch(title, verb, jobs);
+    void run(title, verb, jobs);
   }
 
   return (

@@ -1,6 +1,6 @@
 import type { ReadonlySignal } from "@preact/signals";
-import type { Batch, Job, Verb } from "../actions/batch";
 import type { Group } from "../api/types";
+import type { Batch, Job, Verb } from "../state/batch";
 import { groups } from "../state/cluster";
 import { href } from "../state/route";
 import { live } from "../state/stream";

@@ -1,6 +1,5 @@
 import { useSignal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { moveGroup, onlineGroup } from "../actions/groups";
 import { api, call } from "../api/client";
 import type { Group, Values } from "../api/types";
 import { NamePicker } from "../parts/NamePicker";
@@ -13,14 +12,12 @@ import { FormDialog } from "../ui/FormDialog";
 import { TextField } from "../ui/TextField";
 import { roleResources } from "./role";
 
-/** Moves a new group from the node that created it to its preferred owner, and starts it. */
-async function launch(group: Group, online: boolean) {
-  const node = group.preferredOwners.find((name) => nodes.named(name)?.state === "Up");
-  if (node && node !== group.owner) await moveGroup(group, node);
-  if (online) onlineGroup(group).run();
+interface Props {
+  /** Places the new group, and starts it if online is set. The dialog does not wait for that. */
+  launch: (group: Group, online: boolean) => Promise<void>;
 }
 
-export function CreateRoleDialog() {
+export function CreateRoleDialog({ launch }: Props) {
   const [name, address] = [useSignal(""), useSignal("")];
   const [device, mountPoint] = [useSignal(""), useSignal("")];
   const [{ type, values }, setMain] = useState({

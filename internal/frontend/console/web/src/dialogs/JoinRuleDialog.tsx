@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { ruleTypes } from "../actions/rules";
 import { api, byId, call } from "../api/client";
+import { ruleTypes } from "../parts/ruleTypes";
 import { RuleWarning } from "../parts/RuleWarning";
 import { change } from "../state/change";
 import { useLoad } from "../state/useLoad";

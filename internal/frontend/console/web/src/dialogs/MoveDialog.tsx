@@ -1,16 +1,21 @@
 import { useState } from "preact/hooks";
-import { moveGroup } from "../actions/groups";
 import type { Forecast, Group } from "../api/types";
 import { DestinationField } from "../parts/DestinationField";
 import { ForecastDialog } from "./ForecastDialog";
 
-export function MoveDialog({ group }: { group: Group }) {
+interface Props {
+  group: Group;
+  /** Without a node the cluster chooses one. */
+  onMove: (node?: string) => Promise<unknown>;
+}
+
+export function MoveDialog({ group, onMove }: Props) {
   const { id, name, owner } = group;
   const [target, setTarget] = useState("");
 
   // The request names the predicted node, so that the user gets what the dialog showed.
   const move = (forecast?: Forecast) =>
-    moveGroup(group, target || forecast?.groups.find((g) => g.id === id)?.to);
+    onMove(target || forecast?.groups.find((g) => g.id === id)?.to);
 
   return (
     <ForecastDialog

@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { ruleTypes, type Rule } from "../actions/rules";
 import { NamePicker } from "../parts/NamePicker";
+import { ruleTypes, type Rule } from "../parts/ruleTypes";
 import { RuleWarning } from "../parts/RuleWarning";
 import { countedGroups } from "../state/cluster";
 import { Checkbox } from "../ui/Checkbox";

@@ -1,4 +1,4 @@
-import { ruleActions, ruleTypes } from "../actions/rules";
+import { ruleActions } from "../actions/rules";
 import type { Schemas } from "../api/types";
 import { Menu } from "../ui/Menu";
 import { Status } from "../ui/Status";
@@ -6,6 +6,7 @@ import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
 import { urgency } from "../ui/tone";
 import { GroupLinks } from "./GroupLinks";
+import { ruleTypes } from "./ruleTypes";
 
 type Row = Schemas["AffinityRule"];
 

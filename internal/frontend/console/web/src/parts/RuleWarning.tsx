@@ -1,7 +1,7 @@
-import type { Rule } from "../actions/rules";
 import { groups } from "../state/cluster";
 import { Notice } from "../ui/Notice";
 import { listNames } from "../ui/text";
+import type { Rule } from "./ruleTypes";
 
 /** Warns that a hard rule can move running groups, and says where they run. */
 export function RuleWarning({ rule }: { rule: Rule }) {
