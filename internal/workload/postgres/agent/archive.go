@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/host/atomicfile"
 )
 
 // This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
@@ -143,7 +144,7 @@ func ensureDirectories(list ...directory) error {
 		if err := os.Mkdir(d.path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 			return err
 		}
-		if err := errors.Join(os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid)), syncDirectory(filepath.Dir(d.path))); err != nil {
+		if err := errors.Join(os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid)), atomicfile.SyncDir(filepath.Dir(d.path))); err != nil {
 			return err
 		}
 	}

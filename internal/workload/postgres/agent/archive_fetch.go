@@ -88,23 +88,13 @@ func storeSegment(d directory, name string, size uint64, fill func(io.Writer) er
 	if room, err := d.room(); err == nil && room < size+4*promotionRoom {
 		return fmt.Errorf("the disk of %s is nearly full", d.path)
 	}
-	root, err := d.open()
-	if err != nil {
-		return err
-	}
-	defer root.Close() //nolint:errcheck // a directory
-	const temporary = "pgsql_tmp.segment"
-	_ = root.Remove(temporary) // the next line reports a failure
-	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(f.Chown(int(d.owner.Uid), int(d.owner.Gid)), fill(f), f.Sync())
-	if length, _ := f.Seek(0, io.SeekCurrent); err == nil && uint64(length) != size {
-		err = fmt.Errorf("%s has only %d bytes", name, length)
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, root.Remove(temporary))
-	}
-	return errors.Join(root.Rename(temporary, name), syncDirectory(d.path))
+	return d.stream(name, "pgsql_tmp.segment", func(f *os.File) error {
+		if err := fill(f); err != nil {
+			return err
+		}
+		if length, _ := f.Seek(0, io.SeekCurrent); uint64(length) != size {
+			return fmt.Errorf("it has only %d bytes", length)
+		}
+		return nil
+	})
 }

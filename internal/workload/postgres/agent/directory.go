@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -111,29 +112,26 @@ func (d directory) write(name, text string) error {
 	if old, unread := d.read(name); unread == nil && old == text {
 		return nil
 	}
+	return d.stream(name, "pgsql_tmp.clusd", func(f *os.File) error {
+		_, err := f.WriteString(text)
+		return err
+	})
+}
+
+// stream replaces a file of the account atomically and durably with what fill writes. The temporary
+// name begins with pgsql_tmp, because copies and rewinds leave such files out.
+func (d directory) stream(name, temporary string, fill func(*os.File) error) error {
 	root, err := d.open()
 	if err != nil {
 		return err
 	}
 	defer root.Close() //nolint:errcheck // a directory
-	// Copies and rewinds leave out the files with this prefix.
-	const temporary = "pgsql_tmp.clusd"
-	if err = ignoreMissing(root.Remove(temporary)); err != nil {
-		return err
-	}
-	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	err = f.Chown(int(d.owner.Uid), int(d.owner.Gid))
-	_, writeErr := f.WriteString(text)
-	if err = errors.Join(err, writeErr, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", filepath.Join(d.path, name), err)
-	}
-	if err = root.Rename(temporary, name); err != nil {
-		return err
-	}
-	return syncDirectory(d.path)
+	return atomicfile.Options{Mode: 0o600, Temporary: temporary}.StreamIn(root, name, func(f *os.File) error {
+		if failed := f.Chown(int(d.owner.Uid), int(d.owner.Gid)); failed != nil {
+			return failed
+		}
+		return fill(f)
+	})
 }
 
 // edit rewrites a file. A missing file counts as empty.
@@ -182,14 +180,6 @@ func ignoreMissing(err error) error {
 		return nil
 	}
 	return err
-}
-
-func syncDirectory(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // marker returns the marker, or a zero one if there is no valid one.
@@ -301,7 +291,7 @@ func makeReachable(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Chmod(0o755), f.Close(), syncDirectory(filepath.Dir(path)))
+	return errors.Join(f.Chmod(0o755), f.Close(), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
 // install replaces the directory with the staged one. Its files move aside, and are kept for good
@@ -325,7 +315,7 @@ func (d directory) install(superseded bool) error {
 	if err != nil {
 		return fmt.Errorf("replace %s: %w", d.path, err)
 	}
-	return syncDirectory(filepath.Dir(d.path))
+	return atomicfile.SyncDir(filepath.Dir(d.path))
 }
 
 // kept returns the newest directory that is kept for good, or "".

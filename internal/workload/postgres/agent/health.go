@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/host/atomicfile"
 	"clusd/resmon/types"
 )
 
@@ -124,7 +125,7 @@ func (s *supervisor) touchDisks() error {
 	for _, d := range []directory{s.dir, {filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}} {
 		root, err := d.open()
 		if err == nil {
-			err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), syncDirectory(d.path))
+			err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.path))
 		}
 		// The loop deals with a directory that is full, missing or another account's.
 		for _, cause := range []error{syscall.EIO, syscall.EROFS, syscall.ESTALE} {

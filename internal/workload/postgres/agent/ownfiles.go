@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"syscall"
+
+	"clusd/internal/host/atomicfile"
 )
 
 // This file preserves what an administrator has put into a node's data directory, such as keys and
@@ -42,7 +44,7 @@ func between(from, to directory, names []string, do func(parent *os.Root, from, 
 	for _, name := range names {
 		err = cmp.Or(err, do(parent, filepath.Join(filepath.Base(from.path), name), filepath.Join(filepath.Base(to.path), name)))
 	}
-	return cmp.Or(err, parent.Close(), syncDirectory(to.path), syncDirectory(parent.Name()))
+	return cmp.Or(err, parent.Close(), atomicfile.SyncDir(to.path), atomicfile.SyncDir(parent.Name()))
 }
 
 // overlay gives a file a second name, or does so for all files below a directory. So they keep
@@ -108,7 +110,7 @@ func (d directory) takeOwnFilesBack() error {
 	if err = cmp.Or(err, between(aside, d, names, overlay)); err != nil {
 		return err
 	}
-	return cmp.Or(os.RemoveAll(aside.path), syncDirectory(filepath.Dir(d.path)))
+	return cmp.Or(os.RemoveAll(aside.path), atomicfile.SyncDir(filepath.Dir(d.path)))
 }
 
 // unreadable returns the node's files that PostgreSQL's account cannot read. Each of them keeps

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/host/atomicfile"
 )
 
 // This file keeps the WAL outside the data directory. The property WALDirectory names a "home", in
@@ -129,7 +130,7 @@ func newWAL(home directory, clone string) (directory, error) {
 	}
 	name := fmt.Sprintf("%s%d-%s", walPrefix(clone), mountDepth(home.path), newID())
 	return home.below(name), cmp.Or(root.Mkdir(name, 0o700), root.Lchown(name, int(home.owner.Uid), int(home.owner.Gid)),
-		root.Close(), syncDirectory(home.path))
+		root.Close(), atomicfile.SyncDir(home.path))
 }
 
 // withNewWAL runs initdb or pg_basebackup with the arguments that put the WAL into a home, which
@@ -183,14 +184,14 @@ func (d directory) removeLinkedWAL(name string) error {
 	if err = cmp.Or(err, wal.removeAll(names...)); err != nil || !placedWAL.MatchString(wal.path) {
 		return err
 	}
-	return cmp.Or(unix.Rmdir(wal.path), syncDirectory(filepath.Dir(wal.path)))
+	return cmp.Or(unix.Rmdir(wal.path), atomicfile.SyncDir(filepath.Dir(wal.path)))
 }
 
 func (d directory) removeSpareWAL() error {
 	if !d.has(spareLink) {
 		return nil
 	}
-	if err := syncDirectory(d.path); err != nil { // the move must outlast the old WAL
+	if err := atomicfile.SyncDir(d.path); err != nil { // the move must outlast the old WAL
 		return err
 	}
 	if err := d.removeLinkedWAL(spareLink); err != nil {
@@ -222,7 +223,7 @@ func (s *supervisor) placeWAL(ctx context.Context, home string) error {
 
 func (s *supervisor) fillSpareWAL(ctx context.Context, wal directory) error {
 	names, err := s.dir.walNames(walLink)
-	if err = cmp.Or(err, s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path), syncDirectory(s.dir.path)); err != nil {
+	if err = cmp.Or(err, s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path), atomicfile.SyncDir(s.dir.path)); err != nil {
 		return err
 	}
 	args := []string{"--archive", "--target-directory", wal.path}
