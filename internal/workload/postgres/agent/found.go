@@ -151,13 +151,13 @@ func debianConfiguration(d directory) string {
 // keeps Debian from starting a second server there.
 func (s *supervisor) takeConfiguration(ctx context.Context) error {
 	if from := (directory{debianConfiguration(s.dir), s.dir.owner}); from.path != "" {
-		args := []string{"--recursive", "--dereference", "--target-directory", s.dir.path}
+		args := []string{"--recursive", "--dereference"}
 		for _, name := range []string{"pg_hba.conf", "pg_ident.conf", "conf.d", "postgresql.conf"} {
 			if from.has(name) {
 				args = append(args, filepath.Join(from.path, name))
 			}
 		}
-		if err := s.runTool(ctx, "/bin/cp", "", args...); err != nil {
+		if err := s.copyInto(ctx, s.dir, args...); err != nil {
 			return err
 		}
 		if err := from.write("start.conf", "# clusd runs this database, with the configuration in its data directory.\ndisabled\n"); err != nil {

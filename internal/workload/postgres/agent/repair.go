@@ -52,6 +52,15 @@ func (s *supervisor) runTool(ctx context.Context, path, input string, args ...st
 	return s.await(ctx, p, s.watchProgress(p, toolPatience))
 }
 
+// copyInto copies files into a directory as PostgreSQL's account. args are the options and the
+// sources for cp. The copies and the directory survive a power loss.
+func (s *supervisor) copyInto(ctx context.Context, to directory, args ...string) error {
+	if err := s.runTool(ctx, "/bin/cp", "", append([]string{"--target-directory", to.path}, args...)...); err != nil {
+		return err
+	}
+	return s.runTool(ctx, "/bin/sync", "", "--file-system", to.path)
+}
+
 // await waits for a program. It calls meanwhile in each tick, and kills the program if that fails.
 func (s *supervisor) await(ctx context.Context, p *process, meanwhile func() error) error {
 	tick := time.NewTicker(slowTick)

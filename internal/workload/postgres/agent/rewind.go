@@ -113,7 +113,7 @@ func (s *supervisor) keepDiverged(ctx context.Context, from *source, at point) e
 		}
 	}
 	if err = kept.renew(); err == nil {
-		err = s.runTool(ctx, "/bin/cp", "", append([]string{"--target-directory", kept.path}, files...)...)
+		err = s.copyInto(ctx, kept, files...)
 	}
 	if err != nil {
 		s.log("failed to keep the WAL that the rewind drops: %v", err)

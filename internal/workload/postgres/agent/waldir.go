@@ -226,17 +226,14 @@ func (s *supervisor) fillSpareWAL(ctx context.Context, wal directory) error {
 	if err = cmp.Or(err, s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path), atomicfile.SyncDir(s.dir.path)); err != nil {
 		return err
 	}
-	args := []string{"--archive", "--target-directory", wal.path}
+	args := []string{"--archive"}
 	if s.dir.linked(walLink) == filepath.Dir(wal.path) { // the disk need not have room for both
 		args = append(args, "--link")
 	}
 	for _, name := range names {
 		args = append(args, filepath.Join(s.dir.path, walLink, name))
 	}
-	if err = s.runTool(ctx, "/bin/cp", "", args...); err != nil {
-		return err
-	}
-	return s.runTool(ctx, "/bin/sync", "", "--file-system", wal.path)
+	return s.copyInto(ctx, wal, args...)
 }
 
 // applyWALDirectory runs before the server of a member starts. If the WAL cannot move, the server
