@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/agent"
@@ -73,7 +74,7 @@ func (n *node) queryWith(options, sql string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer conn.Close(ctx) //nolint:errcheck // the server may be gone
+	defer conn.Close(ctx)
 	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err != nil {
 		return "", fmt.Errorf("%s on %s: %w", sql, n.name, err)
@@ -156,7 +157,7 @@ func (n *node) load() (wait func()) {
 	n.c.must(err)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		defer conn.Close(ctx) //nolint:errcheck // the server has ended the session
+		defer conn.Close(ctx)
 		for {
 			id := n.c.rows.next()
 			if _, failed := conn.Exec(ctx, "insert into orders values ("+id+")").ReadAll(); failed != nil {
@@ -224,13 +225,20 @@ func (c *cluster) mkdir(name string) string {
 	return path
 }
 
-// checkKept checks that the node has set a directory aside, from which a row can be saved.
+// kept returns the directory that the node has set aside for good.
+func (n *node) kept() string {
+	n.c.t.Helper()
+	path := n.report().Kept
+	if path == "" {
+		n.c.t.Fatalf("%s has kept no directory", n.name)
+	}
+	return path
+}
+
+// checkKept checks that a row can be saved from the kept directory.
 func (n *node) checkKept(id string) {
 	n.c.t.Helper()
-	kept := n.report().Kept
-	if kept == "" {
-		n.c.t.Fatalf("%s has kept no directory, so the row %s is gone", n.name, id)
-	}
+	kept := n.kept()
 	n.c.must(os.RemoveAll(filepath.Join(kept, "standby.signal")))
 	single := tool("postgres", "--single", "-D", kept, "postgres")
 	single.Stdin = strings.NewReader("select 'row ' || id from orders\n")
@@ -239,12 +247,14 @@ func (n *node) checkKept(id string) {
 	}
 }
 
-// snapshot copies the data directory of a server that writes nothing. The function that it returns
-// rolls the directory back to the copy.
+// snapshot copies the data directory of an isolated node. The function that it returns rolls the
+// directory back to the copy.
 func (n *node) snapshot() (rollBack func()) {
 	n.c.t.Helper()
 	saved := n.dir + ".snapshot"
+	n.c.must(n.scope.Signal(unix.SIGSTOP))
 	n.c.run(exec.Command("cp", "--archive", n.dir, saved))
+	n.c.must(n.scope.Signal(unix.SIGCONT))
 	return func() {
 		n.c.t.Helper()
 		n.c.must(os.RemoveAll(n.dir))

@@ -3,6 +3,7 @@
 package agent_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,11 +58,11 @@ type cluster struct {
 	properties types.Properties
 	rows       ledger
 
-	mu         sync.Mutex // guards what follows, and the last group of fields of each node
-	record     string
-	named      string
-	afterStore func() // runs once, after the next write of the record
-	log        []string
+	mu          sync.Mutex // guards what follows, and the last group of fields of each node
+	record      string
+	named       string
+	beforeStore func(next rule.Record) error // may refuse a write of the record
+	log         []string
 }
 
 // newCluster returns a clone whose instances are all offline.
@@ -238,13 +239,22 @@ func (c *cluster) update(change func()) {
 }
 
 // stored returns the record, or a zero one.
-func (c *cluster) stored() (r rule.Record) {
+func (c *cluster) stored() rule.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.record != "" {
-		c.must(json.Unmarshal([]byte(c.record), &r))
+	return c.decode(c.record)
+}
+
+func (c *cluster) decode(text string) (r rule.Record) {
+	if err := json.Unmarshal([]byte(cmp.Or(text, "{}")), &r); err != nil {
+		c.t.Errorf("decode the record %s: %v", text, err)
 	}
 	return r
+}
+
+// onStore sets the function that runs before each write of the record, on the writer's goroutine.
+func (c *cluster) onStore(hook func(next rule.Record) error) {
+	c.update(func() { c.beforeStore = hook })
 }
 
 // set changes a property of the running instances.

@@ -32,6 +32,7 @@ type node struct {
 
 	up, hasRole bool
 	isolated    bool // its calls to the record keeper fail
+	noticed     bool // a read of the record has failed
 	maintenance bool
 	attributes  map[string]string
 	states      []postgres.State // those that it has reported since the last call of forgetStates
@@ -92,14 +93,28 @@ func (n *node) stop() {
 // crash kills the node's processes. The instance gets no chance to store anything.
 func (n *node) crash() {
 	n.c.t.Helper()
-	n.isolate()
+	n.c.update(func() { n.isolated = true })
 	n.c.must(n.call(n.instance.Terminate))
 	n.markDown()
 }
 
-// isolate cuts the node off from the record keeper. Its supervisor then changes nothing, but its
-// server runs on.
-func (n *node) isolate() { n.c.update(func() { n.isolated = true }) }
+// isolate cuts the node off from the record keeper, and waits until its supervisor has noticed. The
+// supervisor then changes nothing, but its server runs on.
+func (n *node) isolate() {
+	n.c.t.Helper()
+	n.c.update(func() { n.isolated, n.noticed = true, false })
+	n.c.wait(func() error {
+		n.c.mu.Lock()
+		defer n.c.mu.Unlock()
+		if !n.noticed {
+			return fmt.Errorf("%s has not tried to read the record", n.name)
+		}
+		return nil
+	})
+}
+
+// rejoin undoes isolate.
+func (n *node) rejoin() { n.c.update(func() { n.isolated = false }) }
 
 func (n *node) markDown() {
 	n.instance = nil
@@ -289,6 +304,7 @@ func (h host) ViewClone(context.Context, string) (*types.CloneView, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if h.n.isolated {
+		h.n.noticed = true
 		return nil, errIsolated
 	}
 	view := &types.CloneView{Record: c.record, Named: c.named}
@@ -303,26 +319,24 @@ func (h host) ViewClone(context.Context, string) (*types.CloneView, error) {
 }
 
 func (h host) SwapRecord(_ context.Context, _, old, next string) error {
-	hook, err := h.swap(old, next)
-	if hook != nil {
-		hook()
-	}
-	return err
-}
-
-func (h host) swap(old, next string) (hook func(), err error) {
 	c := h.n.c
+	var hook func(rule.Record) error
+	c.update(func() { hook = c.beforeStore })
+	if hook != nil {
+		if err := hook(c.decode(next)); err != nil {
+			return err
+		}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if h.n.isolated {
-		return nil, errIsolated
+		return errIsolated
 	}
 	if c.record != old {
-		return nil, types.ErrRecordChanged
+		return types.ErrRecordChanged
 	}
 	c.record = next
-	hook, c.afterStore = c.afterStore, nil
-	return hook, nil
+	return nil
 }
 
 func (h host) SetAttributes(_ context.Context, _ string, values map[string]*string) error {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
 
@@ -109,20 +110,64 @@ func TestFailedPromotionIsHandedOver(t *testing.T) {
 	b.awaitValue("select max(id) from orders", last)
 	c.awaitValue("select max(id) from orders", last)
 	a.stop()
-	db.update(func() {
-		db.afterStore = func() {
-			if err := b.call(b.role.Terminate); err != nil {
-				t.Error(err)
-			}
-		}
-	})
+	db.onStore(func(rule.Record) error { return b.call(b.role.Terminate) })
 	if b.promote() == nil {
 		t.Fatal("a role that was terminated has come online")
 	}
+	db.onStore(nil)
 	b.crash()
 	c.elect()
 	c.commit()
 	db.settle()
+}
+
+// A promotion that fails after it has acknowledged a commit is not handed over.
+func TestFailedPromotionKeepsItsCommit(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 2, nil)
+	a, b := db.nodes[0], db.nodes[1]
+	a.demote()
+	a.awaitState(postgres.Waiting)
+	id := db.rows.next()
+	db.onStore(func(next rule.Record) error {
+		if !next.Began {
+			return nil
+		}
+		if _, err := b.query("insert into orders values (" + id + ")"); err != nil {
+			t.Error(err)
+		}
+		return types.ErrRecordChanged
+	})
+	if b.promote() == nil {
+		t.Fatal("the role has come online, although the record was not stored")
+	}
+	db.onStore(nil)
+	db.rows.add(id)
+	a.refuse("it may lack commits, so it waits for the last primary, B")
+	b.crash() // ends the time in which it leaves the role to others
+	b.start()
+	b.elect()
+	db.settle()
+}
+
+// A demotion without a shutdown checkpoint does not let a lagging standby take over alone.
+func TestDemotionOfKilledServer(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 3, nil)
+	a, b, c := db.nodes[0], db.nodes[1], db.nodes[2]
+	a.exec("checkpoint")
+	a.commit()
+	db.wait(c.checkRows)
+	a.isolate()
+	db.must(a.call(a.instance.(types.Suspender).Suspend)) // so it does not restart the server
+	db.cut(c, a)
+	a.commit()
+	db.must(a.scope.Signal(unix.SIGKILL))
+	a.rejoin()
+	a.demote()
+	a.crash()
+	b.crash()
+	c.refuse("it may lack commits, so it waits for B")
 }
 
 // A primary that crashes keeps the role. One whose role is terminated stops writing at once.

@@ -33,9 +33,13 @@ func TestRewind(t *testing.T) {
 	a, b := db.nodes[0], db.nodes[1]
 	a.writeFile("server.key", "the key of A")
 	b.writeFile("server.key", "the key of B")
+	id := a.exec("show cluster_name")
 	unconfirmed := db.diverge(a, b)
 	a.start()
 	db.settle()
+	if a.exec("show cluster_name") == id {
+		t.Error("the rewound directory has the ID under which it has published a higher position")
+	}
 	a.checkRepairs(postgres.Rewinding)
 	a.checkFile("server.key", "the key of A")
 	if a.hasRow(unconfirmed) {
@@ -49,6 +53,24 @@ func TestRewind(t *testing.T) {
 	b.crash()
 	a.elect()
 	db.settle()
+}
+
+// No server starts in a directory whose rewind has failed halfway. It is copied.
+func TestFailedRewindIsCopied(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 2, nil)
+	a, b := db.nodes[0], db.nodes[1]
+	db.diverge(a, b)
+	unreadable := filepath.Join(b.dir, "global", "of-root")
+	db.must(os.WriteFile(unreadable, []byte("pg_rewind fails here"), 0o600))
+	a.start()
+	a.awaitState(postgres.Broken)
+	db.must(os.Remove(unreadable))
+	db.settle()
+	a.checkRepairs(postgres.Rewinding, postgres.Copying)
+	if kept := a.report().Kept; kept != "" {
+		t.Errorf("%s is kept, although the primary has all its commits", kept)
+	}
 }
 
 // A standby whose directory is unusable is copied, and keeps its own files.
@@ -101,25 +123,47 @@ func TestForeignDirectoryIsLeftAlone(t *testing.T) {
 	a.checkFile("letter.txt", "Dear reader")
 }
 
-// A rolled-back primary cannot notice a small loss while its standby is down. The standby's
-// directory then has the only copy of acknowledged commits, so it is kept.
+// loseCommit rolls the primary back by one acknowledged row, and returns its ID. The primary cannot
+// notice so small a loss, because the standby is down. It stays down.
+func (c *cluster) loseCommit(primary, standby *node) string {
+	c.t.Helper()
+	primary.isolate() // so the record's floor stays below the lost commit
+	rollBack := primary.snapshot()
+	lost := primary.commit()
+	primary.crash()
+	standby.crash()
+	rollBack()
+	c.rows.forget(lost)
+	primary.start()
+	primary.elect()
+	primary.commit()
+	return lost
+}
+
+// A directory with the only copy of an acknowledged commit is kept.
 func TestDirectoryWithLostCommitsIsKept(t *testing.T) {
 	t.Parallel()
 	db := startCluster(t, 2, nil)
 	a, b := db.nodes[0], db.nodes[1]
-	a.isolate() // so the record's floor stays below the lost commit
-	rollBack := a.snapshot()
-	lost := a.commit()
-	a.crash()
-	b.crash()
-	rollBack()
-	db.rows.forget(lost)
-	a.start()
-	a.elect()
-	a.commit()
+	lost := db.loseCommit(a, b)
 	b.start()
 	db.settle()
 	b.awaitFinding(postgres.CommitsMissing, "may have commits that the primary has lost")
+	b.checkKept(lost)
+}
+
+// It is also kept if it is damaged, so that the supervisor cannot tell how far it had got.
+func TestDamagedDirectoryWithLostCommitsIsKept(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 2, nil)
+	a, b := db.nodes[0], db.nodes[1]
+	lost := db.loseCommit(a, b)
+	const control = "global/pg_control"
+	saved := filepath.Join(db.dir, "pg_control")
+	db.must(os.Rename(filepath.Join(b.dir, control), saved))
+	b.start()
+	db.settle()
+	db.must(os.Rename(saved, filepath.Join(b.kept(), control)))
 	b.checkKept(lost)
 }
 
@@ -130,13 +174,10 @@ func TestStandbyPromotedByHandIsKept(t *testing.T) {
 	db := startCluster(t, 2, nil)
 	a, b := db.nodes[0], db.nodes[1]
 	db.wait(b.checkRows)
-	db.must(b.call(b.instance.(types.Suspender).Suspend)) // so the commit comes before the next tick
-	b.isolate()
+	b.isolate() // so the commit comes before the supervisor's next step
 	b.exec("select pg_promote()")
 	stray := b.commitLocally()
-	b.forgetStates()
-	db.update(func() { b.isolated = false })
-	db.must(b.call(b.instance.(types.Suspender).Resume))
+	b.rejoin()
 	b.await("a kept directory", func(r postgres.Report) bool { return r.Kept != "" })
 	a.commit()
 	db.settle()
