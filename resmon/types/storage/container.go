@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/internal/host/grace"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -42,7 +43,7 @@ const stopSeconds = 10
 // container implements Container, using podman. A label distinguishes clusd's containers, which are
 // removed when they stop, from an administrator's.
 type container struct {
-	steps
+	tool.Steps
 	node       string
 	secrets    []string // the options that pass the secret variables
 	properties types.Properties
@@ -54,7 +55,7 @@ type container struct {
 
 	last     atomic.Pointer[lastRun]   // nil if nothing is known of the volumes
 	pausedAt atomic.Pointer[time.Time] // when LastStart last found it paused, or nil
-	halted   symptom
+	halted   tool.Symptom
 }
 
 var _ types.RestartObserver = (*container)(nil)
@@ -62,18 +63,18 @@ var _ types.RestartObserver = (*container)(nil)
 func newContainer(env types.Env, r types.Resource) *container {
 	c := &container{node: r.Node, properties: r.Properties, name: r.Properties.Text("Name"), own: "label=clusd.resource=" + r.ID}
 	// Each running container has a conmon process with the name in its arguments.
-	podman := tool{"podman", r.ID, func() bool { return anyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
+	podman := tool.Marker{Program: "podman", Resource: r.ID, MayRun: func() bool { return tool.AnyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
 	for _, variable := range r.SecretVariables() { // podman takes the value from its own environment
 		name, _, _ := strings.Cut(variable, "=")
 		c.secrets = append(c.secrets, "--env", name)
 	}
-	c.steps = steps{env: env, tool: podman, start: c.start, stop: c.stop, active: c.active, healthy: c.healthy, kill: c.kill}
+	c.Steps = tool.Steps{Env: env, Marker: podman, Start: c.start, Stop: c.stop, Running: c.active, Healthy: c.healthy, Kill: c.kill}
 	return c
 }
 
 // list returns the states of the matching containers by ID.
 func (c *container) list(ctx context.Context, filter string) (map[string]string, error) {
-	out, err := run(ctx, c.env, "podman", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.State}}", "--filter", filter)
+	out, err := tool.Run(ctx, c.Env, "podman", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.State}}", "--filter", filter)
 	return containerStates(out), err
 }
 
@@ -92,7 +93,7 @@ func containerStates(out string) map[string]string {
 
 // known returns the IDs of the given containers, and those in the tool's marker.
 func (c *container) known(listed map[string]string) []string {
-	b, _ := os.ReadFile(c.tool.file()) // there is none before the start
+	b, _ := os.ReadFile(c.Marker.File()) // there is none before the start
 	all := containerStates(string(b))
 	maps.Copy(all, listed)
 	return slices.Sorted(maps.Keys(all))
@@ -105,7 +106,7 @@ func (c *container) remember(listed map[string]string) error {
 	if slices.Equal(ids, c.known(nil)) {
 		return nil
 	}
-	return errors.Join(os.MkdirAll(started, 0o755), os.WriteFile(c.tool.file(), []byte(strings.Join(ids, "\n")), 0o600))
+	return errors.Join(os.MkdirAll(tool.MarkerDir, 0o755), os.WriteFile(c.Marker.File(), []byte(strings.Join(ids, "\n")), 0o600))
 }
 
 // look reports whether podman lists one of the given containers as running, and whether a container
@@ -129,13 +130,13 @@ func (c *container) active(ctx context.Context) (bool, error) {
 
 // healthy also asks the kernel, because podman misses the exit of a container whose conmon is dead.
 func (c *container) healthy(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, toolTimeout, errToolHangs)
+	ctx, cancel := tool.PollContext(ctx)
 	defer cancel()
 	own, failed := c.list(ctx, c.own)
 	listed, populated, err := c.look(own)
 	switch {
 	case failed != nil && populated:
-		return &toolError{"podman", failed}
+		return &tool.Error{Tool: "podman", Err: failed}
 	case failed != nil:
 		return fmt.Errorf("the container has no process, and podman cannot say why: %w", failed)
 	case listed && populated:
@@ -161,7 +162,7 @@ func (c *container) notePause(paused bool) {
 			Advice: fmt.Sprintf("unless a backup is being made, on %s, run: podman unpause %s", c.node, c.name),
 		}
 	}
-	c.halted.note(c.env, "container", t)
+	c.halted.Note(c.Env, "container", t)
 }
 
 // LastStart counts the end of a pause as a start. It asks podman, because polls may be rare.
@@ -193,29 +194,29 @@ func (c *container) keepOutput(ctx context.Context) {
 		return
 	}
 	args := append([]string{"--log-level=error", "logs", "--tail", strconv.Itoa(keptLines)}, ids...)
-	out, err := runCommand(ctx, c.env, "podman", types.Command{Args: args, NoWait: true})
+	out, err := tool.RunCommand(ctx, c.Env, "podman", types.Command{Args: args, NoWait: true})
 	if err != nil { // for example with --log-driver=none; out is then podman's complaint
 		return
 	}
-	keep := types.KeepOutput(c.env, "container")
+	keep := types.KeepOutput(c.Env, "container")
 	for line := range strings.Lines(out) {
 		keep(line)
 	}
 }
 
-// whyGone returns errGone, with the container's exit if podman has recorded one.
+// whyGone returns tool.ErrGone, with the container's exit if podman has recorded one.
 func (c *container) whyGone(ctx context.Context) error {
 	const mark = "exit:" // podman's warnings are in the same output
-	out, _ := run(ctx, c.env, "podman", "container", "inspect", "--format", mark+"{{.State.ExitCode}} {{.State.OOMKilled}}", c.name)
+	out, _ := tool.Run(ctx, c.Env, "podman", "container", "inspect", "--format", mark+"{{.State.ExitCode}} {{.State.OOMKilled}}", c.name)
 	_, fields, _ := strings.Cut(out, mark)
 	var exit types.Exit
 	if _, err := fmt.Sscan(fields, &exit.Status, &exit.OutOfMemory); err != nil || exit.Status <= 0 {
-		return errGone
+		return tool.ErrGone
 	}
 	if exit.Status == exitNotFound && commandWords(c.properties.Texts("Command")) != nil {
-		return fmt.Errorf("%w: it %s (if the image has an entrypoint, list each word of Command separately)", errGone, exit.Error())
+		return fmt.Errorf("%w: it %s (if the image has an entrypoint, list each word of Command separately)", tool.ErrGone, exit.Error())
 	}
-	return fmt.Errorf("%w: it %s", errGone, exit.Error())
+	return fmt.Errorf("%w: it %s", tool.ErrGone, exit.Error())
 }
 
 // options returns the user's options for podman run. A restart by podman would hide the failure from
@@ -230,7 +231,7 @@ func (c *container) options() []string {
 
 func (c *container) start(ctx context.Context) error {
 	c.last.Store(nil)
-	c.halted.reset()
+	c.halted.Reset()
 	there, err := c.list(ctx, "name=^"+strings.ReplaceAll(c.name, ".", `\.`)+"$")
 	own, ownErr := c.list(ctx, c.own)
 	if err = errors.Join(err, ownErr); err != nil {
@@ -241,14 +242,14 @@ func (c *container) start(ctx context.Context) error {
 			return fmt.Errorf("there is a container %s that this resource has not made: remove it or give it another name", c.name)
 		}
 	}
-	if err = c.tool.begin(); err != nil {
+	if err = c.Marker.Begin(); err != nil {
 		return err
 	}
-	types.SetWork(c.env, types.Work{Outside: true, Reason: "podman runs the container", ForcedStop: forcedStopTime})
+	types.SetWork(c.Env, types.Work{Outside: true, Reason: "podman runs the container", ForcedStop: forcedStopTime})
 	c.outputDue.Store(true)
 	image := c.properties.Text("Image")
-	if _, err = run(ctx, c.env, "podman", "image", "exists", image); err != nil {
-		defer types.KeepOn(ctx, c.env, "fetching the image of the container", time.Hour)()
+	if _, err = tool.Run(ctx, c.Env, "podman", "image", "exists", image); err != nil {
+		defer types.KeepOn(ctx, c.Env, "fetching the image of the container", time.Hour)()
 	}
 	args := append([]string{"run", "--detach", "--replace", "--name", c.name, "--label", strings.TrimPrefix(c.own, "label="), "--restart", "no"}, c.options()...)
 	out, err := c.launch(ctx, slices.Concat(args, c.secrets, []string{image}), own)
@@ -262,11 +263,11 @@ func (c *container) start(ctx context.Context) error {
 	c.findVolumes(ctx, own)
 	warning := ""
 	for id := range created {
-		if err = types.StopAfterClusd(ctx, c.tool.resource, "libpod-"+id+".scope", "libpod-conmon-"+id+".scope"); err != nil {
+		if err = types.StopAfterClusd(ctx, c.Marker.Resource, "libpod-"+id+".scope", "libpod-conmon-"+id+".scope"); err != nil {
 			warning = "at shutdown, systemd may stop the container before the resources that depend on it: " + err.Error()
 		}
 	}
-	c.env.Status(warning, 0)
+	c.Env.Status(warning, 0)
 	return nil
 }
 
@@ -278,16 +279,16 @@ const exitNotFound = 127
 // at which point nothing has run. earlier holds the containers that the resource had before.
 func (c *container) launch(ctx context.Context, args []string, earlier map[string]string) (string, error) {
 	command := c.properties.Texts("Command")
-	out, err := run(ctx, c.env, "podman", slices.Concat(args, command)...)
-	if words := commandWords(command); words != nil && status(err) == exitNotFound {
+	out, err := tool.Run(ctx, c.Env, "podman", slices.Concat(args, command)...)
+	if words := commandWords(command); words != nil && tool.ExitStatus(err) == exitNotFound {
 		c.last.Store(&lastRun{earlier: earlier, crashed: true})
 		if own, _ := c.list(ctx, c.own); len(own) > 0 { // --replace would leave their volumes
-			_, _ = run(ctx, c.env, "podman", c.removal(slices.Collect(maps.Keys(own))...)...)
+			_, _ = tool.Run(ctx, c.Env, "podman", c.removal(slices.Collect(maps.Keys(own))...)...)
 		}
 		c.last.Store(nil)
-		out, err = run(ctx, c.env, "podman", slices.Concat(args, words)...)
+		out, err = tool.Run(ctx, c.Env, "podman", slices.Concat(args, words)...)
 	}
-	if status(err) > 0 { // podman has refused, as for a port that is in use
+	if tool.ExitStatus(err) > 0 { // podman has refused, as for a port that is in use
 		c.last.Store(&lastRun{earlier: earlier, crashed: true})
 	}
 	return out, err
@@ -322,7 +323,7 @@ func (c *container) stop(ctx context.Context, force bool) error {
 	if err = c.remove(ctx, own, force); err != nil {
 		return err
 	}
-	return killUntilGone(ctx, func() ([]int, error) { return containerProcesses(ids) })
+	return tool.KillUntilGone(ctx, func() ([]int, error) { return containerProcesses(ids) })
 }
 
 // exitTimeout is how long removeKnown waits for killed processes. With cgroup v1, those of a paused
@@ -335,11 +336,11 @@ func (c *container) removeKnown(ctx context.Context) bool {
 	ids := c.known(nil)
 	brief, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()
-	if len(ids) == 0 || killUntilGone(brief, func() ([]int, error) { return containerProcesses(ids) }) != nil {
+	if len(ids) == 0 || tool.KillUntilGone(brief, func() ([]int, error) { return containerProcesses(ids) }) != nil {
 		return false
 	}
-	types.ReleaseUnits(ctx, c.tool.resource)
-	_, err := run(ctx, c.env, "podman", c.removal(ids...)...)
+	types.ReleaseUnits(ctx, c.Marker.Resource)
+	_, err := tool.Run(ctx, c.Env, "podman", c.removal(ids...)...)
 	return err == nil
 }
 
@@ -351,7 +352,7 @@ func (c *container) remove(ctx context.Context, own map[string]string, force boo
 	ids := slices.Collect(maps.Keys(own))
 	for id, state := range own {
 		if state == "paused" { // podman cannot stop a paused container
-			_, _ = run(ctx, c.env, "podman", "unpause", id) // it may be unpaused already
+			_, _ = tool.Run(ctx, c.Env, "podman", "unpause", id) // it may be unpaused already
 		}
 	}
 	seconds := c.properties.Number("StopTimeout")
@@ -361,14 +362,14 @@ func (c *container) remove(ctx context.Context, own map[string]string, force boo
 	if force {
 		seconds = 0
 	} else { // StopTimeout may exceed PendingTimeout
-		defer types.KeepOn(ctx, c.env, "waiting for the container to stop", time.Duration(seconds)*time.Second)()
+		defer types.KeepOn(ctx, c.Env, "waiting for the container to stop", time.Duration(seconds)*time.Second)()
 	}
-	types.ReleaseUnits(ctx, c.tool.resource)
-	_, stopped := run(ctx, c.env, "podman", append([]string{"stop", "--ignore", "--time", strconv.FormatUint(uint64(seconds), 10)}, ids...)...)
+	types.ReleaseUnits(ctx, c.Marker.Resource)
+	_, stopped := tool.Run(ctx, c.Env, "podman", append([]string{"stop", "--ignore", "--time", strconv.FormatUint(uint64(seconds), 10)}, ids...)...)
 	if stopped != nil { // it may still write to its volumes
 		c.last.Store(nil)
 	}
-	_, removed := run(ctx, c.env, "podman", c.removal(ids...)...)
+	_, removed := tool.Run(ctx, c.Env, "podman", c.removal(ids...)...)
 	if removed == nil { // podman 5 fails to stop a container whose conmon was killed, although it ends
 		return nil
 	}

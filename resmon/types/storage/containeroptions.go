@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/text/usertext"
 	"clusd/resmon/types"
 )
 
@@ -53,7 +54,7 @@ func (containerType) CheckNew(p types.Properties) error {
 				return err
 			}
 		}
-		return fmt.Errorf("property Options: podman would get %q as one argument: list each option separately, as in %s", item, spellList(options))
+		return fmt.Errorf("property Options: podman would get %q as one argument: list each option separately, as in %s", item, usertext.SpellList(options))
 	}
 	return nil
 }
@@ -72,17 +73,6 @@ func separateOptions(item string) (options []string, err error) {
 		}
 	}
 	return options, err
-}
-
-// spellList returns a list as clusctl reads it.
-func spellList(items []string) string {
-	items = slices.Clone(items)
-	for i, item := range items {
-		if strings.ContainsAny(item, `,"`) {
-			items[i] = `"` + strings.ReplaceAll(item, `"`, `""`) + `"`
-		}
-	}
-	return strings.Join(items, ",")
 }
 
 // commandWords returns the words of a Command that is one item with several words, and otherwise nil.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"clusd/internal/text/usertext"
 )
 
 // The spelling that a refusal suggests reads back as the separate options.
@@ -15,7 +17,7 @@ func FuzzSeparateOptions(f *testing.F) {
 		if err != nil || strings.ContainsAny(item, "\r\n") {
 			return
 		}
-		got, err := csv.NewReader(strings.NewReader(spellList(options))).Read()
+		got, err := csv.NewReader(strings.NewReader(usertext.SpellList(options))).Read()
 		if err != nil || !slices.Equal(got, options) {
 			t.Errorf("%q reads back as %q: %v", options, got, err)
 		}

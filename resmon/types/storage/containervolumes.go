@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -57,7 +58,7 @@ func anonymousVolumes(out string) (list []volume) {
 // findVolumes records the anonymous volumes of a new container, and warns of them. After an error,
 // the stop keeps them.
 func (c *container) findVolumes(ctx context.Context, earlier map[string]string) {
-	out, _ := run(ctx, c.env, "podman", "container", "inspect", "--format", volumeFormat, c.name)
+	out, _ := tool.Run(ctx, c.Env, "podman", "container", "inspect", "--format", volumeFormat, c.name)
 	volumes := anonymousVolumes(out)
 	c.last.Store(&lastRun{earlier: earlier, began: time.Now(), volumes: volumes})
 	if len(volumes) == 0 {
@@ -68,7 +69,7 @@ func (c *container) findVolumes(ctx context.Context, earlier map[string]string) 
 		targets = append(targets, v.target)
 	}
 	slices.Sort(targets)
-	types.SetTrouble(c.env, "volumes", types.Trouble{
+	types.SetTrouble(c.Env, "volumes", types.Trouble{
 		Kind: types.InDanger,
 		Text: "its files in " + strings.Join(targets, " and ") + " are on no disk of the cluster, so each restart or move leaves them behind",
 		Advice: fmt.Sprintf("add --volume=DIRECTORY:%s to Options with a directory on such a disk, or --tmpfs=%[1]s if the files do not matter; "+

@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -126,8 +127,8 @@ func findTag(ctx context.Context, env types.Env, tag string) (string, error) {
 // blkid runs that program in a resource's scope.
 func blkid(ctx context.Context, env types.Env) blockdev.Blkid {
 	return func(args ...string) (string, error) {
-		out, err := run(ctx, env, "blkid", args...)
-		if status(err) == blockdev.NoMatch {
+		out, err := tool.Run(ctx, env, "blkid", args...)
+		if tool.ExitStatus(err) == blockdev.NoMatch {
 			err = nil
 		}
 		return out, err

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -44,7 +45,7 @@ func checkDisk(p types.Properties) error {
 	if err := checkDevice(p.Text("Device")); err != nil {
 		return err
 	}
-	if err := absolute(p, "MountPoint"); err != nil {
+	if err := tool.CheckAbsolute(p, "MountPoint"); err != nil {
 		return err
 	}
 	if point := p.Text("MountPoint"); point == "/" {
@@ -164,8 +165,8 @@ func (d *disk) check(ctx context.Context, device string) error {
 		return nil // mount detects the type
 	}
 	defer types.KeepOn(ctx, d.env, "checking the file system on "+device, 24*time.Hour)()
-	out, err := run(ctx, d.env, "fsck", "-t", kind, how, device)
-	if code := status(err); code < 0 || code&^3 != 0 { // 1 and 2 mean that errors were repaired
+	out, err := tool.Run(ctx, d.env, "fsck", "-t", kind, how, device)
+	if code := tool.ExitStatus(err); code < 0 || code&^3 != 0 { // 1 and 2 mean that errors were repaired
 		return fmt.Errorf("the file system on %s has errors that need manual repair: run fsck: %w: %s", device, err, out)
 	}
 	return nil
@@ -183,7 +184,7 @@ func (d *disk) mount(ctx context.Context, device, point string) error {
 	if kind := d.resource.Properties.Text("FileSystem"); kind != "" {
 		args = append(args, "-t", kind)
 	}
-	if _, err := run(ctx, d.env, "mount", append(args, "--", device, point)...); err != nil {
+	if _, err := tool.Run(ctx, d.env, "mount", append(args, "--", device, point)...); err != nil {
 		return fmt.Errorf("mount %s at %s: %w", device, point, err)
 	}
 	_, err := d.hold.active(ctx) // records the block device

@@ -17,8 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
+
+// exporter is the program that manages NFS exports.
+const exporter = "exportfs"
 
 // exports holds a claim file for each NFS Share that may have an export on this node. The file
 // exists from before the export until after its removal, so exports of other shares or from
@@ -35,7 +39,7 @@ func checkExport(p types.Properties) error {
 	if o := p.Text("Options"); breaksExport(o) || strings.HasPrefix(o, "-") {
 		return fmt.Errorf("property Options: %q is not of the form rw,sync,fsid=1", o)
 	}
-	return absolute(p, "Path")
+	return tool.CheckAbsolute(p, "Path")
 }
 
 // breaksExport reports whether a client or an option would not stay one word of the NFS server's table.
@@ -55,7 +59,7 @@ type export struct {
 	claim         string // its file in exports
 }
 
-func newExport(env types.Env, r types.Resource) *steps {
+func newExport(env types.Env, r types.Resource) *tool.Steps {
 	p := r.Properties
 	e := &export{env: env, path: p.Text("Path"), options: p.Text("Options"), clients: p.Texts("Clients"), claim: filepath.Join(exports, r.ID)}
 	if len(e.clients) == 0 {
@@ -64,8 +68,8 @@ func newExport(env types.Env, r types.Resource) *steps {
 	if e.options == "" {
 		e.options = exportOptions
 	}
-	return &steps{env: env, start: e.start, stop: e.stop, healthy: e.healthy, active: func(context.Context) (bool, error) {
-		return exists(e.claim), nil // the kernel may serve an export that has left the table
+	return &tool.Steps{Env: env, Start: e.start, Stop: e.stop, Healthy: e.healthy, Running: func(context.Context) (bool, error) {
+		return tool.Exists(e.claim), nil // the kernel may serve an export that has left the table
 	}}
 }
 
@@ -134,7 +138,7 @@ func (e *export) stop(ctx context.Context, _ bool) error {
 	case path != "" && threads() > 0:
 		// exportfs writes its table before it flushes the kernel's cache. If it was killed in between,
 		// the kernel serves the export for up to 30 minutes more.
-		_, err = run(ctx, e.env, exporter, "-f")
+		_, err = tool.Run(ctx, e.env, exporter, "-f")
 	}
 	if err != nil {
 		return err
@@ -149,7 +153,7 @@ func (e *export) healthy(ctx context.Context) error {
 	_, own, all, err := e.own(ctx)
 	switch {
 	case err != nil:
-		return &toolError{exporter, err}
+		return &tool.Error{Tool: exporter, Err: err}
 	case len(own) < all:
 		return fmt.Errorf("%s is exported to %d of %d clients", e.path, len(own), all)
 	}
@@ -184,7 +188,7 @@ func (e *export) each(ctx context.Context, path string, clients []string, args .
 		if strings.Contains(c, ":") && !strings.HasPrefix(c, "[") {
 			c = "[" + c + "]" // an IPv6 address
 		}
-		_, err := run(ctx, e.env, exporter, append(slices.Clone(args), c+":"+path)...)
+		_, err := tool.Run(ctx, e.env, exporter, append(slices.Clone(args), c+":"+path)...)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
@@ -208,10 +212,10 @@ func (e *export) own(ctx context.Context) (path string, own []string, all int, e
 
 // table returns all clients to which a directory is exported, by any means.
 func (e *export) table(ctx context.Context, path string) ([]string, error) {
-	if _, err := program(exporter); err != nil && threads() <= 0 {
+	if _, err := tool.Find(exporter); err != nil && threads() <= 0 {
 		return nil, nil // without an NFS server nothing is exported
 	}
-	out, err := run(ctx, e.env, exporter, "-s")
+	out, err := tool.Run(ctx, e.env, exporter, "-s")
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"clusd/internal/api/reason"
 	"clusd/internal/host/grace"
 	"clusd/internal/text/usertext"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -73,7 +74,7 @@ func checkMachine(p types.Properties) error {
 	if uri := p.Text("URI"); uri != "" && !strings.Contains(uri, ":///") {
 		return fmt.Errorf("property URI: %q is not a local hypervisor URI such as qemu:///system", uri)
 	}
-	return absolute(p, "ConfigFile")
+	return tool.CheckAbsolute(p, "ConfigFile")
 }
 
 // isUUID reports whether virsh would treat a name as a UUID.
@@ -85,29 +86,29 @@ func isUUID(name string) bool {
 // guest implements Virtual Machine: a libvirt domain on this node.
 type guest struct {
 	env         types.Env
-	tool        tool
+	marker      tool.Marker
 	properties  types.Properties
 	uri, domain string
 	node        string
 	forceAfter  time.Duration // see forceOffTimeout
 
-	halted symptom // the guest is paused
+	halted tool.Symptom // the guest is paused
 
 	mu     sync.Mutex // guards what follows
 	silent time.Time  // since when libvirtd has been unreachable, or zero
 	paused bool       // the status shows that the guest is waiting for its disk
 }
 
-func machine(env types.Env, r types.Resource) *steps {
+func machine(env types.Env, r types.Resource) *tool.Steps {
 	g := &guest{env: env, properties: r.Properties, uri: r.Properties.Text("URI"), domain: r.Properties.Text("Domain"), node: r.Node}
 	g.forceAfter = min(forceOffTimeout, cmp.Or(r.PendingTimeout, types.DefaultPendingTimeout)/2)
 	if g.uri == "" {
 		g.uri = "qemu:///system"
 	}
-	g.tool = tool{"virsh", r.ID, g.mayRun}
-	return &steps{
-		env: env, tool: g.tool, start: g.start, stop: g.stop, active: g.present, healthy: g.healthy,
-		kill: func() { grace.Kill(g.processes()) }, killAfter: destroyTimeout,
+	g.marker = tool.Marker{Program: "virsh", Resource: r.ID, MayRun: g.mayRun}
+	return &tool.Steps{
+		Env: env, Marker: g.marker, Start: g.start, Stop: g.stop, Running: g.present, Healthy: g.healthy,
+		Kill: func() { grace.Kill(g.processes()) }, KillAfter: destroyTimeout,
 	}
 }
 
@@ -125,23 +126,23 @@ func (g *guest) isSystemQEMU() bool {
 
 // setOnline records in the tool's marker file that the guest is running here, so that a fresh host
 // also checks for a migration.
-func (g *guest) setOnline() error { return os.WriteFile(g.tool.file(), []byte("online\n"), 0o600) }
+func (g *guest) setOnline() error { return os.WriteFile(g.marker.File(), []byte("online\n"), 0o600) }
 
 // wasOnline reports whether the guest has been online here since it was last stopped.
 func (g *guest) wasOnline() bool {
-	s, err := os.Stat(g.tool.file())
+	s, err := os.Stat(g.marker.File())
 	return err == nil && s.Size() > 0
 }
 
 func (g *guest) virsh(ctx context.Context, args ...string) (string, error) {
-	return run(ctx, g.env, "virsh", append([]string{"-q", "-c", g.uri}, args...)...)
+	return tool.Run(ctx, g.env, "virsh", append([]string{"-q", "-c", g.uri}, args...)...)
 }
 
 // mayRun checks for the guest without libvirt. QEMU keeps running when libvirtd exits, and libvirtd
 // autostarts some guests when it returns. For other hypervisors it always returns true.
 func (g *guest) mayRun() bool {
 	_, err := os.Lstat("/etc/libvirt/qemu/autostart/" + g.domain + ".xml")
-	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || anyCommandLineHas(qemuNames(g.domain)...)
+	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || tool.AnyCommandLineHas(qemuNames(g.domain)...)
 }
 
 // present is like active, but includes a queued start and a QEMU that libvirt has lost track of.
@@ -163,7 +164,7 @@ func (g *guest) listed(ctx context.Context, filter ...string) (bool, error) {
 // healthy is stricter than active, because libvirt also lists crashed and paused guests.
 func (g *guest) healthy(ctx context.Context) error {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, toolTimeout, errToolHangs)
+	ctx, cancel := tool.PollContext(ctx)
 	defer cancel()
 	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
 	running := err == nil && !strings.HasPrefix(state, "shut off")
@@ -179,7 +180,7 @@ func (g *guest) healthy(ctx context.Context) error {
 	}
 	if err == nil {
 		g.showPaused(state == pausedByDisk)
-		g.halted.note(g.env, "guest", g.haltedBy(state))
+		g.halted.Note(g.env, "guest", g.haltedBy(state))
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -187,7 +188,7 @@ func (g *guest) healthy(ctx context.Context) error {
 	case migrated:
 		return errors.New("the guest was migrated to another machine")
 	case err == nil && !running:
-		return errGone
+		return tool.ErrGone
 	case err == nil:
 		g.silent = time.Time{}
 		return nil
@@ -197,7 +198,7 @@ func (g *guest) healthy(ctx context.Context) error {
 	if time.Since(g.silent) >= restartTime && g.isSystemQEMU() && len(g.processes()) == 0 {
 		return fmt.Errorf("the guest has no process, and libvirt cannot say why: %w", err)
 	}
-	return &toolError{"libvirt", err}
+	return &tool.Error{Tool: "libvirt", Err: err}
 }
 
 // pausedByDisk is the state of a guest that cannot write.
@@ -257,7 +258,7 @@ func (g *guest) showPaused(paused bool) {
 }
 
 func (g *guest) start(ctx context.Context) error {
-	g.halted.reset()
+	g.halted.Reset()
 	if err := g.discardLateStart(ctx); err != nil {
 		return err
 	}
@@ -267,7 +268,7 @@ func (g *guest) start(ctx context.Context) error {
 			"move its group to the node where it runs; if it runs nowhere, set the property %s to \"\"", from, migratedFrom)}
 	}
 	if err == nil {
-		err = g.tool.begin()
+		err = g.marker.Begin()
 	}
 	if err != nil {
 		return err
@@ -332,7 +333,7 @@ func (g *guest) stop(ctx context.Context, force bool) error {
 		asked, err = g.end(ctx, force)
 	}
 	if err == nil && force { // libvirt may have lost track of QEMU
-		err = killUntilGone(ctx, func() ([]int, error) { return g.processes(), nil })
+		err = tool.KillUntilGone(ctx, func() ([]int, error) { return g.processes(), nil })
 	}
 	// It may have been migrated since the last poll, or during the shutdown.
 	if err == nil && g.wasOnline() {
@@ -407,14 +408,14 @@ func (g *guest) configured(ctx context.Context, file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("property ConfigFile: %w", err)
 	}
-	whole := withMACs(string(text), g.tool.resource)
+	whole := withMACs(string(text), g.marker.Resource)
 	if strings.Contains(whole, "<uuid>") {
 		return whole, nil
 	}
 	uuid, unknown := g.virsh(ctx, "domuuid", g.domain)
 	if unknown != nil {
 		// The resource's previous domain may still be defined.
-		h := sha256.Sum256([]byte(g.tool.resource + g.domain))
+		h := sha256.Sum256([]byte(g.marker.Resource + g.domain))
 		uuid = fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
 	}
 	return strings.Replace(whole, "</name>", "</name><uuid>"+uuid+"</uuid>", 1), nil

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -153,11 +154,11 @@ func TestToolFails(t *testing.T) {
 		stdin.Close()
 		_ = user.Wait() // it has read nothing
 		n.Run(resmon.Check, r, resmon.Stopped)
-		if err = (tool{program: "lvs", resource: r.ID}).begin(); err != nil {
+		if err = (tool.Marker{Program: "lvs", Resource: r.ID}).Begin(); err != nil {
 			t.Fatal(err)
 		}
 		n.Run(resmon.Check, r, resmon.Active)
-		shell(t, "rm %s/%s", started, r.ID) // for the end of the test, which stops it
+		shell(t, "rm %s/%s", tool.MarkerDir, r.ID) // for the end of the test, which stops it
 	}
 }
 
@@ -456,7 +457,7 @@ func TestContainer(t *testing.T) {
 	shell(t, "podman pause sleeper")
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	if !anyCommandLineHas("\x00-n\x00sleeper\x00") {
+	if !tool.AnyCommandLineHas("\x00-n\x00sleeper\x00") {
 		t.Error("the container's monitor does not tell its name")
 	}
 	shell(t, "podman kill sleeper")
@@ -576,13 +577,15 @@ func TestNFSShareWithoutDNS(t *testing.T) {
 
 // A node without the program of a type cannot own its resources.
 func TestUnavailable(t *testing.T) {
-	all := searched
-	defer func() { searched = all }()
-	for _, searched = range [][]string{all, nil} {
+	for _, removed := range []bool{false, true} {
+		if removed {
+			replace(t, "/usr/bin/virsh", os.DevNull)
+			replace(t, "/usr/bin/podman", os.DevNull)
+		}
 		for _, k := range Kinds() {
 			missing := strings.Contains(k.Unavailable, "is not installed")
-			if (k.Name == "Virtual Machine" || k.Name == "Container") && missing != (searched == nil) {
-				t.Errorf("%s, with programs in %v: %q", k.Name, searched, k.Unavailable)
+			if (k.Name == "Virtual Machine" || k.Name == "Container") && missing != removed {
+				t.Errorf("%s, with its program removed (%t): %q", k.Name, removed, k.Unavailable)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,13 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"clusd/internal/host/grace"
-	"clusd/resmon/types"
+	"clusd/internal/workload/tool"
 )
 
 // podman and libvirt answer from their records, which can be wrong, and both can hang. This file
@@ -76,24 +73,8 @@ func qemuNames(domain string) []string {
 func qemuProcesses(domain string) []int {
 	b, _ := os.ReadFile("/run/libvirt/qemu/" + domain + ".pid") // on failure, Atoi fails below
 	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
-	if err != nil || !commandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain)) {
+	if err != nil || !tool.CommandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain)) {
 		return nil
 	}
 	return []int{pid}
-}
-
-// killUntilGone kills the processes that find returns, until there are none.
-func killUntilGone(ctx context.Context, find func() ([]int, error)) error {
-	for begun := time.Now(); ; {
-		pids, err := find()
-		if len(pids) == 0 {
-			return err
-		}
-		grace.Kill(pids)
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("processes %v were killed and do not end: %w", pids, context.Cause(ctx))
-		case <-time.After(types.Pause(time.Since(begun))):
-		}
-	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"clusd/internal/workload/tool"
 )
 
 // libvirtd carries out a start even if virsh has been killed. While the request waits for a worker
@@ -12,10 +14,12 @@ import (
 // until it is answered, and a stop waits for it.
 
 // startRecord exists while a start has had no answer, and may have left a paused guest.
-func (g *guest) startRecord() string { return g.tool.file() + ".start" }
+func (g *guest) startRecord() string { return g.marker.File() + ".start" }
 
 // startPending reports whether libvirt may still be working on a start.
-func (g *guest) startPending() bool { return exists(g.startRecord()) && exists(g.tool.file()) }
+func (g *guest) startPending() bool {
+	return tool.Exists(g.startRecord()) && tool.Exists(g.marker.File())
+}
 
 // launch starts the defined domain. QEMU starts paused, so that a start that completes after the
 // stop runs no code of the guest. A late resume finds no guest.
@@ -30,7 +34,7 @@ func (g *guest) launch(ctx context.Context) error {
 	}
 	for _, command := range commands {
 		_, err := g.virsh(ctx, append(command, g.domain)...)
-		if status(err) > 0 {
+		if tool.ExitStatus(err) > 0 {
 			_ = os.Remove(g.startRecord()) // if it stays, the stop only asks once more
 		}
 		if err != nil {
@@ -59,7 +63,7 @@ func (g *guest) awaitStart(ctx context.Context) error {
 // discardLateStart turns off a paused guest that an unanswered start has left. It must not continue,
 // because another node may have changed its disks since QEMU opened them.
 func (g *guest) discardLateStart(ctx context.Context) error {
-	if !exists(g.startRecord()) {
+	if !tool.Exists(g.startRecord()) {
 		return nil
 	}
 	paused, err := g.listed(ctx, "--state-paused")

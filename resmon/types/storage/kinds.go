@@ -1,3 +1,9 @@
+// Package storage implements the resource types for data and the services on it: disks, pools,
+// shares, virtual machines and containers.
+//
+// Mounts and loop devices are outside any scope, so they are registered with the guardian before
+// they are created. All programs run in the resource's scope. No goroutine outlives a call, except
+// for a check that hangs on a dead disk or server, and a request to a File Server.
 package storage
 
 import (
@@ -9,6 +15,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/api/fileserver"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -16,12 +23,6 @@ import (
 func Kinds() []types.Kind {
 	number := func(name string, fallback, limit uint32) types.Property {
 		return types.Property{Name: name, Format: types.DWORD, Default: fallback, Max: limit}
-	}
-	lacks := func(name string) string {
-		if _, err := program(name); err != nil {
-			return err.Error()
-		}
-		return ""
 	}
 	kinds := []types.Kind{
 		{Code: scanningDiskType{probes: new(singleflight.Group)}, Info: types.Info{Name: "Physical Disk", Check: checkDisk, Properties: []types.Property{
@@ -42,7 +43,7 @@ func Kinds() []types.Kind {
 			types.YesNo("ReadOnly"), types.YesNo("GuestAccess"), types.YesNo("Hidden"), types.List("Options"),
 			{Name: permissions, Format: types.Binary, Default: []byte(nil)},
 		}}},
-		{Code: stepsType(newExport), Info: types.Info{Name: "NFS Share", Check: checkExport, Properties: []types.Property{
+		{Code: tool.StepsType(newExport), Info: types.Info{Name: "NFS Share", Check: checkExport, Properties: []types.Property{
 			types.Must("Path"), types.List("Clients"), {Name: "Options", Format: types.SZ, Default: exportOptions},
 		}}},
 		{Code: witnessType(witness), Info: types.Info{Name: "File Share Witness", Suspendable: true, Check: checkWitness, Properties: []types.Property{
@@ -51,10 +52,10 @@ func Kinds() []types.Kind {
 		{Code: witnessType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
 			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
-		{Code: stepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: lacks("virsh"), Check: checkMachine, Properties: []types.Property{
+		{Code: tool.StepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: tool.Unavailable("virsh"), Check: checkMachine, Properties: []types.Property{
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"), number("OfflineAction", shutDown, forceOff),
 		}}},
-		{Code: containerType{}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: lacks("podman"), Check: checkContainer, Properties: []types.Property{
+		{Code: containerType{}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: tool.Unavailable("podman"), Check: checkContainer, Properties: []types.Property{
 			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
 		}})},
 	}

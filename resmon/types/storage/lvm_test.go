@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -269,7 +270,7 @@ rm -r "$(dirname "$(dirname "$(grep -lx -e "$2" /sys/block/dm-*/dm/name)")")"
 	}
 	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg-0"})
 	n.Run(resmon.Check, r, resmon.Stopped) // it was not started here
-	if err := (tool{program: "lvs", resource: r.ID}).begin(); err != nil {
+	if err := (tool.Marker{Program: "lvs", Resource: r.ID}).Begin(); err != nil {
 		t.Fatal(err)
 	}
 	n.Run(resmon.Check, r, resmon.Active)

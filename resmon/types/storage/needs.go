@@ -9,18 +9,14 @@ import (
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
 // CheckPrograms returns an error if this node lacks a program without which a resource cannot come
 // online. It returns nil for the types of other packages, and runs nothing.
 func CheckPrograms(typeName string, p types.Properties) error {
-	for _, name := range neededPrograms(typeName, p) {
-		if _, err := program(name); err != nil {
-			return fmt.Errorf("the program %s of the package %s is not installed", name, packages[name])
-		}
-	}
-	return nil
+	return tool.CheckInstalled(neededPrograms(typeName, p)...)
 }
 
 // neededPrograms omits the programs whose absence makes a whole type unavailable.
@@ -50,7 +46,7 @@ func neededPrograms(typeName string, p types.Properties) []string {
 
 // HasImage reports whether podman has a container image on this node. It pulls nothing.
 func HasImage(ctx context.Context, image string) (bool, error) {
-	podman, err := program("podman")
+	podman, err := tool.Find("podman")
 	if err != nil {
 		return false, err
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -104,7 +105,7 @@ func (s *share) restore(ctx context.Context) error {
 	if err := s.locate(ctx); err != nil {
 		return err
 	}
-	out, err := run(ctx, s.env, "tdbtool", a.database, "store", escaped(s.record()), escaped(a.known))
+	out, err := tool.Run(ctx, s.env, "tdbtool", a.database, "store", escaped(s.record()), escaped(a.known))
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (s *share) locate(ctx context.Context) error {
 	case config != ownConfig:
 		s.access.database = filepath.Join(filepath.Dir(config), "state", name)
 	default:
-		out, err := run(ctx, s.env, "testparm", "--suppress-prompt", "--parameter-name=state directory", config)
+		out, err := tool.Run(ctx, s.env, "testparm", "--suppress-prompt", "--parameter-name=state directory", config)
 		if err != nil {
 			return err
 		}
@@ -142,7 +143,7 @@ func (s *share) record() []byte { return []byte("SECDESC/" + strings.ToLower(s.n
 
 // stored returns the permissions in the database, which may be empty.
 func (s *share) stored(ctx context.Context) ([]byte, error) {
-	out, err := run(ctx, s.env, "tdbtool", s.access.database, "show", escaped(s.record()))
+	out, err := tool.Run(ctx, s.env, "tdbtool", s.access.database, "show", escaped(s.record()))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/grace"
+	"clusd/internal/text/usertext"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -45,7 +47,7 @@ var joinedDevice = regexp.MustCompile(`\s(/|(PART)?(UUID|LABEL)=)`)
 func (poolType) CheckNew(p types.Properties) error {
 	for _, item := range p.Texts("Devices") {
 		if joinedDevice.MatchString(item) {
-			return fmt.Errorf("property Devices: %q is not one device: list each separately, as in %s", item, spellList(strings.Fields(item)))
+			return fmt.Errorf("property Devices: %q is not one device: list each separately, as in %s", item, usertext.SpellList(strings.Fields(item)))
 		}
 	}
 	return nil
@@ -56,20 +58,20 @@ func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 		return volumeGroup(env, r), nil
 	}
 	p := &btrfs{env: env, resource: r, hold: hold{resource: r}}
-	return &steps{env: env, start: p.start, stop: p.stop, active: p.active, healthy: (&disk{env: env, resource: r}).LooksAlive}, nil
+	return &tool.Steps{Env: env, Start: p.start, Stop: p.stop, Running: p.active, Healthy: (&disk{env: env, resource: r}).LooksAlive}, nil
 }
 
 // group is an LVM pool. Its volumes are active on only one node.
 type group struct {
 	env      types.Env
-	tool     tool
+	marker   tool.Marker
 	resource types.Resource
 	name     string
 }
 
-func volumeGroup(env types.Env, r types.Resource) *steps {
-	g := &group{env: env, resource: r, name: r.Properties.Text("VolumeGroup"), tool: tool{program: "lvs", resource: r.ID}}
-	return &steps{env: env, tool: g.tool, start: g.start, stop: g.stop, healthy: g.healthy, active: func(context.Context) (bool, error) {
+func volumeGroup(env types.Env, r types.Resource) *tool.Steps {
+	g := &group{env: env, resource: r, name: r.Properties.Text("VolumeGroup"), marker: tool.Marker{Program: "lvs", Resource: r.ID}}
+	return &tool.Steps{Env: env, Marker: g.marker, Start: g.start, Stop: g.stop, Healthy: g.healthy, Running: func(context.Context) (bool, error) {
 		return len(mapped(g.name)) > 0, nil
 	}}
 }
@@ -80,7 +82,7 @@ func volumeGroup(env types.Env, r types.Resource) *steps {
 func (g *group) volumes(ctx context.Context, more ...string) (volumes string, options []string, err error) {
 	more = append(more, "--noheadings", "--nameprefixes", "-o", "lv_active,vg_systemid", "--select", "vg_name="+g.name)
 	for _, options = range [][]string{nil, unlisted()} {
-		volumes, err = run(ctx, g.env, "lvs", append(options, more...)...)
+		volumes, err = tool.Run(ctx, g.env, "lvs", append(options, more...)...)
 		if strings.Contains(volumes, "LVM2_LV_ACTIVE=") {
 			return volumes, options, nil // any failure was about another group
 		}
@@ -97,7 +99,7 @@ func (g *group) healthy(ctx context.Context) error {
 	volumes, _, err := g.volumes(ctx)
 	switch {
 	case err != nil && ctx.Err() == nil && len(mapped(g.name)) > 0:
-		return &toolError{"LVM", err}
+		return &tool.Error{Tool: "LVM", Err: err}
 	case err == nil && !strings.Contains(volumes, "LVM2_LV_ACTIVE='active'"):
 		return fmt.Errorf("LVM finds no active volume of %s: the group or its disks are gone", g.name)
 	}
@@ -125,15 +127,15 @@ func (g *group) start(ctx context.Context) error {
 		return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("property VolumeGroup: this node uses %s already%s: end that, and take it out of /etc/fstab: %w",
 			g.name, describe(users, here...), err)}
 	}
-	if err = g.tool.begin(); err != nil {
+	if err = g.marker.Begin(); err != nil {
 		return err
 	}
 	// Not "ay", which skips volumes with autoactivation turned off, as a cluster's volumes are.
 	activate := []string{"--activate", "y", "--", g.name}
-	_, err = run(ctx, g.env, "vgchange", append(options, activate...)...)
+	_, err = tool.Run(ctx, g.env, "vgchange", append(options, activate...)...)
 	// The list may lack some disks, for example if the group was extended on another node.
 	if err != nil && options == nil {
-		_, err = run(ctx, g.env, "vgchange", append(unlisted(), activate...)...)
+		_, err = tool.Run(ctx, g.env, "vgchange", append(unlisted(), activate...)...)
 	}
 	if _, missing := os.Stat("/dev/mapper/control"); err != nil && missing != nil {
 		err = fmt.Errorf("property VolumeGroup: the kernel of this node has no device mapper (load dm_mod), without which LVM activates nothing: %w", err)
@@ -147,7 +149,7 @@ func (g *group) deactivate(ctx context.Context) error {
 	}
 	volumes, options, err := g.volumes(ctx)
 	if err == nil && volumes != "" {
-		_, err = run(ctx, g.env, "vgchange", append(options, "--activate", "n", "--", g.name)...)
+		_, err = tool.Run(ctx, g.env, "vgchange", append(options, "--activate", "n", "--", g.name)...)
 	}
 	if err != nil {
 		return err
@@ -220,7 +222,7 @@ func unmap(ctx context.Context, env types.Env, group string) error {
 	for left := mapped(group); len(left) > 0; {
 		var errs []error
 		for _, volume := range left {
-			_, err := run(ctx, env, "dmsetup", "remove", volume)
+			_, err := tool.Run(ctx, env, "dmsetup", "remove", volume)
 			errs = append(errs, err)
 		}
 		now := mapped(group)
@@ -283,7 +285,7 @@ func (b *btrfs) start(ctx context.Context) error {
 		if blocks[i], err = b.attach(ctx, d); err != nil {
 			return err
 		}
-		if _, err = run(ctx, b.env, "btrfs", "device", "scan", blocks[i]); err != nil {
+		if _, err = tool.Run(ctx, b.env, "btrfs", "device", "scan", blocks[i]); err != nil {
 			return err
 		}
 		options = append(options, "device="+blocks[i])
@@ -291,7 +293,7 @@ func (b *btrfs) start(ctx context.Context) error {
 	if err = b.env.Register("mount", point); err != nil {
 		return err
 	}
-	if _, err = run(ctx, b.env, "mount", "-t", "btrfs", "-o", strings.Join(options, ","), "--", blocks[0], point); err != nil {
+	if _, err = tool.Run(ctx, b.env, "mount", "-t", "btrfs", "-o", strings.Join(options, ","), "--", blocks[0], point); err != nil {
 		return err
 	}
 	_, err = b.hold.active(ctx) // records the block device
@@ -316,7 +318,7 @@ func (b *btrfs) attach(ctx context.Context, path string) (string, error) {
 		if err = b.env.Register("loop", loop+" "+path); err != nil {
 			return "", err
 		}
-		_, err = run(ctx, b.env, "losetup", loop, path)
+		_, err = tool.Run(ctx, b.env, "losetup", loop, path)
 		if err == nil {
 			return loop, nil
 		}
@@ -364,7 +366,7 @@ func (b *btrfs) stop(ctx context.Context, force bool) error {
 	}
 	for _, d := range devices {
 		for _, loop := range loopsOf(d) {
-			if _, err = run(ctx, b.env, "losetup", "-d", loop); err != nil {
+			if _, err = tool.Run(ctx, b.env, "losetup", "-d", loop); err != nil {
 				return err
 			}
 		}

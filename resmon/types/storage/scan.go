@@ -19,6 +19,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -197,7 +198,7 @@ func probeDisk(d linkedDisk) (contents, error) {
 // DRBD devices, which begin like a plain file system.
 func signatures(device string) (map[string]string, error) {
 	const nothingFound = 2 // exit status of blkid
-	blkid, err := program("blkid")
+	blkid, err := tool.Find("blkid")
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )
@@ -190,7 +191,7 @@ func (s *server) prepare(ctx context.Context) (c *sambaSetup, err error) {
 
 // start starts the daemons.
 func (s *server) start(ctx context.Context) error {
-	path, err := program("smbd")
+	path, err := tool.Find("smbd")
 	if err != nil {
 		return err
 	}

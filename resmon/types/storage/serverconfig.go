@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -50,7 +51,7 @@ func (c *sambaSetup) run(ctx context.Context, input, name string, args ...string
 	if input != "" && name == "net" {
 		command.Env = append([]string{"PASSWD_FD=0"}, c.variables...)
 	}
-	return runCommand(ctx, c.env, name, command)
+	return tool.RunCommand(ctx, c.env, name, command)
 }
 
 // networkName returns the properties of the first Network Name that the server depends on.
@@ -141,7 +142,7 @@ func (s *server) refuseOptions(prefixes ...string) error {
 // attach links the directory to the state. Through nss_wrapper, it gives Samba its own Unix users
 // and its own winbindd, so nothing of the node changes.
 func (c *sambaSetup) attach() error {
-	wrapper, err := program(samba.WrapperLibrary)
+	wrapper, err := tool.Find(samba.WrapperLibrary)
 	if err != nil {
 		return err
 	}

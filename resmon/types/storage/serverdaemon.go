@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -27,7 +28,7 @@ var daemonFlags = []string{"--foreground", "--no-process-group"}
 
 // startDaemon starts a daemon, and waits until it is ready.
 func (s *server) startDaemon(ctx context.Context, c *sambaSetup, name string, ready func() bool) error {
-	path, err := program(name)
+	path, err := tool.Find(name)
 	if err != nil {
 		return err
 	}

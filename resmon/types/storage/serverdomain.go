@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -21,7 +22,7 @@ const controllerTimeout = 10 * time.Second
 // domainPrograms returns an error if this node lacks something that a member of a domain needs.
 func domainPrograms() error {
 	for _, name := range []string{"winbindd", "wbinfo", samba.WinbindLibrary, samba.WrapperLibrary} {
-		if _, err := program(name); err != nil {
+		if _, err := tool.Find(name); err != nil {
 			return err
 		}
 	}
@@ -143,7 +144,7 @@ func (s *server) checkDomain(ctx context.Context) {
 	defer release()
 	limited, cancel := context.WithTimeout(sooner, controllerTimeout)
 	defer cancel()
-	out, err := runCommand(limited, s.env, "wbinfo", types.Command{Args: []string{"--check-secret"}, Env: c.variables})
+	out, err := tool.RunCommand(limited, s.env, "wbinfo", types.Command{Args: []string{"--check-secret"}, Env: c.variables})
 	switch domain := c.state.Domain; {
 	case ctx.Err() != nil:
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/fileserver"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -130,7 +131,7 @@ func (s *server) restart(online context.Context) error {
 	defer cancel()
 	err := errors.Join(s.endDaemons(ctx), s.env.Scope().Kill(ctx))
 	if err == nil { // Samba remembers the IDs of SIDs, and also their absence
-		_, err = run(ctx, s.env, "net", "-s", configOf(s.resource.ID), "cache", "flush")
+		_, err = tool.Run(ctx, s.env, "net", "-s", configOf(s.resource.ID), "cache", "flush")
 	}
 	if err == nil {
 		err = s.start(ctx)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/reason"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -44,7 +45,7 @@ func (s *server) show(subject int, text string) {
 // failure, since connected clients can keep working. But Samba loads modules when a client connects
 // to a share, and the new modules do not match the old executable.
 func (s *server) showUpgraded() {
-	path, _ := program("smbd")
+	path, _ := tool.Find("smbd")
 	installed, err := os.Stat(path)
 	if err != nil { // it is being replaced
 		return

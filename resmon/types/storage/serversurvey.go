@@ -15,6 +15,7 @@ import (
 	"clusd/internal/api/disks"
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )
@@ -105,12 +106,12 @@ func unusedFileSystem(ctx context.Context, device string) (string, error) {
 // surveyedPath is locate for a device that has no resource, and so no scope for blkid.
 func surveyedPath(ctx context.Context, device string) (string, error) {
 	if tag := disks.TagOf(device); tag != "" {
-		tool, err := program("blkid")
+		program, err := tool.Find("blkid")
 		if err != nil {
 			return "", err
 		}
 		found, err := blockdev.FindTag(tag, func(args ...string) (string, error) {
-			out, failed := exec.CommandContext(ctx, tool, args...).Output()
+			out, failed := exec.CommandContext(ctx, program, args...).Output()
 			if exit, ended := errors.AsType[*exec.ExitError](failed); ended && exit.ExitCode() == blockdev.NoMatch {
 				failed = nil
 			}

@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/tool"
 )
 
 // The range of the UIDs that a node gives to people.
@@ -113,7 +114,7 @@ func (c *sambaSetup) addUnixUser(name string) error {
 // inherit copies the users that the server would admit on this node without a state of its own,
 // except those that it has or had. The caller saves the state.
 func (s *server) inherit(ctx context.Context, c *sambaSetup) error {
-	if s.ownUsers() || !exists(s.nodePasswords()) {
+	if s.ownUsers() || !tool.Exists(s.nodePasswords()) {
 		return nil
 	}
 	from := "tdbsam:" + s.nodePasswords()
@@ -129,7 +130,7 @@ func (s *server) inherit(ctx context.Context, c *sambaSetup) error {
 		i := slices.IndexFunc(node, func(u samba.User) bool { return strings.EqualFold(u.Name, name) })
 		if i < 0 {
 			// Without any Unix user, it could not log on here before either.
-			if _, unknown := run(ctx, s.env, "getent", "--", "passwd", name); unknown == nil {
+			if _, unknown := tool.Run(ctx, s.env, "getent", "--", "passwd", name); unknown == nil {
 				err = errors.Join(err, fmt.Errorf("the Samba user %s is not in /etc/passwd, and would lose the groups of its directory service", name))
 			}
 			continue

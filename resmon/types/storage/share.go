@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"clusd/internal/api/fileserver"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -41,7 +42,7 @@ func checkShare(p types.Properties) error {
 	if strings.HasPrefix(name, "-") {
 		return fmt.Errorf("property ShareName: %q begins with a hyphen", name)
 	}
-	if err := cmp.Or(checkSambaValue(p, "ShareName"), absolute(p, "Path"), checkSambaValue(p, "Path")); err != nil {
+	if err := cmp.Or(checkSambaValue(p, "ShareName"), tool.CheckAbsolute(p, "Path"), checkSambaValue(p, "Path")); err != nil {
 		return err
 	}
 	if slices.Contains(strings.Split(p.Text("Path"), "/"), fileserver.StateDir) {
@@ -77,7 +78,7 @@ func (s *share) net(ctx context.Context, args ...string) (string, error) {
 	if _, err := os.Stat(config); err != nil {
 		return "", fmt.Errorf("%w: %w", errNoServer, err)
 	}
-	return run(ctx, s.env, "net", append([]string{"-s", config, "--", "conf"}, args...)...) // a remark may begin with a hyphen
+	return tool.Run(ctx, s.env, "net", append([]string{"-s", config, "--", "conf"}, args...)...) // a remark may begin with a hyphen
 }
 
 // errNoServer reports that there is no Samba server, and so no share.
@@ -146,7 +147,7 @@ func (s *share) served(ctx context.Context) error {
 	if s.config() != ownConfig {
 		return nil
 	}
-	out, err := run(ctx, s.env, "testparm", "--suppress-prompt", "--parameter-name=registry shares", ownConfig)
+	out, err := tool.Run(ctx, s.env, "testparm", "--suppress-prompt", "--parameter-name=registry shares", ownConfig)
 	if err != nil || !slices.Contains(strings.Split(out, "\n"), "No") { // the output may contain warnings
 		return nil //nolint:nilerr // find says what is wrong, if it matters
 	}
@@ -190,7 +191,7 @@ func (s *share) find(ctx context.Context) (there, ours bool, err error) {
 // present reports whether this resource's share exists. Shares disappear with their server.
 func (s *share) present(ctx context.Context) (bool, error) {
 	_, ours, err := s.find(ctx)
-	if _, missing := program("net"); errors.Is(err, errNoServer) || err != nil && missing != nil {
+	if _, missing := tool.Find("net"); errors.Is(err, errNoServer) || err != nil && missing != nil {
 		return false, nil // without Samba there is no share
 	}
 	return ours, err

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"clusd/internal/workload/tool"
 )
 
 // define enters the share in Samba's registry, in one step if it can. A client that asks for a half
@@ -25,7 +27,7 @@ func (s *share) define(ctx context.Context, parameters, options []string, path s
 			return fmt.Errorf("set %s: %w", line, err)
 		}
 	}
-	_, _ = run(ctx, s.env, "smbcontrol", "-s", s.config(), "smbd", "reload-config") // it fails if no server runs
+	_, _ = tool.Run(ctx, s.env, "smbcontrol", "-s", s.config(), "smbd", "reload-config") // it fails if no server runs
 	return nil
 }
 
@@ -35,8 +37,8 @@ func changesInFile(line string) bool {
 }
 
 func (s *share) importFile(ctx context.Context, text string) error {
-	file := filepath.Join(started, s.resource.ID+".conf")
-	err := errors.Join(os.MkdirAll(started, 0o755), os.WriteFile(file, []byte(text), 0o600))
+	file := filepath.Join(tool.MarkerDir, s.resource.ID+".conf")
+	err := errors.Join(os.MkdirAll(tool.MarkerDir, 0o755), os.WriteFile(file, []byte(text), 0o600))
 	if err == nil {
 		_, err = s.net(ctx, "import", file, s.name()) // without the name, it would replace all shares
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -46,7 +47,7 @@ func TestShareAdmitsEarlyClient(t *testing.T) {
 				fmt.Fprintln(commands, command, name)
 				time.Sleep(50 * time.Millisecond) // smbclient reads only one line of each write
 			}
-			return "", exists(filepath.Join(dir, name))
+			return "", tool.Exists(filepath.Join(dir, name))
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/host/grace"
+	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -19,7 +20,9 @@ const disconnectTimeout = 5 * time.Second
 
 // removalRecord exists from before the removal of the share until its clients are disconnected. In
 // between, they can write although the server no longer lists the share.
-func (s *share) removalRecord() string { return filepath.Join(started, s.resource.ID+".clients") }
+func (s *share) removalRecord() string {
+	return filepath.Join(tool.MarkerDir, s.resource.ID+".clients")
+}
 
 func (s *share) Offline(ctx context.Context) error { return s.Terminate(ctx) }
 
@@ -29,13 +32,13 @@ func (s *share) Terminate(ctx context.Context) error {
 		return err
 	}
 	there, err := s.present(ctx)
-	if err != nil || !there && !exists(s.removalRecord()) {
+	if err != nil || !there && !tool.Exists(s.removalRecord()) {
 		return err
 	}
 	if there {
 		s.publishPermissions(ctx, true)
 		// A full /run must not prevent the stop.
-		_ = errors.Join(os.MkdirAll(started, 0o755), os.WriteFile(s.removalRecord(), nil, 0o600))
+		_ = errors.Join(os.MkdirAll(tool.MarkerDir, 0o755), os.WriteFile(s.removalRecord(), nil, 0o600))
 		if _, err = s.net(ctx, "delshare", s.name()); err != nil { // and its permissions
 			return err
 		}
@@ -51,7 +54,7 @@ func (s *share) Terminate(ctx context.Context) error {
 func (s *share) disconnect(ctx context.Context) error {
 	// The process of a connected client remembers the share until it reloads while not using it.
 	for _, message := range [][]string{{"close-share", s.name()}, {"reload-config"}} {
-		_, _ = run(ctx, s.env, "smbcontrol", append([]string{"-s", s.config(), "smbd"}, message...)...) // it fails if no server runs
+		_, _ = tool.Run(ctx, s.env, "smbcontrol", append([]string{"-s", s.config(), "smbd"}, message...)...) // it fails if no server runs
 	}
 	limit := grace.Period(ctx, disconnectTimeout)
 	for begun := time.Now(); ; time.Sleep(types.Pause(time.Since(begun))) {
@@ -68,8 +71,8 @@ func (s *share) disconnect(ctx context.Context) error {
 
 // connections returns the processes of Samba that have a client connected to the share.
 func (s *share) connections(ctx context.Context) ([]int, error) {
-	out, err := run(ctx, s.env, "smbstatus", "-s", s.config(), "--shares")
-	if _, missing := program("smbd"); err != nil && (missing != nil || !exists(s.config())) {
+	out, err := tool.Run(ctx, s.env, "smbstatus", "-s", s.config(), "--shares")
+	if _, missing := tool.Find("smbd"); err != nil && (missing != nil || !tool.Exists(s.config())) {
 		return nil, nil // there is no server
 	}
 	return connectedTo(s.name(), out), err
@@ -88,7 +91,7 @@ func connectedTo(share, table string) (pids []int) {
 }
 
 func (s *share) Active(ctx context.Context) (bool, error) {
-	if exists(s.removalRecord()) {
+	if tool.Exists(s.removalRecord()) {
 		return true, nil
 	}
 	return s.present(ctx)

@@ -27,7 +27,7 @@ func (witnessType) TypeControl(ctx context.Context, code uint32, in []byte) ([]b
 		return nil, reachShare(ctx, l.Address)
 	}
 	p := types.Properties{"SharePath": path}
-	if checkWitness(p) != nil || witness(nil, types.Resource{Properties: p}).healthy(ctx) != nil {
+	if checkWitness(p) != nil || witness(nil, types.Resource{Properties: p}).Healthy(ctx) != nil {
 		return nil, statusNotFound
 	}
 	return nil, statusOK

@@ -1,10 +1,7 @@
-// Package storage implements the resource types for data and the services on it: disks, pools,
-// shares, virtual machines and containers.
-//
-// Mounts and loop devices are outside any scope, so they are registered with the guardian before
-// they are created. All programs run in the resource's scope. No goroutine outlives a call, except
-// for a check that hangs on a dead disk or server, and a request to a File Server.
-package storage
+// Package tool is for the resource types that work through an external program, such as virsh,
+// podman or mount. It finds and runs such tools, records what they may have started, and makes an
+// instance from a type's functions. See DESIGN.md.
+package tool
 
 import (
 	"context"
@@ -21,13 +18,10 @@ import (
 	"clusd/resmon/types"
 )
 
-// exporter is the program that manages NFS exports.
-const exporter = "exportfs"
-
 // packages maps each program to the package that provides it.
 var packages = map[string]string{
 	"mount": "mount", "fsck": "util-linux", "losetup": "mount", "blkid": "util-linux", "btrfs": "btrfs-progs", "vgchange": "lvm2", "lvs": "lvm2", "dmsetup": "dmsetup",
-	"smbd": "samba", "smbcontrol": "samba", "smbstatus": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", exporter: "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
+	"smbd": "samba", "smbcontrol": "samba", "smbstatus": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", "exportfs": "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
 	"pdbedit": "samba", "winbindd": "winbind", "wbinfo": "winbind", "getent": "libc-bin",
 	samba.WrapperLibrary: "libnss-wrapper", samba.WinbindLibrary: "libnss-winbind",
 }
@@ -35,8 +29,8 @@ var packages = map[string]string{
 // searched lists the directories that are searched for programs.
 var searched = []string{"/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"}
 
-// program finds a program, or a library for Samba.
-func program(name string) (string, error) {
+// Find finds a program, or a library for Samba.
+func Find(name string) (string, error) {
 	if strings.Contains(name, ".so") {
 		if path := samba.Library(name); path != "" {
 			return path, nil
@@ -52,19 +46,37 @@ func program(name string) (string, error) {
 		"%s is not installed on this node: install %s, or take the node out of the possible owners", name, packages[name])}
 }
 
+// Unavailable returns the value of types.Info.Unavailable for a type that needs a program.
+func Unavailable(name string) string {
+	if _, err := Find(name); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// CheckInstalled returns an error that names the first missing program and its package.
+func CheckInstalled(names ...string) error {
+	for _, name := range names {
+		if _, err := Find(name); err != nil {
+			return fmt.Errorf("the program %s of the package %s is not installed", name, packages[name])
+		}
+	}
+	return nil
+}
+
 // maxOutput limits the retained output of a program, in bytes. It must fit lists of thousands of
 // exports or shares, because a missing entry counts as gone.
 const maxOutput = 4 << 20
 
-// run runs a program in the resource's scope, waits for it, and returns its output. An error
+// Run runs a program in the resource's scope, waits for it, and returns its output. An error
 // includes the last output line.
-func run(ctx context.Context, env types.Env, name string, args ...string) (string, error) {
-	return runCommand(ctx, env, name, types.Command{Args: args})
+func Run(ctx context.Context, env types.Env, name string, args ...string) (string, error) {
+	return RunCommand(ctx, env, name, types.Command{Args: args})
 }
 
-// runCommand is like run. It takes Args, Input and NoWait from c, and adds c.Env to the environment.
-func runCommand(ctx context.Context, env types.Env, name string, c types.Command) (string, error) {
-	path, err := program(name)
+// RunCommand is like Run. It takes Args, Input and NoWait from c, and adds c.Env to the environment.
+func RunCommand(ctx context.Context, env types.Env, name string, c types.Command) (string, error) {
+	path, err := Find(name)
 	if err != nil {
 		return "", err
 	}
@@ -104,8 +116,8 @@ func runCommand(ctx context.Context, env types.Env, name string, c types.Command
 	return text, nil
 }
 
-// status returns the exit status in an error from run, or -1 if there is none.
-func status(err error) int {
+// ExitStatus returns the exit status in an error from Run, or -1 if there is none.
+func ExitStatus(err error) int {
 	exit := (*types.Exit)(nil)
 	switch {
 	case err == nil:
@@ -116,8 +128,8 @@ func status(err error) int {
 	return -1
 }
 
-// absolute checks that a property is unset or a clean absolute path.
-func absolute(p types.Properties, name string) error {
+// CheckAbsolute checks that a property is unset or a clean absolute path.
+func CheckAbsolute(p types.Properties, name string) error {
 	path := p.Text(name)
 	if path != "" && (!filepath.IsAbs(path) || filepath.Clean(path) != path) {
 		return fmt.Errorf("property %s: %q is not an absolute path in its shortest form", name, path)
