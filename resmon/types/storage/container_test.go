@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types/typetest"
 )
@@ -14,8 +15,8 @@ import (
 // sleeperPIDs returns the PIDs of the container's monitor and of its program.
 func sleeperPIDs(t *testing.T) (conmon, program string) {
 	t.Helper()
-	conmon, program, _ = strings.Cut(shell(t, "podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' sleeper 2>/dev/null"), " ")
-	if !lives(program) {
+	conmon, program, _ = strings.Cut(tooltest.Shell(t, "podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' sleeper 2>/dev/null"), " ")
+	if !tooltest.Lives(program) {
 		t.Fatalf("the container has no process %q", program)
 	}
 	return conmon, program
@@ -28,23 +29,23 @@ func TestContainerDiesUnnoticed(t *testing.T) {
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	conmon, program := sleeperPIDs(t)
-	shell(t, "kill -9 %s %s", conmon, program)
+	tooltest.Shell(t, "kill -9 %s %s", conmon, program)
 	n.Failure(r)
 }
 
 // A forced stop ends the container while podman hangs, but is proved only once podman answers.
 func TestContainerWhilePodmanHangs(t *testing.T) {
 	r := sleeperContainer(t)
-	dir := intercept(t, "/usr/bin/podman", `while test -e $dir/hangs; do sleep 0.05; done; test ! -e $dir/fails || exit 125`)
+	dir := tooltest.Intercept(t, "/usr/bin/podman", `while test -e $dir/hangs; do sleep 0.05; done; test ! -e $dir/fails || exit 125`)
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	_, program := sleeperPIDs(t)
-	shell(t, "touch %s/hangs %[1]s/fails", dir)
+	tooltest.Shell(t, "touch %s/hangs %[1]s/fails", dir)
 	number := n.Do(resmon.Terminate, r)
-	typetest.Until(t, "the container has ended", func() (string, bool) { return program, !lives(program) })
-	shell(t, "rm %s/hangs", dir)
+	typetest.Until(t, "the container has ended", func() (string, bool) { return program, !tooltest.Lives(program) })
+	tooltest.Shell(t, "rm %s/hangs", dir)
 	n.Wait("an unproved stop", func(e resmon.Event) bool { return e.Number == number && e.Kind == resmon.NotStopped })
-	shell(t, "rm %s/fails", dir)
+	tooltest.Shell(t, "rm %s/fails", dir)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 }
 
@@ -53,22 +54,22 @@ func TestContainerStartInterrupted(t *testing.T) {
 	for _, step := range []string{"create", "start"} {
 		t.Run(step, func(t *testing.T) {
 			r := sleeperContainer(t)
-			dir := intercept(t, "/usr/sbin/runc", `case " $* " in *" `+step+` "*) test -e $dir/pid || {
+			dir := tooltest.Intercept(t, "/usr/sbin/runc", `case " $* " in *" `+step+` "*) test -e $dir/pid || {
 	for id; do :; done
 	$real "$@"; $real state $id | sed -n 's/.*"pid": \(.*\),/\1/p' >$dir/new; mv $dir/new $dir/pid
 	exec sleep 2
 } ;; esac`)
 			n := start(t)
 			n.Do(resmon.Online, r)
-			awaitFile(t, dir+"/pid")
-			pid := shell(t, "cat %s/pid", dir)
-			if !lives(pid) {
+			tooltest.AwaitFile(t, dir+"/pid")
+			pid := tooltest.Shell(t, "cat %s/pid", dir)
+			if !tooltest.Lives(pid) {
 				t.Fatalf("the container has no process %q", pid)
 			}
 			n.Run(resmon.Terminate, r, resmon.Stopped)
-			if lives(pid) {
+			if tooltest.Lives(pid) {
 				t.Error("called stopped, but the container has a process")
-				shell(t, "kill -9 %s", pid)
+				tooltest.Shell(t, "kill -9 %s", pid)
 			}
 			n.Run(resmon.Online, r, resmon.Onlined)
 		})
@@ -84,7 +85,7 @@ func TestContainerUnhealthy(t *testing.T) {
 	}
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "! podman healthcheck run sleeper")
+	tooltest.Shell(t, "! podman healthcheck run sleeper")
 	n.Failure(r)
 }
 
@@ -92,7 +93,7 @@ func TestContainerUnhealthy(t *testing.T) {
 // 5 does after conmon was killed.
 func TestContainerRemovedAfterFailedStop(t *testing.T) {
 	r := sleeperContainer(t)
-	intercept(t, "/usr/bin/podman", `case $1 in stop) $real "$@"; exit 125 ;; esac`)
+	tooltest.Intercept(t, "/usr/bin/podman", `case $1 in stop) $real "$@"; exit 125 ;; esac`)
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
@@ -106,7 +107,7 @@ func TestContainerExitStatus(t *testing.T) {
 	r.LooksAlive = 500 * time.Millisecond
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "podman kill sleeper")
+	tooltest.Shell(t, "podman kill sleeper")
 	if got := n.Failure(r).Reason; !strings.HasSuffix(got, "exit status 137") {
 		t.Errorf("the reason is %q", got)
 	}
@@ -116,16 +117,16 @@ func TestContainerExitStatus(t *testing.T) {
 func TestContainerLogHangs(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 500 * time.Millisecond
-	dir := intercept(t, "/usr/bin/podman", `case $2 in logs) echo >$dir/reading; exec sleep 1000 ;; esac`)
+	dir := tooltest.Intercept(t, "/usr/bin/podman", `case $2 in logs) echo >$dir/reading; exec sleep 1000 ;; esac`)
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "podman kill sleeper")
+	tooltest.Shell(t, "podman kill sleeper")
 	n.Failure(r)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "rm %s/reading && podman kill sleeper", dir)
-	awaitFile(t, dir+"/reading")
+	tooltest.Shell(t, "rm %s/reading && podman kill sleeper", dir)
+	tooltest.AwaitFile(t, dir+"/reading")
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
 		t.Errorf("it took a second attempt: %s", e.Reason)
 	}

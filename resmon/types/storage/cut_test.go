@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/types"
@@ -20,13 +21,13 @@ import (
 func unsynced(t *testing.T, n *typetest.Node, byHand bool) (r types.Resource, device, point string) {
 	t.Helper()
 	device, point = image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
-	r = resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "commit=3600"})
+	r = tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "commit=3600"})
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	if byHand {
-		shell(t, "mkdir %s && mount -o loop,commit=3600 %s %[1]s", point, device)
+		tooltest.Shell(t, "mkdir %s && mount -o loop,commit=3600 %s %[1]s", point, device)
 	}
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "echo synced >%s/old && sync -f %s && echo late >%s/new", point, point, point)
+	tooltest.Shell(t, "echo synced >%s/old && sync -f %s && echo late >%s/new", point, point, point)
 	return r, device, point
 }
 
@@ -50,16 +51,16 @@ func TestDiskIsCutOff(t *testing.T) {
 		}
 		other := filepath.Join(n.Dir, "other")
 		r, device, point := unsynced(t, n, c.byHand)
-		shell(t, "cp %s %s/then", device, n.Dir)
+		tooltest.Shell(t, "cp %s %s/then", device, n.Dir)
 		if c.shared {
-			shell(t, "mkdir %s && mount --bind %s %s", other, point, other)
+			tooltest.Shell(t, "mkdir %s && mount --bind %s %s", other, point, other)
 		}
 		n.Lease(1, 0)
 		n.Failure(r)
-		if got := shell(t, "cmp -s %s %s/then && echo same || echo changed", device, n.Dir); got != c.want {
+		if got := tooltest.Shell(t, "cmp -s %s %s/then && echo same || echo changed", device, n.Dir); got != c.want {
 			t.Errorf("%s: the disk is %s", c.name, got)
 		}
-		shell(t, "mkdir -p %[2]s && mount -o loop %[1]s %[2]s && grep -q synced %[2]s/old; umount %[2]s", device, other)
+		tooltest.Shell(t, "mkdir -p %[2]s && mount -o loop %[1]s %[2]s && grep -q synced %[2]s/old; umount %[2]s", device, other)
 	}
 }
 
@@ -69,7 +70,7 @@ func TestDiskOfLostGuardian(t *testing.T) {
 	const length = 5 * time.Second
 	n := start(t)
 	r, device, point := unsynced(t, n, false)
-	loop := shell(t, "truncate -s 1M %[1]s/busy && losetup -f --show %[1]s/busy", point)
+	loop := tooltest.Shell(t, "truncate -s 1M %[1]s/busy && losetup -f --show %[1]s/busy", point)
 	end := guard.Now() + int64(length)
 	n.Lease(2, end)
 	if err := unix.Kill(n.Status().Guardian, unix.SIGKILL); err != nil {
@@ -80,9 +81,9 @@ func TestDiskOfLostGuardian(t *testing.T) {
 		return "", guard.Now() > end+int64(length)/4
 	})
 	n.Lease(2, guard.Now()+int64(time.Hour))
-	shell(t, "losetup -d %s", loop)
+	tooltest.Shell(t, "losetup -d %s", loop)
 	n.Failure(r)
-	if got := shell(t, "mount -o loop %[1]s %[2]s && cat %[2]s/new; umount %[2]s", device, point); got != "late" {
+	if got := tooltest.Shell(t, "mount -o loop %[1]s %[2]s && cat %[2]s/new; umount %[2]s", device, point); got != "late" {
 		t.Errorf("the file holds %q", got)
 	}
 }

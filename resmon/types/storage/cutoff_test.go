@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/tooltest"
 )
 
 // The users of a file system on a stacked device are named and killed. This process stands for the
@@ -27,10 +28,10 @@ func TestCutOff(t *testing.T) {
 func testCutOff(t *testing.T, kind string) {
 	t.Helper()
 	point := t.TempDir()
-	lower := shell(t, "truncate -s 300M %s; mkfs.%s -q %[1]s; losetup -f --show %[1]s", filepath.Join(t.TempDir(), "disk"), kind)
-	defer shell(t, "losetup -d %s", lower)
-	shell(t, "mount -o loop %s %s", lower, point)
-	defer shell(t, "umount %s", point)
+	lower := tooltest.Shell(t, "truncate -s 300M %s; mkfs.%s -q %[1]s; losetup -f --show %[1]s", filepath.Join(t.TempDir(), "disk"), kind)
+	defer tooltest.Shell(t, "losetup -d %s", lower)
+	tooltest.Shell(t, "mount -o loop %s %s", lower, point)
+	defer tooltest.Shell(t, "umount %s", point)
 	user := exec.Command("sleep", "60")
 	user.Dir = point
 	file, err := os.Create(filepath.Join(point, "file"))

@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -21,16 +22,16 @@ import (
 func labeled(t *testing.T, n *typetest.Node, name, label string) string {
 	t.Helper()
 	file := filepath.Join(n.Dir, name)
-	loop := shell(t, "truncate -s 16M %s; mkfs.ext4 -q -L %s %[1]s; losetup -f --show %[1]s", file, label)
-	t.Cleanup(func() { shell(t, "losetup -d %s", loop) })
+	loop := tooltest.Shell(t, "truncate -s 16M %s; mkfs.ext4 -q -L %s %[1]s; losetup -f --show %[1]s", file, label)
+	t.Cleanup(func() { tooltest.Shell(t, "losetup -d %s", loop) })
 	return loop
 }
 
 // hideUdev replaces udev's links with an empty directory.
 func hideUdev(t *testing.T) {
 	t.Helper()
-	shell(t, "mkdir -p /dev/disk; mount -t tmpfs none /dev/disk; mkdir /dev/disk/by-label")
-	t.Cleanup(func() { shell(t, "umount /dev/disk; rmdir --ignore-fail-on-non-empty /dev/disk") })
+	tooltest.Shell(t, "mkdir -p /dev/disk; mount -t tmpfs none /dev/disk; mkdir /dev/disk/by-label")
+	t.Cleanup(func() { tooltest.Shell(t, "umount /dev/disk; rmdir --ignore-fail-on-non-empty /dev/disk") })
 }
 
 // A tag means the device that carries it, whether udev's link is missing, stale or right.
@@ -39,7 +40,7 @@ func TestDiskByTag(t *testing.T) {
 	hideUdev(t)
 	label, point := fmt.Sprint("tag", os.Getpid()), filepath.Join(n.Dir, "mnt")
 	right, wrong := labeled(t, n, "right", label), labeled(t, n, "wrong", "other")
-	link, uuid := disks.UdevLink("LABEL="+label), shell(t, "blkid -p -o value -s UUID %s", right)
+	link, uuid := disks.UdevLink("LABEL="+label), tooltest.Shell(t, "blkid -p -o value -s UUID %s", right)
 	for i, c := range []struct{ device, linked string }{
 		{"UUID=" + uuid, ""},
 		{"LABEL=" + label, ""},
@@ -48,9 +49,9 @@ func TestDiskByTag(t *testing.T) {
 		{"LABEL=" + label, right},
 	} {
 		if c.linked != "" {
-			shell(t, "ln -sfn %s %s", c.linked, link)
+			tooltest.Shell(t, "ln -sfn %s %s", c.linked, link)
 		}
-		r := resource(i, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": point})
+		r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": point})
 		n.Run(resmon.Online, r, resmon.Onlined)
 		if m, _, err := mountAt(point); err != nil || m.source != right {
 			t.Errorf("%+v: %q is mounted, want %s: %v", c, m.source, right, err)
@@ -61,8 +62,8 @@ func TestDiskByTag(t *testing.T) {
 		n.Run(resmon.Offline, r, resmon.Stopped)
 	}
 
-	shell(t, "rm %s; mount %s %s", link, right, point)
-	r := resource(9, "Physical Disk", types.Properties{"Device": "LABEL=" + label, "MountPoint": point})
+	tooltest.Shell(t, "rm %s; mount %s %s", link, right, point)
+	r := tooltest.Resource(9, "Physical Disk", types.Properties{"Device": "LABEL=" + label, "MountPoint": point})
 	n.Run(resmon.Check, r, resmon.Active)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	if _, there, err := mountAt(point); there || err != nil {
@@ -78,10 +79,10 @@ func TestDiskByTagRefused(t *testing.T) {
 	n := start(t)
 	hideUdev(t)
 	label := fmt.Sprint("two", os.Getpid())
-	shell(t, "ln -s %s %s", labeled(t, n, "first", label), disks.UdevLink("LABEL=gone"+label))
+	tooltest.Shell(t, "ln -s %s %s", labeled(t, n, "first", label), disks.UdevLink("LABEL=gone"+label))
 	labeled(t, n, "second", label)
 	for i, c := range [][2]string{{"LABEL=gone" + label, "does not see"}, {"LABEL=" + label, "is ambiguous"}} {
-		r := resource(i, "Physical Disk", types.Properties{"Device": c[0], "MountPoint": filepath.Join(n.Dir, "mnt")})
+		r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": c[0], "MountPoint": filepath.Join(n.Dir, "mnt")})
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, c[1]) || !e.Proved {
 			t.Errorf("%s: %+v", c[0], e)
 		}
@@ -91,7 +92,7 @@ func TestDiskByTagRefused(t *testing.T) {
 // The partition of a multipath device is built on the same partition of each path.
 func TestStackedOn(t *testing.T) {
 	dir := t.TempDir()
-	shell(t, `cd %s; mkdir -p sda/sda1 sda/holders dm-0/holders dm-1; echo 1 >sda/sda1/partition
+	tooltest.Shell(t, `cd %s; mkdir -p sda/sda1 sda/holders dm-0/holders dm-1; echo 1 >sda/sda1/partition
 		echo 254:0 >dm-0/dev; echo 254:1 >dm-1/dev; ln -s ../../dm-0 sda/holders; ln -s ../../dm-1 dm-0/holders`, dir)
 	if got := blockdev.StackedOn(filepath.Join(dir, "sda/sda1")); !slices.Equal(got, []string{"254:0", "254:1"}) {
 		t.Errorf("got %q", got)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"clusd/internal/api/disks"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -19,8 +20,8 @@ func TestDiskIdentity(t *testing.T) {
 	numbers := map[uint32]bool{0: true}
 	for i, point := range []string{filepath.Join(n.Dir, "mnt"), ""} {
 		file := filepath.Join(t.TempDir(), "disk")
-		shell(t, "truncate -s 16M %s && mkfs.ext4 -q %s", file, file)
-		d := &disk{resource: resource(i+1, "Physical Disk", types.Properties{"Device": file, "MountPoint": point})}
+		tooltest.Shell(t, "truncate -s 16M %s && mkfs.ext4 -q %s", file, file)
+		d := &disk{resource: tooltest.Resource(i+1, "Physical Disk", types.Properties{"Device": file, "MountPoint": point})}
 		out, _ := d.Control(t.Context(), getDiskInfoEx, nil)
 		info, err := disks.ParseInfo(out)
 		out, _ = d.Control(t.Context(), getDiskNumberInfo, nil)

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"testing"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -43,8 +44,8 @@ func sizes(values map[uint32][]byte) map[uint32]int {
 // are omitted: an image file has no address or serial number.
 func TestDiskInfo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "disk")
-	shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L Data -U 00112233-4455-6677-8899-aabbccddeeff %s", file, file)
-	d := &disk{resource: resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": "/srv/nothing-here"})}
+	tooltest.Shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L Data -U 00112233-4455-6677-8899-aabbccddeeff %s", file, file)
+	d := &disk{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": "/srv/nothing-here"})}
 	const info, ex, ex2 = 4 + 520 + 520 + 12 + 64, 8 + 8 + 4 + 4 + 16, 16 + 520 + 4
 	for code, want := range map[uint32]map[uint32]int{
 		getDiskInfo:    {syntaxDiskSignature: 4, syntaxDiskNumber: 4, syntaxPartition: info},
@@ -72,7 +73,7 @@ func TestDiskInfo(t *testing.T) {
 			}
 		}
 	}
-	shell(t, "truncate -s 0 %s && truncate -s 16M %s", file, file)
+	tooltest.Shell(t, "truncate -s 0 %s && truncate -s 16M %s", file, file)
 	out, _ := d.Control(context.Background(), getDiskInfoEx, nil)
 	all := values(t, out)
 	if flags := binary.LittleEndian.Uint32(all[syntaxPartitionEx]); flags != partitionUnknown {
@@ -106,10 +107,10 @@ func TestDiskTable(t *testing.T) {
 		if err := os.WriteFile(file, table, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		loop := shell(t, "losetup -P -b %d --show -f %s", c.sector, file)
-		t.Cleanup(func() { shell(t, "losetup -d %s", loop) })
-		shell(t, "addpart %s 1 64 64", loop)
-		d := &disk{resource: resource(1, "Physical Disk", types.Properties{"Device": loop + c.part})}
+		loop := tooltest.Shell(t, "losetup -P -b %d --show -f %s", c.sector, file)
+		t.Cleanup(func() { tooltest.Shell(t, "losetup -d %s", loop) })
+		tooltest.Shell(t, "addpart %s 1 64 64", loop)
+		d := &disk{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": loop + c.part})}
 		for _, code := range []uint32{getDiskInfo, getDiskInfoEx, getDiskInfoEx2} {
 			out, status := d.Control(t.Context(), code, nil)
 			all := values(t, out)
@@ -127,7 +128,7 @@ func TestDiskTable(t *testing.T) {
 func TestLabel(t *testing.T) {
 	for kind, size := range map[string]string{"ext4": "16M", "btrfs": "128M"} {
 		file := filepath.Join(t.TempDir(), kind)
-		shell(t, "truncate -s %s %s && mkfs.%s -q -L Data %s", size, file, kind, file)
+		tooltest.Shell(t, "truncate -s %s %s && mkfs.%s -q -L Data %s", size, file, kind, file)
 		if got := label(file, kind); got != "Data" {
 			t.Errorf("%s: %q", kind, got)
 		}
@@ -147,12 +148,12 @@ func TestDiskInfoOffline(t *testing.T) {
 	n := start(t)
 	file := func(name string) string {
 		path := filepath.Join(n.Dir, name)
-		shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L %s %s", path, name, path)
+		tooltest.Shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L %s %s", path, name, path)
 		return path
 	}
 	labelled := func(device, want string) {
 		t.Helper()
-		r := resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": filepath.Join(n.Dir, "mnt")})
+		r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": filepath.Join(n.Dir, "mnt")})
 		out, status, err := n.Control(t.Context(), resmon.ControlRequest{Resource: r, Code: getDiskInfo})
 		if err != nil || status != statusOK {
 			t.Fatalf("%s: %d %v", want, status, err)
@@ -198,7 +199,7 @@ func TestValidateWitness(t *testing.T) {
 func TestDiskControl(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	d := &disk{resource: resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})}
+	d := &disk{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})}
 	r := d.resource
 	n.Run(resmon.Online, r, resmon.Onlined)
 	ask := func(code uint32, in []byte) ([]byte, uint32) { return d.Control(context.Background(), code, in) }
@@ -221,7 +222,7 @@ func TestDiskControl(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(point, "x"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	shell(t, "cd %s && mkdir other && mount -t tmpfs none other && touch other/x && ln -s /etc away && ln -s %s/x ../here", point, point)
+	tooltest.Shell(t, "cd %s && mkdir other && mount -t tmpfs none other && touch other/x && ln -s /etc away && ln -s %s/x ../here", point, point)
 	for path, want := range map[string]uint32{
 		point: 0, point + "/x": 0, point + "/y": 3, "/etc": 3, point + "/../..": 3, point + "/other/x": 3, point + "/away": 3, n.Dir + "/here": 0,
 	} {
@@ -229,7 +230,7 @@ func TestDiskControl(t *testing.T) {
 			t.Errorf("%s: %d, want %d", path, status, want)
 		}
 	}
-	shell(t, "umount %s/other", point)
+	tooltest.Shell(t, "umount %s/other", point)
 	if _, status := ask(isPathValid, nil); status != statusBadParameter {
 		t.Errorf("no path: %d", status)
 	}
@@ -240,7 +241,7 @@ func TestDiskControl(t *testing.T) {
 	if _, status := ask(isPathValid, wide(point)); status != statusPathNotFound {
 		t.Errorf("the path of a disk that is not mounted: %d", status)
 	}
-	shell(t, "debugfs -w -R 'set_super_value state 0' %s", r.Properties.Text("Device"))
+	tooltest.Shell(t, "debugfs -w -R 'set_super_value state 0' %s", r.Properties.Text("Device"))
 	if out, status := ask(getDirty, nil); status != 0 || len(out) != 4 {
 		t.Errorf("dirty: %v %d", out, status)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/host/blockdev"
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -25,14 +26,14 @@ func TestDiskStillWritten(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
 	device := image(t, n, "ext4")
-	r := resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	host := n.Run(resmon.Online, r, resmon.Onlined).Host
 	r.DeadlockTimeout = time.Second // for the calls that must fail
 	n.Run(resmon.Configure, r, resmon.Configured)
 	loop := loopsOf(device)[0]
-	shell(t, "echo new >%s/file; fsfreeze --freeze %s; umount %s", point, point, point)
-	thaw := sync.OnceFunc(func() { shell(t, "mount %s %s; fsfreeze --unfreeze %s; umount %s", loop, point, point, point) })
+	tooltest.Shell(t, "echo new >%s/file; fsfreeze --freeze %s; umount %s", point, point, point)
+	thaw := sync.OnceFunc(func() { tooltest.Shell(t, "mount %s %s; fsfreeze --unfreeze %s; umount %s", loop, point, point, point) })
 	t.Cleanup(thaw)
 	if _, there, err := mountAt(point); err != nil || there {
 		t.Fatalf("after umount: mounted %t, %v", there, err)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -25,7 +26,7 @@ func libvirt(t *testing.T) (uri, log string) {
 	dir := t.TempDir()
 	log = dir + "/log"
 	uri = "test+unix:///default?socket=" + dir + "/libvirt-sock"
-	shell(t, `mkdir %[1]s/drivers; cat >%[1]s/conf <<.
+	tooltest.Shell(t, `mkdir %[1]s/drivers; cat >%[1]s/conf <<.
 unix_sock_dir = "%[1]s"
 auth_unix_rw = "none"
 auth_unix_ro = "none"
@@ -68,20 +69,13 @@ log_outputs = "1:file:%[2]s"
 	return uri, log
 }
 
-// replace replaces a program for the duration of the test.
-func replace(t *testing.T, path, by string) {
-	t.Helper()
-	shell(t, "mount --bind %s %s", by, path)
-	t.Cleanup(func() { shell(t, "umount -l %s", path) })
-}
-
 // deafLibvirt makes the next calls of virsh fail, as during a libvirtd restart. The returned file
 // holds their number. In the same directory, the file "state" overrides the state of all guests,
 // and the script "shutdown" replaces a shutdown.
 func deafLibvirt(t *testing.T) (file string) {
 	t.Helper()
 	dir := t.TempDir()
-	shell(t, `cp /usr/bin/virsh %[1]s; cat >%[1]s/script <<'.'
+	tooltest.Shell(t, `cp /usr/bin/virsh %[1]s; cat >%[1]s/script <<'.'
 #!/bin/sh
 case "$*" in *domstate*) test -e %[1]s/state && exec cat %[1]s/state ;;
 *" shutdown "*) test -e %[1]s/shutdown && exec sh %[1]s/shutdown ;; esac
@@ -92,28 +86,8 @@ echo 'error: failed to connect to the hypervisor' >&2
 exit 1
 .
 chmod 755 %[1]s/script; echo 0 >%[1]s/calls`, dir)
-	replace(t, "/usr/bin/virsh", dir+"/script")
+	tooltest.Replace(t, "/usr/bin/virsh", dir+"/script")
 	return dir + "/calls"
-}
-
-// withoutTool brings a resource online and then removes its tool. The resource counts as running
-// until the tool is back. If it was not started here, it counts as stopped even without the tool.
-func withoutTool(n *typetest.Node, r types.Resource, tool string) {
-	n.T.Helper()
-	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
-	n.Run(resmon.Configure, r, resmon.Configured)
-	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(n.T, "mount --bind /dev/null %s", tool)
-	n.Run(resmon.Terminate, r, resmon.NotStopped)
-	n.Run(resmon.Check, r, resmon.Active)
-	shell(n.T, "umount %s", tool)
-	n.Run(resmon.Terminate, r, resmon.Stopped)
-	shell(n.T, "mount --bind /dev/null %s", tool)
-	defer shell(n.T, "umount %s", tool)
-	n.Run(resmon.Check, r, resmon.Stopped)
-	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved || e.Retry != types.RetryElsewhere {
-		n.T.Errorf("%+v", e)
-	}
 }
 
 // A tool that always fails, as virsh does without libvirtd, keeps a node out of the cluster only if
@@ -122,7 +96,7 @@ func TestToolFails(t *testing.T) {
 	n := start(t)
 	standIns(t, n.Dir, map[string]string{"lvs": "exit 5\n"})
 	for _, program := range []string{"virsh", "podman"} {
-		replace(t, "/usr/bin/"+program, n.Dir+"/programs/lvs")
+		tooltest.Replace(t, "/usr/bin/"+program, n.Dir+"/programs/lvs")
 	}
 	for i, c := range []struct {
 		kind       string
@@ -133,7 +107,7 @@ func TestToolFails(t *testing.T) {
 		{"Container", types.Properties{"Name": "clusd-1", "Image": "none"}, []string{"-n", "clusd-1", "--full-attach"}},
 		{"Storage Pool", types.Properties{"VolumeGroup": "clusdnone"}, nil},
 	} {
-		r := resource(i, c.kind, c.properties)
+		r := tooltest.Resource(i, c.kind, c.properties)
 		n.Run(resmon.Check, r, resmon.Stopped)
 		n.Run(resmon.Terminate, r, resmon.Stopped)
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved {
@@ -158,7 +132,7 @@ func TestToolFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.Run(resmon.Check, r, resmon.Active)
-		shell(t, "rm %s/%s", tool.MarkerDir, r.ID) // for the end of the test, which stops it
+		tooltest.Shell(t, "rm %s/%s", tool.MarkerDir, r.ID) // for the end of the test, which stops it
 	}
 }
 
@@ -168,10 +142,10 @@ func TestMachine(t *testing.T) {
 	calls := deafLibvirt(t)
 	n := start(t)
 	file := filepath.Join(n.Dir, "guest.xml")
-	shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/; /<uuid>/d; /<mac /d' >%s`, uri, file)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
+	tooltest.Shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/; /<uuid>/d; /<mac /d' >%s`, uri, file)
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	runs := func() bool { return shell(t, "virsh -q -c '%s' list --name", uri) == "guest" }
+	runs := func() bool { return tooltest.Shell(t, "virsh -q -c '%s' list --name", uri) == "guest" }
 	n.Run(resmon.Check, r, resmon.Stopped)
 	identity := ""
 	for _, action := range []uint32{save, shutDown} {
@@ -182,31 +156,31 @@ func TestMachine(t *testing.T) {
 			t.Fatal("the guest does not run")
 		}
 		n.Run(resmon.Check, r, resmon.Active)
-		now := shell(t, "virsh -c '%s' dumpxml guest | grep '<uuid>\\|<mac '", uri)
+		now := tooltest.Shell(t, "virsh -c '%s' dumpxml guest | grep '<uuid>\\|<mac '", uri)
 		if identity != "" && now != identity {
 			t.Errorf("the guest is another machine now: %s, not %s", now, identity)
 		}
 		identity = now
 		n.Run(resmon.Offline, r, resmon.Stopped)
-		if how := shell(t, "virsh -q -c '%s' domstate --reason guest", uri); how != "shut off (shutdown)" {
+		if how := tooltest.Shell(t, "virsh -q -c '%s' domstate --reason guest", uri); how != "shut off (shutdown)" {
 			t.Fatalf("after the action %d the guest is %s", action, how)
 		}
-		shell(t, "virsh -c '%s' undefine guest", uri) // as on another node
+		tooltest.Shell(t, "virsh -c '%s' undefine guest", uri) // as on another node
 	}
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "virsh -c '%s' managedsave guest", uri)
+	tooltest.Shell(t, "virsh -c '%s' managedsave guest", uri)
 	n.Failure(r)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "grep -q virDomainManagedSaveRemove %s", log) // it boots, and its old memory is gone
+	tooltest.Shell(t, "grep -q virDomainManagedSaveRemove %s", log) // it boots, and its old memory is gone
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	if runs() {
 		t.Error("the guest runs after Terminate")
 	}
 
 	// libvirt must not start a second instance when the node boots.
-	shell(t, "virsh -c '%s' autostart guest", uri)
+	tooltest.Shell(t, "virsh -c '%s' autostart guest", uri)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	if got := shell(t, "virsh -c '%s' dominfo guest | grep Autostart", uri); !strings.HasSuffix(got, "disable") {
+	if got := tooltest.Shell(t, "virsh -c '%s' dominfo guest | grep Autostart", uri); !strings.HasSuffix(got, "disable") {
 		t.Error(got)
 	}
 
@@ -229,18 +203,18 @@ func TestMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	withoutTool(n, r, "/usr/bin/virsh")
+	tooltest.WithoutTool(n, r, "/usr/bin/virsh")
 
 	// A guest that is waiting for disk space shows that in its status, and a crashed one fails,
 	// although libvirt lists both.
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
 	n.Run(resmon.Configure, r, resmon.Configured)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "echo 'paused (I/O error)' >%s", filepath.Join(filepath.Dir(calls), "state"))
+	tooltest.Shell(t, "echo 'paused (I/O error)' >%s", filepath.Join(filepath.Dir(calls), "state"))
 	if e, _ := n.AwaitTrouble(types.CannotServe, "guest"); !strings.Contains(e.Text, "make room") {
 		t.Errorf("%+v", e)
 	}
-	shell(t, "echo 'crashed (panicked)' >%s", filepath.Join(filepath.Dir(calls), "state"))
+	tooltest.Shell(t, "echo 'crashed (panicked)' >%s", filepath.Join(filepath.Dir(calls), "state"))
 	if e := n.Failure(r); !strings.Contains(e.Reason, "the guest is crashed") {
 		t.Errorf("%+v", e)
 	}
@@ -271,14 +245,14 @@ func TestMachineMigrated(t *testing.T) {
 	stateOf := filepath.Join(filepath.Dir(deafLibvirt(t)), "state")
 	n := start(t)
 	file := filepath.Join(n.Dir, "guest.xml")
-	shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/' >%s; virsh -c '%[1]s' undefine test`, uri, file)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
+	tooltest.Shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/' >%s; virsh -c '%[1]s' undefine test`, uri, file)
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
 	r.Node = "NODE1"
 	published := func(from string) {
 		t.Helper()
 		n.Wait("MigratedFrom="+from, func(e resmon.Event) bool { return e.Kind == resmon.Published && e.Published[migratedFrom] == from })
 	}
-	begun := func() string { return shell(t, "grep -c 'virDomainCreate\\|virDomainDefine' %s", log) }
+	begun := func() string { return tooltest.Shell(t, "grep -c 'virDomainCreate\\|virDomainDefine' %s", log) }
 	// How the guest ends on shutdown, and virsh's exit status.
 	ends := func(state string, status int) string {
 		return fmt.Sprintf(`echo "virsh -c '%s' destroy guest; echo 'shut off (%s)' >%s; exit %d" >%s/shutdown`, uri, state, stateOf, status, filepath.Dir(stateOf))
@@ -287,14 +261,14 @@ func TestMachineMigrated(t *testing.T) {
 	// A guest that shut down on request can start again, even if libvirt does not know how it
 	// ended.
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
-	shell(t, "%s", ends("unknown", 0))
+	tooltest.Shell(t, "%s", ends("unknown", 0))
 	for range 2 {
 		n.Run(resmon.Online, r, resmon.Onlined)
 		if e := n.Wait("what it says of migrations", func(e resmon.Event) bool { return e.Kind == resmon.Published }); e.Published[migratedFrom] != "" {
 			t.Errorf("%+v", e)
 		}
 		n.Run(resmon.Offline, r, resmon.Stopped)
-		shell(t, "rm %s", stateOf)
+		tooltest.Shell(t, "rm %s", stateOf)
 	}
 	for _, c := range []struct {
 		how     string
@@ -316,14 +290,14 @@ func TestMachineMigrated(t *testing.T) {
 		n.Run(resmon.Configure, r, resmon.Configured)
 		host := n.Run(resmon.Online, r, resmon.Onlined).Host
 		published("")
-		shell(t, "host=%d; %s", host, c.how)
+		tooltest.Shell(t, "host=%d; %s", host, c.how)
 		if c.failure == "" {
 			n.Run(resmon.Offline, r, resmon.Stopped)
 		} else if e := n.Failure(r); !strings.Contains(e.Reason, c.failure) {
 			t.Errorf("%+v", e)
 		}
 		published("NODE1")
-		shell(t, "rm -f %s", stateOf)
+		tooltest.Shell(t, "rm -f %s", stateOf)
 		r.Properties[migratedFrom] = "NODE1"
 		n.Run(resmon.Configure, r, resmon.Configured)
 		before := begun()
@@ -335,10 +309,10 @@ func TestMachineMigrated(t *testing.T) {
 		}
 	}
 	// The guest has been migrated to this node as a transient domain.
-	shell(t, "virsh -c '%s' create %s", uri, file)
+	tooltest.Shell(t, "virsh -c '%s' create %s", uri, file)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	published("")
-	if got := shell(t, "virsh -q -c '%s' list --persistent --name", uri); got != "guest" {
+	if got := tooltest.Shell(t, "virsh -q -c '%s' list --persistent --name", uri); got != "guest" {
 		t.Errorf("libvirt keeps %q", got)
 	}
 }
@@ -347,7 +321,7 @@ func TestMachineMigrated(t *testing.T) {
 func TestMachineAsked(t *testing.T) {
 	uri, _ := libvirt(t)
 	n := start(t)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
 	number := uint64(0)
 	run := func(k resmon.Kind, in []byte, want resmon.EventKind) {
 		t.Helper()
@@ -384,7 +358,7 @@ func TestMachineAsked(t *testing.T) {
 		run(resmon.Configure, nil, resmon.Configured)
 		run(resmon.Online, nil, resmon.Onlined)
 		run(resmon.Offline, c.in, resmon.Stopped)
-		if got := shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off ("+c.want+")" {
+		if got := tooltest.Shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off ("+c.want+")" {
 			t.Errorf("OfflineAction=%d, asked with %x: %s", c.action, c.in, got)
 		}
 	}
@@ -418,8 +392,8 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 		}
 		t.Setenv(name, file)
 	}
-	shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import - clusd-test")
-	return resource(1, "Container", types.Properties{
+	tooltest.Shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import - clusd-test")
+	return tooltest.Resource(1, "Container", types.Properties{
 		"Name": "sleeper", "Image": "clusd-test", "Command": []string{"/bin/sleep", "7777"}, "Options": []string{"--network=none"}, "StopTimeout": uint32(1),
 	})
 }
@@ -429,7 +403,7 @@ func TestContainer(t *testing.T) {
 	r := sleeperContainer(t)
 	n := start(t)
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	there := func() string { return shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
+	there := func() string { return tooltest.Shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(resmon.Online, r, resmon.Onlined)
@@ -445,7 +419,7 @@ func TestContainer(t *testing.T) {
 	// A backup may pause a container. It continues afterwards, and is not killed if it is stopped
 	// meanwhile.
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "podman pause sleeper")
+	tooltest.Shell(t, "podman pause sleeper")
 	n.Run(resmon.Check, r, resmon.Active)
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
 		t.Errorf("%+v", e)
@@ -454,19 +428,19 @@ func TestContainer(t *testing.T) {
 		return e.Kind == resmon.Progress && e.Text == "waiting for the container to stop"
 	})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "podman pause sleeper")
+	tooltest.Shell(t, "podman pause sleeper")
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if !tool.AnyCommandLineHas("\x00-n\x00sleeper\x00") {
 		t.Error("the container's monitor does not tell its name")
 	}
-	shell(t, "podman kill sleeper")
+	tooltest.Shell(t, "podman kill sleeper")
 	n.Failure(r)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	withoutTool(n, r, "/usr/bin/podman")
+	tooltest.WithoutTool(n, r, "/usr/bin/podman")
 
 	// A foreign container of the same name is left alone.
-	shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
+	tooltest.Shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
 	n.Run(resmon.Online, r, resmon.OnlineFailed)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	if got := there(); got != "sleeper" {
@@ -477,21 +451,21 @@ func TestContainer(t *testing.T) {
 // serveNFS fakes a running kernel NFS server for the duration of the test.
 func serveNFS(t *testing.T) {
 	t.Helper()
-	shell(t, "mount -t tmpfs proc /proc/fs; mkdir /proc/fs/nfsd; echo 8 >/proc/fs/nfsd/threads")
-	t.Cleanup(func() { shell(t, "umount /proc/fs") })
+	tooltest.Shell(t, "mount -t tmpfs proc /proc/fs; mkdir /proc/fs/nfsd; echo 8 >/proc/fs/nfsd/threads")
+	t.Cleanup(func() { tooltest.Shell(t, "umount /proc/fs") })
 }
 
 // A directory is in the real export table while its resource is online. The kernel's NFS server is
 // a stand-in, and nothing is mounted: `make test-vm` covers that.
 func TestNFSShareWithStandInServer(t *testing.T) {
-	shell(t, "mount -t tmpfs exports /var/lib/nfs") // as on a node that has never exported anything
+	tooltest.Shell(t, "mount -t tmpfs exports /var/lib/nfs") // as on a node that has never exported anything
 	serveNFS(t)
 	n := start(t)
 	dir, link := filepath.Join(n.Dir, "home"), filepath.Join(n.Dir, "link")
-	shell(t, "mkdir %s; ln -s home %s", dir, link)
-	r := resource(1, "NFS Share", types.Properties{"Path": link, "Clients": []string{"192.0.2.0/24", "2001:db8::/64"}, "Options": "ro,fsid=7,no_subtree_check"})
+	tooltest.Shell(t, "mkdir %s; ln -s home %s", dir, link)
+	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": link, "Clients": []string{"192.0.2.0/24", "2001:db8::/64"}, "Options": "ro,fsid=7,no_subtree_check"})
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	table := func() int { return strings.Count(shell(t, exporter+" -s"), dir+" ") }
+	table := func() int { return strings.Count(tooltest.Shell(t, exporter+" -s"), dir+" ") }
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(resmon.Online, r, resmon.Onlined)
@@ -507,7 +481,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 	n.Run(resmon.Online, r, resmon.Onlined)
 	// A second share of the same directory has its own clients, and stopping it leaves the first
 	// one's alone.
-	other := resource(2, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"198.51.100.0/24", "localhost"}})
+	other := tooltest.Resource(2, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"198.51.100.0/24", "localhost"}})
 	n.Run(resmon.Online, other, resmon.Onlined)
 	n.Run(resmon.Offline, r, resmon.Stopped)
 	if got := table(); got != 2 {
@@ -525,7 +499,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 	}
 	n.Run(resmon.Offline, other, resmon.Stopped)
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, exporter+" -u 192.0.2.0/24:%s", dir) // one of two is a failure
+	tooltest.Shell(t, exporter+" -u 192.0.2.0/24:%s", dir) // one of two is a failure
 	n.Failure(r)
 	if got := table(); got != 0 {
 		t.Errorf("exported to %d clients still", got)
@@ -533,7 +507,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 
 	// A stopped NFS server is a failure, whatever is in the table.
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "echo 0 >/proc/fs/nfsd/threads")
+	tooltest.Shell(t, "echo 0 >/proc/fs/nfsd/threads")
 	if e := n.Failure(r); !strings.Contains(e.Reason, "does not run") {
 		t.Errorf("%+v", e)
 	}
@@ -546,11 +520,11 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 	refused()
 	// The same holds for a server that has not been started since boot, whether it is a module or
 	// loaded.
-	shell(t, `rm /proc/fs/nfsd/threads; cd %s; m=lib/modules/$(uname -r)/kernel/fs/nfsd; mkdir -p $m; touch $m/nfsd.ko.xz; printf 'nodev\tnfsd\n' >known
+	tooltest.Shell(t, `rm /proc/fs/nfsd/threads; cd %s; m=lib/modules/$(uname -r)/kernel/fs/nfsd; mkdir -p $m; touch $m/nfsd.ko.xz; printf 'nodev\tnfsd\n' >known
 mount -t overlay -o lowerdir=$PWD/lib:/usr/lib modules /usr/lib`, n.Dir)
 	refused()
-	shell(t, "umount -l /usr/lib") // programs have libraries from there
-	replace(t, "/proc/filesystems", filepath.Join(n.Dir, "known"))
+	tooltest.Shell(t, "umount -l /usr/lib") // programs have libraries from there
+	tooltest.Replace(t, "/proc/filesystems", filepath.Join(n.Dir, "known"))
 	refused()
 }
 
@@ -559,18 +533,18 @@ func TestNFSShareWithoutDNS(t *testing.T) {
 	serveNFS(t)
 	n := start(t)
 	hosts, dir := filepath.Join(n.Dir, "hosts"), filepath.Join(n.Dir, "home")
-	shell(t, "mkdir %s; echo 192.0.2.7 web1.example.com web1 >%s; echo nameserver 192.0.2.1 >%[2]s.dns", dir, hosts)
-	replace(t, "/etc/hosts", hosts)
-	replace(t, "/etc/resolv.conf", hosts+".dns")
-	r := resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"web1"}})
+	tooltest.Shell(t, "mkdir %s; echo 192.0.2.7 web1.example.com web1 >%s; echo nameserver 192.0.2.1 >%[2]s.dns", dir, hosts)
+	tooltest.Replace(t, "/etc/hosts", hosts)
+	tooltest.Replace(t, "/etc/resolv.conf", hosts+".dns")
+	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"web1"}})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, ": >%s", hosts)
+	tooltest.Shell(t, ": >%s", hosts)
 	if e := n.Run(resmon.Check, r, resmon.Active); e.Reason != "" {
 		t.Errorf("%+v", e)
 	}
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	shell(t, "echo 192.0.2.7 web1.example.com >%s", hosts)
-	if got := shell(t, exporter+" -s"); strings.Contains(got, dir) {
+	tooltest.Shell(t, "echo 192.0.2.7 web1.example.com >%s", hosts)
+	if got := tooltest.Shell(t, exporter+" -s"); strings.Contains(got, dir) {
 		t.Errorf("exported still: %s", got)
 	}
 }
@@ -579,8 +553,8 @@ func TestNFSShareWithoutDNS(t *testing.T) {
 func TestUnavailable(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		if removed {
-			replace(t, "/usr/bin/virsh", os.DevNull)
-			replace(t, "/usr/bin/podman", os.DevNull)
+			tooltest.Replace(t, "/usr/bin/virsh", os.DevNull)
+			tooltest.Replace(t, "/usr/bin/podman", os.DevNull)
 		}
 		for _, k := range Kinds() {
 			missing := strings.Contains(k.Unavailable, "is not installed")

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -26,13 +27,13 @@ import (
 // fails, and counts as stopped once it is not mounted anywhere.
 func TestMountPointBehindLink(t *testing.T) {
 	n := start(t)
-	mounts := func() string { return shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
+	mounts := func() string { return tooltest.Shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
 	for i, r := range []types.Resource{
-		resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4")}),
-		resource(2, "Storage Pool", types.Properties{"Devices": poolOfFiles(t, n)}),
+		tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4")}),
+		tooltest.Resource(2, "Storage Pool", types.Properties{"Devices": poolOfFiles(t, n)}),
 	} {
 		link := fmt.Sprintf("%s/srv%d", n.Dir, i)
-		shell(t, "mkdir -p %s/old %s/new; ln -s old %s", n.Dir, n.Dir, link)
+		tooltest.Shell(t, "mkdir -p %s/old %s/new; ln -s old %s", n.Dir, n.Dir, link)
 		r.Properties["MountPoint"] = link + "/web"
 		r.LooksAlive, r.IsAlive = 50*time.Millisecond, time.Hour
 		n.Run(resmon.Online, r, resmon.Onlined)
@@ -40,7 +41,7 @@ func TestMountPointBehindLink(t *testing.T) {
 			t.Errorf("%s: %s mounts: %v", r.Name, mounts(), err)
 		}
 		n.Run(resmon.Check, r, resmon.Active)
-		shell(t, "ln -sfn new %s", link)
+		tooltest.Shell(t, "ln -sfn new %s", link)
 		if e := n.Failure(r); !strings.Contains(e.Reason, "nothing is mounted") || mounts() != "0" {
 			t.Errorf("%s mounts after %+v", mounts(), e)
 		}
@@ -54,12 +55,12 @@ func TestNFSState(t *testing.T) {
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "my data")
 	defer func(was string) { nfsd = was }(nfsd)
 	nfsd = filepath.Join(n.Dir, "nfsd")
-	shell(t, `mkdir -p '%s' %s/clients/3 %[2]s/clients/4; touch %[2]s/clients/4/ctl`, point, nfsd)
+	tooltest.Shell(t, `mkdir -p '%s' %s/clients/3 %[2]s/clients/4; touch %[2]s/clients/4/ctl`, point, nfsd)
 	ctx, cancel := context.WithTimeout(t.Context(), typetest.Patience)
 	defer cancel()
 	const state = `- 0x01: { type: open, access: r-, deny: --, superblock: "%02x:%02x:12", filename: "open", owner: "a" }` + "\n"
 	for file, freed := range map[string]string{"unlock_filesystem": strings.ReplaceAll(point, " ", `\040`), "clients/3/ctl": "expire"} {
-		shell(t, "mkfifo %s/%s; mount -o loop %s '%s'", nfsd, file, device, point)
+		tooltest.Shell(t, "mkfifo %s/%s; mount -o loop %s '%s'", nfsd, file, device, point)
 		here, _, err := mountAt(point)
 		if err != nil {
 			t.Fatal(err)
@@ -83,16 +84,16 @@ func TestNFSState(t *testing.T) {
 			open.Close()
 			told <- string(b)
 		}()
-		h := hold{resource: resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})}
+		h := hold{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})}
 		if err := h.release(ctx, false); err != nil {
 			t.Fatal(err)
 		}
 		if got := <-told; got != freed+"\n" {
 			t.Errorf("%s was told %q, want %q", file, got, freed)
 		}
-		shell(t, "rm %s/%s", nfsd, file)
+		tooltest.Shell(t, "rm %s/%s", nfsd, file)
 	}
-	if other := shell(t, "cat %s/clients/4/ctl", nfsd); other != "" {
+	if other := tooltest.Shell(t, "cat %s/clients/4/ctl", nfsd); other != "" {
 		t.Errorf("a client of another disk was told %q", other)
 	}
 }
@@ -104,7 +105,7 @@ func TestNFSClientHangs(t *testing.T) {
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "data")
 	defer func(was string) { nfsd = was }(nfsd)
 	nfsd = filepath.Join(n.Dir, "nfsd")
-	shell(t, "mkdir -p %s %s/clients/3; mkfifo %[2]s/clients/3/ctl; mount -o loop %s %[1]s", point, nfsd, device)
+	tooltest.Shell(t, "mkdir -p %s %s/clients/3; mkfifo %[2]s/clients/3/ctl; mount -o loop %s %[1]s", point, nfsd, device)
 	here, _, err := mountAt(point)
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +125,7 @@ func TestNFSClientHangs(t *testing.T) {
 	go user.Wait()
 	ctx, cancel := context.WithTimeout(t.Context(), typetest.Patience)
 	defer cancel()
-	h := hold{resource: resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})}
+	h := hold{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})}
 	if err = errors.Join(h.claim(device), h.release(ctx, true)); err != nil {
 		t.Error(err)
 	}
@@ -159,11 +160,11 @@ func TestDiskUsers(t *testing.T) {
 			n := start(t)
 			point := filepath.Join(n.Dir, "mnt")
 			device := image(t, n, c.kind)
-			r := resource(i, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
+			r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
 			r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 			n.Run(resmon.Online, r, resmon.Onlined)
 			loops := loopsOf(device)
-			shell(t, "cd %s; %s", point, c.before)
+			tooltest.Shell(t, "cd %s; %s", point, c.before)
 			user := exec.Command("sleep", "7777")
 			user.Dir, user.SysProcAttr = filepath.Join(point, c.dir), &syscall.SysProcAttr{Unshareflags: c.flags, Pdeathsig: unix.SIGKILL}
 			if c.library {
@@ -178,7 +179,7 @@ func TestDiskUsers(t *testing.T) {
 			})
 			ended := make(chan error, 1)
 			go func() { ended <- user.Wait() }()
-			shell(t, "cd %s; %s", point, c.after)
+			tooltest.Shell(t, "cd %s; %s", point, c.after)
 			if c.flags == 0 {
 				here, err := mountsOf("self", loops)
 				if err != nil {
@@ -207,8 +208,8 @@ func TestDiskUsers(t *testing.T) {
 func TestHiddenMount(t *testing.T) {
 	n := start(t)
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
-	shell(t, "mkdir -p %s/iso; mount -t tmpfs none %[1]s/iso; mount -o loop %s %[1]s; mkdir %[1]s/sub; mount -t tmpfs none %[1]s/sub", point, device)
-	defer shell(t, "umount %s/sub %[1]s %[1]s/iso", point)
+	tooltest.Shell(t, "mkdir -p %s/iso; mount -t tmpfs none %[1]s/iso; mount -o loop %s %[1]s; mkdir %[1]s/sub; mount -t tmpfs none %[1]s/sub", point, device)
+	defer tooltest.Shell(t, "umount %s/sub %[1]s %[1]s/iso", point)
 	here, err := mountsOf("self", loopsOf(device))
 	if err != nil {
 		t.Fatal(err)
@@ -222,7 +223,7 @@ func TestHiddenMount(t *testing.T) {
 func TestDiskDoesNotAnswer(t *testing.T) {
 	n := start(t)
 	file := image(t, n, "ext4")
-	r := resource(1, "Physical Disk", types.Properties{"Device": loopOf(t, n, file)})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": loopOf(t, n, file)})
 	r.IsAlive = 50 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if err := os.Truncate(file, 0); err != nil {
@@ -238,7 +239,7 @@ func TestNoDevice(t *testing.T) {
 	if (mounted{source: "/dev/sda1"}).backs([]string{""}) {
 		t.Error("a disk of the node is that of a claim without devices")
 	}
-	h := hold{resource: resource(1, "Physical Disk", types.Properties{"Device": "/nowhere"})}
+	h := hold{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": "/nowhere"})}
 	if err := h.note([]string{"/dev/sda1"}); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )
@@ -27,7 +28,7 @@ func TestWitnessHangs(t *testing.T) {
 	if err = unix.Mount("share", dir, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40700,user_id=0,group_id=0", server)); err != nil {
 		t.Fatal(err)
 	}
-	defer shell(t, "umount -l %s", dir)
+	defer tooltest.Shell(t, "umount -l %s", dir)
 	w := witness(nil, types.Resource{Properties: types.Properties{"SharePath": dir}})
 	for range 2 {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)

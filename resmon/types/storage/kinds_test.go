@@ -7,15 +7,12 @@ import (
 	"testing"
 
 	"clusd/internal/api/disks"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon/types"
 )
 
 // Each type explains what is wrong with its properties before they are stored.
 func TestCheck(t *testing.T) {
-	r, err := registry()
-	if err != nil {
-		t.Fatal(err)
-	}
 	type p = types.Properties
 	for _, c := range []struct {
 		kind       string
@@ -117,10 +114,7 @@ func TestCheck(t *testing.T) {
 		{"Container", p{"Image": "--privileged"}, "not a valid image"},
 		{"Container", p{"Options": []string{"--rm"}}, "set by clusd"},
 	} {
-		err := r.Validate(c.kind, c.properties)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s %v: %v", c.kind, c.properties, err)
-		}
+		tooltest.WantValidation(t, Kinds(), c.kind, c.properties, c.want)
 	}
 }
 
@@ -162,8 +156,6 @@ func FuzzPathText(f *testing.F) {
 		}
 	})
 }
-
-func registry() (*types.Registry, error) { return types.NewRegistry(Kinds()) }
 
 // The tag of any name is safe as a file name, and udev's link for it stands for the same tag.
 func FuzzTagOf(f *testing.F) {

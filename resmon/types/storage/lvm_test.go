@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/tooltest"
 	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -61,16 +62,16 @@ func createVolumeGroup(t *testing.T, dir, group string) {
 	need.Kernel(t, "the device mapper", err)
 	need.Programs(t, "vgcreate")
 	file := filepath.Join(dir, "disk")
-	loop := shell(t, "truncate -s 64M %s && losetup -f --show %s", file, file)
-	t.Cleanup(func() { shell(t, "vgremove -ff -y %s; losetup -d %s", group, loop) })
-	shell(t, "vgcreate %s %s && lvcreate -an -Wn --setautoactivation n -n data -l 100%%FREE %s", group, loop, group)
+	loop := tooltest.Shell(t, "truncate -s 64M %s && losetup -f --show %s", file, file)
+	t.Cleanup(func() { tooltest.Shell(t, "vgremove -ff -y %s; losetup -d %s", group, loop) })
+	tooltest.Shell(t, "vgcreate %s %s && lvcreate -an -Wn --setautoactivation n -n data -l 100%%FREE %s", group, loop, group)
 }
 
 // playLVM replaces LVM with the stand-ins, and /sys/block with an ordinary directory.
 func playLVM(t *testing.T, dir, group string) {
 	t.Helper()
-	shell(t, "mount -t tmpfs none /sys/block")
-	t.Cleanup(func() { shell(t, "umount /sys/block") })
+	tooltest.Shell(t, "mount -t tmpfs none /sys/block")
+	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/block") })
 	scripts := map[string]string{}
 	for name, script := range lvm {
 		scripts[name] = fmt.Sprintf(script, dir, group)
@@ -111,7 +112,7 @@ func testVolumeGroup(t *testing.T, create func(t *testing.T, dir, group string))
 	t.Helper()
 	n, group := start(t), fmt.Sprint("clusdtest", os.Getpid())
 	create(t, n.Dir, group)
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": group})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": group})
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(resmon.Online, r, resmon.Onlined)
@@ -125,8 +126,8 @@ func testVolumeGroup(t *testing.T, create func(t *testing.T, dir, group string))
 		}
 		n.Run(resmon.Check, r, resmon.Stopped)
 	}
-	withoutTool(n, r, "/usr/sbin/lvs")
-	missing := resource(2, "Storage Pool", types.Properties{"VolumeGroup": "clusdnone"})
+	tooltest.WithoutTool(n, r, "/usr/sbin/lvs")
+	missing := tooltest.Resource(2, "Storage Pool", types.Properties{"VolumeGroup": "clusdnone"})
 	if e := n.Run(resmon.Online, missing, resmon.OnlineFailed); !e.Proved {
 		t.Errorf("%+v", e)
 	}
@@ -137,14 +138,14 @@ func testVolumeGroup(t *testing.T, create func(t *testing.T, dir, group string))
 func TestVolumeGroupNotListed(t *testing.T) {
 	n := start(t)
 	playLVM(t, n.Dir, "vg0")
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
 	for _, list := range []string{"unlisted", "grown"} {
-		shell(t, "touch %s/%s", n.Dir, list)
+		tooltest.Shell(t, "touch %s/%s", n.Dir, list)
 		n.Run(resmon.Online, r, resmon.Onlined)
 		n.Run(resmon.Check, r, resmon.Active)
 		n.Run(resmon.Offline, r, resmon.Stopped)
 		n.Run(resmon.Check, r, resmon.Stopped)
-		shell(t, "rm %s/%s", n.Dir, list)
+		tooltest.Shell(t, "rm %s/%s", n.Dir, list)
 	}
 }
 
@@ -153,18 +154,18 @@ func TestVolumeGroupNotListed(t *testing.T) {
 func TestVolumeGroupLVMFails(t *testing.T) {
 	n := start(t)
 	playLVM(t, n.Dir, "vg0")
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
 	r.LooksAlive, r.IsAlive = 20*time.Millisecond, 20*time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
 	for _, how := range []string{"exit 5", "trap 'exit 5' EXIT"} {
 		asked := filepath.Join(n.Dir, "asked")
-		shell(t, `echo "echo >>%s; %s" >%s/how; mv %[3]s/how %[3]s/fails`, asked, how, n.Dir)
+		tooltest.Shell(t, `echo "echo >>%s; %s" >%s/how; mv %[3]s/how %[3]s/fails`, asked, how, n.Dir)
 		typetest.Until(t, "it was asked three times", func() (string, bool) {
 			b, _ := os.ReadFile(asked)
 			return string(b), len(b) > 2
 		})
 		n.Run(resmon.Check, r, resmon.Active)
-		shell(t, "rm %s", asked)
+		tooltest.Shell(t, "rm %s", asked)
 	}
 	n.Run(resmon.Offline, r, resmon.Stopped)
 }
@@ -174,7 +175,7 @@ func TestVolumeGroupLVMFails(t *testing.T) {
 func useVolume(t *testing.T, dir string) (reader *exec.Cmd, at string) {
 	t.Helper()
 	at = filepath.Join(dir, "snapshot")
-	shell(t, "mkdir %s; mount -t ext4 /dev/mapper/vg0-data %[1]s", at)
+	tooltest.Shell(t, "mkdir %s; mount -t ext4 /dev/mapper/vg0-data %[1]s", at)
 	device, err := os.Open("/dev/mapper/vg0-data")
 	if err != nil {
 		t.Fatal(err)
@@ -184,7 +185,7 @@ func useVolume(t *testing.T, dir string) (reader *exec.Cmd, at string) {
 	if err = errors.Join(reader.Start(), device.Close()); err != nil {
 		t.Fatal(err)
 	}
-	shell(t, "echo '! mountpoint -q %s && ! grep -q sleep /proc/%d/cmdline' >%s/unused", at, reader.Process.Pid, dir)
+	tooltest.Shell(t, "echo '! mountpoint -q %s && ! grep -q sleep /proc/%d/cmdline' >%s/unused", at, reader.Process.Pid, dir)
 	return reader, at
 }
 
@@ -192,8 +193,8 @@ func useVolume(t *testing.T, dir string) (reader *exec.Cmd, at string) {
 func playVolume(t *testing.T, n *typetest.Node) {
 	t.Helper()
 	loop := loopOf(t, n, image(t, n, "ext4"))
-	shell(t, "[ -d /dev/mapper ] || mkdir /dev/mapper; mount -t tmpfs none /dev/mapper; ln -s $(readlink %s) /dev/mapper/vg0-data", loop)
-	t.Cleanup(func() { shell(t, "umount /dev/mapper; rmdir --ignore-fail-on-non-empty /dev/mapper") })
+	tooltest.Shell(t, "[ -d /dev/mapper ] || mkdir /dev/mapper; mount -t tmpfs none /dev/mapper; ln -s $(readlink %s) /dev/mapper/vg0-data", loop)
+	t.Cleanup(func() { tooltest.Shell(t, "umount /dev/mapper; rmdir --ignore-fail-on-non-empty /dev/mapper") })
 	playLVM(t, n.Dir, "vg0")
 }
 
@@ -202,7 +203,7 @@ func playVolume(t *testing.T, n *typetest.Node) {
 func TestVolumeGroupInUse(t *testing.T) {
 	n := start(t)
 	playVolume(t, n)
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
 	r.PendingTimeout = time.Second
 	n.Run(resmon.Online, r, resmon.Onlined)
 	reader, _ := useVolume(t, n.Dir)
@@ -220,9 +221,9 @@ func TestVolumeGroupInUse(t *testing.T) {
 func TestVolumeGroupOfTheMachine(t *testing.T) {
 	n := start(t)
 	playVolume(t, n)
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg0"})
 	old := "/sys/block/dm-0/old"
-	shell(t, "vgchange --activate y -- vg0; touch %s", old)
+	tooltest.Shell(t, "vgchange --activate y -- vg0; touch %s", old)
 	reader, at := useVolume(t, n.Dir)
 	refused := func(want string) {
 		t.Helper()
@@ -231,20 +232,20 @@ func TestVolumeGroupOfTheMachine(t *testing.T) {
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, want) || e.Retry != types.RetryNowhere || !e.Proved {
 			t.Errorf("%+v, want %q", e, want)
 		}
-		shell(t, "mountpoint %s; grep sleep /proc/%d/cmdline; ls %s", at, reader.Process.Pid, old)
+		tooltest.Shell(t, "mountpoint %s; grep sleep /proc/%d/cmdline; ls %s", at, reader.Process.Pid, old)
 	}
 	refused(fmt.Sprintf("this node uses vg0 already by sleep (%d), what is mounted at %s: ", reader.Process.Pid, at))
-	shell(t, "echo NODE1 >%s/systemid", n.Dir)
+	tooltest.Shell(t, "echo NODE1 >%s/systemid", n.Dir)
 	refused(`ID NODE1 may use vg0: run vgchange --setautoactivation n vg0 there, then vgchange --systemid "" vg0`)
 
-	shell(t, "rm %s/systemid; umount %s", n.Dir, at)
+	tooltest.Shell(t, "rm %s/systemid; umount %s", n.Dir, at)
 	if err := reader.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = reader.Wait() // it was killed
 	n.Run(resmon.Check, r, resmon.Stopped)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	shell(t, "ls %s", old)
+	tooltest.Shell(t, "ls %s", old)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if _, err := os.Stat(old); err == nil {
 		t.Error("the volume is as it was before another node may have changed it")
@@ -263,21 +264,21 @@ case $2 in *-pool) [ ! -e /sys/block/dm-1 ] || exit 1 ;; esac
 rm -r "$(dirname "$(dirname "$(grep -lx -e "$2" /sys/block/dm-*/dm/name)")")"
 `,
 	})
-	shell(t, "mount -t tmpfs none /sys/block; touch %s/busy", n.Dir)
-	t.Cleanup(func() { shell(t, "umount /sys/block") })
+	tooltest.Shell(t, "mount -t tmpfs none /sys/block; touch %s/busy", n.Dir)
+	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/block") })
 	for i, name := range []string{"vg--0-pool", "vg--0-thin", "vg--0--other-data"} {
-		shell(t, "mkdir -p /sys/block/dm-%d/dm; cd /sys/block/dm-%[1]d/dm; echo LVM-x >uuid; echo %s >name", i, name)
+		tooltest.Shell(t, "mkdir -p /sys/block/dm-%d/dm; cd /sys/block/dm-%[1]d/dm; echo LVM-x >uuid; echo %s >name", i, name)
 	}
-	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg-0"})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg-0"})
 	n.Run(resmon.Check, r, resmon.Stopped) // it was not started here
 	if err := (tool.Marker{Program: "lvs", Resource: r.ID}).Begin(); err != nil {
 		t.Fatal(err)
 	}
 	n.Run(resmon.Check, r, resmon.Active)
 	n.Run(resmon.Terminate, r, resmon.NotStopped)
-	shell(t, "rm %s/busy", n.Dir)
+	tooltest.Shell(t, "rm %s/busy", n.Dir)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if left := shell(t, "cat /sys/block/dm-*/dm/name"); left != "vg--0--other-data" {
+	if left := tooltest.Shell(t, "cat /sys/block/dm-*/dm/name"); left != "vg--0--other-data" {
 		t.Errorf("the kernel has %q", left)
 	}
 }

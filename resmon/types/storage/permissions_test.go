@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -37,11 +38,11 @@ func TestPermissions(t *testing.T) {
 	need.Programs(t, "tdbtool")
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
-	shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir, dir)
-	defer shell(t, "ip addr del 192.0.2.90/32 dev lo")
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	tooltest.Shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir, dir)
+	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo")
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.90"}}}
-	share := resource(2, "File Share", types.Properties{"ShareName": "Data", "Path": dir})
+	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "Data", "Path": dir})
 	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type}}
 	gets := func(user string) bool {
 		out, err := exec.Command("smbclient", "-U", user+"%pw", "//192.0.2.90/data", "-c", "get file -").CombinedOutput()
@@ -52,7 +53,7 @@ func TestPermissions(t *testing.T) {
 	}
 	allow := func(user string) { // as the tools of Windows do: NetrShareSetInfo, level 1501
 		t.Helper()
-		shell(t, `sid=$(pdbedit -s %s -Lv %s | sed -n 's/^User SID: *//p')
+		tooltest.Shell(t, `sid=$(pdbedit -s %s -Lv %s | sed -n 's/^User SID: *//p')
 /usr/bin/python3 - $sid <<.
 import sys
 from samba import credentials, param
@@ -69,7 +70,7 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 .`, configOf(server.ID), user)
 	}
 	n.Run(resmon.Online, server, resmon.Onlined)
-	shell(t, `for u in root games news; do printf 'pw\npw\n' | smbpasswd -c %s -s -a $u; done`, configOf(server.ID))
+	tooltest.Shell(t, `for u in root games news; do printf 'pw\npw\n' | smbpasswd -c %s -s -a $u; done`, configOf(server.ID))
 	share.LooksAlive, share.IsAlive = 50*time.Millisecond, time.Hour
 	n.Run(resmon.Online, share, resmon.Onlined)
 	allow("news")
@@ -83,7 +84,7 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 	}
 	n.Run(resmon.Offline, share, resmon.Stopped)
 	// The permissions belong to the resource, not to the share name.
-	next := resource(3, "File Share", types.Properties{"ShareName": "data", "Path": dir})
+	next := tooltest.Resource(3, "File Share", types.Properties{"ShareName": "data", "Path": dir})
 	next.Providers = share.Providers
 	n.Run(resmon.Online, next, resmon.Onlined)
 	if !gets("games") {
@@ -94,34 +95,34 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 // A share of the node's own Samba keeps its permissions too, and leaves another share of the same
 // name alone.
 func TestOwnSamba(t *testing.T) {
-	shell(t, `mount -t tmpfs samba /etc/samba; mkdir /etc/samba/state
+	tooltest.Shell(t, `mount -t tmpfs samba /etc/samba; mkdir /etc/samba/state
 printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nlock directory = /etc/samba/state\nprivate dir = /etc/samba/state\n' >/etc/samba/smb.conf`)
 	n := start(t)
-	share := resource(1, "File Share", types.Properties{"ShareName": "data", "Path": n.Dir, "Options": []string{"valid users = root"}})
-	shell(t, "sed -i.yes '/registry shares/d' /etc/samba/smb.conf")
+	share := tooltest.Resource(1, "File Share", types.Properties{"ShareName": "data", "Path": n.Dir, "Options": []string{"valid users = root"}})
+	tooltest.Shell(t, "sed -i.yes '/registry shares/d' /etc/samba/smb.conf")
 	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "set registry shares") || !e.Proved {
 		t.Errorf("a Samba that does not serve it: %+v", e)
 	}
-	shell(t, "mv /etc/samba/smb.conf.yes /etc/samba/smb.conf")
-	shell(t, `cp /usr/bin/net %[1]s; printf '#!/bin/sh\necho "$*" >>%[1]s/log\nexec %[1]s/net "$@"\n' >%[1]s/script; chmod 755 %[1]s/script`, n.Dir)
-	replace(t, "/usr/bin/net", n.Dir+"/script")
+	tooltest.Shell(t, "mv /etc/samba/smb.conf.yes /etc/samba/smb.conf")
+	tooltest.Shell(t, `cp /usr/bin/net %[1]s; printf '#!/bin/sh\necho "$*" >>%[1]s/log\nexec %[1]s/net "$@"\n' >%[1]s/script; chmod 755 %[1]s/script`, n.Dir)
+	tooltest.Replace(t, "/usr/bin/net", n.Dir+"/script")
 	n.Run(resmon.Online, share, resmon.Onlined)
 	// No client can connect before that.
-	if got := shell(t, "grep -e addshare -e setparm %s/log | tail -n 1", n.Dir); !strings.Contains(got, "setparm data path") {
+	if got := tooltest.Shell(t, "grep -e addshare -e setparm %s/log | tail -n 1", n.Dir); !strings.Contains(got, "setparm data path") {
 		t.Errorf("the last option of the share was set by %q", got)
 	}
-	shell(t, "sharesec data --setsddl='D:(A;;0x001f01ff;;;BA)'")
+	tooltest.Shell(t, "sharesec data --setsddl='D:(A;;0x001f01ff;;;BA)'")
 	n.Run(resmon.Offline, share, resmon.Stopped)
 	published(n, &share)
 	n.Run(resmon.Online, share, resmon.Onlined)
-	if got := shell(t, "sharesec data --viewsddl"); got != "D:(A;;0x001f01ff;;;BA)" && got != "D:(A;;FA;;;BA)" { // Samba 4.22 names the mask
+	if got := tooltest.Shell(t, "sharesec data --viewsddl"); got != "D:(A;;0x001f01ff;;;BA)" && got != "D:(A;;FA;;;BA)" { // Samba 4.22 names the mask
 		t.Errorf("permissions %s", got)
 	}
-	other := resource(2, "File Share", types.Properties{"ShareName": "DATA", "Path": os.TempDir()})
+	other := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "DATA", "Path": os.TempDir()})
 	if e := n.Run(resmon.Online, other, resmon.OnlineFailed); !strings.Contains(e.Reason, "already has a share DATA") || !e.Proved {
 		t.Errorf("%+v", e)
 	}
-	if got := shell(t, "net conf getparm data path"); got != n.Dir {
+	if got := tooltest.Shell(t, "net conf getparm data path"); got != n.Dir {
 		t.Errorf("the first share has the path %s", got)
 	}
 	n.Run(resmon.Check, share, resmon.Active)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/testkit/need"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -38,12 +39,12 @@ func qemuMachine(t *testing.T) types.Resource {
 	t.Helper()
 	need.Programs(t, "qemu-system-x86_64")
 	for _, dir := range []string{"/etc/libvirt", "/var/lib", "/var/cache", "/var/log"} {
-		replace(t, dir, t.TempDir())
+		tooltest.Replace(t, dir, t.TempDir())
 	}
 	for _, file := range []string{"/etc/passwd", "/etc/group"} { // libvirt looks its account up in any case
 		own := t.TempDir() + "/accounts"
-		shell(t, "sed -n 'p; s/^root:/libvirt-qemu:/p' %s >%s", file, own)
-		replace(t, file, own)
+		tooltest.Shell(t, "sed -n 'p; s/^root:/libvirt-qemu:/p' %s >%s", file, own)
+		tooltest.Replace(t, file, own)
 	}
 	for name, text := range map[string]string{
 		"libvirtd.conf": "auth_unix_rw = \"none\"\n",
@@ -60,17 +61,17 @@ namespaces = []
 			t.Fatal(err)
 		}
 	}
-	t.Cleanup(func() { shell(t, "rm -rf /run/libvirt") })
-	return resource(1, "Virtual Machine", types.Properties{"Domain": "clusd-test", "ConfigFile": "/etc/libvirt/guest.xml"})
+	t.Cleanup(func() { tooltest.Shell(t, "rm -rf /run/libvirt") })
+	return tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "clusd-test", "ConfigFile": "/etc/libvirt/guest.xml"})
 }
 
 // qemuPID returns the PID of the guest, which must be in the given state.
 func qemuPID(t *testing.T, state string) string {
 	t.Helper()
-	if got := shell(t, "virsh -c qemu:///system domstate clusd-test"); got != state {
+	if got := tooltest.Shell(t, "virsh -c qemu:///system domstate clusd-test"); got != state {
 		t.Fatalf("the guest is %s, want %s", got, state)
 	}
-	return shell(t, "cat /run/libvirt/qemu/clusd-test.pid")
+	return tooltest.Shell(t, "cat /run/libvirt/qemu/clusd-test.pid")
 }
 
 // A forced stop ends QEMU while libvirtd is down, and after libvirtd has lost its record.
@@ -83,24 +84,24 @@ func TestQEMUWithoutLibvirt(t *testing.T) {
 	pid := qemuPID(t, "running")
 	kill()
 	n.Run(resmon.Terminate, r, resmon.NotStopped)
-	if lives(pid) {
+	if tooltest.Lives(pid) {
 		t.Error("the guest runs while libvirtd is down")
 	}
 	kill = systemLibvirt(t)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if got := shell(t, "virsh -c qemu:///system domstate --reason clusd-test"); got == "shut off (unknown)" {
+	if got := tooltest.Shell(t, "virsh -c qemu:///system domstate --reason clusd-test"); got == "shut off (unknown)" {
 		t.Error("the guest counts as migrated")
 	}
 
 	n.Run(resmon.Online, r, resmon.Onlined)
 	pid = qemuPID(t, "running")
 	kill()
-	shell(t, "rm /run/libvirt/qemu/clusd-test.xml")
+	tooltest.Shell(t, "rm /run/libvirt/qemu/clusd-test.xml")
 	systemLibvirt(t)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if lives(pid) {
+	if tooltest.Lives(pid) {
 		t.Error("called stopped, but QEMU runs")
-		shell(t, "kill -9 %s", pid)
+		tooltest.Shell(t, "kill -9 %s", pid)
 	}
 }
 
@@ -108,10 +109,10 @@ func TestQEMUWithoutLibvirt(t *testing.T) {
 func TestQEMUStartsLate(t *testing.T) {
 	r := qemuMachine(t)
 	systemLibvirt(t)
-	dir := intercept(t, "/usr/bin/virsh", `test "$4" != start || test -e $dir/late || { echo $real "$@" >$dir/late; kill -9 $$; }`)
+	dir := tooltest.Intercept(t, "/usr/bin/virsh", `test "$4" != start || test -e $dir/late || { echo $real "$@" >$dir/late; kill -9 $$; }`)
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.OnlineFailed)
-	shell(t, "sh %s/late", dir)
+	tooltest.Shell(t, "sh %s/late", dir)
 	late := qemuPID(t, "paused")
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if qemuPID(t, "running") == late {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -186,7 +187,7 @@ func reservationMoves(t *testing.T, conflict uint32) {
 	n := start(t)
 	d := &sharedDisk{conflict: conflict, keys: map[string]uint64{}, attended: map[string]bool{}}
 	on := func(i int, node string) types.Resource {
-		r := resource(i, "Physical Disk", types.Properties{"Device": d.connect(t, n.Dir, node), "PersistentReservations": uint32(1)})
+		r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": d.connect(t, n.Dir, node), "PersistentReservations": uint32(1)})
 		r.Node = node
 		return r
 	}
@@ -219,11 +220,11 @@ func TestReservationMultipath(t *testing.T) {
 	n := start(t)
 	disk := loopOf(t, n, image(t, n, "ext4"))
 	number := blockdev.Number(disk)
-	shell(t, "mount -t tmpfs none /sys/dev/block")
-	t.Cleanup(func() { shell(t, "umount /sys/dev/block") })
-	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
+	tooltest.Shell(t, "mount -t tmpfs none /sys/dev/block")
+	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/dev/block") })
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
 	for _, below := range []string{"", "/slaves/dm-0", "/slaves/dm-1/slaves/dm-0"} { // itself, a volume, an encrypted volume
-		shell(t, `cd /sys/dev/block; rm -rf %[1]s; mkdir -p %[1]s/dm %[1]s%[2]s/dm; echo LVM-3600 >%[1]s/dm/uuid; echo mpath-3600 >%[1]s%[2]s/dm/uuid`, number, below)
+		tooltest.Shell(t, `cd /sys/dev/block; rm -rf %[1]s; mkdir -p %[1]s/dm %[1]s%[2]s/dm; echo LVM-3600 >%[1]s/dm/uuid; echo mpath-3600 >%[1]s%[2]s/dm/uuid`, number, below)
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "fence.watchdog") || !strings.Contains(e.Reason, "multipath") || e.Retry != types.RetryNowhere {
 			t.Errorf("multipath at %q: %+v", below, e)
 		}
@@ -234,11 +235,11 @@ func TestReservationMultipath(t *testing.T) {
 func TestReservationPartOfDisk(t *testing.T) {
 	n := start(t)
 	disk := loopOf(t, n, image(t, n, "ext4"))
-	shell(t, "mount -t tmpfs none /sys/dev/block")
-	t.Cleanup(func() { shell(t, "umount /sys/dev/block") })
-	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
+	tooltest.Shell(t, "mount -t tmpfs none /sys/dev/block")
+	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/dev/block") })
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
 	for _, sysfs := range []string{"echo 1 >partition", "mkdir -p slaves/sda"} {
-		shell(t, "cd /sys/dev/block; rm -rf %[1]s; mkdir %[1]s; cd %[1]s; %s", blockdev.Number(disk), sysfs)
+		tooltest.Shell(t, "cd /sys/dev/block; rm -rf %[1]s; mkdir %[1]s; cd %[1]s; %s", blockdev.Number(disk), sysfs)
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "only a whole disk") || e.Retry != types.RetryNowhere {
 			t.Errorf("%s: %+v", sysfs, e)
 		}

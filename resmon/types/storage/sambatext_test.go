@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -17,8 +18,8 @@ import (
 // variable in the path fails the share, and one in the remark does not.
 func TestSambaTakesTextAsTyped(t *testing.T) {
 	n := start(t)
-	shell(t, "chmod 755 %s; ip addr add 192.0.2.91/32 dev lo", n.Dir)
-	defer shell(t, "ip addr del 192.0.2.91/32 dev lo")
+	tooltest.Shell(t, "chmod 755 %s; ip addr add 192.0.2.91/32 dev lo", n.Dir)
+	defer tooltest.Shell(t, "ip addr del 192.0.2.91/32 dev lo")
 	text := `100% "sure"  a\b #;=[ü] `
 	for c := '!'; c <= '~'; c++ {
 		if pair := "%" + string(c); c != '/' && checkSambaValue(types.Properties{"Remark": pair}, "Remark") == nil {
@@ -27,7 +28,7 @@ func TestSambaTakesTextAsTyped(t *testing.T) {
 	}
 	text += "%"
 	database := filepath.Join(n.Dir, `100% "a" #;b.tdb`)
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": database})
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": database})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.91"}}}
 	n.Run(resmon.Online, server, resmon.Onlined)
 	share := func(id int, name, dir, remark string) types.Resource {
@@ -35,7 +36,7 @@ func TestSambaTakesTextAsTyped(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(path, "inside"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		r := resource(id, "File Share", types.Properties{"ShareName": name, "Path": path, "Remark": remark, "GuestAccess": uint32(1)})
+		r := tooltest.Resource(id, "File Share", types.Properties{"ShareName": name, "Path": path, "Remark": remark, "GuestAccess": uint32(1)})
 		r.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type}}
 		return r
 	}

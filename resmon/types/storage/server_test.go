@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -15,16 +16,16 @@ import (
 // An smbd that cannot read its configuration, as under AppArmor, gives a reason.
 func TestServerWithoutConfiguration(t *testing.T) {
 	n := start(t)
-	shell(t, "ip addr add 192.0.2.91/32 dev lo")
-	defer shell(t, "ip addr del 192.0.2.91/32 dev lo")
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	tooltest.Shell(t, "ip addr add 192.0.2.91/32 dev lo")
+	defer tooltest.Shell(t, "ip addr del 192.0.2.91/32 dev lo")
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.91"}}}
 	// net runs just before smbd.
 	remover := filepath.Join(n.Dir, "net")
 	if err := os.WriteFile(remover, []byte("#!/bin/sh\nrm "+configOf(server.ID)+"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	replace(t, "/usr/bin/net", remover)
+	tooltest.Replace(t, "/usr/bin/net", remover)
 	if e := n.Run(resmon.Online, server, resmon.OnlineFailed); !strings.Contains(e.Reason, "Failed to load config file") {
 		t.Errorf("%+v", e)
 	}

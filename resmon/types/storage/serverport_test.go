@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -19,8 +20,8 @@ import (
 // The server's start resets the connections that the node's own Samba has taken in its place.
 func TestFileServerReclaimsClients(t *testing.T) {
 	n := start(t)
-	shell(t, "ip addr add 192.0.2.95/32 dev lo")
-	t.Cleanup(func() { shell(t, "ip addr del 192.0.2.95/32 dev lo") })
+	tooltest.Shell(t, "ip addr add 192.0.2.95/32 dev lo")
+	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.95/32 dev lo") })
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -49,7 +50,7 @@ func TestFileServerReclaimsClients(t *testing.T) {
 	must(err)
 	defer rival.Close()
 
-	server := resource(1, "File Server", types.Properties{
+	server := tooltest.Resource(1, "File Server", types.Properties{
 		"Name": "FILES", "Port": uint32(4450), "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb"),
 	})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.95"}}}

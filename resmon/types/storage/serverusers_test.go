@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/fileserver"
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -26,11 +27,11 @@ type filesGroup struct {
 func newFilesGroup(t *testing.T, server types.Properties) *filesGroup {
 	t.Helper()
 	n := start(t)
-	shell(t, "chmod 755 %s; ip addr add 192.0.2.93/32 dev lo", n.Dir)
-	t.Cleanup(func() { shell(t, "ip addr del 192.0.2.93/32 dev lo") })
-	g := &filesGroup{Node: n, point: filepath.Join(n.Dir, "mnt"), server: resource(2, "File Server", server)}
-	g.disk = resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": g.point})
-	g.share = resource(3, "File Share", types.Properties{"ShareName": "docs", "Path": g.point + "/docs", "GuestAccess": uint32(1)})
+	tooltest.Shell(t, "chmod 755 %s; ip addr add 192.0.2.93/32 dev lo", n.Dir)
+	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.93/32 dev lo") })
+	g := &filesGroup{Node: n, point: filepath.Join(n.Dir, "mnt"), server: tooltest.Resource(2, "File Server", server)}
+	g.disk = tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": g.point})
+	g.share = tooltest.Resource(3, "File Share", types.Properties{"ShareName": "docs", "Path": g.point + "/docs", "GuestAccess": uint32(1)})
 	onDisk := types.Provider{ID: g.disk.ID, Type: g.disk.Type, Properties: g.disk.Properties}
 	g.server.Providers = []types.Provider{onDisk, {ID: "ip", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.93"}}}
 	g.share.Providers = []types.Provider{{ID: g.server.ID, Type: g.server.Type}}
@@ -86,9 +87,9 @@ func TestServerUsers(t *testing.T) {
 
 	// A copy of the mounted image has only what a power cut would leave.
 	device := g.disk.Properties.Text("Device")
-	shell(t, "cp %s %[1]s.cut", device)
+	tooltest.Shell(t, "cp %s %[1]s.cut", device)
 	g.offline()
-	shell(t, "mv %s.cut %[1]s", device)
+	tooltest.Shell(t, "mv %s.cut %[1]s", device)
 	g.online()
 	g.smb("alice%first", "ls", "LOGON_FAILURE")
 	g.smb(alice, "mkdir e; put /etc/group e/file", "")
@@ -103,7 +104,7 @@ func TestServerUsers(t *testing.T) {
 	}
 
 	// The server starts on a full disk, and hides its state even from root.
-	shell(t, "cat /dev/zero >%s/full || sync -f %[1]s; cat /dev/zero >>%[1]s/full || true", g.point)
+	tooltest.Shell(t, "cat /dev/zero >%s/full || sync -f %[1]s; cat /dev/zero >>%[1]s/full || true", g.point)
 	g.offline()
 	g.share.Properties = types.Properties{"ShareName": "docs", "Path": g.point, "Options": []string{"admin users = bob", "veto files = /x/"}}
 	g.Run(resmon.Configure, g.share, resmon.Configured)
@@ -119,10 +120,10 @@ func TestServerInheritsUsers(t *testing.T) {
 	g := newFilesGroup(t, types.Properties{"Name": "FILES"})
 	g.share.Providers = append(g.share.Providers, g.server.Providers[0])
 	passwd := filepath.Join(g.Dir, "passwd")
-	shell(t, "cp /etc/passwd %s; mount --bind %[1]s /etc/passwd; mount -t tmpfs none /var/lib/samba", passwd)
-	defer shell(t, "umount /etc/passwd /var/lib/samba")
+	tooltest.Shell(t, "cp /etc/passwd %s; mount --bind %[1]s /etc/passwd; mount -t tmpfs none /var/lib/samba", passwd)
+	defer tooltest.Shell(t, "umount /etc/passwd /var/lib/samba")
 	becomeNodeOf := func(user string) {
-		shell(t, `printf 'root:x:0:0:::\nnobody:x:65534:65534:::\n%s:x:1500:1500:::\n' >%s
+		tooltest.Shell(t, `printf 'root:x:0:0:::\nnobody:x:65534:65534:::\n%s:x:1500:1500:::\n' >%s
 rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; printf 'old\nold\n' | pdbedit -s /dev/null -a -t -u %[1]s`, user, passwd)
 	}
 	becomeNodeOf("carol")
@@ -130,9 +131,9 @@ rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; print
 	g.smb("carol%wrong", "ls", "LOGON_FAILURE")
 	g.ask(fileserver.RemoveUser, "alice", "has no user")
 	restored := filepath.Join(g.point, fileserver.StateDir, accountsFile)
-	shell(t, "echo {} >%s", restored)
+	tooltest.Shell(t, "echo {} >%s", restored)
 	g.ask(fileserver.AddUser, "alice%new", "has appeared")
-	shell(t, "rm %s", restored)
+	tooltest.Shell(t, "rm %s", restored)
 	g.ask(fileserver.AddUser, "alice%new", "")
 	g.smb("carol%old", "put /etc/group hers", "")
 	g.offline()
@@ -141,7 +142,7 @@ rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; print
 	g.smb("alice%new", "put /etc/group hers", "")
 	g.smb("carol%old", "put /etc/group again", "")
 	g.smb("dave%old", "put /etc/group his", "")
-	if got := shell(t, "cd %s/docs; stat -c %%u hers again his | xargs", g.point); !strings.HasPrefix(got, "1500 1500 20") {
+	if got := tooltest.Shell(t, "cd %s/docs; stat -c %%u hers again his | xargs", g.point); !strings.HasPrefix(got, "1500 1500 20") {
 		t.Errorf("the owners are %s", got)
 	}
 	g.ask(fileserver.RemoveUser, "dave", "")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -19,15 +20,15 @@ import (
 func TestShareAdmitsEarlyClient(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
-	shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.94/32 dev lo", n.Dir, dir)
-	t.Cleanup(func() { shell(t, "ip addr del 192.0.2.94/32 dev lo") }) // after the clients have left
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	tooltest.Shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.94/32 dev lo", n.Dir, dir)
+	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.94/32 dev lo") }) // after the clients have left
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.94"}}}
 	n.Run(resmon.Online, server, resmon.Onlined)
-	intercept(t, "/usr/bin/net", "sleep 0.1")
+	tooltest.Intercept(t, "/usr/bin/net", "sleep 0.1")
 	for i, options := range [][]string{nil, {"oplocks = no"}} {
 		name := fmt.Sprint("share", i)
-		share := resource(2+i, "File Share", types.Properties{"ShareName": name, "Path": dir, "GuestAccess": uint32(1), "Options": options})
+		share := tooltest.Resource(2+i, "File Share", types.Properties{"ShareName": name, "Path": dir, "GuestAccess": uint32(1), "Options": options})
 		share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type}}
 		client := exec.Command("smbclient", "-N", "//192.0.2.94/IPC$")
 		commands, err := client.StdinPipe()

@@ -12,39 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )
-
-// intercept makes a real program run shell commands first. They find the program in $real, and the
-// returned directory in $dir.
-func intercept(t *testing.T, program, commands string) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	script := fmt.Sprintf("#!/bin/sh\ndir=%s real=%[1]s/%s\n%s\nexec $real \"$@\"\n", dir, filepath.Base(program), commands)
-	if err := os.WriteFile(dir+"/script", []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	shell(t, "cp %s %s", program, dir)
-	replace(t, program, dir+"/script")
-	return dir
-}
-
-func awaitFile(t *testing.T, file string) {
-	t.Helper()
-	typetest.Until(t, file+" exists", func() (string, bool) {
-		_, err := os.Stat(file)
-		return "", err == nil
-	})
-}
-
-// lives reports whether a process exists and is no zombie.
-func lives(pid string) bool {
-	_, err := os.Readlink("/proc/" + pid + "/cwd")
-	return err == nil
-}
 
 // A client that is connected when its share goes offline cannot write any more, and cannot connect
 // to the share again in the same session.
@@ -54,15 +27,15 @@ func TestShareDisconnectsClients(t *testing.T) {
 	})
 	t.Run("interrupted stop", func(t *testing.T) {
 		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
-			dir := intercept(t, "/usr/bin/smbcontrol", `mkdir $dir/reached && sleep 1000`)
+			dir := tooltest.Intercept(t, "/usr/bin/smbcontrol", `mkdir $dir/reached && sleep 1000`)
 			n.Do(resmon.Offline, share)
-			awaitFile(t, dir+"/reached")
+			tooltest.AwaitFile(t, dir+"/reached")
 			n.Run(resmon.Terminate, share, resmon.Stopped)
 		})
 	})
 	t.Run("lost message", func(t *testing.T) {
 		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
-			intercept(t, "/usr/bin/smbcontrol", `exit 1`)
+			tooltest.Intercept(t, "/usr/bin/smbcontrol", `exit 1`)
 			n.Run(resmon.Terminate, share, resmon.Stopped)
 		})
 	})
@@ -72,12 +45,12 @@ func testShareDisconnects(t *testing.T, stop func(*typetest.Node, types.Resource
 	t.Helper()
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
-	shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir)
-	defer shell(t, "ip addr del 192.0.2.90/32 dev lo")
+	tooltest.Shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir)
+	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo")
 	port := freePort(t)
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.90"}}}
-	share := resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1)})
+	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1)})
 	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type, Properties: server.Properties}}
 	n.Run(resmon.Online, server, resmon.Onlined)
 	n.Run(resmon.Online, share, resmon.Onlined)
@@ -105,7 +78,7 @@ func testShareDisconnects(t *testing.T, stop func(*typetest.Node, types.Resource
 	}
 	commands.Close()
 	_ = client.Wait() // its commands have failed
-	if got := shell(t, "ls %s", dir); got != "before" || !strings.Contains(said.String(), "NT_STATUS_") {
+	if got := tooltest.Shell(t, "ls %s", dir); got != "before" || !strings.Contains(said.String(), "NT_STATUS_") {
 		t.Errorf("the directory has %q, and the client says %s", got, &said)
 	}
 	n.Run(resmon.Offline, server, resmon.Stopped)
@@ -116,13 +89,13 @@ func TestMachineForcedOff(t *testing.T) {
 	uri, _ := libvirt(t)
 	dir := filepath.Dir(deafLibvirt(t))
 	n := start(t)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri, "OfflineAction": uint32(forceOff)})
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri, "OfflineAction": uint32(forceOff)})
 	r.PendingTimeout = 6 * time.Second
 	for _, status := range []int{0, 1} {
-		shell(t, "echo 'touch %[1]s/asked; exit %[2]d' >%[1]s/shutdown", dir, status)
+		tooltest.Shell(t, "echo 'touch %[1]s/asked; exit %[2]d' >%[1]s/shutdown", dir, status)
 		n.Run(resmon.Online, r, resmon.Onlined)
 		n.Run(resmon.Offline, r, resmon.Stopped)
-		if got := shell(t, "rm %s/asked && virsh -q -c '%s' domstate --reason test", dir, uri); got != "shut off (destroyed)" {
+		if got := tooltest.Shell(t, "rm %s/asked && virsh -q -c '%s' domstate --reason test", dir, uri); got != "shut off (destroyed)" {
 			t.Errorf("the guest is %s", got)
 		}
 	}
@@ -133,12 +106,12 @@ func TestMachineAskedAgain(t *testing.T) {
 	uri, _ := libvirt(t)
 	dir := filepath.Dir(deafLibvirt(t))
 	n := start(t)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
 	r.PendingTimeout = 3 * shutdownInterval
-	shell(t, "echo 'mv %[1]s/shutdown %[1]s/missed' >%[1]s/shutdown", dir)
+	tooltest.Shell(t, "echo 'mv %[1]s/shutdown %[1]s/missed' >%[1]s/shutdown", dir)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.Run(resmon.Offline, r, resmon.Stopped)
-	if got := shell(t, "rm %s/missed && virsh -q -c '%s' domstate --reason test", dir, uri); got != "shut off (shutdown)" {
+	if got := tooltest.Shell(t, "rm %s/missed && virsh -q -c '%s' domstate --reason test", dir, uri); got != "shut off (shutdown)" {
 		t.Errorf("the guest is %s", got)
 	}
 }
@@ -148,13 +121,13 @@ func TestMachineStartQueued(t *testing.T) {
 	uri, log := libvirt(t)
 	// The only worker thread reads a saved guest from a pipe, so the start has to wait. The option
 	// --force-boot would make virsh wait one request earlier.
-	dir := intercept(t, "/usr/bin/virsh", `case $4 in
+	dir := tooltest.Intercept(t, "/usr/bin/virsh", `case $4 in
 start) mkfifo $dir/pipe; $real -c "$3" restore $dir/pipe &
 	until grep -q virDomainRestore `+log+`; do sleep 0.01; done
 	LIBVIRT_DEBUG=1 exec $real -c "$3" start test 2>$dir/debug ;;
 esac`)
 	n := start(t)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
 	r.DeadlockTimeout = 3 * time.Second
 	n.Do(resmon.Online, r)
 	typetest.Until(t, "virsh has sent the start", func() (string, bool) {
@@ -163,7 +136,7 @@ esac`)
 		return after, strings.Contains(after, "We have the buck")
 	})
 	early := n.End(resmon.Terminate, r)
-	shell(t, "echo >%s/pipe", dir)
+	tooltest.Shell(t, "echo >%s/pipe", dir)
 	if early.Kind != resmon.NotStopped {
 		t.Errorf("with a start in the queue: %+v", early)
 	}
@@ -172,7 +145,7 @@ esac`)
 		return "", strings.Contains(string(b), "virDomainCreate")
 	})
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if got := shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off (destroyed)" {
+	if got := tooltest.Shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off (destroyed)" {
 		t.Errorf("the guest is %s", got)
 	}
 }
@@ -180,36 +153,36 @@ esac`)
 // libvirt does not start a guest at the next boot that the cluster has found running.
 func TestMachineAdoptedLosesAutostart(t *testing.T) {
 	uri, _ := libvirt(t)
-	shell(t, "virsh -c '%s' 'autostart test; start test'", uri)
-	start(t).Run(resmon.Online, resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri}), resmon.Onlined)
-	if got := shell(t, "virsh -q -c '%s' list --autostart --name", uri); got != "" {
+	tooltest.Shell(t, "virsh -c '%s' 'autostart test; start test'", uri)
+	start(t).Run(resmon.Online, tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri}), resmon.Onlined)
+	if got := tooltest.Shell(t, "virsh -q -c '%s' list --autostart --name", uri); got != "" {
 		t.Errorf("libvirt starts %q by itself", got)
 	}
 }
 
 // An exportfs that was killed after it had written its table may have left the export in the kernel.
 func TestNFSShareInterruptedWithStandInServer(t *testing.T) {
-	replace(t, "/var/lib/nfs", t.TempDir())
+	tooltest.Replace(t, "/var/lib/nfs", t.TempDir())
 	serveNFS(t)
-	dir := intercept(t, "/usr/sbin/exportfs", `case $1 in -u) $real "$@"; kill -9 $$ ;; -f) touch $dir/flushed ;; esac`)
+	dir := tooltest.Intercept(t, "/usr/sbin/exportfs", `case $1 in -u) $real "$@"; kill -9 $$ ;; -f) touch $dir/flushed ;; esac`)
 	n := start(t)
-	r := resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24"}})
+	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24"}})
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.Run(resmon.Terminate, r, resmon.Stopped) // at the second attempt
-	shell(t, "test -e %s/flushed", dir)
+	tooltest.Shell(t, "test -e %s/flushed", dir)
 }
 
 // A unit with PrivateTmp= has its own copy of each mount. A forced stop kills a process that uses
 // the copy, even on a subvolume, and spares one that only has it.
 func TestDiskInPrivateNamespace(t *testing.T) {
 	shared := t.TempDir()
-	replace(t, shared, shared)
-	shell(t, "mount --make-shared %s", shared) // as systemd does with all mounts
+	tooltest.Replace(t, shared, shared)
+	tooltest.Shell(t, "mount --make-shared %s", shared) // as systemd does with all mounts
 	n := start(t)
-	r := resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": shared + "/mnt"})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": shared + "/mnt"})
 	r.DeadlockTimeout = 10 * time.Second
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "btrfs subvolume create %s/mnt/sub", shared)
+	tooltest.Shell(t, "btrfs subvolume create %s/mnt/sub", shared)
 	var pids []string
 	for _, dir := range []string{shared + "/mnt/sub", shared} {
 		unit := exec.Command("unshare", "--mount", "--propagation=slave", "sh", "-c", ": >ready; exec sleep 1000")
@@ -219,12 +192,12 @@ func TestDiskInPrivateNamespace(t *testing.T) {
 		}
 		defer unit.Wait()
 		defer unit.Process.Kill()
-		awaitFile(t, dir+"/ready")
+		tooltest.AwaitFile(t, dir+"/ready")
 		pids = append(pids, fmt.Sprint(unit.Process.Pid))
 	}
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if lives(pids[0]) || !lives(pids[1]) {
-		t.Errorf("the user lives: %v; the bystander lives: %v", lives(pids[0]), lives(pids[1]))
+	if tooltest.Lives(pids[0]) || !tooltest.Lives(pids[1]) {
+		t.Errorf("the user lives: %v; the bystander lives: %v", tooltest.Lives(pids[0]), tooltest.Lives(pids[1]))
 	}
 }
 
@@ -232,7 +205,7 @@ func TestDiskInPrivateNamespace(t *testing.T) {
 func TestWitnessIsSuspended(t *testing.T) {
 	const budget = 4 * time.Second
 	n := start(t)
-	r := resource(1, "File Share Witness", types.Properties{"SharePath": n.Dir})
+	r := tooltest.Resource(1, "File Share Witness", types.Properties{"SharePath": n.Dir})
 	r.Group = "core"
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.StopBudget(budget)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -19,27 +20,12 @@ import (
 
 func TestMain(m *testing.M) { typetest.Main(m, registry) }
 
+func registry() (*types.Registry, error) { return types.NewRegistry(Kinds()) }
+
 // start starts a node with a directory for disks.
 func start(t *testing.T) *typetest.Node {
 	t.Helper()
-	r, err := registry()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return typetest.Start(t, r)
-}
-
-func shell(t *testing.T, text string, args ...any) string {
-	t.Helper()
-	out, err := exec.Command("sh", "-ec", fmt.Sprintf(text, args...)).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v: %s", fmt.Sprintf(text, args...), err, out)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-func resource(n int, kind string, p types.Properties) types.Resource {
-	return types.Resource{ID: fmt.Sprintf("00000000-0000-0000-0000-%012d", n), Name: kind, Type: kind, Properties: p, Node: "n1"}
+	return tooltest.Start(t, Kinds()...)
 }
 
 // image creates an image file with the given file system.
@@ -50,7 +36,7 @@ func image(t *testing.T, n *typetest.Node, kind string) string {
 	if kind == "btrfs" {
 		size = "128M"
 	}
-	shell(t, "truncate -s %s %s && mkfs.%s %s %s", size, file, kind, how, file)
+	tooltest.Shell(t, "truncate -s %s %s && mkfs.%s %s %s", size, file, kind, how, file)
 	return file
 }
 
@@ -61,24 +47,24 @@ func TestDisk(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			n := start(t)
 			point := filepath.Join(n.Dir, "mnt")
-			r := resource(i, "Physical Disk", types.Properties{"Device": image(t, n, kind), "MountPoint": point})
+			r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": image(t, n, kind), "MountPoint": point})
 			r.LooksAlive, r.IsAlive = 50*time.Millisecond, 100*time.Millisecond
 			n.Run(resmon.Check, r, resmon.Stopped)
 			n.Run(resmon.Online, r, resmon.Onlined)
 			if m, ok, err := mountAt(point); err != nil || !ok || m.kind != kind {
 				t.Fatalf("%+v %v %v", m, ok, err)
 			}
-			shell(t, "echo kept >%s/file", point)
+			tooltest.Shell(t, "echo kept >%s/file", point)
 			n.Run(resmon.Check, r, resmon.Active)
 			n.Run(resmon.Offline, r, resmon.Stopped)
 			if _, ok, _ := mountAt(point); ok {
 				t.Fatal("it is mounted still")
 			}
 			n.Run(resmon.Online, r, resmon.Onlined)
-			if got := shell(t, "cat %s/file", point); got != "kept" {
+			if got := tooltest.Shell(t, "cat %s/file", point); got != "kept" {
 				t.Errorf("the file holds %q", got)
 			}
-			shell(t, "umount --lazy %s", point) // IsAlive may have a file open there
+			tooltest.Shell(t, "umount --lazy %s", point) // IsAlive may have a file open there
 			if e := n.Failure(r); !strings.Contains(e.Reason, "nothing is mounted") {
 				t.Errorf("%+v", e)
 			}
@@ -95,7 +81,7 @@ func TestDiskDriver(t *testing.T) {
 	standIns(t, n.Dir, map[string]string{"mount.clusdtest": `mount -i -t ext4 "$1" "$2"
 while mountpoint -q "$2"; do sleep 0.01; done >/dev/null && seq 900000 >` + written + ` && echo all >` + written + ` &
 `})
-	r := resource(1, "Physical Disk", types.Properties{
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{
 		"Device": loopOf(t, n, image(t, n, "ext4")), "MountPoint": filepath.Join(n.Dir, "mnt"), "FileSystem": "clusdtest",
 	})
 	n.Run(resmon.Online, r, resmon.Onlined)
@@ -111,10 +97,10 @@ func TestDiskGivenUp(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
 	device := image(t, n, "ext4")
-	r := resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "errors=remount-ro"})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "errors=remount-ro"})
 	r.LooksAlive, r.IsAlive = time.Hour, 100*time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "echo test >/sys/fs/ext4/%s/trigger_fs_error", filepath.Base(loopsOf(device)[0]))
+	tooltest.Shell(t, "echo test >/sys/fs/ext4/%s/trigger_fs_error", filepath.Base(loopsOf(device)[0]))
 	if e := n.Failure(r); !strings.Contains(e.Reason, "read-only") {
 		t.Errorf("%+v", e)
 	}
@@ -127,7 +113,7 @@ func TestDiskRefused(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
 	file := image(t, n, "ext4")
-	n.Run(resmon.Online, resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": point}), resmon.Onlined)
+	n.Run(resmon.Online, tooltest.Resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": point}), resmon.Onlined)
 	for i, c := range []struct {
 		device, point, want string
 		retry               types.Retry
@@ -135,7 +121,7 @@ func TestDiskRefused(t *testing.T) {
 		{file, point + "2", "is mounted at " + point + " already", types.RetryNowhere},
 		{image(t, n, "btrfs"), point, "is mounted at " + point + ": unmount it", types.RetryHere},
 	} {
-		r := resource(i+2, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": c.point})
+		r := tooltest.Resource(i+2, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": c.point})
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, c.want) || !e.Proved || e.Retry != c.retry {
 			t.Errorf("%+v", e)
 		}
@@ -149,7 +135,7 @@ func TestDiskRefused(t *testing.T) {
 func TestDiskWriteProtected(t *testing.T) {
 	n := start(t)
 	link := loopOf(t, n, "--read-only "+image(t, n, "ext4"))
-	r := resource(1, "Physical Disk", types.Properties{"Device": link, "MountPoint": filepath.Join(n.Dir, "mnt")})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": link, "MountPoint": filepath.Join(n.Dir, "mnt")})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "write-protected") || !e.Proved {
 		t.Errorf("%+v", e)
 	}
@@ -163,17 +149,17 @@ func TestDiskDirty(t *testing.T) {
 	n := start(t)
 	file := image(t, n, "ext4")
 	dirty := func() {
-		shell(t, "debugfs -w -R 'set_super_value state 0' %s", file)
+		tooltest.Shell(t, "debugfs -w -R 'set_super_value state 0' %s", file)
 	}
 	dirty()
 	if s, err := readSuper(file); err != nil || !s.dirty || s.kind != "ext4" {
 		t.Fatalf("%+v %v", s, err)
 	}
-	r := resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "was not unmounted") {
 		t.Errorf("%+v", e)
 	}
-	other := resource(2, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
+	other := tooltest.Resource(2, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
 	if e := n.Run(resmon.Online, other, resmon.OnlineFailed); !strings.Contains(e.Reason, "set another policy") {
 		t.Errorf("nobody knows whether it was unmounted: %+v", e)
 	}
@@ -194,7 +180,7 @@ func TestDiskDirty(t *testing.T) {
 func TestDiskAtTheEndOfTheLease(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	r := resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
 	e := n.Run(resmon.Online, r, resmon.Onlined)
 	p, err := os.FindProcess(e.Host)
 	if err != nil {
@@ -214,10 +200,10 @@ func TestDiskAtTheEndOfTheLease(t *testing.T) {
 // kernel names are not valid for Device.
 func loopOf(t *testing.T, n *typetest.Node, file string) (link string) {
 	t.Helper()
-	loop := shell(t, "losetup -f --show %s", file)
-	t.Cleanup(func() { shell(t, "losetup -d %s", loop) })
+	loop := tooltest.Shell(t, "losetup -f --show %s", file)
+	t.Cleanup(func() { tooltest.Shell(t, "losetup -d %s", loop) })
 	link = filepath.Join(n.Dir, "disk")
-	shell(t, "ln -s %s %s", loop, link)
+	tooltest.Shell(t, "ln -s %s %s", loop, link)
 	return link
 }
 
@@ -226,7 +212,7 @@ func TestReservation(t *testing.T) {
 	n := start(t)
 	file := image(t, n, "ext4")
 	link := loopOf(t, n, file)
-	r := resource(1, "Physical Disk", types.Properties{"Device": link, "PersistentReservations": uint32(1)})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": link, "PersistentReservations": uint32(1)})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "no persistent reservations") {
 		t.Errorf("%+v", e)
 	}
@@ -240,7 +226,7 @@ func TestReservation(t *testing.T) {
 func poolOfFiles(t *testing.T, n *typetest.Node) []string {
 	t.Helper()
 	a, b := filepath.Join(n.Dir, "a"), filepath.Join(n.Dir, "b")
-	shell(t, "truncate -s 128M %s %s; la=$(losetup -f --show %s); lb=$(losetup -f --show %s); mkfs.btrfs -q -d raid1 -m raid1 $la $lb; losetup -d $la $lb", a, b, a, b)
+	tooltest.Shell(t, "truncate -s 128M %s %s; la=$(losetup -f --show %s); lb=$(losetup -f --show %s); mkfs.btrfs -q -d raid1 -m raid1 $la $lb; losetup -d $la $lb", a, b, a, b)
 	return []string{a, b}
 }
 
@@ -248,9 +234,9 @@ func poolOfFiles(t *testing.T, n *typetest.Node) []string {
 func TestPool(t *testing.T) {
 	n := start(t)
 	files, point := poolOfFiles(t, n), filepath.Join(n.Dir, "mnt")
-	r := resource(1, "Storage Pool", types.Properties{"Devices": files, "MountPoint": point})
+	r := tooltest.Resource(1, "Storage Pool", types.Properties{"Devices": files, "MountPoint": point})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	if got := shell(t, "btrfs filesystem show %s | grep -c devid", point); got != "2" {
+	if got := tooltest.Shell(t, "btrfs filesystem show %s | grep -c devid", point); got != "2" {
 		t.Errorf("%s devices", got)
 	}
 	n.Run(resmon.Check, r, resmon.Active)
@@ -260,10 +246,10 @@ func TestPool(t *testing.T) {
 	}
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	other := shell(t, "mount -t tmpfs none %s; losetup -f --show %s", point, files[0])
+	other := tooltest.Shell(t, "mount -t tmpfs none %s; losetup -f --show %s", point, files[0])
 	n.Run(resmon.Online, r, resmon.OnlineFailed)
-	shell(t, "umount %s; losetup %s; losetup -d %[2]s", point, other) // which is not the resource's
-	group := resource(2, "Storage Pool", types.Properties{"VolumeGroup": "nosuchgroup"})
+	tooltest.Shell(t, "umount %s; losetup %s; losetup -d %[2]s", point, other) // which is not the resource's
+	group := tooltest.Resource(2, "Storage Pool", types.Properties{"VolumeGroup": "nosuchgroup"})
 	if e := n.Run(resmon.Online, group, resmon.OnlineFailed); e.Reason == "" {
 		t.Errorf("%+v", e)
 	}
@@ -287,12 +273,12 @@ func freePort(t *testing.T) uint32 {
 func TestFileShare(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
-	shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file", n.Dir, dir, dir)
+	tooltest.Shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file", n.Dir, dir, dir)
 	// The second belongs to another group.
-	shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo")
-	defer shell(t, "ip addr del 192.0.2.90/32 dev lo; ip addr del 192.0.2.91/32 dev lo")
+	tooltest.Shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo")
+	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo; ip addr del 192.0.2.91/32 dev lo")
 	port := freePort(t)
-	server := resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
 	ip := func(p types.Properties) types.Provider {
 		return types.Provider{ID: "1", Type: "IP Address", Properties: p}
 	}
@@ -305,7 +291,7 @@ func TestFileShare(t *testing.T) {
 	}
 	server.Providers = []types.Provider{name, ip(types.Properties{"EnableDhcp": uint32(1), "DhcpAddress": "192.0.2.90"})}
 	n.Run(resmon.Configure, server, resmon.Configured)
-	share := resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1), "ReadOnly": uint32(1), "Remark": "-a share"})
+	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1), "ReadOnly": uint32(1), "Remark": "-a share"})
 	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type, Properties: server.Properties}}
 	client := func(command string) (string, error) {
 		out, err := exec.Command("smbclient", "-N", "-p", fmt.Sprint(port), "//192.0.2.90/data", "-c", command).CombinedOutput()
@@ -351,15 +337,15 @@ func TestFileShare(t *testing.T) {
 	server.IsAlive = 100 * time.Millisecond
 	n.Run(resmon.Configure, server, resmon.Configured)
 	n.Run(resmon.Online, server, resmon.Onlined)
-	shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
-	replace(t, "/usr/sbin/smbd", n.Dir+"/new")
+	tooltest.Shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
+	tooltest.Replace(t, "/usr/sbin/smbd", n.Dir+"/new")
 	if _, trouble := n.AwaitTrouble(types.InDanger, "upgrade"); trouble.Advice != `clusctl resource restart 'File Server'` {
 		t.Errorf("%+v", trouble)
 	}
 	n.Run(resmon.Offline, server, resmon.Stopped)
 	n.Run(resmon.Online, server, resmon.Onlined)
 	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
-	shell(t, "pkill -9 -f '[c]lusd-fileserver/%s'", server.ID)
+	tooltest.Shell(t, "pkill -9 -f '[c]lusd-fileserver/%s'", server.ID)
 	if e := n.Failure(server); !strings.Contains(e.Reason, "smbd has ended") {
 		t.Errorf("%+v", e)
 	}
@@ -369,14 +355,14 @@ func TestFileShare(t *testing.T) {
 func TestWitness(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "w")
-	r := resource(1, "File Share Witness", types.Properties{"SharePath": dir})
+	r := tooltest.Resource(1, "File Share Witness", types.Properties{"SharePath": dir})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "mount the share") {
 		t.Errorf("%+v", e)
 	}
-	shell(t, "mkdir %s", dir)
+	tooltest.Shell(t, "mkdir %s", dir)
 	r.LooksAlive = 50 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "mv %s %s.gone", dir, dir) // it may be written to at this moment
+	tooltest.Shell(t, "mv %s %s.gone", dir, dir) // it may be written to at this moment
 	n.Failure(r)
 }
 
@@ -387,10 +373,10 @@ func TestAbsent(t *testing.T) {
 		r    types.Resource
 		want string
 	}{
-		{resource(1, "DHCP Service", types.Properties{}), "ocf:heartbeat:dhcpd"},
-		{resource(2, "Virtual Machine Configuration", types.Properties{}), "libvirt"},
-		{resource(3, "Physical Disk", types.Properties{"Device": "UUID=none"}), "does not see"},
-		{resource(4, "NFS Share", types.Properties{"Path": "/nowhere", "Options": "rw"}), "not a directory"},
+		{tooltest.Resource(1, "DHCP Service", types.Properties{}), "ocf:heartbeat:dhcpd"},
+		{tooltest.Resource(2, "Virtual Machine Configuration", types.Properties{}), "libvirt"},
+		{tooltest.Resource(3, "Physical Disk", types.Properties{"Device": "UUID=none"}), "does not see"},
+		{tooltest.Resource(4, "NFS Share", types.Properties{"Path": "/nowhere", "Options": "rw"}), "not a directory"},
 	} {
 		n.Run(resmon.Check, c.r, resmon.Stopped)
 		if e := n.Run(resmon.Online, c.r, resmon.OnlineFailed); !strings.Contains(e.Reason, c.want) || !e.Proved {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -18,7 +19,7 @@ func followAdvice(n *typetest.Node, subject string) {
 	n.T.Helper()
 	_, trouble := n.AwaitTrouble(types.CannotServe, subject)
 	_, command, _ := strings.Cut(trouble.Advice, "on n1, run: ")
-	shell(n.T, "%s", command)
+	tooltest.Shell(n.T, "%s", command)
 	n.AwaitNoTrouble()
 }
 
@@ -27,16 +28,16 @@ func TestGuestTroubles(t *testing.T) {
 	uri, _ := libvirt(t)
 	calls := deafLibvirt(t)
 	n := start(t)
-	r := resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
 	r.LooksAlive = 100 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
-	shell(t, "virsh -c '%s' suspend test", uri)
+	tooltest.Shell(t, "virsh -c '%s' suspend test", uri)
 	followAdvice(n, "guest")
 
 	dir := filepath.Dir(calls)
-	shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
+	tooltest.Shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
 	n.AwaitTrouble(types.CannotCheck, "tool")
-	shell(t, "cat %s/saved >%[1]s/script", dir)
+	tooltest.Shell(t, "cat %s/saved >%[1]s/script", dir)
 	n.AwaitNoTrouble()
 	n.Run(resmon.Check, r, resmon.Active)
 }
@@ -45,37 +46,37 @@ func TestGuestTroubles(t *testing.T) {
 func TestContainerTroubles(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 100 * time.Millisecond
-	dir := intercept(t, "/usr/bin/podman", `test ! -e $dir/fails || exit 125`)
+	dir := tooltest.Intercept(t, "/usr/bin/podman", `test ! -e $dir/fails || exit 125`)
 	n := start(t)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	conmon, program := sleeperPIDs(t)
-	shell(t, "podman pause sleeper")
+	tooltest.Shell(t, "podman pause sleeper")
 	followAdvice(n, "container")
 
-	shell(t, "touch %s/fails", dir)
+	tooltest.Shell(t, "touch %s/fails", dir)
 	n.AwaitTrouble(types.CannotCheck, "tool")
-	if !lives(program) {
+	if !tooltest.Lives(program) {
 		t.Error("the container was killed")
 	}
-	shell(t, "kill -9 %s %s", conmon, program)
+	tooltest.Shell(t, "kill -9 %s %s", conmon, program)
 	n.Wait("the failure", func(e resmon.Event) bool {
 		return (e.Kind == resmon.Failing || e.Kind == resmon.Failed) && strings.Contains(e.Reason, "has no process")
 	})
-	shell(t, "rm %s/fails", dir)
+	tooltest.Shell(t, "rm %s/fails", dir)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 }
 
 func TestDiskFull(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	r := resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
 	r.LooksAlive = 50 * time.Millisecond
 	if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts != nil && len(e.Facts.Troubles) > 0 {
 		t.Errorf("an empty disk has %+v", e.Facts.Troubles)
 	}
-	shell(t, "! cat /dev/zero >%s/large", point)
+	tooltest.Shell(t, "! cat /dev/zero >%s/large", point)
 	n.AwaitTrouble(types.InDanger, "space")
-	shell(t, "rm %s/large", point)
+	tooltest.Shell(t, "rm %s/large", point)
 	n.AwaitNoTrouble()
 	n.Run(resmon.Check, r, resmon.Active)
 }
@@ -85,18 +86,18 @@ func TestContainerVolumes(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 300 * time.Millisecond
 	r.Properties["Image"] = "clusd-volume"
-	shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'VOLUME /data' - clusd-volume")
+	tooltest.Shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'VOLUME /data' - clusd-volume")
 	n := start(t)
 	want := func(when string, count int) []string {
 		t.Helper()
-		volumes := strings.Fields(shell(t, "podman volume ls --quiet 2>/dev/null"))
+		volumes := strings.Fields(tooltest.Shell(t, "podman volume ls --quiet 2>/dev/null"))
 		if len(volumes) != count {
 			t.Fatalf("%s: the volumes are %q, want %d", when, volumes, count)
 		}
 		return volumes
 	}
 	write := func() {
-		shell(t, "echo 1 >$(podman inspect --format '{{(index .Mounts 0).Source}}' sleeper 2>/dev/null)/file")
+		tooltest.Shell(t, "echo 1 >$(podman inspect --format '{{(index .Mounts 0).Source}}' sleeper 2>/dev/null)/file")
 	}
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(resmon.Online, r, resmon.Onlined)
@@ -114,7 +115,7 @@ func TestContainerVolumes(t *testing.T) {
 
 	n.Run(resmon.Online, r, resmon.Onlined)
 	write()
-	shell(t, "podman kill sleeper")
+	tooltest.Shell(t, "podman kill sleeper")
 	n.Failure(r)
 	want("a crash during the start", 1)
 
