@@ -40,7 +40,7 @@ var readers = map[string][]string{
 	"File Server":              {"resmon/types/storage/server.go", "resmon/types/storage/serverport.go"},
 	"File Share":               {"resmon/types/storage/share.go", "resmon/types/storage/permissions.go"},
 	"NFS Share":                {"resmon/types/storage/export.go"},
-	"Virtual Machine":          {"resmon/types/storage/guest.go"},
+	"Virtual Machine":          {"internal/workload/guest/guest.go"},
 	"Container":                {"resmon/types/storage/container.go", "resmon/types/healthcheck.go"},
 	"File Share Witness":       {"internal/api/location/*", "opnums/admin/witness*"},
 	"Cloud Witness":            {"internal/api/location/*", "opnums/admin/witness*"},
@@ -66,7 +66,7 @@ func serverSource(t *testing.T) map[string]*ast.File {
 	t.Helper()
 	root, files := os.DirFS("../../.."), map[string]*ast.File{}
 	schemas := []string{"kinds.go", "standard.go", "version2.go", "alias.go"}
-	for _, dir := range []string{"clusdb", "failover", "resmon", "opnums/admin", "cmd/clusd/internal", "internal/api", "internal/cluster"} {
+	for _, dir := range []string{"clusdb", "failover", "resmon", "opnums/admin", "cmd/clusd/internal", "internal/api", "internal/cluster", "internal/workload"} {
 		err := fs.WalkDir(root, dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || slices.Contains(schemas, path.Base(name)) {
 				return err

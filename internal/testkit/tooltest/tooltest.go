@@ -110,3 +110,12 @@ func WithoutTool(n *typetest.Node, r types.Resource, tool string) {
 		n.T.Errorf("%+v", e)
 	}
 }
+
+// FollowAdvice waits for a trouble, runs the command that it names, and waits for its end.
+func FollowAdvice(n *typetest.Node, subject string) {
+	n.T.Helper()
+	_, trouble := n.AwaitTrouble(types.CannotServe, subject)
+	_, command, _ := strings.Cut(trouble.Advice, "on n1, run: ")
+	Shell(n.T, "%s", command)
+	n.AwaitNoTrouble()
+}

@@ -3,14 +3,103 @@
 package storage
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"clusd/internal/testkit/tooltest"
+	"clusd/internal/workload/tool"
 	"clusd/resmon"
+	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
 )
+
+// podman's warnings are not mistaken for containers.
+func TestContainerStates(t *testing.T) {
+	id := strings.Repeat("0a", 32)
+	got := containerStates("time=\"2026\" level=warning msg=\"cgroups-v1 will be removed in a future version\"\n" + id + " Up 2 seconds ago\nbe careful\n")
+	if len(got) != 1 || got[id] != "up" {
+		t.Errorf("%q", got)
+	}
+}
+
+// sleeperContainer gives the test a podman of its own, and returns a Container that sleeps.
+func sleeperContainer(t *testing.T) types.Resource {
+	t.Helper()
+	dir := t.TempDir()
+	conf := `[engine]
+runtime = "runc"
+cgroup_manager = "cgroupfs"
+events_logger = "none"
+[containers]
+default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+`
+	storage := fmt.Sprintf("[storage]\ndriver = \"vfs\"\ngraphroot = %q\nrunroot = %q\n", dir+"/all", dir+"/run")
+	for name, text := range map[string]string{"CONTAINERS_CONF": conf, "CONTAINERS_STORAGE_CONF": storage} {
+		file := filepath.Join(dir, name)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv(name, file)
+	}
+	tooltest.Shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import - clusd-test")
+	return tooltest.Resource(1, "Container", types.Properties{
+		"Name": "sleeper", "Image": "clusd-test", "Command": []string{"/bin/sleep", "7777"}, "Options": []string{"--network=none"}, "StopTimeout": uint32(1),
+	})
+}
+
+// A container of a real podman runs while its resource is online, and is gone afterwards.
+func TestContainer(t *testing.T) {
+	r := sleeperContainer(t)
+	n := start(t)
+	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
+	there := func() string { return tooltest.Shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
+	n.Run(resmon.Check, r, resmon.Stopped)
+	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
+		n.Run(resmon.Online, r, resmon.Onlined)
+		if got := there(); got != "sleeper" {
+			t.Fatalf("podman has %q", got)
+		}
+		n.Run(resmon.Check, r, resmon.Active)
+		n.Run(end, r, resmon.Stopped)
+		if got := there(); got != "" {
+			t.Fatalf("podman has %q", got)
+		}
+	}
+	// A backup may pause a container. It continues afterwards, and is not killed if it is stopped
+	// meanwhile.
+	n.Run(resmon.Online, r, resmon.Onlined)
+	tooltest.Shell(t, "podman pause sleeper")
+	n.Run(resmon.Check, r, resmon.Active)
+	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
+		t.Errorf("%+v", e)
+	}
+	n.Wait("StopTimeout to count, however short PendingTimeout is", func(e resmon.Event) bool {
+		return e.Kind == resmon.Progress && e.Text == "waiting for the container to stop"
+	})
+	n.Run(resmon.Online, r, resmon.Onlined)
+	tooltest.Shell(t, "podman pause sleeper")
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	n.Run(resmon.Online, r, resmon.Onlined)
+	if !tool.AnyCommandLineHas("\x00-n\x00sleeper\x00") {
+		t.Error("the container's monitor does not tell its name")
+	}
+	tooltest.Shell(t, "podman kill sleeper")
+	n.Failure(r)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	tooltest.WithoutTool(n, r, "/usr/bin/podman")
+
+	// A foreign container of the same name is left alone.
+	tooltest.Shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
+	n.Run(resmon.Online, r, resmon.OnlineFailed)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	if got := there(); got != "sleeper" {
+		t.Errorf("the administrator's container is gone: podman has %q", got)
+	}
+}
 
 // sleeperPIDs returns the PIDs of the container's monitor and of its program.
 func sleeperPIDs(t *testing.T) (conmon, program string) {

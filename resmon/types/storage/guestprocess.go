@@ -6,17 +6,14 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
-
-	"clusd/internal/workload/tool"
 )
 
-// podman and libvirt answer from their records, which can be wrong, and both can hang. This file
-// finds the processes of their guests in the kernel.
+// podman answers from its records, which can be wrong, and it can hang. This file finds a
+// container's processes in the kernel.
 
 // containerProcesses returns the live processes of the containers with the given IDs, including
 // their monitors (conmon).
@@ -60,21 +57,4 @@ func inContainer(p procfs.Proc, ids []string) (bool, error) {
 	return slices.ContainsFunc(ids, func(id string) bool {
 		return strings.Contains(groups, "/libpod-"+id) || strings.Contains(groups, "/libpod-payload-"+id)
 	}), err
-}
-
-// qemuNames returns the forms in which a domain's name appears in the command line of its QEMU.
-func qemuNames(domain string) []string {
-	name := "\x00guest=" + strings.ReplaceAll(domain, ",", ",,")
-	return []string{name + ",", name + "\x00"}
-}
-
-// qemuProcesses returns the QEMU that runs a domain of qemu:///system, if there is one. The name
-// alone would also match the guest of a user's own libvirt.
-func qemuProcesses(domain string) []int {
-	b, _ := os.ReadFile("/run/libvirt/qemu/" + domain + ".pid") // on failure, Atoi fails below
-	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
-	if err != nil || !tool.CommandLineHas(fmt.Sprintf("/proc/%d/cmdline", pid), qemuNames(domain)) {
-		return nil
-	}
-	return []int{pid}
 }

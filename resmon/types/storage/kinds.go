@@ -1,5 +1,5 @@
 // Package storage implements the resource types for data and the services on it: disks, pools,
-// shares, virtual machines and containers.
+// shares and containers.
 //
 // Mounts and loop devices are outside any scope, so they are registered with the guardian before
 // they are created. All programs run in the resource's scope. No goroutine outlives a call, except
@@ -15,6 +15,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/api/fileserver"
+	"clusd/internal/workload/guest"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -52,9 +53,7 @@ func Kinds() []types.Kind {
 		{Code: witnessType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
 			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
-		{Code: tool.StepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: tool.Unavailable("virsh"), Check: checkMachine, Properties: []types.Property{
-			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"), number("OfflineAction", shutDown, forceOff),
-		}}},
+		guest.Kind(),
 		{Code: containerType{}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: tool.Unavailable("podman"), Check: checkContainer, Properties: []types.Property{
 			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
 		}})},

@@ -11,36 +11,7 @@ import (
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
-	"clusd/resmon/types/typetest"
 )
-
-// followAdvice waits for a trouble, runs the command that it names, and waits for its end.
-func followAdvice(n *typetest.Node, subject string) {
-	n.T.Helper()
-	_, trouble := n.AwaitTrouble(types.CannotServe, subject)
-	_, command, _ := strings.Cut(trouble.Advice, "on n1, run: ")
-	tooltest.Shell(n.T, "%s", command)
-	n.AwaitNoTrouble()
-}
-
-// A guest stays online while it is paused, and while libvirt fails.
-func TestGuestTroubles(t *testing.T) {
-	uri, _ := libvirt(t)
-	calls := deafLibvirt(t)
-	n := start(t)
-	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
-	r.LooksAlive = 100 * time.Millisecond
-	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, "virsh -c '%s' suspend test", uri)
-	followAdvice(n, "guest")
-
-	dir := filepath.Dir(calls)
-	tooltest.Shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
-	n.AwaitTrouble(types.CannotCheck, "tool")
-	tooltest.Shell(t, "cat %s/saved >%[1]s/script", dir)
-	n.AwaitNoTrouble()
-	n.Run(resmon.Check, r, resmon.Active)
-}
 
 // A container stays online while it is paused, and while podman fails, but only as long as it runs.
 func TestContainerTroubles(t *testing.T) {
@@ -51,7 +22,7 @@ func TestContainerTroubles(t *testing.T) {
 	n.Run(resmon.Online, r, resmon.Onlined)
 	conmon, program := sleeperPIDs(t)
 	tooltest.Shell(t, "podman pause sleeper")
-	followAdvice(n, "container")
+	tooltest.FollowAdvice(n, "container")
 
 	tooltest.Shell(t, "touch %s/fails", dir)
 	n.AwaitTrouble(types.CannotCheck, "tool")

@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package guest
 
 import (
 	"crypto/sha256"
@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"clusd/internal/testkit/tooltest"
-	"clusd/internal/workload/tool"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -90,57 +89,11 @@ chmod 755 %[1]s/script; echo 0 >%[1]s/calls`, dir)
 	return dir + "/calls"
 }
 
-// A tool that always fails, as virsh does without libvirtd, keeps a node out of the cluster only if
-// the resource may be running there.
-func TestToolFails(t *testing.T) {
-	n := start(t)
-	standIns(t, n.Dir, map[string]string{"lvs": "exit 5\n"})
-	for _, program := range []string{"virsh", "podman"} {
-		tooltest.Replace(t, "/usr/bin/"+program, n.Dir+"/programs/lvs")
-	}
-	for i, c := range []struct {
-		kind       string
-		properties types.Properties
-		shows      []string // final arguments of a process that shows the resource running
-	}{
-		{"Virtual Machine", types.Properties{"Domain": "clusd,1"}, []string{"-name", "guest=clusd,,1,debug-threads=on"}},
-		{"Container", types.Properties{"Name": "clusd-1", "Image": "none"}, []string{"-n", "clusd-1", "--full-attach"}},
-		{"Storage Pool", types.Properties{"VolumeGroup": "clusdnone"}, nil},
-	} {
-		r := tooltest.Resource(i, c.kind, c.properties)
-		n.Run(resmon.Check, r, resmon.Stopped)
-		n.Run(resmon.Terminate, r, resmon.Stopped)
-		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved {
-			t.Errorf("%+v", e)
-		}
-		if c.shows == nil { // the kernel is asked, whatever LVM does
-			continue
-		}
-		user := exec.Command("sh", append([]string{"-c", "read -r x", "sh"}, c.shows...)...)
-		stdin, err := user.StdinPipe()
-		if err == nil {
-			err = user.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		n.Run(resmon.Check, r, resmon.Active)
-		stdin.Close()
-		_ = user.Wait() // it has read nothing
-		n.Run(resmon.Check, r, resmon.Stopped)
-		if err = (tool.Marker{Program: "lvs", Resource: r.ID}).Begin(); err != nil {
-			t.Fatal(err)
-		}
-		n.Run(resmon.Check, r, resmon.Active)
-		tooltest.Shell(t, "rm %s/%s", tool.MarkerDir, r.ID) // for the end of the test, which stops it
-	}
-}
-
 // A real libvirt domain runs exactly while its resource is online, however it is stopped.
 func TestMachine(t *testing.T) {
 	uri, log := libvirt(t)
 	calls := deafLibvirt(t)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	file := filepath.Join(n.Dir, "guest.xml")
 	tooltest.Shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/; /<uuid>/d; /<mac /d' >%s`, uri, file)
 	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
@@ -243,7 +196,7 @@ func TestMACs(t *testing.T) {
 func TestMachineMigrated(t *testing.T) {
 	uri, log := libvirt(t)
 	stateOf := filepath.Join(filepath.Dir(deafLibvirt(t)), "state")
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	file := filepath.Join(n.Dir, "guest.xml")
 	tooltest.Shell(t, `virsh -c '%s' dumpxml test | sed 's/<name>test/<name>guest/' >%s; virsh -c '%[1]s' undefine test`, uri, file)
 	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "guest", "URI": uri, "ConfigFile": file})
@@ -320,7 +273,7 @@ func TestMachineMigrated(t *testing.T) {
 // The client's offline action overrides the resource's.
 func TestMachineAsked(t *testing.T) {
 	uri, _ := libvirt(t)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
 	number := uint64(0)
 	run := func(k resmon.Kind, in []byte, want resmon.EventKind) {
@@ -364,203 +317,21 @@ func TestMachineAsked(t *testing.T) {
 	}
 }
 
-// podman's warnings are not mistaken for containers.
-func TestContainerStates(t *testing.T) {
-	id := strings.Repeat("0a", 32)
-	got := containerStates("time=\"2026\" level=warning msg=\"cgroups-v1 will be removed in a future version\"\n" + id + " Up 2 seconds ago\nbe careful\n")
-	if len(got) != 1 || got[id] != "up" {
-		t.Errorf("%q", got)
-	}
-}
-
-// sleeperContainer gives the test a podman of its own, and returns a Container that sleeps.
-func sleeperContainer(t *testing.T) types.Resource {
-	t.Helper()
-	dir := t.TempDir()
-	conf := `[engine]
-runtime = "runc"
-cgroup_manager = "cgroupfs"
-events_logger = "none"
-[containers]
-default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
-`
-	storage := fmt.Sprintf("[storage]\ndriver = \"vfs\"\ngraphroot = %q\nrunroot = %q\n", dir+"/all", dir+"/run")
-	for name, text := range map[string]string{"CONTAINERS_CONF": conf, "CONTAINERS_STORAGE_CONF": storage} {
-		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		t.Setenv(name, file)
-	}
-	tooltest.Shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import - clusd-test")
-	return tooltest.Resource(1, "Container", types.Properties{
-		"Name": "sleeper", "Image": "clusd-test", "Command": []string{"/bin/sleep", "7777"}, "Options": []string{"--network=none"}, "StopTimeout": uint32(1),
-	})
-}
-
-// A container of a real podman runs while its resource is online, and is gone afterwards.
-func TestContainer(t *testing.T) {
-	r := sleeperContainer(t)
-	n := start(t)
-	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	there := func() string { return tooltest.Shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
-	n.Run(resmon.Check, r, resmon.Stopped)
-	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
-		n.Run(resmon.Online, r, resmon.Onlined)
-		if got := there(); got != "sleeper" {
-			t.Fatalf("podman has %q", got)
-		}
-		n.Run(resmon.Check, r, resmon.Active)
-		n.Run(end, r, resmon.Stopped)
-		if got := there(); got != "" {
-			t.Fatalf("podman has %q", got)
-		}
-	}
-	// A backup may pause a container. It continues afterwards, and is not killed if it is stopped
-	// meanwhile.
+// A guest stays online while it is paused, and while libvirt fails.
+func TestGuestTroubles(t *testing.T) {
+	uri, _ := libvirt(t)
+	calls := deafLibvirt(t)
+	n := tooltest.Start(t, Kind())
+	r := tooltest.Resource(1, "Virtual Machine", types.Properties{"Domain": "test", "URI": uri})
+	r.LooksAlive = 100 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, "podman pause sleeper")
+	tooltest.Shell(t, "virsh -c '%s' suspend test", uri)
+	tooltest.FollowAdvice(n, "guest")
+
+	dir := filepath.Dir(calls)
+	tooltest.Shell(t, "cp %s/script %[1]s/saved; printf '#!/bin/sh\\nexit 1\\n' >%[1]s/script", dir)
+	n.AwaitTrouble(types.CannotCheck, "tool")
+	tooltest.Shell(t, "cat %s/saved >%[1]s/script", dir)
+	n.AwaitNoTrouble()
 	n.Run(resmon.Check, r, resmon.Active)
-	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
-		t.Errorf("%+v", e)
-	}
-	n.Wait("StopTimeout to count, however short PendingTimeout is", func(e resmon.Event) bool {
-		return e.Kind == resmon.Progress && e.Text == "waiting for the container to stop"
-	})
-	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, "podman pause sleeper")
-	n.Run(resmon.Terminate, r, resmon.Stopped)
-	n.Run(resmon.Online, r, resmon.Onlined)
-	if !tool.AnyCommandLineHas("\x00-n\x00sleeper\x00") {
-		t.Error("the container's monitor does not tell its name")
-	}
-	tooltest.Shell(t, "podman kill sleeper")
-	n.Failure(r)
-	n.Run(resmon.Terminate, r, resmon.Stopped)
-	tooltest.WithoutTool(n, r, "/usr/bin/podman")
-
-	// A foreign container of the same name is left alone.
-	tooltest.Shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
-	n.Run(resmon.Online, r, resmon.OnlineFailed)
-	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if got := there(); got != "sleeper" {
-		t.Errorf("the administrator's container is gone: podman has %q", got)
-	}
-}
-
-// serveNFS fakes a running kernel NFS server for the duration of the test.
-func serveNFS(t *testing.T) {
-	t.Helper()
-	tooltest.Shell(t, "mount -t tmpfs proc /proc/fs; mkdir /proc/fs/nfsd; echo 8 >/proc/fs/nfsd/threads")
-	t.Cleanup(func() { tooltest.Shell(t, "umount /proc/fs") })
-}
-
-// A directory is in the real export table while its resource is online. The kernel's NFS server is
-// a stand-in, and nothing is mounted: `make test-vm` covers that.
-func TestNFSShareWithStandInServer(t *testing.T) {
-	tooltest.Shell(t, "mount -t tmpfs exports /var/lib/nfs") // as on a node that has never exported anything
-	serveNFS(t)
-	n := start(t)
-	dir, link := filepath.Join(n.Dir, "home"), filepath.Join(n.Dir, "link")
-	tooltest.Shell(t, "mkdir %s; ln -s home %s", dir, link)
-	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": link, "Clients": []string{"192.0.2.0/24", "2001:db8::/64"}, "Options": "ro,fsid=7,no_subtree_check"})
-	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
-	table := func() int { return strings.Count(tooltest.Shell(t, exporter+" -s"), dir+" ") }
-	n.Run(resmon.Check, r, resmon.Stopped)
-	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
-		n.Run(resmon.Online, r, resmon.Onlined)
-		if got := table(); got != 2 {
-			t.Fatalf("exported to %d networks, want 2", got)
-		}
-		n.Run(resmon.Check, r, resmon.Active)
-		n.Run(end, r, resmon.Stopped)
-		if got := table(); got != 0 {
-			t.Fatalf("exported to %d networks still", got)
-		}
-	}
-	n.Run(resmon.Online, r, resmon.Onlined)
-	// A second share of the same directory has its own clients, and stopping it leaves the first
-	// one's alone.
-	other := tooltest.Resource(2, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"198.51.100.0/24", "localhost"}})
-	n.Run(resmon.Online, other, resmon.Onlined)
-	n.Run(resmon.Offline, r, resmon.Stopped)
-	if got := table(); got != 2 {
-		t.Errorf("exported to %d clients of the second share, want 2", got)
-	}
-	n.Run(resmon.Check, other, resmon.Active)
-	// A share with another share's client is refused, and leaves that export alone.
-	r.Properties = types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24", "127.0.0.1"}}
-	n.Run(resmon.Configure, r, resmon.Configured)
-	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "already") || !e.Proved {
-		t.Errorf("%+v", e)
-	}
-	if got := table(); got != 2 {
-		t.Errorf("exported to %d clients of the second share after the first was refused, want 2", got)
-	}
-	n.Run(resmon.Offline, other, resmon.Stopped)
-	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, exporter+" -u 192.0.2.0/24:%s", dir) // one of two is a failure
-	n.Failure(r)
-	if got := table(); got != 0 {
-		t.Errorf("exported to %d clients still", got)
-	}
-
-	// A stopped NFS server is a failure, whatever is in the table.
-	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, "echo 0 >/proc/fs/nfsd/threads")
-	if e := n.Failure(r); !strings.Contains(e.Reason, "does not run") {
-		t.Errorf("%+v", e)
-	}
-	refused := func() {
-		t.Helper()
-		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved || e.Retry != types.RetryElsewhere {
-			t.Errorf("%+v", e)
-		}
-	}
-	refused()
-	// The same holds for a server that has not been started since boot, whether it is a module or
-	// loaded.
-	tooltest.Shell(t, `rm /proc/fs/nfsd/threads; cd %s; m=lib/modules/$(uname -r)/kernel/fs/nfsd; mkdir -p $m; touch $m/nfsd.ko.xz; printf 'nodev\tnfsd\n' >known
-mount -t overlay -o lowerdir=$PWD/lib:/usr/lib modules /usr/lib`, n.Dir)
-	refused()
-	tooltest.Shell(t, "umount -l /usr/lib") // programs have libraries from there
-	tooltest.Replace(t, "/proc/filesystems", filepath.Join(n.Dir, "known"))
-	refused()
-}
-
-// A share for a named host stays online, and can be stopped, when the name no longer resolves.
-func TestNFSShareWithoutDNS(t *testing.T) {
-	serveNFS(t)
-	n := start(t)
-	hosts, dir := filepath.Join(n.Dir, "hosts"), filepath.Join(n.Dir, "home")
-	tooltest.Shell(t, "mkdir %s; echo 192.0.2.7 web1.example.com web1 >%s; echo nameserver 192.0.2.1 >%[2]s.dns", dir, hosts)
-	tooltest.Replace(t, "/etc/hosts", hosts)
-	tooltest.Replace(t, "/etc/resolv.conf", hosts+".dns")
-	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"web1"}})
-	n.Run(resmon.Online, r, resmon.Onlined)
-	tooltest.Shell(t, ": >%s", hosts)
-	if e := n.Run(resmon.Check, r, resmon.Active); e.Reason != "" {
-		t.Errorf("%+v", e)
-	}
-	n.Run(resmon.Terminate, r, resmon.Stopped)
-	tooltest.Shell(t, "echo 192.0.2.7 web1.example.com >%s", hosts)
-	if got := tooltest.Shell(t, exporter+" -s"); strings.Contains(got, dir) {
-		t.Errorf("exported still: %s", got)
-	}
-}
-
-// A node without the program of a type cannot own its resources.
-func TestUnavailable(t *testing.T) {
-	for _, removed := range []bool{false, true} {
-		if removed {
-			tooltest.Replace(t, "/usr/bin/virsh", os.DevNull)
-			tooltest.Replace(t, "/usr/bin/podman", os.DevNull)
-		}
-		for _, k := range Kinds() {
-			missing := strings.Contains(k.Unavailable, "is not installed")
-			if (k.Name == "Virtual Machine" || k.Name == "Container") && missing != removed {
-				t.Errorf("%s, with its program removed (%t): %q", k.Name, removed, k.Unavailable)
-			}
-		}
-	}
 }

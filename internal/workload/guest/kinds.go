@@ -1,0 +1,20 @@
+// Package guest implements the resource type Virtual Machine, which runs a domain of libvirt. See
+// DESIGN.md.
+package guest
+
+import (
+	"clusd/internal/workload/tool"
+	"clusd/resmon/types"
+)
+
+// Kind returns the type Virtual Machine.
+func Kind() types.Kind {
+	return types.Kind{Code: tool.StepsType(machine), Info: types.Info{
+		Name: "Virtual Machine", Unavailable: tool.Unavailable("virsh"), Check: checkMachine,
+		LooksAlive: types.DefaultLooksAlive, IsAlive: types.DefaultIsAlive,
+		Properties: []types.Property{
+			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"),
+			{Name: "OfflineAction", Format: types.DWORD, Default: uint32(shutDown), Max: forceOff},
+		},
+	}}
+}
