@@ -41,7 +41,7 @@ var readers = map[string][]string{
 	"File Share":               {"resmon/types/storage/share.go", "resmon/types/storage/permissions.go"},
 	"NFS Share":                {"resmon/types/storage/export.go"},
 	"Virtual Machine":          {"internal/workload/guest/guest.go"},
-	"Container":                {"resmon/types/storage/container.go", "resmon/types/healthcheck.go"},
+	"Container":                {"internal/workload/container/container.go", "resmon/types/healthcheck.go"},
 	"File Share Witness":       {"internal/api/location/*", "opnums/admin/witness*"},
 	"Cloud Witness":            {"internal/api/location/*", "opnums/admin/witness*"},
 }

@@ -1,5 +1,5 @@
-// Package storage implements the resource types for data and the services on it: disks, pools,
-// shares and containers.
+// Package storage implements the resource types for data and the services on it: disks, pools
+// and shares.
 //
 // Mounts and loop devices are outside any scope, so they are registered with the guardian before
 // they are created. All programs run in the resource's scope. No goroutine outlives a call, except
@@ -15,6 +15,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/api/fileserver"
+	"clusd/internal/workload/container"
 	"clusd/internal/workload/guest"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
@@ -54,9 +55,7 @@ func Kinds() []types.Kind {
 			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
 		guest.Kind(),
-		{Code: containerType{}, Info: types.WithHealthCheck(types.Info{Name: "Container", Unavailable: tool.Unavailable("podman"), Check: checkContainer, Properties: []types.Property{
-			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
-		}})},
+		container.Kind(),
 	}
 	for name, why := range windowsOnlyTypes() {
 		kinds = append(kinds, types.Kind{Code: absent(name + " " + why), Info: types.Info{Name: name, Unavailable: name + " " + why}})

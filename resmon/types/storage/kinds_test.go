@@ -93,19 +93,8 @@ func TestCheck(t *testing.T) {
 		{"File Share Witness", p{"SharePath": "mnt"}, "neither an absolute directory"},
 		{"Cloud Witness", p{"EndPointInfo": "core.windows.net"}, ""},
 		{"Cloud Witness", p{"EndPointInfo": "https://shop.blob.core.windows.net/?sig=x"}, "give credentials separately"},
-		{"Container", p{"Name": "web", "Image": "docker.io/library/nginx", "Options": []string{"--publish=80:80"}}, ""},
-		{"Container", p{"Options": []string{"--publish=80:80 --volume=/a:/b"}}, "as in --publish=80:80,--volume=/a:/b"},
-		{"Container", p{"Options": []string{"-p 80:80"}}, "as in -p=80:80"},
-		{"Container", p{"Options": []string{"-it --volume /a:/b:ro,z"}}, `as in -it,"--volume=/a:/b:ro,z"`},
-		{"Container", p{"Options": []string{"--env 'A=b c'"}}, "as in --env=A=b c"},
-		{"Container", p{"Options": []string{"--init --restart always"}}, "set by clusd"},
-		{"Container", p{"Options": []string{"-p", "80:80"}}, "--NAME=VALUE"},
-		{"Container", p{"Options": []string{"--env=A=b c", "--env=A=-x --rm", "-e A=b", "--health-cmd=curl -f x", "--volume=/a - b:/c -d:ro"}}, ""},
 		{"Storage Pool", p{"Devices": []string{"/srv/a.img /srv/b.img"}}, "as in /srv/a.img,/srv/b.img"},
 		{"Storage Pool", p{"Devices": []string{"/srv/my disk.img"}}, ""},
-		{"Container", p{"Name": "_web"}, "not a valid"},
-		{"Container", p{"Image": "--privileged"}, "not a valid image"},
-		{"Container", p{"Options": []string{"--rm"}}, "set by clusd"},
 	} {
 		tooltest.WantValidation(t, Kinds(), c.kind, c.properties, c.want)
 	}

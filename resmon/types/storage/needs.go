@@ -2,13 +2,11 @@ package storage
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"os/exec"
 	"strings"
 
 	"clusd/internal/api/fileserver"
 	"clusd/internal/host/samba"
+	"clusd/internal/workload/container"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -45,20 +43,4 @@ func neededPrograms(typeName string, p types.Properties) []string {
 }
 
 // HasImage reports whether podman has a container image on this node. It pulls nothing.
-func HasImage(ctx context.Context, image string) (bool, error) {
-	podman, err := tool.Find("podman")
-	if err != nil {
-		return false, err
-	}
-	err = exec.CommandContext(ctx, podman, "image", "exists", "--", image).Run()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return true, nil
-	case errors.As(err, &exit) && exit.ExitCode() == 1:
-		return false, nil
-	case ctx.Err() != nil:
-		err = ctx.Err()
-	}
-	return false, fmt.Errorf("podman image exists: %w", err)
-}
+func HasImage(ctx context.Context, image string) (bool, error) { return container.HasImage(ctx, image) }

@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package container
 
 import (
 	"fmt"
@@ -54,7 +54,7 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 // A container of a real podman runs while its resource is online, and is gone afterwards.
 func TestContainer(t *testing.T) {
 	r := sleeperContainer(t)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
 	there := func() string { return tooltest.Shell(t, "podman ps --all --format '{{.Names}}' 2>/dev/null") }
 	n.Run(resmon.Check, r, resmon.Stopped)
@@ -115,7 +115,7 @@ func sleeperPIDs(t *testing.T) (conmon, program string) {
 func TestContainerDiesUnnoticed(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 500 * time.Millisecond
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	conmon, program := sleeperPIDs(t)
 	tooltest.Shell(t, "kill -9 %s %s", conmon, program)
@@ -126,7 +126,7 @@ func TestContainerDiesUnnoticed(t *testing.T) {
 func TestContainerWhilePodmanHangs(t *testing.T) {
 	r := sleeperContainer(t)
 	dir := tooltest.Intercept(t, "/usr/bin/podman", `while test -e $dir/hangs; do sleep 0.05; done; test ! -e $dir/fails || exit 125`)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	_, program := sleeperPIDs(t)
 	tooltest.Shell(t, "touch %s/hangs %[1]s/fails", dir)
@@ -148,7 +148,7 @@ func TestContainerStartInterrupted(t *testing.T) {
 	$real "$@"; $real state $id | sed -n 's/.*"pid": \(.*\),/\1/p' >$dir/new; mv $dir/new $dir/pid
 	exec sleep 2
 } ;; esac`)
-			n := start(t)
+			n := tooltest.Start(t, Kind())
 			n.Do(resmon.Online, r)
 			tooltest.AwaitFile(t, dir+"/pid")
 			pid := tooltest.Shell(t, "cat %s/pid", dir)
@@ -172,7 +172,7 @@ func TestContainerUnhealthy(t *testing.T) {
 	r.Properties["Options"] = []string{
 		"--network=none", `--health-cmd=["/bin/sleep"]`, "--health-interval=disable", "--health-retries=1", "--health-on-failure=restart",
 	}
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	tooltest.Shell(t, "! podman healthcheck run sleeper")
 	n.Failure(r)
@@ -183,7 +183,7 @@ func TestContainerUnhealthy(t *testing.T) {
 func TestContainerRemovedAfterFailedStop(t *testing.T) {
 	r := sleeperContainer(t)
 	tooltest.Intercept(t, "/usr/bin/podman", `case $1 in stop) $real "$@"; exit 125 ;; esac`)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
 		t.Errorf("it took a second attempt: %s", e.Reason)
@@ -194,7 +194,7 @@ func TestContainerRemovedAfterFailedStop(t *testing.T) {
 func TestContainerExitStatus(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 500 * time.Millisecond
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	tooltest.Shell(t, "podman kill sleeper")
 	if got := n.Failure(r).Reason; !strings.HasSuffix(got, "exit status 137") {
@@ -207,7 +207,7 @@ func TestContainerLogHangs(t *testing.T) {
 	r := sleeperContainer(t)
 	r.LooksAlive = 500 * time.Millisecond
 	dir := tooltest.Intercept(t, "/usr/bin/podman", `case $2 in logs) echo >$dir/reading; exec sleep 1000 ;; esac`)
-	n := start(t)
+	n := tooltest.Start(t, Kind())
 	n.Run(resmon.Online, r, resmon.Onlined)
 	tooltest.Shell(t, "podman kill sleeper")
 	n.Failure(r)
@@ -218,5 +218,89 @@ func TestContainerLogHangs(t *testing.T) {
 	tooltest.AwaitFile(t, dir+"/reading")
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
 		t.Errorf("it took a second attempt: %s", e.Reason)
+	}
+}
+
+// A container stays online while it is paused, and while podman fails, but only as long as it runs.
+func TestContainerTroubles(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 100 * time.Millisecond
+	dir := tooltest.Intercept(t, "/usr/bin/podman", `test ! -e $dir/fails || exit 125`)
+	n := tooltest.Start(t, Kind())
+	n.Run(resmon.Online, r, resmon.Onlined)
+	conmon, program := sleeperPIDs(t)
+	tooltest.Shell(t, "podman pause sleeper")
+	tooltest.FollowAdvice(n, "container")
+
+	tooltest.Shell(t, "touch %s/fails", dir)
+	n.AwaitTrouble(types.CannotCheck, "tool")
+	if !tooltest.Lives(program) {
+		t.Error("the container was killed")
+	}
+	tooltest.Shell(t, "kill -9 %s %s", conmon, program)
+	n.Wait("the failure", func(e resmon.Event) bool {
+		return (e.Kind == resmon.Failing || e.Kind == resmon.Failed) && strings.Contains(e.Reason, "has no process")
+	})
+	tooltest.Shell(t, "rm %s/fails", dir)
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+}
+
+// A stop removes the anonymous volumes that are empty or belong to a failed start, and no others.
+func TestContainerVolumes(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive = 300 * time.Millisecond
+	r.Properties["Image"] = "clusd-volume"
+	tooltest.Shell(t, "tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'VOLUME /data' - clusd-volume")
+	n := tooltest.Start(t, Kind())
+	want := func(when string, count int) []string {
+		t.Helper()
+		volumes := strings.Fields(tooltest.Shell(t, "podman volume ls --quiet 2>/dev/null"))
+		if len(volumes) != count {
+			t.Fatalf("%s: the volumes are %q, want %d", when, volumes, count)
+		}
+		return volumes
+	}
+	write := func() {
+		tooltest.Shell(t, "echo 1 >$(podman inspect --format '{{(index .Mounts 0).Source}}' sleeper 2>/dev/null)/file")
+	}
+	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
+		n.Run(resmon.Online, r, resmon.Onlined)
+		n.Run(end, r, resmon.Stopped)
+		want("an empty volume", 0)
+	}
+	if _, trouble := n.AwaitTrouble(types.InDanger, "volumes"); !strings.Contains(trouble.Advice, "--tmpfs=/data ") {
+		t.Errorf("%+v", trouble)
+	}
+
+	n.Run(resmon.Online, r, resmon.Onlined)
+	write()
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	kept := want("a volume with a file", 1)[0]
+
+	n.Run(resmon.Online, r, resmon.Onlined)
+	write()
+	tooltest.Shell(t, "podman kill sleeper")
+	n.Failure(r)
+	want("a crash during the start", 1)
+
+	with := func(command string, options ...string) {
+		r.Properties["Command"], r.Properties["Options"] = []string{command}, append(options, "--network=none")
+		n.Run(resmon.Configure, r, resmon.Configured)
+	}
+	with("/bin/missing 7777")
+	n.Run(resmon.Online, r, resmon.OnlineFailed)
+	want("a refused start", 1)
+
+	with("/bin/missing", "--volume="+kept+":/data")
+	n.Run(resmon.Online, r, resmon.OnlineFailed)
+	want("a volume that the user has taken back", 1)
+
+	for _, advised := range []string{"--tmpfs=/data", "--volume=" + t.TempDir() + ":/data"} {
+		with("/bin/sleep 7777", advised)
+		if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts != nil && len(e.Facts.Troubles) > 0 {
+			t.Errorf("%s: %+v", advised, e.Facts.Troubles)
+		}
+		want(advised, 1)
+		n.Run(resmon.Terminate, r, resmon.Stopped)
 	}
 }
