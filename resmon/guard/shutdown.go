@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 )
 
 // Unmounting a file system writes its dirty data, but once the lease has expired another node may
@@ -94,11 +95,11 @@ func shutDownMount(point string, points []string) (done bool, err error) {
 	// Check the mount tables of this process and of init. A container's mounts come from the
 	// latter.
 	for _, pid := range []string{"self", "1"} {
-		table, err := os.ReadFile("/proc/" + pid + "/mountinfo")
+		table, err := mounts.Of(pid)
 		if err != nil {
 			return false, err
 		}
-		if there, alone := mountedAt(string(table), fmt.Sprintf("%d:%d", s.Dev_major, s.Dev_minor), points); !alone || !there && pid == "self" {
+		if there, alone := mountedAt(table, fmt.Sprintf("%d:%d", s.Dev_major, s.Dev_minor), points); !alone || !there && pid == "self" {
 			return false, nil
 		}
 	}
@@ -112,20 +113,18 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// mountedAt reports whether a mountinfo table has the device's file system at points (there), and
+// mountedAt reports whether a mount table has the device's file system at points (there), and
 // nowhere except at or below points (alone).
-func mountedAt(table, device string, points []string) (there, alone bool) {
-	escape := strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "\n", `\012`)
-	for line := range strings.Lines(table) {
-		f := strings.Fields(line) // id parent major:minor root point ...
-		if len(f) < 5 || f[2] != device {
+func mountedAt(table []mounts.Mount, device string, points []string) (there, alone bool) {
+	for _, m := range table {
+		if m.Device != device {
 			continue
 		}
-		ours := slices.ContainsFunc(points, func(p string) bool { return strings.HasPrefix(f[4]+"/", escape.Replace(p)+"/") })
+		ours := slices.ContainsFunc(points, func(p string) bool { return strings.HasPrefix(m.Point+"/", p+"/") })
 		if !ours {
 			return there, false
 		}
-		there = there || f[3] == "/"
+		there = there || m.Root == "/"
 	}
 	return there, true
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/mounts"
 )
 
 // NewCgroup creates the cgroup for a Root below this process's own cgroup. It fails if the unified
@@ -59,16 +61,14 @@ func (r Root) Cgroups() (ids []string, err error) {
 }
 
 func unifiedMount() (string, error) {
-	b, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := mounts.Of("self")
+	for _, m := range table {
+		if m.Type == "cgroup2" {
+			return m.Point, nil
+		}
+	}
 	if err != nil {
 		return "", err
-	}
-	for line := range strings.Lines(string(b)) {
-		before, after, ok := strings.Cut(line, " - ")
-		fields := strings.Fields(before)
-		if ok && strings.HasPrefix(after, "cgroup2 ") && len(fields) > 4 {
-			return fields[4], nil
-		}
 	}
 	return "", errors.New("no unified control group hierarchy (cgroup v2) is mounted")
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"clusd/internal/api/location"
+	"clusd/internal/host/mounts"
 )
 
 const signature = "c2lnbmF0dXJl"
@@ -173,7 +174,8 @@ func FuzzParsers(f *testing.F) {
 			t.Errorf("the error is %q", text)
 		}
 		announcesDFS(b)
-		mountFlaws(findMount("mnt_id:\t1\n", string(b)))
+		table, _ := mounts.Parse(string(b)) // it returns the lines that are well formed
+		mountFlaws(findMount("mnt_id:\t1\n", table))
 		var header reply
 		var again bytes.Buffer
 		if data, err := readFrame(bytes.NewReader(b), &header); err == nil && (writeFrame(&again, header, data) != nil || !bytes.HasPrefix(b, again.Bytes())) {

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+
+	"clusd/internal/host/mounts"
 )
 
 func TestFlawsOfMocks(t *testing.T) {
@@ -56,7 +58,10 @@ func TestMountFlaws(t *testing.T) {
 		"nfs files:/q rw,vers=3,mountvers=3":                              "",
 		"gfs2 /dev/dm-1 rw":                                               "",
 	} {
-		table := others + "31 22 0:4 / /mnt rw,relatime shared:5 - " + system + "\n"
+		table, err := mounts.Parse(others + "31 22 0:4 / /mnt rw,relatime shared:5 - " + system + "\n")
+		if err != nil {
+			t.Fatal(err)
+		}
 		wantFlaw(t, mountFlaws(findMount("pos:\t0\nflags:\t0100000\nmnt_id:\t31\nino:\t2\n", table)), want, true)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/location"
+	"clusd/internal/host/mounts"
 )
 
 // flaws checks the options of the mount that has the directory.
@@ -22,25 +23,22 @@ func (d directory) flaws(context.Context) ([]location.Flaw, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the mount of the directory: %w", err)
 	}
-	table, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
+	table, err := mounts.Of("self")
+	kind, options := findMount(string(info), table)
+	if kind == "" && err != nil {
 		return nil, fmt.Errorf("read the mount options: %w", err)
 	}
-	return mountFlaws(findMount(string(info), string(table))), nil
+	return mountFlaws(kind, options), nil
 }
 
-// findMount returns the type and the options of the file system of an open file, given its fdinfo and
-// the mountinfo (proc(5)). Both are empty for a mount outside the root directory, as in a chroot.
-func findMount(fdinfo, table string) (kind string, options []string) {
+// findMount returns the type and the options of the file system of an open file, given its fdinfo
+// (proc(5)). Both are empty for a mount outside the root directory, as in a chroot.
+func findMount(fdinfo string, table []mounts.Mount) (kind string, options []string) {
 	_, id, _ := strings.Cut(fdinfo, "mnt_id:")
 	id, _, _ = strings.Cut(id, "\n")
-	for line := range strings.Lines(table) {
-		if !strings.HasPrefix(line, strings.TrimSpace(id)+" ") {
-			continue
-		}
-		_, system, _ := strings.Cut(strings.TrimSpace(line), " - ")
-		if fields := strings.SplitN(system, " ", 3); len(fields) == 3 { // type, source and options
-			return fields[0], strings.Split(fields[2], ",")
+	for _, m := range table {
+		if m.ID == strings.TrimSpace(id) {
+			return m.Type, strings.Split(m.Options, ",")
 		}
 	}
 	return "", nil

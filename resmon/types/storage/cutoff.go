@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
+	"clusd/internal/host/mounts"
 )
 
 // This file finds and removes the users of a block device that another type provides. It reads
@@ -65,7 +66,7 @@ func CutOff(device string) error {
 	devices := stack(device)
 	all, err := mountsOf("self", devices)
 	for _, m := range all {
-		m.shutDown()
+		shutDown(m)
 	}
 	grace.Kill(holders(devices, opened(devices)...))
 	return err
@@ -76,8 +77,8 @@ const shutdownWait = time.Second
 
 // shutDown returns once a file system fails all calls, or has refused that. The shutdown itself then
 // writes to the device, so its goroutine lasts until the device answers.
-func (m mounted) shutDown() {
-	root, err := os.OpenFile(m.point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+func shutDown(m mounts.Mount) {
+	root, err := os.OpenFile(m.Point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return // it is unmounted, or shut down already
 	}
@@ -86,7 +87,7 @@ func (m mounted) shutDown() {
 		defer close(returned)
 		defer root.Close() //nolint:errcheck // only read
 		var s unix.Stat_t
-		if unix.Fstat(int(root.Fd()), &s) == nil && fmt.Sprintf("%d:%d", unix.Major(s.Dev), unix.Minor(s.Dev)) == m.device {
+		if unix.Fstat(int(root.Fd()), &s) == nil && fmt.Sprintf("%d:%d", unix.Major(s.Dev), unix.Minor(s.Dev)) == m.Device {
 			_ = blockdev.ShutDown(root) // not all file systems can
 		}
 	}()
@@ -95,7 +96,7 @@ func (m mounted) shutDown() {
 			select {
 			case <-returned:
 			case <-time.After(time.Millisecond):
-				if _, failed := unix.Lgetxattr(m.point, "trusted.clusd", nil); !errors.Is(failed, unix.EIO) {
+				if _, failed := unix.Lgetxattr(m.Point, "trusted.clusd", nil); !errors.Is(failed, unix.EIO) {
 					continue
 				}
 			}

@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -138,18 +139,18 @@ func blkid(ctx context.Context, env types.Env) blockdev.Blkid {
 // findMounted records the device that is mounted at the resource's mount point if it carries one of
 // the resource's tags. A probe thus finds a mount made by hand, whatever udev knows.
 func findMounted(ctx context.Context, env types.Env, r types.Resource) {
-	m, there, err := mountAt(r.Properties.Text("MountPoint"))
-	if err != nil || !there || blockdev.Number(m.source) == "" {
+	m, there, err := mounts.At(r.Properties.Text("MountPoint"))
+	if err != nil || !there || blockdev.Number(m.Source) == "" {
 		return
 	}
-	if devices, _ := devicesOf(r); m.backs(devices) { // devices that are not visible back nothing
+	if devices, _ := devicesOf(r); backs(m, devices) { // devices that are not visible back nothing
 		return
 	}
 	for _, name := range deviceNames(r.Properties) {
 		if tag := disks.TagOf(name); tag != "" {
 			// A failure is ignored: a mount that is not known to be the resource's is left alone.
-			if found, _ := blockdev.Tagged(tag, blkid(ctx, env), m.source); len(found) > 0 {
-				_ = recordTag(r, tag, m.source)
+			if found, _ := blockdev.Tagged(tag, blkid(ctx, env), m.Source); len(found) > 0 {
+				_ = recordTag(r, tag, m.Source)
 			}
 		}
 	}

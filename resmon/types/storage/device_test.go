@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -53,8 +54,8 @@ func TestDiskByTag(t *testing.T) {
 		}
 		r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": point})
 		n.Run(resmon.Online, r, resmon.Onlined)
-		if m, _, err := mountAt(point); err != nil || m.source != right {
-			t.Errorf("%+v: %q is mounted, want %s: %v", c, m.source, right, err)
+		if m, _, err := mounts.At(point); err != nil || m.Source != right {
+			t.Errorf("%+v: %q is mounted, want %s: %v", c, m.Source, right, err)
 		}
 		if got, err := locate(r, c.device); got != right {
 			t.Errorf("%+v: health checks read %q, want %s: %v", c, got, right, err)
@@ -66,7 +67,7 @@ func TestDiskByTag(t *testing.T) {
 	r := tooltest.Resource(9, "Physical Disk", types.Properties{"Device": "LABEL=" + label, "MountPoint": point})
 	n.Run(resmon.Check, r, resmon.Active)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	if _, there, err := mountAt(point); there || err != nil {
+	if _, there, err := mounts.At(point); there || err != nil {
 		t.Errorf("the disk that was mounted by hand is still mounted: %v", err)
 	}
 	if left, _ := os.ReadDir(foundDir); len(left) > 0 {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -259,13 +260,13 @@ func (d *disk) LooksAlive(ctx context.Context) error {
 		_, err := d.device()
 		return err
 	}
-	m, there, err := mountAt(point)
+	m, there, err := mounts.At(point)
 	switch {
 	case err != nil:
 		return err
 	case !there:
 		return fmt.Errorf("nothing is mounted at %s any more", point)
-	case has(m.super, "ro") && !has(d.resource.Properties.Text("MountOptions"), "ro"):
+	case has(m.Options, "ro") && !has(d.resource.Properties.Text("MountOptions"), "ro"):
 		return fmt.Errorf("%s is read-only: the device is write-protected, or the kernel has made it read-only after an error", point)
 	}
 	d.room.check(ctx, d.env, point)

@@ -19,6 +19,7 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 	"clusd/resmon/types"
 )
 
@@ -84,7 +85,7 @@ func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint3
 		return multi(d.point()), statusOK
 	case getDirty:
 		// A mounted file system is always dirty.
-		if _, mounted, _ := mountAt(d.point()); s.dirty && !mounted {
+		if _, mounted, _ := mounts.At(d.point()); s.dirty && !mounted {
 			return binary.LittleEndian.AppendUint32(nil, id.volume()), statusOK
 		}
 		return nil, statusOK
@@ -128,15 +129,15 @@ func (d *disk) pathValid(in []byte) uint32 {
 	if err != nil {
 		return statusPathNotFound
 	}
-	all, err := mounts("self")
+	all, err := mounts.Of("self")
 	if err != nil {
 		return statusPathNotFound
 	}
 	for _, m := range slices.Backward(all) { // the latest mount along the path contains it
-		if path != m.point && !strings.HasPrefix(path, m.point+"/") {
+		if path != m.Point && !strings.HasPrefix(path, m.Point+"/") {
 			continue
 		}
-		if m.point == blockdev.Resolved(d.point()) {
+		if m.Point == blockdev.Resolved(d.point()) {
 			return statusOK
 		}
 		break
@@ -266,8 +267,8 @@ const pathUnits = 260
 func (d *disk) partition(device string, s super) []byte {
 	const nameUnits, longestName = 32, 255
 	kind, flags := s.kind, uint32(partitionUsable)
-	if m, there, err := mountAt(d.point()); err == nil && there {
-		kind = m.kind
+	if m, there, err := mounts.At(d.point()); err == nil && there {
+		kind = m.Type
 	}
 	if kind == "" {
 		flags = partitionUnknown
@@ -310,7 +311,7 @@ func label(device, kind string) string {
 func (d *disk) space(size uint64, s super, id identity) []byte {
 	total, free := size, uint64(0)
 	var f unix.Statfs_t
-	if _, there, err := mountAt(d.point()); err == nil && there && unix.Statfs(d.point(), &f) == nil {
+	if _, there, err := mounts.At(d.point()); err == nil && there && unix.Statfs(d.point(), &f) == nil {
 		total, free = f.Blocks*uint64(f.Bsize), f.Bavail*uint64(f.Bsize) //nolint:gosec // a size of a block
 	}
 	b := binary.LittleEndian.AppendUint64(nil, total)

@@ -221,7 +221,7 @@ func (e *export) table(ctx context.Context, path string) ([]string, error) {
 	}
 	var all []string
 	for line := range strings.Lines(out) {
-		if f := strings.Fields(line); len(f) > 1 && plain(f[0]) == path {
+		if f := strings.Fields(line); len(f) > 1 && unescape(f[0]) == path {
 			client, _, _ := strings.Cut(f[1], "(")
 			all = append(all, client)
 		}
@@ -301,4 +301,20 @@ func lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 		found[i] = a.Unmap()
 	}
 	return found, err
+}
+
+// unescape undoes the octal escapes of exportfs.
+func unescape(s string) string {
+	var out strings.Builder
+	for i := 0; i < len(s); i++ {
+		if s[i] == '\\' && i+3 < len(s) {
+			if n, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
+				out.WriteByte(byte(n))
+				i += 3
+				continue
+			}
+		}
+		out.WriteByte(s[i])
+	}
+	return out.String()
 }

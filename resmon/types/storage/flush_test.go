@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 	"clusd/internal/testkit/need"
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
@@ -35,7 +36,7 @@ func TestDiskStillWritten(t *testing.T) {
 	tooltest.Shell(t, "echo new >%s/file; fsfreeze --freeze %s; umount %s", point, point, point)
 	thaw := sync.OnceFunc(func() { tooltest.Shell(t, "mount %s %s; fsfreeze --unfreeze %s; umount %s", loop, point, point, point) })
 	t.Cleanup(thaw)
-	if _, there, err := mountAt(point); err != nil || there {
+	if _, there, err := mounts.At(point); err != nil || there {
 		t.Fatalf("after umount: mounted %t, %v", there, err)
 	}
 	if !blockdev.Taken(loop) {

@@ -16,6 +16,7 @@ import (
 
 	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
+	"clusd/internal/host/mounts"
 	"clusd/resmon/types"
 )
 
@@ -95,7 +96,7 @@ func (h *hold) devices() ([]string, error) {
 	}
 	all, err := mountsOf("self", devices)
 	point := blockdev.Resolved(h.resource.Properties.Text("MountPoint"))
-	if err != nil || len(all) > 0 && all[0].point != point { // bind mounts come later in the table
+	if err != nil || len(all) > 0 && all[0].Point != point { // bind mounts come later in the table
 		return nil, err
 	}
 	return devices, nil
@@ -103,7 +104,7 @@ func (h *hold) devices() ([]string, error) {
 
 // look returns the resource's current mounts, and the block devices of its current and earlier
 // mounts that are still in use.
-func (h *hold) look() (now []mounted, busy []string, err error) {
+func (h *hold) look() (now []mounts.Mount, busy []string, err error) {
 	devices, err := h.devices()
 	if err != nil {
 		return nil, nil, err
@@ -123,11 +124,11 @@ func (h *hold) look() (now []mounted, busy []string, err error) {
 		}
 	}
 	h.seen = slices.DeleteFunc(h.seen, func(b string) bool {
-		return !blockdev.Taken(b) || !mounted{source: b}.backs(devices) // a loop device may have been reused
+		return !blockdev.Taken(b) || !backs(mounts.Mount{Source: b}, devices) // a loop device may have been reused
 	})
 	for _, m := range now {
-		if !slices.Contains(h.seen, m.source) {
-			h.seen = append(h.seen, m.source)
+		if !slices.Contains(h.seen, m.Source) {
+			h.seen = append(h.seen, m.Source)
 		}
 	}
 	return now, slices.Clone(h.seen), nil
@@ -146,19 +147,19 @@ func (h *hold) active(context.Context) (bool, error) {
 // refuseUsed fails if the devices are mounted elsewhere on this node, or something else is mounted
 // at point. there reports that the devices are already mounted at point, which is not an error.
 func refuseUsed(point string, devices ...string) (there bool, err error) {
-	all, err := mounts("self")
+	all, err := mounts.Of("self")
 	if err != nil {
 		return false, err
 	}
 	at := blockdev.Resolved(point)
 	for _, m := range all {
-		ours := m.backs(devices)
+		ours := backs(m, devices)
 		switch {
-		case ours && m.point != at: // then no other node may mount them either
+		case ours && m.Point != at: // then no other node may mount them either
 			return false, &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%s is mounted at %s already: unmount it, and take it out of /etc/fstab",
-				strings.Join(devices, ", "), m.point)}
-		case !ours && m.point == at:
-			return false, fmt.Errorf("property MountPoint: %s is mounted at %s: unmount it", m.source, at)
+				strings.Join(devices, ", "), m.Point)}
+		case !ours && m.Point == at:
+			return false, fmt.Errorf("property MountPoint: %s is mounted at %s: unmount it", m.Source, at)
 		}
 		there = there || ours
 	}
@@ -191,16 +192,16 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 		_ = h.note(busy) // unmount even if this fails
 		for _, m := range slices.Backward(now) {
 			if kill {
-				m.flush()
+				flush(m)
 			}
-			err = unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW)
-			for _, unblock := range []func(mounted) bool{unlock, h.expireFor(ctx)} {
+			err = unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
+			for _, unblock := range []func(mounts.Mount) bool{unlock, h.expireFor(ctx)} {
 				if errors.Is(err, unix.EBUSY) && unblock(m) {
-					err = unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW)
+					err = unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
 				}
 			}
 			if err != nil && !errors.Is(err, unix.EBUSY) && !errors.Is(err, unix.EINVAL) { // EINVAL: already unmounted
-				return fmt.Errorf("unmount %s: %w", m.point, err)
+				return fmt.Errorf("unmount %s: %w", m.Point, err)
 			}
 			free = free && err == nil
 		}
@@ -229,12 +230,12 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 
 // flush syncs an unused mount while it is still mounted. Once a mount has left the table, the
 // guardian cannot shut down its writes at the end of the lease.
-func (m mounted) flush() {
+func flush(m mounts.Mount) {
 	// EAGAIN means that the mount is unused.
-	if !errors.Is(unix.Unmount(m.point, unix.MNT_EXPIRE|unix.UMOUNT_NOFOLLOW), unix.EAGAIN) {
+	if !errors.Is(unix.Unmount(m.Point, unix.MNT_EXPIRE|unix.UMOUNT_NOFOLLOW), unix.EAGAIN) {
 		return
 	}
-	fd, err := unix.Open(m.point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	fd, err := unix.Open(m.Point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return
 	}
@@ -242,9 +243,9 @@ func (m mounted) flush() {
 }
 
 // uncover unmounts foreign mounts, newest first, and returns the busy ones.
-func uncover(others []mounted) (left []mounted) {
+func uncover(others []mounts.Mount) (left []mounts.Mount) {
 	for _, m := range slices.Backward(others) {
-		if unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW) != nil {
+		if unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW) != nil {
 			left = append(left, m)
 		}
 	}
@@ -257,15 +258,15 @@ var nfsd = "/proc/fs/nfsd"
 
 // unlock makes the NFS server release a mount, and reports whether the server accepted that. The
 // shares on the mount are offline by now.
-func unlock(m mounted) bool { return writeNFSControl("unlock_filesystem", escapeMount(m.point)) }
+func unlock(m mounts.Mount) bool { return writeNFSControl("unlock_filesystem", escapeMount(m.Point)) }
 
 // expireWait is how long release waits for the NFS server to expire a client.
 const expireWait = time.Second
 
 // expireFor returns a version of expire that cannot hang. The kernel blocks expire while the server
 // is working for the client, even on another disk that is dead.
-func (h *hold) expireFor(ctx context.Context) func(mounted) bool {
-	return func(m mounted) bool {
+func (h *hold) expireFor(ctx context.Context) func(mounts.Mount) bool {
+	return func(m mounts.Mount) bool {
 		limited, cancel := context.WithTimeout(ctx, expireWait)
 		defer cancel()
 		return h.expiring.ask(limited, "the NFS server", func() error {
@@ -280,9 +281,9 @@ func (h *hold) expireFor(ctx context.Context) func(mounted) bool {
 // expire makes the NFS server drop the NFSv4 clients that have a file open on a mount, and reports
 // whether there were any. Before Linux 6.9, unlock does not affect those clients. They also lose
 // their locks on this node's other file systems, so this is the last resort.
-func expire(m mounted) (expired bool) {
+func expire(m mounts.Mount) (expired bool) {
 	var major, minor uint32
-	if _, err := fmt.Sscanf(m.device, "%d:%d", &major, &minor); err != nil {
+	if _, err := fmt.Sscanf(m.Device, "%d:%d", &major, &minor); err != nil {
 		return false
 	}
 	clients, _ := os.ReadDir(filepath.Join(nfsd, "clients")) // Linux before 5.3 has none

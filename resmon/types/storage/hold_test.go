@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/mounts"
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -27,7 +28,7 @@ import (
 // fails, and counts as stopped once it is not mounted anywhere.
 func TestMountPointBehindLink(t *testing.T) {
 	n := start(t)
-	mounts := func() string { return tooltest.Shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
+	count := func() string { return tooltest.Shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
 	for i, r := range []types.Resource{
 		tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4")}),
 		tooltest.Resource(2, "Storage Pool", types.Properties{"Devices": poolOfFiles(t, n)}),
@@ -37,13 +38,13 @@ func TestMountPointBehindLink(t *testing.T) {
 		r.Properties["MountPoint"] = link + "/web"
 		r.LooksAlive, r.IsAlive = 50*time.Millisecond, time.Hour
 		n.Run(resmon.Online, r, resmon.Onlined)
-		if err := (&disk{resource: r}).LooksAlive(t.Context()); err != nil || mounts() != "1" {
-			t.Errorf("%s: %s mounts: %v", r.Name, mounts(), err)
+		if err := (&disk{resource: r}).LooksAlive(t.Context()); err != nil || count() != "1" {
+			t.Errorf("%s: %s mounts: %v", r.Name, count(), err)
 		}
 		n.Run(resmon.Check, r, resmon.Active)
 		tooltest.Shell(t, "ln -sfn new %s", link)
-		if e := n.Failure(r); !strings.Contains(e.Reason, "nothing is mounted") || mounts() != "0" {
-			t.Errorf("%s mounts after %+v", mounts(), e)
+		if e := n.Failure(r); !strings.Contains(e.Reason, "nothing is mounted") || count() != "0" {
+			t.Errorf("%s mounts after %+v", count(), e)
 		}
 	}
 }
@@ -61,7 +62,7 @@ func TestNFSState(t *testing.T) {
 	const state = `- 0x01: { type: open, access: r-, deny: --, superblock: "%02x:%02x:12", filename: "open", owner: "a" }` + "\n"
 	for file, freed := range map[string]string{"unlock_filesystem": strings.ReplaceAll(point, " ", `\040`), "clients/3/ctl": "expire"} {
 		tooltest.Shell(t, "mkfifo %s/%s; mount -o loop %s '%s'", nfsd, file, device, point)
-		here, _, err := mountAt(point)
+		here, _, err := mounts.At(point)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +71,7 @@ func TestNFSState(t *testing.T) {
 			t.Fatal(err)
 		}
 		var major, minor int
-		if _, err = fmt.Sscanf(here.device, "%d:%d", &major, &minor); err != nil {
+		if _, err = fmt.Sscanf(here.Device, "%d:%d", &major, &minor); err != nil {
 			t.Fatal(err)
 		}
 		for client, minor := range map[string]int{"3": minor, "4": minor + 1} {
@@ -106,12 +107,12 @@ func TestNFSClientHangs(t *testing.T) {
 	defer func(was string) { nfsd = was }(nfsd)
 	nfsd = filepath.Join(n.Dir, "nfsd")
 	tooltest.Shell(t, "mkdir -p %s %s/clients/3; mkfifo %[2]s/clients/3/ctl; mount -o loop %s %[1]s", point, nfsd, device)
-	here, _, err := mountAt(point)
+	here, _, err := mounts.At(point)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var major, minor int
-	if _, err = fmt.Sscanf(here.device, "%d:%d", &major, &minor); err != nil {
+	if _, err = fmt.Sscanf(here.Device, "%d:%d", &major, &minor); err != nil {
 		t.Fatal(err)
 	}
 	if err = os.WriteFile(filepath.Join(nfsd, "clients/3/states"), fmt.Appendf(nil, `superblock: "%02x:%02x:12"`, major, minor), 0o600); err != nil {
@@ -214,7 +215,7 @@ func TestHiddenMount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if others, err := on(here); err != nil || len(others) != 1 || others[0].point != point+"/sub" {
+	if others, err := on(here); err != nil || len(others) != 1 || others[0].Point != point+"/sub" {
 		t.Errorf("mounted on it: %+v, %v", others, err)
 	}
 }
@@ -236,7 +237,7 @@ func TestDiskDoesNotAnswer(t *testing.T) {
 
 // A claim without a device matches no mount.
 func TestNoDevice(t *testing.T) {
-	if (mounted{source: "/dev/sda1"}).backs([]string{""}) {
+	if backs(mounts.Mount{Source: "/dev/sda1"}, []string{""}) {
 		t.Error("a disk of the node is that of a claim without devices")
 	}
 	h := hold{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": "/nowhere"})}

@@ -15,12 +15,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 )
 
 // holders returns the processes that have an open file, working directory or root directory on the
 // devices. If the devices are no longer mounted here, it also returns those that have them mounted
 // in another namespace. others are further mounts, or results of opened, whose users count too.
-func holders(devices []string, others ...mounted) []int {
+func holders(devices []string, others ...mounts.Mount) []int {
 	dirs, _ := filepath.Glob("/proc/[0-9]*") // only a bad pattern is an error
 	places := make([][]string, len(dirs))
 	for i, dir := range dirs {
@@ -33,17 +34,17 @@ func holders(devices []string, others ...mounted) []int {
 	}
 	ours := map[string]bool{}
 	for _, m := range here {
-		ours[m.id] = true
+		ours[m.ID] = true
 		// A mount has another ID in other namespaces, and btrfs has its own device number, so match
 		// that number too. Check the mount ID first, since m may be gone.
 		var s unix.Statx_t
-		if unix.Statx(unix.AT_FDCWD, m.point, unix.AT_STATX_DONT_SYNC, unix.STATX_MNT_ID, &s) == nil && strconv.FormatUint(s.Mnt_id, 10) == m.id {
+		if unix.Statx(unix.AT_FDCWD, m.Point, unix.AT_STATX_DONT_SYNC, unix.STATX_MNT_ID, &s) == nil && strconv.FormatUint(s.Mnt_id, 10) == m.ID {
 			ours[fmt.Sprintf("%d:%d", s.Dev_major, s.Dev_minor)] = true
 		}
 	}
 	// Not by device: all processes share pseudo file systems such as proc.
 	for _, m := range others {
-		ours[m.id] = true
+		ours[m.ID] = true
 	}
 	for _, d := range devices {
 		ours[blockdev.Number(d)] = true
@@ -58,8 +59,8 @@ func holders(devices []string, others ...mounted) []int {
 		holds := slices.ContainsFunc(places[i], func(p string) bool { return ours[p] })
 		if !holds {
 			// A copy of a mount in another namespace, as with PrivateTmp=, has an ID of its own.
-			holds = slices.ContainsFunc(copies.of(dir, devices), func(m mounted) bool {
-				return len(here) == 0 || slices.Contains(places[i], m.id)
+			holds = slices.ContainsFunc(copies.of(dir, devices), func(m mounts.Mount) bool {
+				return len(here) == 0 || slices.Contains(places[i], m.ID)
 			})
 		}
 		if holds && !isOtherHost(dir) {
@@ -70,10 +71,10 @@ func holders(devices []string, others ...mounted) []int {
 }
 
 // mountTables caches the mounts of some devices by mount namespace and root directory.
-type mountTables map[[2]string][]mounted
+type mountTables map[[2]string][]mounts.Mount
 
 // of returns the mounts of the devices as the process with the given directory in /proc sees them.
-func (t mountTables) of(dir string, devices []string) []mounted {
+func (t mountTables) of(dir string, devices []string) []mounts.Mount {
 	namespace, unknown := os.Readlink(filepath.Join(dir, "ns/mnt"))
 	root, _ := os.Readlink(filepath.Join(dir, "root")) // it may have exited
 	if found, ok := t[[2]string{namespace, root}]; ok {
@@ -88,10 +89,10 @@ func (t mountTables) of(dir string, devices []string) []mounted {
 
 // opened returns entries for holders that match the device nodes themselves. An open device node,
 // as with dd, does not block an unmount, but does block LVM.
-func opened(devices []string) []mounted {
-	files := make([]mounted, len(devices))
+func opened(devices []string) []mounts.Mount {
+	files := make([]mounts.Mount, len(devices))
 	for i, d := range devices {
-		files[i].id = "file " + blockdev.Number(d)
+		files[i].ID = "file " + blockdev.Number(d)
 	}
 	return files
 }
@@ -131,7 +132,7 @@ func placesOf(dir string) []string {
 }
 
 // describe lists processes and foreign mounts for an error message.
-func describe(pids []int, others ...mounted) string {
+func describe(pids []int, others ...mounts.Mount) string {
 	var names []string
 	for _, pid := range pids[:min(len(pids), 5)] {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
@@ -140,7 +141,7 @@ func describe(pids []int, others ...mounted) string {
 		}
 	}
 	for _, m := range others[:min(len(others), 5)] {
-		names = append(names, "what is mounted at "+m.point)
+		names = append(names, "what is mounted at "+m.Point)
 	}
 	if len(names) == 0 {
 		return ""

@@ -100,23 +100,6 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// Lines of mountinfo as the kernel writes them.
-func TestParseMount(t *testing.T) {
-	m, ok := parseMount(`36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 - ext3 /dev/root\134x rw,errors=continue`)
-	if want := (mounted{"36", "35", "98:0", "/mnt 2", "rw,noatime", "ext3", `/dev/root\x`, "rw,errors=continue"}); !ok || m != want {
-		t.Errorf("%+v", m)
-	}
-}
-
-func FuzzMount(f *testing.F) {
-	f.Add(`36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 - ext3 /dev/root rw`)
-	f.Fuzz(func(t *testing.T, line string) {
-		if m, ok := parseMount(line); ok && (m.point == "" || m.kind == "") {
-			t.Errorf("%q: %+v", line, m)
-		}
-	})
-}
-
 func FuzzSuper(f *testing.F) {
 	ext := make([]byte, 2048)
 	binary.LittleEndian.PutUint16(ext[1024+0x38:], 0xef53)

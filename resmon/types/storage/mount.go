@@ -1,130 +1,58 @@
 package storage
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 )
 
-// mounted is a line of /proc/self/mountinfo.
-type mounted struct {
-	id      string
-	parent  string // ID of the parent mount
-	device  string // major:minor of the file system
-	point   string
-	options string // mount options
-	kind    string
-	source  string
-	super   string // superblock options
-}
-
-// mounts returns the mount table of a process, or of "self", oldest first.
-func mounts(pid string) ([]mounted, error) {
-	f, err := os.Open(filepath.Join("/proc", pid, "mountinfo"))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() //nolint:errcheck // only read
-	var all []mounted
-	lines := bufio.NewScanner(f)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		if m, ok := parseMount(lines.Text()); ok {
-			all = append(all, m)
-		}
-	}
-	return all, lines.Err()
-}
-
-// parseMount reads a line: id parent major:minor root point options [fields] - kind source super.
-func parseMount(line string) (mounted, bool) {
-	before, after, ok := strings.Cut(line, " - ")
-	f, g := strings.Fields(before), strings.Fields(after)
-	if !ok || len(f) < 6 || len(g) < 3 {
-		return mounted{}, false
-	}
-	return mounted{id: f[0], parent: f[1], device: f[2], point: plain(f[4]), options: f[5], kind: g[0], source: plain(g[1]), super: g[2]}, true
-}
-
-// plain undoes the octal escapes of mountinfo.
-func plain(s string) string {
-	var out strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+3 < len(s) {
-			if n, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
-				out.WriteByte(byte(n))
-				i += 3
-				continue
-			}
-		}
-		out.WriteByte(s[i])
-	}
-	return out.String()
-}
-
-// escapeMount is the opposite of plain.
+// escapeMount escapes a path as the kernel does in its mount table.
 func escapeMount(s string) string {
 	return strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "\n", `\012`).Replace(s)
 }
 
 // mountsOf returns the mounts of the given devices or files.
-func mountsOf(pid string, devices []string) ([]mounted, error) {
-	all, err := mounts(pid)
-	return slices.DeleteFunc(all, func(m mounted) bool { return !m.backs(devices) }), err
+func mountsOf(pid string, devices []string) ([]mounts.Mount, error) {
+	all, err := mounts.Of(pid)
+	return slices.DeleteFunc(all, func(m mounts.Mount) bool { return !backs(m, devices) }), err
 }
 
 // on returns the foreign mounts on top of ours, oldest first. They block an unmount although no
 // process uses them. It follows parent IDs, not paths, because older mounts may be hidden under
 // ours.
-func on(ours []mounted) ([]mounted, error) {
-	all, err := mounts("self")
+func on(ours []mounts.Mount) ([]mounts.Mount, error) {
+	all, err := mounts.Of("self")
 	parents, are := map[string]string{}, map[string]bool{}
 	for _, m := range all {
-		parents[m.id] = m.parent
+		parents[m.ID] = m.Parent
 	}
 	for _, m := range ours {
-		are[m.id] = true
+		are[m.ID] = true
 	}
-	return slices.DeleteFunc(all, func(m mounted) bool {
-		at := m.parent
+	return slices.DeleteFunc(all, func(m mounts.Mount) bool {
+		at := m.Parent
 		// The root mount is its own parent, or its parent is not in the table.
 		for at != parents[at] && !are[at] {
 			at = parents[at]
 		}
-		return are[m.id] || !are[at]
+		return are[m.ID] || !are[at]
 	}), err
 }
 
-// mountAt returns the topmost mount at a mount point.
-func mountAt(point string) (mounted, bool, error) {
-	all, err := mounts("self")
-	if err != nil {
-		return mounted{}, false, err
-	}
-	point = blockdev.Resolved(point)
-	for _, m := range slices.Backward(all) {
-		if m.point == point {
-			return m, true, nil
-		}
-	}
-	return mounted{}, false, nil
-}
-
-// backs reports whether the mount is of one of the devices, or of a loop device for one of the
+// backs reports whether a mount is of one of the devices, or of a loop device for one of the
 // files.
-func (m mounted) backs(devices []string) bool {
+func backs(m mounts.Mount, devices []string) bool {
 	return slices.ContainsFunc(devices, func(d string) bool {
 		if d == "" { // "" would match any device without a backing file
 			return false
 		}
 		n := blockdev.Number(d)
-		return m.source == d || backing(m.source) == d || n != "" && (n == m.device || n == blockdev.Number(m.source)) // btrfs has its own numbers
+		return m.Source == d || backing(m.Source) == d || n != "" && (n == m.Device || n == blockdev.Number(m.Source)) // btrfs has its own numbers
 	})
 }
 

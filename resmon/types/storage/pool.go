@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/grace"
+	"clusd/internal/host/mounts"
 	"clusd/internal/text/usertext"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
@@ -158,7 +159,7 @@ func (g *group) deactivate(ctx context.Context) error {
 }
 
 // used returns the group's active volumes, their mounts, and the processes that use them.
-func (g *group) used() (volumes []string, here []mounted, users []int) {
+func (g *group) used() (volumes []string, here []mounts.Mount, users []int) {
 	for _, v := range mapped(g.name) {
 		volumes = append(volumes, "/dev/mapper/"+v)
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/fileserver"
+	"clusd/internal/host/mounts"
 	"clusd/internal/host/samba"
 	"clusd/resmon/types"
 )
@@ -35,7 +36,7 @@ func mountPointsOf(r types.Resource) (points []string, err error) {
 			continue
 		}
 		point := filepath.Clean(p.Properties.Text(name))
-		_, there, failed := mountAt(point)
+		_, there, failed := mounts.At(point)
 		if failed != nil {
 			return nil, failed
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/host/mounts"
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -51,13 +52,13 @@ func TestDisk(t *testing.T) {
 			r.LooksAlive, r.IsAlive = 50*time.Millisecond, 100*time.Millisecond
 			n.Run(resmon.Check, r, resmon.Stopped)
 			n.Run(resmon.Online, r, resmon.Onlined)
-			if m, ok, err := mountAt(point); err != nil || !ok || m.kind != kind {
+			if m, ok, err := mounts.At(point); err != nil || !ok || m.Type != kind {
 				t.Fatalf("%+v %v %v", m, ok, err)
 			}
 			tooltest.Shell(t, "echo kept >%s/file", point)
 			n.Run(resmon.Check, r, resmon.Active)
 			n.Run(resmon.Offline, r, resmon.Stopped)
-			if _, ok, _ := mountAt(point); ok {
+			if _, ok, _ := mounts.At(point); ok {
 				t.Fatal("it is mounted still")
 			}
 			n.Run(resmon.Online, r, resmon.Onlined)
@@ -125,7 +126,7 @@ func TestDiskRefused(t *testing.T) {
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, c.want) || !e.Proved || e.Retry != c.retry {
 			t.Errorf("%+v", e)
 		}
-		if m, ok, err := mountAt(point); err != nil || !ok || m.kind != "ext4" {
+		if m, ok, err := mounts.At(point); err != nil || !ok || m.Type != "ext4" {
 			t.Fatalf("%+v %v %v", m, ok, err)
 		}
 	}
@@ -191,7 +192,7 @@ func TestDiskAtTheEndOfTheLease(t *testing.T) {
 	}
 	n.Lease(1, 0)
 	n.Failure(r)
-	if _, ok, _ := mountAt(point); ok {
+	if _, ok, _ := mounts.At(point); ok {
 		t.Error("it is mounted still")
 	}
 }

@@ -8,18 +8,19 @@ import (
 
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
+	"clusd/internal/host/mounts"
 )
 
 // usage records which block devices this node uses, or is configured to use.
 type usage struct {
-	mounts []mounted
+	mounts []mounts.Mount
 	open   map[string]string // the ID of a process that has the device open, by path
 	named  map[string]string // what names the device, by tag in lower case or by major:minor
 }
 
 // readUsage collects the usage. resources is disks.ScanRequest.Named.
 func readUsage(resources map[string]string) (*usage, error) {
-	all, err := mounts("self")
+	all, err := mounts.Of("self")
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +72,8 @@ func openDevices() map[string]string {
 func (u *usage) active(d linkedDisk) string {
 	for _, device := range d.devices() {
 		for _, m := range u.mounts {
-			if m.backs([]string{device.path}) {
-				return "it is mounted at " + m.point
+			if backs(m, []string{device.path}) {
+				return "it is mounted at " + m.Point
 			}
 		}
 		switch dir := blockdev.SysfsDir(device.path); {

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/crmclient"
+	"clusd/internal/host/mounts"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/host"
@@ -218,15 +219,13 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 // leftovers lists the current mounts, addresses and busy loop devices.
 func leftovers(t *testing.T) []string {
 	t.Helper()
-	b, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := mounts.Of("self")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var all []string
-	for line := range strings.Lines(string(b)) {
-		if f := strings.Fields(line); len(f) > 4 {
-			all = append(all, "mount "+f[4])
-		}
+	for _, m := range table {
+		all = append(all, "mount "+m.Point)
 	}
 	addresses, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
 	if err != nil {
