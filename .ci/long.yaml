@@ -38,7 +38,7 @@
 - {name: management, run: make long-part, packages: [./conformance/management, ./conformance/realms]}
 - {name: powershell, run: make long-part, packages: [./conformance/powershell]}
 - {name: other-suites, run: make long-part, packages: [./conformance/...]}
-- {name: resmon, run: make long-part, packages: [./resmon/...]}
+- {name: resmon, run: make long-part, packages: [./resmon/..., ./internal/workload/...]}
 - {name: other-packages, run: make long-part, packages: [./...]}
 
 # These tests run a second time, with the systemd and Samba of Debian 13.
@@ -46,18 +46,18 @@
 - {name: debian13-systemd, run: make debian13-part, packages: [./conformance/systemd]}
 - name: debian13-smb
   run: make debian13-part
-  packages: [./cmd/clusd/internal/smb, ./resmon/types/storage, ./internal/witness/store, ./conformance/management, ./conformance/realms, ./conformance/resources]
+  packages: [./cmd/clusd/internal/smb, ./internal/workload/fileserver, ./internal/witness/store, ./conformance/management, ./conformance/realms, ./conformance/resources]
   tests: ^Test(SMB|Samba|FileServer|FileShare|Permissions|OwnSamba|ShareDisconnects|ServerWithout|ReasonWithout)
 
 - {name: race-clusdb, run: make race-packages, packages: [./clusdb/..., ./msrpc/...]}
 - {name: race-failover, run: make race-packages, packages: [./failover/..., ./internal/testkit/...]}
-- {name: race-resmon, run: make race-packages, packages: [./resmon/...]}
+- {name: race-resmon, run: make race-packages, packages: [./resmon/..., ./internal/workload/...]}
 - {name: race-cmd, run: make race-packages, packages: [./cmd/...]}
 - {name: race-other, run: make race-packages, packages: [./...]}
 - {name: race-clients, run: make race-clients}
 
 # These are last, because a failure adds its input to the source tree.
-- {name: fuzz-clusdb, run: make fuzz TAGS=long, packages: [./clusdb/..., ./resmon/...]}
+- {name: fuzz-clusdb, run: make fuzz TAGS=long, packages: [./clusdb/..., ./resmon/..., ./internal/workload/...]}
 - {name: fuzz-msrpc, run: make fuzz TAGS=long, packages: [./msrpc/..., ./opnums/...]}
 - {name: fuzz-api, run: make fuzz TAGS=long, packages: [./cmd/..., ./internal/api/...]}
 - {name: fuzz-other, run: make fuzz TAGS=long, packages: [./...]}

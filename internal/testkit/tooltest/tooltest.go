@@ -119,3 +119,15 @@ func FollowAdvice(n *typetest.Node, subject string) {
 	Shell(n.T, "%s", command)
 	n.AwaitNoTrouble()
 }
+
+// Image creates an image file with the given file system.
+func Image(t *testing.T, n *typetest.Node, kind string) string {
+	t.Helper()
+	file := filepath.Join(n.Dir, kind+".img")
+	size, how := "16M", "-q"
+	if kind == "btrfs" {
+		size = "128M"
+	}
+	Shell(t, "truncate -s %s %s && mkfs.%s %s %s", size, file, kind, how, file)
+	return file
+}

@@ -20,7 +20,7 @@ import (
 // only in memory.
 func unsynced(t *testing.T, n *typetest.Node, byHand bool) (r types.Resource, device, point string) {
 	t.Helper()
-	device, point = image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
+	device, point = tooltest.Image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
 	r = tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "commit=3600"})
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	if byHand {

@@ -199,7 +199,7 @@ func TestValidateWitness(t *testing.T) {
 func TestDiskControl(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	d := &disk{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})}
+	d := &disk{resource: tooltest.Resource(1, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "ext4"), "MountPoint": point})}
 	r := d.resource
 	n.Run(resmon.Online, r, resmon.Onlined)
 	ask := func(code uint32, in []byte) ([]byte, uint32) { return d.Control(context.Background(), code, in) }

@@ -26,7 +26,7 @@ import (
 func TestDiskStillWritten(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	device := image(t, n, "ext4")
+	device := tooltest.Image(t, n, "ext4")
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	host := n.Run(resmon.Online, r, resmon.Onlined).Host

@@ -30,7 +30,7 @@ func TestMountPointBehindLink(t *testing.T) {
 	n := start(t)
 	count := func() string { return tooltest.Shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
 	for i, r := range []types.Resource{
-		tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4")}),
+		tooltest.Resource(1, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "ext4")}),
 		tooltest.Resource(2, "Storage Pool", types.Properties{"Devices": poolOfFiles(t, n)}),
 	} {
 		link := fmt.Sprintf("%s/srv%d", n.Dir, i)
@@ -53,7 +53,7 @@ func TestMountPointBehindLink(t *testing.T) {
 // when the NFSv4 clients are expired. A process that reads the control files stands in for it.
 func TestNFSState(t *testing.T) {
 	n := start(t)
-	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "my data")
+	device, point := tooltest.Image(t, n, "ext4"), filepath.Join(n.Dir, "my data")
 	defer func(was string) { nfsd = was }(nfsd)
 	nfsd = filepath.Join(n.Dir, "nfsd")
 	tooltest.Shell(t, `mkdir -p '%s' %s/clients/3 %[2]s/clients/4; touch %[2]s/clients/4/ctl`, point, nfsd)
@@ -103,7 +103,7 @@ func TestNFSState(t *testing.T) {
 // block releasing this one. Here its control file has no reader.
 func TestNFSClientHangs(t *testing.T) {
 	n := start(t)
-	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "data")
+	device, point := tooltest.Image(t, n, "ext4"), filepath.Join(n.Dir, "data")
 	defer func(was string) { nfsd = was }(nfsd)
 	nfsd = filepath.Join(n.Dir, "nfsd")
 	tooltest.Shell(t, "mkdir -p %s %s/clients/3; mkfifo %[2]s/clients/3/ctl; mount -o loop %s %[1]s", point, nfsd, device)
@@ -160,7 +160,7 @@ func TestDiskUsers(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			n := start(t)
 			point := filepath.Join(n.Dir, "mnt")
-			device := image(t, n, c.kind)
+			device := tooltest.Image(t, n, c.kind)
 			r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
 			r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 			n.Run(resmon.Online, r, resmon.Onlined)
@@ -208,7 +208,7 @@ func TestDiskUsers(t *testing.T) {
 // A mount that is hidden under the disk does not count as using the disk.
 func TestHiddenMount(t *testing.T) {
 	n := start(t)
-	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
+	device, point := tooltest.Image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
 	tooltest.Shell(t, "mkdir -p %s/iso; mount -t tmpfs none %[1]s/iso; mount -o loop %s %[1]s; mkdir %[1]s/sub; mount -t tmpfs none %[1]s/sub", point, device)
 	defer tooltest.Shell(t, "umount %s/sub %[1]s %[1]s/iso", point)
 	here, err := mountsOf("self", loopsOf(device))
@@ -223,7 +223,7 @@ func TestHiddenMount(t *testing.T) {
 // A disk that does not answer is a failure, whether it is mounted or not.
 func TestDiskDoesNotAnswer(t *testing.T) {
 	n := start(t)
-	file := image(t, n, "ext4")
+	file := tooltest.Image(t, n, "ext4")
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": loopOf(t, n, file)})
 	r.IsAlive = 50 * time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)

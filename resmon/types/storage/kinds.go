@@ -1,5 +1,5 @@
-// Package storage implements the resource types for data and the services on it: disks, pools
-// and shares.
+// Package storage implements the resource types for disks, pools and witnesses. Kinds also returns
+// the types that serve data or run on it: the file server, virtual machines and containers.
 //
 // Mounts and loop devices are outside any scope, so they are registered with the guardian before
 // they are created. All programs run in the resource's scope. No goroutine outlives a call, except
@@ -9,24 +9,23 @@ package storage
 import (
 	"context"
 	"errors"
-	"math"
+	"slices"
 
 	"golang.org/x/sync/singleflight"
 
 	"clusd/internal/api/disks"
-	"clusd/internal/api/fileserver"
 	"clusd/internal/workload/container"
+	"clusd/internal/workload/fileserver"
 	"clusd/internal/workload/guest"
-	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
-// Kinds returns the types of this package.
+// Kinds returns the types of this package, and those of the file server, guests and containers.
 func Kinds() []types.Kind {
 	number := func(name string, fallback, limit uint32) types.Property {
 		return types.Property{Name: name, Format: types.DWORD, Default: fallback, Max: limit}
 	}
-	kinds := []types.Kind{
+	disksAndPools := []types.Kind{
 		{Code: scanningDiskType{probes: new(singleflight.Group)}, Info: types.Info{Name: "Physical Disk", Check: checkDisk, Properties: []types.Property{
 			types.Must("Device"), types.Text("MountPoint"), types.Text("FileSystem"), types.Text("MountOptions"),
 			number("DiskRunChkDsk", 0, 6), types.YesNo("PersistentReservations"), types.Number("DiskSignature", 0),
@@ -36,27 +35,16 @@ func Kinds() []types.Kind {
 		{Code: poolType{}, Info: types.Info{Name: "Storage Pool", Check: checkPool, OneOf: []string{"VolumeGroup", "Devices"}, Properties: []types.Property{
 			types.Text("VolumeGroup"), types.List("Devices"), types.Text("MountPoint"), types.Text("MountOptions"),
 		}}},
-		{Code: serverType{}, Info: types.Info{Name: "File Server", Contained: true, Check: checkServer, Properties: []types.Property{
-			types.Text("Name"), number("Port", 445, math.MaxUint16), types.Text("PasswordDatabase"), types.List("Options"),
-			types.YesNo(fileserver.OwnUsers),
-		}}},
-		{Code: shareType{}, Info: types.Info{Name: "File Share", Check: checkShare, Properties: []types.Property{
-			types.Must("ShareName"), types.Must("Path"), types.Text("Remark"), types.Number("MaxUsers", noLimit),
-			types.YesNo("ReadOnly"), types.YesNo("GuestAccess"), types.YesNo("Hidden"), types.List("Options"),
-			{Name: permissions, Format: types.Binary, Default: []byte(nil)},
-		}}},
-		{Code: tool.StepsType(newExport), Info: types.Info{Name: "NFS Share", Check: checkExport, Properties: []types.Property{
-			types.Must("Path"), types.List("Clients"), {Name: "Options", Format: types.SZ, Default: exportOptions},
-		}}},
+	}
+	witnesses := []types.Kind{
 		{Code: witnessType(witness), Info: types.Info{Name: "File Share Witness", Suspendable: true, Check: checkWitness, Properties: []types.Property{
 			types.Must("SharePath"), types.Text("UserName"), types.Text("Password"),
 		}}},
 		{Code: witnessType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
 			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
-		guest.Kind(),
-		container.Kind(),
 	}
+	kinds := slices.Concat(disksAndPools, fileserver.Kinds(surveyDevice), witnesses, []types.Kind{guest.Kind(), container.Kind()})
 	for name, why := range windowsOnlyTypes() {
 		kinds = append(kinds, types.Kind{Code: absent(name + " " + why), Info: types.Info{Name: name, Unavailable: name + " " + why}})
 	}

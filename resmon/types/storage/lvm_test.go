@@ -192,7 +192,7 @@ func useVolume(t *testing.T, dir string) (reader *exec.Cmd, at string) {
 // playVolume is playLVM for vg0 with a volume that can be mounted.
 func playVolume(t *testing.T, n *typetest.Node) {
 	t.Helper()
-	loop := loopOf(t, n, image(t, n, "ext4"))
+	loop := loopOf(t, n, tooltest.Image(t, n, "ext4"))
 	tooltest.Shell(t, "[ -d /dev/mapper ] || mkdir /dev/mapper; mount -t tmpfs none /dev/mapper; ln -s $(readlink %s) /dev/mapper/vg0-data", loop)
 	t.Cleanup(func() { tooltest.Shell(t, "umount /dev/mapper; rmdir --ignore-fail-on-non-empty /dev/mapper") })
 	playLVM(t, n.Dir, "vg0")

@@ -4,9 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"clusd/internal/api/fileserver"
-	"clusd/internal/host/samba"
 	"clusd/internal/workload/container"
+	"clusd/internal/workload/fileserver"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -29,17 +28,8 @@ func neededPrograms(typeName string, p types.Properties) []string {
 			return []string{"lvs", "vgchange"}
 		}
 		return []string{"btrfs", "mount"}
-	case "file server":
-		if p.Number(fileserver.OwnUsers) == 1 {
-			return []string{"smbd", "net", "pdbedit", samba.WrapperLibrary}
-		}
-		return []string{"smbd", "net"}
-	case "file share":
-		return []string{"net", "tdbtool"}
-	case "nfs share":
-		return []string{exporter}
 	}
-	return nil
+	return fileserver.NeededPrograms(typeName, p)
 }
 
 // HasImage reports whether podman has a container image on this node. It pulls nothing.

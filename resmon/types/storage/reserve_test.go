@@ -218,7 +218,7 @@ func reservationMoves(t *testing.T, conflict uint32) {
 // be registered.
 func TestReservationMultipath(t *testing.T) {
 	n := start(t)
-	disk := loopOf(t, n, image(t, n, "ext4"))
+	disk := loopOf(t, n, tooltest.Image(t, n, "ext4"))
 	number := blockdev.Number(disk)
 	tooltest.Shell(t, "mount -t tmpfs none /sys/dev/block")
 	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/dev/block") })
@@ -234,7 +234,7 @@ func TestReservationMultipath(t *testing.T) {
 // A partition or a volume is refused: the reservation would cover the whole disk below it.
 func TestReservationPartOfDisk(t *testing.T) {
 	n := start(t)
-	disk := loopOf(t, n, image(t, n, "ext4"))
+	disk := loopOf(t, n, tooltest.Image(t, n, "ext4"))
 	tooltest.Shell(t, "mount -t tmpfs none /sys/dev/block")
 	t.Cleanup(func() { tooltest.Shell(t, "umount /sys/dev/block") })
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})

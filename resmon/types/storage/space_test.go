@@ -15,7 +15,7 @@ import (
 func TestDiskFull(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "ext4"), "MountPoint": point})
 	r.LooksAlive = 50 * time.Millisecond
 	if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts != nil && len(e.Facts.Troubles) > 0 {
 		t.Errorf("an empty disk has %+v", e.Facts.Troubles)

@@ -3,10 +3,7 @@
 package storage
 
 import (
-	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,18 +26,6 @@ func start(t *testing.T) *typetest.Node {
 	return tooltest.Start(t, Kinds()...)
 }
 
-// image creates an image file with the given file system.
-func image(t *testing.T, n *typetest.Node, kind string) string {
-	t.Helper()
-	file := filepath.Join(n.Dir, kind+".img")
-	size, how := "16M", "-q"
-	if kind == "btrfs" {
-		size = "128M"
-	}
-	tooltest.Shell(t, "truncate -s %s %s && mkfs.%s %s %s", size, file, kind, how, file)
-	return file
-}
-
 // A disk with each file system is mounted, keeps its data, is unmounted, and fails if it is
 // unmounted by hand.
 func TestDisk(t *testing.T) {
@@ -48,7 +33,7 @@ func TestDisk(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			n := start(t)
 			point := filepath.Join(n.Dir, "mnt")
-			r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": image(t, n, kind), "MountPoint": point})
+			r := tooltest.Resource(i, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, kind), "MountPoint": point})
 			r.LooksAlive, r.IsAlive = 50*time.Millisecond, 100*time.Millisecond
 			n.Run(resmon.Check, r, resmon.Stopped)
 			n.Run(resmon.Online, r, resmon.Onlined)
@@ -83,7 +68,7 @@ func TestDiskDriver(t *testing.T) {
 while mountpoint -q "$2"; do sleep 0.01; done >/dev/null && seq 900000 >` + written + ` && echo all >` + written + ` &
 `})
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{
-		"Device": loopOf(t, n, image(t, n, "ext4")), "MountPoint": filepath.Join(n.Dir, "mnt"), "FileSystem": "clusdtest",
+		"Device": loopOf(t, n, tooltest.Image(t, n, "ext4")), "MountPoint": filepath.Join(n.Dir, "mnt"), "FileSystem": "clusdtest",
 	})
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.Run(resmon.Offline, r, resmon.Stopped)
@@ -97,7 +82,7 @@ while mountpoint -q "$2"; do sleep 0.01; done >/dev/null && seq 900000 >` + writ
 func TestDiskGivenUp(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	device := image(t, n, "ext4")
+	device := tooltest.Image(t, n, "ext4")
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point, "MountOptions": "errors=remount-ro"})
 	r.LooksAlive, r.IsAlive = time.Hour, 100*time.Millisecond
 	n.Run(resmon.Online, r, resmon.Onlined)
@@ -113,14 +98,14 @@ func TestDiskGivenUp(t *testing.T) {
 func TestDiskRefused(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	file := image(t, n, "ext4")
+	file := tooltest.Image(t, n, "ext4")
 	n.Run(resmon.Online, tooltest.Resource(1, "Physical Disk", types.Properties{"Device": file, "MountPoint": point}), resmon.Onlined)
 	for i, c := range []struct {
 		device, point, want string
 		retry               types.Retry
 	}{
 		{file, point + "2", "is mounted at " + point + " already", types.RetryNowhere},
-		{image(t, n, "btrfs"), point, "is mounted at " + point + ": unmount it", types.RetryHere},
+		{tooltest.Image(t, n, "btrfs"), point, "is mounted at " + point + ": unmount it", types.RetryHere},
 	} {
 		r := tooltest.Resource(i+2, "Physical Disk", types.Properties{"Device": c.device, "MountPoint": c.point})
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, c.want) || !e.Proved || e.Retry != c.retry {
@@ -135,7 +120,7 @@ func TestDiskRefused(t *testing.T) {
 // A write-protected device is refused unless it is mounted read-only.
 func TestDiskWriteProtected(t *testing.T) {
 	n := start(t)
-	link := loopOf(t, n, "--read-only "+image(t, n, "ext4"))
+	link := loopOf(t, n, "--read-only "+tooltest.Image(t, n, "ext4"))
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": link, "MountPoint": filepath.Join(n.Dir, "mnt")})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "write-protected") || !e.Proved {
 		t.Errorf("%+v", e)
@@ -148,7 +133,7 @@ func TestDiskWriteProtected(t *testing.T) {
 // Each DiskRunChkDsk policy handles a file system that was not cleanly unmounted.
 func TestDiskDirty(t *testing.T) {
 	n := start(t)
-	file := image(t, n, "ext4")
+	file := tooltest.Image(t, n, "ext4")
 	dirty := func() {
 		tooltest.Shell(t, "debugfs -w -R 'set_super_value state 0' %s", file)
 	}
@@ -160,7 +145,7 @@ func TestDiskDirty(t *testing.T) {
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "was not unmounted") {
 		t.Errorf("%+v", e)
 	}
-	other := tooltest.Resource(2, "Physical Disk", types.Properties{"Device": image(t, n, "btrfs"), "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
+	other := tooltest.Resource(2, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "btrfs"), "MountPoint": filepath.Join(n.Dir, "mnt"), "DiskRunChkDsk": uint32(refuseDirty)})
 	if e := n.Run(resmon.Online, other, resmon.OnlineFailed); !strings.Contains(e.Reason, "set another policy") {
 		t.Errorf("nobody knows whether it was unmounted: %+v", e)
 	}
@@ -181,7 +166,7 @@ func TestDiskDirty(t *testing.T) {
 func TestDiskAtTheEndOfTheLease(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
-	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": point})
+	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "ext4"), "MountPoint": point})
 	e := n.Run(resmon.Online, r, resmon.Onlined)
 	p, err := os.FindProcess(e.Host)
 	if err != nil {
@@ -211,7 +196,7 @@ func loopOf(t *testing.T, n *typetest.Node, file string) (link string) {
 // A device without reservations is refused with a clear reason.
 func TestReservation(t *testing.T) {
 	n := start(t)
-	file := image(t, n, "ext4")
+	file := tooltest.Image(t, n, "ext4")
 	link := loopOf(t, n, file)
 	r := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": link, "PersistentReservations": uint32(1)})
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "no persistent reservations") {
@@ -252,102 +237,6 @@ func TestPool(t *testing.T) {
 	tooltest.Shell(t, "umount %s; losetup %s; losetup -d %[2]s", point, other) // which is not the resource's
 	group := tooltest.Resource(2, "Storage Pool", types.Properties{"VolumeGroup": "nosuchgroup"})
 	if e := n.Run(resmon.Online, group, resmon.OnlineFailed); e.Reason == "" {
-		t.Errorf("%+v", e)
-	}
-}
-
-// freePort returns an unused port outside the ephemeral range.
-func freePort(t *testing.T) uint32 {
-	t.Helper()
-	first := 10_000 + os.Getpid()%10_000
-	for port := first; port < first+100; port++ {
-		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			l.Close()
-			return uint32(port)
-		}
-	}
-	t.Fatal("no port is free")
-	return 0
-}
-
-// smbclient can read a file from a share only while its resource is online.
-func TestFileShare(t *testing.T) {
-	n := start(t)
-	dir := filepath.Join(n.Dir, "data")
-	tooltest.Shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file", n.Dir, dir, dir)
-	// The second belongs to another group.
-	tooltest.Shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo")
-	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo; ip addr del 192.0.2.91/32 dev lo")
-	port := freePort(t)
-	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
-	ip := func(p types.Properties) types.Provider {
-		return types.Provider{ID: "1", Type: "IP Address", Properties: p}
-	}
-	name := types.Provider{ID: "2", Type: "Network Name", Properties: types.Properties{"Name": "FILES"}}
-	for _, providers := range [][]types.Provider{nil, {name}, {name, ip(types.Properties{"Address": "192.0.2.92"})}} {
-		server.Providers = providers
-		if e := n.Run(resmon.Online, server, resmon.OnlineFailed); !strings.Contains(e.Reason, "make it depend on an IP Address") {
-			t.Errorf("%+v", e)
-		}
-	}
-	server.Providers = []types.Provider{name, ip(types.Properties{"EnableDhcp": uint32(1), "DhcpAddress": "192.0.2.90"})}
-	n.Run(resmon.Configure, server, resmon.Configured)
-	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1), "ReadOnly": uint32(1), "Remark": "-a share"})
-	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type, Properties: server.Properties}}
-	client := func(command string) (string, error) {
-		out, err := exec.Command("smbclient", "-N", "-p", fmt.Sprint(port), "//192.0.2.90/data", "-c", command).CombinedOutput()
-		return string(out), err
-	}
-	n.Run(resmon.Check, share, resmon.Stopped)
-	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "no Samba is configured") {
-		t.Errorf("%+v", e)
-	}
-	// Another server that answers on all addresses, like the node's own Samba, does not make it
-	// count as online.
-	other, err := net.Listen("tcp4", fmt.Sprint(":", port))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if e := n.Run(resmon.Online, server, resmon.OnlineFailed); !strings.Contains(e.Reason, "smbd ended at once") {
-		t.Errorf("%+v", e)
-	}
-	other.Close()
-	n.Run(resmon.Online, server, resmon.Onlined)
-	n.Run(resmon.Online, share, resmon.Onlined)
-	n.Run(resmon.Check, share, resmon.Active)
-	if out, err := client("get file -"); err != nil || !strings.Contains(out, "served") {
-		t.Errorf("%v: %s", err, out)
-	}
-	if c, err := net.Dial("tcp", fmt.Sprintf("192.0.2.91:%d", port)); err == nil {
-		c.Close()
-		t.Error("the server listens on the address of another group")
-	}
-	if out, err := client("put /etc/hostname new"); err == nil {
-		t.Errorf("a share that is read-only was written to: %s", out)
-	}
-	n.Run(resmon.Offline, share, resmon.Stopped)
-	if out, err := client("get file -"); err == nil {
-		t.Errorf("the share is there still: %s", out)
-	}
-	n.Run(resmon.Online, share, resmon.Onlined)
-	n.Run(resmon.Terminate, share, resmon.Stopped)
-	n.Run(resmon.Offline, server, resmon.Stopped)
-	if _, err := os.Stat(serverDir(server.ID)); err == nil {
-		t.Error("files of the server are left")
-	}
-	server.IsAlive = 100 * time.Millisecond
-	n.Run(resmon.Configure, server, resmon.Configured)
-	n.Run(resmon.Online, server, resmon.Onlined)
-	tooltest.Shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
-	tooltest.Replace(t, "/usr/sbin/smbd", n.Dir+"/new")
-	if _, trouble := n.AwaitTrouble(types.InDanger, "upgrade"); trouble.Advice != `clusctl resource restart 'File Server'` {
-		t.Errorf("%+v", trouble)
-	}
-	n.Run(resmon.Offline, server, resmon.Stopped)
-	n.Run(resmon.Online, server, resmon.Onlined)
-	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
-	tooltest.Shell(t, "pkill -9 -f '[c]lusd-fileserver/%s'", server.ID)
-	if e := n.Failure(server); !strings.Contains(e.Reason, "smbd has ended") {
 		t.Errorf("%+v", e)
 	}
 }

@@ -36,6 +36,7 @@ func (witnessType) TypeControl(ctx context.Context, code uint32, in []byte) ([]b
 // reachShare connects to the server of a UNC path.
 func reachShare(ctx context.Context, path string) uint32 {
 	const timeout = 5 * time.Second
+	const smbPort = "445"
 	var server url.URL
 	server.Host, _, _ = strings.Cut(strings.TrimLeft(path, `\`), `\`)
 	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), smbPort)))

@@ -1,11 +1,12 @@
 //go:build system || long
 
-package storage
+package fileserver_test
 
 import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
 	"clusd/resmon/types"
+	"clusd/resmon/types/storage"
 	"clusd/resmon/types/typetest"
 )
 
@@ -26,11 +28,11 @@ type filesGroup struct {
 
 func newFilesGroup(t *testing.T, server types.Properties) *filesGroup {
 	t.Helper()
-	n := start(t)
+	n := tooltest.Start(t, storage.Kinds()...)
 	tooltest.Shell(t, "chmod 755 %s; ip addr add 192.0.2.93/32 dev lo", n.Dir)
 	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.93/32 dev lo") })
 	g := &filesGroup{Node: n, point: filepath.Join(n.Dir, "mnt"), server: tooltest.Resource(2, "File Server", server)}
-	g.disk = tooltest.Resource(1, "Physical Disk", types.Properties{"Device": image(t, n, "ext4"), "MountPoint": g.point})
+	g.disk = tooltest.Resource(1, "Physical Disk", types.Properties{"Device": tooltest.Image(t, n, "ext4"), "MountPoint": g.point})
 	g.share = tooltest.Resource(3, "File Share", types.Properties{"ShareName": "docs", "Path": g.point + "/docs", "GuestAccess": uint32(1)})
 	onDisk := types.Provider{ID: g.disk.ID, Type: g.disk.Type, Properties: g.disk.Properties}
 	g.server.Providers = []types.Provider{onDisk, {ID: "ip", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.93"}}}
@@ -61,6 +63,8 @@ func (g *filesGroup) ask(verb fileserver.Verb, account, refusal string) (a files
 	}
 	return a
 }
+
+var ntStatus = regexp.MustCompile(`NT_STATUS_\w+`)
 
 // smb runs commands of smbclient. failure is the expected status, or "".
 func (g *filesGroup) smb(account, commands, failure string) {
@@ -130,7 +134,7 @@ rm -rf /var/lib/samba/private; mkdir -p /var/lib/samba/private /run/samba; print
 	g.online()
 	g.smb("carol%wrong", "ls", "LOGON_FAILURE")
 	g.ask(fileserver.RemoveUser, "alice", "has no user")
-	restored := filepath.Join(g.point, fileserver.StateDir, accountsFile)
+	restored := filepath.Join(g.point, fileserver.StateDir, "accounts.json")
 	tooltest.Shell(t, "echo {} >%s", restored)
 	g.ask(fileserver.AddUser, "alice%new", "has appeared")
 	tooltest.Shell(t, "rm %s", restored)

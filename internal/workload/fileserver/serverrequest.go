@@ -1,4 +1,4 @@
-package storage
+package fileserver
 
 import (
 	"context"
@@ -14,6 +14,14 @@ import (
 	"clusd/internal/api/fileserver"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
+)
+
+// Win32 result codes.
+const (
+	statusOK           = 0
+	statusBadFunction  = 1
+	statusReadFault    = 30
+	statusBadParameter = 87
 )
 
 // requestTimeout limits a request, and also the restart after it.

@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"errors"
@@ -19,7 +19,7 @@ import (
 
 // The server's start resets the connections that the node's own Samba has taken in its place.
 func TestFileServerReclaimsClients(t *testing.T) {
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	tooltest.Shell(t, "ip addr add 192.0.2.95/32 dev lo")
 	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.95/32 dev lo") })
 	must := func(err error) {

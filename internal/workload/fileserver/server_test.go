@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"os"
@@ -15,7 +15,7 @@ import (
 
 // An smbd that cannot read its configuration, as under AppArmor, gives a reason.
 func TestServerWithoutConfiguration(t *testing.T) {
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	tooltest.Shell(t, "ip addr add 192.0.2.91/32 dev lo")
 	defer tooltest.Shell(t, "ip addr del 192.0.2.91/32 dev lo")
 	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})

@@ -1,4 +1,4 @@
-package storage
+package fileserver
 
 import (
 	"cmp"
@@ -28,7 +28,7 @@ import (
 // serverType implements File Server: a dedicated Samba server on the names and addresses that it
 // depends on, with the shares that File Share resources add. It runs in the resource's scope,
 // alongside any other Samba on the node.
-type serverType struct{}
+type serverType struct{ surveyDevice DeviceSurvey }
 
 // server is one resource.
 type server struct {

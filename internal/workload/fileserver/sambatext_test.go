@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"os"
@@ -17,7 +17,7 @@ import (
 // Samba takes every accepted value as it was typed. Of the values that an earlier release stored, a
 // variable in the path fails the share, and one in the remark does not.
 func TestSambaTakesTextAsTyped(t *testing.T) {
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	tooltest.Shell(t, "chmod 755 %s; ip addr add 192.0.2.91/32 dev lo", n.Dir)
 	defer tooltest.Shell(t, "ip addr del 192.0.2.91/32 dev lo")
 	text := `100% "sure"  a\b #;=[ü] `

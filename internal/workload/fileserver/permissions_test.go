@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"os"
@@ -36,7 +36,7 @@ func published(n *typetest.Node, r *types.Resource) {
 // node without that state.
 func TestPermissions(t *testing.T) {
 	need.Programs(t, "tdbtool")
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	dir := filepath.Join(n.Dir, "data")
 	tooltest.Shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir, dir)
 	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo")
@@ -97,7 +97,7 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 func TestOwnSamba(t *testing.T) {
 	tooltest.Shell(t, `mount -t tmpfs samba /etc/samba; mkdir /etc/samba/state
 printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nlock directory = /etc/samba/state\nprivate dir = /etc/samba/state\n' >/etc/samba/smb.conf`)
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	share := tooltest.Resource(1, "File Share", types.Properties{"ShareName": "data", "Path": n.Dir, "Options": []string{"valid users = root"}})
 	tooltest.Shell(t, "sed -i.yes '/registry shares/d' /etc/samba/smb.conf")
 	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "set registry shares") || !e.Proved {

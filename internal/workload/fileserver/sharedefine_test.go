@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ import (
 
 // A client that keeps asking for a share during its start gets it on the same connection.
 func TestShareAdmitsEarlyClient(t *testing.T) {
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	dir := filepath.Join(n.Dir, "data")
 	tooltest.Shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.94/32 dev lo", n.Dir, dir)
 	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.94/32 dev lo") }) // after the clients have left

@@ -1,6 +1,6 @@
 //go:build system || long
 
-package storage
+package fileserver
 
 import (
 	"path/filepath"
@@ -25,7 +25,7 @@ func serveNFS(t *testing.T) {
 func TestNFSShareWithStandInServer(t *testing.T) {
 	tooltest.Shell(t, "mount -t tmpfs exports /var/lib/nfs") // as on a node that has never exported anything
 	serveNFS(t)
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	dir, link := filepath.Join(n.Dir, "home"), filepath.Join(n.Dir, "link")
 	tooltest.Shell(t, "mkdir %s; ln -s home %s", dir, link)
 	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": link, "Clients": []string{"192.0.2.0/24", "2001:db8::/64"}, "Options": "ro,fsid=7,no_subtree_check"})
@@ -96,7 +96,7 @@ mount -t overlay -o lowerdir=$PWD/lib:/usr/lib modules /usr/lib`, n.Dir)
 // A share for a named host stays online, and can be stopped, when the name no longer resolves.
 func TestNFSShareWithoutDNS(t *testing.T) {
 	serveNFS(t)
-	n := start(t)
+	n := tooltest.Start(t, Kinds(nil)...)
 	hosts, dir := filepath.Join(n.Dir, "hosts"), filepath.Join(n.Dir, "home")
 	tooltest.Shell(t, "mkdir %s; echo 192.0.2.7 web1.example.com web1 >%s; echo nameserver 192.0.2.1 >%[2]s.dns", dir, hosts)
 	tooltest.Replace(t, "/etc/hosts", hosts)
@@ -112,4 +112,16 @@ func TestNFSShareWithoutDNS(t *testing.T) {
 	if got := tooltest.Shell(t, exporter+" -s"); strings.Contains(got, dir) {
 		t.Errorf("exported still: %s", got)
 	}
+}
+
+// An exportfs that was killed after it had written its table may have left the export in the kernel.
+func TestNFSShareInterruptedWithStandInServer(t *testing.T) {
+	tooltest.Replace(t, "/var/lib/nfs", t.TempDir())
+	serveNFS(t)
+	dir := tooltest.Intercept(t, "/usr/sbin/exportfs", `case $1 in -u) $real "$@"; kill -9 $$ ;; -f) touch $dir/flushed ;; esac`)
+	n := tooltest.Start(t, Kinds(nil)...)
+	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24"}})
+	n.Run(resmon.Online, r, resmon.Onlined)
+	n.Run(resmon.Terminate, r, resmon.Stopped) // at the second attempt
+	tooltest.Shell(t, "test -e %s/flushed", dir)
 }

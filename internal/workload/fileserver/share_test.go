@@ -1,0 +1,181 @@
+//go:build system || long
+
+package fileserver
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/internal/testkit/tooltest"
+	"clusd/resmon"
+	"clusd/resmon/types"
+	"clusd/resmon/types/typetest"
+)
+
+// freePort returns an unused port outside the ephemeral range.
+func freePort(t *testing.T) uint32 {
+	t.Helper()
+	first := 10_000 + os.Getpid()%10_000
+	for port := first; port < first+100; port++ {
+		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			l.Close()
+			return uint32(port)
+		}
+	}
+	t.Fatal("no port is free")
+	return 0
+}
+
+// smbclient can read a file from a share only while its resource is online.
+func TestFileShare(t *testing.T) {
+	n := tooltest.Start(t, Kinds(nil)...)
+	dir := filepath.Join(n.Dir, "data")
+	tooltest.Shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file", n.Dir, dir, dir)
+	// The second belongs to another group.
+	tooltest.Shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo")
+	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo; ip addr del 192.0.2.91/32 dev lo")
+	port := freePort(t)
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	ip := func(p types.Properties) types.Provider {
+		return types.Provider{ID: "1", Type: "IP Address", Properties: p}
+	}
+	name := types.Provider{ID: "2", Type: "Network Name", Properties: types.Properties{"Name": "FILES"}}
+	for _, providers := range [][]types.Provider{nil, {name}, {name, ip(types.Properties{"Address": "192.0.2.92"})}} {
+		server.Providers = providers
+		if e := n.Run(resmon.Online, server, resmon.OnlineFailed); !strings.Contains(e.Reason, "make it depend on an IP Address") {
+			t.Errorf("%+v", e)
+		}
+	}
+	server.Providers = []types.Provider{name, ip(types.Properties{"EnableDhcp": uint32(1), "DhcpAddress": "192.0.2.90"})}
+	n.Run(resmon.Configure, server, resmon.Configured)
+	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1), "ReadOnly": uint32(1), "Remark": "-a share"})
+	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type, Properties: server.Properties}}
+	client := func(command string) (string, error) {
+		out, err := exec.Command("smbclient", "-N", "-p", fmt.Sprint(port), "//192.0.2.90/data", "-c", command).CombinedOutput()
+		return string(out), err
+	}
+	n.Run(resmon.Check, share, resmon.Stopped)
+	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "no Samba is configured") {
+		t.Errorf("%+v", e)
+	}
+	// Another server that answers on all addresses, like the node's own Samba, does not make it
+	// count as online.
+	other, err := net.Listen("tcp4", fmt.Sprint(":", port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e := n.Run(resmon.Online, server, resmon.OnlineFailed); !strings.Contains(e.Reason, "smbd ended at once") {
+		t.Errorf("%+v", e)
+	}
+	other.Close()
+	n.Run(resmon.Online, server, resmon.Onlined)
+	n.Run(resmon.Online, share, resmon.Onlined)
+	n.Run(resmon.Check, share, resmon.Active)
+	if out, err := client("get file -"); err != nil || !strings.Contains(out, "served") {
+		t.Errorf("%v: %s", err, out)
+	}
+	if c, err := net.Dial("tcp", fmt.Sprintf("192.0.2.91:%d", port)); err == nil {
+		c.Close()
+		t.Error("the server listens on the address of another group")
+	}
+	if out, err := client("put /etc/hostname new"); err == nil {
+		t.Errorf("a share that is read-only was written to: %s", out)
+	}
+	n.Run(resmon.Offline, share, resmon.Stopped)
+	if out, err := client("get file -"); err == nil {
+		t.Errorf("the share is there still: %s", out)
+	}
+	n.Run(resmon.Online, share, resmon.Onlined)
+	n.Run(resmon.Terminate, share, resmon.Stopped)
+	n.Run(resmon.Offline, server, resmon.Stopped)
+	if _, err := os.Stat(serverDir(server.ID)); err == nil {
+		t.Error("files of the server are left")
+	}
+	server.IsAlive = 100 * time.Millisecond
+	n.Run(resmon.Configure, server, resmon.Configured)
+	n.Run(resmon.Online, server, resmon.Onlined)
+	tooltest.Shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
+	tooltest.Replace(t, "/usr/sbin/smbd", n.Dir+"/new")
+	if _, trouble := n.AwaitTrouble(types.InDanger, "upgrade"); trouble.Advice != `clusctl resource restart 'File Server'` {
+		t.Errorf("%+v", trouble)
+	}
+	n.Run(resmon.Offline, server, resmon.Stopped)
+	n.Run(resmon.Online, server, resmon.Onlined)
+	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
+	tooltest.Shell(t, "pkill -9 -f '[c]lusd-fileserver/%s'", server.ID)
+	if e := n.Failure(server); !strings.Contains(e.Reason, "smbd has ended") {
+		t.Errorf("%+v", e)
+	}
+}
+
+// A client that is connected when its share goes offline cannot write any more, and cannot connect
+// to the share again in the same session.
+func TestShareDisconnectsClients(t *testing.T) {
+	t.Run("offline", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) { n.Run(resmon.Offline, share, resmon.Stopped) })
+	})
+	t.Run("interrupted stop", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
+			dir := tooltest.Intercept(t, "/usr/bin/smbcontrol", `mkdir $dir/reached && sleep 1000`)
+			n.Do(resmon.Offline, share)
+			tooltest.AwaitFile(t, dir+"/reached")
+			n.Run(resmon.Terminate, share, resmon.Stopped)
+		})
+	})
+	t.Run("lost message", func(t *testing.T) {
+		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
+			tooltest.Intercept(t, "/usr/bin/smbcontrol", `exit 1`)
+			n.Run(resmon.Terminate, share, resmon.Stopped)
+		})
+	})
+}
+
+func testShareDisconnects(t *testing.T, stop func(*typetest.Node, types.Resource)) {
+	t.Helper()
+	n := tooltest.Start(t, Kinds(nil)...)
+	dir := filepath.Join(n.Dir, "data")
+	tooltest.Shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.90/32 dev lo", n.Dir, dir)
+	defer tooltest.Shell(t, "ip addr del 192.0.2.90/32 dev lo")
+	port := freePort(t)
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.90"}}}
+	share := tooltest.Resource(2, "File Share", types.Properties{"ShareName": "data", "Path": dir, "GuestAccess": uint32(1)})
+	share.Providers = []types.Provider{{ID: server.ID, Name: server.Name, Type: server.Type, Properties: server.Properties}}
+	n.Run(resmon.Online, server, resmon.Onlined)
+	n.Run(resmon.Online, share, resmon.Onlined)
+
+	var said strings.Builder
+	client := exec.Command("smbclient", "-N", "-p", fmt.Sprint(port), "//192.0.2.90/data")
+	client.Stdout, client.Stderr = &said, &said
+	commands, err := client.StdinPipe()
+	if err == nil {
+		err = client.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer commands.Close()
+	_, _ = io.WriteString(commands, "mkdir before\n") // the wait below notices a failure
+	typetest.Until(t, "the client has written", func() (string, bool) {
+		_, missing := os.Stat(filepath.Join(dir, "before"))
+		return "", missing == nil
+	})
+	stop(n, share)
+	for _, command := range []string{"mkdir after", "tcon data", "mkdir again"} {
+		_, _ = io.WriteString(commands, command+"\n") // it may have exited
+		time.Sleep(100 * time.Millisecond)            // smbclient reads only one line of each write
+	}
+	commands.Close()
+	_ = client.Wait() // its commands have failed
+	if got := tooltest.Shell(t, "ls %s", dir); got != "before" || !strings.Contains(said.String(), "NT_STATUS_") {
+		t.Errorf("the directory has %q, and the client says %s", got, &said)
+	}
+	n.Run(resmon.Offline, server, resmon.Stopped)
+}
