@@ -109,7 +109,7 @@ func TestFileShare(t *testing.T) {
 	n.Run(resmon.Offline, server, resmon.Stopped)
 	n.Run(resmon.Online, server, resmon.Onlined)
 	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
-	tooltest.Shell(t, "pkill -9 -f '[c]lusd-fileserver/%s'", server.ID)
+	tooltest.Shell(t, "kill -9 $(cat %s/pid/smbd.pid)", serverDir(server.ID))
 	if e := n.Failure(server); !strings.Contains(e.Reason, "smbd has ended") {
 		t.Errorf("%+v", e)
 	}

@@ -28,7 +28,7 @@ func TestLeftovers(t *testing.T) {
 	if err = netlink.AddrAdd(lo, a); err != nil {
 		t.Fatal(err)
 	}
-	if left := leftovers(t); !slices.Contains(left, "address 192.0.2.1/32 lo") {
+	if left := leftovers(t, t.TempDir()); !slices.Contains(left, "address 192.0.2.1/32 lo") {
 		t.Errorf("an address is not in %q", left)
 	}
 	if err = netlink.AddrDel(lo, a); err != nil {

@@ -184,7 +184,7 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := leftovers(t)
+	before := leftovers(t, dir)
 	n := &Node{T: t, Dir: dir, log: &monitorLog{}}
 	if n.Monitor, err = resmon.Start(t.Context(), resmon.Options{Dir: dir, Types: registry, HostMemory: 256 << 20, Log: n.log.add}); err != nil {
 		t.Fatal(err)
@@ -198,7 +198,7 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 		}
 		Until(t, "nothing is left", func() (string, bool) {
 			left := scopesOf(dir)
-			for _, l := range leftovers(t) {
+			for _, l := range leftovers(t, dir) {
 				if !slices.Contains(before, l) {
 					left = append(left, l)
 				}
@@ -216,8 +216,9 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 	return n
 }
 
-// leftovers lists the current mounts, addresses and busy loop devices.
-func leftovers(t *testing.T) []string {
+// leftovers lists the current mounts and addresses, and the loop devices of the files in dir. Loop
+// devices have no namespace, so the others may belong to the tests of another package.
+func leftovers(t *testing.T, dir string) []string {
 	t.Helper()
 	table, err := mounts.Of("self")
 	if err != nil {
@@ -237,7 +238,7 @@ func leftovers(t *testing.T) []string {
 	loops, _ := filepath.Glob("/sys/block/loop*/loop/backing_file")
 	for _, l := range loops {
 		b, _ := os.ReadFile(l)
-		if strings.Contains(string(b), "/clusd-type-") {
+		if strings.Contains(string(b), filepath.Base(dir)+"/") {
 			all = append(all, l+" "+strings.TrimSpace(string(b)))
 		}
 	}
