@@ -81,7 +81,7 @@ func (s *server) configure(ctx context.Context, dir string, state *serverState) 
 			return nil, err
 		}
 		name, sid, passdb = cmp.Or(state.Domain.Computer, name), state.SID, c.passdb()
-		lines = append(lines, "winbindd socket directory = "+c.path("winbindd"))
+		lines = append(lines, "winbindd socket directory = "+c.path(samba.WinbindDir))
 	}
 	if state.joined() {
 		lines = append(lines, memberOptions(state.Domain)...)
@@ -142,19 +142,16 @@ func (s *server) refuseOptions(prefixes ...string) error {
 // attach links the directory to the state. Through nss_wrapper, it gives Samba its own Unix users
 // and its own winbindd, so nothing of the node changes.
 func (c *sambaSetup) attach() error {
-	wrapper, err := tool.Find(samba.WrapperLibrary)
+	_, err := tool.Find(samba.WrapperLibrary)
 	if err != nil {
 		return err
 	}
-	c.variables = []string{
-		"LD_PRELOAD=" + wrapper, "NSS_WRAPPER_PASSWD=" + c.path("passwd"), "NSS_WRAPPER_GROUP=" + c.path("group"),
-		"SELFTEST_WINBINDD_SOCKET_DIR=" + c.path("winbindd"), // the only way to tell the clients of winbindd
-	}
+	c.variables = samba.Environment(c.dir)
 	if c.state.joined() {
 		if err = domainPrograms(); err != nil {
 			return err
 		}
-		c.variables = append(c.variables, "NSS_WRAPPER_MODULE_SO_PATH="+samba.Library(samba.WinbindLibrary), "NSS_WRAPPER_MODULE_FN_PREFIX=winbind")
+		c.variables = samba.MemberEnvironment(c.dir)
 	}
 	links := map[string]string{stateLink: c.state.dir}
 	for _, name := range lastingDatabases {

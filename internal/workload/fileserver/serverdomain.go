@@ -41,7 +41,7 @@ func memberOptions(d samba.Domain) []string {
 // startWinbind starts the server's own winbindd, which needs no domain controller for that.
 func (s *server) startWinbind(ctx context.Context, c *sambaSetup) error {
 	return s.startDaemon(ctx, c, "winbindd", func() bool {
-		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.path("winbindd/pipe"))
+		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.path(samba.WinbindDir+"/pipe"))
 		return err == nil && conn.Close() == nil
 	})
 }

@@ -41,8 +41,6 @@ func smbdPath() string {
 	return firstMatch("/usr/sbin/smbd", "/usr/bin/smbd", "/usr/local/sbin/smbd", "/usr/local/samba/sbin/smbd")
 }
 
-func wrapperPath() string { return samba.Library(samba.WrapperLibrary) }
-
 // Installed reports whether the machine has smbd.
 func Installed() bool { return smbdPath() != "" }
 
@@ -51,7 +49,7 @@ func checkSamba(ctx context.Context) error {
 	switch {
 	case !Installed():
 		return errors.New("smbd is not installed: install samba")
-	case wrapperPath() == "":
+	case samba.Library(samba.WrapperLibrary) == "":
 		return errors.New("nss_wrapper is not installed: install libnss-wrapper")
 	}
 	options, err := exec.CommandContext(ctx, smbdPath(), "--build-options").Output()
@@ -140,12 +138,7 @@ func startSmbd(dir string) (_ *smbd, err error) {
 	defer audit.Close() //nolint:errcheck // nothing is buffered
 	p.cmd = &exec.Cmd{
 		Path: smbdPath(), Args: []string{"smbd", "--configfile", dir + "/smb.conf", "--log-basename", dir}, Dir: "/",
-		Env: []string{
-			"LD_PRELOAD=" + wrapperPath(), "NSS_WRAPPER_PASSWD=" + dir + "/passwd", "NSS_WRAPPER_GROUP=" + dir + "/group",
-			// The node's winbindd belongs to another Samba, so smbd gets a directory without a socket.
-			// With _NO_WINBINDD instead, Samba 4.22 would not look up Unix users either.
-			"SELFTEST_WINBINDD_SOCKET_DIR=" + dir + "/no-winbindd",
-		},
+		Env:   samba.Environment(dir), // it has no winbindd, and must not ask the node's
 		Stdin: socket, Stderr: &p.stderr, WaitDelay: time.Second, ExtraFiles: []*os.File{audit},
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}, // an exiting smbd signals its whole process group
 	}
