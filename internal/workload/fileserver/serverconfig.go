@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/fileserver"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/samba"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
@@ -37,6 +38,11 @@ type sambaSetup struct {
 func (c *sambaSetup) path(name string) string { return filepath.Join(c.dir, name) }
 
 func (c *sambaSetup) config() string { return c.path("smb.conf") }
+
+// write replaces a file in the directory. Each start writes these files again.
+func (c *sambaSetup) write(name, text string, mode os.FileMode) error {
+	return atomicfile.WriteVolatile(c.path(name), []byte(text), mode)
+}
 
 // passdb names the server's own password database. The link spares Samba a mount point that it
 // could not parse.
@@ -96,7 +102,7 @@ func (s *server) configure(ctx context.Context, dir string, state *serverState) 
 	for _, o := range s.options() {
 		lines = append(lines, hidingState(o))
 	}
-	if err = replaceFile(c.config(), strings.Join(lines, "\n")+"\n", 0o600); err != nil {
+	if err = c.write("smb.conf", strings.Join(lines, "\n")+"\n", 0o600); err != nil {
 		return nil, err
 	}
 	return c, c.setSID(ctx, sid)
@@ -162,7 +168,7 @@ func (c *sambaSetup) attach() error {
 			return err
 		}
 	}
-	return errors.Join(c.writeUsers(), replaceFile(c.path("environment"), strings.Join(c.variables, "\n")+"\n", 0o644))
+	return errors.Join(c.writeUsers(), c.write("environment", strings.Join(c.variables, "\n")+"\n", 0o644))
 }
 
 // writeUsers writes the files of nss_wrapper. Running processes notice the change.
@@ -176,5 +182,5 @@ func (c *sambaSetup) writeUsers() error {
 		return err
 	}
 	return errors.Join(
-		replaceFile(c.path("passwd"), c.state.Passwd(string(passwd)), 0o644), replaceFile(c.path("group"), samba.Group(string(group)), 0o644))
+		c.write("passwd", c.state.Passwd(string(passwd)), 0o644), c.write("group", samba.Group(string(group)), 0o644))
 }

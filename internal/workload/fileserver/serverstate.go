@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/fileserver"
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/mounts"
 	"clusd/internal/host/samba"
 	"clusd/resmon/types"
@@ -117,7 +118,7 @@ func newState(r types.Resource) (*serverState, error) {
 			return nil, err
 		}
 	}
-	return state, syncPath(points[0])
+	return state, atomicfile.SyncDir(points[0])
 }
 
 func (s *serverState) load() error {
@@ -138,9 +139,11 @@ func (s *serverState) joined() bool { return s != nil && s.Domain.Realm != "" }
 func (s *serverState) sync() error {
 	files, err := os.ReadDir(s.dir)
 	for _, f := range files {
-		err = errors.Join(err, syncPath(filepath.Join(s.dir, f.Name())))
+		if !f.IsDir() {
+			err = errors.Join(err, atomicfile.SyncFile(filepath.Join(s.dir, f.Name())))
+		}
 	}
-	return errors.Join(err, syncPath(s.dir))
+	return errors.Join(err, atomicfile.SyncDir(s.dir))
 }
 
 // save writes Samba's databases to the disk, and then the accounts that rely on them.
@@ -149,28 +152,5 @@ func (s *serverState) save() error {
 	if err = errors.Join(err, s.sync()); err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(s.dir, accountsFile), string(text)+"\n", 0o600)
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
-
-// replaceFile replaces a file atomically and durably.
-func replaceFile(path, text string, mode os.FileMode) error {
-	next := path + ".new"
-	if err := os.WriteFile(next, []byte(text), mode); err != nil {
-		return err
-	}
-	if err := errors.Join(os.Chmod(next, mode), syncPath(next)); err != nil {
-		return err
-	}
-	if err := os.Rename(next, path); err != nil {
-		return err
-	}
-	return syncPath(filepath.Dir(path))
+	return atomicfile.Write(filepath.Join(s.dir, accountsFile), append(text, '\n'), 0o600)
 }

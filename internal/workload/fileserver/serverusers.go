@@ -148,12 +148,12 @@ func (s *server) inherit(ctx context.Context, c *sambaSetup) error {
 // copyPassword copies a user with its SID, to which permissions may refer. If a user of another node
 // has that SID, it copies fields, which have none.
 func (c *sambaSetup) copyPassword(ctx context.Context, from, name, fields string) error {
-	file := c.path("private/smbpasswd")
-	if err := errors.Join(c.writeUsers(), replaceFile(file, fmt.Sprintf("%s:%d:%s\n", name, c.state.Find(name).UID, fields), 0o600)); err != nil {
+	const file = "private/smbpasswd"
+	if err := errors.Join(c.writeUsers(), c.write(file, fmt.Sprintf("%s:%d:%s\n", name, c.state.Find(name).UID, fields), 0o600)); err != nil {
 		return err
 	}
 	var refusal error
-	for _, source := range []string{from, "smbpasswd:" + file} {
+	for _, source := range []string{from, "smbpasswd:" + c.path(file)} {
 		out, failed := c.run(ctx, "", "pdbedit", "--import="+source, "--export="+c.passdb(), "--user="+name)
 		now, err := c.passwords(ctx, c.passdb()) // the exit status does not tell
 		if err != nil || now[name] != "" {

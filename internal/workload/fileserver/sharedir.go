@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/samba"
 )
 
@@ -38,7 +39,7 @@ func (s *share) createDirectory(path string) error {
 	if err = errors.Join(dir.Chown(0, samba.UsersGID), dir.Chmod(0o775|os.ModeSetgid), dir.Sync(), dir.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(next, path), syncPath(parent))
+	return errors.Join(os.Rename(next, path), atomicfile.SyncDir(parent))
 }
 
 // belongsToUsers reports whether a directory is for all users of a server, who must then be able to

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
 	"clusd/internal/host/mounts"
@@ -47,16 +48,13 @@ func (h *hold) claim(devices ...string) error {
 	return err
 }
 
-// write atomically replaces the claim.
+// write atomically replaces the claim. A check and a stop may call it at the same time.
 func (h *hold) write(devices, blocks []string) error {
 	if err := os.MkdirAll(claims, 0o755); err != nil {
 		return err
 	}
 	text := strings.Join(devices, "\n") + "\n\n" + strings.Join(blocks, "\n")
-	if err := os.WriteFile(h.file()+".new", []byte(text), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(h.file()+".new", h.file())
+	return atomicfile.Options{Mode: 0o600, Volatile: true, Concurrent: true}.Write(h.file(), []byte(text))
 }
 
 // claimed returns the contents of the claim. devices is empty if there is no claim.
