@@ -11,21 +11,21 @@ import (
 
 // These tests lead the model into situations that its random faults do not create or do not judge.
 
-// scenario runs a test on a new disk, without faults.
-func scenario(t *testing.T, test func(*testing.T, *world)) {
+// calmWorld returns a new disk without faults. It must be called in a bubble of synctest.
+func calmWorld(t *testing.T) *world {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(1)
-		defer w.end()
-		w.calm, w.coarse = true, false
-		for _, n := range w.nodes {
-			n.device = image{Backing: rule.Backing{Content: rule.Blank}}
-		}
-		test(t, w)
+	w := newWorld(1)
+	w.calm, w.coarse = true, false
+	for _, n := range w.nodes {
+		n.device = image{Backing: rule.Backing{Content: rule.Blank}}
+	}
+	t.Cleanup(func() {
+		w.end()
 		if w.err != nil {
 			t.Error(w.err)
 		}
 	})
+	return w
 }
 
 // scenarioEvents is many times more than a new disk needs to become healthy.
@@ -73,7 +73,8 @@ func wantError(t *testing.T, err error, text string) {
 }
 
 func TestRoleFailsWithoutCurrentCopy(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		primary, secondary := w.healthyPair(t)
 		primary.failing = true
 		primary.diskWorks()
@@ -88,7 +89,8 @@ func TestRoleFailsWithoutCurrentCopy(t *testing.T) {
 }
 
 func TestOnlyTerminateCutsUsersOff(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		primary, _ := w.healthyPair(t)
 		r := primary.directRole()
 		wantError(t, r.Offline(forcedStop()), "in use by a user")
@@ -106,7 +108,8 @@ func TestOnlyTerminateCutsUsersOff(t *testing.T) {
 
 // The record still calls the peer current, so only DRBD's refusal prevents a primary without it.
 func TestPromotionFailsIfLinkBreaksJustBefore(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		_, n := w.healthyPair(t)
 		w.offline = true
 		w.until(t, "the role has stopped", func() bool { return n.peer.role == roleStopped && !n.peerPrimary })
@@ -123,7 +126,8 @@ func TestPromotionFailsIfLinkBreaksJustBefore(t *testing.T) {
 
 func TestHungDisk(t *testing.T) {
 	t.Run("a secondary drops it", func(t *testing.T) {
-		scenario(t, func(t *testing.T, w *world) {
+		synctest.Test(t, func(t *testing.T) {
+			w := calmWorld(t)
 			_, secondary := w.healthyPair(t)
 			secondary.hanging, w.idle = true, true
 			w.until(t, "the disk is dropped", func() bool { return secondary.disk == rule.DiskDetached })
@@ -133,14 +137,16 @@ func TestHungDisk(t *testing.T) {
 		})
 	})
 	t.Run("a primary gives up the role", func(t *testing.T) {
-		scenario(t, func(t *testing.T, w *world) {
+		synctest.Test(t, func(t *testing.T) {
+			w := calmWorld(t)
 			primary, secondary := w.healthyPair(t)
 			primary.hanging, w.idle = true, true
 			w.until(t, "the role has moved", func() bool { return secondary.serving })
 		})
 	})
 	t.Run("the only current copy stays", func(t *testing.T) {
-		scenario(t, func(t *testing.T, w *world) {
+		synctest.Test(t, func(t *testing.T) {
+			w := calmWorld(t)
 			primary, secondary := w.healthyPair(t)
 			secondary.crash()
 			w.offline = true
@@ -155,7 +161,8 @@ func TestHungDisk(t *testing.T) {
 }
 
 func TestMaintenanceKeepsCopiesApart(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		primary, secondary := w.healthyPair(t)
 		w.maintained = true
 		secondary.hangUp(unconfigured)
@@ -169,7 +176,8 @@ func TestMaintenanceKeepsCopiesApart(t *testing.T) {
 }
 
 func TestForeignDeviceIsLeftAlone(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		n := w.nodes[0]
 		n.exists = true
 		w.never(t, "the device is changed", func() bool { return !n.exists || n.device.Content != rule.Blank })
@@ -181,7 +189,8 @@ func TestForeignDeviceIsLeftAlone(t *testing.T) {
 
 // TestInstance runs the supervisor in its own goroutine, as a resource host does.
 func TestInstance(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		w.adopt()
 		n := w.nodes[1]
 		n.name, n.peer.name = "node2", "node1"
@@ -209,7 +218,8 @@ func TestInstance(t *testing.T) {
 }
 
 func TestReplacedNewDiskIsFormattedAgain(t *testing.T) {
-	scenario(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := calmWorld(t)
 		w.until(t, "a copy has a file system", func() bool { return w.owner != nil && w.owner.device.data == fileSystem })
 		n := w.owner
 		n.expelled, n.failing = true, true // so the record still says Unformatted
