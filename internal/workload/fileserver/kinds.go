@@ -20,7 +20,8 @@ type DeviceSurvey func(ctx context.Context, device string) (uuid string, err err
 func Kinds(survey DeviceSurvey) []types.Kind {
 	kinds := []types.Kind{
 		{Code: serverType{survey}, Info: types.Info{Name: "File Server", Contained: true, Check: checkServer, Properties: []types.Property{
-			types.Text("Name"), {Name: "Port", Format: types.DWORD, Default: uint32(445), Max: math.MaxUint16},
+			types.Text("Name"),
+			{Name: "Port", Format: types.DWORD, Default: uint32(445), Max: math.MaxUint16},
 			types.Text("PasswordDatabase"), types.List("Options"), types.YesNo(fileserver.OwnUsers),
 		}}},
 		{Code: shareType{}, Info: types.Info{Name: "File Share", Check: checkShare, Properties: []types.Property{

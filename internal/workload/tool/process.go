@@ -20,6 +20,7 @@ func AnyCommandLineHas(words ...string) bool {
 	return slices.ContainsFunc(all, func(file string) bool { return CommandLineHas(file, words) })
 }
 
+// CommandLineHas reports whether a file /proc/PID/cmdline has one of the strings.
 func CommandLineHas(file string, words []string) bool {
 	b, _ := os.ReadFile(file) // it may have exited
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(string(b), w) })
