@@ -55,6 +55,24 @@ func TestRewind(t *testing.T) {
 	db.settle()
 }
 
+// A former primary that has received the history of its successor, and has a checkpoint beyond the
+// fork, cannot start as a standby. It is recovered and rewound, which is quicker than a copy.
+func TestRewindOfServerThatCannotStart(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 2, nil)
+	a, b := db.nodes[0], db.nodes[1]
+	a.isolate()
+	db.cut(b, a)
+	a.commitLocally()
+	a.exec("checkpoint")
+	db.diverge(a, b)
+	const history = "pg_wal/00000003.history"
+	a.writeFile(history, b.exec("select pg_read_file('"+history+"')"))
+	a.start()
+	db.settle()
+	a.checkRepairs(postgres.Rewinding)
+}
+
 // No server starts in a directory whose rewind has failed halfway. It is copied.
 func TestFailedRewindIsCopied(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,60 @@
+//go:build long
+
+package agent_test
+
+import (
+	"testing"
+
+	"clusd/internal/testkit/mutant"
+)
+
+// TestMutants shows that the tests of the system tier detect plausible mistakes in the agent.
+func TestMutants(t *testing.T) {
+	t.Setenv("CLUSD_TYPETEST_INSIDE", "") // each mutant gets namespaces of its own
+	mutant.Run(t, []mutant.Mutant{
+		{
+			Name: "a refused promotion is forced", Test: "TestForcedPromotion", File: "promote.go",
+			Old: "s.view.Named != s.config.node || ctx.Err() != nil", New: "ctx.Err() != nil",
+		},
+		{
+			Name: "a forced promotion keeps the epoch", Test: "TestForcedPromotion", File: "promote.go",
+			Old: "Epoch: newID()}", New: "Epoch: s.self.Epoch}",
+		},
+		{
+			Name: "a lagging standby is promoted without the WAL of the other", Test: "TestFailoverToLaggingStandby", File: "qualify.go",
+			Old: "case v.Promote:", New: "case v.Promote || v.Source.ID != \"\":",
+		},
+		{
+			Name: "a promotion that has accepted commits is handed over", Test: "TestFailedPromotionKeepsItsCommit", File: "promote.go",
+			Old: "if forked && !control.ofStandby() || end.transaction > own.LSN {", New: "if false {",
+		},
+		{
+			Name: "a demotion leaves the server running", Test: "TestSwitchover", File: "demote.go",
+			Old: "ignoreDying(s.stop(ctx))", New: "ctx.Err()",
+		},
+		{
+			Name: "a demotion records the end of the WAL after an unclean shutdown", Test: "TestDemotionOfKilledServer", File: "demote.go",
+			Old: "if !control.stoppedAsPrimary() {", New: "if false {",
+		},
+		{
+			Name: "a rewound directory keeps its ID", Test: "TestRewind", File: "rewind.go",
+			Old: "newMember(s.config.node), 0", New: "s.self.Member, 0",
+		},
+		{
+			Name: "a directory stays a member during its rewind", Test: "TestFailedRewindIsCopied", File: "rewind.go",
+			Old: "if err := s.dir.mark(m); err != nil {", New: "if err := ctx.Err(); err != nil {",
+		},
+		{
+			Name: "a rewind skips the recovery from a crash", Test: "TestRewindOfServerThatCannotStart", File: "rewind.go",
+			Old: "if stopped && from.history", New: "if stopped || from.history",
+		},
+		{
+			Name: "a directory with lost commits is replaced like any other", Test: "TestDirectoryWithLostCommitsIsKept", File: "fate.go",
+			Old: "next.Epoch = \"\"", New: "",
+		},
+		{
+			Name: "a damaged directory is taken for superseded", Test: "TestDamagedDirectoryWithLostCommitsIsKept", File: "copy.go",
+			Old: "old.Epoch == m.Epoch && (held == holdsMember || !s.mayBeAhead(old))", New: "old.Epoch == m.Epoch && held != holdsAdoptable",
+		},
+	})
+}
