@@ -191,9 +191,13 @@ var template = sync.OnceValues(func() (string, error) {
 	const dir = "/run/template"
 	create := tool("postgres", "--single", "-D", dir, "postgres")
 	create.Stdin = strings.NewReader("create table orders as select 0 as id\n")
+	// With mmap, a server that is killed leaves nothing in /dev/shm.
+	tune := exec.Command("tee", "--append", dir+"/postgresql.conf")
+	tune.Stdin = strings.NewReader("max_connections = 20\ndynamic_shared_memory_type = mmap\n")
 	for _, cmd := range []*exec.Cmd{
 		makeDirectory(dir),
 		tool("initdb", "--pgdata", dir, "--data-checksums", "--locale=C.UTF-8", "--wal-segsize=1", "--auth=reject"),
+		tune,
 		create,
 	} {
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -99,11 +99,11 @@ func TestDamagedStandbyIsCopied(t *testing.T) {
 	b.writeFile("server.key", "the key of B")
 	for _, lost := range []string{"pg_wal", "global/pg_control", "pg_notify"} {
 		t.Log("the standby loses", lost)
+		a.commit()
 		b.crash()
 		b.forgetStates()
 		db.must(os.RemoveAll(filepath.Join(b.dir, lost)))
 		b.start()
-		a.commit()
 		db.settle()
 		b.checkRepairs(postgres.Copying)
 		b.checkFile("server.key", "the key of B")
