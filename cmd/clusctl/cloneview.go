@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"clusd/internal/api/clones"
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -112,9 +111,9 @@ func showClone(c *client.Client, args []string) (view, error) {
 }
 
 func instanceTable(c *clones.Clone) *table {
-	disk := drbd.IsType(c.Type)
+	disk := restypes.Find(c.Type).ReplicatesDisk
 	plain := !c.Promotable || disk // it has no use for roles and scores
-	database := restypes.Find(c.Type).ReportsReplication
+	database := restypes.Find(c.Type).ReplicatesDatabase
 	t := &table{columns: []column{
 		{"NODE", "node", false},
 		{"INSTANCE", "resource", false},

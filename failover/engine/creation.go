@@ -5,24 +5,13 @@ import (
 	"slices"
 
 	"clusd/clusdb/registry"
-	"clusd/internal/api/health"
-	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
 	"clusd/resmon/types"
 )
 
 // This file decides how long a database counts as being created.
-
-// isNewDatabase reports whether a database is being created. A new clone that finds the data of an
-// earlier one waits for an administrator instead.
-func isNewDatabase(tx *registry.Tx, c *clonestore.Clone, instances []health.DatabaseInstance) (bool, error) {
-	if marked, err := c.IsNew(tx); !marked {
-		return false, err
-	}
-	record, err := c.Record(tx)
-	hasData := func(i health.DatabaseInstance) bool { return i.Report != nil && i.Report.State == postgres.Waiting }
-	return record != "" || !slices.ContainsFunc(instances, hasData), err
-}
 
 // endCreation ends the creation of an instance's database once all instances report that they are
 // in sync. It runs in the update that stores a report, so the creation never ends before the reports
@@ -35,37 +24,34 @@ func (v agentView) endCreation(tx *registry.Tx, resource string) error {
 	if err != nil {
 		return err
 	}
+	database, isDatabase := all.Find(c.Type).(workload.Database)
+	if !isDatabase {
+		return nil
+	}
 	if marked, err := c.IsNew(tx); !marked {
 		return err
 	}
 	own, _ := c.On(v.e.node)
 	// The own instance comes first. Unless it is in sync, the update cannot conflict with the others.
 	for _, instance := range slices.Concat([]clonestore.Instance{own}, c.Instances) {
-		r, err := guardedReport(tx, c, instance.Node)
-		if r == nil {
+		report, err := guardedReport(tx, c, instance.Node)
+		if err != nil || !database.Built(report, len(c.Instances)) {
 			return err
-		}
-		onlyInstance := len(c.Instances) == 1 && r.State == postgres.Primary
-		if !r.InSync() && !onlyInstance {
-			return nil
 		}
 	}
 	return c.EndCreation(tx)
 }
 
-// guardedReport returns the report of a node's instance, or nil. The update conflicts with a change
+// guardedReport returns the report of a node's instance, or "". The update conflicts with a change
 // of that report. Otherwise two instances that report at once would each miss the other's news.
-func guardedReport(tx *registry.Tx, c *clonestore.Clone, node uint32) (*postgres.Report, error) {
+func guardedReport(tx *registry.Tx, c *clonestore.Clone, node uint32) (string, error) {
 	incarnation, err := incarnationOfNode(tx, node)
 	if incarnation == 0 || err != nil {
-		return nil, err
+		return "", err
 	}
 	if err = tx.GuardVolatile(attributesRecord(incarnation)); err != nil {
-		return nil, err
+		return "", err
 	}
 	attributes, err := rebootAttributes(tx, incarnation)
-	if err != nil {
-		return nil, err
-	}
-	return postgres.DecodeReport(attributes[postgres.ReportAttribute(c.Name)]), nil
+	return attributes[all.Find(c.Type).ReportAttribute(c.Name)], err
 }

@@ -41,10 +41,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 		if failed = m.addUnchecked(tx, running); failed != nil {
 			return failed
 		}
-		if s.Databases, failed = Databases(tx); failed != nil {
-			return failed
-		}
-		if s.Disks, failed = ReplicatedDisks(tx); failed != nil {
+		if failed = observeWorkloads(tx, &s); failed != nil {
 			return failed
 		}
 		if s.Reports, failed = m.resourceReports(tx); failed != nil {

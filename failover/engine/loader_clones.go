@@ -9,7 +9,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 )
@@ -26,7 +25,7 @@ func (l *loader) loadClones(tx *registry.Tx, list []*clonestore.Clone) (configs 
 		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
 		config.ReplicasStopFirst, config.RepairsPrimary = restypes.Find(c.Type).ReplicasStopFirst, restypes.Find(c.Type).CrashProneServer != nil
 		config.ComparesReplicas, config.KeepsRecord = restypes.Find(c.Type).ComparesReplicas, c.KeepsRecord()
-		config.Disk, config.ScoresLate = drbd.IsType(c.Type), restypes.Find(c.Type).ScoresLate
+		config.Disk, config.ScoresLate = restypes.Find(c.Type).ReplicatesDisk, restypes.Find(c.Type).ScoresLate
 		for _, i := range c.Instances {
 			config.Instances[i.Node] = i.Resource
 		}

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,11 +11,9 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
-	"clusd/internal/api/drbd"
-	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
-	drbdrule "clusd/internal/workload/drbd/rule"
-	postgresrule "clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
 )
 
 // ErrOnlyCopy is wrapped by the refusal to remove the nodes or instances that a clone's data needs.
@@ -84,85 +81,53 @@ func onlineInstances(tx *registry.Tx, c *clonestore.Clone) (map[uint32]bool, err
 
 // currentCopies returns sets of nodes, each of which has every acknowledged write of a clone.
 func currentCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
-	if drbd.IsType(c.Type) {
-		return diskCopies(tx, c, nodes, online)
-	}
-	if postgres.IsType(c.Type) {
-		return recordedCopies(tx, c, nodes)
-	}
 	live, err := ViewClone(tx, c.Name)
 	if err != nil {
 		return nil, err
 	}
+	fit := func(node uint32) bool {
+		score, scored := live.Scores[node]
+		return online[node] && scored && score >= 0
+	}
+	if w := all.Find(c.Type); w != nil {
+		var candidates []workload.Candidate
+		ids := map[string]uint32{}
+		for _, n := range nodes {
+			if _, at := c.On(n.ID); at >= 0 {
+				candidates = append(candidates, workload.Candidate{Node: n.Name, Online: online[n.ID], Fit: fit(n.ID)})
+				ids[registry.FoldName(n.Name)] = n.ID
+			}
+		}
+		return recordedCopies(tx, c, w, candidates, ids)
+	}
 	known := len(c.Lineage) > 0 && c.Lineage[0] != failover.PrimaryUnknown
 	for _, i := range c.Instances {
 		// Beside a running primary, the planner would switch over to any instance with a score.
-		score, scored := live.Scores[i.Node]
-		fit := online[i.Node] && scored && score >= 0 && (!known || len(live.Roles) > 0)
-		if fit || slices.Contains(c.Lineage, i.Resource) {
+		if fit(i.Node) && (!known || len(live.Roles) > 0) || slices.Contains(c.Lineage, i.Resource) {
 			copies = append(copies, []uint32{i.Node})
 		}
 	}
 	return copies, nil
 }
 
-// recordedCopies is currentCopies for a database. The primary has every commit, and so have its
-// synchronous standbys together. A member without an instance counts as the absent node 0.
-func recordedCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) ([][]uint32, error) {
-	text, err := c.Record(tx)
-	if text == "" {
+// recordedCopies is currentCopies for a clone that keeps a record. ids has the nodes of the
+// candidates by folded name. A holder without an instance counts as the absent node 0.
+func recordedCopies(
+	tx *registry.Tx, c *clonestore.Clone, w workload.Workload, candidates []workload.Candidate, ids map[string]uint32,
+) ([][]uint32, error) {
+	record, err := c.Record(tx)
+	if err != nil {
 		return nil, err
 	}
-	var record postgresrule.Record
-	if err = json.Unmarshal([]byte(text), &record); err != nil {
-		return nil, fmt.Errorf("read the record of clone %q: %w", c.Name, err)
-	}
-	nodeOf := func(m postgresrule.Member) uint32 {
-		for _, n := range nodes {
-			if _, at := c.On(n.ID); at >= 0 && registry.SameName(n.Name, m.Node) {
-				return n.ID
-			}
-		}
-		return 0
-	}
-	var standbys []uint32
-	for _, m := range record.Standbys {
-		standbys = append(standbys, nodeOf(m))
-	}
-	if standbys == nil {
-		return [][]uint32{{nodeOf(record.Primary)}}, nil
-	}
-	return [][]uint32{{nodeOf(record.Primary)}, standbys}, nil
-}
-
-// diskCopies is currentCopies for a replicated disk. The record learns late of a disk that has
-// dropped out, so a current copy counts only if its instance has a score, or has stopped as the
-// only current one. If no copy counts, all are needed.
-func diskCopies(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node, online map[uint32]bool) (copies [][]uint32, err error) {
-	text, textErr := c.Record(tx)
-	record, recordErr := drbdrule.DecodeRecord(text)
-	live, err := ViewClone(tx, c.Name)
-	if err = errors.Join(textErr, recordErr, err); err != nil {
+	sets, err := w.Holders(record, candidates)
+	if err != nil {
 		return nil, fmt.Errorf("read the copies of clone %q: %w", c.Name, err)
 	}
-	var all, current []uint32
-	for _, n := range nodes {
-		if _, at := c.On(n.ID); at < 0 {
-			continue
+	copies := make([][]uint32, len(sets))
+	for i, holders := range sets {
+		for _, node := range holders {
+			copies[i] = append(copies[i], ids[registry.FoldName(node)])
 		}
-		all = append(all, n.ID)
-		isCurrent := func(x drbdrule.Copy) bool { return x.Standing == drbdrule.Current && registry.SameName(x.Node, n.Name) }
-		if slices.ContainsFunc(record.Copies[:], isCurrent) {
-			current = append(current, n.ID)
-		}
-	}
-	for _, n := range current {
-		if score, scored := live.Scores[n]; len(current) == 1 && !online[n] || online[n] && scored && score >= 0 {
-			copies = append(copies, []uint32{n})
-		}
-	}
-	if copies == nil {
-		return [][]uint32{all}, nil
 	}
 	return copies, nil
 }

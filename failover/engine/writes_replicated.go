@@ -1,14 +1,14 @@
 package engine
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/failover"
-	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
 	"clusd/resmon"
 )
 
@@ -48,18 +48,16 @@ func replicatedDiskOf(tx *registry.Tx, m failover.Mount) (*clonestore.Clone, err
 	}
 	list, err := clonestore.List(tx)
 	for _, c := range list {
-		if !drbd.IsType(c.Type) || len(c.Instances) == 0 {
+		disk, isDisk := all.Find(c.Type).(workload.Disk)
+		if !isDisk || len(c.Instances) == 0 {
 			continue
 		}
 		p, failed := loadProperties(tx, c.Instances[0].Resource, c.Type)
 		if failed != nil {
 			return nil, failed
 		}
-		adopted := p.Text(drbd.PropAdopt)
-		kind, _ := drbd.ParseFileSystem(p.Text(drbd.PropFileSystem)) // an invalid one gives ""
-		formatted := adopted == "" && slices.Contains(singleKinds, kind)
-		named := m.Device == drbd.DevicePath(p.Number(drbd.PropMinor)) || m.Device == drbd.LinkPath(cmp.Or(adopted, c.Name))
-		if named && (formatted || !m.AnyKind) {
+		paths, fileSystem := disk.Device(c.Name, p)
+		if slices.Contains(paths, m.Device) && (slices.Contains(singleKinds, fileSystem) || !m.AnyKind) {
 			return c, nil
 		}
 	}

@@ -205,7 +205,7 @@ func (c *checker) claimedBy(o *bulk.Object) (change claimindex.Change, ok bool, 
 	if o.Class == bulk.ClassClone {
 		change, _ = changeOf("", o.Name, o.Type, list)
 		change.Clone = o.Name
-		return change, true, addDatabaseClaims(c.tx, &change, list)
+		return change, true, rulesOf(o.Type).addClaims(c.tx, &change, list)
 	}
 	if o.Class != bulk.ClassResource {
 		return change, false, nil

@@ -13,7 +13,6 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
@@ -48,10 +47,7 @@ func (s *Session) ChangeClone(change clones.Change) error {
 	if err := s.View(e.validateCheck); err != nil {
 		return err
 	}
-	if err := e.checkInstances(); err != nil {
-		return err
-	}
-	if err := e.checkHosts(); err != nil {
+	if err := e.workload.checkHosts(); err != nil {
 		return err
 	}
 	err := s.commit(e.apply, change.DryRun)
@@ -84,13 +80,7 @@ type cloneEdit struct {
 	online     bool                     // a new clone starts at once
 	reserved   []string                 // names of the other objects that the same update creates
 	needs      []registry.Value         // the relations that apply has planned
-
-	// Set by configureDatabase.
-	values    databaseValues
-	footprint postgres.SurveyRequest
-	hosts     []schema.Node
-
-	disk *diskPlan // set by planDisk
+	workload   workloadEdit             // set by validateType
 }
 
 // find returns the clone that the change names.
@@ -103,7 +93,7 @@ func (e *cloneEdit) prepare() error {
 	if err := e.View(e.validateType); err != nil {
 		return err
 	}
-	if err := e.planDisk(); err != nil {
+	if err := e.workload.plan(); err != nil {
 		return err
 	}
 	return e.View(e.validateProperties)
@@ -127,6 +117,9 @@ func (e *cloneEdit) validateType(tx *registry.Tx) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if e.workload == nil {
+		e.workload = rulesOf(e.Type).edit(e)
 	}
 	return e.settleRecordKeeper()
 }
@@ -259,7 +252,7 @@ func (e *cloneEdit) createClone(tx *registry.Tx) error {
 	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
 		err = c.AddRole(tx)
 	}
-	if err == nil && postgres.IsType(c.Type) && e.db.AllKnow(registry.RoutineVersion) {
+	if err == nil && restypes.Find(c.Type).ReplicatesDatabase && e.db.AllKnow(registry.RoutineVersion) {
 		err = c.MarkNew(tx)
 	}
 	if err != nil {
@@ -291,28 +284,16 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.mayConfigure(tx, c, surplus), e.setPromoteByScore(tx, c)); err != nil {
+	if err = cmp.Or(err, e.workload.mayConfigure(tx, c, surplus), e.setPromoteByScore(tx, c)); err != nil {
 		return err
 	}
-	if err = e.configureDatabase(tx, c, nodes); err != nil {
+	if err = e.workload.configure(tx, c, nodes); err != nil {
 		return err
 	}
 	if err = cmp.Or(e.writeConditions(tx, c), writeCloneProperties(tx, c, e.properties), e.ensureSecrets(tx, c)); err != nil {
 		return err
 	}
 	return cmp.Or(c.Reconcile(tx, nodes, taken), writeRelations(tx, c.Key, e.needs))
-}
-
-// mayConfigure checks the instances that a clone loses, and the claims that it gains.
-func (e *cloneEdit) mayConfigure(tx *registry.Tx, c *clonestore.Clone, surplus []clonestore.Instance) error {
-	if e.disk == nil {
-		return cmp.Or(e.keepsData(tx, c, surplus), e.mayDelete(tx, surplus), e.claim(tx, c))
-	}
-	// A replaced copy has no role, so its instance may still run. The planner stops it.
-	if err := e.mayDelete(tx, surplus); err != nil && !errors.Is(err, win32.ErrResourceOnline) {
-		return err
-	}
-	return e.disk.confirm(tx, c)
 }
 
 // nodeIDs returns the IDs of the named nodes, sorted.

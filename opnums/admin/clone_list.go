@@ -14,10 +14,8 @@ import (
 	"clusd/failover/engine"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/drbd"
-	"clusd/internal/api/postgres"
-	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/all"
 	"clusd/resmon/types"
 )
 
@@ -108,11 +106,9 @@ type cloneLister struct {
 func internalAttributes(list []*clonestore.Clone) map[string]bool {
 	names := map[string]bool{}
 	for _, c := range list {
-		if drbd.IsType(c.Type) {
-			names[drbd.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
-		}
-		if restypes.Find(c.Type).ReportsReplication {
-			names[postgres.ReportAttribute(c.Name)], names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true, true
+		if w := all.Find(c.Type); w != nil {
+			names[w.ReportAttribute(c.Name)] = true
+			names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true
 		}
 	}
 	return names
@@ -153,17 +149,11 @@ func (l *cloneLister) clone(c *clonestore.Clone, roles []*entry) clones.Clone {
 			if score, has := live.Scores[i.Node]; has {
 				instance.Score = &score
 			}
+			l.addReport(c, i, &instance)
 			out.Instances = append(out.Instances, instance)
 		}
 	}
 	addLineage(&out, c, live, l.nodes)
-	for i := range out.Instances {
-		if instance := &out.Instances[i]; instance.Database != nil {
-			instance.Behind = !instance.Promoted && instance.Database.State != postgres.Primary && !instance.Database.Synchronous
-		} else if drbd.IsType(c.Type) {
-			instance.Behind = !instance.Copy.Usable()
-		}
-	}
 	if out.State = out.Summarize(); live.Transition != nil {
 		out.State = clones.Pending
 	}
@@ -192,21 +182,30 @@ func (l *cloneLister) instance(c *clonestore.Clone, n schema.Node, r *entry) clo
 	default:
 		out.Reason = "its node does not have the type, or is not a possible owner"
 	}
-	reboot, all, err := engine.NodeAttributes(l.tx, n.ID)
+	reboot, shown, err := engine.NodeAttributes(l.tx, n.ID)
 	if l.ok(err) {
-		maps.Copy(all, reboot)
-		maps.DeleteFunc(all, func(name, _ string) bool { return l.internal[name] || !strings.Contains(name, strings.ToLower(c.Name)) })
-		out.Attributes = all
-	}
-	if drbd.IsType(c.Type) && out.State == clones.Online {
-		out.Copy = drbd.DecodeReport(reboot[drbd.ReportAttribute(c.Name)])
-	}
-	if restypes.Find(c.Type).ReportsReplication && out.State == clones.Online {
-		out.Database = postgres.DecodeReport(reboot[postgres.ReportAttribute(c.Name)])
-		out.SettingsPending, err = settingsPending(l.tx, r.key, out.Database)
-		l.ok(err)
+		maps.Copy(shown, reboot)
+		maps.DeleteFunc(shown, func(name, _ string) bool { return l.internal[name] || !strings.Contains(name, strings.ToLower(c.Name)) })
+		out.Attributes = shown
 	}
 	return out
+}
+
+// addReport lets the workload of a clone complete the description of an instance.
+func (l *cloneLister) addReport(c *clonestore.Clone, i clonestore.Instance, out *clones.Instance) {
+	w := all.Find(c.Type)
+	if w == nil {
+		return
+	}
+	report := ""
+	if out.State == clones.Online {
+		attributes, _, err := engine.NodeAttributes(l.tx, i.Node)
+		l.ok(err)
+		report = attributes[w.ReportAttribute(c.Name)]
+	}
+	resource, _, err := engine.Provider(l.tx, i.Resource)
+	l.ok(err)
+	w.Describe(report, resource.Properties, out)
 }
 
 var memberStates = map[uint32]string{

@@ -89,7 +89,9 @@ func addLineage(out *clones.Clone, c *clonestore.Clone, live *failover.CloneLive
 		if instance == nil {
 			continue
 		}
-		instance.Behind = !c.PromotesByScore() && !live.Succession.Allows(i.Resource)
+		if !c.PromotesByScore() {
+			instance.Behind = !live.Succession.Allows(i.Resource)
+		}
 		if i.Resource == live.Succession.Primary {
 			out.LastPrimary = instance.Node
 		}

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -11,8 +10,6 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/drbd"
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/restypes"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
@@ -53,8 +50,7 @@ func cloneTemplate(tx *registry.Tx, clone, kind string) (*entry, error) {
 }
 
 // ensureSecrets generates the secrets that a clone needs and lacks, or has lost in a restore. It
-// follows the write of the given properties. An existing or adopted database gets TLS only on
-// request, because it may have certificates of its own.
+// follows the write of the given properties.
 func (e *cloneEdit) ensureSecrets(tx *registry.Tx, c *clonestore.Clone) error {
 	if restypes.Find(c.Type).GeneratedSecrets == nil {
 		return nil
@@ -63,22 +59,22 @@ func (e *cloneEdit) ensureSecrets(tx *registry.Tx, c *clonestore.Clone) error {
 	if err != nil {
 		return err
 	}
-	values, unread := databaseValuesOf(tx, template, nil)
 	have, err := secrets.Owner{Key: template, ID: bulk.CloneOwner(c.Name), Type: c.Type}.List(tx)
-	isNew := e.Verb == clones.Create && values.text(postgres.PropAdopt) == "" && !e.fromClusterBackup()
-	needed := map[string]bool{
-		drbd.PropSecret:                  true,
-		postgres.PropReplicationPassword: true,
-		postgres.PropTLSSecret:           values.text(postgres.PropTLS) != "" || isNew && e.db.AllKnow(registry.DatabaseVersion),
+	if err != nil {
+		return err
 	}
 	var list []property.Assignment
 	for _, name := range restypes.Find(c.Type).GeneratedSecrets {
-		if s := secrets.Find(have, name); s == nil && needed[name] || s != nil && s.Lost {
+		needed, unread := e.workload.needsSecret(tx, template, name)
+		if unread != nil {
+			return unread
+		}
+		if s := secrets.Find(have, name); s == nil && needed || s != nil && s.Lost {
 			list = append(list, property.Assignment{Name: name, Type: registry.TypeSZ, Data: registry.EncodeSZ(rand.Text()), Secret: true})
 		}
 	}
-	if err = cmp.Or(err, unread); err != nil || list == nil {
-		return err
+	if list == nil {
+		return nil
 	}
 	return writeCloneProperties(tx, c, [2][]property.Assignment{property.Private: list})
 }

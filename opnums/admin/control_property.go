@@ -347,7 +347,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		list, err = x.withoutDerived(p, x.entry, s, list)
 	}
 	if err == nil && s == property.Private {
-		err = cmp.Or(x.checkDatabaseStays(p, list), x.checkCopiesAgree(p, list))
+		err = x.workloadRules().checkProperties(x, p, list)
 	}
 	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
 		err = checkNoDeviceDefaults(x.id, list)

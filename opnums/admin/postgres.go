@@ -24,6 +24,30 @@ import (
 
 // This file has the rules for the clones of type PostgreSQL, whichever operation changes them.
 
+// databaseRules implements workloadRules.
+type databaseRules struct{}
+
+func (databaseRules) edit(e *cloneEdit) workloadEdit { return &databaseEdit{plainEdit: plainEdit{e}} }
+
+// databaseEdit implements workloadEdit. configure sets its fields.
+type databaseEdit struct {
+	plainEdit
+	values    databaseValues
+	footprint postgres.SurveyRequest
+	hosts     []schema.Node
+}
+
+// needsSecret gives an existing or adopted database TLS only on request, because it may have
+// certificates of its own.
+func (e *databaseEdit) needsSecret(tx *registry.Tx, template registry.KeyID, name string) (bool, error) {
+	if name != postgres.PropTLSSecret {
+		return true, nil
+	}
+	values, err := databaseValuesOf(tx, template, nil)
+	isNew := e.Verb == clones.Create && values.text(postgres.PropAdopt) == "" && !e.fromClusterBackup()
+	return values.text(postgres.PropTLS) != "" || isNew && e.db.AllKnow(registry.DatabaseVersion), err
+}
+
 // footprintOf returns what a database needs of its nodes after some private properties are stored.
 // key is that of a template or an instance, or 0.
 func footprintOf(tx *registry.Tx, clone string, key registry.KeyID, list []property.Assignment) (postgres.SurveyRequest, error) {
@@ -83,17 +107,17 @@ func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, 
 	return true, nil
 }
 
-// checkDatabaseStays applies checkDatabaseProperties to a single instance. It also refuses defaults
+// checkProperties applies checkDatabaseProperties to a single instance. It also refuses defaults
 // of the type that would move all databases at once.
-func (x *controlOp) checkDatabaseStays(p *property.Object, list []property.Assignment) error {
-	if x.class == schema.ClassResourceType && postgres.IsType(x.id) {
+func (databaseRules) checkProperties(x *controlOp, p *property.Object, list []property.Assignment) error {
+	if x.class == schema.ClassResourceType {
 		for _, a := range list {
 			if a.Data != nil && contains(slices.Concat(fixedWhileRunning, sharedProperties, restypes.Find(x.id).Secrets), a.Name) {
 				return refusef(win32.ErrInvalidParameter, "%s belongs to one database, so the type has no default for it: set it on the clone", a.Name)
 			}
 		}
 	}
-	if x.class != schema.ClassResource || !postgres.IsType(x.kind) {
+	if x.class != schema.ClassResource {
 		return nil
 	}
 	ofClone := x.key == 0 || x.id == bulk.CloneOwner(x.name)
@@ -108,11 +132,8 @@ func (x *controlOp) checkDatabaseStays(p *property.Object, list []property.Assig
 	return err
 }
 
-// configureDatabase checks the properties and the nodes that a clone of type PostgreSQL is to have.
-func (e *cloneEdit) configureDatabase(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) error {
-	if !postgres.IsType(c.Type) {
-		return nil
-	}
+// configure checks the properties and the nodes that the database is to have.
+func (e *databaseEdit) configure(tx *registry.Tx, c *clonestore.Clone, nodes []schema.Node) error {
 	list, moves := e.properties[property.Private], true
 	template, err := c.Template(tx)
 	if err == nil && e.Verb != clones.Create {
@@ -151,7 +172,7 @@ func footprintClaims(f postgres.SurveyRequest) map[string]string {
 
 // checkNeighbours refuses the repository of another database, and WAL below a data directory, which
 // a copy replaces. moves says that the directories may have changed.
-func (e *cloneEdit) checkNeighbours(tx *registry.Tx, moves bool) error {
+func (e *databaseEdit) checkNeighbours(tx *registry.Tx, moves bool) error {
 	if !moves && !e.assignsRepository() {
 		return nil
 	}
@@ -179,6 +200,6 @@ func holdsWAL(one, other postgres.SurveyRequest) bool {
 }
 
 // fromClusterBackup reports whether the change brings a clone back from a backup of the cluster.
-func (e *cloneEdit) fromClusterBackup() bool {
+func (e *databaseEdit) fromClusterBackup() bool {
 	return slices.ContainsFunc(e.Change.Properties, func(p bulk.Property) bool { return p.Syntax == proplist.SyntaxSealed })
 }

@@ -105,7 +105,7 @@ type newDatabase struct {
 	*Session
 	req     *postgres.CreateRequest
 	address netip.Prefix
-	clone   *cloneEdit
+	clone   *databaseEdit
 	primary *creation // the group of the primary role
 	// defaults are the properties that it takes from an adopted directory, or from the original of a
 	// restore, unless the request has them.
@@ -126,7 +126,9 @@ func (d *newDatabase) plan(tx *registry.Tx) error {
 		change.Nodes = &d.req.Nodes
 	}
 	role, address := clones.RoleName(d.req.Name), postgres.AddressName(d.req.Name)
-	d.clone = &cloneEdit{Session: d.Session, Change: change, online: true, reserved: []string{role, address}}
+	e := &cloneEdit{Session: d.Session, Change: change, online: true, reserved: []string{role, address}}
+	d.clone = &databaseEdit{plainEdit: plainEdit{e}}
+	e.workload = d.clone
 	if err = d.clone.validate(tx); err != nil {
 		return err
 	}
@@ -299,11 +301,8 @@ func (s *Session) commit(fn func(tx *registry.Tx) error, dryRun bool) error {
 	return err
 }
 
-// addDatabaseClaims gives a planned database its port and its directory, which have defaults.
-func addDatabaseClaims(tx *registry.Tx, change *claimindex.Change, list []property.Assignment) error {
-	if !postgres.IsType(change.Type) {
-		return nil
-	}
+// addClaims gives a planned database its port and its directory, which have defaults.
+func (databaseRules) addClaims(tx *registry.Tx, change *claimindex.Change, list []property.Assignment) error {
 	f, err := footprintOf(tx, change.Clone, 0, list)
 	change.Set = footprintClaims(f)
 	return err

@@ -76,7 +76,7 @@ func (s *Session) storedScope(name string) (*backupScope, error) {
 }
 
 // plannedScope returns the scope that a database will have after the change.
-func (e *cloneEdit) plannedScope() (*backupScope, error) {
+func (e *databaseEdit) plannedScope() (*backupScope, error) {
 	b := &backupScope{Session: e.Session}
 	return b, e.View(func(tx *registry.Tx) error {
 		c, err := clonestore.Find(tx, e.Change.Name)
@@ -142,7 +142,7 @@ func (b *backupScope) callPrimary(ctx context.Context, call postgres.BackupCall)
 }
 
 // assignsRepository reports whether the change affects how the nodes reach the repository.
-func (e *cloneEdit) assignsRepository() bool {
+func (e *databaseEdit) assignsRepository() bool {
 	return slices.ContainsFunc(append(repositoryProperties(postgres.ForBackup), postgres.PropUser), func(name string) bool {
 		return assignmentOf(e.properties[property.Private], name) != nil
 	})
@@ -160,7 +160,7 @@ func repositoryHolder(databases map[string]databaseValues, r postgres.Repository
 
 // proveRepository refuses a change after which a node could not use the repository of the backups.
 // With unused, it also refuses one that has backups.
-func (e *cloneEdit) proveRepository(unused bool) error {
+func (e *databaseEdit) proveRepository(unused bool) error {
 	if e.values.text(postgres.PropBackupRepository) == "" || e.fromClusterBackup() {
 		return nil
 	}

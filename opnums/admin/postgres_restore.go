@@ -81,7 +81,7 @@ func (d *newDatabase) inherit(tx *registry.Tx, original string) (source postgres
 
 // prepareRepositories checks the repositories of a new clone, and completes the archive that it is
 // restored from. The warning says why that archive may lack the newest commits.
-func (e *cloneEdit) prepareRepositories(found []nodeSurvey, dryRun bool) (warning string, err error) {
+func (e *databaseEdit) prepareRepositories(found []nodeSurvey, dryRun bool) (warning string, err error) {
 	hasData := e.fromClusterBackup() || slices.ContainsFunc(found, func(s nodeSurvey) bool { return s.adopts || s.Managed })
 	if err = e.proveRepository(!hasData); err != nil || hasData || e.values.text(postgres.PropRestoreRepository) == "" {
 		return "", err

@@ -61,7 +61,7 @@ func (x *controlOp) checkNewerProperties(p *property.Object, list []property.Ass
 }
 
 // checkTLSSecret refuses a secret that is missing or weak.
-func (e *cloneEdit) checkTLSSecret() error {
+func (e *databaseEdit) checkTLSSecret() error {
 	switch a := assignmentOf(e.properties[property.Private], postgres.PropTLSSecret); {
 	case a == nil:
 	case a.Data == nil && e.values.text(postgres.PropTLS) != "":
@@ -91,9 +91,9 @@ func (s *Session) refuseOldInstances(clone, name string) error {
 }
 
 // checkInstances applies refuseOldInstances to a change of a clone.
-func (e *cloneEdit) checkInstances() error {
+func (e *databaseEdit) checkInstances() error {
 	for _, a := range e.properties[property.Private] {
-		if postgres.IsType(e.Type) && e.Verb == clones.Update && contains(sharedProperties, a.Name) && claimindex.Text(a.Type, a.Data) != "" {
+		if e.Verb == clones.Update && contains(sharedProperties, a.Name) && claimindex.Text(a.Type, a.Data) != "" {
 			return e.refuseOldInstances(e.Change.Name, a.Name)
 		}
 	}
@@ -229,17 +229,4 @@ func (s *Session) ObserveSettings(name string) (Progress, error) {
 		return Progress{}, err
 	}
 	return cloneProgress(db, progress.Settings(db)), nil
-}
-
-// settingsPending reports whether an instance has yet to try the settings that are stored for it.
-func settingsPending(tx *registry.Tx, instance registry.KeyID, r *postgres.Report) (bool, error) {
-	if r == nil {
-		return false, nil
-	}
-	values, err := databaseValuesOf(tx, instance, nil)
-	if r.Settings == "" { // a new primary first makes the application's database
-		refused := slices.ContainsFunc(r.Findings, func(f postgres.Finding) bool { return f.Kind == postgres.SettingRefused })
-		return r.State == postgres.Primary && !refused && values.text(postgres.PropDatabase) != "", err
-	}
-	return r.Settings != postgres.Digest(values.list(postgres.PropParameters), values.list(postgres.PropAccessRules)), err
 }

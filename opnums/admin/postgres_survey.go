@@ -32,9 +32,12 @@ type nodeSurvey struct {
 // checkHosts refuses a new clone of type PostgreSQL that one of its nodes cannot run. It accepts
 // the directories of an earlier clone: the instances then wait until an administrator names the
 // primary. It also refuses a change after which a node could not use the repository.
-func (e *cloneEdit) checkHosts() error {
+func (e *databaseEdit) checkHosts() error {
+	if err := e.checkInstances(); err != nil {
+		return err
+	}
 	updates := e.Verb == clones.Update && (e.assignsRepository() || e.Change.Nodes != nil)
-	if !postgres.IsType(e.Type) || e.Verb != clones.Create && !updates {
+	if e.Verb != clones.Create && !updates {
 		return nil
 	}
 	if err := e.commit(e.apply, true); err != nil { // the cluster's own refusals can name the other holder
@@ -55,7 +58,7 @@ func (e *cloneEdit) checkHosts() error {
 }
 
 // refuseUnlogged refuses an adoption that would empty tables.
-func (e *cloneEdit) refuseUnlogged(list []nodeSurvey) error {
+func (e *databaseEdit) refuseUnlogged(list []nodeSurvey) error {
 	if !slices.ContainsFunc(list, func(s nodeSurvey) bool { return s.adopts && s.Unlogged }) {
 		return nil
 	}
@@ -76,9 +79,9 @@ func (s *Session) limitedContext(limit time.Duration) (context.Context, context.
 	}
 }
 
-// survey asks the nodes that configureDatabase has found, in parallel. A restore does not need the
+// survey asks the nodes that configure has found, in parallel. A restore does not need the
 // nodes that are down or paused, because its database has run there before.
-func (e *cloneEdit) survey() ([]nodeSurvey, error) {
+func (e *databaseEdit) survey() ([]nodeSurvey, error) {
 	states := make([]uint32, len(e.hosts))
 	if err := e.View(func(tx *registry.Tx) (failed error) {
 		for i := 0; i < len(states) && failed == nil; i++ {
@@ -110,7 +113,7 @@ func (e *cloneEdit) survey() ([]nodeSurvey, error) {
 	return list, e.ctx.Err()
 }
 
-func (e *cloneEdit) surveyNode(ctx context.Context, n schema.Node) (found postgres.Survey) {
+func (e *databaseEdit) surveyNode(ctx context.Context, n schema.Node) (found postgres.Survey) {
 	request := e.footprint
 	request.Node = n.Name
 	if fault := e.askNode(ctx, n.ID, "", postgres.Type, control.SurveyPostgreSQL, request, &found); fault != "" {

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"net/netip"
@@ -100,10 +101,22 @@ func readLayout(tx *registry.Tx, clone string, list []property.Assignment) (l di
 // noCopy is diskPlan.replaced if both copies stay.
 const noCopy = -1
 
-// diskPlan checks and completes the creation or the change of a replicated disk.
+// diskRules implements workloadRules.
+type diskRules struct{ plainRules }
+
+func (diskRules) edit(e *cloneEdit) workloadEdit { return newDiskPlan(e) }
+
+// newDiskPlan returns the plan of a change, and makes it the workloadEdit of that change.
+func newDiskPlan(e *cloneEdit) *diskPlan {
+	d := &diskPlan{plainEdit: plainEdit{e}, name: e.Change.Name, replaced: noCopy}
+	e.workload = d
+	return d
+}
+
+// diskPlan checks and completes the creation or the change of a replicated disk. It implements
+// workloadEdit.
 type diskPlan struct {
-	*Session
-	edit      *cloneEdit
+	plainEdit
 	name      string
 	was, will diskLayout
 	addresses map[string]netip.Addr // what Addresses would be without the plan
@@ -126,7 +139,7 @@ func (d *diskPlan) refusal() error {
 		return nil
 	}
 	outcome := "changed"
-	if d.edit.Verb == clones.Create {
+	if d.Verb == clones.Create {
 		outcome = "created"
 	}
 	return refusef(win32.ErrInvalidState, "replicated disk %q was not %s: %s", d.name, outcome, strings.Join(d.faults, "; "))
@@ -140,33 +153,31 @@ func (d *diskPlan) host(name string) schema.Node {
 	return schema.Node{Name: name}
 }
 
-// planDisk asks the nodes about a change of a replicated disk, and adds to the change what follows
-// from their answers. It stores nothing.
-func (e *cloneEdit) planDisk() error {
-	if !drbd.IsType(e.Type) || e.Verb != clones.Create && e.Verb != clones.Update {
+// plan asks the nodes about a change of a replicated disk, and adds to the change what follows from
+// their answers. It stores nothing.
+func (d *diskPlan) plan() error {
+	if d.Verb != clones.Create && d.Verb != clones.Update {
 		return nil
 	}
-	d := &diskPlan{Session: e.Session, edit: e, name: e.Change.Name, replaced: noCopy}
-	if err := e.View(d.load); err != nil {
+	if err := d.View(d.load); err != nil {
 		return err
 	}
-	e.disk = d
 	plan := d.planChange
-	if e.Verb == clones.Create {
+	if d.Verb == clones.Create {
 		plan = d.planNew
 	}
 	err := plan()
-	return cmp.Or(e.ctx.Err(), err, d.refusal())
+	return cmp.Or(d.ctx.Err(), err, d.refusal())
 }
 
 func (d *diskPlan) load(tx *registry.Tx) (err error) {
-	if _, missing := d.edit.find(tx); missing == nil && d.edit.Verb == clones.Create {
+	if _, missing := d.find(tx); missing == nil && d.Verb == clones.Create {
 		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", d.name)
 	}
 	if d.was, _, err = readLayout(tx, d.name, nil); err != nil {
 		return err
 	}
-	if d.will, d.addresses, err = readLayout(tx, d.name, privateValues(d.edit.Change.Properties)); err != nil {
+	if d.will, d.addresses, err = readLayout(tx, d.name, privateValues(d.Change.Properties)); err != nil {
 		return err
 	}
 	d.nodes, err = schema.Nodes(tx)
@@ -182,7 +193,7 @@ func (d *diskPlan) load(tx *registry.Tx) (err error) {
 // assign adds a property to the change, in place of one that the caller has given.
 func (d *diskPlan) assign(p bulk.Property) {
 	same := func(other bulk.Property) bool { return other.Private && registry.SameName(other.Name, p.Name) }
-	d.edit.Change.Properties = append(slices.DeleteFunc(slices.Clone(d.edit.Change.Properties), same), p)
+	d.Change.Properties = append(slices.DeleteFunc(slices.Clone(d.Change.Properties), same), p)
 }
 
 func numberProperty(name string, n uint32) bulk.Property {
@@ -230,7 +241,7 @@ func (d *diskPlan) checkAddressNodes() error {
 // assignNodes gives the clone the nodes of its copies, and refuses any others.
 func (d *diskPlan) assignNodes() error {
 	names := []string{d.will.copies[0].Node, d.will.copies[1].Node}
-	if given := d.edit.Change.Nodes; given != nil {
+	if given := d.Change.Nodes; given != nil {
 		asked, errAsked := nodeIDs(d.nodes, *given)
 		needed, errNeeded := nodeIDs(d.nodes, names)
 		if err := cmp.Or(errAsked, errNeeded); err != nil {
@@ -241,7 +252,7 @@ func (d *diskPlan) assignNodes() error {
 				"leave the nodes out, or move a copy with clusctl disk replace", d.name, names[0], names[1])
 		}
 	}
-	d.edit.Change.Nodes = &names
+	d.Change.Nodes = &names
 	return nil
 }
 
@@ -252,6 +263,15 @@ func (d *diskPlan) firstRecord() *rule.Record {
 	first, second := strings.ToLower(d.will.copies[d.first].Node), strings.ToLower(d.will.copies[1-d.first].Node)
 	record, self, _ := rule.Enroll(rule.Record{}, second, first) // an empty record takes any nodes
 	return rule.Next(record, rule.Facts{Self: self, Backing: rule.Backing{Content: rule.Blank}}).Record
+}
+
+// mayConfigure accepts that the instance of a replaced copy still runs. It has no role, and the
+// planner stops it.
+func (d *diskPlan) mayConfigure(tx *registry.Tx, c *clonestore.Clone, surplus []clonestore.Instance) error {
+	if err := d.mayDelete(tx, surplus); err != nil && !errors.Is(err, win32.ErrResourceOnline) {
+		return err
+	}
+	return d.confirm(tx, c)
 }
 
 // confirm repeats, in the update that stores the clone, the checks that must still hold. It also
@@ -271,7 +291,7 @@ func (d *diskPlan) confirm(tx *registry.Tx, c *clonestore.Clone) error {
 		if err = d.passOwnership(tx, c); err != nil {
 			return err
 		}
-	case d.edit.Verb == clones.Create && d.will.adopt == "":
+	case d.Verb == clones.Create && d.will.adopt == "":
 		if err = c.SetRecord(tx, d.firstRecord().Encode()); err != nil {
 			return err
 		}
@@ -287,11 +307,11 @@ func (d *diskPlan) errChangedMeanwhile() error {
 	return refusef(win32.ErrInvalidState, "another request has changed replicated disk %q meanwhile: check it, and try again", d.name)
 }
 
-// checkCopiesAgree refuses the private properties of a single instance, and defaults of the type.
+// checkProperties refuses the private properties of a single instance, and defaults of the type.
 // Both would bypass the plan.
-func (x *controlOp) checkCopiesAgree(p *property.Object, list []property.Assignment) error {
-	ofType := x.class == schema.ClassResourceType && drbd.IsType(x.id)
-	ofInstance := x.class == schema.ClassResource && drbd.IsType(x.kind) && x.key != 0 && x.id != bulk.CloneOwner(x.name)
+func (diskRules) checkProperties(x *controlOp, p *property.Object, list []property.Assignment) error {
+	ofType := x.class == schema.ClassResourceType
+	ofInstance := x.class == schema.ClassResource && x.key != 0 && x.id != bulk.CloneOwner(x.name)
 	for i, a := range list {
 		if ofType && a.Data != nil {
 			return refusef(win32.ErrInvalidParameter, "%s belongs to one disk, so the type has no default for it: set it on the clone", a.Name)

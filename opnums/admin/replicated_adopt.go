@@ -22,7 +22,7 @@ func (d *diskPlan) takeAdopted() error {
 	for _, s := range found {
 		names = append(names, s.node.Name)
 		devices, addresses = append(devices, s.node.Name+"="+s.Adopted.Device), append(addresses, s.node.Name+"="+s.Adopted.Address)
-		if s.Adopted.Up && d.edit.online {
+		if s.Adopted.Up && d.online {
 			d.fault("%s: DRBD still runs %s: stop its users, and run drbdadm down %[2]s", s.node.Name, d.will.adopt)
 		}
 	}
@@ -57,7 +57,7 @@ func (d *diskPlan) adoptionCandidates() (list []*copySurvey, err error) {
 	if d.will.placed() {
 		return []*copySurvey{d.newCopy(0, d.will.adopt), d.newCopy(1, d.will.adopt)}, nil
 	}
-	ids, err := nodeIDs(d.nodes, *cmp.Or(d.edit.Change.Nodes, new([]string)))
+	ids, err := nodeIDs(d.nodes, *cmp.Or(d.Change.Nodes, new([]string)))
 	for _, n := range d.nodes {
 		if len(ids) == 0 || slices.Contains(ids, n.ID) {
 			list = append(list, &copySurvey{node: n, request: drbd.SurveyRequest{Adopt: d.will.adopt, FileSystem: drbd.NoFileSystem}})

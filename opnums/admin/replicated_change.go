@@ -27,6 +27,7 @@ func (s *Session) ReplaceDiskCopy(req drbd.ReplaceRequest) error {
 		return err
 	}
 	e := &cloneEdit{Session: s, Change: &clones.Change{Verb: clones.Update, Name: req.Name}}
+	disk := newDiskPlan(e)
 	var was diskLayout
 	err := s.View(func(tx *registry.Tx) (failed error) {
 		if failed = e.validateType(tx); failed != nil {
@@ -47,9 +48,9 @@ func (s *Session) ReplaceDiskCopy(req drbd.ReplaceRequest) error {
 	switch {
 	case err != nil:
 		return err
-	case e.disk.was != was:
-		return e.disk.errChangedMeanwhile()
-	case e.disk.replaced == noCopy:
+	case disk.was != was:
+		return disk.errChangedMeanwhile()
+	case disk.replaced == noCopy:
 		return refusef(win32.ErrObjectAlreadyExists, "%s is a copy of %q already: a blank device at that path is refilled without a command",
 			req.With, req.Name)
 	}
@@ -96,12 +97,12 @@ func (d *diskPlan) planChange() error {
 	if err := d.checkFixed(); err != nil {
 		return err
 	}
-	if d.edit.Change.Nodes != nil || hasProperty(d.edit.Change.Properties, drbd.PropDevices) {
+	if d.Change.Nodes != nil || hasProperty(d.Change.Properties, drbd.PropDevices) {
 		if err := d.View(d.planReplacement); err != nil {
 			return err
 		}
 	}
-	if hasProperty(d.edit.Change.Properties, drbd.PropAddresses) {
+	if hasProperty(d.Change.Properties, drbd.PropAddresses) {
 		if err := d.checkAddressNodes(); err != nil {
 			return err
 		}
@@ -155,7 +156,7 @@ func (d *diskPlan) checkFixed() error {
 
 // planReplacement finds the copy that the change gives up, if any.
 func (d *diskPlan) planReplacement(tx *registry.Tx) error {
-	c, err := d.edit.find(tx)
+	c, err := d.find(tx)
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,7 @@ func (d *diskPlan) planReplacement(tx *registry.Tx) error {
 		}
 	}
 	d.assign(listProperty(drbd.PropDevices, d.will.devices()))
-	if d.replaced != noCopy || d.edit.Change.Nodes != nil {
+	if d.replaced != noCopy || d.Change.Nodes != nil {
 		err = d.assignNodes()
 	}
 	if err != nil || d.replaced == noCopy {
@@ -238,7 +239,7 @@ func (d *diskPlan) whyNotCurrent(tx *registry.Tx, c *clonestore.Clone, p drbd.Pl
 // disk has Addresses and the change leaves them alone.
 func (d *diskPlan) followAddress(tx *registry.Tx) error {
 	n, peer := d.host(d.will.copies[d.replaced].Node), d.will.addresses[1-d.replaced]
-	if n.ID == 0 || !peer.IsValid() || d.will.addresses[d.replaced].IsValid() || hasProperty(d.edit.Change.Properties, drbd.PropAddresses) {
+	if n.ID == 0 || !peer.IsValid() || d.will.addresses[d.replaced].IsValid() || hasProperty(d.Change.Properties, drbd.PropAddresses) {
 		return nil
 	}
 	address, err := d.addressBeside(tx, n, peer)

@@ -33,11 +33,12 @@ func (s *Session) ReplicateDisk(req drbd.CreateRequest) (*drbd.CreateResult, err
 		Session: s, online: true, reserved: []string{req.Group, clones.RoleName(req.Name), drbd.MountName(req.Name)},
 		Change: &clones.Change{Verb: clones.Create, Name: req.Name, Type: drbd.Type, InstancesOnly: true, Properties: properties},
 	}
+	disk := newDiskPlan(e)
 	if err = e.prepare(); err != nil {
 		return nil, err
 	}
 	primary := &creation{Session: s}
-	if err = s.View(func(tx *registry.Tx) error { return e.disk.planPrimary(tx, primary, &req) }); err != nil {
+	if err = s.View(func(tx *registry.Tx) error { return disk.planPrimary(tx, primary, &req) }); err != nil {
 		return nil, err
 	}
 	votes, err := s.db.Quorum()
@@ -47,7 +48,7 @@ func (s *Session) ReplicateDisk(req drbd.CreateRequest) (*drbd.CreateResult, err
 	if err != nil {
 		return nil, err
 	}
-	l := &e.disk.will
+	l := &disk.will
 	return &drbd.CreateResult{
 		Name: req.Name, Group: req.Group, Device: drbd.DevicePath(l.minor), Devices: l.devices(), Size: l.size, Port: l.port,
 		Warning: witnessWarning(votes),

@@ -65,6 +65,17 @@ func (i *Instance) Broken() bool {
 	return i.Database != nil && i.Database.State == postgres.Broken || i.copyIs(drbd.Broken)
 }
 
+// ReportSummary describes the database or the copy of an online instance in a few words.
+func (i *Instance) ReportSummary() string {
+	switch {
+	case i.Database != nil:
+		return i.Database.Summary()
+	case i.Copy != nil:
+		return i.Copy.Summary()
+	}
+	return "starting"
+}
+
 // The states of a clone and of its members.
 const (
 	Online         = "Online"

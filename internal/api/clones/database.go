@@ -3,9 +3,9 @@ package clones
 import (
 	"slices"
 
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/win32"
 )
 
@@ -29,7 +29,7 @@ func (c *Clone) Replicated() bool {
 // Preparing reports whether an instance is creating, copying or recovering its database, or the
 // copies of a disk are being compared. The primary role may fail meanwhile, and starts afterwards.
 func (c *Clone) Preparing() bool {
-	if drbd.IsType(c.Type) {
+	if restypes.Find(c.Type).ReplicatesDisk {
 		return c.comparesCopies()
 	}
 	busy := []postgres.State{postgres.Empty, postgres.Starting, postgres.Copying, postgres.Rewinding}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/health"
 	"clusd/internal/api/output"
 )
@@ -69,10 +68,8 @@ func (c *Clone) Troubles() (lines []string) {
 		}
 	}
 	for i := range c.Instances {
-		if instance := &c.Instances[i]; instance.copyIs(drbd.Broken) {
-			lines = append(lines, instance.Resource+" is "+instance.Copy.Summary())
-		} else if instance.Broken() {
-			lines = append(lines, instance.Resource+" is "+instance.Database.Summary())
+		if instance := &c.Instances[i]; instance.Broken() {
+			lines = append(lines, instance.Resource+" is "+instance.ReportSummary())
 		}
 	}
 	return lines

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/reason"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/win32"
 )
 
@@ -56,7 +56,7 @@ func promotionObstacle(i *Instance) string {
 
 // PromotionRisk says what the promotion of an instance by hand may lose.
 func (c *Clone) PromotionRisk(i *Instance) string {
-	if drbd.IsType(c.Type) {
+	if restypes.Find(c.Type).ReplicatesDisk {
 		return i.copyRisk()
 	}
 	var doubts []string

@@ -1,40 +1,14 @@
 package health
 
-import (
-	"fmt"
-	"slices"
-
-	"clusd/internal/api/drbd"
-	"clusd/internal/api/postgres"
-)
+import "fmt"
 
 // This file recognizes databases and disks that are being created. They lack a primary or a standby,
 // and that ends by itself. Any fault of a node or an instance makes the usual rules apply.
 
 // noteCreations adds a note for each such clone.
 func (a *assessment) noteCreations() {
-	for i := range a.Databases {
-		d := &a.Databases[i]
-		if !d.New || slices.ContainsFunc(d.Instances, func(i DatabaseInstance) bool { return !a.builds(i) }) {
-			continue
-		}
-		var steps []string
-		for _, instance := range d.Instances {
-			if instance.Report != nil {
-				steps = append(steps, instance.Node+": "+instance.Report.Summary())
-			}
-		}
-		a.noteCreation(d.object(), "database", join("; ", steps...), slices.ContainsFunc(d.Instances, func(i DatabaseInstance) bool { return i.Promoted }))
-	}
-	for i := range a.Disks {
-		d := &a.Disks[i]
-		reportable := func(c DiskCopy) bool {
-			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.runs() && (c.Report.State == drbd.Broken || c.Report.State == drbd.Resyncing)
-		}
-		if d.New && d.Missing == nil && !slices.ContainsFunc(d.Copies, reportable) {
-			a.noteCreation(d.object(), "disk", "", false)
-		}
-	}
+	a.noteNewDatabases()
+	a.noteNewDisks()
 }
 
 // creation is the note on a clone that is being created.
@@ -54,15 +28,6 @@ func (a *assessment) awaitedCreation(g *Group) *Problem {
 		return c.note
 	}
 	return nil
-}
-
-// builds reports whether an instance of a new database does what it should.
-func (a *assessment) builds(i DatabaseInstance) bool {
-	r := i.Report
-	if !a.undisturbed(i.Node, i.Group, r != nil) {
-		return false
-	}
-	return r == nil || r.State != postgres.Broken && !r.Obstructed
 }
 
 // undisturbed reports whether an instance runs or starts, on a node that is up.

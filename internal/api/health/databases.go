@@ -231,3 +231,34 @@ func couldServe(r *postgres.Report) bool {
 	return r.Synchronous && r.State != postgres.Broken &&
 		!slices.ContainsFunc(r.Findings, func(f postgres.Finding) bool { return slices.Contains(unfit, f.Kind) })
 }
+
+func (a *assessment) noteNewDatabases() {
+	for i := range a.Databases {
+		d := &a.Databases[i]
+		if !d.New || slices.ContainsFunc(d.Instances, func(i DatabaseInstance) bool { return !a.builds(i) }) {
+			continue
+		}
+		var steps []string
+		for _, instance := range d.Instances {
+			if instance.Report != nil {
+				steps = append(steps, instance.Node+": "+instance.Report.Summary())
+			}
+		}
+		a.noteCreation(d.object(), "database", join("; ", steps...), slices.ContainsFunc(d.Instances, func(i DatabaseInstance) bool { return i.Promoted }))
+	}
+}
+
+// builds reports whether an instance of a new database does what it should.
+func (a *assessment) builds(i DatabaseInstance) bool {
+	r := i.Report
+	if !a.undisturbed(i.Node, i.Group, r != nil) {
+		return false
+	}
+	return r == nil || r.State != postgres.Broken && !r.Obstructed
+}
+
+// DatabaseUpkeep lists the findings of a database that make neither a failover nor a drain riskier.
+var DatabaseUpkeep = []Kind{
+	Kind(postgres.SettingIgnored), Kind(postgres.SettingsDiffer), Kind(postgres.WALRetained),
+	Kind(postgres.BackupOld), Kind(postgres.BackupFailing), Kind(postgres.ApplicationMissing),
+}

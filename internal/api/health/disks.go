@@ -157,3 +157,15 @@ func (a *assessment) diskDoubt(node string, known []Casualty) string {
 	}
 	return ""
 }
+
+func (a *assessment) noteNewDisks() {
+	for i := range a.Disks {
+		d := &a.Disks[i]
+		reportable := func(c DiskCopy) bool {
+			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.runs() && (c.Report.State == drbd.Broken || c.Report.State == drbd.Resyncing)
+		}
+		if d.New && d.Missing == nil && !slices.ContainsFunc(d.Copies, reportable) {
+			a.noteCreation(d.object(), "disk", "", false)
+		}
+	}
+}

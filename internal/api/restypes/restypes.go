@@ -32,7 +32,8 @@ type Facts struct {
 	OnlyClone          bool     // it runs only in a promotable clone
 	CreatedBy          string   // the command that makes such a clone
 	KeepsRecord        bool     // its own record says which instance has the data; it takes no notifications
-	ReportsReplication bool     // each instance publishes the state of its copy
+	ReplicatesDatabase bool     // each instance runs a database server, which is the primary or a standby
+	ReplicatesDisk     bool     // each instance keeps a copy of a block device; the devices decide the nodes
 	Witness            bool     // the cluster database uses its secrets, and the resource does not
 	Secrets            []string // the properties that are always secrets
 	GeneratedSecrets   []string // the secrets that the cluster generates if they are missing

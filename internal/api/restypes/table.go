@@ -48,14 +48,14 @@ var table = []Facts{
 	{Type: "File Share Witness", BuiltIn: true, Single: true, Witness: true, Secrets: []string{"Password"}},
 	{Type: "Cloud Witness", BuiltIn: true, Single: true, Witness: true, Secrets: []string{"PrimaryKey", "PrimaryToken"}},
 	{
-		Type: postgres.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, ReportsReplication: true, PromoteByScore: true,
+		Type: postgres.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, ReplicatesDatabase: true, PromoteByScore: true,
 		Secrets: append([]string{
 			postgres.PropPassword, postgres.PropReplicationPassword, postgres.PropOwnerPassword, postgres.PropTLSSecret,
 		}, postgres.RepositorySecrets...),
 		GeneratedSecrets: []string{postgres.PropReplicationPassword, postgres.PropTLSSecret}, CreatedBy: "clusctl postgres create",
 	},
 	{
-		Type: drbd.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, PromoteByScore: true,
+		Type: drbd.Type, BuiltIn: true, OnlyClone: true, KeepsRecord: true, ReplicatesDisk: true, PromoteByScore: true,
 		Secrets: []string{drbd.PropSecret}, GeneratedSecrets: []string{drbd.PropSecret}, CreatedBy: "clusctl disk replicate",
 	},
 

@@ -1,11 +1,9 @@
 package clonestore
 
 import (
-	"encoding/json"
-
 	"clusd/clusdb/registry"
-	"clusd/internal/api/postgres"
-	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
 )
 
 // A new database has no record, and neither has one after a restore or forced quorum. A mark tells
@@ -33,6 +31,6 @@ func (c *Clone) EndCreation(tx *registry.Tx) error {
 
 // showsFailover reports whether a record is that of a database after its second promotion.
 func (c *Clone) showsFailover(record string) bool {
-	var r rule.Record
-	return postgres.IsType(c.Type) && json.Unmarshal([]byte(record), &r) == nil && r.Term > 1
+	database, isDatabase := all.Find(c.Type).(workload.Database)
+	return isDatabase && database.FailedOver(record)
 }

@@ -10,14 +10,12 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/proptable"
 	"clusd/internal/api/reason"
 
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/restypes"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -151,7 +149,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 			continue
 		}
 		assigned := ops.ToBulk([]client.Property{*want})
-		if drbd.SameDevices(devicesIn(spec.Type, assigned), devicesIn(spec.Type, have.Stored)) { // the cluster keeps their order
+		if sameDevices(spec.Type, assigned, have.Stored) { // the cluster keeps their order
 			continue
 		}
 		change.Properties = append(change.Properties, assigned...)
@@ -238,7 +236,7 @@ func exportClone(c *clones.Clone) *cloneSpec {
 	if c.Notify != notifiesByDefault(c.Type, c.Promotable) {
 		spec.Notify = &c.Notify
 	}
-	if len(c.Nodes) > 0 && !drbd.IsType(c.Type) {
+	if len(c.Nodes) > 0 && !restypes.Find(c.Type).ReplicatesDisk {
 		spec.Nodes = c.Nodes
 	}
 	return spec
@@ -353,7 +351,7 @@ func (r *restorer) declareClones(groups map[string]bool) (named []string) {
 			})
 		}
 		r.declareSecrets(&spec.object, owner, spec.Properties, restorable(saved.Concealed), restorable(cmp.Or(have, &clones.Clone{}).Concealed))
-		if drbd.IsType(saved.Type) {
+		if restypes.Find(saved.Type).ReplicatesDisk {
 			r.keepCopies(spec, saved, have)
 			r.manifest.Clones = append(r.manifest.Clones, spec)
 		} else if spec.Nodes = r.remainingNodes(&spec.object, saved.Nodes); len(spec.Nodes) == 0 && len(saved.Nodes) > 0 {
@@ -402,12 +400,12 @@ func observeClone(want *cloneSpec, c *clones.Clone) observation {
 // awaitedInstances describes the instances of a database that are online, but not yet in service.
 // Without a primary role that is to run, they never get there.
 func awaitedInstances(c *clones.Clone) (text string) {
-	if !restypes.Find(c.Type).ReportsReplication || !slices.ContainsFunc(c.Roles, func(r clones.Member) bool { return r.Wanted }) {
+	if !restypes.Find(c.Type).ReplicatesDatabase || !slices.ContainsFunc(c.Roles, func(r clones.Member) bool { return r.Wanted }) {
 		return ""
 	}
 	for i := range c.Instances {
 		if instance := &c.Instances[i]; instance.Available && instance.State == clones.Online && !instance.InService() {
-			text += fmt.Sprintf(", resource %q is %s", instance.Resource, cmp.Or(instance.Database, &postgres.Report{State: postgres.Starting}).Summary())
+			text += fmt.Sprintf(", resource %q is %s", instance.Resource, instance.ReportSummary())
 		}
 	}
 	return text

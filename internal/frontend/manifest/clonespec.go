@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"clusd/internal/api/clones"
-	"clusd/internal/api/drbd"
 	"clusd/internal/api/restypes"
 	"clusd/internal/text/yamltext"
 )
@@ -78,7 +77,7 @@ func (c *cloneSpec) check(p *problems) {
 	if c.unpromotable && restypes.Find(c.Type).OnlyClone {
 		p.of(&c.object, "a clone of type %s always has a primary: leave promotable out", restypes.Find(c.Type).Type)
 	}
-	if drbd.IsType(c.Type) && c.Nodes != nil && len(c.Nodes) != 2 {
+	if restypes.Find(c.Type).ReplicatesDisk && c.Nodes != nil && len(c.Nodes) != 2 {
 		p.of(&c.object, "a replicated disk runs on the two nodes of its copies: name those, or leave nodes out")
 	}
 	if c.PromotedMax != 0 && !c.Promotable {

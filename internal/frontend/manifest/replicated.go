@@ -19,6 +19,11 @@ func devicesIn(kind string, list []bulk.Property) []string {
 	return nil
 }
 
+// sameDevices reports whether two lists of properties name the same copies of a disk, in any order.
+func sameDevices(kind string, a, b []bulk.Property) bool {
+	return drbd.SameDevices(devicesIn(kind, a), devicesIn(kind, b))
+}
+
 // nodesOfCopies returns the nodes on which a change puts the copies of a disk, or else otherwise.
 func nodesOfCopies(kind string, change *clones.Change, otherwise []string) []string {
 	if copies, none := drbd.ParseDevices(devicesIn(kind, change.Properties)); none == nil {

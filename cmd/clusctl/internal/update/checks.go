@@ -9,7 +9,6 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/restypes"
 	"clusd/opnums/client"
 )
@@ -45,10 +44,7 @@ func (s *Status) harmless(p *health.Problem) bool {
 
 // unrelated lists the problems that make no drain riskier. An update that edits clusd.yaml makes the
 // files differ until it has finished, and an upgraded node finds old flaws of a database.
-var unrelated = []health.Kind{
-	health.AlertsDiffer, health.Kind(postgres.SettingIgnored), health.Kind(postgres.SettingsDiffer), health.Kind(postgres.WALRetained),
-	health.Kind(postgres.BackupOld), health.Kind(postgres.BackupFailing), health.Kind(postgres.ApplicationMissing),
-}
+var unrelated = append([]health.Kind{health.AlertsDiffer}, health.DatabaseUpkeep...)
 
 // checkWell returns the first problem or unfinished work of the cluster.
 func (s *Status) checkWell() error {
@@ -63,7 +59,7 @@ func (s *Status) checkWell() error {
 		}
 	}
 	for i := range s.Clones {
-		if c := &s.Clones[i]; restypes.Find(c.Type).ReportsReplication && len(c.Promoted) > 0 && !c.Replicated() {
+		if c := &s.Clones[i]; restypes.Find(c.Type).ReplicatesDatabase && len(c.Promoted) > 0 && !c.Replicated() {
 			return fmt.Errorf("database %q has a standby that cannot take over", c.Name)
 		}
 	}

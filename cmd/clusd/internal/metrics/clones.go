@@ -6,6 +6,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
 )
 
 var (
@@ -46,11 +48,36 @@ func cloneMetrics(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
 			g.set(metricPrimaries, primaries, c.Name)
 		}
 	}
-	databases, err := engine.Databases(tx)
-	disks, disksErr := engine.ReplicatedDisks(tx)
-	if err = errors.Join(err, disksErr); err == nil {
-		databaseMetrics(g, databases)
-		copyMetrics(g, disks)
+	workloads, err := engine.WorkloadClones(tx)
+	for _, c := range workloads {
+		all.Find(c.Type).Measure(c, workloadGauges{g})
 	}
 	return err
+}
+
+// workloadMetrics lists the metrics of all workloads.
+func workloadMetrics() (list []metric) {
+	for _, w := range all.Workloads {
+		for _, m := range w.Metrics() {
+			list = append(list, metricOf(m))
+		}
+	}
+	return list
+}
+
+func metricOf(m workload.Metric) metric { return metric{m.Name, m.Help, m.Labels} }
+
+// workloadGauges implements workload.Gauges.
+type workloadGauges struct{ gauges }
+
+func (g workloadGauges) Set(m workload.Metric, value float64, labels ...string) {
+	g.set(metricOf(m), value, labels...)
+}
+
+func (g workloadGauges) SetBool(m workload.Metric, ok bool, labels ...string) {
+	g.setBool(metricOf(m), ok, labels...)
+}
+
+func (g workloadGauges) SetState(m workload.Metric, state string, labels ...string) {
+	g.setState(metricOf(m), m.States, state, labels...)
 }

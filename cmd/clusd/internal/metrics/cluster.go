@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -115,17 +116,16 @@ var (
 )
 
 func metricFamilies() []metric {
-	return []metric{
+	return slices.Concat([]metric{
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricWitnessExpiry, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
-		metricDatabaseState, metricSynchronous, metricLag, metricAlone,
-		metricCopyState, metricCopyConnected, metricResyncDone, metricResyncLeft,
+	}, workloadMetrics(), []metric{
 		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
-	}
+	})
 }
 
 // The states of objects, in the order of their numbers.

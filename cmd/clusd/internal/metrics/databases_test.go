@@ -4,22 +4,27 @@ import (
 	"maps"
 	"testing"
 
-	"clusd/internal/api/health"
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload"
+	"clusd/internal/workload/all"
+	"clusd/resmon/types"
 )
 
 func TestDatabaseMetrics(t *testing.T) {
+	online := func(node string, r postgres.Report) workload.Instance {
+		return workload.Instance{Node: node, Online: true, Promoted: r.State == postgres.Primary, Report: r.Encode()}
+	}
+	measure := func(g gauges, name string, instances ...workload.Instance) {
+		all.Find(postgres.Type).Measure(&workload.Clone{Name: name, Properties: types.Properties{}, Instances: instances}, workloadGauges{g})
+	}
 	got := gathered(t, func(g gauges) {
-		databaseMetrics(g, []health.Database{{Name: "a", Instances: []health.DatabaseInstance{
-			{Node: "N1", Promoted: true, Report: &postgres.Report{State: postgres.Primary}},
-			{Node: "N2", Report: &postgres.Report{State: postgres.Streaming, Synchronous: true, LagBytes: 512}},
-			{Node: "N3"},
-		}}, {Name: "b", Instances: []health.DatabaseInstance{
-			{Node: "N1", Promoted: true, Report: &postgres.Report{State: postgres.Primary, Strict: true}},
-			{Node: "N2", Report: &postgres.Report{State: postgres.Copying, LagBytes: 7}},
-		}}})
+		measure(g, "a", online("N1", postgres.Report{State: postgres.Primary}),
+			online("N2", postgres.Report{State: postgres.Streaming, Synchronous: true, LagBytes: 512}), workload.Instance{Node: "N3"})
+		measure(g, "b", online("N1", postgres.Report{State: postgres.Primary, Strict: true}),
+			online("N2", postgres.Report{State: postgres.Copying, LagBytes: 7}))
 	})
-	if want := 4*(len(databaseStates)+2) + 1; len(got) != want {
+	const states = 9
+	if want := 4*(states+2) + 1; len(got) != want {
 		t.Errorf("%d series, not %d", len(got), want)
 	}
 	maps.DeleteFunc(got, func(_ string, value float64) bool { return value == 0 })

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"clusd/internal/testkit/testnode"
+	"clusd/internal/workload/all"
 )
 
 const (
@@ -95,7 +96,12 @@ func TestQueriesNameExportedMetrics(t *testing.T) {
 	}
 	states := map[string][]string{
 		metricNode.name: nodeStates, metricGroup.name: groupStates, metricResource.name: resourceStates,
-		metricInterface.name: interfaceStates, metricNetwork.name: networkStates, metricDatabaseState.name: databaseStates,
+		metricInterface.name: interfaceStates, metricNetwork.name: networkStates,
+	}
+	for _, w := range all.Workloads {
+		for _, m := range w.Metrics() {
+			states[m.Name] = m.States
+		}
 	}
 	selector, matcher := regexp.MustCompile(`\b((?:clusd|process|go)_\w+)(\{[^}]*\})?`), regexp.MustCompile(`(\w+)[=!~]+"([^"]*)"`)
 	for _, q := range queries {
