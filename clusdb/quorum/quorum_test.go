@@ -175,3 +175,22 @@ func TestVotesScript(t *testing.T) {
 		return b.String()
 	})
 }
+
+func TestTieIsNoMajority(t *testing.T) {
+	t.Parallel()
+	votes := func(live ...bool) (q Quorum) {
+		for i, l := range live {
+			q.Votes = append(q.Votes, Vote{Copy: uint64(i + 1), Node: uint32(i + 1), Weight: true, Votes: true, Up: l, Live: l})
+		}
+		return q
+	}
+	for name, c := range map[string]struct{ tie, majority bool }{
+		"now":               {votes(true, true, false, false).Has(), votes(true, true, true, false).Has()},
+		"after a failure":   {votes(true, true).SurvivesDown(1), votes(true, true, true).SurvivesDown(1)},
+		"after an eviction": {votes(true, true, false).SurvivesEvict(1), votes(true, true, true).SurvivesEvict(1)},
+	} {
+		if c.tie || !c.majority {
+			t.Errorf("%s: a tie gives %v, and a majority %v", name, c.tie, c.majority)
+		}
+	}
+}
