@@ -55,6 +55,44 @@ linters:
           deny:
             - {pkg: clusd/internal/winproto, desc: the core is below the Windows protocols}
             - {pkg: clusd/internal/cluster, desc: the core is below the features}
+        layer-workload:
+          files: ["**/internal/workload/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: a workload knows the core only by its resource types and the planner's values}]
+          allow: [clusd/opnums/win32, clusd/internal/text, clusd/internal/api, clusd/internal/host, clusd/internal/workload, clusd/failover$, clusd/resmon/types$, clusd/resmon/types/address$, clusd/resmon/types/storage$]
+        workload-rules: # the engine and the clone store import these packages
+          files: ["**/internal/workload/*.go", "**/internal/workload/{all,postgres,drbd}/*.go", "**/internal/workload/*/rule/*.go", "!$test"]
+          deny:
+            - {pkg: clusd/resmon, desc: rules do no I/O}
+            - {pkg: clusd/internal/host, desc: rules do no I/O}
+            - {pkg: clusd/internal/workload/postgres/agent, desc: an agent imports its rule}
+            - {pkg: clusd/internal/workload/drbd/agent, desc: an agent imports its rule}
+        workload-agents:
+          files: ["$all", "!**/internal/workload/**", "!**/resmon/types/{all,storage,postgresql}/**", "!$test"]
+          deny:
+            - {pkg: clusd/internal/workload/postgres/agent, desc: only resource hosts run agents}
+            - {pkg: clusd/internal/workload/drbd/agent, desc: only resource hosts run agents}
+            - {pkg: clusd/internal/workload/drbd/drbddev, desc: only resource hosts run agents}
+            - {pkg: clusd/internal/workload/guest, desc: only resource hosts run agents}
+            - {pkg: clusd/internal/workload/container, desc: only resource hosts run agents}
+            - {pkg: clusd/internal/workload/fileserver, desc: only resource hosts run agents}
+        workload-names:
+          files:
+            - $all
+            - "!$test"
+            - "!**/{conformance,internal/testkit,internal/workload,resmon/types/all,resmon/types/postgresql}/**"
+            # The operations, commands and judges of one workload
+            - "!**/{opnums/admin,internal/frontend/httpapi,internal/frontend/manifest}/{postgres,replicated}*.go"
+            - "!**/cmd/clusctl/{postgres*,disk_replicate,clonedatabase,clonedisk,internal/pacemaker/drbd}.go"
+            - "!**/internal/api/{clones/database,clones/disk,health/databases,health/disks}.go"
+            # Tables with a row for each type, and the builder of a file server on a replicated disk
+            - "!**/internal/api/{restypes/table,control/codes,claims/types,clones/clones,health/report}.go"
+            - "!**/{opnums/admin/clone_workloads,internal/frontend/role/storage}.go"
+          deny:
+            - {pkg: clusd/internal/api/postgres, desc: general code asks workload.Workload or restypes.Facts}
+            - {pkg: clusd/internal/api/drbd, desc: general code asks workload.Workload or restypes.Facts}
+            - {pkg: clusd/internal/workload/postgres, desc: general code asks workload.Workload or restypes.Facts}
+            - {pkg: clusd/internal/workload/drbd, desc: general code asks workload.Workload or restypes.Facts}
         layer-winproto:
           files: ["**/internal/winproto/**", "!**/cmd/**", "!$test"]
           list-mode: lax
@@ -107,7 +145,9 @@ linters:
           deny: [{pkg: clusd/clusdb$, desc: clusdb imports its parts}]
         archive:
           files: ["**/clusdb/archive/**"]
+          list-mode: lax
           deny: [{pkg: clusd, desc: clusctl uses this package on every system}]
+          allow: [clusd/internal/host/atomicfile]
         resmon:
           files: ["**/resmon/**"]
           list-mode: lax
