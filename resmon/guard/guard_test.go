@@ -501,16 +501,13 @@ func TestMakesWay(t *testing.T) {
 // Only a file system that a resource has to itself is shut down. A mount may be a bind mount of one
 // of the machine's own directories.
 func TestMountedAt(t *testing.T) {
-	table, err := mounts.Parse(`22 1 8:1 / / rw - ext4 /dev/sda1 rw
+	table := mounts.Parse(`22 1 8:1 / / rw - ext4 /dev/sda1 rw
 30 22 8:16 / /srv/my\040data rw - ext4 /dev/sdb rw
 31 30 8:16 /logs /srv/my\040data/old rw - ext4 /dev/sdb rw
 32 22 8:32 / /srv/two rw - xfs /dev/sdc rw
 33 22 8:32 / /mnt rw - xfs /dev/sdc rw
 34 22 8:48 /part /srv/part rw - ext4 /dev/sdd rw
 `)
-	if err != nil {
-		t.Fatal(err)
-	}
 	points := []string{"/srv/my data", "/srv/two", "/srv/part", "/srv/bound"}
 	for device, want := range map[string][2]bool{
 		"8:16": {true, true}, "8:32": {true, false}, "8:48": {false, true}, "8:1": {false, false}, "8:64": {false, true},

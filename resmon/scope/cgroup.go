@@ -62,13 +62,13 @@ func (r Root) Cgroups() (ids []string, err error) {
 
 func unifiedMount() (string, error) {
 	table, err := mounts.Of("self")
+	if err != nil {
+		return "", err
+	}
 	for _, m := range table {
 		if m.Type == "cgroup2" {
 			return m.Point, nil
 		}
-	}
-	if err != nil {
-		return "", err
 	}
 	return "", errors.New("no unified control group hierarchy (cgroup v2) is mounted")
 }

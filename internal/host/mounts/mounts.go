@@ -3,7 +3,6 @@ package mounts
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,26 +27,24 @@ type Mount struct {
 	Options string // of the file system, not of this mount
 }
 
-// Of returns the mount table of a process, or of "self", oldest first. See Parse for errors.
+// Of returns the mount table of a process, or of "self", oldest first.
 func Of(pid string) ([]Mount, error) {
 	table, err := os.ReadFile(filepath.Join("/proc", pid, "mountinfo"))
 	if err != nil {
 		return nil, err
 	}
-	return Parse(string(table))
+	return Parse(string(table)), nil
 }
 
-// Parse returns the mounts of a table. If a line is malformed, it returns the other mounts and an
-// error. The caller must not conclude from such a list that a file system is not mounted.
-func Parse(table string) ([]Mount, error) {
-	var all []Mount
-	var malformed error
+// Parse returns the mounts of a table. It skips malformed lines. The kernel escapes every field but
+// the options of a file system, so such a line is only the rest of options with a line break. One
+// foreign mount must not fail the checks of all disks, nor keep the guardian from shutting one down.
+func Parse(table string) (all []Mount) {
 	reader := bufio.NewReader(nil) // the library would allocate one for each line
 	for line := range strings.Lines(table) {
 		reader.Reset(strings.NewReader(line))
 		parsed, err := mountinfo.GetMountsFromReader(reader, nil)
 		if err != nil {
-			malformed = cmp.Or(malformed, err)
 			continue
 		}
 		m := parsed[0]
@@ -58,10 +55,7 @@ func Parse(table string) ([]Mount, error) {
 			Root: m.Root, Point: m.Mountpoint, Type: m.FSType, Source: m.Source, Options: strings.TrimSuffix(options, "\n"),
 		})
 	}
-	if malformed != nil {
-		return all, fmt.Errorf("read the mount table: %w", malformed)
-	}
-	return all, nil
+	return all
 }
 
 // At returns the topmost mount at a mount point, and whether there is one.

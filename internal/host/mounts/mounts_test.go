@@ -2,7 +2,6 @@ package mounts
 
 import (
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -20,31 +19,28 @@ func TestParse(t *testing.T) {
 		"1 2 0:3 / /a\u00a0b\r rw - tmpfs none rw":        {"1", "2", "0:3", "/", "/a\u00a0b\r", "tmpfs", "none", "rw"},
 		"1 2 0:3 / /a rw - cifs //s/q rw,unc=a b,nolease": {"1", "2", "0:3", "/", "/a", "cifs", "//s/q", "rw,unc=a b,nolease"},
 	} {
-		got, err := Parse(line + "\n")
-		if err != nil || !slices.Equal(got, []Mount{want}) {
-			t.Errorf("%q: got %q, %v", line, got, err)
+		if got := Parse(line + "\n"); !slices.Equal(got, []Mount{want}) {
+			t.Errorf("%q: got %q", line, got)
 		}
 	}
 }
 
-// A malformed line is an error, and does not hide the lines after it.
-func TestMalformedLine(t *testing.T) {
-	for _, line := range []string{"", "30 22 8:16 / /srv", "30 22 8:16 / /srv rw x ext4 /dev/sdb rw"} {
-		got, err := Parse(rootLine + line + "\n" + rootLine)
-		if err == nil || len(got) != 2 {
-			t.Errorf("%q: got %q, %v", line, got, err)
+// A file system may leave a line break in its options.
+func TestLineBreakInOptionsHidesNoMount(t *testing.T) {
+	for _, rest := range []string{"", "b,nolease", "30 22 8:16 / /srv rw x ext4 /dev/sdb rw"} {
+		got := Parse("30 22 0:9 / /share rw - cifs //s/q rw,username=a\n" + rest + "\n" + rootLine)
+		if len(got) != 2 || got[0].Point != "/share" || got[1].Point != "/" {
+			t.Errorf("%q: got %q", rest, got)
 		}
 	}
 }
 
-// No line is dropped without an error.
+// Whatever precedes a line, its mount is found.
 func FuzzParse(f *testing.F) {
-	f.Add(rootLine + `36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 - ext3 /dev/root rw`)
+	f.Add(`36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 - ext3 /dev/root rw`)
 	f.Fuzz(func(t *testing.T, table string) {
-		got, err := Parse(table)
-		lines := slices.Collect(strings.Lines(table))
-		if (len(got) == len(lines)) != (err == nil) {
-			t.Errorf("%q: got %q, %v", table, got, err)
+		if got := Parse(table + "\n" + rootLine); len(got) == 0 || got[len(got)-1].Source != "/dev/sda1" {
+			t.Errorf("%q: got %q", table, got)
 		}
 	})
 }

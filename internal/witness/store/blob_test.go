@@ -174,8 +174,7 @@ func FuzzParsers(f *testing.F) {
 			t.Errorf("the error is %q", text)
 		}
 		announcesDFS(b)
-		table, _ := mounts.Parse(string(b)) // it returns the lines that are well formed
-		mountFlaws(findMount("mnt_id:\t1\n", table))
+		mountFlaws(findMount("mnt_id:\t1\n", mounts.Parse(string(b))))
 		var header reply
 		var again bytes.Buffer
 		if data, err := readFrame(bytes.NewReader(b), &header); err == nil && (writeFrame(&again, header, data) != nil || !bytes.HasPrefix(b, again.Bytes())) {

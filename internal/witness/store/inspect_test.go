@@ -58,10 +58,7 @@ func TestMountFlaws(t *testing.T) {
 		"nfs files:/q rw,vers=3,mountvers=3":                              "",
 		"gfs2 /dev/dm-1 rw":                                               "",
 	} {
-		table, err := mounts.Parse(others + "31 22 0:4 / /mnt rw,relatime shared:5 - " + system + "\n")
-		if err != nil {
-			t.Fatal(err)
-		}
+		table := mounts.Parse(others + "31 22 0:4 / /mnt rw,relatime shared:5 - " + system + "\n")
 		wantFlaw(t, mountFlaws(findMount("pos:\t0\nflags:\t0100000\nmnt_id:\t31\nino:\t2\n", table)), want, true)
 	}
 }

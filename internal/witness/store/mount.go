@@ -24,11 +24,10 @@ func (d directory) flaws(context.Context) ([]location.Flaw, error) {
 		return nil, fmt.Errorf("find the mount of the directory: %w", err)
 	}
 	table, err := mounts.Of("self")
-	kind, options := findMount(string(info), table)
-	if kind == "" && err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("read the mount options: %w", err)
 	}
-	return mountFlaws(kind, options), nil
+	return mountFlaws(findMount(string(info), table)), nil
 }
 
 // findMount returns the type and the options of the file system of an open file, given its fdinfo
