@@ -97,7 +97,8 @@ func (s *supervisor) loop(ctx context.Context) {
 // rest returns when the device or the role changes, or the cluster is due to be read.
 func (s *supervisor) rest(ctx context.Context) {
 	for end := time.Now().Add(viewInterval); time.Now().Before(end) && ctx.Err() == nil; {
-		if s.run.pause(ctx, tick); s.run.phase() != s.phase {
+		s.run.pause(ctx, tick)
+		if s.run.phase() != s.phase {
 			return
 		}
 		if s.claim == nil {

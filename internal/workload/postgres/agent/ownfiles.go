@@ -44,7 +44,11 @@ func between(from, to directory, names []string, do func(parent *os.Root, from, 
 	for _, name := range names {
 		err = cmp.Or(err, do(parent, filepath.Join(filepath.Base(from.path), name), filepath.Join(filepath.Base(to.path), name)))
 	}
-	return cmp.Or(err, parent.Close(), atomicfile.SyncDir(to.path), atomicfile.SyncDir(parent.Name()))
+	// The files that were handled before an error must be synced too.
+	targetErr := atomicfile.SyncDir(to.path)
+	parentErr := atomicfile.SyncDir(parent.Name())
+	closeErr := parent.Close()
+	return cmp.Or(err, targetErr, parentErr, closeErr)
 }
 
 // overlay gives a file a second name, or does so for all files below a directory. So they keep

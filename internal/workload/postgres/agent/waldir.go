@@ -222,8 +222,15 @@ func (s *supervisor) placeWAL(ctx context.Context, home string) error {
 }
 
 func (s *supervisor) fillSpareWAL(ctx context.Context, wal directory) error {
+	// The link comes first, because removeSpareWAL finds the new directory through it.
+	if err := s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path); err != nil {
+		return err
+	}
+	if err := atomicfile.SyncDir(s.dir.path); err != nil {
+		return err
+	}
 	names, err := s.dir.walNames(walLink)
-	if err = cmp.Or(err, s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path), atomicfile.SyncDir(s.dir.path)); err != nil {
+	if err != nil {
 		return err
 	}
 	args := []string{"--archive"}
