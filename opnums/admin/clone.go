@@ -284,7 +284,13 @@ func (e *cloneEdit) configureWith(tx *registry.Tx, c *clonestore.Clone, taken cl
 		}
 	}
 	_, surplus, err := c.Difference(tx, nodes)
-	if err = cmp.Or(err, e.workload.mayConfigure(tx, c, surplus), e.setPromoteByScore(tx, c)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err = e.workload.mayConfigure(tx, c, surplus); err != nil {
+		return err
+	}
+	if err = e.setPromoteByScore(tx, c); err != nil {
 		return err
 	}
 	if err = e.workload.configure(tx, c, nodes); err != nil {
