@@ -1,6 +1,7 @@
 package host
 
 import (
+	"io"
 	"os"
 	"slices"
 	"sync"
@@ -16,7 +17,7 @@ const stallTime = 50 * time.Millisecond
 // calls records in a file which resources' code is running, so that clusd can tell which one
 // crashed the host. The file is not synced, and a disk that stalls delays no more than one call.
 type calls struct {
-	file    *os.File // nil if it could not be created
+	file    io.WriterAt // nil if it could not be created
 	writing sync.Mutex
 	stalled atomic.Bool // a write has not returned in time
 
@@ -28,7 +29,9 @@ type calls struct {
 // disk.
 func newCalls(dir, name string) *calls {
 	c := &calls{slots: make([]byte, guard.CallSlots*guard.CallSize)}
-	c.file, _ = os.OpenFile(guard.CallsFile(dir, name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if file, err := os.OpenFile(guard.CallsFile(dir, name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err == nil {
+		c.file = file
+	}
 	return c
 }
 

@@ -39,6 +39,7 @@ var errLeft = errors.New("the program has left its control group, as su and sudo
 	"run it with /usr/bin/setpriv --reuid=USER --regid=GROUP --init-groups PROGRAM")
 
 func (application) Open(env Env, r Resource) (Instance, error) {
+	env.PollLooksAlive(false) // exited reports all that LooksAlive could find
 	return &applicationInstance{env: env, properties: r.Properties, secrets: r.SecretVariables(), networkName: r.NetworkName}, nil
 }
 

@@ -42,6 +42,7 @@ const (
 )
 
 func (addressType) Open(env types.Env, r types.Resource) (types.Instance, error) {
+	env.PollLooksAlive(false) // the keeper reports its own failure
 	return &instance{env: env, resource: r}, nil
 }
 

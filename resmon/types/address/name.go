@@ -27,6 +27,7 @@ type nameInstance struct {
 }
 
 func (nameType) Open(env types.Env, r types.Resource) (types.Instance, error) {
+	env.PollLooksAlive(false) // a name cannot fail
 	return &nameInstance{env: env, resource: r}, nil
 }
 

@@ -70,6 +70,7 @@ type clusterEnv interface {
 type checkType struct{}
 
 func (checkType) Open(env types.Env, r types.Resource) (types.Instance, error) {
+	env.PollLooksAlive(false) // the reporter reports its own failure
 	return &check{env: env, resource: r, probe: echo}, nil
 }
 
