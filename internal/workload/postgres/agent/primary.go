@@ -34,6 +34,7 @@ type leadership struct {
 	deserted     bool      // no standby is wanted
 	reloaded     time.Time // when the server last had the told standbys
 	accompanied  time.Time // when a standby was last wanted
+	prompted     string    // the synchronous_standby_names that promptStandbys has last seen
 
 	streams []stream
 	floored time.Time // when the floor was last raised
@@ -51,6 +52,7 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	}
 	p, err := s.ask(ctx)
 	if err == nil {
+		s.promptStandbys(ctx, p)
 		err = errors.Join(s.keepLogons(ctx, p), s.updateSlots(ctx, p), s.keepStandbys(ctx, p), s.raiseFloor(ctx))
 	} else {
 		err = errors.Join(err, s.configure(false)) // that may be the cure
@@ -68,6 +70,17 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 		s.abstain(fmt.Sprintf("its port %d is blocked", s.config.port))
 	}
 	return s.offer(r, primaryScore), nil
+}
+
+// promptStandbys writes one record of WAL when the server has taken other standbys. PostgreSQL
+// releases waiting commits only when a standby replies, and a standby without new WAL replies only
+// to a keepalive.
+func (s *supervisor) promptStandbys(ctx context.Context, p probe) {
+	changed := p.standbyNames != s.leader.prompted
+	s.leader.prompted = p.standbyNames
+	if changed && len(s.replication.told) > 0 {
+		_, _ = s.local.rows(ctx, "set local synchronous_commit = local; select txid_current()") // a keepalive follows anyway
+	}
 }
 
 // raiseFloor records how far the WAL has got, so that a rollback shows without another member.

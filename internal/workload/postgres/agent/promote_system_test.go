@@ -4,6 +4,8 @@ package agent_test
 
 import (
 	"errors"
+	"os"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -218,4 +220,29 @@ func TestStrictCommitWaitsForStandby(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// A standby that was copied after a commit has nothing left to confirm when it becomes synchronous.
+// The commit is released although no keepalive or background process causes a reply.
+func TestCopiedStandbyReleasesWaitingCommit(t *testing.T) {
+	t.Parallel()
+	db := startCluster(t, 2, types.Properties{postgres.PropDurability: postgres.Strict, postgres.PropParameters: []string{
+		"shared_buffers=4MB", "autovacuum=off", "wal_sender_timeout=0", "wal_receiver_timeout=0", "wal_receiver_status_interval=1h",
+	}})
+	a, b := db.nodes[0], db.nodes[1]
+	b.stop()
+	db.must(os.RemoveAll(b.dir))
+	writer, err := strconv.Atoi(a.exec("select pid from pg_stat_activity where backend_type = 'background writer'"))
+	db.must(err)
+	db.must(unix.Kill(writer, unix.SIGSTOP)) // it would log the running transactions within 15 s
+	defer func() { db.must(unix.Kill(writer, unix.SIGCONT)) }()
+	result := make(chan error, 1)
+	go func() {
+		_, failed := a.query("insert into orders values (-1)")
+		result <- failed
+	}()
+	a.awaitValue("select count(*) from pg_stat_activity where wait_event = 'SyncRep'", "1")
+	b.start()
+	db.must(<-result)
+	db.settle()
 }
