@@ -16,7 +16,7 @@ import (
 // This file tests that a server counts as healthy exactly if clients can connect and commit.
 
 // hangTime is a little more than an instance waits before it kills a server.
-const hangTime = 24 * time.Second
+const hangTime = 27 * time.Second
 
 // awaitOutput waits until a command of clusctl prints a text, whatever its exit code.
 func (c *cluster) awaitOutput(text string, args ...string) {

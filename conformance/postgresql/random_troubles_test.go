@@ -45,7 +45,7 @@ func drawWithTroubles(seed uint64, shape sequence.Shape, lease time.Duration) se
 	case sequence.FreezeData, sequence.HangServer:
 		trouble, survived = step(trouble.Verb, likely), survived[1:]
 	case sequence.UseUpConnections: // the judge cannot connect, but would notice a restart afterwards
-		trouble, survived = step(trouble.Verb, likely), []sequence.Step{wait(25 * time.Second)}
+		trouble, survived = step(trouble.Verb, likely), []sequence.Step{wait(28 * time.Second)}
 	case sequence.BlockReplay, sequence.Overflow:
 		trouble = step(trouble.Verb, some)
 	}

@@ -23,14 +23,20 @@ type application struct{ database, owner, password string }
 func (s *supervisor) runApplication(ctx context.Context) {
 	var done application
 	var run string
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	changes := s.changes.subscribe()
+	for limit := untilChange; ctx.Err() == nil; changes.wait(ctx, limit) {
+		limit = untilChange
 		now := s.situation.Load()
 		if now == nil || now.report.State != postgres.Primary || now.config.application.database == "" {
 			s.findings.set(postgres.ApplicationMissing, "", "")
 			continue
 		}
 		a := now.config.application
-		if s.suspended.Load() || s.env.InMaintenance() || a == done && run == now.report.Run {
+		if a == done && run == now.report.Run {
+			continue
+		}
+		if s.suspended.Load() || s.env.InMaintenance() {
+			limit = slowTick // the end of maintenance mode wakes no task
 			continue
 		}
 		err := a.provide(ctx, s.localSession())
@@ -41,7 +47,7 @@ func (s *supervisor) runApplication(ctx context.Context) {
 		s.findings.set(postgres.ApplicationMissing, detail, "remove the cause, and clusd tries again")
 		s.attempted.Store(&a)
 		if s.wake(); err != nil {
-			pause(ctx, applicationPause)
+			limit = applicationPause
 		}
 	}
 }

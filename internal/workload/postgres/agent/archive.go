@@ -51,7 +51,9 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 	text, _ := a.state.read(ledgerFile) // the other members have it too
 	a.ledger = decodeLedger(text)
 	a.rescued = a.ledger.Hole
-	for ; ctx.Err() == nil; pause(ctx, quickTick) {
+	changes := s.changes.subscribe()
+	for limit := fileInterval; ctx.Err() == nil; changes.wait(ctx, limit) {
+		limit = fileInterval
 		now, asked := s.situation.Load(), s.backups.handOver.Swap(nil)
 		switch {
 		case s.suspended.Load():
@@ -60,13 +62,20 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 			a.ledger = a.ledger.withReceipt(a.state)
 			_ = a.shareLedger(ctx, now) // the next step reports a lasting failure
 			close(*asked)
+			limit = quickTick // the same wake-up may have been for a change
 		case !runsMember(now):
 			a.watch = archiveWatch{}
 			s.findings.set(postgres.ArchiveFailing, "", "")
 			s.findings.set(postgres.BackupOld, "", "")
-		case time.Since(a.watch.looked) >= slowTick:
+		case time.Since(a.watch.looked) < slowTick:
+			limit = slowTick - time.Since(a.watch.looked)
+		default:
 			w, err := a.step(ctx, now)
-			a.report(now, w, errors.Join(err, a.shareLedger(ctx, now)))
+			err = errors.Join(err, a.shareLedger(ctx, now))
+			a.report(now, w, err)
+			if a.active || err != nil { // otherwise it only waits for an edit that turns archiving on
+				limit = slowTick
+			}
 		}
 	}
 }
@@ -81,6 +90,7 @@ func (s *supervisor) handOverArchive(ctx context.Context) {
 	}
 	done := make(chan struct{})
 	s.backups.handOver.Store(&done)
+	s.changes.notify()
 	select {
 	case <-done:
 	case <-ctx.Done():

@@ -117,7 +117,9 @@ func (a *archivist) shareLedger(ctx context.Context, now *situation) error {
 		encoded, _ := json.Marshal(a.ledger) //nolint:errchkjson // all fields can be encoded
 		text, value = string(encoded), &text
 	}
-	a.s.backups.ledger.Store(new(a.ledger))
+	if old := a.s.backups.ledger.Swap(new(a.ledger)); old == nil || *old != a.ledger {
+		a.s.changes.notify() // the scheduler's duty depends on it
+	}
 	name := ledgerAttribute(now.config.clone)
 	for _, p := range now.view.Peers {
 		if p.Node != now.config.node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < askTime {

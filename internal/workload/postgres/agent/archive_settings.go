@@ -25,7 +25,9 @@ type archivePlan struct {
 // at a server, that keeps all WAL and archives none.
 func (s *supervisor) archiveSettings() []postgres.Setting {
 	own := slices.DeleteFunc(slices.Clone(s.parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
-	s.backups.parameters.Store(&own)
+	if old := s.backups.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
+		s.changes.notify()
+	}
 	if standbysArchive(own) {
 		return nil
 	}

@@ -120,7 +120,8 @@ func (s *supervisor) runBackups(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { s.runArchivist(ctx) })
 	wg.Go(func() { s.runAside(ctx) })
-	for k := (scheduler{s: s}); ctx.Err() == nil; pause(ctx, slowTick) {
+	changes := s.changes.subscribe()
+	for k := (scheduler{s: s}); ctx.Err() == nil; changes.wait(ctx, k.nextPause()) {
 		now, d := s.duty()
 		if d != k.duty {
 			k = scheduler{s: s, duty: d}
@@ -136,6 +137,17 @@ func (s *supervisor) runBackups(ctx context.Context) {
 			k.step(ctx, now, order)
 		}
 	}
+}
+
+// nextPause returns the time until the next step, unless the duty changes or an order arrives.
+func (k *scheduler) nextPause() time.Duration {
+	switch {
+	case k.s.backups.order.Load() != nil:
+		return slowTick
+	case k.duty.run == "":
+		return untilChange
+	}
+	return max(time.Until(k.next), slowTick)
 }
 
 func (k *scheduler) answer(order *backupOrder, b postgres.Backup, err error) {

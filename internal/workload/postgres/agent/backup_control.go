@@ -172,6 +172,7 @@ func (s *supervisor) orderBackup(call postgres.BackupCall) (postgres.BackupAnswe
 		order = placed.(*backupOrder)
 	} else if s.backups.order.CompareAndSwap(nil, order) { // otherwise a later call places it
 		s.backups.orders.Store(call.Token, order)
+		s.changes.notify()
 	}
 	select {
 	case <-order.done:

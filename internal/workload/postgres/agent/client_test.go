@@ -18,6 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/host/blockdev"
+	"clusd/internal/testkit/need"
 	"clusd/internal/workload/postgres/agent"
 )
 
@@ -227,6 +229,26 @@ func (c *cluster) mkdir(name string) string {
 	path := filepath.Join(c.dir, name)
 	c.run(makeDirectory(path))
 	return path
+}
+
+// useDisk gives the node an ext4 file system. The function that it returns crashes the node, and
+// drops all that was not synced.
+func (n *node) useDisk() (losePower func()) {
+	c, disk := n.c, n.c.mkdir(n.name)
+	c.t.Helper()
+	need.Programs(c.t, "mkfs.ext4")
+	c.run(exec.Command("mkfs.ext4", "-q", disk+".img", "512M"))
+	c.run(exec.Command("mount", disk+".img", disk))
+	return func() {
+		c.t.Helper()
+		n.crash()
+		f, err := os.Open(disk)
+		c.must(err)
+		c.must(blockdev.ShutDown(f))
+		c.must(f.Close())
+		c.run(exec.Command("umount", disk))
+		c.run(exec.Command("mount", disk+".img", disk))
+	}
 }
 
 // kept returns the directory that the node has set aside for good.

@@ -51,7 +51,7 @@ var clusters atomic.Int32
 
 // cluster is one clone of the type.
 type cluster struct {
-	t          *testing.T
+	t          testing.TB
 	name       string // of its nftables table
 	dir        string // a tmpfs
 	nodes      []*node
@@ -66,18 +66,18 @@ type cluster struct {
 }
 
 // newCluster returns a clone whose instances are all offline.
-func newCluster(t *testing.T, size int, properties types.Properties) *cluster {
-	t.Helper()
-	need.Programs(t, "nft", "pg_ctlcluster")
+func newCluster(tb testing.TB, size int, properties types.Properties) *cluster {
+	tb.Helper()
+	need.Programs(tb, "nft", "pg_ctlcluster")
 	number := int(clusters.Add(1))
-	c := &cluster{t: t, name: fmt.Sprint("cluster", number), dir: mountDisk(t), properties: types.Properties{
+	c := &cluster{t: tb, name: fmt.Sprint("cluster", number), dir: mountDisk(tb), properties: types.Properties{
 		postgres.PropPassword:            password,
 		postgres.PropReplicationPassword: `the nodes': pass\word`,
 		postgres.PropAllow:               []string{"127.0.0.0/8"},
 		postgres.PropParameters:          []string{"shared_buffers=4MB", "jit=off"},
 	}}
 	maps.Copy(c.properties, properties)
-	root, launcher := newScopes(t, c.name)
+	root, launcher := newScopes(tb, c.name)
 	for i := range size {
 		n := &node{
 			c: c, id: uint32(i + 1), name: string(rune('a' + i)),
@@ -90,7 +90,7 @@ func newCluster(t *testing.T, size int, properties types.Properties) *cluster {
 		c.nodes = append(c.nodes, n)
 	}
 	c.routePorts()
-	t.Cleanup(c.close)
+	tb.Cleanup(c.close)
 	return c
 }
 
@@ -123,37 +123,37 @@ func (c *cluster) start() {
 }
 
 // mountDisk returns an empty directory in memory that PostgreSQL's account can reach.
-func mountDisk(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
+func mountDisk(tb testing.TB) string {
+	tb.Helper()
+	dir := tb.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=0755,size=4g"); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 	return dir
 }
 
-func newScopes(t *testing.T, name string) (scope.Root, *scope.Launcher) {
-	t.Helper()
+func newScopes(tb testing.TB, name string) (scope.Root, *scope.Launcher) {
+	tb.Helper()
 	mark := fmt.Sprintf("test-postgres-%d-%s", os.Getpid(), name)
 	cgroup, err := scope.NewCgroup(mark)
-	need.Kernel(t, "control groups", err)
+	need.Kernel(tb, "control groups", err)
 	launcher, err := scope.NewLauncher(0)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	root := scope.Root{Cgroup: cgroup, Mark: mark}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		defer launcher.Close()
 		if failed := root.RemoveAll(); failed != nil {
-			t.Errorf("the instances have left processes: %v", failed)
+			tb.Errorf("the instances have left processes: %v", failed)
 		}
 	})
 	return root, launcher

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -18,7 +17,10 @@ import (
 // waiting for the same disk as the server.
 
 const (
+	// The checks repeat after checkInterval, or after idleInterval while they pass and no WAL is
+	// written. Each check of the disk costs it a flush.
 	checkInterval = 2 * time.Second
+	idleInterval  = 5 * time.Second
 	// A check that has failed for reportTime is reported. After hangTime the server is killed.
 	reportTime = 5 * time.Second
 	hangTime   = 20 * time.Second
@@ -31,8 +33,8 @@ type fault struct {
 	final  bool    // it has lasted for hangTime
 }
 
-// repeatedCheck runs a check that may never return. It counts ticks, so the time in which the
-// machine stood still does not count.
+// repeatedCheck runs a check that may never return. It counts only the planned pauses, so the time
+// in which the machine stood still does not count.
 type repeatedCheck struct {
 	result  chan error    // nil unless the check is running
 	failure error         // of the last check
@@ -40,9 +42,10 @@ type repeatedCheck struct {
 	failing time.Duration // since the first check began that has not succeeded
 }
 
-// tick starts the check if it is due. silence is the failure of one that takes too long.
-func (t *repeatedCheck) tick(check func() error, silence error) {
-	t.age += slowTick
+// tick accounts for a pause, and starts the check if it is due. silence is the failure of one that
+// takes too long.
+func (t *repeatedCheck) tick(paused, interval time.Duration, check func() error, silence error) {
+	t.age += paused
 	select {
 	case t.failure = <-t.result:
 		if t.result = nil; t.failure == nil {
@@ -51,16 +54,32 @@ func (t *repeatedCheck) tick(check func() error, silence error) {
 	default:
 	}
 	if t.result != nil || t.failure != nil {
-		t.failing += slowTick
+		t.failing += paused
 	}
 	if t.result != nil && t.age >= reportTime {
 		t.failure = silence
 	}
-	if t.result == nil && t.age >= checkInterval {
+	if t.result == nil && t.age >= interval {
 		result := make(chan error, 1)
 		t.result, t.age = result, 0
 		go func() { result <- check() }() // nothing can end it while the kernel holds it
 	}
+}
+
+// nextPause returns the time until the check needs its next tick.
+func (t *repeatedCheck) nextPause(interval time.Duration) time.Duration {
+	if t.result != nil || t.failure != nil {
+		return slowTick
+	}
+	return max(interval-t.age, slowTick)
+}
+
+// healthInterval returns the present time between two checks.
+func (s *supervisor) healthInterval() time.Duration {
+	if s.idle.Load() {
+		return idleInterval
+	}
+	return checkInterval
 }
 
 var errSilent = errors.New("the server does not answer")
@@ -70,20 +89,23 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 	var disk, session repeatedCheck
 	client := &clientCheck{}
 	errDisk := s.silentDisk()
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	changes := s.changes.subscribe()
+	for paused := time.Duration(0); ctx.Err() == nil; {
 		now := s.situation.Load()
 		v := now.server
-		serves := now.answered && v.end() == nil && !v.stopping.Load()
-		if !serves || v != client.server || s.suspended.Load() {
+		serves := now.answered && v.end() == nil && !v.stopping.Load() && !s.suspended.Load()
+		if !serves || v != client.server {
 			session, client = repeatedCheck{}, &clientCheck{supervisor: s, server: v}
 		}
+		s.idle.Store(client.foundIdle() && disk.failing == 0 && session.failing == 0)
+		interval := s.healthInterval()
 		if s.suspended.Load() || now.self.ID == "" || now.report.State == postgres.Copying || now.report.State == postgres.Rewinding {
 			disk.failing = 0
 		} else {
-			disk.tick(s.touchDisks, errDisk)
+			disk.tick(paused, interval, s.touchDisks, errDisk)
 		}
 		if c := client; serves {
-			session.tick(func() error { return c.run(ctx) }, errSilent)
+			session.tick(paused, interval, func() error { return c.run(ctx) }, errSilent)
 		}
 		// A disk that is slow under load still lets the WAL grow.
 		slow := disk.failing >= reportTime && disk.failing < 3*hangTime && errors.Is(disk.failure, errDisk) && client.progresses()
@@ -96,6 +118,7 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 			f = &fault{cause: session.failure, server: v, final: session.failing >= hangTime}
 		}
 		s.declare(ctx, now, f)
+		paused = changes.wait(ctx, min(disk.nextPause(interval), session.nextPause(interval)))
 	}
 }
 
@@ -120,21 +143,36 @@ func (s *supervisor) checkDisks(ctx context.Context) error {
 	}
 }
 
-// touchDisks writes to the disks of the data and the WAL. It makes no file and no WAL.
+// touchDisks writes once to each file system of the data and the WAL. It makes no file and no WAL.
 func (s *supervisor) touchDisks() error {
-	for _, d := range []directory{s.dir, {filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}} {
-		root, err := d.open()
-		if err == nil {
-			err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.path))
-		}
-		// The loop deals with a directory that is full, missing or another account's.
-		for _, cause := range []error{syscall.EIO, syscall.EROFS, syscall.ESTALE} {
-			if errors.Is(err, cause) {
-				return fmt.Errorf("the disk of %s has failed: %w", d.path, cause)
-			}
+	if err := s.dir.touch(); err != nil {
+		return err
+	}
+	if wal := s.dir.below("pg_wal"); !sameFileSystem(s.dir.path, wal.path) {
+		return wal.touch()
+	}
+	return nil
+}
+
+// touch changes the time of the directory and syncs it. It returns only a failure of the disk: the
+// loop deals with a directory that is full, missing or another account's.
+func (d directory) touch() error {
+	root, err := d.open()
+	if err == nil {
+		err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.path))
+	}
+	for _, cause := range []error{syscall.EIO, syscall.EROFS, syscall.ESTALE} {
+		if errors.Is(err, cause) {
+			return fmt.Errorf("the disk of %s has failed: %w", d.path, cause)
 		}
 	}
 	return nil
+}
+
+// sameFileSystem reports whether two paths are known to lead to one file system.
+func sameFileSystem(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
 // declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.

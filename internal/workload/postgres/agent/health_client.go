@@ -23,6 +23,7 @@ type clientCheck struct {
 
 	mu         sync.Mutex // guards what follows
 	seen       obstacles
+	idle       bool // the last check has passed, the WAL stood still, and no writer waited
 	progressed time.Time
 }
 
@@ -61,8 +62,9 @@ func (c *clientCheck) run(ctx context.Context) error {
 			seen.refusal = "it refuses new sessions: " + refused.Message
 		}
 	}
+	idle := false
 	if err == nil {
-		err = c.examine(ctx, session, &seen)
+		idle, err = c.examine(ctx, session, &seen)
 	}
 	switch refused := refusalIn(err); {
 	case err == nil:
@@ -81,16 +83,16 @@ func (c *clientCheck) run(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.seen = seen
+	c.seen, c.idle = seen, idle
 	return err
 }
 
-// examine finds out whether commits succeed. It commits only if writers wait while the WAL stands
-// still, so an idle database gets no WAL to archive.
-func (c *clientCheck) examine(ctx context.Context, session *session, seen *obstacles) error {
+// examine finds out whether commits succeed, and whether the server is idle. It commits only if
+// writers wait while the WAL stands still, so an idle database gets no WAL to archive.
+func (c *clientCheck) examine(ctx context.Context, session *session, seen *obstacles) (idle bool, err error) {
 	rows, err := session.run(ctx, clientQuery)
 	if err != nil {
-		return err
+		return false, err
 	}
 	row := rows[0]
 	standby, position, full, readOnly, wrapped := row[0] == "t", row[1], row[2] == "t", row[3] == "on", row[4] == "t"
@@ -116,13 +118,19 @@ func (c *clientCheck) examine(ctx context.Context, session *session, seen *obsta
 	case wrapped:
 		seen.refusal = "it has run out of transaction IDs, and needs a VACUUM"
 	case c.waits > 0 && alone:
-		return errors.New("commits wait for a standby, although the server was told to commit alone")
+		return false, errors.New("commits wait for a standby, although the server was told to commit alone")
 	case c.waits > 1 && (!report.Strict || !report.Alone):
 		seen.refusal = "its commits wait for a standby that does not confirm them"
 	case still && writersWait:
 		_, err = session.run(ctx, commitStatement)
 	}
-	return err
+	return still && waiter == "" && !writersWait, err
+}
+
+func (c *clientCheck) foundIdle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.idle
 }
 
 // progresses reports whether the WAL has grown lately.

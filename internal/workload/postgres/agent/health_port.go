@@ -24,7 +24,7 @@ func dialPort(ctx context.Context, peer types.PeerView, port int) error {
 }
 
 // checkPrimaryPort reports a primary that seems healthy to itself, but accepts no connection from
-// this node. All nodes together connect about once a second.
+// this node. All nodes together connect at most about once a second.
 func (s *supervisor) checkPrimaryPort(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		now, detail := s.situation.Load(), ""
@@ -41,7 +41,7 @@ func (s *supervisor) checkPrimaryPort(ctx context.Context) {
 		if failures > 0 {
 			pause(ctx, slowTick)
 		} else {
-			pause(ctx, max(time.Duration(len(now.view.Peers)-1)*time.Second, checkInterval))
+			pause(ctx, max(time.Duration(len(now.view.Peers)-1)*time.Second, s.healthInterval()))
 		}
 	}
 }

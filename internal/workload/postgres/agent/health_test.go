@@ -24,7 +24,7 @@ func TestRepeatedCheck(t *testing.T) {
 			var cause error
 			var longest time.Duration
 			for range 3 * hangTime / slowTick {
-				check.tick(func() error { pause(t.Context(), c.takes); return c.result }, errSilent)
+				check.tick(slowTick, checkInterval, func() error { pause(t.Context(), c.takes); return c.result }, errSilent)
 				if longest = max(longest, check.failing); check.failing >= reportTime {
 					cause = check.failure
 				}

@@ -18,6 +18,8 @@ import (
 
 const (
 	inspectionInterval = 5 * time.Second
+	// localeInterval is how long a locale counts as present. Each check of one starts a process.
+	localeInterval = time.Minute
 	// A disk is low below leastRoom, or below both ampleRoom and a twentieth of its size.
 	leastRoom = 128 << 20
 	ampleRoom = 5 << 30
@@ -47,15 +49,17 @@ func (s *supervisor) remark(kind postgres.FindingKind, r remarks) {
 type inspector struct {
 	unlogged     unloggedScan
 	lackingSlots []string
-	failure      string // of the last inspection
+	localesFound map[string]time.Time // when each was last loaded
+	failure      string               // of the last inspection
 }
 
 // runInspections inspects at intervals, and when the state of the instance has changed.
 func (s *supervisor) runInspections(ctx context.Context) {
 	s.slots.synchronize.Store(s.dir.hasLogicalSlots())
-	var in inspector
+	in := inspector{localesFound: map[string]time.Time{}}
+	changes := s.changes.subscribe()
 	var last postgres.Report
-	for due := time.Now(); ctx.Err() == nil; pause(ctx, slowTick) {
+	for due := time.Now(); ctx.Err() == nil; changes.wait(ctx, max(time.Until(due), slowTick)) {
 		now := s.situation.Load()
 		if s.suspended.Load() || time.Now().Before(due) && now.report.State == last.State && now.report.Run == last.Run {
 			continue
@@ -140,7 +144,7 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 			"let its consumer catch up, or run pg_drop_replication_slot on this node")
 	}
 	retained.add(s.dir.strayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
-	missing.add(s.missingLocales(now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
+	missing.add(s.missingLocales(in, now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
 		"install the locale, and restart the instance")
 	missing.add(in.lackingSlots, "the logical slot %s is not synchronized yet, so a promotion of this node would lose it",
 		"keep its consumer running")
@@ -175,13 +179,15 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 }
 
 // missingLocales returns the locales that PostgreSQL's programs cannot load on this node.
-func (s *supervisor) missingLocales(p programs, locales []string) (missing []string) {
+func (s *supervisor) missingLocales(in *inspector, p programs, locales []string) (missing []string) {
 	for _, name := range locales {
-		if name == "C" || name == "POSIX" || name == "C.UTF-8" {
+		if name == "C" || name == "POSIX" || name == "C.UTF-8" || time.Since(in.localesFound[name]) < localeInterval {
 			continue
 		}
 		_, err := s.dir.owner.query(p.path("postgres"), "-C", "lc_time", "-D", s.dir.path, "--config-file="+os.DevNull, "--lc-time="+name)
-		if err != nil && strings.Contains(err.Error(), `"lc_time"`) {
+		if err == nil {
+			in.localesFound[name] = time.Now()
+		} else if strings.Contains(err.Error(), `"lc_time"`) {
 			missing = append(missing, strconv.Quote(name))
 		}
 	}

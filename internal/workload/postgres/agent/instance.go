@@ -143,6 +143,7 @@ func (i *instance) Resume(context.Context) error {
 	if s := i.current(); s != nil {
 		s.beat()
 		s.suspended.Store(false)
+		s.changes.notify()
 		s.wake()
 	}
 	return nil

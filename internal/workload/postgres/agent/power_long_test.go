@@ -11,30 +11,8 @@ import (
 	"testing"
 
 	"clusd/internal/api/postgres"
-	"clusd/internal/host/blockdev"
-	"clusd/internal/testkit/need"
 	"clusd/internal/workload/postgres/agent"
 )
-
-// useDisk gives the node an ext4 file system. The function that it returns crashes the node, and
-// drops all that was not synced.
-func (n *node) useDisk() (losePower func()) {
-	c, disk := n.c, n.c.mkdir(n.name)
-	c.t.Helper()
-	need.Programs(c.t, "mkfs.ext4")
-	c.run(exec.Command("mkfs.ext4", "-q", disk+".img", "512M"))
-	c.run(exec.Command("mount", disk+".img", disk))
-	return func() {
-		c.t.Helper()
-		n.crash()
-		f, err := os.Open(disk)
-		c.must(err)
-		c.must(blockdev.ShutDown(f))
-		c.must(f.Close())
-		c.run(exec.Command("umount", disk))
-		c.run(exec.Command("mount", disk+".img", disk))
-	}
-}
 
 // The configuration that an adoption takes from Debian survives a power loss, and so does the WAL
 // that a rewind drops.

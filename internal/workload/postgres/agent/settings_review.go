@@ -15,8 +15,12 @@ import (
 
 // This file decides which of the wanted settings the server gets.
 
-// retrialTime is the pause before refused settings are tried again. A missing file may have come.
-const retrialTime = 15 * time.Second
+const (
+	// retrialTime is the pause before refused settings are tried again. A missing file may have come.
+	retrialTime = 15 * time.Second
+	// fileInterval is the time between two checks of the files that an administrator may edit.
+	fileInterval = 2 * time.Second
+)
 
 // proposal is what the properties and the files ask for.
 type proposal struct {
@@ -154,7 +158,8 @@ func (s *supervisor) reviewForStart() {
 
 // runTrials reviews each change of the properties or the files while a server runs.
 func (s *supervisor) runTrials(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	changes := s.changes.subscribe()
+	for ; ctx.Err() == nil; changes.wait(ctx, s.trialPause()) {
 		now, last := s.situation.Load(), s.review.Load()
 		if now == nil || last == nil || now.report.Run == "" || s.suspended.Load() || s.dir.runningServer() == 0 {
 			continue
@@ -170,8 +175,18 @@ func (s *supervisor) runTrials(ctx context.Context) {
 		}
 		if r.tried = time.Now(); s.review.CompareAndSwap(last, r) { // a start has precedence
 			s.wake()
+			s.changes.notify() // an edit may have turned archiving on
 		}
 	}
+}
+
+// trialPause returns the time until the next review, unless the situation changes. It is short
+// while the last review has no outcome.
+func (s *supervisor) trialPause() time.Duration {
+	if last := s.review.Load(); last != nil && (last.failure != nil || last.tried.IsZero()) {
+		return slowTick
+	}
+	return fileInterval
 }
 
 // due reports whether the same proposal should be tried again.

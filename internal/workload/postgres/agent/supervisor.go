@@ -35,6 +35,8 @@ type supervisor struct {
 	situation  atomic.Pointer[situation]
 	findings   findings
 	fault      atomic.Pointer[fault] // set by the health check
+	idle       atomic.Bool           // likewise
+	changes    notifier              // wakes the tasks
 	suspended  atomic.Bool
 	lastBeat   atomic.Pointer[time.Time]
 	cancelTick atomic.Pointer[context.CancelFunc]
