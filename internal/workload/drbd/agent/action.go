@@ -17,9 +17,12 @@ const (
 
 // take carries out a step.
 func (s *supervisor) take(ctx context.Context, step rule.Step) error {
-	if step.Record != nil {
+	if step.Record != nil && !s.retriesConnect(step) {
 		if err := s.swap(ctx, step.Record); err != nil || step.Action == rule.Wait {
 			return err
+		}
+		if step.Action == rule.Connect {
+			s.link.permit = contentOf(*step.Record)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, actionTime)

@@ -33,11 +33,18 @@ type disk struct {
 	delay    time.Duration
 
 	stamped    time.Time
-	stampedKiB uint64 // written before the last stamp
+	stampedKiB uint64     // written before the last stamp
+	late       *lateStamp // nil unless a stamp may still reach the device
 
 	progressed    time.Time
 	progressedKiB uint64
 	hung          bool
+}
+
+// lateStamp is a stamp whose write has failed or has not ended in time.
+type lateStamp struct {
+	replaces   uint32 // the count before it
+	writtenKiB uint64 // before the first attempt to write it
 }
 
 func newDisk(m machine, l drbddev.Layout) disk { return disk{backing: m.newBacking(l), Layout: l} }
@@ -76,7 +83,8 @@ func (s *supervisor) attach(ctx context.Context, empty bool) error {
 	if err := d.Open(ctx, s.record.Copies[s.facts.Self].Stamp+1, empty); err != nil {
 		return err
 	}
-	s.facts.Emptied, d.stampedKiB = empty, 0
+	s.facts.Emptied = empty
+	d.stampedKiB, d.late = 0, nil
 	if err := s.run.writeClaim(&claim{Layout: d.Layout}); err != nil {
 		return err
 	}
@@ -87,15 +95,29 @@ func (s *supervisor) attach(ctx context.Context, empty bool) error {
 // wait for a slow disk, because a frozen primary needs the supervisor.
 func (s *supervisor) stamp(ctx context.Context, now rule.Counters) bool {
 	d, recorded := &s.disk, s.record.Copies[s.facts.Self].Stamp
+	count := d.Count()
+	if d.late != nil && d.late.replaces != count {
+		d.stampedKiB, d.late = d.late.writtenKiB, nil
+	}
 	due := now.WrittenKiB != d.stampedKiB && time.Since(d.stamped) >= stampInterval
-	if due && s.facts.Disk != rule.DiskDetached && d.Count() == recorded {
-		limited, cancel := context.WithTimeout(ctx, tick)
-		defer cancel()
-		if d.stamped = time.Now(); d.Advance(limited, recorded) == nil {
-			d.stampedKiB = now.WrittenKiB
-		}
+	if due && s.facts.Disk != rule.DiskDetached && count == recorded {
+		d.raise(ctx, recorded, now.WrittenKiB)
 	}
 	return d.Count() != s.facts.Backing.Stamp
+}
+
+// raise tries to write the next stamp. That stamp covers only the writes before its first attempt,
+// because any attempt may be the one that reaches the device.
+func (d *disk) raise(ctx context.Context, recorded uint32, writtenKiB uint64) {
+	ctx, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	d.stamped = time.Now()
+	if d.late == nil {
+		d.late = &lateStamp{recorded, writtenKiB}
+	}
+	if d.Advance(ctx, recorded) == nil {
+		d.stampedKiB, d.late = d.late.writtenKiB, nil
+	}
 }
 
 // watchProgress notices a backing device that has stopped answering. A secondary drops it if the peer

@@ -24,6 +24,22 @@ type link struct {
 	dialed   time.Time
 	dialing  bool // it has not ended its last connection itself
 	refusals int  // in a row, in the present epoch
+
+	// permit is the content of the record that the last swap has stored for a Connect. It is zero if
+	// that swap has failed, or was for another action.
+	permit rule.Record
+}
+
+// contentOf returns a record without the fields that only tell one swap from another.
+func contentOf(r rule.Record) rule.Record {
+	r.Serial, r.Writer = 0, 0
+	return r
+}
+
+// retriesConnect reports whether a step only repeats the last Connect, and so needs no swap.
+func (s *supervisor) retriesConnect(step rule.Step) bool {
+	permit := s.link.permit
+	return step.Action == rule.Connect && !s.facts.Locked && contentOf(s.record) == permit && contentOf(*step.Record) == permit
 }
 
 func (s *supervisor) mayConnect() bool {

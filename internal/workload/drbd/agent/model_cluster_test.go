@@ -48,6 +48,7 @@ func (p *process) ViewClone(context.Context, string) (*types.CloneView, error) {
 		return nil, errNoLease
 	}
 	n.read, n.version = w.record, w.version
+	n.swapped = false
 	n.deposed = n.deposed && n.primary
 	view := &types.CloneView{Record: w.stored, Addresses: []netip.Addr{groupAddress}, Peers: make([]types.PeerView, len(w.nodes))}
 	for i, m := range w.nodes {
@@ -67,6 +68,7 @@ func (p *process) SwapRecord(_ context.Context, _, old, next string) error {
 	if err != nil || record.Copies[n.index].Node != n.name {
 		w.fail(errEntry)
 	}
+	n.swapped = true
 	f := n.facts()
 	s := swap{by: n, old: n.read, next: record, oldText: old, newText: next, version: n.version}
 	s.forced = f.Named && f.Wanted && record.Epoch != n.read.Epoch && record.Alone &&
@@ -115,6 +117,7 @@ func (p *process) SetAttributes(_ context.Context, _ string, values map[string]*
 	if !n.reachable() {
 		return errNoLease
 	}
+	n.w.reports++
 	next := map[string]string{} // a view may still hold the old map
 	maps.Copy(next, n.attributes)
 	for name, value := range values {

@@ -45,7 +45,8 @@ type software struct {
 	// What the supervisor has read last.
 	seen    inputs
 	read    rule.Record
-	version int // of read
+	version int  // of read
+	swapped bool // it has tried a swap since
 }
 
 // inputs are what a supervisor reacts to. It sleeps while they stay the same, which saves most steps.

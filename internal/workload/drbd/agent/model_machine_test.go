@@ -115,8 +115,11 @@ func (d modelDevice) Attach(context.Context, string, drbddev.Layout) error {
 
 func (d modelDevice) Connect(_ context.Context, _ drbddev.Endpoints, secret string, yield bool) error {
 	return d.p.command("connect", func(n *node) bool {
-		if n.phase != unconfigured {
+		if n.phase != unconfigured || n.portTaken {
 			return false
+		}
+		if !n.swapped {
+			n.w.note("connect without a swap")
 		}
 		n.phase, n.yields = listening, yield
 		n.secret, n.locked = secret, false
@@ -251,11 +254,25 @@ func (b *modelBacking) Advance(_ context.Context, recorded uint32) error {
 	if n.failing || n.hanging {
 		return errDisk
 	}
-	if !n.w.coarse && b.count == recorded {
-		b.count++
-		n.device.Stamp, n.device.Closed = b.count, false
+	write := func() {
+		if !n.w.coarse && b.count == recorded {
+			b.count++
+			n.device.Stamp, n.device.Closed = b.count, false
+		}
 	}
+	if n.slow {
+		n.lateStamp = write
+		return context.DeadlineExceeded
+	}
+	write()
 	return nil
+}
+
+func (n *node) landStamp() {
+	if n.lateStamp != nil {
+		n.lateStamp()
+		n.lateStamp = nil
+	}
 }
 
 func (b *modelBacking) MarkClosed(context.Context) error {

@@ -37,6 +37,9 @@ type node struct {
 	snapshots []image
 	failing   bool // the device takes no I/O, which DRBD may not have noticed yet
 	hanging   bool // the device has a request that it does not complete
+	slow      bool // a stamp reaches the device only after its call has returned
+	lateStamp func()
+	portTaken bool // each Connect fails
 	flaky     bool // commands fail at random
 	off       bool
 	isolated  bool // it cannot reach the record
@@ -65,6 +68,7 @@ type world struct {
 	record     rule.Record
 	stored     string // the text of record
 	version    int    // counts the swaps
+	reports    int    // counts the changes of attributes
 	late       []swap
 	wire       bool // a connection carries packets
 	cut        bool
@@ -86,7 +90,7 @@ type world struct {
 
 var events = [...]func(*node){
 	(*node).supervise, (*node).supervise, (*node).supervise, (*node).receive, (*node).network, (*node).write, (*node).place,
-	func(n *node) { n.diskWorks(); n.w.landLate() },
+	func(n *node) { n.diskWorks(); n.landStamp(); n.w.landLate() },
 }
 
 // The bits of world.stalled, for the first node. Those of the second are one higher.
@@ -250,7 +254,7 @@ func traceRun(t *testing.T, seed uint64) {
 
 // mustReach are events without which the runs would prove little.
 var mustReach = []string{
-	"split brain", "thaw by a connection", "late swap", "forced", "help", "command without the lock",
+	"split brain", "thaw by a connection", "late swap", "forced", "help", "command without the lock", "connect without a swap",
 	"attach", "empty", "remove", "connect", "lock", "disconnect", "promote", "promote alone", "demote", "thaw", "drop the disk",
 }
 

@@ -48,6 +48,18 @@ func TestMutants(t *testing.T) {
 			Old: " || f.PeerDisk != rule.DiskUpToDate", New: "",
 		},
 		{
+			Name: "connects without a swap although the record must change", File: "link.go", Test: "TestConnectSwapsUnlessItIsRetry",
+			Old: " && contentOf(*step.Record) == permit", New: "",
+		},
+		{
+			Name: "connects without a swap while another is in doubt", File: "supervisor.go", Test: "TestConnectSwapsUnlessItIsRetry",
+			Old: "s.link.permit = rule.Record{}", New: "",
+		},
+		{
+			Name: "takes a late stamp for one of later writes", File: "disk.go", Test: "TestLateStampCoversNoLaterWrite",
+			Old: "if d.late == nil {", New: "if true {",
+		},
+		{
 			Name: "connects to a peer of another epoch", File: "link.go", Test: "TestModel",
 			Old: "fmt.Fprint(secret, f.Epoch)", New: "",
 		},

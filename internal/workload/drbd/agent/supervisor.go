@@ -223,6 +223,7 @@ func (s *supervisor) decide() rule.Step {
 func (s *supervisor) swap(ctx context.Context, next *rule.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, candidacy.CallTime)
 	defer cancel()
+	s.link.permit = rule.Record{}
 	if err := s.env.RecordKeeper().SwapRecord(ctx, s.id, s.view.Record, next.Encode()); err != nil {
 		return fmt.Errorf("store the record of the disk: %w", err)
 	}

@@ -47,6 +47,7 @@ func (s *supervisor) report() drbd.Report {
 		r.State, r.Detail = drbd.Broken, failure.Error()
 	case s.trouble != nil && !f.InSync():
 		r.Detail += "; " + s.trouble.Error()
+	case f.Refused: // it has reached the peer, and a pause between two refusals must not change the report
 	case f.Link == rule.Connecting && f.Peer != "" && time.Since(s.link.dialed) > connectTime:
 		r.Detail += fmt.Sprintf("; it cannot reach %s at %s", peer.Name, s.claim.Endpoints.Remote)
 	}

@@ -76,7 +76,8 @@ const (
 )
 
 // Step is what an instance does next. If there is a Record, the instance first swaps it for the one
-// that it has read, and acts only if it knows that the swap has succeeded.
+// that it has read, and acts only if it knows that the swap has succeeded. Only the retry of a
+// Connect may skip the swap; see DESIGN.md.
 type Step struct {
 	Record *Record
 	Action Action
