@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/resmon/pb"
+	"clusd/resmon/scope"
 	"clusd/resmon/types"
 )
 
@@ -249,6 +250,7 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 		return err
 	}
 	defer end()
+	defer r.beginStop()()
 	done := r.server.calls.enter(r.id)
 	err = r.instance.Offline(ctx)
 	done()
@@ -260,6 +262,14 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 		return err
 	}
 	return r.prove(ctx)
+}
+
+// beginStop lets the steps of a stop share one proof that the scope is empty.
+func (r *resource) beginStop() (end func()) {
+	if s, ok := r.scope.(*scope.Scope); ok {
+		return s.BeginStop()
+	}
+	return func() {}
 }
 
 // finalStop is the termination of a resource by StopAll. Nothing starts in the host after it.
@@ -304,6 +314,7 @@ func (r *resource) terminate(ctx context.Context, number uint64) error {
 	r.round++
 	r.planHealthCheck()
 	r.mu.Unlock()
+	defer r.beginStop()()
 	if pending {
 		if err := r.endInterrupted(ctx); err != nil {
 			return err

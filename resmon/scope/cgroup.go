@@ -149,35 +149,57 @@ func killEach(dir string) error {
 	return err
 }
 
+// contained returns the processes in the scope's cgroup, if it has one.
+func (s *Scope) contained() ([]int, error) {
+	if s.root.Cgroup == "" {
+		return nil, nil
+	}
+	return within(s.dir())
+}
+
 // within returns the processes in dir and its child cgroups.
 func within(dir string) ([]int, error) { return collect(dir, func(string) bool { return true }) }
 
 // collect returns the processes in dir, and in the children of each cgroup for which descend is true.
 func collect(dir string, descend func(path string) bool) (pids []int, err error) {
 	var r procReader
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if gone(err) || err == nil && !d.IsDir() {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	for todo := []string{dir}; len(todo) > 0; todo = todo[1:] {
 		// A threaded cgroup refuses the read. One of its ancestors lists its processes.
-		list, err := r.read(filepath.Join(path, "cgroup.procs"))
+		list, err := r.read(todo[0] + "/cgroup.procs")
 		if err != nil && !gone(err) && !errors.Is(err, unix.EOPNOTSUPP) {
-			return err
+			return nil, err
 		}
 		for line := range bytes.FieldsSeq(list) {
-			if pid, err := strconv.Atoi(string(line)); err == nil && pid > 1 {
+			if pid, bad := strconv.Atoi(string(line)); bad == nil && pid > 1 {
 				pids = append(pids, pid)
 			}
 		}
-		if !descend(path) {
-			return filepath.SkipDir
+		if !descend(todo[0]) {
+			continue
 		}
-		return nil
-	})
-	return pids, err
+		below, err := children(todo[0])
+		if err != nil && !gone(err) {
+			return nil, err
+		}
+		todo = append(todo, below...)
+	}
+	return pids, nil
+}
+
+// children returns the cgroups directly below dir. Most have none, but dozens of files. A directory
+// has two links, and one more for each child.
+func children(dir string) (paths []string, err error) {
+	var info unix.Stat_t
+	if err = unix.Stat(dir, &info); err == nil && info.Nlink == 2 {
+		return nil, nil
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths, err
 }
 
 // left reports whether a process has left the root's cgroup, whose name is unique.

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"golang.org/x/sys/unix"
 )
 
 // A process that has left its scope is in a cgroup that belongs to no resource. The search for it
@@ -15,35 +17,61 @@ import (
 // rootName matches the cgroup of any node's Root. Several nodes may share a machine.
 var rootName = regexp.MustCompile(`^clusd-\d+-[0-9a-f]+$`)
 
-// candidates returns the processes that may belong to a Whole scope: those in its cgroup, those
-// found earlier, and those in no resource's cgroup. A process may appear twice.
+// candidates returns the processes that may belong to the scope: those in its cgroup, those found
+// earlier, and those in no resource's cgroup. A process may appear twice.
 func (s *Scope) candidates() ([]proc, error) {
 	// The scope's cgroup comes first, so that a process that is just leaving is in one of the lists.
-	pids, err := within(s.dir())
+	pids, err := s.contained()
 	if err != nil {
 		return nil, err
 	}
-	own, err := withMarks(describe(append(pids, s.strays.pids()...)))
-	if err != nil {
-		return nil, err
+	var r tagReader
+	var all []proc
+	own := map[int]bool{}
+	for _, pid := range append(pids, s.strays.pids()...) {
+		own[pid] = true
+		p, _, failed := r.process(pid)
+		if failed != nil {
+			return nil, failed
+		}
+		if p.pid != 0 {
+			all = append(all, p)
+		}
 	}
-	outside, err := s.launcher.sharedScans.take(s.root.scanOutside)
-	return append(own, outside...), err
+	outside, err := s.launcher.scanner.take(s.root)
+	all = slices.Grow(all, len(outside))
+	for _, p := range outside {
+		if p.remembered && own[p.pid] {
+			continue
+		}
+		if p.remembered && own[p.session] { // it may have left an earlier session of that number
+			p.session, _ = unix.Getsid(p.pid)
+		}
+		all = append(all, p)
+	}
+	return all, err
 }
 
-// scanOutside returns the processes that are in no resource's cgroup. It returns all processes if
-// a part of the hierarchy cannot be read.
-func (r Root) scanOutside() ([]proc, error) {
+// listOutside lists the processes that are in no resource's cgroup. It lists all processes if there
+// are no cgroups, or if a part of the hierarchy cannot be read.
+func (r Root) listOutside() (listing, error) {
+	if r.Cgroup == "" {
+		return listProc()
+	}
 	top, ok := hierarchyTop(r.Cgroup)
 	if !ok {
-		return scan()
+		return listProc()
 	}
 	pids, err := r.outside(top)
 	if err != nil {
-		return scan()
+		return listProc()
 	}
-	slices.Sort(pids)
-	return withMarks(describe(slices.Compact(pids)))
+	all, err := listProc()
+	list := make(listing, len(pids))
+	for _, pid := range pids {
+		list[pid] = all[pid]
+	}
+	return list, err
 }
 
 // hierarchyTop returns the machine's top cgroup, which is the only one without cgroup.events. ok is

@@ -8,8 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/testkit/need"
 	"clusd/resmon/types"
 )
 
@@ -42,11 +47,8 @@ func TestEscaped(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(to, 0o755), os.WriteFile(filepath.Join(to, "cgroup.procs"), fmt.Append(nil, pid), 0)); err != nil {
 			t.Fatal(err)
 		}
-		err := until(t.Context(), func() (bool, error) { // a process has no environment during exec
-			return len(new(procReader).marksOf(proc{pid: pid})) > 0, nil
-		})
-		if empty, failed := s.Empty(); empty || errors.Join(err, failed) != nil {
-			t.Errorf("a process in %s is not found: %v", to, errors.Join(err, failed))
+		if empty, err := s.Empty(); empty || err != nil {
+			t.Errorf("a process in %s is not found: %v", to, err)
 		}
 		read, err := s.candidates()
 		if err != nil || slices.ContainsFunc(read, func(p proc) bool { return p.pid == bystander }) {
@@ -70,9 +72,43 @@ func TestPartOfHierarchy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	all, err := Root{Cgroup: filepath.Join(dir, "root")}.scanOutside()
+	all, err := new(scanner).take(Root{Cgroup: filepath.Join(dir, "root")})
 	if err != nil || !slices.ContainsFunc(all, func(p proc) bool { return p.pid == os.Getpid() }) {
 		t.Errorf("the search misses a process that no visible cgroup lists: %v", err)
+	}
+}
+
+// A process of the scope gets the PID of a remembered foreign one.
+func TestReusedPID(t *testing.T) {
+	if !need.OwnProcesses(t) {
+		return
+	}
+	setLast := func(pid int) {
+		if err := os.WriteFile("/proc/sys/kernel/ns_last_pid", fmt.Append(nil, pid), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// A new thread would take the PID, so the test leaves some idle ones.
+	var threads sync.WaitGroup
+	for range 16 {
+		threads.Go(func() { _ = unix.Nanosleep(&unix.Timespec{Nsec: 1e8}, nil) })
+	}
+	threads.Wait()
+	l := launcher(t, 0)
+	s, foreign := withoutCgroup(t, l), startProgram(t, nil, "sleep", "1000")
+	pid := foreign.Process.Pid
+	time.Sleep(minAge)
+	if !remembers(t, l, pid) {
+		t.Fatal("the foreign process is not remembered")
+	}
+	_ = foreign.Process.Kill()
+	_ = foreign.Wait()
+	setLast(pid - 1)
+	if got := startProgram(t, []string{s.mark()}, "sleep", "1000").Process.Pid; got != pid {
+		t.Fatalf("the PID is %d, want %d", got, pid)
+	}
+	if found, err := s.found(); err != nil || !slices.Contains(found, pid) {
+		t.Errorf("%v lacks %d: %v", found, pid, err)
 	}
 }
 

@@ -3,6 +3,7 @@ package scope
 import (
 	"context"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -24,39 +25,75 @@ func (s *Scope) AskToExit(ctx context.Context) error {
 			return err
 		}
 		asked := terminate(members)
-		if members, err = s.members(); err != nil || len(slices.DeleteFunc(members, asked)) == 0 {
-			return err
+		if missed, failed := s.missed(ctx, asked); failed != nil || !missed {
+			return failed
 		}
-		err = until(ctx, func() (bool, error) {
-			left, failed := s.members()
-			return !slices.ContainsFunc(left, asked), failed
-		})
-		if err != nil {
+		if err = until(ctx, func() (bool, error) { return s.allExited(asked) }); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
 }
 
-// member is a process of a scope.
-type member struct {
-	pid, group int
-	contained  bool // it is in the scope's cgroup
+// quickExit is how long AskToExit postpones its second scan. If the cgroup is empty by then, that scan
+// also proves the stop.
+const quickExit = 50 * time.Millisecond
+
+// missed reports whether the scope has a process that was not asked.
+func (s *Scope) missed(ctx context.Context, asked func(member) bool) (bool, error) {
+	if !s.whole {
+		members, err := s.members()
+		return len(slices.DeleteFunc(members, asked)) > 0, err
+	}
+	contained, err := s.contained()
+	if err != nil || len(slices.DeleteFunc(withGroups(contained, true), asked)) > 0 {
+		return true, err
+	}
+	brief, cancel := context.WithTimeout(ctx, quickExit)
+	defer cancel()
+	_ = until(brief, func() (bool, error) { return cgroupEmpty(s.dir()) }) // found reports any error
+	tagged, err := s.found()
+	if err != nil {
+		return false, err
+	}
+	// What has appeared in the cgroup since the signal is a handler's command.
+	contained, err = s.contained()
+	outside := slices.DeleteFunc(tagged, func(pid int) bool { return slices.Contains(contained, pid) })
+	return len(slices.DeleteFunc(withGroups(outside, false), asked)) > 0, err
 }
 
-func (s *Scope) members() (members []member, err error) {
-	var contained, tagged []int
-	if s.root.Cgroup != "" {
-		contained, err = within(s.dir())
+// allExited reports whether no process is left that was asked. It scans only if the cgroup has none.
+func (s *Scope) allExited(asked func(member) bool) (bool, error) {
+	contained, err := s.contained()
+	if err != nil || slices.ContainsFunc(withGroups(contained, true), asked) {
+		return false, err
 	}
+	left, err := s.members()
+	return !slices.ContainsFunc(left, asked), err
+}
+
+// member is a process of a scope.
+type member struct {
+	pid       int
+	group     int  // -1 if it has exited, perhaps leaving a child that is not listed
+	contained bool // it is in the scope's cgroup
+}
+
+func (s *Scope) members() ([]member, error) {
+	var tagged []int
+	contained, err := s.contained()
 	if err == nil && (s.root.Cgroup == "" || s.whole) {
 		tagged, err = s.found()
 	}
-	for i, pid := range slices.Concat(contained, tagged) {
-		group, _ := unix.Getpgid(pid) // -1 if it has exited, perhaps leaving a child that is not listed
-		members = append(members, member{pid: pid, group: group, contained: i < len(contained)})
+	return append(withGroups(contained, true), withGroups(tagged, false)...), err
+}
+
+func withGroups(pids []int, contained bool) (members []member) {
+	for _, pid := range pids {
+		group, _ := unix.Getpgid(pid)
+		members = append(members, member{pid: pid, group: group, contained: contained})
 	}
-	return members, err
+	return members
 }
 
 // terminate sends one SIGTERM to each member, through its process group if that belongs to the scope.

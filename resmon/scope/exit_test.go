@@ -49,6 +49,12 @@ func inEachScope(t *testing.T, test func(*testing.T, *Scope)) {
 			for range 20 {
 				test(t, s)
 			}
+			if root.Cgroup == "" {
+				return
+			}
+			for range 20 {
+				test(t, s.Whole())
+			}
 		})
 	}
 }

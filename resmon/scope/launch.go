@@ -18,7 +18,7 @@ import (
 type Launcher struct {
 	work        chan func()
 	exitWatcher *exitWatcher
-	sharedScans sharedScans
+	scanner     scanner
 	oomKills    *oomKills
 	// memory is this process's memory limit, or 0. It is lifted during a start, so that the program
 	// does not inherit it.
@@ -101,6 +101,7 @@ func (p *process) Left() bool {
 
 // Start runs a program in the scope.
 func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error) {
+	defer s.proof.started()
 	attr := &os.ProcAttr{Dir: c.Dir, Env: append(c.Env, s.mark()), Sys: &syscall.SysProcAttr{Setsid: true, Pdeathsig: unix.SIGKILL}}
 	attr.Sys.Credential = c.Account
 	if s.root.Cgroup != "" {

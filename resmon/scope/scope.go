@@ -35,6 +35,7 @@ type Scope struct {
 	launcher *Launcher // nil in a process that starts nothing
 	whole    bool      // see Whole
 	strays   strays
+	proof    proof
 }
 
 var _ types.Scope = (*Scope)(nil)
@@ -68,9 +69,21 @@ const markName = "CLUSD_SCOPE"
 // found returns the tagged processes and their descendants, also outside the scope's cgroup. It
 // includes previously found processes until they exit.
 func (s *Scope) found() ([]int, error) {
-	take := scan
-	if s.whole {
-		take = s.candidates
+	if !s.whole {
+		return s.search()
+	}
+	// A scan proves nothing about a process that leaves the cgroup meanwhile.
+	if empty, err := cgroupEmpty(s.dir()); err != nil || !empty {
+		return s.search()
+	}
+	return s.proof.search(s.search)
+}
+
+// search is found without a proof.
+func (s *Scope) search() ([]int, error) {
+	take := s.candidates
+	if s.launcher == nil {
+		take = scan
 	}
 	all, err := take()
 	if err != nil {
@@ -94,11 +107,8 @@ func (s *Scope) Empty() (bool, error) {
 func (s *Scope) Signal(sigs ...unix.Signal) error {
 	signalled := map[int]bool{}
 	for round := range stopRounds {
-		var pids, more []int
-		var err error
-		if s.root.Cgroup != "" {
-			pids, err = within(s.dir())
-		}
+		var more []int
+		pids, err := s.contained()
 		if err == nil && (s.root.Cgroup == "" || s.whole && round == 0) {
 			more, err = s.found()
 		}

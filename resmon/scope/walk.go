@@ -22,6 +22,10 @@ type proc struct {
 	zombie               bool     // all its threads have exited
 	exiting              bool     // its main thread is exiting or has exited
 	marks                []string // the scope tags in its environment
+	kernel               bool     // it is a kernel thread
+	loaded               bool     // no exec is in progress
+	envSize              int      // bytes of its environment
+	remembered           bool     // an earlier scan has read it, so it may have exited
 }
 
 // in reports whether the process has the given tag. A tag that ends with a slash matches as a
@@ -33,10 +37,8 @@ func (p proc) in(mark string) bool {
 }
 
 // scan reads /proc and returns all processes with their tags.
-func scan() ([]proc, error) { return withMarks(processes()) }
-
-// withMarks adds the tags to the result of processes or describe.
-func withMarks(all []proc, err error) ([]proc, error) {
+func scan() ([]proc, error) {
+	all, err := processes()
 	var r procReader
 	for i, p := range all {
 		if !p.zombie {
@@ -73,42 +75,6 @@ func (r *procReader) read(path string) ([]byte, error) {
 			r.buf = r.buf[:len(r.buf)+n]
 		}
 	}
-}
-
-// sharedScans lets concurrent callers share one scan of /proc. A scan costs more than all other
-// work in stopping a thousand scopes.
-type sharedScans struct {
-	turn sync.Mutex // held by the running scan
-	mu   sync.Mutex // guards next
-	next *shared    // the scan that has not started yet
-}
-
-type shared struct {
-	done chan struct{}
-	all  []proc
-	err  error
-}
-
-// take returns the result of a scan that started after this call.
-func (l *sharedScans) take(scan func() ([]proc, error)) ([]proc, error) {
-	l.mu.Lock()
-	s := l.next
-	if s != nil {
-		l.mu.Unlock()
-		<-s.done
-		return s.all, s.err
-	}
-	s = &shared{done: make(chan struct{})}
-	l.next = s
-	l.mu.Unlock()
-	l.turn.Lock()
-	defer l.turn.Unlock()
-	l.mu.Lock()
-	l.next = nil
-	l.mu.Unlock()
-	s.all, s.err = scan()
-	close(s.done)
-	return s.all, s.err
 }
 
 // strays remembers a scope's processes by PID and start time. Tags are not enough: a killed process
@@ -223,18 +189,29 @@ func noneLeft(find func() ([]int, error)) func() (bool, error) {
 	}
 }
 
-// marksOf returns the scope tags of a process. There may be several, since a whole cluster may be a
-// resource of another one. Once the main thread has exited, the environment is readable only
-// through the other threads.
-func (r *procReader) marksOf(p proc) (marks []string) {
+// marksOf returns the scope tags of a process.
+func (r *procReader) marksOf(p proc) []string {
+	env, _ := r.environment(p) // empty for an exited process
+	return marksIn(env)
+}
+
+// environment returns the environment of a process, which is valid until the next read. Once the
+// main thread has exited, it is readable only through the other threads.
+func (r *procReader) environment(p proc) ([]byte, error) {
 	dir := "/proc/" + strconv.Itoa(p.pid)
-	env, err := r.read(dir + "/environ") // empty for an exited process
+	env, err := r.read(dir + "/environ")
 	if len(env) == 0 && p.threads > 1 && !errors.Is(err, fs.ErrPermission) {
 		threads, _ := os.ReadDir(dir + "/task")
 		for i := 0; i < len(threads) && len(env) == 0; i++ {
 			env, _ = r.read(dir + "/task/" + threads[i].Name() + "/environ")
 		}
 	}
+	return env, err
+}
+
+// marksIn returns the scope tags in an environment. There may be several, since a whole cluster may
+// be a resource of another one.
+func marksIn(env []byte) (marks []string) {
 	for v := range bytes.SplitSeq(env, []byte{0}) {
 		if bytes.HasPrefix(v, []byte(markName+"=")) {
 			marks = append(marks, string(v))
@@ -245,22 +222,11 @@ func (r *procReader) marksOf(p proc) (marks []string) {
 
 // processes returns all processes except kernel threads, which belong to no scope.
 func processes() ([]proc, error) {
-	dir, err := os.Open("/proc")
+	list, err := listProc()
 	if err != nil {
 		return nil, err
 	}
-	defer dir.Close() //nolint:errcheck // only read
-	names, err := dir.Readdirnames(-1)
-	if err != nil {
-		return nil, err
-	}
-	var pids []int
-	for _, name := range names {
-		if pid, err := strconv.Atoi(name); err == nil {
-			pids = append(pids, pid)
-		}
-	}
-	return describe(pids)
+	return describe(slices.Sorted(maps.Keys(list)))
 }
 
 // describe returns those of the given processes that exist and are no kernel threads.
@@ -268,27 +234,42 @@ func describe(pids []int) ([]proc, error) {
 	var all []proc
 	var r procReader
 	for _, pid := range pids {
-		stat, err := r.read("/proc/" + strconv.Itoa(pid) + "/stat")
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-			continue
-		}
+		p, err := r.stat(pid)
 		if err != nil {
 			return nil, err
 		}
-		fields := afterName(stat)
-		if len(fields) < 20 || hasFlag(fields, flagKernelThread) {
-			continue
+		if p.pid != 0 && !p.kernel {
+			all = append(all, p)
 		}
-		parent, _ := strconv.Atoi(fields[1])
-		session, _ := strconv.Atoi(fields[3])
-		threads, _ := strconv.Atoi(fields[17])
-		began, _ := strconv.ParseUint(fields[19], 10, 64)
-		// The state is that of the main thread. In a killed process, that may be a zombie while
-		// another thread hangs in the kernel.
-		ended := threads < 2 && (fields[0] == "Z" || fields[0] == "X")
-		all = append(all, proc{pid: pid, parent: parent, session: session, began: began, threads: threads, zombie: ended, exiting: exits(fields)})
 	}
 	return all, nil
+}
+
+// stat returns a process without its tags. Its pid is 0 if it does not exist.
+func (r *procReader) stat(pid int) (proc, error) {
+	stat, err := r.read("/proc/" + strconv.Itoa(pid) + "/stat")
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
+		return proc{}, nil
+	}
+	fields := afterName(stat)
+	if err != nil || len(fields) < 20 {
+		return proc{}, err
+	}
+	p := proc{pid: pid, kernel: hasFlag(fields, flagKernelThread), exiting: exits(fields)}
+	p.parent, _ = strconv.Atoi(fields[1])
+	p.session, _ = strconv.Atoi(fields[3])
+	p.threads, _ = strconv.Atoi(fields[17])
+	p.began, _ = strconv.ParseUint(fields[19], 10, 64)
+	// The state is that of the main thread. In a killed process, that may be a zombie while another
+	// thread hangs in the kernel.
+	p.zombie = p.threads < 2 && (fields[0] == "Z" || fields[0] == "X")
+	if len(fields) > 48 {
+		p.loaded = fields[23] != "0" // exec sets the address of the code after that of the environment
+		envStart, _ := strconv.ParseUint(fields[47], 10, 64)
+		envEnd, _ := strconv.ParseUint(fields[48], 10, 64)
+		p.envSize = int(envEnd - envStart)
+	}
+	return p, nil
 }
 
 // afterName returns the fields of a stat file from the third on. The format is "pid (name) state
