@@ -17,6 +17,9 @@ type agenda struct {
 	where  map[string]uint32 // whereabouts, by group
 	load   map[uint32]int    // number of groups, by whereabouts
 
+	edited  []string // groups whose entry in where may be outdated
+	filings int      // how often where was updated; a test limits that
+
 	late []string // groups that the visit of another has set in motion; see eachConcerned
 }
 
@@ -42,6 +45,7 @@ func (s *State) derive() {
 
 // updateAgenda applies the changes of a step to the agenda.
 func (s *State) updateAgenda() {
+	s.agenda.edited = nil
 	for g := range s.Changed.Groups {
 		s.fileGroup(g)
 	}
@@ -63,16 +67,23 @@ func (s *State) fileClone(name string) {
 // fileGroup updates the agenda for a group, which may have been deleted.
 func (s *State) fileGroup(g string) {
 	a, l := s.agenda, s.Live.Groups[g]
+	s.fileLoad(g)
+	a.disks = include(a.disks, g, l != nil && l.Waits)
+	a.groups = include(a.groups, g, l != nil && (l.unsettled() || l.Waits || len(l.Waiters) > 0 || l.Deleting != ""))
+}
+
+// fileLoad counts a group, which may have been deleted, for the node where it belongs.
+func (s *State) fileLoad(g string) {
+	a := s.agenda
+	a.filings++
 	if n, known := a.where[g]; known {
 		a.load[n]--
 		delete(a.where, g)
 	}
-	if l != nil {
+	if s.Live.Groups[g] != nil {
 		a.where[g] = s.whereabouts(g)
 		a.load[a.where[g]]++
 	}
-	a.disks = include(a.disks, g, l != nil && l.Waits)
-	a.groups = include(a.groups, g, l != nil && (l.unsettled() || l.Waits || len(l.Waiters) > 0 || l.Deleting != ""))
 }
 
 // fileResource updates the agenda for a resource, which may have been deleted.
@@ -141,17 +152,14 @@ func (s *State) awaitDisk(g string) *GroupLive {
 	return l
 }
 
-// loadWithout returns the number of groups that belong on each node, not counting one group.
+// loadWithout returns the number of groups that belong on each node, not counting one group. Code
+// that changes the owner or the move of a group must not call it between editGroup and that change.
 func (s *State) loadWithout(group string) map[uint32]int {
-	load := maps.Clone(s.agenda.load)
-	for g := range s.Changed.Groups {
-		if n, known := s.agenda.where[g]; known {
-			load[n]--
-		}
-		if s.Live.Groups[g] != nil {
-			load[s.whereabouts(g)]++
-		}
+	for _, g := range s.agenda.edited {
+		s.fileLoad(g)
 	}
+	s.agenda.edited = s.agenda.edited[:0]
+	load := maps.Clone(s.agenda.load)
 	load[s.whereabouts(group)]--
 	return load
 }

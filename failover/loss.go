@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"maps"
 	"slices"
 
 	"clusd/internal/api/health"
@@ -29,14 +28,15 @@ func (x *Inspector) Losses(around Surroundings) []health.Loss {
 
 func (s *State) losses(around Surroundings) []health.Loss {
 	t := &trial{Surroundings: around, State: &State{
-		Config: s.Config, Live: s.Live, Now: s.Now, index: s.index, agenda: &agenda{load: map[uint32]int{}, disks: map[string]bool{}},
+		Config: s.Config, Live: s.Live, Now: s.Now, index: s.index,
+		agenda:  &agenda{where: make(map[string]uint32, len(s.index.groups)), load: map[uint32]int{}, disks: map[string]bool{}},
 		Changed: Changed{Groups: map[string]bool{}, Resources: map[string]bool{}},
 	}}
 	owned, arriving := map[uint32][]string{}, map[uint32]string{}
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
 		owned[l.Owner] = append(owned[l.Owner], g)
-		t.agenda.load[s.whereabouts(g)]++
+		t.fileLoad(g)
 		if l.Move != nil && s.wantsOnline(g) {
 			arriving[l.Move.To] = "group " + s.groupName(g) + " is moving"
 		}
@@ -140,7 +140,7 @@ func (s *State) serving(g string) (list []string) {
 
 // takeDown applies the expiry of a node's lease to its groups. The result undoes the whole trial.
 func (t *trial) takeDown(n uint32, groups []string) (undo func()) {
-	node, clones, load := t.Live.Nodes[n], t.Live.Clones, maps.Clone(t.agenda.load)
+	node, clones := t.Live.Nodes[n], t.Live.Clones
 	t.lostNode, t.Live.Clones = n, cloneMap(clones, func(l *CloneLive) { l.Roles = slices.Clone(l.Roles) })
 	e := Event{Node: n, Incarnation: node.Incarnation, Expired: true, Writes: t.Writes[n]}
 	for _, g := range groups {
@@ -162,7 +162,8 @@ func (t *trial) takeDown(n uint32, groups []string) (undo func()) {
 	}
 	node.Up = false
 	return func() {
-		node.Up, t.Live.Clones, t.agenda.load = true, clones, load
+		node.Up, t.Live.Clones = true, clones
+		t.agenda.edited = append(t.agenda.edited, groups...)
 		t.groups.restore()
 		t.resources.restore()
 		t.groupConfigs.restore()
@@ -224,7 +225,6 @@ func (t *trial) rehome(o *orphan) bool {
 	}
 	t.transfer(g, to, &Move{Kind: MoveNodeLoss})
 	t.forgetEdits()
-	t.agenda.load[to]++
 	for _, r := range o.needed {
 		if !t.wanted(r) || !t.startable(r, to) {
 			o.verdict = t.whyNoStart(r, to)

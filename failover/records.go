@@ -12,6 +12,7 @@ import (
 func (s *State) editGroup(id string) *GroupLive {
 	s.edits++
 	s.Changed.Groups[id] = true
+	s.agenda.edited = append(s.agenda.edited, id)
 	return s.Live.Groups[id]
 }
 
