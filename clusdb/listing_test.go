@@ -90,9 +90,9 @@ func TestListings(t *testing.T) {
 				update(t, db, change)
 			}
 			if round%50 == 0 { // the feed lets go of these
-				for range 4 {
+				for range 4 { // each but the first counts with its old value
 					update(t, db, func(tx *registry.Tx) error {
-						return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, seenChangeBytes/2))
+						return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, seenChangeBytes/4))
 					})
 				}
 			}

@@ -148,6 +148,7 @@ func open(o Options, in internals) (*DB, error) {
 	}
 	db.ctx, db.cancel = context.WithCancel(context.Background())
 	db.linkParts()
+	db.listings.Fallbacks = db.Fallbacks()
 	db.snapshotter.snapshots = make(chan bool)
 	db.freezer.busy = make(chan struct{}, 1)
 	db.integrity.init()

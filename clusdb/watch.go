@@ -9,18 +9,22 @@ import (
 	"sync/atomic"
 
 	"clusd/clusdb/registry"
+	"clusd/internal/host/fallback"
 )
 
 // Limits of the changes kept for lagging watchers. seenChangeBytes are kept even after all watchers
-// have seen them, for new watchers and for listings.
+// have seen them, for new watchers and for caches. A cache that is further behind reads everything
+// again. The creation of 50 groups takes about 200 KiB.
 const (
 	maxChanges      = 8192
 	maxChangeBytes  = 16 << 20
-	seenChangeBytes = 256 << 10
+	seenChangeBytes = 4 << 20
 )
 
 // feed keeps the newest changes for watchers.
 type feed struct {
+	fallbacks fallback.Counts
+
 	mu       sync.Mutex         // protects the following
 	changes  []*registry.Change // in order of Index
 	bytes    int
@@ -138,6 +142,9 @@ func (db *DB) watch(seen *progress, from uint64) *Watcher {
 	f.watchers[w] = struct{}{}
 	return w
 }
+
+// Fallbacks counts how often a cache of this node could not follow the changes.
+func (db *DB) Fallbacks() *fallback.Counts { return &db.feed.fallbacks }
 
 // Stable returns the index up to which this node knows changes to be complete. Watch starts there.
 func (db *DB) Stable() uint64 { return db.stable.load() }

@@ -133,7 +133,7 @@ func TestWatchLost(t *testing.T) {
 func TestSeenChanges(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	const count, size = 100, 32 << 10
+	const count, size = 100, 64 << 10
 	fast, slow := db.Watch(0), db.Watch(0)
 	next := func(w *Watcher) {
 		t.Helper()

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"sync"
+
+	"clusd/internal/host/fallback"
 )
 
 // listing holds the sub-keys of a key at an index. It is immutable.
@@ -27,6 +29,8 @@ const (
 
 // Listings caches the latest sub-key listings of a few keys.
 type Listings struct {
+	Fallbacks *fallback.Counts // may be nil
+
 	mu sync.Mutex // protects of
 	of map[KeyID]listing
 }
@@ -95,6 +99,7 @@ func (tx *Tx) relist(id KeyID) (keys []SubKey, ok bool) {
 	changes, ok := tx.host.Changes(l.index, tx.Index())
 	changed := changedBelow(id, changes)
 	if !ok || len(changed) > maxRelisted {
+		tx.host.Listings().Fallbacks.Add(fallback.Listing)
 		return nil, false
 	}
 	if len(changed) == 0 {

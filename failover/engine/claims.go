@@ -17,7 +17,10 @@ import (
 
 // Claims returns the index of the claims in this node's replica. Run keeps it current.
 func (e *Engine) Claims() *claimindex.Index {
-	e.indexing.Do(func() { e.claims = claimindex.New(e.db, e.ViewResource) })
+	e.indexing.Do(func() {
+		e.claims = claimindex.New(e.db, e.ViewResource)
+		e.claims.Fallbacks = e.db.Fallbacks()
+	})
 	return e.claims
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/internal/host/fallback"
 )
 
 // run starts the goroutines of the Engine and waits for them.
@@ -51,6 +52,7 @@ func (e *Engine) run(ctx context.Context) error {
 			e.Claims().Lost()
 			planning.lose()
 			acting.lose()
+			e.db.Fallbacks().Add(fallback.Executor)
 			e.fencing.Wake()
 			e.lookUp()
 		case ctx.Err() != nil:

@@ -15,6 +15,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/host/fallback"
 )
 
 // planner runs on the leader. It feeds requests, reports, node states, configuration and time to
@@ -97,6 +98,7 @@ func (e *Engine) plan(ctx context.Context, in *inbox) {
 		case ctx.Err() != nil || err == nil || errors.Is(err, registry.ErrNotLeader):
 		case errors.Is(err, errReload), errors.Is(err, clusdb.ErrNotReady):
 			e.log.Debug().Err(err).Uint64("term", term).Msg("reloading the planner state")
+			e.db.Fallbacks().Add(fallback.Planner)
 			if errors.Is(err, clusdb.ErrNotReady) {
 				e.awaitCommit(ctx, term)
 			}
@@ -430,6 +432,9 @@ func (p *planner) due() ([]input, error) {
 		})
 		if err != nil {
 			return nil, err
+		}
+		if e.Config != nil && !e.Partial() && len(p.state.Config.Nodes) > 0 { // there are none before the first read
+			p.e.db.Fallbacks().Add(fallback.Configuration)
 		}
 		if p.configStale = false; e.Config != nil {
 			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules

@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/host/fallback"
 )
 
 // This file keeps the catalogs current. catalog_index.go has their data structure.
@@ -37,7 +38,13 @@ func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error)
 		}}
 	}
 	before, upgraded := s.catalogs[class].Load(), s.db.AllKnow(registry.SecretsVersion)
-	fresh, err := readCatalog(tx, class, info, before)
+	fresh, err := updateCatalog(tx, class, info, before)
+	if fresh == nil && err == nil {
+		if before != nil && slices.Contains(largeClasses, class) {
+			s.db.Fallbacks().Add(fallback.Catalog)
+		}
+		fresh, err = readCatalog(tx, class, info, before)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", class.Container(), err)
 	}
@@ -129,9 +136,6 @@ func (s *Session) holder(tx *registry.Tx, class schema.Class, id string) (*entry
 // readCatalog returns the catalog of a class. It reuses the unchanged entries of before, which may
 // be nil.
 func readCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, before *catalog) (*catalog, error) {
-	if cat, err := updateCatalog(tx, class, top, before); cat != nil || err != nil {
-		return cat, err
-	}
 	if before == nil {
 		before = emptyCatalog()
 	}

@@ -25,7 +25,9 @@ func (c *Cluster) claimIndex() *claimindex.Index {
 	if e, ok := c.engine.(interface{ Claims() *claimindex.Index }); ok {
 		return e.Claims()
 	}
-	return claimindex.New(c.db, c.engine.ViewResource)
+	index := claimindex.New(c.db, c.engine.ViewResource)
+	index.Fallbacks = c.db.Fallbacks()
+	return index
 }
 
 // changeOf returns the change that stores private properties. id is "" for a new resource. ok is

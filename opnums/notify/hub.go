@@ -15,6 +15,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/internal/host/fallback"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
@@ -248,6 +249,7 @@ func (h *Hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher,
 	if err != clusdb.ErrLost { //nolint:errorlint // Next does not wrap it
 		return nil, nil, err
 	}
+	h.db.Fallbacks().Add(fallback.Notifications)
 	for {
 		m, w, err := h.load(ctx)
 		if err == nil {

@@ -13,6 +13,7 @@ import (
 	"clusd/failover"
 	"clusd/internal/api/claims"
 	"clusd/internal/cluster/clonestore"
+	"clusd/internal/host/fallback"
 )
 
 // LiveFunc returns the live state of a resource, or nil.
@@ -26,6 +27,8 @@ type Database interface {
 // Index caches the claims of a node's replica. It reads all resources on first use, and afterwards
 // only those that have changed. It is safe for concurrent use.
 type Index struct {
+	Fallbacks *fallback.Counts // may be nil
+
 	db   Database
 	live LiveFunc
 
@@ -144,6 +147,9 @@ func (x *Index) View(fn func(v *View) error) error {
 		}
 		var err error
 		if todo.all || !complete {
+			if readAt != 0 {
+				x.Fallbacks.Add(fallback.Claims)
+			}
 			err = x.readAll(tx)
 		} else {
 			todo.addResourcesOfTypes(x.typeOf)

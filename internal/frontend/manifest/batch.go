@@ -73,7 +73,8 @@ func (a *Applier) createInBatches(ctx context.Context, steps []Step, p *progress
 		for n := 0; n < size && len(groups) > 0 && len(b.objects) < bulk.MaxObjects/2; n, groups = n+1, groups[1:] {
 			b.add(groups[0])
 		}
-		err := a.Connect(ctx, worker, b.send)
+		// A node that waits longer for its turn would have to read all objects again.
+		err := a.Connect(ctx, worker%workers, b.send)
 		if b.finish(p); errors.Is(err, ops.ErrNoBulk) || exit.Code(err) == exit.NoServer {
 			break
 		}

@@ -112,6 +112,7 @@ var (
 	metricBackupTime    = metric{"clusd_backup_last_success_timestamp_seconds", "Unix time of this node's newest scheduled backup, or 0 if it has none.", nil}
 	metricBackupSize    = metric{"clusd_backup_last_size_bytes", "Size of this node's newest scheduled backup.", nil}
 	metricBackupFailed  = metric{"clusd_backup_failures_total", "Failed attempts at a scheduled backup since this node started. The log has the cause.", nil}
+	metricFallbacks     = metric{"clusd_cache_fallbacks_total", "How often a cache of this node has read everything again instead of the changes, by cache.", []string{"cache"}}
 	metricErrors        = metric{"clusd_metrics_errors", "1 if some metrics could not be read.", nil}
 )
 
@@ -124,7 +125,7 @@ func metricFamilies() []metric {
 	}, workloadMetrics(), []metric{
 		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
-		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
+		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricFallbacks, metricErrors,
 	})
 }
 
@@ -183,6 +184,9 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	store, repairs := m.db.StoreHealth()
 	g.setBool(metricDamaged, store.Condition != clusdb.StoreIntact)
 	g.count(metricRepairs, float64(repairs))
+	for cache, n := range m.db.Fallbacks().All() {
+		g.count(metricFallbacks, float64(n), cache)
+	}
 	monitor := m.monitor()
 	g.set(metricSuspended, float64(len(monitor.Suspended)))
 	g.count(metricSuspensions, float64(monitor.Suspensions))

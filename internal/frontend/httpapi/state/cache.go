@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/host/fallback"
 	"clusd/opnums/admin"
 )
 
@@ -89,6 +90,7 @@ func (c *Cache) changes() (*stale, uint64) {
 			return s, w.Index()
 		}
 		if err != nil {
+			c.db.Fallbacks().Add(fallback.Snapshot)
 			return &stale{all: true}, c.db.Stable()
 		}
 		for i := range change.Ops {
