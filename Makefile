@@ -9,12 +9,14 @@ MAKEFLAGS += --no-print-directory --silent
 # Each combination of these settings compiles all dependencies again, which takes five minutes of
 # CPU time. So they are the same for the programs, the linter, the tests and what the tests build.
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# Without DWARF, which only a debugger needs, the compiler and the linker are faster.
+SHARED_FLAGS := -gcflags=all=-dwarf=false -ldflags=-w -trimpath
+export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(shell go env GOFLAGS)) $(SHARED_FLAGS)
 # Fewer garbage collections save 20% of the compiler's time.
 GO := GOGC=300 go
 
 VERSION := $(file < VERSION)
-LDFLAGS := -X main.version=$(VERSION)
+LDFLAGS := -w -X main.version=$(VERSION)
 DEB_VERSION ?= $(VERSION)
 PREFIX ?= /usr/local
 ARCH := amd64 arm64
@@ -62,7 +64,9 @@ ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/engine clusd/failove
 
 build: ## compile the programs into bin/
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
-run: build ## start three nodes with a service, and show how to fail it over (ARGS="--cluster DEMO")
+run: ## start three nodes with a service, and show how to fail it over (ARGS="--cluster DEMO")
+	echo 'Compiling clusd. The first time, that takes some minutes.' >&2
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/clusd ./cmd/clusctl
 	exec bin/clusd demo $(ARGS)
 install: generated ## install the programs, the systemd unit, the PowerShell module, documentation and shell completion (PREFIX, DESTDIR)
 	packaging/install '$(DESTDIR)' '$(PREFIX)'
@@ -70,7 +74,7 @@ package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb 
 	mkdir -p dist
 	sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
 	for arch in $(ARCH); do \
-		GOOS=linux GOARCH=$$arch go build -ldflags '-s -w $(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
+		GOOS=linux GOARCH=$$arch go build -ldflags '-s $(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
 		for format in $(FORMATS); do \
 			version='$(DEB_VERSION)'; [ $$format = deb ] || version=$${version//-/.}; \
 			ARCH=$$arch VERSION=$$version $(NFPM) package -p $$format -f packaging/nfpm.yaml -t dist/; \
@@ -91,8 +95,16 @@ cross: ## put clusctl, clusd-conformance and the PowerShell module for Windows a
 ##@ Test with Go alone
 
 test: $(if $(TAGS),build deps witness-tools) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
-	$(if $(TAGS),$(COMPILE) ./cmd/... $(PRODUCT))
-	$(if $(TAGS),CLUSD_BIN=$(CURDIR)/bin/clusd) $(GO) $(TEST) $(if $(TAGS),-tags $(TAGS) -p 2 $(PRODUCT),$(PKG))
+ifneq ($(TAGS),)
+	$(COMPILE) ./cmd/... $(PRODUCT)
+	CLUSD_BIN=$(CURDIR)/bin/clusd $(GO) $(TEST) -tags $(TAGS) -p 2 $(PRODUCT)
+else ifneq ($(TESTFLAGS),)
+	$(GO) $(TEST) $(PKG)
+else
+	echo 'Compiling and running the tests. The first time, the first result takes some minutes.' >&2
+	$(GO) build -o .cache/bin/steps ./internal/testkit/steps
+	$(GO) $(TEST) -json $(PKG) | .cache/bin/steps -follow $$(go list $(PKG) | wc -l)
+endif
 unit: ## the same with fewer rounds
 	$(GO) $(TEST) -short $(PKG)
 fuzz: ## run each fuzz target for TIME (10s)

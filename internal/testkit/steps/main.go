@@ -2,6 +2,7 @@
 // and on their tests.
 //
 //	steps -skips FILE -records DIRECTORY [STEP...] < PLAN
+//	go test -json ./... | steps -follow PACKAGES
 //
 // PLAN is a list of steps in YAML. Without names, steps runs those that have not passed on the
 // current source tree. With CI=true in the environment, it neither reads nor writes records.
@@ -9,6 +10,8 @@
 // The output of a step is passed on, except for the events of go test -json. Of those, steps prints
 // the result of each package and the output of failed tests. It exits with 1 if a command or a test
 // has failed, or if a test has skipped that FILE does not list.
+//
+// With -follow, steps only reports on the events that it reads, and any test may skip.
 package main
 
 import (
@@ -24,10 +27,17 @@ import (
 func main() {
 	skips := flag.String("skips", "", "the `file` that lists the tests that may skip")
 	dir := flag.String("records", "", "the `directory` for the results of earlier runs")
+	packages := flag.Int("follow", 0, "report on the tests of this `number` of packages")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	ok, err := runPlan(ctx, os.Stdin, os.Stdout, *skips, *dir, flag.Args())
-	stop()
+	var ok bool
+	var err error
+	if *packages > 0 {
+		ok, err = follow(os.Stdin, os.Stdout, *packages)
+	} else {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		ok, err = runPlan(ctx, os.Stdin, os.Stdout, *skips, *dir, flag.Args())
+		stop()
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)

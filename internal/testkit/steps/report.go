@@ -29,6 +29,7 @@ type report struct {
 	result
 	out     io.Writer
 	allowed skipList
+	anySkip bool // every test may skip
 
 	output         map[testID][]string // of the tests and packages that have not ended
 	failedPackages map[string]bool     // running packages in which a test has failed
@@ -70,7 +71,7 @@ func (r *report) endTest(e event) {
 	case e.Action == "fail":
 		r.failedPackages[e.Package] = true
 		r.fail(e.testID, "")
-	case r.allowed.allows(e.testID):
+	case r.anySkip || r.allowed.allows(e.testID):
 		r.Skipped++
 	default:
 		r.fail(e.testID, ": skipped, but not in the list of skips")
