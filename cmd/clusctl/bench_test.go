@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -56,15 +58,7 @@ var benchGroups = flag.Int("groups", 5000, "number of groups in BenchmarkManifes
 // three-node cluster. Run it with -benchtime 1x, because only the first apply has work to do.
 func BenchmarkManifest(b *testing.B) {
 	hosts := startCluster(b, testnode.Program(b, "clusd")).hosts()
-	text := []byte("groups:\n")
-	for g := range *benchGroups {
-		text = fmt.Appendf(text, "- name: G%05d\n  state: offline\n  resources:\n"+
-			"  - {name: R%05[1]d, type: Generic Application, properties: {CommandLine: /bin/sleep 1000, CurrentDirectory: /}}\n", g)
-	}
-	path := filepath.Join(b.TempDir(), "groups.yaml")
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		b.Fatal(err)
-	}
+	path := offlineGroups(b, 0, *benchGroups)
 	measure := func(name, want string, times int, args ...string) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -78,6 +72,60 @@ func BenchmarkManifest(b *testing.B) {
 	measure("apply", "+ create resource", *benchGroups, "apply", "--yes", "-f", path)
 	measure("unchanged", "Nothing to do.", 1, "apply", "-f", path)
 	measure("export", "CommandLine", *benchGroups, "export")
+}
+
+// offlineGroups writes a manifest of offline groups with one resource each.
+func offlineGroups(b *testing.B, first, count int) (path string) {
+	b.Helper()
+	text := []byte("groups:\n")
+	for g := first; g < first+count; g++ {
+		text = fmt.Appendf(text, "- name: G%05d\n  state: offline\n  resources:\n"+
+			"  - {name: R%05[1]d, type: Generic Application, properties: {CommandLine: /bin/sleep 1000, CurrentDirectory: /}}\n", g)
+	}
+	path = filepath.Join(b.TempDir(), "groups.yaml")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		b.Fatal(err)
+	}
+	return path
+}
+
+// BenchmarkApplyBesideMany applies 500 new groups eight times, and reports the CPU time of the three
+// nodes for the first and the last time. Run it with -benchtime 1x.
+func BenchmarkApplyBesideMany(b *testing.B) {
+	const each, times = 500, 8
+	c := startCluster(b, testnode.Program(b, "clusd"))
+	var spent []float64
+	for i := range times {
+		path, before := offlineGroups(b, i*each, each), c.cpuSeconds(b)
+		if out, err := execute(b.Context(), b, newApp(), c.hosts(), "apply", "--yes", "-f", path); err != nil {
+			b.Fatalf("%v\n%s", err, out[max(0, len(out)-1000):])
+		}
+		time.Sleep(time.Second) // for the work that follows the last answer
+		spent = append(spent, c.cpuSeconds(b)-before)
+	}
+	b.Logf("CPU seconds: %.2f", spent)
+	b.ReportMetric(spent[times-1]/spent[0], "last/first")
+}
+
+// cpuSeconds returns the CPU time that the nodes have used.
+func (c devCluster) cpuSeconds(b *testing.B) (sum float64) {
+	b.Helper()
+	for _, n := range c.Nodes {
+		pid, err := n.PID()
+		if err != nil {
+			b.Fatal(err)
+		}
+		p, err := procfs.NewProc(pid)
+		if err != nil {
+			b.Fatal(err)
+		}
+		stat, err := p.Stat()
+		if err != nil {
+			b.Fatal(err)
+		}
+		sum += stat.CPUTime()
+	}
+	return sum
 }
 
 // TestManyGroups is a smaller BenchmarkMany that checks the output instead of the time.

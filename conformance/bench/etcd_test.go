@@ -26,14 +26,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/credentials"
 )
 
-// etcd is a three-member cluster of Debian's etcd-server on loopback addresses, with default
-// settings. It runs beside clusd with the same disk, number of clients and size of values.
+// etcd is a three-member cluster of Debian's etcd-server on loopback addresses, with TLS and
+// otherwise default settings. It runs beside clusd with the same disk, number of clients and size of
+// values.
 type etcd struct {
 	dir     string
 	members [3]*etcdMember
+	tls     grpc.DialOption
 }
 
 type etcdMember struct {
@@ -45,17 +47,19 @@ type etcdMember struct {
 	maintenance pb.MaintenanceClient
 }
 
+func etcdAddress(member int) string { return nodes.LoopbackAddress(101 + member) }
+
 func newEtcd(tb testing.TB) *etcd {
 	tb.Helper()
 	dir, err := os.MkdirTemp(nodes.Dir(), "etcd-") //nolint:usetesting // on the same disk as clusd
 	if err != nil {
 		tb.Fatal(err)
 	}
-	e := &etcd{dir: dir}
+	e := &etcd{dir: dir, tls: grpc.WithTransportCredentials(credentials.NewTLS(writeCertificate(tb, dir)))}
 	for i := range e.members {
-		addr := nodes.LoopbackAddress(101 + i)
+		addr := etcdAddress(i)
 		m := &etcdMember{index: i, client: addr + ":2379", peer: addr + ":2380"}
-		if m.conn, err = grpc.NewClient(m.client, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
+		if m.conn, err = grpc.NewClient(m.client, e.tls); err != nil {
 			tb.Fatal(err)
 		}
 		m.KVClient, m.maintenance = pb.NewKVClient(m.conn), pb.NewMaintenanceClient(m.conn)
@@ -80,11 +84,13 @@ func (e *etcd) start(tb testing.TB, m *etcdMember, state string) {
 	tb.Helper()
 	var all []string
 	for i, o := range e.members {
-		all = append(all, fmt.Sprintf("m%d=http://%s", i, o.peer))
+		all = append(all, fmt.Sprintf("m%d=https://%s", i, o.peer))
 	}
+	cert, key := filepath.Join(e.dir, certificateFile), filepath.Join(e.dir, keyFile)
 	m.cmd = exec.Command("etcd", "--name", fmt.Sprint("m", m.index), "--data-dir", filepath.Join(e.dir, fmt.Sprint("m", m.index)),
-		"--listen-client-urls", "http://"+m.client, "--advertise-client-urls", "http://"+m.client, "--listen-peer-urls", "http://"+m.peer,
-		"--initial-advertise-peer-urls", "http://"+m.peer, "--initial-cluster", strings.Join(all, ","), "--initial-cluster-state", state,
+		"--listen-client-urls", "https://"+m.client, "--advertise-client-urls", "https://"+m.client, "--listen-peer-urls", "https://"+m.peer,
+		"--initial-advertise-peer-urls", "https://"+m.peer, "--initial-cluster", strings.Join(all, ","), "--initial-cluster-state", state,
+		"--cert-file", cert, "--key-file", key, "--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", cert, "--peer-client-cert-auth",
 		"--logger", "zap", "--log-outputs", filepath.Join(e.dir, fmt.Sprintf("m%d.log", m.index)))
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := m.cmd.Start(); err != nil {
@@ -207,7 +213,7 @@ func clusdSide(c *nodes.Cluster) side {
 func (e *etcd) side() side {
 	return side{"etcd", func(tb testing.TB, n int) (func(bool) error, func()) {
 		tb.Helper()
-		conn, err := grpc.NewClient(e.members[n%len(e.members)].client, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		conn, err := grpc.NewClient(e.members[n%len(e.members)].client, e.tls)
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -322,7 +328,7 @@ func footprint(b *testing.B, pids []int, dir string) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		memory += u.proportional
+		memory += u.memory()
 	}
 	var used int64
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
@@ -340,7 +346,7 @@ func footprint(b *testing.B, pids []int, dir string) {
 }
 
 // BenchmarkBesideEtcd compares three nodes with three members of etcd on the same machine. Clients
-// are spread over the nodes, and use sealed RPC for clusd and gRPC without TLS for etcd. Values
+// are spread over the nodes, and use sealed RPC for clusd and gRPC with TLS for etcd. Values
 // have 256 bytes, and all writes are synced.
 func BenchmarkBesideEtcd(b *testing.B) {
 	c, e := nodes.StartForFaults(b, nodes.FaultOptions{Loopback: true}), newEtcd(b)

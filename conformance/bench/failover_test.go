@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"testing"
@@ -62,6 +63,10 @@ func benchmarkFailover(b *testing.B, profile string) {
 	b.Run("move", func(b *testing.B) {
 		measure(b, rounds, func() (time.Duration, error) { return timeMove(ctx, c, g) })
 	})
+	b.Run("move-beside-5000", func(b *testing.B) {
+		startForeign(b, 5000)
+		measure(b, rounds, func() (time.Duration, error) { return timeMove(ctx, c, g) })
+	})
 	b.Run("restart", func(b *testing.B) {
 		c.Nodes[0].Must(b, func(s *rawrpc.Session) error { return restartAtOnce(s, g.Name+"-2") })
 		measure(b, rounds, func() (time.Duration, error) { return timeRestart(ctx, c, g) })
@@ -71,6 +76,19 @@ func benchmarkFailover(b *testing.B, profile string) {
 		b.Errorf("shortest gap %s: %v", gap, err)
 	}
 	b.Logf("shortest gap of %d runs: %s", runs, gap)
+}
+
+// startForeign starts idle processes that belong to no node. They end with the benchmark.
+func startForeign(b *testing.B, count int) {
+	b.Helper()
+	for range count {
+		cmd := exec.CommandContext(b.Context(), "sleep", "3600")
+		if err := cmd.Start(); err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { _ = cmd.Wait() }) // killed
+	}
+	nodes.Sleep(b.Context(), 2*time.Second)
 }
 
 // measure reports the median and the worst.

@@ -11,7 +11,7 @@ import (
 )
 
 // BenchmarkIdle measures clusters that have no clients, with the timing "standard" and two
-// networks. It reports the CPU use, wake-ups and resident memory of the leader and of the average
+// networks. It reports the CPU use, wake-ups and memory of the leader and of the average
 // follower. Each figure is the sum of clusd, the guardian and the resource hosts.
 func BenchmarkIdle(b *testing.B) {
 	for _, count := range []int{3, 16} {
@@ -33,7 +33,7 @@ func BenchmarkIdle(b *testing.B) {
 				}
 				metrics[role+"-%cpu"] += share * 100 * (u.cpuTime - before[n].cpuTime).Seconds() / seconds
 				metrics[role+"-wakeups/s"] += share * float64(u.wakeUps-before[n].wakeUps) / seconds
-				metrics[role+"-MiB"] += share * float64(u.resident) / (1 << 20)
+				metrics[role+"-MiB"] += share * float64(u.memory()) / (1 << 20)
 			}
 			for unit, value := range metrics {
 				b.ReportMetric(value, unit)

@@ -23,16 +23,27 @@ import (
 
 // usage is the resource use of a process and of its descendants that run the same binary.
 type usage struct {
-	resident     int // RSS in bytes; a shared page counts once per process
-	proportional int // PSS in bytes; a shared page counts once
-	anonymous    int // the part of the PSS that no file backs
+	proportional int            // PSS in bytes, which shares a page with the other nodes of the machine too
+	anonymous    int            // the part of the PSS that no file backs
+	files        map[string]int // the most bytes of each file that one of the processes has in memory
 	cpuTime      time.Duration
 	wakeUps      int // how often one of their threads began to run
 	daemons      int // processes that run the binary
 	others       int // child processes that run another binary
 }
 
+// memory returns the bytes that the processes would need on a machine of their own. A mapped file, such
+// as the program, counts once.
+func (u *usage) memory() int {
+	sum := u.anonymous
+	for _, size := range u.files {
+		sum += size
+	}
+	return sum
+}
+
 func usageOf(pid int) (u usage, err error) {
+	u.files = map[string]int{}
 	children, err := childrenByParent()
 	if err != nil {
 		return u, err
@@ -45,7 +56,7 @@ func usageOf(pid int) (u usage, err error) {
 		}
 		u.daemons++
 		next = append(next, children[next[0]]...)
-		err = errors.Join(u.addMemory(next[0]), u.addWork(next[0]))
+		err = errors.Join(u.addMemory(next[0]), u.addFiles(next[0]), u.addWork(next[0]))
 	}
 	return u, err
 }
@@ -64,13 +75,33 @@ func childrenByParent() (map[int][]int, error) {
 
 func (u *usage) addMemory(pid int) error {
 	memory, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-	sums := map[string]*int{"Rss:": &u.resident, "Pss:": &u.proportional, "Pss_Anon:": &u.anonymous}
+	sums := map[string]*int{"Pss:": &u.proportional, "Pss_Anon:": &u.anonymous}
 	for line := range strings.Lines(string(memory)) {
 		if f := strings.Fields(line); sums[f[0]] != nil {
 			n, bad := strconv.Atoi(f[1])
 			err = errors.Join(err, bad)
 			*sums[f[0]] += n << 10
 		}
+	}
+	return err
+}
+
+func (u *usage) addFiles(pid int) error {
+	mappings, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps", pid))
+	sizes, file := map[string]int{}, ""
+	for line := range strings.Lines(string(mappings)) {
+		f := strings.Fields(line)
+		sign := map[string]int{"Rss:": 1, "Anonymous:": -1}[f[0]]
+		if !strings.HasSuffix(f[0], ":") {
+			file = f[3] + " " + f[4] // its device and inode
+		} else if sign != 0 {
+			n, bad := strconv.Atoi(f[1])
+			err = errors.Join(err, bad)
+			sizes[file] += sign * n << 10
+		}
+	}
+	for name, size := range sizes {
+		u.files[name] = max(u.files[name], size)
 	}
 	return err
 }
