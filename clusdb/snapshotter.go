@@ -288,13 +288,7 @@ const (
 // and opens it. replay, unless it is nil, brings the new store forward before it takes its place.
 func (db *DB) buildStore(index uint64, replay func(*store.Store) error) (*store.Store, error) {
 	dir, fresh := filepath.Join(db.o.Dir, treeDir), filepath.Join(db.o.Dir, freshTree)
-	s, err := store.Load(db.o.Dir, index, fresh, db.log)
-	if err == nil {
-		if replay != nil {
-			err = replay(s)
-		}
-		err = errors.Join(err, s.Shutdown())
-	}
+	err := db.fillStore(fresh, index, replay)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(fresh))
 	}
@@ -309,4 +303,17 @@ func (db *DB) buildStore(index uint64, replay func(*store.Store) error) (*store.
 	}
 	db.hook("after tree rebuilt")
 	return store.Open(dir, index, db.log)
+}
+
+// fillStore creates the new directory of buildStore, and closes it.
+func (db *DB) fillStore(dir string, index uint64, replay func(*store.Store) error) error {
+	if replay == nil {
+		return store.Build(db.o.Dir, index, dir, db.log)
+	}
+	s, err := store.Load(db.o.Dir, index, dir, db.log)
+	if err != nil {
+		return err
+	}
+	err = replay(s)
+	return errors.Join(err, s.Shutdown())
 }

@@ -173,12 +173,38 @@ func DropSnapshots(dir string, index uint64) error {
 
 // Load fills a new Badger directory from the snapshot file at index in home.
 func Load(home string, index uint64, dir string, log zerolog.Logger) (*Store, error) {
+	return load(home, index, BadgerOptions(dir, log))
+}
+
+// Build uses a small memtable for a small snapshot, because clearing a memtable takes milliseconds.
+// A transaction takes 15% of the memtable, which must hold the largest record.
+const (
+	smallSnapshotBytes = 128 << 10
+	smallMemTableSize  = 1 << 20
+)
+
+// Build is Load for a store that takes no further changes. It closes the store.
+func Build(home string, index uint64, dir string, log zerolog.Logger) error {
+	o := BadgerOptions(dir, log)
+	file, err := os.Stat(filepath.Join(home, SnapshotName(index)))
+	if err == nil && file.Size() <= smallSnapshotBytes {
+		// No value reaches the threshold, so the value log stays empty.
+		o = o.WithMemTableSize(smallMemTableSize).WithValueThreshold(smallSnapshotBytes).WithBaseTableSize(smallSnapshotBytes)
+	}
+	s, err := load(home, index, o)
+	if err != nil {
+		return err
+	}
+	return s.Shutdown()
+}
+
+func load(home string, index uint64, o badger.Options) (*Store, error) {
 	in, err := os.Open(filepath.Join(home, SnapshotName(index)))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadSnapshot, err)
 	}
 	defer in.Close() //nolint:errcheck // only read
-	bdb, err := OpenBadger(BadgerOptions(dir, log))
+	bdb, err := OpenBadger(o)
 	if err != nil {
 		return nil, err
 	}
