@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb/peer"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/testkit/memdir"
 )
 
 // world is a cluster in one synctest bubble. It has real databases, and a network that drops,
@@ -60,20 +61,10 @@ type world struct {
 	frames map[uint64]int // frames sent to each replica; nil: not counted
 }
 
-// tempDir returns a directory on a tmpfs if there is one, because virtual time does not wait for a
-// disk.
+// tempDir returns a directory in memory, because virtual time does not wait for a disk.
 func tempDir(tb testing.TB) string {
 	tb.Helper()
-	base := "/dev/shm"
-	if _, err := os.Stat(base); err != nil {
-		base = ""
-	}
-	dir, err := os.MkdirTemp(base, "clusdb-") //nolint:usetesting // TempDir is on a disk
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
+	return memdir.New(tb)
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -238,6 +229,7 @@ func (w *world) open(id uint64) *DB {
 	w.t.Helper()
 	in := defaultInternals()
 	in.logLimit, in.logEntries, in.logMemory = 256<<10, 100, 256<<10
+	in.simulatedSpace = true
 	in.free = func(string) (int64, error) {
 		if _, full := w.full.Load(id); full {
 			return 0, nil

@@ -95,6 +95,7 @@ func Open(o Options) (*DB, error) {
 	in := defaultInternals()
 	if o.Disk != nil {
 		in.hook, in.free = o.Disk.Reach, o.Disk.FreeSpace
+		in.simulatedSpace = true
 	}
 	if o.Listen != nil {
 		return openLinked(o, in)
@@ -113,6 +114,10 @@ type internals struct {
 	dormantAfter time.Duration      // idle time after which the node goes dormant
 	free         func(dir string) (int64, error)
 	inspect      func(*DB) error // if set, Open only calls it with the opened store, and then fails
+
+	// simulatedSpace means that free is a model, so the store need not allocate blocks in advance.
+	// That is slow on a tmpfs.
+	simulatedSpace bool
 }
 
 func defaultInternals() internals {

@@ -34,6 +34,7 @@ const (
 // publishStore shows a store to readers.
 func (db *DB) publishStore(s *store.Store) {
 	s.OnFailure = db.integrity.storeDamaged
+	s.Sparse = db.simulatedSpace
 	db.integrity.repaired(StoreRebuilding)
 	db.tree.Store(s)
 }

@@ -18,6 +18,9 @@ const memTableLogBytes = MemTableSize + MemTableSize/4
 // that memtable is full. Only the goroutine that writes may call it. It is a precaution, so a file
 // system that cannot allocate blocks causes no error.
 func (s *Store) AllocateLog() {
+	if s.Sparse {
+		return
+	}
 	dir, err := os.Stat(s.dir)
 	if err != nil || dir.ModTime().Equal(s.allocated) {
 		return

@@ -41,6 +41,7 @@ type Store struct {
 
 	Failed    atomic.Pointer[error] // the first damage that was found
 	OnFailure func(cause error)     // may be nil
+	Sparse    bool                  // AllocateLog does nothing
 
 	Compacting sync.Mutex    // held during a compaction, and for ever after stopCompaction
 	closing    chan struct{} // closed by stopCompaction

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"clusd/internal/testkit/memdir"
 	"clusd/internal/testkit/sequence"
 	"clusd/internal/testkit/witnesstest"
 )
@@ -50,14 +50,7 @@ func newWorld(t *testing.T, s sequence.Sequence) *world {
 	_, _ = seed.Write([]byte(s.String())) // never fails
 	w := &world{Sequence: s, t: t, random: rand.New(rand.NewPCG(seed.Sum64(), 0)), begun: time.Now(), lastRan: map[string]*machine{}}
 	w.diskWitness, w.suspendableAgent = w.random.IntN(3) == 0, w.random.IntN(2) == 0
-	base := "/dev/shm" // virtual time does not wait for a disk, but the test would
-	if _, err := os.Stat(base); err != nil {
-		base = ""
-	}
-	var err error
-	if w.dir, err = os.MkdirTemp(base, "clustersim-"); err != nil { //nolint:usetesting // TempDir is on a disk
-		t.Fatal(err)
-	}
+	w.dir = memdir.New(t) // virtual time does not wait for a disk, but the test would
 	w.network = newNetwork()
 	for number := 1; number <= s.Nodes; number++ {
 		w.machines = append(w.machines, newMachine(w, number, fmt.Sprint("NODE", number)))
@@ -118,7 +111,7 @@ func (w *world) logAction(format string, args ...any) {
 	w.locked(func() { w.result.Actions = append(w.result.Actions, line) })
 }
 
-// end takes the lock, switches all machines off, and removes their files.
+// end takes the lock, switches all machines off, and keeps the evidence of a violation.
 func (w *world) end() Result {
 	w.locked(func() {
 		w.playing, w.network.lossy = false, false
@@ -128,12 +121,13 @@ func (w *world) end() Result {
 		}
 	})
 	w.wg.Wait()
-	var err error
-	if len(w.result.Violations) > 0 {
-		w.result.Evidence, err = w.keepEvidence()
+	if len(w.result.Violations) == 0 {
+		return w.result
 	}
-	if err != nil || os.RemoveAll(w.dir) != nil {
-		w.t.Errorf("keep the evidence and remove %s: %v", w.dir, err)
+	evidence, err := w.keepEvidence()
+	if err != nil {
+		w.t.Errorf("keep the evidence: %v", err)
 	}
+	w.result.Evidence = evidence
 	return w.result
 }
