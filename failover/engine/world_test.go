@@ -25,6 +25,7 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/internal/api/health"
+	"clusd/internal/testkit/memdir"
 	"clusd/resmon"
 )
 
@@ -67,6 +68,13 @@ type machine struct {
 	stop func()
 }
 
+// emptyDisk is a disk that never delays a write and never fills.
+type emptyDisk struct{}
+
+func (emptyDisk) Reach(string) {}
+
+func (emptyDisk) FreeSpace(string) (int64, error) { return 1 << 40, nil }
+
 // newWorld forms a cluster of size nodes. Its leases of 60 s outlast the waits of a test.
 func newWorld(t *testing.T, size int) *world {
 	t.Helper()
@@ -81,7 +89,7 @@ func newHastyWorld(t *testing.T, size int) *world {
 
 func emptyWorld(t *testing.T, log zerolog.Logger) *world {
 	t.Helper()
-	w := &world{t: t, dir: t.TempDir(), net: memnet.New(100*time.Microsecond, 1<<20), log: log, runs: map[string]map[uint32]bool{}}
+	w := &world{t: t, dir: memdir.New(t), net: memnet.New(100*time.Microsecond, 1<<20), log: log, runs: map[string]map[uint32]bool{}}
 	t.Cleanup(w.end)
 	return w
 }
@@ -170,7 +178,7 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	m.w.t.Helper()
 	log := m.w.log.With().Uint32("node", m.id).Logger()
 	db, err := clusdb.Open(clusdb.Options{
-		Dir: m.home(), Listen: []string{m.addr}, Guarded: true, Reserve: 1, Logger: log, Former: former,
+		Dir: m.home(), Listen: []string{m.addr}, Guarded: true, Reserve: 1, Disk: emptyDisk{}, Logger: log, Former: former,
 		Clock: func() lease.Instant { return lease.Instant(clock()) }, Dial: m.w.net.Dialer(m.host()),
 		NewListener: func(_ context.Context, addr string) (net.Listener, error) { return m.w.net.Listen(addr) },
 	})
@@ -312,14 +320,28 @@ func (m *machine) hold(resource string) <-chan struct{} {
 	return come
 }
 
+// whenChanged wraps the read of a polling loop, so that it decodes each index only once.
+func whenChanged(read func(*registry.Tx) error) func(*registry.Tx) error {
+	var index uint64
+	var err error
+	return func(tx *registry.Tx) error {
+		if tx.Index() != index {
+			index = tx.Index()
+			err = read(tx)
+		}
+		return err
+	}
+}
+
 // until waits until m shows group g in a state on owner, or on any node if owner is 0.
 func (m *machine) until(state, owner uint32) {
 	m.w.t.Helper()
 	const group = "g"
 	var last *failover.GroupLive
+	read := whenChanged(func(tx *registry.Tx) (err error) { last, err = m.e.ViewGroup(tx, group); return err })
 	deadline := time.Now().Add(limit)
 	for time.Now().Before(deadline) {
-		err := m.db.View(m.w.t.Context(), func(tx *registry.Tx) (err error) { last, err = m.e.ViewGroup(tx, group); return err })
+		err := m.db.View(m.w.t.Context(), read)
 		if err == nil && last != nil && last.State == state && (owner == 0 || last.Owner == owner) && last.Move == nil {
 			return
 		}
