@@ -11,14 +11,17 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover/engine/fakemon"
+	"clusd/internal/testkit/memdir"
 	"clusd/resmon"
 )
 
@@ -47,9 +50,11 @@ func newNode(t *testing.T) *node {
 func newNodeWith(t *testing.T, reserve int64) *node {
 	t.Helper()
 	n := &node{t: t, file: filepath.Join(t.TempDir(), "conf")}
-	dir := filepath.Join(t.TempDir(), "db")
+	dir := filepath.Join(memdir.New(t), "db")
 	n.must(clusdb.Form(dir, clusdb.FormOptions{Cluster: "C", Node: "N"}))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Reserve: reserve, Logger: zerolog.Nop()})
+	boot := time.Now().Add(-time.Hour)
+	clock := func() lease.Instant { return lease.Instant(time.Since(boot)) } // follows virtual time
+	db, err := clusdb.Open(clusdb.Options{Dir: dir, Reserve: reserve, Clock: clock, Logger: zerolog.Nop()})
 	n.must(err)
 	t.Cleanup(func() { n.must(db.Close()) })
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -392,24 +397,26 @@ func TestLargePathsStoredLessOften(t *testing.T) {
 
 // TestAddedLater checks that a checkpoint added to an online resource is stored and kept current.
 func TestAddedLater(t *testing.T) {
-	n := newNode(t)
-	n.do(resmon.Online)
-	n.write("there")
-	n.name(n.file)
-	n.do(resmon.Configure)
-	for _, text := range []string{"there", "changed"} {
-		n.write(text)
-		for end := time.Now().Add(limit); ; time.Sleep(time.Millisecond) {
-			if got, _ := n.stored(); got == text {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("%q was not stored", text)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.do(resmon.Online)
+		n.write("there")
+		n.name(n.file)
+		n.do(resmon.Configure)
+		for _, text := range []string{"there", "changed"} {
+			n.write(text)
+			for end := time.Now().Add(limit); ; time.Sleep(time.Millisecond) {
+				if got, _ := n.stored(); got == text {
+					break
+				}
+				if time.Now().After(end) {
+					t.Fatalf("%q was not stored", text)
+				}
 			}
 		}
-	}
-	n.write("last")
-	n.want(n.do(resmon.Offline), resmon.Stopped, "last", 0)
+		n.write("last")
+		n.want(n.do(resmon.Offline), resmon.Stopped, "last", 0)
+	})
 }
 
 // TestNotRestored checks that a failed restore keeps the resource offline, reports why, and does

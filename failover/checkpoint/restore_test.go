@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -157,77 +158,81 @@ func (n *node) resource() {
 // time.
 func TestHangingFiles(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	n.resource()
-	n.name(n.file)
-	n.write("one")
-	n.do(resmon.Online)
-	const other = "22222222-2222-2222-2222-222222222222"
-	n.m.Do(resmon.Command{Number: 1, Kind: resmon.Online, Resource: resmon.Resource{ID: other}})
-	n.end(1)
-	n.m.mu.Lock()
-	f := n.m.at[id]
-	f.cancel()
-	f.over = make(chan struct{}) // its goroutine hangs in a system call
-	n.m.mu.Unlock()
-	n.run.Fail(id, "its files are gone")
-	n.run.Fail(other, "by itself")
-	var heard []string
-	for late := time.After(limit); len(heard) < 2; {
-		select {
-		case e := <-n.m.Events():
-			if e.Kind == resmon.Failed {
-				heard = append(heard, e.Resource)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.resource()
+		n.name(n.file)
+		n.write("one")
+		n.do(resmon.Online)
+		const other = "22222222-2222-2222-2222-222222222222"
+		n.m.Do(resmon.Command{Number: 1, Kind: resmon.Online, Resource: resmon.Resource{ID: other}})
+		n.end(1)
+		n.m.mu.Lock()
+		f := n.m.at[id]
+		f.cancel()
+		f.over = make(chan struct{}) // its goroutine hangs in a system call
+		n.m.mu.Unlock()
+		n.run.Fail(id, "its files are gone")
+		n.run.Fail(other, "by itself")
+		var heard []string
+		for late := time.After(limit); len(heard) < 2; {
+			select {
+			case e := <-n.m.Events():
+				if e.Kind == resmon.Failed {
+					heard = append(heard, e.Resource)
+				}
+			case <-late:
+				t.Fatalf("only the failures of %v were reported", heard)
 			}
-		case <-late:
-			t.Fatalf("only the failures of %v were reported", heard)
 		}
-	}
-	if heard[0] != other {
-		t.Errorf("failures were reported in the order %v", heard)
-	}
-	if got := n.refusals(); len(got["1"]) != 1 || !strings.Contains(got["1"][0], "could not be read within") {
-		t.Errorf("no message names the node with the newer files: %q", got)
-	}
-	close(f.over)
+		if heard[0] != other {
+			t.Errorf("failures were reported in the order %v", heard)
+		}
+		if got := n.refusals(); len(got["1"]) != 1 || !strings.Contains(got["1"][0], "could not be read within") {
+			t.Errorf("no message names the node with the newer files: %q", got)
+		}
+		close(f.over)
+	})
 }
 
 // TestHangingStart checks that a resource whose restore hangs can be stopped, and that the
 // abandoned restore writes nothing afterwards.
 func TestHangingStart(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	n.name(n.file)
-	n.theirs("theirs")
-	n.write("mine")
-	hangs := make(chan struct{})
-	var reads atomic.Int32
-	n.m.local = func(fn func(tx *registry.Tx) error) error {
-		if reads.Add(1) == 3 { // after the reads of Do and of the list
-			<-hangs
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.name(n.file)
+		n.theirs("theirs")
+		n.write("mine")
+		hangs := make(chan struct{})
+		var reads atomic.Int32
+		n.m.local = func(fn func(tx *registry.Tx) error) error {
+			if reads.Add(1) == 3 { // after the reads of Do and of the list
+				<-hangs
+			}
+			return n.db.Local(fn)
 		}
-		return n.db.Local(fn)
-	}
-	online, stop := n.ask(resmon.Online), n.ask(resmon.Terminate)
-	if e := n.end(online); e.Kind != resmon.OnlineFailed || !e.Proved || !strings.Contains(e.Reason, errHangs.Error()) {
-		t.Errorf("%+v", e)
-	}
-	if e := n.end(stop); e.Kind != resmon.Stopped {
-		t.Errorf("%+v", e)
-	}
-	if e := n.do(resmon.Online); e.Kind != resmon.OnlineFailed || !strings.Contains(e.Reason, errHangs.Error()) {
-		t.Errorf("%+v", e)
-	}
-	close(hangs)
-	n.until("the restore ends", func() bool {
-		n.m.mu.Lock()
-		defer n.m.mu.Unlock()
-		return !n.m.restoring[id]
+		online, stop := n.ask(resmon.Online), n.ask(resmon.Terminate)
+		if e := n.end(online); e.Kind != resmon.OnlineFailed || !e.Proved || !strings.Contains(e.Reason, errHangs.Error()) {
+			t.Errorf("%+v", e)
+		}
+		if e := n.end(stop); e.Kind != resmon.Stopped {
+			t.Errorf("%+v", e)
+		}
+		if e := n.do(resmon.Online); e.Kind != resmon.OnlineFailed || !strings.Contains(e.Reason, errHangs.Error()) {
+			t.Errorf("%+v", e)
+		}
+		close(hangs)
+		n.until("the restore ends", func() bool {
+			n.m.mu.Lock()
+			defer n.m.mu.Unlock()
+			return !n.m.restoring[id]
+		})
+		if b, err := os.ReadFile(n.file); string(b) != "mine" {
+			t.Errorf("the file has %q: %v", b, err)
+		}
+		n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 	})
-	if b, err := os.ReadFile(n.file); string(b) != "mine" {
-		t.Errorf("the file has %q: %v", b, err)
-	}
-	n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 }
 
 // TestSynced checks that a file is synced before it is stored, while this node is the holder.
@@ -256,27 +261,29 @@ func TestSynced(t *testing.T) {
 // one, which runs when another path is too large.
 func TestStoppedWhileSyncing(t *testing.T) {
 	t.Parallel()
-	for holder, other := range []string{"small", strings.Repeat("x", maxBytes+1)} {
-		n := newNode(t)
-		begun, hangs := make(chan struct{}, 9), make(chan struct{})
-		n.m.sync = func(_ context.Context, _ string, _, is []file) error {
-			if string(is[0].Data) != "one" {
-				begun <- struct{}{}
-				<-hangs
+	synctest.Test(t, func(t *testing.T) {
+		for holder, other := range []string{"small", strings.Repeat("x", maxBytes+1)} {
+			n := newNode(t)
+			begun, hangs := make(chan struct{}, 9), make(chan struct{})
+			n.m.sync = func(_ context.Context, _ string, _, is []file) error {
+				if string(is[0].Data) != "one" {
+					begun <- struct{}{}
+					<-hangs
+				}
+				return nil
 			}
-			return nil
+			n.name(n.file, n.file+".other")
+			n.write("one")
+			n.do(resmon.Online)
+			n.must(os.WriteFile(n.file+".new", []byte("two"), 0o600))
+			n.must(os.Rename(n.file+".new", n.file))
+			<-begun
+			n.must(os.WriteFile(n.file+".other", []byte(other), 0o600))
+			n.write("three")
+			n.want(n.do(resmon.Offline), resmon.Stopped, "three", uint32(holder))
+			close(hangs)
 		}
-		n.name(n.file, n.file+".other")
-		n.write("one")
-		n.do(resmon.Online)
-		n.must(os.WriteFile(n.file+".new", []byte("two"), 0o600))
-		n.must(os.Rename(n.file+".new", n.file))
-		<-begun
-		n.must(os.WriteFile(n.file+".other", []byte(other), 0o600))
-		n.write("three")
-		n.want(n.do(resmon.Offline), resmon.Stopped, "three", uint32(holder))
-		close(hangs)
-	}
+	})
 }
 
 // TestFullDisk checks that the final files are stored even when the database's disk is full.
