@@ -107,6 +107,7 @@ func (w *attributeWorld) run() error {
 // TestAttributesSimulation checks that groups follow their conditions, that an outage of all nodes
 // moves nothing, and that all moves and waits end.
 func TestAttributesSimulation(t *testing.T) {
+	t.Parallel()
 	for seed := range soak.Rounds(t, 30, 5000) {
 		w := newAttributeWorld(uint64(seed), nil)
 		if err := w.run(); err != nil {
@@ -137,7 +138,7 @@ func TestAttributesMutants(t *testing.T) {
 		}, errNeedless},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range mutantSeeds(t, 0, 200) {
 				if errors.Is(newAttributeWorld(seed, m.blind).run(), m.want) {
 					return
 				}

@@ -85,7 +85,7 @@ func TestCloneNoticeMutants(t *testing.T) {
 		"a promotion ignores a repair": {errPrimaries, func(s *State) { s.cloneLive("db").Repairing = "" }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(1000) {
+			for seed := range mutantSeeds(t, 0, 1000) {
 				w := newCloneWorld(seed)
 				if w.blind = mutant.blind; errors.Is(w.run(), mutant.want) {
 					return

@@ -432,6 +432,7 @@ func (w *cloneWorld) run() error {
 // TestCloneSimulation checks that a clone never has too many primaries, whatever fails and whatever
 // clients change, and that it has its instances and primaries again once the faults end.
 func TestCloneSimulation(t *testing.T) {
+	t.Parallel()
 	promotions := 0
 	for seed := range soak.Rounds(t, 30, 5000) {
 		w := newCloneWorld(uint64(seed))
@@ -478,7 +479,7 @@ func TestCloneMutants(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(1000) {
+			for seed := range mutantSeeds(t, 0, 1000) {
 				w := newCloneWorld(seed)
 				if w.blind = blind; errors.Is(w.run(), errPrimaries) {
 					return

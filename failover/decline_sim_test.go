@@ -83,7 +83,7 @@ func TestRecordMutants(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range mutantSeeds(t, 0, 200) {
 				w := newRecordWorld(seed)
 				if w.blind = blind; errors.Is(w.run(), errCounted) {
 					return

@@ -10,6 +10,7 @@ import (
 // TestGarbage gives Step arbitrary events, and invalid configurations that a registry can hold.
 // Step must not panic, and must leave no work undone.
 func TestGarbage(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 9))
 		s := &State{}

@@ -153,7 +153,7 @@ func TestCloneLineageMutants(t *testing.T) {
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(1000) {
+			for seed := range mutantSeeds(t, 0, 1000) {
 				w := newCloneWorld(seed)
 				w.guardData()
 				if w.blind = func(*State) { mutate(w) }; errors.Is(w.run(), errBehind) {

@@ -222,11 +222,11 @@ func TestMutants(t *testing.T) {
 	for name, blind := range mutants {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := uint64(1); seed <= 150; seed++ {
+			for seed := range mutantSeeds(t, 1, 150) {
 				w := newWorld(seed)
 				w.blind = blind
 				if err := w.run(4); err != nil {
-					t.Logf("seed %d: %v", seed, err)
+					t.Log(err)
 					return
 				}
 			}

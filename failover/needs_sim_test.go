@@ -344,6 +344,7 @@ func (w *needsWorld) run() error {
 // TestRelationsSimulation checks that groups start after their anchors and stop before them, and
 // that all moves and waits end.
 func TestRelationsSimulation(t *testing.T) {
+	t.Parallel()
 	for seed := range soak.Rounds(t, 16, 5000) {
 		w := newNeedsWorld(uint64(seed), nil)
 		if err := w.run(); err != nil {
@@ -371,7 +372,7 @@ func TestRelationsMutants(t *testing.T) {
 		"a leader does not wait for a follower": {func(s *State) { clear(s.index.followers) }, errEarlyStop},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range mutantSeeds(t, 0, 200) {
 				if errors.Is(newNeedsWorld(seed, m.blind).run(), m.want) {
 					return
 				}

@@ -82,6 +82,7 @@ func (w *networkWorld) run() error {
 // TestNetworksSimulation checks that groups leave failed interfaces, that a shared outage causes no
 // action, and that all moves and waits end.
 func TestNetworksSimulation(t *testing.T) {
+	t.Parallel()
 	for seed := range soak.Rounds(t, 15, 5000) {
 		w := newNetworkWorld(uint64(seed), nil)
 		if err := w.run(); err != nil {
@@ -111,7 +112,7 @@ func TestNetworksMutants(t *testing.T) {
 		"a shared outage is forgotten": {outage(func(o *Outage) { o.Shared = false }), errNeedless},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range mutantSeeds(t, 0, 200) {
 				if errors.Is(newNetworkWorld(seed, m.blind).run(), m.want) {
 					return
 				}

@@ -10,6 +10,7 @@ import (
 // TestSizeOfSteps checks that each step fits into one database command (4 MiB) when 10,000
 // resources start and lose their node.
 func TestSizeOfSteps(t *testing.T) {
+	t.Parallel()
 	const nodes, groups, each, limit = 64, 1000, 10, 3 << 20
 	c := Config{Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{}, Groups: map[string]*GroupConfig{}, Resources: map[string]*ResourceConfig{}}
 	for n := range uint32(nodes) {
@@ -85,6 +86,7 @@ func TestSizeOfSteps(t *testing.T) {
 // TestSizeOfFailures checks that a record stays below 512 KiB under unlimited restarts and
 // failovers.
 func TestSizeOfFailures(t *testing.T) {
+	t.Parallel()
 	const failures, limit = 3000, 32 << 10
 	c := Config{
 		Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{1: {Name: "n1"}, 2: {Name: "n2"}},
