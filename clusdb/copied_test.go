@@ -76,6 +76,7 @@ func TestCloneFindsOriginal(t *testing.T) {
 
 // Only --latest lets a moved disk keep its vote.
 func TestConfirmMachine(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	db, dir := dbs[2], dbs[2].o.Dir
 	on := func(mac string) machine.Traits {
@@ -110,6 +111,7 @@ func TestConfirmMachine(t *testing.T) {
 // Without a quorum a confirmation changes nothing, and latest still works. It also works for a
 // replica that was confirmed while there was one.
 func TestConfirmWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	on := func(i int, mac string) machine.Traits {
 		return machine.Traits{Address: addrs[i], PermanentMACs: []string{mac}}
@@ -161,6 +163,7 @@ func TestConfirmOnlyMember(t *testing.T) {
 // A clone that has every trait of its original is refused by the members once it is outdated. The
 // original can still return.
 func TestOutdatedCloneIsRefused(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	dir, m := dbs[2].o.Dir, machine.Traits{Address: addrs[2]}
 	if err := dbs[2].Close(); err != nil {

@@ -232,6 +232,7 @@ func TestImageNeverVotes(t *testing.T) {
 			}
 			w.crash(1)
 			w.crash(2)
+			<-time.After(w.delay) // a frame of node 1 that is still in flight would expose the image
 			w.mu.Lock()
 			clear(w.cut)
 			w.mu.Unlock()
@@ -301,6 +302,7 @@ func TestThawStopped(t *testing.T) {
 // TestReplaceRestored replaces an image over TCP. That is refused while its original is Up, and
 // once its raft ID has been replaced.
 func TestReplaceRestored(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	old, dir := dbs[2], dbs[2].o.Dir
 	freezeNode(t, old)

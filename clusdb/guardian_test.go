@@ -120,6 +120,7 @@ func TestReportLeft(t *testing.T) {
 // The guardian of a dead clusd unblocks writes at once, and takes the node Down when all resources
 // have stopped.
 func TestReporter(t *testing.T) {
+	t.Parallel()
 	dbs, _ := realThree(t)
 	c := dbs[2]
 	info, _ := c.GuardianInfo()

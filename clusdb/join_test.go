@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,8 +20,11 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// freeAddr returns an unused address. It is specific to this process, so other processes cannot
-// take it before it is used.
+// takenAddrs holds the results of freeAddr.
+var takenAddrs sync.Map
+
+// freeAddr returns an unused address. It is specific to this process and returned only once, so no
+// other process or test can take it while its node is stopped.
 func freeAddr(tb testing.TB) string {
 	tb.Helper()
 	pid := os.Getpid()
@@ -29,7 +33,11 @@ func freeAddr(tb testing.TB) string {
 		tb.Fatal(err)
 	}
 	defer l.Close()
-	return l.Addr().String()
+	addr := l.Addr().String()
+	if _, taken := takenAddrs.LoadOrStore(addr, true); taken {
+		return freeAddr(tb)
+	}
+	return addr
 }
 
 // linked opens a database that uses TCP.
@@ -97,6 +105,7 @@ func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 
 // TestJoin joins three nodes over TCP and TLS, and checks the errors for nodes that must not join.
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	update(t, dbs[2], func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 7) })
 	for _, db := range dbs {
@@ -174,6 +183,7 @@ func TestJoin(t *testing.T) {
 
 // A node returns to a cluster whose leader joined while that node was away.
 func TestUnknownLeader(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	if err := dbs[1].Close(); err != nil {
 		t.Fatal(err)
@@ -200,6 +210,7 @@ func TestUnknownLeader(t *testing.T) {
 // The remaining nodes refuse an evicted node's certificate, although it is still valid. The evicted
 // node stops, even if quorum was forced on it.
 func TestEvictedCertificate(t *testing.T) {
+	t.Parallel()
 	dbs, addrs := realThree(t)
 	thief, err := loadCredentials(dbs[2].o.Dir)
 	if err != nil {
