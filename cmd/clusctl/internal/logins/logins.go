@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"clusd/internal/frontend/exit"
 )
@@ -53,10 +54,14 @@ type Set struct {
 // unnamed is the name of a login whose cluster is unknown.
 const unnamed = "default"
 
-var validName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.@-]{0,79}$`)
+// maxNameLen limits the characters of a name. As a count in validName it would cost 3 MB at each
+// start, because the compiled expression repeats its Unicode classes.
+const maxNameLen = 80
+
+var validName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.@-]*$`)
 
 func checkName(name string) error {
-	if !validName.MatchString(name) {
+	if utf8.RuneCountInString(name) > maxNameLen || !validName.MatchString(name) {
 		return exit.Usagef("%.100q cannot be the name of a login; allowed: up to 80 letters, digits and _ . @ -, with none of the last three first", name)
 	}
 	return nil

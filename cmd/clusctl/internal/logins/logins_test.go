@@ -127,6 +127,14 @@ func TestProfilePasswords(t *testing.T) {
 	}
 }
 
+func TestNameLengthCountsCharacters(t *testing.T) {
+	for length, valid := range map[int]bool{0: false, 1: true, 80: true, 81: false} {
+		if err := checkName(strings.Repeat("ü", length)); (err == nil) != valid {
+			t.Errorf("%d characters: %v", length, err)
+		}
+	}
+}
+
 func FuzzProfile(f *testing.F) {
 	f.Add([]byte("hosts: [a, b]\nkerberos: no\nuser: u\npassword: p\n"), false)
 	f.Add([]byte("name: a\ncluster: C\nclusterId: 1\nhosts: a\n---\nname: b\n"), true)

@@ -70,8 +70,11 @@ func (c *converter) parameters(r *resource, owners []*element) string {
 	return ""
 }
 
-// parameterName matches the names that can be passed to an agent.
-var parameterName = regexp.MustCompile(`^[\w.-]{1,255}$`)
+// maxParameterNameLen limits the length of a parameter's name.
+const maxParameterNameLen = 255
+
+// parameterName matches the characters of a name that can be passed to an agent.
+var parameterName = regexp.MustCompile(`^[\w.-]+$`)
 
 // ownName matches the properties and variables of clusd itself.
 var ownName = regexp.MustCompile(`(?i)^(CRM_.*|OCF_\w+_TIMEOUT|AllowSuspend|Plugs|Fence(Timeout|Always)|StayOff)$`)
@@ -85,7 +88,7 @@ func (c *converter) parameter(r *resource, a *agent, pair *element, name string,
 	value, why := pair.peek("value"), ""
 	isCommon := slices.ContainsFunc(proptable.Of("resource", ""), func(row proptable.Row) bool { return strings.EqualFold(row.Name, name) })
 	switch {
-	case repeated || !parameterName.MatchString(name) || ownName.MatchString(name) || isCommon && a != nil && p == nil:
+	case repeated || len(name) > maxParameterNameLen || !parameterName.MatchString(name) || ownName.MatchString(name) || isCommon && a != nil && p == nil:
 		why = "clusd cannot pass a parameter of that name"
 	case value == "lrm://":
 		why = "its value is in a file of cibsecret: set it with clusctl resource secret set, or clone secret set"
