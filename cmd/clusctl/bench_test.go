@@ -131,6 +131,7 @@ func (c devCluster) cpuSeconds(b *testing.B) (sum float64) {
 // TestManyGroups is a smaller BenchmarkMany that checks the output instead of the time.
 func TestManyGroups(t *testing.T) {
 	hosts := startCluster(t, testnode.Program(t, "clusd")).hosts()
+	login(t, hosts)
 	const groups = 100
 	check := func(line string, times int, args ...string) {
 		t.Helper()

@@ -57,6 +57,7 @@ func TestImportOfHandwrittenRegistry(t *testing.T) {
 }
 
 func TestImportRefuses(t *testing.T) {
+	t.Parallel()
 	const header = "Windows Registry Editor Version 5.00\n"
 	_, hive := windowsRegistry(t)
 	for want, data := range map[string]string{

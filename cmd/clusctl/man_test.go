@@ -12,6 +12,7 @@ import (
 // Every command has a manual page that lists its flags. The main page lists the same exit codes as
 // docs/reference/clusctl.md.
 func TestMan(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	root := newApp().root()
 	if err := writeMan(root, dir); err != nil {

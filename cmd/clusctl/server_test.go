@@ -161,18 +161,29 @@ func clusctl(t *testing.T, hosts string, args ...string) (string, error) {
 	return execute(t.Context(), t, newApp(), hosts, args...)
 }
 
-// login sets the hosts and the account in the environment.
-func login(tb testing.TB, hosts string) {
+// loginVariables returns the environment variables for the hosts and the account.
+func loginVariables(tb testing.TB, hosts string) map[string]string {
 	tb.Helper()
-	tb.Setenv("CLUSCTL_HOST", hosts)
-	tb.Setenv("CLUSCTL_USER", clusterUser)
-	tb.Setenv("CLUSCTL_PASSWORD", clusterPassword)
-	tb.Setenv("CLUSCTL_PROFILE", filepath.Join(tb.TempDir(), "none"))
+	return map[string]string{
+		"CLUSCTL_HOST": hosts, "CLUSCTL_USER": clusterUser, "CLUSCTL_PASSWORD": clusterPassword,
+		"CLUSCTL_PROFILE": filepath.Join(tb.TempDir(), "none"),
+	}
 }
 
+// login sets the hosts and the account in the environment of the process.
+func login(tb testing.TB, hosts string) {
+	tb.Helper()
+	for name, value := range loginVariables(tb, hosts) {
+		tb.Setenv(name, value)
+	}
+}
+
+// execute runs a command with an environment of its own. So commands that spend their time waiting
+// for the next poll can run at the same time.
 func execute(ctx context.Context, tb testing.TB, a *app, hosts string, args ...string) (string, error) {
 	tb.Helper()
-	login(tb, hosts)
+	variables := loginVariables(tb, hosts)
+	a.getenv = func(name string) string { return variables[name] }
 	a.login = nil // as in a new process
 	var out strings.Builder
 	root := a.root()
@@ -215,14 +226,20 @@ const notReady, pending = 5072, 4 // ERROR_CLUSTER_NODE_NOT_READY; state of a gr
 
 // A long-running command survives while no node is ready, and reuses a working connection.
 func TestOutage(t *testing.T) {
+	t.Parallel()
 	event := wire.Notification{Data: wire.NotificationData{Name: "Shop", Filter: wire.NotifyFilter{ObjectType: 2}}}
+	var commands sync.WaitGroup
+	defer commands.Wait()
 	for command, answers := range map[string][]any{
 		"group online Shop --wait":  {after(5, wire.GetGroupStateOut{Status: notReady}, wire.GetGroupStateOut{})},
 		"events --follow --count 1": {after(5, wire.GetNotifyV2Out{Status: notReady}, wire.GetNotifyV2Out{Notifications: []wire.Notification{event}, Count: 1})},
 	} {
-		if out, err := clusctl(t, (&server{answers: answers}).start(t), strings.Fields(command)...); err != nil {
-			t.Errorf("clusctl %s: %v\n%s", command, err, out)
-		}
+		host := (&server{answers: answers}).start(t)
+		commands.Go(func() {
+			if out, err := clusctl(t, host, strings.Fields(command)...); err != nil {
+				t.Errorf("clusctl %s: %v\n%s", command, err, out)
+			}
+		})
 	}
 	s := &server{answers: []any{after(3, wire.GetGroupStateOut{State: pending}, wire.GetGroupStateOut{})}}
 	out, err := clusctl(t, s.start(t), "group", "wait", "Shop")
@@ -342,6 +359,7 @@ const (
 
 // --wait does not fail while a retry is planned within its timeout.
 func TestTriedAgain(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		again time.Duration
 		code  int
@@ -359,6 +377,7 @@ func TestTriedAgain(t *testing.T) {
 
 // A move fails if the group does not stay on its target node.
 func TestArrived(t *testing.T) {
+	t.Parallel()
 	for node, code := range map[string]int{"NODE1": exit.Failure, "NODE2": 0} {
 		s := &server{answers: []any{wire.GetGroupStateOut{NodeName: node}}}
 		out, err := clusctl(t, s.start(t), "group", "move", "Shop", "NODE2", "--wait", "--yes")
@@ -450,6 +469,7 @@ var fatal = []struct{ command, calls string }{
 }
 
 func TestFatal(t *testing.T) {
+	t.Parallel()
 	for _, f := range fatal {
 		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
 		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced, clusterAnswer(`{"resource":"Cluster Disk 1"}`)}}

@@ -36,6 +36,7 @@ func TestNamesAreEscaped(t *testing.T) {
 			t.Errorf("%s: got %q, %v", format, out, err)
 		}
 	}
+	login(t, host)
 	if got := newApp().namesLike(t.Context(), client.Groups, "a"); !reflect.DeepEqual(got, []string{"ab"}) {
 		t.Errorf("completions: %q", got)
 	}

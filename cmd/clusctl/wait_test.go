@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -25,10 +26,13 @@ func whyAnswer(text string) wire.ClusterControlOut {
 // --wait ends with the true outcome. The group is in the first state until the server has answered
 // the given number of why questions with first, and in the second state afterwards.
 func TestWaitOutcome(t *testing.T) {
+	t.Parallel()
 	const (
 		busy, idle = `{"detail":{"busy":true}}`, `{"detail":{}}`
 		broken     = `{"failed":{"r":{"text":"exit status 1"}},"detail":{"members":[{"id":"r","name":"web"}]}}`
 	)
+	var commands sync.WaitGroup
+	defer commands.Wait()
 	for name, c := range map[string]struct {
 		verb          string
 		state, then   uint32
@@ -65,15 +69,19 @@ func TestWaitOutcome(t *testing.T) {
 		if c.verb == "move" {
 			args = append(args, "--yes")
 		}
-		_, err := clusctl(t, s.start(t), args...)
-		if c.want == "" && err != nil || c.want != "" && (exit.Code(err) != exit.Failure || !strings.Contains(err.Error(), c.want)) {
-			t.Errorf("%s: %v, want %q", name, err, c.want)
-		}
+		host := s.start(t)
+		commands.Go(func() {
+			_, err := clusctl(t, host, args...)
+			if c.want == "" && err != nil || c.want != "" && (exit.Code(err) != exit.Failure || !strings.Contains(err.Error(), c.want)) {
+				t.Errorf("%s: %v, want %q", name, err, c.want)
+			}
+		})
 	}
 }
 
 // A group that restarts between two polls looks Online each time, but does not count as started.
 func TestWaitSeesRestarts(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Int32
 	s := &server{answers: []any{func() wire.ClusterControlOut {
 		return whyAnswer(fmt.Sprintf(`{"detail":{"since":"2026-01-02T03:04:0%dZ"}}`, min(asked.Add(1), 9)))
@@ -86,6 +94,7 @@ func TestWaitSeesRestarts(t *testing.T) {
 // A request that is refused while the group fails over is repeated. One that is refused for another
 // reason fails.
 func TestRefusedWhileBusy(t *testing.T) {
+	t.Parallel()
 	for _, command := range []string{"group rm Shop --resources --yes", "group offline Shop --yes --wait"} {
 		for busy, code := range map[bool]int{true: 0, false: exit.Failure} {
 			s := &server{}
