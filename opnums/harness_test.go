@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -75,11 +76,8 @@ type server struct {
 
 func newServer(tb testing.TB) *server {
 	tb.Helper()
-	o := clusdb.Options{Dir: tb.TempDir(), Logger: zerolog.Nop()}
 	form := clusdb.FormOptions{Cluster: testCluster, Node: testNode, Version: schema.Personas()[schema.DefaultPersona]}
-	if err := clusdb.Form(o.Dir, form); err != nil {
-		tb.Fatal(err)
-	}
+	o := clusdb.Options{Dir: testnode.Form(tb, form), Logger: zerolog.Nop()}
 	db, err := clusdb.Open(o)
 	if err != nil {
 		tb.Fatal(err)

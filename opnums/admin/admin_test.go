@@ -14,22 +14,22 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/internal/testkit/testnode"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
+func TestMain(m *testing.M) {
+	testnode.OverlapWaits()
+	m.Run()
+}
+
 // newCluster returns a Cluster on a new one-node database.
 func newCluster(t *testing.T) *Cluster {
 	t.Helper()
-	dir := t.TempDir()
 	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}
-	succeed(t, clusdb.Form(dir, form))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	succeed(t, err)
-	t.Cleanup(func() { succeed(t, db.Close()) })
-	succeed(t, db.WaitReady(t.Context()))
-	c, err := New(Config{DB: db, NodeName: form.Node, Logger: zerolog.Nop()})
+	c, err := New(Config{DB: testnode.OpenNode(t, form), NodeName: form.Node, Logger: zerolog.Nop()})
 	succeed(t, err)
 	return c
 }

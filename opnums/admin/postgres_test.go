@@ -21,6 +21,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/cluster/secrets"
+	"clusd/internal/testkit/testnode"
 	"clusd/internal/workload/postgres/agent"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -86,14 +87,10 @@ func (e *surveyEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLiv
 // newDatabaseCluster returns a session of a cluster whose only node has the address 192.0.2.1/24.
 func newDatabaseCluster(t *testing.T) (*Session, *surveyEngine) {
 	t.Helper()
-	dir, e := t.TempDir(), &surveyEngine{survey: postgres.Survey{Major: 15}, answers: make(map[postgres.BackupAction]postgres.BackupAnswer)}
-	succeed(t, clusdb.Form(dir, clusdb.FormOptions{
+	e := &surveyEngine{survey: postgres.Survey{Major: 15}, answers: make(map[postgres.BackupAction]postgres.BackupAnswer)}
+	db := testnode.OpenNode(t, clusdb.FormOptions{
 		Cluster: "DEMO", Node: "NODE1", Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}}},
-	}))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	succeed(t, err)
-	t.Cleanup(func() { succeed(t, db.Close()) })
-	succeed(t, db.WaitReady(t.Context()))
+	})
 	succeed(t, db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
 		return errors.Join(schema.CreateObject(tx, schema.KeyResourceTypes, postgres.Type), schema.CreateObject(tx, schema.KeyResourceTypes, clones.RoleType))
 	}))

@@ -3,17 +3,15 @@ package claimindex
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"testing"
-
-	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/claims"
+	"clusd/internal/testkit/testnode"
 )
 
 type fixture struct {
@@ -26,14 +24,8 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := &fixture{T: t, state: map[string]*failover.ResourceLive{}}
-	dir := filepath.Join(t.TempDir(), "db")
-	f.must(clusdb.Form(dir, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	f.must(err)
-	t.Cleanup(func() { f.must(db.Close()) })
-	f.must(db.WaitReady(t.Context()))
-	f.db = db
-	f.Index = New(db, func(_ *registry.Tx, id string) (*failover.ResourceLive, error) { return f.state[id], nil })
+	f.db = testnode.OpenNode(t, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]})
+	f.Index = New(f.db, func(_ *registry.Tx, id string) (*failover.ResourceLive, error) { return f.state[id], nil })
 	return f
 }
 

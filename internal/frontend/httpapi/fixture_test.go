@@ -34,6 +34,7 @@ import (
 	"clusd/internal/api/output"
 	"clusd/internal/frontend/httpapi/openapi"
 	"clusd/internal/host/tlscert"
+	"clusd/internal/testkit/testnode"
 	"clusd/internal/winproto/httpauth"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -172,10 +173,9 @@ func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
 }
 
 func (f *fixture) startNode() nodeEngine {
-	f.dir = f.TempDir()
-	f.ok(clusdb.Form(f.dir, clusdb.FormOptions{
+	f.dir = testnode.Form(f, clusdb.FormOptions{
 		Cluster: "C1", Node: "N1", Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}}},
-	}))
+	})
 	var err error
 	f.db, err = clusdb.Open(clusdb.Options{Dir: f.dir, Logger: zerolog.Nop(), Reserve: 1})
 	f.ok(err)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"clusd/internal/testkit/testnode"
 )
 
 // succeeded has the names of the operations that have succeeded in any test.
@@ -13,6 +15,7 @@ var succeeded sync.Map
 
 // TestMain fails a run of all tests in which some operation has never succeeded.
 func TestMain(m *testing.M) {
+	testnode.OverlapWaits()
 	code := m.Run()
 	for _, name := range []string{"test.run", "test.skip", "test.list", "test.fuzz"} {
 		if code != 0 || flag.Lookup(name).Value.String() != "" {

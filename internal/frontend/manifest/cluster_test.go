@@ -19,6 +19,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/control"
 	"clusd/internal/frontend/ops"
+	"clusd/internal/testkit/testnode"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -67,12 +68,7 @@ func startNode(t *testing.T) *node {
 
 func startNodeWith(t *testing.T, engine admin.Engine) *node {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "db")
-	succeed(t, clusdb.Form(dir, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	succeed(t, err)
-	t.Cleanup(func() { succeed(t, db.Close()) })
-	succeed(t, db.WaitReady(t.Context()))
+	db := testnode.OpenNode(t, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]})
 	return serveNode(t, db, engine)
 }
 
@@ -198,6 +194,7 @@ groupSets: [{name: T, dependsOn: [S], properties: {IsGlobal: 0}}, {name: S, depe
 
 // Planning and exporting need no call for each group. The groups here fill several listings.
 func TestCallsDoNotGrow(t *testing.T) {
+	t.Parallel()
 	const groups, maxCalls = 60, 40
 	n := startNode(t)
 	text := "groups:\n"
@@ -229,6 +226,7 @@ func TestCallsDoNotGrow(t *testing.T) {
 // Batches create the same objects as single steps, with far fewer calls. Nothing is left of a group
 // that the server refuses.
 func TestBatches(t *testing.T) {
+	t.Parallel()
 	const groups = 80
 	text := "groups:\n"
 	for i := range groups {

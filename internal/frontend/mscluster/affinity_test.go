@@ -9,6 +9,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/schema"
+	"clusd/internal/testkit/testnode"
 	"clusd/internal/winproto/cim"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -22,12 +23,8 @@ type placementClient struct {
 
 func newPlacementClients(t *testing.T) (administrator, reader placementClient) {
 	t.Helper()
-	c, dir := placementClient{t: t}, t.TempDir()
-	c.must(clusdb.Form(dir, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}))
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
-	c.must(err)
-	t.Cleanup(func() { c.must(db.Close()) })
-	c.must(db.WaitReady(t.Context()))
+	c := placementClient{t: t}
+	db := testnode.OpenNode(t, clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]})
 	cluster, err := admin.New(admin.Config{DB: db, NodeName: "NODE1", Logger: zerolog.Nop()})
 	c.must(err)
 	server, err := New(Config{Cluster: cluster, DB: db, Logger: zerolog.Nop(), Audit: zerolog.Nop()})

@@ -19,6 +19,7 @@ func newEventFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t)
 	f.server.events.limits.minInterval = 5 * time.Millisecond
+	f.server.events.limits.probeInterval = 50 * time.Millisecond
 	t.Cleanup(func() {
 		f.server.Close()
 		h := f.server.events

@@ -19,6 +19,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/internal/testkit/testnode"
 	"clusd/internal/winproto/cim"
 	"clusd/internal/winproto/refusal"
 	"clusd/msrpc/auth"
@@ -78,16 +79,10 @@ type fixture struct {
 func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
 	f := &fixture{TB: tb, engine: &scriptedEngine{requests: make(chan failover.Request, 100)}, auditLog: new(bytes.Buffer)}
-	dir := tb.TempDir()
-	f.ok(clusdb.Form(dir, clusdb.FormOptions{
+	f.db = testnode.OpenNode(tb, clusdb.FormOptions{
 		Cluster: "C1", Node: "N1", Version: schema.Personas()[schema.DefaultPersona],
 		Interfaces: []schema.Interface{{Name: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}}},
-	}))
-	var err error
-	f.db, err = clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Reserve: 1})
-	f.ok(err)
-	tb.Cleanup(func() { f.ok(f.db.Close()) })
-	f.ok(f.db.WaitReady(tb.Context()))
+	})
 	cluster, err := admin.New(admin.Config{DB: f.db, Engine: f.engine, NodeName: "N1"})
 	f.ok(err)
 	f.server, err = New(Config{

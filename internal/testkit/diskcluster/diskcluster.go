@@ -68,8 +68,12 @@ func Start(tb testing.TB, prefix string) (nodes [3]*Node) {
 		must(tb, errors.Join(err, l.Close()))
 		n.run(tb, clusdb.Options{Dir: dir, Listen: addresses, Reserve: 1, Logger: zerolog.Nop()})
 		if i == 0 {
+			must(tb, n.DB.WaitReady(tb.Context()))
 			n.update(tb, configure)
 		}
+	}
+	for _, n := range nodes[1:] { // each waits for several heartbeats, so they catch up together
+		must(tb, n.DB.WaitReady(tb.Context()))
 	}
 	return nodes
 }
@@ -101,7 +105,6 @@ func (n *Node) run(tb testing.TB, o clusdb.Options) {
 		must(tb, errors.Join(n.Monitor.Stop(context.WithoutCancel(ctx)), n.DB.Close()))
 	})
 	tb.Cleanup(n.Stop)
-	must(tb, n.DB.WaitReady(ctx))
 }
 
 // monitor also knows the properties of a replicated disk and of its role.

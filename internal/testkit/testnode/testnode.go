@@ -42,15 +42,11 @@ func OpenDB(t *testing.T, interfaces ...clusdb.Interface) *clusdb.DB {
 	return OpenNode(t, clusdb.FormOptions{Cluster: "C1", Node: "N1", Interfaces: interfaces, Addresses: []string{"10.0.0.1:3344"}})
 }
 
-// OpenNode forms a cluster of one node in the test's process, and returns its database, which
-// serves until the test ends. It listens on no port.
+// OpenNode opens a database from Form in the test's process. It serves until the test ends, and
+// listens on no port.
 func OpenNode(tb testing.TB, o clusdb.FormOptions) *clusdb.DB {
 	tb.Helper()
-	dir := tb.TempDir()
-	if err := clusdb.Form(dir, o); err != nil {
-		tb.Fatal(err)
-	}
-	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Reserve: 1})
+	db, err := clusdb.Open(clusdb.Options{Dir: Form(tb, o), Logger: zerolog.Nop(), Reserve: 1})
 	if err != nil {
 		tb.Fatal(err)
 	}

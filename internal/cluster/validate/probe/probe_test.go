@@ -166,6 +166,7 @@ func TestTryPath(t *testing.T) {
 	if err = l.Close(); err != nil {
 		t.Fatal(err)
 	}
+	target.Purpose = validate.ForAddress // TestConnectOutlastsReload covers the retries without a purpose
 	if p := tryPath(t.Context(), target); p.Err != "connection refused" {
 		t.Errorf("closed port: %+v", p)
 	}
