@@ -22,8 +22,37 @@ import (
 	"clusd/internal/testkit/testnode"
 )
 
+// TestMain puts the commands clusctl and cluster on PATH. Without $CLUSD_BIN they are this binary, so
+// that the race detector and coverage include them. With it they are the built program, which starts
+// three times as fast.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"clusctl": main, "cluster": main})
+	if os.Getenv("CLUSD_BIN") == "" {
+		testscript.Main(m, map[string]func(){"clusctl": main, "cluster": main}) // it exits
+	}
+	dir, err := os.MkdirTemp("", "clusctl-test-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	if err = linkCommands(dir); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+// linkCommands creates links to the built clusctl in dir, and puts dir first on PATH.
+func linkCommands(dir string) error {
+	program, err := testnode.Build(dir, "clusctl")
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{"clusctl", "cluster"} {
+		// Build may have put the program itself there.
+		if err = os.Symlink(program, filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrExist) {
+			return err
+		}
+	}
+	return os.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 
 // TestScripts runs each transcript in testdata against a new cluster of three nodes.
