@@ -3,6 +3,7 @@
 package oracle
 
 import (
+	"crypto/sha256"
 	"encoding/xml"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -108,7 +110,11 @@ type graph struct {
 	} `xml:"synapse"`
 }
 
-// schedule returns Pacemaker's transition.
+// transitions has Pacemaker's answers by the SHA-256 of their CIBs. The mutants repeat most CIBs,
+// and crm_simulate takes nearly all the time of the tests.
+var transitions sync.Map
+
+// schedule returns Pacemaker's transition. The caller must not change it.
 func (c *cib) schedule(t *testing.T, p placement, e event) *transition {
 	t.Helper()
 	configuration := c.String()
@@ -116,10 +122,22 @@ func (c *cib) schedule(t *testing.T, p placement, e event) *transition {
 		configuration = strings.Replace(configuration, "</constraints>",
 			fmt.Sprintf(`<rsc_location id="move" rsc="%s-clone" role="Promoted" node=%q score="INFINITY"/></constraints>`, primaryClone, e.node), 1)
 	}
-	dir := t.TempDir()
-	in, out := filepath.Join(dir, "cib.xml"), filepath.Join(dir, "graph.xml")
 	text := `<cib validate-with="pacemaker-3.9" crm_feature_set="3.16.2" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1">` +
 		configuration + c.status(p, e) + "</cib>"
+	key := sha256.Sum256([]byte(text))
+	if known, ok := transitions.Load(key); ok {
+		return known.(*transition)
+	}
+	answer := simulate(t, text)
+	transitions.Store(key, answer)
+	return answer
+}
+
+// simulate runs crm_simulate for a CIB.
+func simulate(t *testing.T, text string) *transition {
+	t.Helper()
+	dir := t.TempDir()
+	in, out := filepath.Join(dir, "cib.xml"), filepath.Join(dir, "graph.xml")
 	if err := os.WriteFile(in, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
