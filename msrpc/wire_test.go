@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
@@ -56,7 +57,7 @@ func (p *policies) Serve(c *Call) error {
 }
 
 // wireServer serves an endpoint mapper and some interfaces that clients know.
-func wireServer(t *testing.T) {
+func wireServer(t *testing.T, host string) {
 	t.Helper()
 	need.Root(t, "to listen on port 135")
 	serve := func(addr string, cfg Config) uint16 {
@@ -93,12 +94,12 @@ func wireServer(t *testing.T) {
 		Handler: handlerFunc(func(c *Call) error { c.Reply = append(c.Reply, make([]byte, 12)...); return nil }),
 	}
 	all := []*Interface{lsa.iface, clusapi, netlogon}
-	port := serve(wireHost+":0", Config{Interfaces: all, Limits: Limits{AnonStubSize: 4 << 20}})
+	port := serve(host+":0", Config{Interfaces: all, Limits: Limits{AnonStubSize: 4 << 20}})
 	var r Registry
 	for _, i := range all {
 		r.Add(Endpoint{Interface: i.ID, Major: i.Major, Minor: i.Minor, Annotation: i.Name, Port: port})
 	}
-	serve(wireHost+":135", Config{Interfaces: []*Interface{NewEndpointMapper(&r)}})
+	serve(host+":135", Config{Interfaces: []*Interface{NewEndpointMapper(&r)}})
 }
 
 func run(t *testing.T, env []string, name string, args ...string) string {
@@ -114,7 +115,7 @@ func run(t *testing.T, env []string, name string, args ...string) string {
 }
 
 func TestSMBTorture(t *testing.T) {
-	wireServer(t)
+	wireServer(t, wireHost)
 	for _, suite := range []string{
 		"rpc.epmapper.epmapper.Map_simple", "rpc.epmapper.epmapper.Lookup_simple", "rpc.epmapper.epmapper.Lookup_terminate_search",
 		"rpc.mgmt", "rpc.scanner", "rpc.bind.assoc_group_handles_external",
@@ -135,7 +136,7 @@ func TestSMBTorture(t *testing.T) {
 }
 
 func TestImpacketDump(t *testing.T) {
-	wireServer(t)
+	wireServer(t, wireHost)
 	const script = "from impacket.dcerpc.v5 import epm\nfor e in epm.hept_lookup('" + wireHost + "'): print(epm.PrintStringBinding(e['tower']['Floors']))"
 	out := run(t, nil, "/usr/bin/python3", "-c", script)
 	if n := strings.Count(out, "ncacn_ip_tcp:"+wireHost+"["); n != 3 {
@@ -145,12 +146,32 @@ func TestImpacketDump(t *testing.T) {
 
 // TestSambaRawFragments runs the cases of Samba's raw protocol suite that send fragments to the
 // netlogon interface, which clusd does not serve. conformance/clients runs the others.
+//
+// Four cases wait 10 ms after each of 700 or more fragments. So the cases run in groups at the same
+// time, each group with a server of its own.
 func TestSambaRawFragments(t *testing.T) {
-	const cases = 16
-	wireServer(t)
-	env := []string{"SMB_CONF_PATH=/dev/null", "SERVER=" + wireHost, "PYTHONDONTWRITEBYTECODE=1"}
-	out := run(t, env, "/usr/bin/python3", "-m", "unittest", "-k", "_requests", "samba.tests.dcerpc.raw_protocol")
-	if !strings.Contains(out, fmt.Sprintf("\nRan %d tests ", cases)) {
-		t.Errorf("want %d cases:\n%s", cases, out)
+	const python = "/usr/bin/python3"
+	need.Programs(t, python)
+	var groups sync.WaitGroup
+	defer groups.Wait()
+	for i, group := range []struct {
+		patterns string
+		cases    int
+	}{
+		{"-k _requests01", 1},
+		{"-k _requests02", 1},
+		{"-k _requests03", 1},
+		{"-k _requests05", 1},
+		{"-k _requests04 -k *_requests", 12},
+	} {
+		host := fmt.Sprint("127.77.1.", 40+i)
+		wireServer(t, host)
+		env := []string{"SMB_CONF_PATH=/dev/null", "SERVER=" + host, "PYTHONDONTWRITEBYTECODE=1"}
+		args := strings.Fields("-m unittest " + group.patterns + " samba.tests.dcerpc.raw_protocol")
+		groups.Go(func() {
+			if out := run(t, env, python, args...); !strings.Contains(out, fmt.Sprintf("\nRan %d test", group.cases)) {
+				t.Errorf("%s: want %d cases:\n%s", group.patterns, group.cases, out)
+			}
+		})
 	}
 }
