@@ -3,7 +3,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testkit/testnode"
@@ -22,18 +20,16 @@ import (
 // statusUntil polls a node until its status matches, and returns the match and its groups.
 func statusUntil(t *testing.T, config, want string) []string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	re := regexp.MustCompile(want)
-	var stdout, stderr string
-	for ctx.Err() == nil {
-		stdout, stderr, _ = clusd(t, "", "status", "--config", config)
-		if found := re.FindStringSubmatch(stdout); found != nil {
-			return found
+	var found []string
+	testnode.Wait(t, func() error {
+		stdout, stderr, _ := clusd(t, "", "status", "--config", config)
+		if found = re.FindStringSubmatch(stdout); found == nil {
+			return fmt.Errorf("status does not match %q:\n%s%s", want, stdout, stderr)
 		}
-	}
-	t.Fatalf("status never matches %q:\n%s%s", want, stdout, stderr)
-	return nil
+		return nil
+	})
+	return found
 }
 
 // clusd dev makes three nodes; a killed one is seen as down, and a stopped cluster comes up again.
@@ -66,7 +62,7 @@ func TestDevThreeNodes(t *testing.T) {
 
 // A node keeps sending gossip while it slowly stops its resources, so no network appears to fail.
 func TestHeardWhileStopping(t *testing.T) {
-	dir, clusctl := t.TempDir(), filepath.Join(filepath.Dir(program), "clusctl")
+	dir, clusctl := t.TempDir(), testnode.Program(t, "clusctl")
 	slow := filepath.Join(dir, "slow")
 	script := "#!/bin/sh\ntrap 'sleep 8; exit' TERM\nwhile :; do sleep 0.1; done\n"
 	if err := os.WriteFile(slow, []byte(script), 0o700); err != nil {
@@ -83,17 +79,9 @@ func TestHeardWhileStopping(t *testing.T) {
 		}
 		return err
 	}
-	if err := run("go", "build", "-o", clusctl, "../clusctl"); err != nil {
-		t.Fatal(err)
-	}
 	// A busy machine may delay gossip for a second, and may make all nodes refuse calls.
 	patient := []string{clusctl, "cluster", "set", "SameSubnetThreshold=12"}
-	limit := time.Now().Add(time.Minute)
-	for err := run(patient...); err != nil; err = run(patient...) {
-		if time.Now().After(limit) {
-			t.Fatal(err)
-		}
-	}
+	testnode.Wait(t, func() error { return run(patient...) })
 	statusUntil(t, file("2", "clusd.yaml"), `lease 3s`)
 	leaver := statusUntil(t, file("1", "clusd.yaml"), `(?s)lease 3s.*\n(\d) +NODE\d [^\n]* member `)[1]
 	leader := map[string]string{"1": "2", "2": "1"}[leaver]
