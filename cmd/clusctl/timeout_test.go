@@ -5,6 +5,7 @@ package main
 import (
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,20 +17,26 @@ import (
 func TestLateAnswer(t *testing.T) {
 	const timeout = 4 * time.Second // also for the connection
 	late := func() { <-time.After(timeout * 5 / 4) }
+	var commands sync.WaitGroup
+	defer commands.Wait()
 	for command, method := range map[string]string{"cluster shutdown": "ApiClusterControl", "node evict NODE2": "ApiEvictNode"} {
 		s := &server{answers: []any{
 			func() wire.ClusterControlOut { late(); return wire.ClusterControlOut{} },
 			func() wire.EvictNodeOut { late(); return wire.EvictNodeOut{} },
 		}}
-		out, err := clusctl(t, s.start(t), append(strings.Fields(command), "--yes", "--timeout", timeout.String())...)
-		if n := s.count(method); err != nil || n != 1 {
-			t.Errorf("clusctl %s: %d calls: %v\n%s", command, n, err, out)
-		}
+		host := s.start(t)
+		commands.Go(func() {
+			out, err := clusctl(t, host, append(strings.Fields(command), "--yes", "--timeout", timeout.String())...)
+			if n := s.count(method); err != nil || n != 1 {
+				t.Errorf("clusctl %s: %d calls: %v\n%s", command, n, err, out)
+			}
+		})
 	}
 }
 
 // A silent node gets a short timeout at first, and is retried after all other nodes.
 func TestSilentNode(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -103,6 +103,7 @@ func (d *demoRun) checkNoProcess() error {
 
 // TestTryIt follows the section "Try it" of the README.
 func TestTryIt(t *testing.T) {
+	t.Parallel()
 	_, section, _ := strings.Cut(testnode.ReadFile(t, "../../README.md"), "\n## Try it\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?ms)^```[^\n]+\n(.*?)^```$").FindAllStringSubmatch(section, -1)
@@ -133,6 +134,7 @@ func TestTryIt(t *testing.T) {
 // The demo avoids ports that are in use. Any HTTP client can ask its service. It ends cleanly right
 // after a kill.
 func TestDemoWithUsedPorts(t *testing.T) {
+	t.Parallel()
 	address := testnode.Address(111)
 	for port := 3343; port <= 3348; port++ {
 		if l, err := net.Listen("tcp", fmt.Sprint(address, ":", port)); err == nil { // or it is in use already
@@ -158,6 +160,7 @@ func TestDemoWithUsedPorts(t *testing.T) {
 
 // A kept cluster starts again with its service and without new nodes. The demo outlives its nodes.
 func TestDemoKeepsDirectory(t *testing.T) {
+	t.Parallel()
 	address, dir := testnode.Address(121), filepath.Join(t.TempDir(), "it's kept")
 	startDemo(t, address, "--dir", dir, "--nodes", "1").interrupt(t)
 	d := startDemo(t, address, "--dir", dir)
