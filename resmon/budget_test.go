@@ -52,7 +52,7 @@ func TestStopScansOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = foreign.Wait() }) // killed
-	time.Sleep(1100 * time.Millisecond) // a younger process is not remembered
+	time.Sleep(1100 * time.Millisecond)      // a younger process is not remembered
 	reads, listings := countOpens(t, fmt.Sprintf("/proc/%d/environ", foreign.Process.Pid)), countOpens(t, "/proc")
 	read := 0
 	for _, stop := range []struct {

@@ -24,7 +24,8 @@ func (s *supervisor) runApplication(ctx context.Context) {
 	var done application
 	var run string
 	changes := s.changes.subscribe()
-	for limit := untilChange; ctx.Err() == nil; changes.wait(ctx, limit) {
+	var limit time.Duration
+	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
 		limit = untilChange
 		now := s.situation.Load()
 		if now == nil || now.report.State != postgres.Primary || now.config.application.database == "" {

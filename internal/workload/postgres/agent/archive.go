@@ -52,7 +52,8 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 	a.ledger = decodeLedger(text)
 	a.rescued = a.ledger.Hole
 	changes := s.changes.subscribe()
-	for limit := fileInterval; ctx.Err() == nil; changes.wait(ctx, limit) {
+	var limit time.Duration
+	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
 		limit = fileInterval
 		now, asked := s.situation.Load(), s.backups.handOver.Swap(nil)
 		switch {
