@@ -18,7 +18,7 @@ import (
 type Launcher struct {
 	work        chan func()
 	exitWatcher *exitWatcher
-	scanner     scanner
+	scanner     *scanner
 	oomKills    *oomKills
 	// memory is this process's memory limit, or 0. It is lifted during a start, so that the program
 	// does not inherit it.
@@ -32,7 +32,7 @@ func NewLauncher(memory uint64) (*Launcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Launcher{work: make(chan func()), exitWatcher: e, oomKills: newOOMKills(oomCounterFile()), memory: memory}
+	l := &Launcher{work: make(chan func()), exitWatcher: e, scanner: new(scanner), oomKills: newOOMKills(oomCounterFile()), memory: memory}
 	go l.run()
 	return l, nil
 }
