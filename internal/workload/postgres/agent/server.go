@@ -30,8 +30,6 @@ const (
 	killTime = 3 * time.Second
 	// stopTime limits a clean shutdown. Killing the server afterwards loses nothing.
 	stopTime = 2 * time.Minute
-	// promotionRoom is the free space that a promotion needs, in bytes: a few files of WAL.
-	promotionRoom = 48 << 20
 	// maxStartPause is the longest pause between two starts that fail.
 	maxStartPause = 5 * time.Second
 )
@@ -47,17 +45,6 @@ func checkPort(port int) error {
 func checkUnused(d directory) error {
 	if pid := d.runningServer(); pid != 0 {
 		return fmt.Errorf("%s is in use by a server that clusd has not started (process %d): stop it", d.path, pid)
-	}
-	return nil
-}
-
-// checkSpace refuses a disk on which a promotion would fail. After that failure, no other member
-// could be promoted.
-func (s *supervisor) checkSpace() error {
-	for _, d := range []directory{s.dir, s.dir.beside("/pg_wal")} {
-		if room, err := d.room(); err == nil && room < promotionRoom {
-			return fmt.Errorf("the disk of %s is full: make room", d.path)
-		}
 	}
 	return nil
 }

@@ -54,6 +54,12 @@ type Record struct {
 	Former  []Former     `json:"former,omitempty"`  // at most one for each node
 	// Exposed are the IDs that another replica has used. Such a member needs a new ID.
 	Exposed []string `json:"exposed,omitempty"`
+
+	// Release 0.4.0 drops the following fields too.
+
+	// Earlier are the epochs that this one has succeeded, the oldest first. Their backups belong to
+	// this database, also if an upgrade has changed System.
+	Earlier []string `json:"earlier,omitempty"`
 }
 
 // Promoted returns the record that must be stored before a member is promoted. end is that of the
