@@ -89,7 +89,7 @@ func (s *supervisor) create(ctx context.Context) error {
 // initialize fills an empty directory with a database.
 func (s *supervisor) initialize(ctx context.Context, d directory) error {
 	if s.config.restores() {
-		return s.restore(ctx, d)
+		return s.restoreFirst(ctx, d)
 	}
 	return s.withNewWAL(s.config.storage.wal, func(args ...string) error {
 		return s.runTool(ctx, s.programs.path("initdb"), "", append(args, "--pgdata", d.path, "--username", postgres.Superuser,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -26,35 +27,67 @@ type restoreFailure struct {
 
 func (c *config) restores() bool { return c.backup.Source.Location != "" }
 
-// restore fills an empty directory with a primary that has shut down cleanly.
-func (s *supervisor) restore(ctx context.Context, staged directory) error {
-	last := &s.backups.restore
-	if last.config == s.config.backup && time.Now().Before(last.until) {
+// restoreFirst restores the first member of a new clone, as its properties say.
+func (s *supervisor) restoreFirst(ctx context.Context, staged directory) error {
+	last, c := &s.backups.restore, s.config.backup
+	if last.config == c && time.Now().Before(last.until) {
 		return last.err
 	}
-	*last = restoreFailure{config: s.config.backup}
-	r := &restoration{s: s, dir: staged, target: s.config.backup.Time}
-	r.tool = backRest{work: directory{s.run.path("restore"), staged.owner}, repository: s.config.backup.Source}
-	defer os.RemoveAll(r.tool.work.path) //nolint:errcheck // it ends with the instance at the latest
-	err := r.choose(ctx)
-	if began := time.Now(); err == nil {
-		if err = r.run(ctx); err == nil {
-			return nil
+	wanted := func() error {
+		if latest := s.latest.Load().backup; latest.Source != c.Source || !latest.Time.Equal(c.Time) {
+			return errors.New("its properties have changed")
 		}
-		last.until = time.Now().Add(max(restorePause, 2*time.Since(began)))
-		s.discardStaged()
+		return nil
 	}
-	last.err = fmt.Errorf("the restore has failed: %w", err)
-	return last.err
+	began := time.Now()
+	result, err := s.restore(ctx, staged, restoreOrder{source: c.Source, target: c.Time, wanted: wanted})
+	*last = restoreFailure{config: c, err: err}
+	if err != nil && result.backup.Label != "" {
+		last.until = time.Now().Add(max(restorePause, 2*time.Since(began)))
+	}
+	return err
+}
+
+// restoreOrder says what to restore.
+type restoreOrder struct {
+	source postgres.Repository
+	target time.Time // zero for the end of the archive
+	// inPlace keeps the result the same database, with its origin and its archiving.
+	inPlace bool
+	// wanted is called at least once a second. An error ends the restore.
+	wanted func() error
+}
+
+// restored describes the result of a restore.
+type restored struct {
+	backup     postgres.Backup // also set after a failure, if the restore has begun to copy
+	lastCommit time.Time       // zero if it is unknown
+	epochs     []string        // all that have a stanza in the repository
+}
+
+// restore fills an empty directory with a primary that has shut down cleanly, and selects the
+// programs for it. It runs in the loop while no server runs.
+func (s *supervisor) restore(ctx context.Context, staged directory, o restoreOrder) (restored, error) {
+	r := &restoration{s: s, dir: staged, restoreOrder: o}
+	r.tool = backRest{work: directory{s.run.path("restore"), staged.owner}, repository: o.source}
+	defer os.RemoveAll(r.tool.work.path) //nolint:errcheck // it ends with the instance at the latest
+	if err := r.choose(ctx); err != nil {
+		return restored{}, fmt.Errorf("the restore has failed: %w", err)
+	}
+	if err := r.run(ctx); err != nil {
+		s.discardStaged()
+		return r.restored, fmt.Errorf("the restore has failed: %w", err)
+	}
+	return r.restored, nil
 }
 
 // restoration is one attempt at a restore. It runs in the supervisor's loop.
 type restoration struct {
+	restoreOrder
+	restored
 	s       *supervisor
 	dir     directory
-	target  time.Time // zero for the end of the archive
 	tool    backRest
-	backup  postgres.Backup
 	lastWAL string // in the archive
 	shown   time.Time
 }
@@ -72,6 +105,9 @@ func (r *restoration) choose(ctx context.Context) error {
 	}
 	if r.backup, err = postgres.ChooseBackup(c.backups, r.target, time.Now()); err != nil {
 		return err
+	}
+	for _, stanza := range slices.Sorted(maps.Keys(c.lastWAL)) {
+		r.epochs = append(r.epochs, strings.TrimPrefix(stanza, stanzaOf("")))
 	}
 	writer, err := r.tool.readTenant(ctx)
 	if err != nil {
@@ -108,7 +144,7 @@ func (r *restoration) run(ctx context.Context) (err error) {
 		return err
 	}
 	err = r.dir.edit("postgresql.auto.conf", without(func(name string) bool {
-		return strings.HasPrefix(name, "archive_") || slices.Contains(postgres.ArchiveReaders, name) || postgres.Reserved(name)
+		return !r.inPlace && strings.HasPrefix(name, "archive_") || slices.Contains(postgres.ArchiveReaders, name) || postgres.Reserved(name)
 	}))
 	if err != nil {
 		return err
@@ -136,8 +172,8 @@ func (r *restoration) copyFiles(ctx context.Context, tablespaces directory) erro
 
 // show reports the progress. It fails if another restore is wanted now.
 func (r *restoration) show(ctx context.Context, progress string) error {
-	if wanted := r.s.latest.Load().backup; wanted.Source != r.tool.repository || !wanted.Time.Equal(r.target) {
-		return errors.New("its properties have changed")
+	if err := r.wanted(); err != nil {
+		return err
 	}
 	if now := r.s.voice.last; time.Since(r.shown) > time.Second && !r.s.suspended.Load() {
 		now.report.Detail, r.shown = "restoring: "+progress, time.Now()
@@ -153,8 +189,11 @@ func (r *restoration) detach(ctx context.Context, original controlFile) error {
 	if err != nil {
 		return err
 	}
-	lines := "\n# Added by the restore of " + r.backup.Label + "\narchive_mode = off\narchive_command = ''\n"
-	if r.backup.Major >= 15 {
+	lines := "\n# Added by the restore of " + r.backup.Label + "\n"
+	if !r.inPlace {
+		lines += "archive_mode = off\narchive_command = ''\n"
+	}
+	if !r.inPlace && r.backup.Major >= 15 {
 		lines += "archive_library = ''\n"
 	}
 	for _, limit := range original.primaryLimits() {
@@ -165,7 +204,10 @@ func (r *restoration) detach(ctx context.Context, original controlFile) error {
 		lines += fmt.Sprintf("%s = %d\n", limit.Name, value)
 	}
 	err = errors.Join(r.dir.edit("postgresql.conf", func(text string) string { return text + lines }),
-		r.dir.write(settingsFile, ""), r.dir.write(originFile, newID()))
+		r.dir.write(settingsFile, ""))
+	if err == nil && !r.inPlace {
+		err = r.dir.write(originFile, newID())
+	}
 	if err != nil {
 		return err
 	}

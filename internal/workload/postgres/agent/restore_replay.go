@@ -87,6 +87,7 @@ func (r *restoration) judge(failed error) error {
 	reached := "the backup " + r.backup.Label
 	if line := lastCommitLine.FindStringSubmatch(log); line != nil {
 		reached = "the commit at " + line[1]
+		r.lastCommit, _ = postgres.ParseRestoreTime(line[1]) // then it is unknown
 	}
 	short := strings.Contains(log, "recovery ended before configured recovery target")
 	switch fatal := recoveryFailure.FindStringSubmatch(log); {
