@@ -135,7 +135,7 @@ else
 	$(MAKE) -k -j1 long-part $(if $(filter ./...,$(PKG)),race-packages race-clients other-systems vuln fuzz)
 endif
 long-part debian13-part: TIER := long
-long-part: build deps witness-tools newest-postgresql pwsh console-deps releases
+long-part: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-deps releases
 	$(LONG_TEST) $(PART)
 debian13-part: build
 	.ci/debian13 env $(LONG_TEST) $(PART)
@@ -145,7 +145,7 @@ compat: releases
 sequences: $(if $(filter long,$(TAGS)),releases)
 powershell: pwsh witness-tools
 management witness: witness-tools
-postgresql: $(if $(filter long,$(TAGS)),newest-postgresql releases)
+postgresql: $(if $(filter long,$(TAGS)),newest-postgresql newest-pgbackrest releases)
 console-test: build deps console-deps ## drive the web console with headless Chromium on three nodes (Node.js)
 	$(SUITE_TEST) ./conformance/console
 race: race-core race-simulation ## the race detector on the most concurrent packages and on the simulation
@@ -172,7 +172,7 @@ mutants: build deps ## inject bugs into the server, and list the conformance cas
 	MUTANTS=all $(SUITE_TEST) -v -run '^TestMutants$$' ./conformance/resources
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m)
 	RPC_FUZZ=$(if $(filter file,$(origin TIME)),30m,$(TIME)) $(SUITE_TEST) -timeout 12h -run '^TestFuzzRPCLong$$' ./conformance/rpcfuzz
-soak: build deps witness-tools newest-postgresql pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
+soak: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-deps releases ## run the randomized tests for hours, or each for FOR=2m; the log is .cache/soak.log
 	SOAK=$(or $(FOR),1) $(SUITE_TEST) -v -p 1 -parallel 2 -timeout 24h -skip '^TestGuests$$' $(PKG) 2>&1 | tee .cache/soak.log | \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
 twin: build deps ## compare clustered services with their twins under random chores, for FOR=1h (SEED=1, or SEQUENCE='restart; reboot nginx')
@@ -226,6 +226,9 @@ newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micr
 	rm -rf .cache/postgresql .cache/postgresql-*
 	micromamba create -q -y -p $(CURDIR)/.cache/postgresql --override-channels -c conda-forge postgresql=$*
 	touch $@
+newest-pgbackrest: .cache/pgbackrest/bin/pgbackrest ## unpack the pgBackRest of Debian unstable in .cache, for the long tier
+.cache/pgbackrest/bin/pgbackrest:
+	.ci/install-newest-pgbackrest
 pwsh: .cache/powershell-7.6.6 ## install PowerShell (micromamba) in .cache, for the tests of the module
 .cache/powershell-%:
 	rm -rf .cache/powershell .cache/powershell-*
@@ -246,5 +249,5 @@ help: ## print this list
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
 .PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
-	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
+	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-pgbackrest newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
 	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm twin unit vet vuln witness-tools
