@@ -110,6 +110,8 @@ type CreateResult struct {
 	OwnerCommand  string `json:"ownerCommand,omitempty"`
 
 	Warning string `json:"warning,omitempty"`
+	// NotRestored has a clause for each thing that a restored database lacks of its original.
+	NotRestored []string `json:"notRestored,omitempty"`
 }
 
 // AddressName returns the name of the resource that holds the address of a database.

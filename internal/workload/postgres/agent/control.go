@@ -19,6 +19,10 @@ const (
 // TypeControl implements control.SurveyPostgreSQL and control.CallPostgreSQLRepository.
 func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
 	if sent == control.CallPostgreSQLRepository {
+		var asked postgres.BackupCall
+		if json.Unmarshal(in, &asked) == nil && asked.Action == postgres.ReadProperties {
+			return answerReadProperties(ctx, asked), 0
+		}
 		return answerBackupCall(ctx, in, func(ctx context.Context, call postgres.BackupCall) (postgres.BackupAnswer, error) {
 			return serveBackupCall(ctx, call, nil)
 		})
@@ -39,5 +43,18 @@ func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, ui
 		found.AddressHolder = holder.String()
 	}
 	out, _ := json.Marshal(found) //nolint:errchkjson // all fields can be encoded
+	return out, 0
+}
+
+// answerRestoreTest implements control.TestPostgreSQLRestore.
+func (i *instance) answerRestoreTest(in []byte) ([]byte, uint32) {
+	var call postgres.RestoreTest
+	if json.Unmarshal(in, &call) != nil {
+		return nil, statusBadParameter
+	}
+	out, err := json.Marshal(i.current().testRestore(call))
+	if err != nil { // a time in the repository is out of range
+		return nil, statusBadParameter
+	}
 	return out, 0
 }

@@ -14,12 +14,22 @@ import (
 	"clusd/internal/api/postgres"
 )
 
-// This file makes the first member of a database from a backup. It only reads the repository.
+// This file makes a database from backups. It only reads the repository.
 
 // restorePause is the least time before a restore is repeated that has failed after it began to copy.
 const restorePause = time.Minute
 
-type restoreFailure struct {
+// restoreState is what an instance remembers for restores.
+type restoreState struct {
+	failure    failedRestore  // belongs to the loop
+	properties keptProperties // belongs to the scheduler of backups
+	tests      restoreTests
+}
+
+// restoreFailure is the name by which backups holds that state.
+type restoreFailure = restoreState
+
+type failedRestore struct {
 	config backupConfig
 	err    error
 	until  time.Time
@@ -29,7 +39,7 @@ func (c *config) restores() bool { return c.backup.Source.Location != "" }
 
 // restoreFirst restores the first member of a new clone, as its properties say.
 func (s *supervisor) restoreFirst(ctx context.Context, staged directory) error {
-	last, c := &s.backups.restore, s.config.backup
+	last, c := &s.backups.restore.failure, s.config.backup
 	if last.config == c && time.Now().Before(last.until) {
 		return last.err
 	}
@@ -41,7 +51,7 @@ func (s *supervisor) restoreFirst(ctx context.Context, staged directory) error {
 	}
 	began := time.Now()
 	result, err := s.restore(ctx, staged, restoreOrder{source: c.Source, target: c.Time, wanted: wanted})
-	*last = restoreFailure{config: c, err: err}
+	*last = failedRestore{config: c, err: err}
 	if err != nil && result.backup.Label != "" {
 		last.until = time.Now().Add(max(restorePause, 2*time.Since(began)))
 	}
@@ -63,155 +73,224 @@ type restored struct {
 	backup     postgres.Backup // also set after a failure, if the restore has begun to copy
 	lastCommit time.Time       // zero if it is unknown
 	epochs     []string        // all that have a stanza in the repository
+	failures   backupFailures  // of the backups that were tried first
 }
 
-// restore fills an empty directory with a primary that has shut down cleanly, and selects the
-// programs for it. It runs in the loop while no server runs.
+// restore fills an empty directory with a primary that has shut down cleanly and has postgres.Role.
+// It selects the programs for it. It runs in the loop while no server runs.
 func (s *supervisor) restore(ctx context.Context, staged directory, o restoreOrder) (restored, error) {
-	r := &restoration{s: s, dir: staged, restoreOrder: o}
-	r.tool = backRest{work: directory{s.run.path("restore"), staged.owner}, repository: o.source}
-	defer os.RemoveAll(r.tool.work.path) //nolint:errcheck // it ends with the instance at the latest
-	if err := r.choose(ctx); err != nil {
-		return restored{}, fmt.Errorf("the restore has failed: %w", err)
+	var shown time.Time
+	r := &restoration{
+		restoreOrder: o, s: s, config: s.config, dir: staged, await: s.await,
+		tablespaces: s.dir.beside("~tablespaces-" + newID()),
+		tool:        backRest{work: directory{s.run.path("restore"), staged.owner}, repository: o.source},
+		show: func(progress string) {
+			if now := s.voice.last; time.Since(shown) > time.Second && !s.suspended.Load() {
+				now.report.Detail = "restoring: " + progress
+				shown = time.Now()
+				_ = s.publish(ctx, now) // the next call repeats it
+			}
+		},
 	}
-	if err := r.run(ctx); err != nil {
-		s.discardStaged()
+	err := r.run(ctx)
+	if err == nil {
+		err = r.detach()
+	}
+	if err != nil {
+		if kept := errors.Join(staged.discard(), os.RemoveAll(r.tablespaces.path)); kept != nil {
+			s.log("failed to remove an incomplete restore: %v", kept)
+		}
 		return r.restored, fmt.Errorf("the restore has failed: %w", err)
 	}
+	_ = os.Remove(r.tablespaces.path) // it stays if it has any
+	s.programs = r.programs
 	return r.restored, nil
 }
 
-// restoration is one attempt at a restore. It runs in the supervisor's loop.
+// restoration is one restore, which may try several backups.
 type restoration struct {
 	restoreOrder
 	restored
-	s       *supervisor
-	dir     directory
-	tool    backRest
-	lastWAL string // in the archive
-	shown   time.Time
+	s           *supervisor // it uses nothing that belongs to the loop
+	config      *config
+	dir         directory
+	tablespaces directory // their own paths are the original's
+	tool        backRest
+	// scratch says that the original runs on this node. Nothing may be written outside the two
+	// directories.
+	scratch bool
+	await   func(ctx context.Context, p *process, meanwhile func() error) error
+	show    func(progress string)
+
+	programs  programs
+	lastWAL   string      // in the archive
+	earliest  time.Time   // when the newest backup for the target has ended
+	successor string      // a clause about the next epoch, or "" if the stanza is the newest
+	control   controlFile // has the latest settings of the original that are known
 }
 
-// choose finds the backup, and the programs for it.
-func (r *restoration) choose(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
-	defer cancel()
-	if err := r.tool.prepare(ctx, 0); err != nil {
-		return err
+// finalError is a failure that no other backup cures.
+type finalError struct{ error }
+
+func (e finalError) Unwrap() error { return e.error }
+
+// backupFailure says why a backup was of no use.
+type backupFailure struct{ label, cause string }
+
+type backupFailures []backupFailure
+
+// clauses names each backup. Neighbours with the same cause share a clause. The last failure comes
+// first, because it has ended the restore, and a report has little room.
+func (list backupFailures) clauses() (clauses []string) {
+	var labels []string
+	for i, f := range slices.Backward(list) {
+		labels = append(labels, f.label)
+		if i == 0 || list[i-1].cause != f.cause {
+			clauses = append(clauses, fmt.Sprintf("%s (backup %s)", f.cause, strings.Join(labels, ", ")))
+			labels = nil
+		}
 	}
-	c, err := r.tool.catalog(ctx)
+	return clauses
+}
+
+// run restores the first backup from which the target can be reached, and opens the result once.
+func (r *restoration) run(ctx context.Context) error {
+	defer os.RemoveAll(r.tool.work.path) //nolint:errcheck // it ends with the instance at the latest
+	candidates, err := r.choose(ctx)
 	if err != nil {
 		return err
 	}
-	if r.backup, err = postgres.ChooseBackup(c.backups, r.target, time.Now()); err != nil {
-		return err
+	for len(candidates) > 0 {
+		r.backup, candidates = candidates[0], candidates[1:]
+		r.control = nil
+		err = r.attempt(ctx)
+		for errors.Is(err, errLimitsRaised) {
+			err = r.attempt(ctx)
+		}
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		r.s.log("the backup %s cannot be restored: %v", r.backup.Label, err)
+		r.failures = append(r.failures, backupFailure{r.backup.Label, err.Error()})
+		if errors.As(err, new(finalError)) {
+			break
+		}
+		if hole, ok := errors.AsType[holeError](err); ok {
+			candidates = slices.DeleteFunc(candidates, func(b postgres.Backup) bool { return b.FirstWAL <= hole.after })
+		}
+	}
+	return errors.New(strings.Join(r.failures.clauses(), "; "))
+}
+
+// choose returns the backups to try, and finds the programs for them.
+func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
+	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	defer cancel()
+	if err := r.tool.prepare(ctx, 0); err != nil {
+		return nil, err
+	}
+	c, err := r.tool.catalog(ctx)
+	if err != nil {
+		return nil, err
 	}
 	for _, stanza := range slices.Sorted(maps.Keys(c.lastWAL)) {
 		r.epochs = append(r.epochs, strings.TrimPrefix(stanza, stanzaOf("")))
 	}
 	writer, err := r.tool.readTenant(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if r.target.IsZero() && writer.Epoch != "" && stanzaOf(writer.Epoch) != r.backup.Stanza {
-		return errors.New("there is no backup since the last forced promotion: take one, or give a time before that promotion")
+	newest := ""
+	if writer.Epoch != "" {
+		newest = stanzaOf(writer.Epoch)
 	}
-	found, err := findPrograms(r.dir.owner, r.s.config.bin, r.backup.Major)
+	plan, err := postgres.PlanRestore(c.backups, newest, r.target, time.Now())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.s.programs, r.lastWAL = found, c.lastWAL[r.backup.Stanza]
-	r.tool.stanza, r.tool.options = r.backup.Stanza, []string{"pg1-path=" + r.dir.path}
-	return r.tool.prepare(ctx, r.backup.Major)
+	first := plan.Backups[0]
+	r.programs, err = findPrograms(r.dir.owner, r.config.bin, first.Major)
+	if err != nil {
+		return nil, err
+	}
+	r.lastWAL = c.lastWAL[first.Stanza]
+	r.earliest, r.successor = plan.Earliest, plan.Successor
+	r.tool.stanza, r.tool.options = first.Stanza, []string{"pg1-path=" + r.dir.path}
+	return plan.Backups, r.tool.prepare(ctx, first.Major)
 }
 
-func (r *restoration) run(ctx context.Context) (err error) {
-	r.s.log("restoring the backup %s from %s", r.backup.Label, r.tool.repository.Location)
-	tablespaces := r.s.dir.beside("~tablespaces-" + newID()) // their own paths are the original's
-	if err = tablespaces.renew(); err != nil {
+// attempt restores r.backup.
+func (r *restoration) attempt(ctx context.Context) error {
+	r.s.log("restoring the backup %s from %s", r.backup.Label, r.source.Location)
+	r.lastCommit = time.Time{}
+	if err := r.wanted(); err != nil {
+		return finalError{err}
+	}
+	if err := removeScratch(ctx, r.dir); err != nil {
+		return finalError{err}
+	}
+	if err := errors.Join(r.dir.renew(), r.tablespaces.renew()); err != nil {
+		return finalError{err}
+	}
+	if err := r.copyFiles(ctx); err != nil {
 		return err
 	}
-	defer func() {
-		if names, unread := tablespaces.names(); err != nil || unread == nil && names == nil {
-			err = errors.Join(err, os.RemoveAll(tablespaces.path))
+	if r.control == nil {
+		control, err := readControlFile(r.dir.owner, r.programs, r.dir.path)
+		if err != nil {
+			return err
 		}
-	}()
-	if err = r.copyFiles(ctx, tablespaces); err != nil {
+		r.control = control
+	}
+	libraries := r.libraries()
+	// A server always reads this file, and the original's settings may not suit this node.
+	altered, err := r.dir.read(alteredFile)
+	if ignoreMissing(err) != nil {
 		return err
 	}
-	control, err := readControlFile(r.dir.owner, r.s.programs, r.dir.path)
-	if err != nil {
+	if err = r.dir.write(alteredFile, ""); err != nil {
 		return err
 	}
-	err = r.dir.edit("postgresql.auto.conf", without(func(name string) bool {
-		return !r.inPlace && strings.HasPrefix(name, "archive_") || slices.Contains(postgres.ArchiveReaders, name) || postgres.Reserved(name)
-	}))
-	if err != nil {
+	if err = r.replay(ctx, libraries); err != nil {
 		return err
 	}
-	if err = r.replay(ctx, control); err != nil {
-		return err
+	if err = r.open(ctx); err != nil {
+		return finalError{fmt.Errorf("the result does not open: %w", err)}
 	}
-	return r.detach(ctx, control)
+	return r.dir.write(alteredFile, altered)
 }
 
-func (r *restoration) copyFiles(ctx context.Context, tablespaces directory) error {
-	if room, err := r.dir.room(); err == nil && room < r.backup.Bytes+promotionRoom {
-		return fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", (r.backup.Bytes+promotionRoom)>>20, r.dir.path, room>>20)
+func (r *restoration) copyFiles(ctx context.Context) error {
+	need := r.backup.Bytes + max(promotionRoom, r.reserve())
+	if room, err := r.dir.room(); err == nil && room < need {
+		return finalError{fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", need>>20, r.dir.path, room>>20)}
 	}
-	p, said, err := r.s.launchBackRest(r.tool, "restore", "--set="+r.backup.Label, "--tablespace-map-all="+tablespaces.path,
+	p, said, err := r.s.launchBackRest(r.tool, "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.path,
 		"--log-level-stderr=detail")
 	if err != nil {
-		return err
+		return finalError{err}
 	}
-	return said.explain(r.s.await(ctx, p, func() error {
+	err = r.watch(ctx, p, func() string {
 		share, _ := said.read()
-		return r.show(ctx, fmt.Sprintf("%s%% of %d MiB", cmp.Or(share, "0"), r.backup.Bytes>>20))
-	}), r.tool.repository)
-}
-
-// show reports the progress. It fails if another restore is wanted now.
-func (r *restoration) show(ctx context.Context, progress string) error {
-	if err := r.wanted(); err != nil {
+		return fmt.Sprintf("%s%% of %d MiB", cmp.Or(share, "0"), r.backup.Bytes>>20)
+	})
+	if errors.As(err, new(finalError)) {
 		return err
 	}
-	if now := r.s.voice.last; time.Since(r.shown) > time.Second && !r.s.suspended.Load() {
-		now.report.Detail, r.shown = "restoring: "+progress, time.Now()
-		_ = r.s.publish(ctx, now) // the next call repeats it
-	}
-	return nil
+	return said.explain(err, r.source)
 }
 
-// detach makes the directory a database of its own. It keeps the original's limits, but neither its
-// Parameters nor its archive. Its subscriptions would take changes that the original needs.
-func (r *restoration) detach(ctx context.Context, original controlFile) error {
-	prepared, err := r.dir.beside("/pg_twophase").names()
-	if err != nil {
-		return err
-	}
-	lines := "\n# Added by the restore of " + r.backup.Label + "\n"
-	if !r.inPlace {
-		lines += "archive_mode = off\narchive_command = ''\n"
-	}
-	if !r.inPlace && r.backup.Major >= 15 {
-		lines += "archive_library = ''\n"
-	}
-	for _, limit := range original.primaryLimits() {
-		value := number(limit.Value)
-		if limit.Name == "max_prepared_transactions" { // it may have been raised after the backup
-			value = max(value, uint64(len(prepared)))
+// watch waits for a program, and reports its progress. It ends the program if the restore is not
+// wanted.
+func (r *restoration) watch(ctx context.Context, p *process, progress func() string) error {
+	return r.await(ctx, p, func() error {
+		if err := r.wanted(); err != nil {
+			return finalError{err}
 		}
-		lines += fmt.Sprintf("%s = %d\n", limit.Name, value)
-	}
-	err = errors.Join(r.dir.edit("postgresql.conf", func(text string) string { return text + lines }),
-		r.dir.write(settingsFile, ""))
-	if err == nil && !r.inPlace {
-		err = r.dir.write(originFile, newID())
-	}
-	if err != nil {
-		return err
-	}
-	return r.s.runTool(ctx, r.s.programs.path("postgres"), "update pg_catalog.pg_subscription set subenabled = false\n",
-		"--single", "-D", r.dir.path, "-c", "exit_on_error=on", "-c", "synchronous_commit=local",
-		"-c", "default_transaction_read_only=off", "postgres")
+		r.show(progress())
+		return nil
+	})
 }

@@ -60,5 +60,7 @@ func (s *supervisor) share() {
 // tasks returns the work that runs beside the loop, so that it cannot delay a failover. Each task
 // returns when its context ends.
 func (s *supervisor) tasks() []func(context.Context) {
-	return []func(context.Context){s.checkHealth, s.checkPrimaryPort, s.runBackups, s.runInspections, s.runTrials, s.runApplication}
+	return []func(context.Context){
+		s.checkHealth, s.checkPrimaryPort, s.runBackups, s.runInspections, s.runTrials, s.runApplication, s.runRestoreTests,
+	}
 }
