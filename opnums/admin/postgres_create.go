@@ -43,6 +43,13 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	if err != nil {
 		return nil, err
 	}
+	inherits, err := d.inheritFromRepository(found)
+	if inherits {
+		found, err = d.try()
+	}
+	if err != nil {
+		return nil, err
+	}
 	// All nodes must agree, because a cloud answers the others for an address that it gives to one.
 	if len(found) > 0 && !slices.ContainsFunc(found, func(n nodeSurvey) bool { return n.AddressHolder == "" }) {
 		return nil, refusef(win32.ErrInvalidParameter, "%s is in use by another machine (%s): choose a free address", d.address.Addr(), found[0].AddressHolder)
@@ -51,6 +58,7 @@ func (s *Session) CreatePostgreSQL(req postgres.CreateRequest) (*postgres.Create
 	result := &postgres.CreateResult{
 		Name: req.Name, Address: d.address.Addr().String(), Port: d.clone.footprint.Port, Unconfirmed: d.judgeLeftovers(found),
 		Unlogged: unlogged != nil, Database: database, Owner: cmp.Or(d.clone.values.text(postgres.PropOwner), database),
+		NotRestored: d.heritage.missing,
 	}
 	if err = refuseUnfit(req.Name, found); err != nil || result.Unlogged && !req.EmptyUnlogged {
 		return nil, cmp.Or(err, unlogged)
@@ -107,9 +115,9 @@ type newDatabase struct {
 	address netip.Prefix
 	clone   *databaseEdit
 	primary *creation // the group of the primary role
-	// defaults are the properties that it takes from an adopted directory, or from the original of a
-	// restore, unless the request has them.
+	// defaults are the properties that it takes from an adopted directory, unless the request has them.
 	defaults []bulk.Property
+	heritage heritage // likewise from the original of a restore
 }
 
 // plan turns the request into a clone and a group, and validates both.
@@ -215,7 +223,7 @@ func (d *newDatabase) cloneProperties(tx *registry.Tx, subnet netip.Prefix) ([]b
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range d.defaults {
+	for _, p := range slices.Concat(d.defaults, d.heritage.defaults) {
 		if !hasProperty(list, p.Name) {
 			list = append(list, p)
 		}

@@ -62,21 +62,23 @@ func (d *newDatabase) inherit(tx *registry.Tx, original string) (source postgres
 			d.req.Nodes = append(d.req.Nodes, n.Name)
 		}
 	}
-	// With the original's archive_command, the new database would write into the original's archive.
-	parameters := slices.DeleteFunc(values.list(postgres.PropParameters), func(text string) bool {
-		s, invalid := postgres.ParseParameter(text)
-		return invalid != nil || strings.HasPrefix(s.Name, "archive_") || postgres.CheckEffect(s, len(nodes)) != nil
+	if d.heritage, err = d.heritageOf(values.savedProperties(), cmp.Or(len(d.req.Nodes), len(nodes))); err != nil {
+		return source, err
+	}
+	template, err := cloneTemplate(tx, c.Name, c.Type)
+	if err != nil {
+		return source, err
+	}
+	authority, err := template.asOwner().Value(tx, postgres.PropTLSSecret)
+	if err != nil {
+		return source, err
+	}
+	own, err := givenTexts(map[string]string{
+		postgres.PropTLSSecret: authority, postgres.PropUser: values.text(postgres.PropUser),
+		postgres.PropBinDirectory: values.text(postgres.PropBinDirectory),
 	})
-	d.defaults = []bulk.Property{
-		listProperty(postgres.PropParameters, parameters), listProperty(postgres.PropAllow, values.list(postgres.PropAllow)),
-		listProperty(postgres.PropAccessRules, values.list(postgres.PropAccessRules)),
-	}
-	for _, name := range []string{postgres.PropTLS, postgres.PropUser, postgres.PropBinDirectory} {
-		if text := values.text(name); text != "" {
-			d.defaults = append(d.defaults, textProperty(name, text))
-		}
-	}
-	return config.Repository, nil
+	d.heritage.defaults = append(d.heritage.defaults, own...)
+	return config.Repository, err
 }
 
 // prepareRepositories checks the repositories of a new clone, and completes the archive that it is
@@ -102,10 +104,15 @@ func (e *databaseEdit) prepareRepositories(found []nodeSurvey, dryRun bool) (war
 	if err != nil || original == "" {
 		return "", err
 	}
-	if fault := e.flushArchive(original); fault != "" {
-		warning = fmt.Sprintf("the archive of database %q may lack its newest commits: %s", original, fault)
+	return e.completeArchive(original), nil
+}
+
+// completeArchive is flushArchive with a warning as its result.
+func (s *Session) completeArchive(name string) (warning string) {
+	if fault := s.flushArchive(name); fault != "" {
+		return fmt.Sprintf("the archive of database %q may lack its newest commits: %s", name, fault)
 	}
-	return warning, nil
+	return ""
 }
 
 // checkSource refuses a restore unless every node finds a backup for its time.
