@@ -21,7 +21,9 @@ import (
 const postgresBackupSetHelp = `Name the repository and the schedule of the backups. A flag that is left out keeps its value.
 
 Nothing changes unless every node can write to the repository, and sees what the others have written. ` +
-	`The primary then archives its WAL there, and takes the first backup. Without flags, the command repeats that proof.`
+	`The primary then archives its WAL there, and takes the first backup. Without flags, the command repeats that proof.
+
+With --passphrase-file, a new repository is encrypted. Keep a copy of the passphrase outside the cluster: nothing can be restored without it.`
 
 // maxCAFile limits the file of --ca-file, in bytes.
 const maxCAFile = 128 << 10
@@ -48,18 +50,25 @@ func repositoryFlags(cmd *cobra.Command, r *postgres.Repository) {
 	flags.StringVar(&r.Region, "region", "", "its region (default "+postgres.DefaultRegion+")")
 	caFile := flags.String("ca-file", "", "file with the certificates in PEM that verify it (default: those of the nodes)")
 	keyFile := flags.String("key-file", "", "file with its keys, as ACCESS_KEY:SECRET_KEY; - is standard input")
+	passphraseFile := flags.String("passphrase-file", "", "file with the passphrase that encrypts the repository; - is standard input")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		// An unset variable of a script must not select a default, such as the end of the archive.
-		for _, name := range []string{"repository", "time", "schedule", "full-schedule", "key-file"} {
+		for _, name := range []string{"repository", "time", "schedule", "full-schedule", "verify-schedule", "key-file", "passphrase-file"} {
 			if text, _ := flags.GetString(name); flags.Changed(name) && strings.TrimSpace(text) == "" {
 				return exit.Usagef("--%s is empty: give a value, or leave it out", name)
 			}
+		}
+		if *keyFile == "-" && *passphraseFile == "-" {
+			return exit.Usagef("only one of --key-file and --passphrase-file can read standard input")
 		}
 		if *caFile != "" {
 			r.CA, err = readCAFile(cmd, *caFile)
 		}
 		if *keyFile != "" && err == nil {
 			r.AccessKey, r.SecretKey, err = readRepositoryKeys(cmd, *keyFile)
+		}
+		if *passphraseFile != "" && err == nil {
+			r.Passphrase, err = secretValue(cmd, *passphraseFile, "the passphrase")
 		}
 		if err != nil {
 			return exit.With(exit.Usage, err)
@@ -111,6 +120,8 @@ func (a *app) postgresBackupSetCommand() *cobra.Command {
 	flags.StringVar(&p.Schedule, "schedule", "",
 		`an interval such as 6h, or a time in UTC such as 02:30 or "Sun 02:30" (at first `+postgres.DefaultBackupSchedule+")")
 	flags.StringVar(&p.FullSchedule, "full-schedule", "", "when a backup is a full one (at first "+postgres.DefaultBackupFullSchedule+")")
+	flags.StringVar(&p.VerifySchedule, "verify-schedule", "",
+		"when the backups and the WAL are read back, or "+postgres.VerifyOff+" (at first "+postgres.DefaultBackupVerifySchedule+")")
 	flags.Uint32Var(&p.Keep, "keep", 0, fmt.Sprintf("the number of full backups to keep (at first %d)", postgres.DefaultBackupKeep))
 	flags.BoolVar(&p.Force, "force", false, "leave the nodes that are down out of the proof")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -180,18 +191,35 @@ func (l databaseBackups) print(s *screen, format string) error {
 	}
 	t := &table{empty: "Backups are off. Turn them on with clusctl postgres backup set.", columns: []column{
 		{title: "BACKUP"}, {title: "KIND"}, {title: "ENDED"}, {title: "DATA"}, {title: "STORED"}, {title: "STANZA", wide: true},
+		{title: "VERIFIED", wide: true},
 	}}
 	mebibytes := func(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+	var faults []string
 	for _, b := range l.Backups {
-		if b.Damaged {
+		if b.Damaged || b.Fault() != "" {
 			b.Kind += ", damaged"
 		}
-		t.add(b.Label, b.Kind, b.Ended.UTC().Format(time.RFC3339), mebibytes(b.Bytes), mebibytes(b.StoredBytes), b.Stanza)
+		if b.Fault() != "" {
+			faults = append(faults, printable.String(b.Label+": "+b.Fault()))
+		}
+		verified := "never"
+		if !b.Verified.IsZero() {
+			verified = b.Verified.UTC().Format(time.RFC3339)
+		}
+		t.add(b.Label, b.Kind, b.Ended.UTC().Format(time.RFC3339), mebibytes(b.Bytes), mebibytes(b.StoredBytes), b.Stanza, verified)
 	}
 	if l.Repository != "" && isText(format) {
 		t.empty = "There is no backup yet."
-		fmt.Fprintf(s, "Repository  %s\nSchedule    %s; full: %s; full backups kept: %d\n\n",
+		fmt.Fprintf(s, "Repository  %s\nSchedule    %s; full: %s; full backups kept: %d\n",
 			printable.String(l.Repository), printable.String(l.Schedule), printable.String(l.FullSchedule), l.Keep)
+		if l.VerifySchedule != "" { // an earlier release verifies nothing
+			fmt.Fprintf(s, "Verify      %s\n", printable.String(l.VerifySchedule))
+		}
+		fmt.Fprintln(s)
 	}
-	return t.print(s, format)
+	err := t.print(s, format)
+	if err == nil && faults != nil && isText(format) {
+		fmt.Fprintf(s, "\n%s\n", strings.Join(faults, "\n"))
+	}
+	return err
 }

@@ -46,16 +46,19 @@ func (c *cluster) startS3() (flags []string) {
 	}
 }
 
-// The schedule and the retention go on after a switchover. A restore needs only the repository.
+// The schedule and the retention go on after a switchover. A restore needs only the repository and
+// its passphrase.
 func TestBackupToS3(t *testing.T) {
 	c := startWithShare(t)
 	_, standbys := c.roles()
 	s3 := c.startS3()
 	with := func(more ...string) []string { return slices.Concat(s3, more) }
-	c.check(os.WriteFile(c.shared("wrong"), []byte("stranger:wrong-secret"), 0o600),
+	s3 = with("--passphrase-file", c.shared("passphrase"))
+	c.check(os.WriteFile(c.shared("passphrase"), []byte("correct horse\n"), 0o600), os.WriteFile(c.shared("wrong"), []byte("stranger:wrong-secret"), 0o600),
 		c.failsWith("failed with 403", backupCommand("set", with("--key-file", c.shared("wrong"))...)...))
 	c.must(backupCommand("set", with("--schedule", "8s", "--full-schedule", "1s", "--keep", "1")...)...)
 	c.awaitBackups(func(postgres.Backup, postgres.Backup) bool { return true })
+	c.check(c.failsWith("does not decrypt", backupCommand("set", "--passphrase-file", c.shared("wrong"))...))
 	c.passRole(standbys[0])
 	switched := time.Now()
 	c.awaitBackups(func(first, _ postgres.Backup) bool { return first.Began.After(switched) })

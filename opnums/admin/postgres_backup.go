@@ -49,6 +49,7 @@ func policyProperties(p *postgres.BackupPolicy) (list []bulk.Property, err error
 	}
 	texts := repositoryTexts(postgres.ForBackup, p.Repository)
 	texts[postgres.PropBackupSchedule], texts[postgres.PropBackupFullSchedule] = p.Schedule, p.FullSchedule
+	texts[postgres.PropBackupVerifySchedule] = p.VerifySchedule
 	if list, err = givenTexts(texts); p.Keep != 0 {
 		list = append(list, privateProperty(postgres.PropBackupKeep, proplist.SyntaxDWord, registry.EncodeDWord(p.Keep)))
 	}
@@ -79,9 +80,10 @@ func (s *Session) DatabaseBackups(name string) (postgres.BackupList, error) {
 	list, err := b.listFromAny(ctx, b.config.Repository)
 	return postgres.BackupList{
 		Repository: b.config.Repository.Location, Backups: append(out.Backups, list...),
-		Schedule:     cmp.Or(b.values.text(postgres.PropBackupSchedule), postgres.DefaultBackupSchedule),
-		FullSchedule: cmp.Or(b.values.text(postgres.PropBackupFullSchedule), postgres.DefaultBackupFullSchedule),
-		Keep:         cmp.Or(b.values.number(postgres.PropBackupKeep), postgres.DefaultBackupKeep),
+		Schedule:       cmp.Or(b.values.text(postgres.PropBackupSchedule), postgres.DefaultBackupSchedule),
+		FullSchedule:   cmp.Or(b.values.text(postgres.PropBackupFullSchedule), postgres.DefaultBackupFullSchedule),
+		VerifySchedule: cmp.Or(b.values.text(postgres.PropBackupVerifySchedule), postgres.DefaultBackupVerifySchedule),
+		Keep:           cmp.Or(b.values.number(postgres.PropBackupKeep), postgres.DefaultBackupKeep),
 	}, err
 }
 

@@ -63,6 +63,36 @@ func TestRepositoryIsProved(t *testing.T) {
 	wantRefusal(t, err, "has the backups of another database")
 }
 
+func TestPassphrase(t *testing.T) {
+	t.Parallel()
+	s, e := newDatabaseCluster(t)
+	createShop(t, s)
+	policy := postgres.BackupPolicy{Name: "shop", Repository: postgres.Repository{Location: "/b", Passphrase: "hush"}, VerifySchedule: "2d"}
+	wantRefusal(t, s.SetDatabaseBackup(policy), "would not encrypt")
+	e.answers[postgres.WriteProof] = postgres.BackupAnswer{Encrypts: true}
+	succeed(t, s.SetDatabaseBackup(policy))
+	if list, err := s.DatabaseBackups("shop"); err != nil || list.VerifySchedule != "2d" || e.calls[len(e.calls)-1].Repository != policy.Repository {
+		t.Errorf("the list is %+v after the calls %+v: %v", list, e.calls, err)
+	}
+
+	e.answers[postgres.ListBackups] = postgres.BackupAnswer{Backups: []postgres.Backup{{Ended: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}}}
+	_, err := s.CreatePostgreSQL(postgres.CreateRequest{
+		Name: "copy", Address: "192.0.2.101/24", Port: 5433, CreateOptions: postgres.CreateOptions{Restore: &postgres.Restore{From: "shop"}},
+	})
+	succeed(t, err)
+	for clone, name := range map[string]string{"shop": "BackupPassphrase", "copy": "RestorePassphrase"} {
+		db, failed := s.FindClone(clone)
+		succeed(t, failed)
+		if hasProperty(db.Stored, name) || storedValues(t, s, clone).text(name) != "hush" {
+			t.Errorf("%s is no secret of %s: %+v", name, clone, db.Stored)
+		}
+	}
+
+	e.answers[postgres.WriteProof] = postgres.BackupAnswer{Fault: "it does not decrypt"}
+	wantRefusal(t, updateShop(s, textProperty("BackupPassphrase", "other")), "does not decrypt")
+	wantValues(t, s, "shop", map[string]string{"BackupPassphrase": "hush"})
+}
+
 func TestRestoreLeavesOriginalAlone(t *testing.T) {
 	t.Parallel()
 	s, e := newDatabaseCluster(t)

@@ -171,6 +171,9 @@ func (e *databaseEdit) proveRepository(unused bool) error {
 	if !e.assignsRepository() && !slices.ContainsFunc(b.hosts, func(h backupHost) bool { return h.added }) {
 		return nil
 	}
+	if b.config.Repository.Passphrase != "" && !e.db.AllKnow(registry.RoutineVersion) {
+		return refusef(win32.ErrClusterUpgradeIncompatible, "a node with an earlier release of clusd would not encrypt the backups: upgrade all nodes first")
+	}
 	var up []backupHost
 	for _, h := range b.hosts {
 		if !h.down {
@@ -198,8 +201,14 @@ func (b *backupScope) exchangeProofs(ctx context.Context, hosts []backupHost) er
 	answers, err := b.callAll(ctx, hosts, call)
 	var writers []backupHost
 	for i, h := range hosts {
-		if answers[i].Fault == "" {
-			writers, call.Nodes = append(writers, h), append(call.Nodes, h.Name)
+		if answers[i].Fault != "" {
+			continue
+		}
+		writers, call.Nodes = append(writers, h), append(call.Nodes, h.Name)
+		// A reload upgrades a node, but leaves its running instances in the earlier release.
+		if err == nil && call.Repository.Passphrase != "" && !answers[i].Encrypts {
+			err = refusef(win32.ErrClusterUpgradeIncompatible,
+				"the instance on %s still runs an earlier release of clusd, and would not encrypt the backups: restart that instance", h.Name)
 		}
 	}
 	if err == nil {
@@ -207,7 +216,7 @@ func (b *backupScope) exchangeProofs(ctx context.Context, hosts []backupHost) er
 		_, err = b.callAll(ctx, writers, call)
 	}
 	call.Action = postgres.RemoveProofs
-	for one := range slices.Chunk(writers, 1) { // pgBackRest fails if another node removes a file first
+	for one := range slices.Chunk(writers, 1) { // a removal fails if another node removes a file first
 		_, kept := b.callAll(ctx, one, call)
 		err = cmp.Or(err, kept)
 	}

@@ -142,5 +142,6 @@ func repositoryTexts(use string, r postgres.Repository) map[string]string {
 	return map[string]string{
 		use + postgres.FieldRepository: r.Location, use + postgres.FieldEndpoint: r.Endpoint, use + postgres.FieldRegion: r.Region,
 		use + postgres.FieldCA: r.CA, use + postgres.FieldAccessKey: r.AccessKey, use + postgres.FieldSecretKey: r.SecretKey,
+		use + postgres.FieldPassphrase: r.Passphrase,
 	}
 }

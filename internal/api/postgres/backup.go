@@ -8,7 +8,8 @@ type BackupAction string
 // The type answers these actions for any repository, and an instance also for its own.
 const (
 	// WriteProof writes a file named after Token and Node. It refuses a pgBackRest that is missing or
-	// too old. A running instance also refuses the repository of another database.
+	// too old, and a wrong passphrase. A running instance also refuses the repository of another
+	// database.
 	WriteProof BackupAction = "write-proof"
 	// ReadProofs checks that the node sees the files that Nodes have written.
 	ReadProofs   BackupAction = "read-proofs"
@@ -48,13 +49,15 @@ type BackupAnswer struct {
 	Fault   string   `json:"fault,omitempty"` // a clause that says why the action has failed
 	Pending bool     `json:"pending,omitempty"`
 	Backups []Backup `json:"backups,omitempty"` // the oldest first; BackUpNow returns the new one
+	// Encrypts answers WriteProof. It says that the node uses the Passphrase, which release 0.4.0 ignores.
+	Encrypts bool `json:"encrypts,omitempty"`
 }
 
 // Backup is one backup in a repository.
 type Backup struct {
 	Label string `json:"label"`
 	Kind  string `json:"kind"` // full, or incr for the changes since the last backup
-	// Stanza is pgBackRest's name for a series of backups. A forced promotion begins a new one.
+	// Stanza is pgBackRest's name for a series of backups. Each epoch has its own.
 	Stanza      string    `json:"stanza"`
 	Major       int       `json:"major"`
 	Began       time.Time `json:"began"`
@@ -63,4 +66,19 @@ type Backup struct {
 	StoredBytes uint64    `json:"storedBytes"`       // that it adds to the repository
 	Damaged     bool      `json:"damaged,omitempty"` // it has pages with wrong checksums
 	FirstWAL    string    `json:"firstWal"`
+
+	// The following fields have the results of the primary's last checks.
+
+	Verified time.Time `json:"verified,omitzero"`  // when its files were last read back
+	Unusable string    `json:"unusable,omitempty"` // a clause that says why it cannot be restored
+	// MissingWAL is the first later file of WAL that is missing or damaged. A restore stops there.
+	MissingWAL string `json:"missingWal,omitempty"`
+}
+
+// Fault says why the backup cannot be restored to the end of the archive, or returns "".
+func (b Backup) Fault() string {
+	if b.Unusable == "" && b.MissingWAL != "" {
+		return "a restore stops at the WAL " + b.MissingWAL + ", which is missing or damaged"
+	}
+	return b.Unusable
 }

@@ -22,17 +22,19 @@ const (
 	FieldRepository = "Repository" // an absolute path, or s3://BUCKET/PATH
 	FieldEndpoint   = "Endpoint"   // https://HOST[:PORT]
 	FieldRegion     = "Region"
-	FieldCA         = "CA"        // certificates in PEM; "" selects those of the system
-	FieldAccessKey  = "AccessKey" // a secret
-	FieldSecretKey  = "SecretKey" // a secret
+	FieldCA         = "CA"         // certificates in PEM; "" selects those of the system
+	FieldAccessKey  = "AccessKey"  // a secret
+	FieldSecretKey  = "SecretKey"  // a secret
+	FieldPassphrase = "Passphrase" // a secret; "" is a repository without encryption
 )
 
 // RepositoryFields lists the fields.
-var RepositoryFields = []string{FieldRepository, FieldEndpoint, FieldRegion, FieldCA, FieldAccessKey, FieldSecretKey}
+var RepositoryFields = []string{FieldRepository, FieldEndpoint, FieldRegion, FieldCA, FieldAccessKey, FieldSecretKey, FieldPassphrase}
 
 // RepositorySecrets lists the properties of repositories that are secrets.
 var RepositorySecrets = []string{
-	ForBackup + FieldAccessKey, ForBackup + FieldSecretKey, ForRestore + FieldAccessKey, ForRestore + FieldSecretKey,
+	ForBackup + FieldAccessKey, ForBackup + FieldSecretKey, ForBackup + FieldPassphrase,
+	ForRestore + FieldAccessKey, ForRestore + FieldSecretKey, ForRestore + FieldPassphrase,
 }
 
 // DefaultRegion is the region of an S3 repository that names none.
@@ -44,14 +46,15 @@ const (
 )
 
 // Repository is where pgBackRest keeps the backups and the WAL of one database. The zero value is
-// none. A directory has only a Location.
+// none. A directory has only a Location and a Passphrase.
 type Repository struct {
-	Location  string `json:"location"`
-	Endpoint  string `json:"endpoint,omitempty"`
-	Region    string `json:"region,omitempty"`
-	CA        string `json:"ca,omitempty"`
-	AccessKey string `json:"accessKey,omitempty"`
-	SecretKey string `json:"secretKey,omitempty"`
+	Location   string `json:"location"`
+	Endpoint   string `json:"endpoint,omitempty"`
+	Region     string `json:"region,omitempty"`
+	CA         string `json:"ca,omitempty"`
+	AccessKey  string `json:"accessKey,omitempty"`
+	SecretKey  string `json:"secretKey,omitempty"`
+	Passphrase string `json:"passphrase,omitempty"`
 }
 
 // Bucket splits the Location. The bucket of a directory is "".
@@ -90,16 +93,18 @@ func ParseRepository(use string, property func(name string) string) (Repository,
 	}
 	bucket, dir := r.Bucket()
 	switch {
+	case get(FieldPassphrase) == "" && property(use+FieldPassphrase) != "":
+		return refuse(FieldPassphrase, errors.New("it has only spaces"))
 	case dir != strings.TrimSpace(dir):
 		return refuse(FieldRepository, errors.New("its name ends with a space"))
 	case path.IsAbs(r.Location) && dir != "/":
-		return Repository{Location: dir}, nil
+		return Repository{Location: dir, Passphrase: get(FieldPassphrase)}, nil
 	case !bucketName.MatchString(bucket): // the text is not repeated, because a URL may hold keys
 		return refuse(FieldRepository, errors.New("give a directory such as /mnt/backups/shop, or s3://BUCKET/PATH"))
 	}
 	r = Repository{
 		Location: "s3://" + bucket + strings.TrimSuffix(dir, "/"), Region: cmp.Or(get(FieldRegion), DefaultRegion),
-		CA: get(FieldCA), AccessKey: get(FieldAccessKey), SecretKey: get(FieldSecretKey),
+		CA: get(FieldCA), AccessKey: get(FieldAccessKey), SecretKey: get(FieldSecretKey), Passphrase: get(FieldPassphrase),
 	}
 	var err error
 	if r.Endpoint, err = parseEndpoint(get(FieldEndpoint)); err != nil {

@@ -10,21 +10,26 @@ import (
 
 // The properties of a clone that concern backups, besides those of its repositories.
 const (
-	PropBackupRepository   = ForBackup + FieldRepository  // "" turns backups off
-	PropBackupSchedule     = "BackupSchedule"             // see ParseSchedule
-	PropBackupFullSchedule = "BackupFullSchedule"         // when a scheduled backup is a full one
-	PropBackupKeep         = "BackupKeep"                 // DWORD: the number of full backups that are kept
-	PropRestoreRepository  = ForRestore + FieldRepository // has no effect once the database exists
-	PropRestoreTime        = "RestoreTime"                // see ParseRestoreTime
+	PropBackupRepository     = ForBackup + FieldRepository  // "" turns backups off
+	PropBackupSchedule       = "BackupSchedule"             // see ParseSchedule
+	PropBackupFullSchedule   = "BackupFullSchedule"         // when a scheduled backup is a full one
+	PropBackupVerifySchedule = "BackupVerifySchedule"       // when the repository is verified, or VerifyOff
+	PropBackupKeep           = "BackupKeep"                 // DWORD: the number of full backups that are kept
+	PropRestoreRepository    = ForRestore + FieldRepository // has no effect once the database exists
+	PropRestoreTime          = "RestoreTime"                // see ParseRestoreTime
 )
 
 // Defaults and limits of those properties.
 const (
-	DefaultBackupSchedule     = "24h"
-	DefaultBackupFullSchedule = "7d"
-	DefaultBackupKeep         = 2
-	MaxBackupKeep             = 10000
+	DefaultBackupSchedule       = "24h"
+	DefaultBackupFullSchedule   = "7d"
+	DefaultBackupVerifySchedule = "7d"
+	DefaultBackupKeep           = 2
+	MaxBackupKeep               = 10000
 )
+
+// VerifyOff is the value of PropBackupVerifySchedule with which no backup is read back.
+const VerifyOff = "off"
 
 const day = 24 * time.Hour
 
@@ -87,6 +92,7 @@ func ParseRestoreTime(text string) (time.Time, error) {
 type BackupConfig struct {
 	Repository     Repository
 	Schedule, Full Schedule
+	Verify         Schedule   // zero for VerifyOff
 	Source         Repository // of a restore
 	Time           time.Time  // of a restore
 }
@@ -104,6 +110,11 @@ func ParseBackupConfig(property func(name string) string) (c BackupConfig, err e
 	}
 	if c.Full, err = ParseSchedule(cmp.Or(property(PropBackupFullSchedule), DefaultBackupFullSchedule)); err != nil {
 		return c, fmt.Errorf("property %s: %w", PropBackupFullSchedule, err)
+	}
+	if text := property(PropBackupVerifySchedule); !strings.EqualFold(strings.TrimSpace(text), VerifyOff) {
+		if c.Verify, err = ParseSchedule(cmp.Or(text, DefaultBackupVerifySchedule)); err != nil {
+			return c, fmt.Errorf("property %s: %w, or %s", PropBackupVerifySchedule, err, VerifyOff)
+		}
 	}
 	if c.Time, err = ParseRestoreTime(property(PropRestoreTime)); err != nil {
 		return c, fmt.Errorf("property %s: %w", PropRestoreTime, err)

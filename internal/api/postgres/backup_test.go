@@ -45,6 +45,8 @@ func TestBackupConfigRefusals(t *testing.T) {
 		"RestoreTime=2030-01-31T14:05:00Z":   "needs RestoreRepository",
 		"RestoreRepository=/a,RestoreTime=2030-01-31 14:05": "with a zone",
 		"RestoreRepository=/a,BackupRepository=/a/":         "of its own",
+		"BackupVerifySchedule=never":                        "or off",
+		"BackupRepository=/a,BackupPassphrase= ":            "only spaces",
 		"RestoreRepository=/a,Adopt=n:/a/b":                 "exclude",
 	} {
 		_, err := ParseBackupConfig(func(name string) string {

@@ -15,23 +15,25 @@ type SettingsChange struct {
 
 // BackupPolicy says where and when a database is backed up. A zero field is not changed.
 type BackupPolicy struct {
-	Name         string     `json:"name"` // of the clone
-	Repository   Repository `json:"repository,omitzero"`
-	Schedule     string     `json:"schedule,omitempty"`
-	FullSchedule string     `json:"fullSchedule,omitempty"`
-	Keep         uint32     `json:"keep,omitempty"`
+	Name           string     `json:"name"` // of the clone
+	Repository     Repository `json:"repository,omitzero"`
+	Schedule       string     `json:"schedule,omitempty"`
+	FullSchedule   string     `json:"fullSchedule,omitempty"`
+	VerifySchedule string     `json:"verifySchedule,omitempty"`
+	Keep           uint32     `json:"keep,omitempty"`
 
 	Force bool `json:"force,omitempty"` // the proof may leave out the nodes that are down
-	Off   bool `json:"off,omitempty"`   // the clone forgets its repository and the keys
+	Off   bool `json:"off,omitempty"`   // the clone forgets its repository and the secrets
 }
 
 // BackupList describes the backups of a database. It is empty while backups are off.
 type BackupList struct {
-	Repository   string   `json:"repository,omitempty"`
-	Schedule     string   `json:"schedule,omitempty"`
-	FullSchedule string   `json:"fullSchedule,omitempty"`
-	Keep         uint32   `json:"keep,omitempty"`
-	Backups      []Backup `json:"backups"` // the oldest first
+	Repository     string   `json:"repository,omitempty"`
+	Schedule       string   `json:"schedule,omitempty"`
+	FullSchedule   string   `json:"fullSchedule,omitempty"`
+	VerifySchedule string   `json:"verifySchedule,omitempty"`
+	Keep           uint32   `json:"keep,omitempty"`
+	Backups        []Backup `json:"backups"` // the oldest first
 }
 
 // BackupRequest begins a backup. Repeat it with the same Token while the answer is Pending.

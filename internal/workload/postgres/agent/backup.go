@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -26,12 +27,16 @@ const (
 	// failed, because those load the server.
 	firstBackupPause = 5 * time.Second
 	maxBackupPause   = 30 * time.Minute
+	// firstRepairPause follows a backup that has replaced a damaged one. It grows fourfold for each
+	// replacement that is damaged too.
+	firstRepairPause = time.Minute
 )
 
 var backupProperties = func() []types.Property {
 	list := []types.Property{
 		{Name: postgres.PropBackupSchedule, Format: types.SZ, Default: postgres.DefaultBackupSchedule},
 		{Name: postgres.PropBackupFullSchedule, Format: types.SZ, Default: postgres.DefaultBackupFullSchedule},
+		{Name: postgres.PropBackupVerifySchedule, Format: types.SZ, Default: postgres.DefaultBackupVerifySchedule},
 		{Name: postgres.PropBackupKeep, Format: types.DWORD, Default: uint32(postgres.DefaultBackupKeep), Min: 1, Max: postgres.MaxBackupKeep},
 		types.Text(postgres.PropRestoreTime),
 	}
@@ -111,6 +116,11 @@ type scheduler struct {
 	duty     duty
 	next     time.Time
 	failures int
+	upkeep   upkeep
+
+	// These fields outlast a change of the duty.
+	unsaved map[note]string // the notes that the repository has not taken yet
+	cause   string          // of the last failure of a backup
 }
 
 var errNotPrimary = errors.New("this instance is not the primary of a database with a repository")
@@ -121,11 +131,10 @@ func (s *supervisor) runBackups(ctx context.Context) {
 	wg.Go(func() { s.runArchivist(ctx) })
 	wg.Go(func() { s.runAside(ctx) })
 	changes := s.changes.subscribe()
-	for k := (scheduler{s: s}); ctx.Err() == nil; changes.wait(ctx, k.nextPause()) {
+	for k := (scheduler{s: s, unsaved: map[note]string{}}); ctx.Err() == nil; changes.wait(ctx, k.nextPause()) {
 		now, d := s.duty()
 		if d != k.duty {
-			k = scheduler{s: s, duty: d}
-			s.findings.set(postgres.BackupFailing, "", "")
+			k.begin(d)
 		}
 		switch order := s.backups.order.Load(); {
 		case s.suspended.Load():
@@ -137,6 +146,15 @@ func (s *supervisor) runBackups(ctx context.Context) {
 			k.step(ctx, now, order)
 		}
 	}
+}
+
+// begin takes up another duty.
+func (k *scheduler) begin(d duty) {
+	if !d.primary || d.config.Repository.Place() != k.duty.config.Repository.Place() {
+		k.cause = ""
+		k.s.findings.set(postgres.BackupFailing, "", "")
+	}
+	*k = scheduler{s: k.s, duty: d, unsaved: k.unsaved, cause: k.cause}
 }
 
 // nextPause returns the time until the next step, unless the duty changes or an order arrives.
@@ -173,35 +191,65 @@ func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder
 	k.next = time.Now().Add(visitPause)
 	b := k.s.backRestOf(now, directory{k.s.run.path("backup"), k.s.dir.owner})
 	c, err := k.visit(ctx, now, b)
-	if err == nil && k.duty.primary && k.duty.setUp {
-		if kind := k.due(c, b.stanza, order); kind != "" {
-			c, err = k.backUp(ctx, now, b, kind)
-		}
+	leads := err == nil && k.duty.primary && k.duty.setUp
+	if leads {
+		c, err = k.backUpIfDue(ctx, now, b, c, order)
 	}
-	last := c.last(b.stanza, "")
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		err = context.Cause(ctx)
-	case err != nil:
-		k.next = time.Now().Add(min(firstBackupPause<<min(k.failures, 10), maxBackupPause))
-		k.s.findings.set(postgres.BackupFailing, err.Error(), "")
-	case last.Damaged:
-		k.s.findings.set(postgres.BackupFailing, "the backup "+last.Label+" has pages with wrong checksums",
-			"switch over to a sound standby, and take a full backup")
-	default:
-		k.s.findings.set(postgres.BackupFailing, "", "")
 	}
+	k.report(ctx, c, b.stanza, err)
 	if order != nil && k.duty.primary && (err != nil || k.duty.setUp) {
+		last := c.last(b.stanza, "")
 		pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
 		k.answer(order, last, err)
 	}
+	if err != nil {
+		k.next = time.Now().Add(min(firstBackupPause<<min(k.failures, 10), maxBackupPause))
+		return
+	}
+	if leads {
+		c = k.maintain(ctx, now, b, c, nil)
+		k.report(ctx, c, b.stanza, nil)
+		if k.due(c, b.stanza, nil) != "" { // the verification has found damage, or has taken long
+			k.next = time.Now()
+		}
+	}
+}
+
+// report sets the finding. err is the failure of the current step.
+func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err error) {
+	var detail, advice string
+	last, damaged := c.last(stanza, ""), c.unrepaired(stanza, k.verifies())
+	switch {
+	case ctx.Err() != nil:
+		return
+	case err != nil && damaged.Label != "":
+		detail = fmt.Sprintf("the backup %s is damaged, and %v", damaged.Label, err)
+	case err != nil:
+		detail = err.Error()
+	case damaged.Label != "":
+		detail = fmt.Sprintf("the backup %s is damaged: %s", damaged.Label, damaged.Fault())
+		advice = "check the storage of the repository, while clusd takes a full backup"
+	case c.failedKind(stanza) != "" || last.Label == "" && k.cause != "":
+		detail = cmp.Or(k.cause, "its last backup has failed")
+	case last.Damaged:
+		detail = "the backup " + last.Label + " has pages with wrong checksums"
+		advice = "switch over to a sound standby, and take a full backup"
+	default:
+		detail = cmp.Or(k.upkeep.archiveFault, k.upkeep.fault)
+	}
+	if noRoom.MatchString(detail) {
+		advice = "make room in the repository, or lower " + postgres.PropBackupKeep
+	}
+	k.s.findings.set(postgres.BackupFailing, detail, advice)
 }
 
 // visit sets the repository up and lists it. A standby only checks that it could take over.
 func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c catalog, err error) {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
-	self, err := k.s.tenant(now)
+	self, err := k.s.tenancy(now)
 	switch err = cmp.Or(err, b.prepare(ctx, now.record.Major)); {
 	case err != nil:
 	case k.duty.primary:
@@ -213,6 +261,7 @@ func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c ca
 		return c, fmt.Errorf("it cannot use its repository: %w", err)
 	}
 	if k.duty.primary {
+		c = k.withUnsaved(c)
 		seen := &sighting{run: k.duty.run, place: b.repository.Place()}
 		if last := c.last(b.stanza, ""); last.Label != "" {
 			seen.last = backupAge{last.Began.Unix(), last.Ended.Unix(), last.FirstWAL}
@@ -223,40 +272,81 @@ func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c ca
 	return c, nil
 }
 
+// backUpIfDue takes the backup that an order, the schedule or a fault asks for.
+func (k *scheduler) backUpIfDue(ctx context.Context, now *situation, b backRest, c catalog, order *backupOrder) (catalog, error) {
+	c = k.checkArchive(ctx, b, c)
+	if c.failedKind(b.stanza) != "" { // the backup may need the room
+		c = k.maintain(ctx, now, b, c, order)
+	}
+	kind := k.due(c, b.stanza, order)
+	if kind == "" {
+		return c, nil
+	}
+	k.report(ctx, c, b.stanza, nil)
+	return k.backUp(ctx, now, b, c, kind)
+}
+
 // due returns the kind of the backup to take now, or "".
 func (k *scheduler) due(c catalog, stanza string, order *backupOrder) string {
-	last, now := c.last(stanza, ""), time.Now()
+	last, full, now := c.last(stanza, ""), c.last(stanza, "full"), time.Now()
 	w, unread := listWAL(k.s.dir)
+	wanted := order != nil || c.failedKind(stanza) != "" || last.FirstWAL < k.duty.unbroken ||
+		!now.Before(k.duty.config.Schedule.Next(last.Began)) || walltime.Postdated(last.Began, now)
 	switch {
-	case last.Label == "" || order != nil && order.full:
+	case last.Label == "" || order != nil && order.full || c.failedKind(stanza) == "full":
 		return "full"
 	case unread == nil && w.history.excludes(c.ends[last.Label]): // it ended with WAL that a failover has dropped
 		return "full"
-	case order == nil && last.FirstWAL >= k.duty.unbroken && now.Before(k.duty.config.Schedule.Next(last.Began)) &&
-		!walltime.Postdated(last.Began, now):
+	case last.Fault() != "" && (wanted || now.Sub(full.Began) >= repairPause(c.repairs(full))):
+		return "full"
+	case !wanted:
 		return ""
 	}
 	// A backup begins a moment after it is due. That must not put the next full one off by a day.
-	if now.Add(min(k.duty.config.Schedule.Every/2, time.Minute)).Before(k.duty.config.Full.Next(c.last(stanza, "full").Began)) {
+	if now.Add(min(k.duty.config.Schedule.Every/2, time.Minute)).Before(k.duty.config.Full.Next(full.Began)) {
 		return "incr"
 	}
 	return "full"
 }
 
-// backUp takes a backup, after which pgBackRest removes those that are too old.
-func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, kind string) (catalog, error) {
-	p, said, err := k.s.launchBackRest(b, "backup", "--type="+kind, "--start-fast", "--repo1-bundle", "--exclude="+markerFile,
-		fmt.Sprint("--repo1-retention-full=", k.duty.config.keep))
+// repairPause returns the least time between a full backup and its replacement. repairs counts the
+// replacements that have led to that backup.
+func repairPause(repairs uint64) time.Duration {
+	if repairs == 0 {
+		return 0
+	}
+	return firstRepairPause << (2 * min(repairs-1, 10))
+}
+
+// backUp takes a backup. It expires none, because the new one is not verified yet.
+func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, c catalog, kind string) (catalog, error) {
+	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + markerFile, "--no-expire-auto"}
+	last := c.last(b.stanza, "")
+	if last.Fault() != "" {
+		k.s.log("replacing the backup %s: %s", last.Label, last.Fault())
+		args = append(args, annotation(noteRepairs, strconv.FormatUint(c.repairs(c.last(b.stanza, "full"))+1, 10)))
+	}
+	began := time.Now()
+	p, said, err := k.s.launchBackRest(b, args...)
 	if err == nil {
 		err = said.explain(p.wait(ctx), b.repository)
 		p.Signal(syscall.SIGKILL)
 	}
-	if err != nil {
-		k.failures++
-		k.s.log("a backup has failed: %v", err)
-		return catalog{}, fmt.Errorf("its backup has failed: %w", err)
+	if err == nil {
+		k.failures, k.cause = 0, ""
+		k.s.log("a backup of the kind %s is complete", kind)
+		return k.visit(ctx, now, b)
 	}
-	k.failures = 0
-	k.s.log("a backup of the kind %s is complete", kind)
-	return k.visit(ctx, now, b)
+	k.s.log("a backup has failed: %v", err)
+	err = fmt.Errorf("its backup has failed: %w", err)
+	if ctx.Err() != nil {
+		return c, err
+	}
+	k.failures++
+	k.cause = err.Error()
+	k.releaseRoom(ctx, b, began)
+	if last.Label != "" {
+		k.note(c, last.Label, noteFailed, kind)
+	}
+	return k.saveNotes(ctx, b, c), err
 }

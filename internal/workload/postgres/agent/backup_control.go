@@ -90,12 +90,11 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *superviso
 	}
 	switch call.Action {
 	case postgres.WriteProof:
-		return answer, b.writeProof(ctx, call, s)
+		return postgres.BackupAnswer{Encrypts: true}, b.writeProof(ctx, call, s)
 	case postgres.ReadProofs:
 		return answer, b.readProofs(ctx, call)
 	case postgres.RemoveProofs:
-		_, err = b.ask(ctx, "", "repo-rm", "--recurse", proofDirectory(call))
-		return answer, err
+		return answer, b.removeTree(ctx, proofDirectory(call))
 	case postgres.ListBackups:
 		c, unread := b.catalog(ctx)
 		if unread == nil && c.backups == nil {
@@ -131,7 +130,7 @@ func (s *supervisor) checkTenant(ctx context.Context, b backRest) error {
 	if !runsMember(now) {
 		return nil
 	}
-	self, err := s.tenant(now)
+	self, err := s.tenancy(now)
 	if place := b.repository.Place(); err == nil {
 		_, err = b.admit(ctx, self, l != nil && l.Place == place && s.latest.Load().backup.Repository.Place() == place)
 	}
@@ -146,11 +145,13 @@ func proofFile(call postgres.BackupCall, node string) string {
 }
 
 func (b backRest) writeProof(ctx context.Context, call postgres.BackupCall, s *supervisor) error {
-	err := s.checkTenant(ctx, b)
-	if err == nil {
-		_, err = b.ask(ctx, "proof", "repo-put", proofFile(call, call.Node))
+	if err := s.checkTenant(ctx, b); err != nil {
+		return err
 	}
-	return err
+	if _, err := b.catalog(ctx); err != nil { // it needs the right passphrase
+		return err
+	}
+	return b.write(ctx, proofFile(call, call.Node), "proof")
 }
 
 func (b backRest) readProofs(ctx context.Context, call postgres.BackupCall) error {

@@ -6,90 +6,31 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
+	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"clusd/internal/api/postgres"
 )
 
-const (
-	// tenantFile says whose a repository is.
-	tenantFile = "clusd.json"
-	// originFile has a random text in a restored database, whose system identifier is the original's.
-	originFile = "clusd.origin"
-)
-
-// tenant identifies the database that writes to a repository.
-type tenant struct {
-	Clone  string `json:"clone"`
-	System string `json:"system"`
-	Origin string `json:"origin,omitempty"`
-	Epoch  string `json:"epoch"`
-}
-
-func (s *supervisor) tenant(now *situation) (tenant, error) {
-	origin, err := s.dir.read(originFile)
-	return tenant{strings.ToLower(now.config.clone), now.record.System, origin, now.record.Epoch}, ignoreMissing(err)
-}
-
-// read returns a small file of the repository, or "" if it is missing.
-func (b backRest) read(ctx context.Context, name string) (string, error) {
-	text, err := b.ask(ctx, "", "repo-get", "--ignore-missing", name)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
-		return "", nil
-	}
-	return text, err
-}
-
-func (b backRest) readTenant(ctx context.Context) (found tenant, err error) {
-	text, err := b.read(ctx, tenantFile)
-	if text != "" && json.Unmarshal([]byte(text), &found) != nil {
-		err = fmt.Errorf("the file %s in %s is damaged", tenantFile, b.repository.Location)
-	}
-	return found, err
-}
-
-// admit refuses the repository of another database. It returns the tenant, which is zero for a new
-// repository. wasSetUp says that it cannot be new.
-func (b backRest) admit(ctx context.Context, self tenant, wasSetUp bool) (found tenant, err error) {
-	found, err = b.readTenant(ctx)
-	switch where := b.repository.Location; {
-	case err != nil || found.Epoch == "" && !wasSetUp:
-	case found.Epoch == "":
-		err = fmt.Errorf("%s lacks the backups of this database: mount it, or turn backups off and on to begin anew", where)
-	case found.Epoch != self.Epoch && (found.System != self.System || found.Origin != self.Origin || found.Clone != self.Clone):
-		err = fmt.Errorf("%s belongs to another database, named %q: give each database its own directory or path", where, found.Clone)
-	}
-	return found, err
-}
-
-// setUp makes the repository ready for the backups and the WAL of a running primary.
-func (b backRest) setUp(ctx context.Context, self tenant, wasSetUp bool) (catalog, error) {
-	found, err := b.admit(ctx, self, wasSetUp)
-	if err == nil && found != self {
-		text, _ := json.Marshal(self) //nolint:errchkjson // all fields can be encoded
-		if _, err = b.ask(ctx, string(text), "repo-put", tenantFile); err == nil {
-			_, err = b.admit(ctx, self, true) // another database may have come at the same time
-		}
-	}
-	if err != nil {
-		return catalog{}, err
-	}
-	c, err := b.catalog(ctx)
-	if _, exists := c.lastWAL[b.stanza]; err == nil && !exists {
-		_, err = b.ask(ctx, "", b.stanzaFlag(), "stanza-create")
-	}
-	return c, err
-}
-
 // catalog is the content of a repository.
 type catalog struct {
-	backups []postgres.Backup // the oldest first
-	ends    map[string]point  // of the WAL that each backup needs, by label
-	lastWAL map[string]string // by stanza
+	backups []postgres.Backup        // the oldest first
+	ends    map[string]point         // of the WAL that each backup needs, by label
+	lastWAL map[string]string        // by stanza
+	systems map[string]string        // by stanza; "" for a stanza that is partly deleted
+	details map[string]backupDetails // by label
+}
+
+// backupDetails is what only the scheduler must know of a backup.
+type backupDetails struct {
+	lastWAL    string   // that it needs
+	references []string // the labels of the backups whose files it needs
+	notes      map[string]string
 }
 
 func (b backRest) catalog(ctx context.Context) (catalog, error) {
@@ -99,17 +40,36 @@ func (b backRest) catalog(ctx context.Context) (catalog, error) {
 	}
 	c, err := parseCatalog(text)
 	if err != nil {
-		return c, errors.New(backRestCause(err.Error(), b.repository))
+		return c, explainCatalog(err.Error(), b.repository)
 	}
 	return c, nil
+}
+
+var undecrypted = regexp.MustCompile(`^\[(Crypto|Format|Checksum)Error\]`)
+
+// explainCatalog words the failure to read a stanza. pgBackRest quotes the bytes that it has read.
+func explainCatalog(said string, r postgres.Repository) error {
+	const fixed = "a repository keeps its first passphrase, so a change needs an empty one"
+	switch {
+	case r.Passphrase == "" && strings.Contains(said, "Salted__"):
+		return fmt.Errorf("%s is encrypted: give its passphrase; %s", r.Location, fixed)
+	case r.Passphrase != "" && strings.Contains(said, "cipher header invalid"):
+		return fmt.Errorf("%s has backups that are not encrypted: give a passphrase only with an empty repository", r.Location)
+	case r.Passphrase != "" && undecrypted.MatchString(said):
+		return fmt.Errorf("the passphrase does not decrypt %s: give the right one; %s", r.Location, fixed)
+	}
+	return errors.New(backRestCause(said, r))
 }
 
 // stanzaInfo is an element of the output of pgbackrest info.
 type stanzaInfo struct {
 	Name    string
 	Archive []struct{ Max string }
-	DB      []struct{ Version string }
-	Repo    []struct {
+	DB      []struct {
+		Version string
+		System  uint64 `json:"system-id"`
+	}
+	Repo []struct {
 		Status struct {
 			Code    int
 			Message string
@@ -118,6 +78,8 @@ type stanzaInfo struct {
 	Backup []struct {
 		Label, Type  string
 		Error        bool
+		Reference    []string
+		Annotation   map[string]string
 		Archive, LSN struct{ Start, Stop string }
 		Timestamp    struct{ Start, Stop int64 }
 		Info         struct {
@@ -131,8 +93,14 @@ var ownStanza = regexp.MustCompile(`^clusd-[0-9a-f]+$`)
 
 func parseCatalog(text string) (catalog, error) {
 	const statusUnreadable = 99
-	c := catalog{ends: map[string]point{}, lastWAL: map[string]string{}}
+	c := catalog{ends: map[string]point{}, lastWAL: map[string]string{}, systems: map[string]string{}, details: map[string]backupDetails{}}
 	var stanzas []stanzaInfo
+	text = strings.Map(func(r rune) rune { // a message may quote encrypted bytes without escapes
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text)
 	if err := json.Unmarshal([]byte(text), &stanzas); err != nil {
 		return c, fmt.Errorf("decode the list of backups: %w", err)
 	}
@@ -141,14 +109,21 @@ func parseCatalog(text string) (catalog, error) {
 		if len(s.Repo) > 0 && s.Repo[0].Status.Code == statusUnreadable && (own || s.Name == "[invalid]") {
 			return c, errors.New(s.Repo[0].Status.Message)
 		}
+		if own {
+			c.systems[s.Name] = ""
+		}
 		if !own || len(s.DB) == 0 {
 			continue
 		}
+		c.systems[s.Name] = strconv.FormatUint(s.DB[0].System, 10)
 		if c.lastWAL[s.Name] = ""; len(s.Archive) > 0 {
 			c.lastWAL[s.Name] = s.Archive[0].Max
 		}
 		for _, b := range s.Backup {
 			c.ends[b.Label] = point{timelineOfFile(b.Archive.Stop), parseLSN(b.LSN.Stop)}
+			details := backupDetails{b.Archive.Stop, b.Reference, map[string]string{}}
+			maps.Copy(details.notes, b.Annotation)
+			c.details[b.Label] = details
 			c.backups = append(c.backups, postgres.Backup{
 				Label: b.Label, Kind: b.Type, Stanza: s.Name, Major: int(number(s.DB[0].Version)),
 				Began: time.Unix(b.Timestamp.Start, 0).UTC(), Ended: time.Unix(b.Timestamp.Stop+1, 0).UTC(), // it was rounded down
@@ -157,7 +132,12 @@ func parseCatalog(text string) (catalog, error) {
 		}
 	}
 	slices.SortStableFunc(c.backups, func(a, b postgres.Backup) int { return a.Ended.Compare(b.Ended) })
-	return c, nil
+	return c.judged(), nil
+}
+
+// of returns the backups of a stanza, the oldest first.
+func (c catalog) of(stanza string) []postgres.Backup {
+	return slices.DeleteFunc(slices.Clone(c.backups), func(b postgres.Backup) bool { return b.Stanza != stanza })
 }
 
 // last returns the newest backup of a stanza, or a zero one. The kind "" matches all.

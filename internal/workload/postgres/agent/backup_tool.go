@@ -56,6 +56,9 @@ func (b backRest) configure() error {
 			"repo1-s3-endpoint="+endpoint.Hostname(), "repo1-storage-port="+cmp.Or(endpoint.Port(), "443"),
 			"repo1-s3-key-type=shared", "repo1-s3-key="+r.AccessKey, "repo1-s3-key-secret="+r.SecretKey)
 	}
+	if r.Passphrase != "" {
+		lines = append(lines, "repo1-cipher-type=aes-256-cbc", "repo1-cipher-pass="+r.Passphrase)
+	}
 	if r.CA != "" {
 		lines = append(lines, "repo1-storage-ca-file="+filepath.Join(b.work.path, "ca.pem"))
 	}
@@ -81,9 +84,9 @@ var (
 	backRestCodes   = regexp.MustCompile(`ERROR: \[\d+\]: |repo1: |\[\w+Error\] `)
 )
 
-// backRestCause shortens the output of a failure to a clause without keys.
+// backRestCause shortens the output of a failure to a clause without secrets.
 func backRestCause(said string, r postgres.Repository) string {
-	said = redact.Filter{}.WithSecret(r.AccessKey).WithSecret(r.SecretKey).Apply(said)
+	said = redact.Filter{}.WithSecret(r.AccessKey).WithSecret(r.SecretKey).WithSecret(r.Passphrase).Apply(said)
 	said = backRestCodes.ReplaceAllString(backRestDetails.ReplaceAllString(said, ""), "")
 	return strings.TrimSuffix(strings.Join(strings.Fields(said), " "), ":")
 }
@@ -93,27 +96,32 @@ func (b backRest) ask(ctx context.Context, input string, args ...string) (string
 	return b.output(ctx, input, b.command(args...)...)
 }
 
-// output runs a program as PostgreSQL's account. It returns when ctx ends, even if a hanging mount
-// keeps the program from dying.
+// output is execute for a program whose standard error matters only after a failure.
 func (b backRest) output(ctx context.Context, input string, words ...string) (string, error) {
+	out, _, err := b.execute(ctx, input, words...)
+	return out, err
+}
+
+// execute runs a program as PostgreSQL's account. It returns when ctx ends, even if a hanging mount
+// keeps the program from dying.
+func (b backRest) execute(ctx context.Context, input string, words ...string) (stdout, stderr string, err error) {
 	var out, said strings.Builder
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "/", []string{}, strings.NewReader(input), &out, &said
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &b.work.owner.Credential}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Run() }()
-	var err error
 	select {
 	case err = <-ended:
 	case <-ctx.Done():
 	}
 	switch {
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("%s does not answer", cmp.Or(b.repository.Endpoint, b.repository.Location))
+		return "", "", fmt.Errorf("%s does not answer", cmp.Or(b.repository.Endpoint, b.repository.Location))
 	case err != nil && said.Len() > 0:
-		return "", errors.New(backRestCause(said.String(), b.repository))
+		return "", said.String(), errors.New(backRestCause(said.String(), b.repository))
 	}
-	return out.String(), err
+	return out.String(), said.String(), err
 }
 
 // oldestBackRest has the first release 2.x of pgBackRest for each version of PostgreSQL. For later

@@ -1,0 +1,87 @@
+//go:build system || long
+
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/testkit/need"
+)
+
+// repositoryWith returns a repository with a tenant file, unless that is "", and empty stanzas.
+func repositoryWith(t *testing.T, tenantText string, epochs ...string) backRest {
+	t.Helper()
+	need.Programs(t, "pgbackrest")
+	owner, err := findAccount(postgres.DefaultUser)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	b := backRest{work: directory{dir + "/work", owner}, repository: postgres.Repository{Location: dir + "/repository"}}
+	errs := []error{os.Chmod(filepath.Dir(dir), 0o755), ensureDirectories(directory{b.repository.Location, owner}), b.prepare(t.Context(), 0)}
+	if tenantText != "" {
+		errs = append(errs, b.write(t.Context(), tenantFile, tenantText))
+	}
+	for _, epoch := range epochs {
+		errs = append(errs, b.write(t.Context(), "backup/"+stanzaOf(epoch)+"/file", ""))
+	}
+	if err = errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestRepositoryAdmitsOnlyItsDatabase(t *testing.T) {
+	const released = `{"clone":"shop","system":"1","epoch":"a"}`
+	withFile, withoutFile, empty := repositoryWith(t, released, "a"), repositoryWith(t, "", "a"), repositoryWith(t, "")
+	for name, c := range map[string]struct {
+		b        backRest
+		self     tenancy
+		wasSetUp bool
+		want     string
+	}{
+		"same epoch":       {withFile, tenancy{tenant: tenant{"shop", "1", "", "a"}}, true, "<nil>"},
+		"forced promotion": {withFile, tenancy{tenant: tenant{"shop", "1", "", "b"}}, true, "<nil>"},
+		"upgrade":          {withFile, tenancy{tenant{"shop", "2", "x", "b"}, []string{"a"}}, true, "<nil>"},
+		"restored copy":    {withFile, tenancy{tenant: tenant{"shop", "1", "x", "b"}}, false, "another database"},
+		"other database":   {withFile, tenancy{tenant{"shop", "2", "", "b"}, []string{"c"}}, false, "another database"},
+		"lost file":        {withoutFile, tenancy{tenant: tenant{"shop", "1", "", "a"}}, true, "<nil>"},
+		"foreign stanza":   {withoutFile, tenancy{tenant: tenant{"shop", "1", "x", "b"}}, false, "another database"},
+		"new":              {empty, tenancy{tenant: tenant{"shop", "1", "", "a"}}, false, "<nil>"},
+		"emptied":          {empty, tenancy{tenant: tenant{"shop", "1", "", "a"}}, true, "mount it"},
+	} {
+		if _, err := c.b.admit(t.Context(), c.self, c.wasSetUp); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %s", name, err, c.want)
+		}
+	}
+}
+
+// A stanza without backups still tells which epoch has written last.
+func TestLastWriterWithoutTenantFile(t *testing.T) {
+	b := repositoryWith(t, "")
+	found, err := findPrograms(b.work.owner, "", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(words ...string) {
+		t.Helper()
+		if _, failed := b.output(t.Context(), "", words...); failed != nil {
+			t.Fatal(failed)
+		}
+	}
+	data := b.work.path + "/data"
+	run(found.path("initdb"), "--no-sync", "--auth=reject", "--wal-segsize=1", data)
+	for epoch, created := range map[string]string{"a": "@1000", "b": "@3000", "c": "@2000"} {
+		run(b.command("stanza-create", "--no-online", "--stanza="+stanzaOf(epoch), "--pg1-path="+data)...)
+		run("/usr/bin/touch", "--date="+created, b.repository.Location+"/archive/"+stanzaOf(epoch)+"/archive.info")
+	}
+	if writer, failed := b.readTenant(t.Context()); writer.Epoch != "b" {
+		t.Errorf("got %+v, %v", writer, failed)
+	}
+}

@@ -1,0 +1,146 @@
+package agent
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// catalogOf expands words such as aF. Each has an epoch and a kind, and may end with ! for damaged
+// files or ? for missing WAL after the backup. The epoch f belongs to another system.
+func catalogOf(text string) catalog {
+	c := catalog{systems: map[string]string{}, details: map[string]backupDetails{}}
+	var full string
+	for i, word := range strings.Fields(text) {
+		stanza := stanzaOf(word[:1])
+		c.systems[stanza] = fmt.Sprint(word[0] == 'f')
+		if len(word) == 1 {
+			continue
+		}
+		b := postgres.Backup{Label: fmt.Sprint(i), Stanza: stanza, Kind: "incr", Began: time.Unix(int64(i), 0)}
+		d := backupDetails{lastWAL: fmt.Sprint(i), references: []string{full}, notes: map[string]string{}}
+		if word[1] == 'F' {
+			b.Kind, full = "full", b.Label
+			d.references = nil
+		}
+		switch word[2:] {
+		case "!":
+			d.notes[noteFiles] = "damaged"
+		case "?":
+			d.notes[noteMissingWAL] = fmt.Sprint(i, "+")
+		}
+		c.backups, c.details[b.Label] = append(c.backups, b), d
+	}
+	return c.judged()
+}
+
+func TestExpiry(t *testing.T) {
+	for _, c := range []struct {
+		backups string
+		keep    uint32
+		earlier []string
+		want    string
+	}{
+		{"cF cI cF", 2, nil, ""},
+		{"cF cF cI cF", 2, nil, "c:2"},
+		{"cF cF! cI", 1, nil, ""},
+		{"cF cF cF!", 1, nil, "c:2"},
+		{"cF cF?", 1, nil, ""},
+		{"cF cF? cI", 1, nil, "c:1"},
+		{"aF aF", 1, nil, ""},
+		{"aF aF cF!", 1, nil, ""},
+		{"aF aF cF", 1, nil, "a:1"},
+		{"a bF cF", 2, nil, "a:0"},
+		{"aF bF cF cF", 3, nil, "a:0"},
+		{"cF aF cF cF", 1, nil, "c:1"},
+		{"fF cF cF", 2, nil, ""},
+		{"fF cF cF", 2, []string{"f"}, "f:0"},
+	} {
+		plan := catalogOf(c.backups).expiry(tenancy{tenant{System: "false", Epoch: "c"}, c.earlier}, c.keep)
+		var got []string
+		for _, stanza := range slices.Sorted(maps.Keys(plan)) {
+			got = append(got, fmt.Sprint(strings.TrimPrefix(stanza, stanzaOf("")), ":", plan[stanza]))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s, keeping %d: got %q, want %q", c.backups, c.keep, got, c.want)
+		}
+	}
+}
+
+func TestMissingWAL(t *testing.T) {
+	w := &walListing{size: 16 << 20, history: parseHistory(2, "1 0/5000100\n")}
+	l := ledger{Archived: segmentsNamed("2.06+")[0], Timeline: 2}
+	for archived, want := range map[string]string{
+		"1.03 1.04 2.05 2.06": "", "1.03 1.04 1.05 2.06": "2.05", "1.04 2.05": "1.03 2.06", "1.03 1.04 1.04 2.05 2.06": "1.04",
+	} {
+		files := []string{"15-1/00000002.history"}
+		for i, name := range segmentsNamed(archived) {
+			files = append(files, fmt.Sprintf("15-1/%s/%s-%040d.zst", name[:16], name, i))
+		}
+		from := segmentsNamed("1.03")[0]
+		if got := missingWAL(w, from, l, files); !slices.Equal(got, segmentsNamed(want)) {
+			t.Errorf("%s: got %v, want %s", archived, got, want)
+		}
+		if got := missingWAL(w, from, l, files[1:]); !slices.Contains(got, "00000002.history") {
+			t.Errorf("%s without the history: got %v", archived, got)
+		}
+	}
+}
+
+func TestUnknownVerdictIsNoSuccess(t *testing.T) {
+	for _, summary := range []string{
+		"", "status: error\n  No usable backup.info file",
+		"  archiveId: 15-1, total WAL checked: 6, total valid WAL: 5\n  backup: 1F, status: valid, total",
+	} {
+		if v, err := parseVerdict(summary, ""); err == nil {
+			t.Errorf("%q: got %+v", summary, v)
+		}
+	}
+}
+
+func TestRequestS3(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.RequestURI != "/b/a%20%2Bb/f" || string(body) != "text" || !strings.Contains(r.Header.Get("Authorization"), "Credential=access/") {
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+		}
+	}))
+	defer server.Close()
+	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	for want, change := range map[string]func(*postgres.Repository){
+		"<nil>":                        func(*postgres.Repository) {},
+		"failed with 403 AccessDenied": func(r *postgres.Repository) { r.AccessKey = "stranger" },
+		"unknown authority":            func(r *postgres.Repository) { r.CA = "" },
+	} {
+		r := postgres.Repository{Location: "s3://b/a +b", Endpoint: server.URL, Region: "r", CA: ca, AccessKey: "access", SecretKey: "hush"}
+		change(&r)
+		if err := requestS3(t.Context(), r, http.MethodPut, "f", "text"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	if err := verifyEndpoint([]*x509.Certificate{server.Certificate()}, "other.invalid", ca); err == nil {
+		t.Error("the certificate of another host is accepted")
+	}
+}
+
+func FuzzVerdict(f *testing.F) {
+	f.Add("  backup: 1F, status: valid, total", "INFO: invalid checksum '15-1/0000000100000000/00000001000000000000000B-e1.zst'")
+	f.Fuzz(func(t *testing.T, summary, log string) {
+		v, _ := parseVerdict(summary, log)
+		for _, segment := range v.damagedWAL {
+			if !segmentName.MatchString(segment) {
+				t.Errorf("%q is no segment", segment)
+			}
+		}
+	})
+}

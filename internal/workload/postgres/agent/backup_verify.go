@@ -1,0 +1,243 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"clusd/internal/api/walltime"
+)
+
+// This file finds damage in the stanza of the current epoch. It reads only the repository.
+
+const (
+	// The archive is listed at each visit, but the pause is at least listPausePerFile for each file.
+	listPausePerFile = 200 * time.Millisecond
+	listTime         = 5 * time.Minute
+	// The pause after a verification or an expiry has failed doubles from the first to the longest.
+	firstUpkeepPause = 10 * time.Second
+	maxUpkeepPause   = 6 * time.Hour
+)
+
+// upkeep is the state of the checks and of expiry.
+type upkeep struct {
+	listAt, retryAt time.Time
+	failures        int
+	archiveFault    string // why the archive could not be listed
+	fault           string // why the last verification or expiry has failed
+}
+
+func (k *scheduler) verifies() bool { return k.duty.config.Verify.Every != 0 }
+
+// maintain verifies the backups if that is due, and removes those that are too old. It gives way to
+// any order but the one that is being served.
+func (k *scheduler) maintain(ctx context.Context, now *situation, b backRest, c catalog, serving *backupOrder) catalog {
+	u := &k.upkeep
+	if time.Now().Before(u.retryAt) {
+		return c
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() {
+		for ; ctx.Err() == nil; pause(ctx, slowTick) {
+			if k.s.backups.order.Load() != serving {
+				cancel()
+			}
+		}
+	})
+	c, err := k.verifyAndExpire(ctx, now, b, c)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		k.s.log("%v", err)
+		u.fault = err.Error()
+		u.retryAt = time.Now().Add(min(firstUpkeepPause<<min(u.failures, 20), maxUpkeepPause))
+		u.failures++
+		k.wakeAt(u.retryAt)
+	default:
+		u.fault, u.failures = "", 0
+		if at, scheduled := k.nextVerification(c, b.stanza); scheduled {
+			k.wakeAt(at)
+		}
+	}
+	return c
+}
+
+// wakeAt brings the next step forward.
+func (k *scheduler) wakeAt(at time.Time) {
+	if at.Before(k.next) {
+		k.next = at
+	}
+}
+
+// verifyAndExpire removes a backup only right after it has verified those that remain.
+func (k *scheduler) verifyAndExpire(ctx context.Context, now *situation, b backRest, c catalog) (catalog, error) {
+	self, err := k.s.tenancy(now)
+	if err != nil {
+		return c, err
+	}
+	at, scheduled := k.nextVerification(c, b.stanza)
+	if scheduled && (!time.Now().Before(at) || len(c.expiry(self, k.duty.config.keep)) > 0) {
+		if c, err = k.verify(ctx, b, c); err != nil {
+			return c, fmt.Errorf("it cannot verify its backups: %w", err)
+		}
+	}
+	plan := c.expiry(self, k.duty.config.keep)
+	if len(plan) == 0 {
+		return c, nil
+	}
+	if err = b.expire(ctx, c, plan); err != nil {
+		return c, fmt.Errorf("it cannot remove its old backups: %w", err)
+	}
+	k.s.log("the backups that were too old are removed")
+	remaining, err := k.visit(ctx, now, b)
+	if err != nil {
+		return c, err
+	}
+	return remaining, nil
+}
+
+// nextVerification returns when the stanza is to be verified, if ever. The schedule counts from the
+// last verification, or else from the oldest backup.
+func (k *scheduler) nextVerification(c catalog, stanza string) (at time.Time, scheduled bool) {
+	list := c.of(stanza)
+	if len(list) == 0 || !k.verifies() {
+		return at, false
+	}
+	since, newest := list[0].Verified, list[len(list)-1]
+	if since.IsZero() {
+		since = list[0].Began
+	}
+	replaces := newest.Fault() == "" && c.unrepaired(stanza, true).Label != ""
+	if replaces || walltime.Postdated(since, time.Now()) && !list[0].Verified.IsZero() {
+		return time.Now(), true
+	}
+	return k.duty.config.Verify.Next(since), true
+}
+
+// verify reads all backups and WAL of the stanza, and notes the result.
+func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog, error) {
+	words := b.command("verify", b.stanzaFlag(), "--output=text", "--verbose", "--log-level-stderr=info")
+	out, log, err := b.execute(ctx, "", append([]string{"/usr/bin/nice"}, words...)...)
+	v, unclear := parseVerdict(out, log)
+	if err != nil {
+		_, cause, found := strings.Cut(log, "ERROR:")
+		if found {
+			err = errors.New(backRestCause("ERROR:"+cause, b.repository))
+		}
+		return c, err
+	}
+	if unclear != nil {
+		return c, unclear
+	}
+	w, err := listWAL(k.s.dir)
+	if err != nil {
+		return c, err
+	}
+	k.upkeep.listAt = time.Time{}
+	if c = k.checkArchive(ctx, b, c); k.upkeep.archiveFault != "" {
+		return c, errors.New(k.upkeep.archiveFault)
+	}
+	dropped := func(segment string) bool { return segment != w.name(w.index(segment)) } // by a failover
+	k.noteWAL(c, b.stanza, noteDamagedWAL, slices.DeleteFunc(v.damagedWAL, dropped))
+	for _, backup := range c.of(b.stanza) {
+		var state string
+		if !slices.Contains(v.valid, backup.Label) { // older releases leave out a backup that has vanished
+			state = "damaged"
+			k.s.log("the backup %s has files that are missing or damaged", backup.Label)
+		}
+		k.note(c, backup.Label, noteFiles, state)
+	}
+	k.note(c, c.last(b.stanza, "").Label, noteVerified, strconv.FormatInt(time.Now().Unix(), 10))
+	return k.saveNotes(ctx, b, c), nil
+}
+
+// verdict is the result of pgbackrest verify, whose exit status ignores damage.
+type verdict struct {
+	valid      []string // the labels of the backups whose files are sound
+	damagedWAL []string // sorted
+}
+
+var (
+	verifiedBackup  = regexp.MustCompile(`(?m)^\s*backup: (\S+), status: ([^,]+),`)
+	verifiedArchive = regexp.MustCompile(`total WAL checked: (\d+), total valid WAL: (\d+)`)
+	invalidSegment  = regexp.MustCompile(`(?:invalid \w+|file missing) '?[\d.]+-\d+/[0-9A-F]{16}/([0-9A-F]{24})-`)
+)
+
+// parseVerdict reads the summary, and the log that alone names the damaged segments.
+func parseVerdict(summary, log string) (v verdict, err error) {
+	backups := verifiedBackup.FindAllStringSubmatch(summary, -1)
+	for _, match := range backups {
+		if match[2] == "valid" {
+			v.valid = append(v.valid, match[1])
+		}
+	}
+	for _, match := range invalidSegment.FindAllStringSubmatch(log, -1) {
+		v.damagedWAL = append(v.damagedWAL, match[1])
+	}
+	slices.Sort(v.damagedWAL)
+	unexplained := v.damagedWAL == nil && slices.ContainsFunc(verifiedArchive.FindAllStringSubmatch(summary, -1), func(match []string) bool {
+		return match[1] != match[2]
+	})
+	none := strings.Contains(summary, "backup: none found") || strings.Contains(summary, "no archives or backups")
+	if unexplained || backups == nil && !none {
+		return v, fmt.Errorf("unknown result of pgbackrest verify: %.200q", strings.Join(strings.Fields(summary), " "))
+	}
+	return v, nil
+}
+
+// checkArchive notes the WAL that the archive lacks, which pgbackrest verify does not look for. It
+// also stores the notes that are still unsaved.
+func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) catalog {
+	list, began := c.of(b.stanza), time.Now()
+	if len(list) == 0 || began.Before(k.upkeep.listAt) {
+		return k.saveNotes(ctx, b, c)
+	}
+	limited, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	l := k.s.backups.ledger.Load() // before the listing, which then has all that the ledger counts
+	files, err := b.list(limited, "archive/"+b.stanza, "--recurse")
+	var w *walListing
+	if err == nil {
+		w, err = listWAL(k.s.dir)
+	}
+	if err != nil {
+		k.upkeep.archiveFault = "it cannot check its archive: " + err.Error()
+		return c
+	}
+	k.upkeep.archiveFault = ""
+	k.upkeep.listAt = began.Add(time.Duration(len(files)) * listPausePerFile)
+	k.noteWAL(c, b.stanza, noteMissingWAL, missingWAL(w, list[0].FirstWAL, *l, slices.Collect(maps.Keys(files))))
+	return k.saveNotes(ctx, b, c)
+}
+
+var archivedName = regexp.MustCompile(`^(?:([0-9A-F]{24})-[0-9a-f]{40}(?:\.\w+)?|([0-9A-F]{8}\.history))$`)
+
+// missingWAL returns the sorted names of the files that a restore needs from a segment on, and that
+// the archive lacks. pgBackRest also refuses a segment of which it has two files.
+func missingWAL(w *walListing, from string, l ledger, archive []string) (missing []string) {
+	copies := map[string]int{}
+	for _, file := range archive {
+		if match := archivedName.FindStringSubmatch(path.Base(file)); match != nil {
+			copies[match[1]+match[2]]++
+		}
+	}
+	needed := slices.Collect(w.between(from, l.Archived))
+	for _, timeline := range append(slices.Collect(maps.Keys(w.history.ends)), w.history.timeline) {
+		if timeline > timelineOfFile(from) && timeline <= l.Timeline {
+			needed = append(needed, fmt.Sprintf("%08X.history", timeline))
+		}
+	}
+	slices.Sort(needed)
+	return slices.DeleteFunc(needed, func(name string) bool { return copies[name] == 1 })
+}
