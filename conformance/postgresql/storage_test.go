@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"clusd/conformance/internal/rig"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/postgres"
@@ -65,6 +67,7 @@ func (c *cluster) wantBeside(m *rig.Member, want ...string) {
 	for i := range found {
 		found[i] = strings.TrimPrefix(found[i], c.data(m))
 	}
+	found = slices.DeleteFunc(found, func(ending string) bool { return ending == "~reserve" })
 	if !slices.Equal(found, want) {
 		c.tb.Fatalf("%s has %q beside its data, want %q", m.Name, found, want)
 	}
@@ -340,5 +343,39 @@ func TestStorageFindings(t *testing.T) {
 	c.awaitRemark(primary, postgres.Unsupported)
 	c.awaitRemark(primary, postgres.WALRetained, "feed")
 	c.check(c.query(primary.Address(), "SELECT pg_drop_replication_slot('feed')"))
+	c.verify()
+}
+
+// An outage of the repository fills all disks, with the default settings. Each remedy heals that.
+func TestFullDisksHeal(t *testing.T) {
+	c := startWithShare(t)
+	for _, m := range c.Members {
+		c.check(unix.Mount("", c.own(m, ""), "", unix.MS_REMOUNT, "size=700m"))
+	}
+	c.must(backupCommand("set", "--repository", share)...)
+	c.must(backupCommand("now")...)
+	fillUntil := func(statement, text string) {
+		t.Helper()
+		c.await(func() error {
+			for c.query(floating, statement) == nil { //nolint:revive // the condition does the work
+			}
+			if status, _ := c.Output(rig.CheckTimeout, "", "status"); strings.Contains(status, "is full") && strings.Contains(status, text) {
+				return nil
+			}
+			return errors.New("status does not say: " + text)
+		})
+	}
+	c.check(os.Chmod(c.shared("archive"), 0))
+	fillUntil(switchWAL+"; CREATE TEMP TABLE t ()", "default_transaction_read_only is on")
+	c.check(c.query(floating, "SELECT count(*) FROM numbers"), os.Chmod(c.shared("archive"), 0o750))
+	c.verify()
+
+	t.Log("a client uses the reserves up")
+	c.check(os.Chmod(c.shared("archive"), 0))
+	fillUntil("SET transaction_read_only = off; "+switchWAL, "lacks its primary")
+	for _, m := range c.Members {
+		c.awaitRemark(m, postgres.DiskFull)
+	}
+	c.must(backupCommand("off")...)
 	c.verify()
 }

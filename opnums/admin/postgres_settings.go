@@ -23,12 +23,15 @@ import (
 // minTLSSecret is the least length of the secret from which the key of an authority derives.
 const minTLSSecret = 20
 
-// sharedProperties must be equal on all instances. They need registry.DatabaseVersion.
+// sharedProperties must be equal on all instances. They need at least registry.DatabaseVersion.
 var sharedProperties = slices.Concat(repositoryProperties(postgres.ForBackup), repositoryProperties(postgres.ForRestore), []string{
 	postgres.PropAccessRules, postgres.PropTLS, postgres.PropTLSNames, postgres.PropTLSSecret,
 	postgres.PropDatabase, postgres.PropOwner, postgres.PropOwnerPassword,
 	postgres.PropBackupSchedule, postgres.PropBackupFullSchedule, postgres.PropBackupKeep, postgres.PropRestoreTime,
-})
+}, routineProperties)
+
+// routineProperties are the shared properties that need registry.RoutineVersion.
+var routineProperties = []string{postgres.PropArchiveBacklogLimit}
 
 func repositoryProperties(use string) []string {
 	return slices.Sorted(maps.Keys(repositoryTexts(use, postgres.Repository{})))
@@ -52,12 +55,18 @@ func (x *controlOp) checkNewerProperties(p *property.Object, list []property.Ass
 		case same, !shared && !registry.SameName(a.Name, postgres.PropWALDirectory):
 		case shared && !ofClone:
 			return refusef(win32.ErrInvalidParameter, "%s belongs to the whole database: set it on the clone", a.Name)
-		case text != "" && !x.db.AllKnow(registry.DatabaseVersion):
+		case isUnset(a.Name, text):
+		case !x.db.AllKnow(registry.DatabaseVersion), contains(routineProperties, a.Name) && !x.db.AllKnow(registry.RoutineVersion):
 			return refusef(win32.ErrClusterUpgradeIncompatible,
 				"a node with an earlier release of clusd would ignore the property %s: upgrade all nodes first", a.Name)
 		}
 	}
 	return nil
+}
+
+// isUnset reports whether a value asks nothing of a node.
+func isUnset(name, text string) bool {
+	return text == "" || text == "0" && registry.SameName(name, postgres.PropArchiveBacklogLimit)
 }
 
 // checkTLSSecret refuses a secret that is missing or weak.
@@ -93,7 +102,7 @@ func (s *Session) refuseOldInstances(clone, name string) error {
 // checkInstances applies refuseOldInstances to a change of a clone.
 func (e *databaseEdit) checkInstances() error {
 	for _, a := range e.properties[property.Private] {
-		if e.Verb == clones.Update && contains(sharedProperties, a.Name) && claimindex.Text(a.Type, a.Data) != "" {
+		if e.Verb == clones.Update && contains(sharedProperties, a.Name) && !isUnset(a.Name, claimindex.Text(a.Type, a.Data)) {
 			return e.refuseOldInstances(e.Change.Name, a.Name)
 		}
 	}

@@ -226,7 +226,7 @@ var kinds = map[Kind]struct {
 	Kind(postgres.SettingIgnored): {Warning, false}, Kind(postgres.TLSFailing): {Warning, false}, Kind(postgres.LowSpace): {Warning, false},
 	Kind(postgres.WALRetained): {Warning, false}, Kind(postgres.MissingOnNode): {Warning, false}, Kind(postgres.CommitsMissing): {Critical, false},
 	Kind(postgres.SettingRefused): {Warning, false}, Kind(postgres.SettingsDiffer): {Warning, false},
-	Kind(postgres.ApplicationMissing): {Warning, false},
+	Kind(postgres.ApplicationMissing): {Warning, false}, Kind(postgres.ArchiveSlow): {Warning, false}, Kind(postgres.DiskFull): {Warning, false},
 }
 
 // Kinds returns all kinds, sorted.

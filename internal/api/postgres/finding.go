@@ -18,6 +18,7 @@ const (
 	ForeignStream      FindingKind = "foreign-stream"          // a replica uses the name of a member
 	CommitsMissing     FindingKind = "commits-missing"         // a kept directory has WAL that the primary has lost
 	ArchiveFailing     FindingKind = "archive-failing"
+	ArchiveSlow        FindingKind = "archive-slow"
 	BackupFailing      FindingKind = "database-backup-failing"
 	BackupOld          FindingKind = "database-backup-old"
 	SettingIgnored     FindingKind = "setting-ignored"     // clusd overrides it
@@ -26,6 +27,7 @@ const (
 	ApplicationMissing FindingKind = "application-missing" // its database or role cannot be created
 	TLSFailing         FindingKind = "database-tls-failing"
 	LowSpace           FindingKind = "database-disk-low"
+	DiskFull           FindingKind = "database-disk-full"
 	WALRetained        FindingKind = "wal-retained"        // by a slot that nobody reads
 	Unsupported        FindingKind = "unsupported-feature" // it would not survive a failover
 	MissingOnNode      FindingKind = "missing-on-node"     // a locale or a library of the database

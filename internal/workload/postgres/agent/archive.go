@@ -44,6 +44,7 @@ type archivist struct {
 	askAt     time.Time // when this standby may ask the others again
 	rescued   hole      // the last that this standby has looked into
 	watch     archiveWatch
+	relief    relief
 }
 
 func (s *supervisor) runArchivist(ctx context.Context) {
@@ -66,13 +67,16 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 			limit = quickTick // the same wake-up may have been for a change
 		case !runsMember(now):
 			a.watch = archiveWatch{}
-			s.findings.set(postgres.ArchiveFailing, "", "")
+			a.relieve(ctx, now)
+			s.findings.set(postgres.ArchiveFailing, a.relief.fault, repairArchive)
+			s.findings.set(postgres.ArchiveSlow, "", "")
 			s.findings.set(postgres.BackupOld, "", "")
 		case time.Since(a.watch.looked) < slowTick:
 			limit = slowTick - time.Since(a.watch.looked)
 		default:
 			w, err := a.step(ctx, now)
 			err = errors.Join(err, a.shareLedger(ctx, now))
+			a.relieve(ctx, now)
 			a.report(now, w, err)
 			if a.active || err != nil { // otherwise it only waits for an edit that turns archiving on
 				limit = slowTick
@@ -117,12 +121,9 @@ func (a *archivist) step(ctx context.Context, now *situation) (*walListing, erro
 			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
 		}
 	}
-	if err := a.own.refresh(a.s.dir, now, *a.s.backups.parameters.Load()); err != nil && a.own.source == "" {
+	if err := a.refresh(now); err != nil {
 		return nil, err
 	}
-	a.active = a.own.on || now.config.backup.Repository.Location != ""
-	a.s.backups.ownCommand.Store(a.own.command != "")
-	a.ledger = a.ledger.withReceipt(a.state).of(now.self)
 	if !a.active {
 		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); runsPrimary(now) {
 			a.opened = now.report.Run // it has inherited nothing
@@ -137,13 +138,28 @@ func (a *archivist) step(ctx context.Context, now *situation) (*walListing, erro
 	if a.opened == now.report.Run {
 		return w, a.lead(now, w)
 	}
-	for _, p := range now.view.Peers {
-		a.ledger = a.ledger.merged(ledgerOf(now, p))
-	}
+	a.mergeLedgers(now)
 	if runsPrimary(now) {
 		return nil, a.open(ctx, now, w)
 	}
 	return nil, a.follow(ctx, now, w)
+}
+
+// refresh finds out whether and how WAL is archived.
+func (a *archivist) refresh(now *situation) error {
+	if err := a.own.refresh(a.s.dir, now, *a.s.backups.parameters.Load()); err != nil && a.own.source == "" {
+		return err
+	}
+	a.active = a.own.on || now.config.backup.Repository.Location != ""
+	a.s.backups.ownCommand.Store(a.own.command != "")
+	a.ledger = a.ledger.withReceipt(a.state).of(now.self)
+	return nil
+}
+
+func (a *archivist) mergeLedgers(now *situation) {
+	for _, p := range now.view.Peers {
+		a.ledger = a.ledger.merged(ledgerOf(now, p))
+	}
 }
 
 // ensureDirectories creates those that are missing. Unlike renew, it never empties one.
@@ -171,7 +187,11 @@ func (a *archivist) lead(now *situation, w *walListing) error {
 	if later := a.s.situation.Load(); later.report.Run != a.opened { // the marks may be those of a standby
 		return nil
 	}
+	if err := a.skipGivenUp(w); err != nil {
+		return err
+	}
 	l.Archived = max(l.Archived, w.archived())
+	a.limitBacklog(now, w.waiting(l.Archived), w.size)
 	if !slices.ContainsFunc(w.ready, historyFileName.MatchString) {
 		l.Timeline = w.history.timeline
 	}
@@ -275,7 +295,7 @@ func (a *archivist) gather(ctx context.Context, now *situation, w *walListing, p
 	var h hole
 	for _, name := range pending {
 		if !inSorted(w.files, name) && peers.fetch(ctx, w, name) != nil {
-			h = hole{cmp.Or(h.First, name), name, time.Now().Unix()}
+			h = hole{First: cmp.Or(h.First, name), Last: name, Found: time.Now().Unix()}
 		}
 	}
 	if a.searching.IsZero() {

@@ -1,5 +1,5 @@
 # The archive_command of a member: PATH NAME [kept]. With "kept", clusd calls it for a file that was
-# set aside. clusd puts these definitions before it:
+# set aside, or while there is no primary. clusd puts these definitions before it:
 #   to_repository, to_own_archive   functions that take PATH and NAME
 #   timeline                        that of the primary, as the names of its files begin
 #   receipt_prefix, receipt         what to write where after each segment
@@ -39,7 +39,7 @@ deliver() {
 }
 
 if [ "$3" = kept ]; then
-	deliver "$@" >/dev/null 2>&1 # it is repeated often
+	deliver "$@" >"$work/kept" 2>&1 # it is repeated too often for the log
 	exit
 fi
 echo $PPID >"$work/archiver"

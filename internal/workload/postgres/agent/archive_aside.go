@@ -95,22 +95,13 @@ func (s *supervisor) runAside(ctx context.Context) {
 
 // archiveAside tries each file, and describes the first failure.
 func (s *supervisor) archiveAside(ctx context.Context, aside directory) (fault string) {
-	names, _ := aside.names()                           // the archivist reports a broken directory
-	relative, _ := filepath.Rel(s.dir.path, aside.path) // as %p is; both paths are absolute
+	names, _ := aside.names() // the archivist reports a broken directory
 	for _, name := range names {
 		if timelineOfFile(name) == 0 || ctx.Err() != nil {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, asideTime)
-		p, err := s.launch("/usr/bin/env", []string{
-			"--chdir", s.dir.path, "/bin/sh",
-			filepath.Join(s.archiveWork().path, scriptFile), filepath.Join(relative, name), name, "kept",
-		}, "")
+		err := s.archiveFile(ctx, aside, name)
 		if err == nil {
-			err = p.wait(limited)
-			p.Signal(syscall.SIGKILL)
-		}
-		if cancel(); err == nil {
 			err = aside.remove(name)
 		}
 		if err != nil && fault == "" {
@@ -118,4 +109,20 @@ func (s *supervisor) archiveAside(ctx context.Context, aside directory) (fault s
 		}
 	}
 	return fault
+}
+
+// archiveFile runs the archive_command for a file, as the archiver would.
+func (s *supervisor) archiveFile(ctx context.Context, from directory, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, asideTime)
+	defer cancel()
+	relative, _ := filepath.Rel(s.dir.path, from.path) // as %p is; both paths are absolute
+	p, err := s.launch("/usr/bin/env", []string{
+		"--chdir", s.dir.path, "/bin/sh",
+		filepath.Join(s.archiveWork().path, scriptFile), filepath.Join(relative, name), name, "kept",
+	}, "")
+	if err != nil {
+		return err
+	}
+	defer p.Signal(syscall.SIGKILL)
+	return p.wait(ctx)
 }

@@ -38,14 +38,17 @@ type ledger struct {
 	Backup   backupAge `json:"backup,omitzero"`    // the last one
 }
 
-// hole is a range of segments that a new primary could not find.
+// hole is a range of segments that a new primary could not find, or that a primary has given up.
 type hole struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
 	Found int64  `json:"found"` // in Unix time
+
+	GivenUp bool `json:"givenUp,omitempty"` // the backlog exceeded its limit
 }
 
-func (h hole) has(segment string) bool { return h.First <= segment && segment <= h.Last }
+// has reports whether a segment is wanted to fill the hole.
+func (h hole) has(segment string) bool { return !h.GivenUp && h.First <= segment && segment <= h.Last }
 
 // backupAge is what the findings must know of a backup while the repository does not answer.
 type backupAge struct {

@@ -20,6 +20,10 @@ const (
 	archiveRetryPause = 5 * time.Second
 	// holeTime is how long a hole is reported if clusd cannot see the backups.
 	holeTime = 24 * time.Hour
+	// archiveSlowTime is how long a segment may wait for an archive that works.
+	archiveSlowTime = time.Minute
+
+	repairArchive = "repair the archive, because WAL fills the disks of all nodes until then"
 )
 
 // archiveWatch follows the progress of the archiver.
@@ -38,20 +42,29 @@ func (a *archivist) report(now *situation, w *walListing, failed error) {
 	var detail, advice string
 	l, aside := a.ledger, *cmp.Or(a.s.backups.asideFault.Load(), new(string))
 	lacks := fmt.Sprintf("a failover has left a hole in the archive, from %s to %s", l.Hole.First, l.Hole.Last)
-	switch stuck := a.stuck(now, w); {
+	if l.Hole.GivenUp {
+		lacks = fmt.Sprintf("the backlog exceeded %s, so the archive has a hole from %s to %s", postgres.PropArchiveBacklogLimit, l.Hole.First, l.Hole.Last)
+	}
+	stuck := cmp.Or(a.stuck(now, w), a.relief.fault)
+	a.reportDelay(w, stuck != "")
+	switch {
+	case stuck != "" && l.Hole.GivenUp && a.holeIsOpen():
+		detail, advice = lacks+"; "+stuck, "repair the archive, because no later commit can be restored until then"
 	case time.Since(a.watch.sound) > archiveFailTime && failed != nil:
 		detail = "clusd cannot look after the archive: " + failed.Error()
 	case stuck != "":
-		detail, advice = stuck, "repair the archive, because WAL fills the disks of all nodes until then"
+		detail, advice = stuck, repairArchive
 	case aside != "":
 		detail, advice = aside, "make sure that the archive has a whole copy, and then delete the file"
 	case w != nil && a.own.on && time.Since(time.Unix(l.Forced, 0)) < holeTime:
 		detail = "a promotion was forced, so your own archive may mix two histories"
 		advice = "point archive_command at a new archive, and take a base backup"
-	case w == nil || l.Hole.First == "":
+	case w == nil || !a.holeIsOpen():
 	case l.Place != "" && l.Backup.FirstWAL <= l.Hole.Last:
 		detail, advice = lacks, "wait for the new backup that clusd takes"
-	case a.own.on && time.Since(time.Unix(l.Hole.Found, 0)) < holeTime:
+	case l.Hole.GivenUp:
+		detail, advice = lacks, "take a new base backup"
+	default:
 		detail, advice = lacks, "take a new base backup, unless a node has returned and archived those files"
 	}
 	a.s.findings.set(postgres.ArchiveFailing, detail, advice)
@@ -59,6 +72,56 @@ func (a *archivist) report(now *situation, w *walListing, failed error) {
 		detail = l.Backup.overdue(now.config.backup.Schedule, time.Now())
 	}
 	a.s.findings.set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.clone)
+}
+
+// holeIsOpen reports whether there is a hole after which no backup is known to have begun.
+func (a *archivist) holeIsOpen() bool {
+	l := a.ledger
+	return l.Hole.First != "" &&
+		(l.Place != "" && l.Backup.FirstWAL <= l.Hole.Last || a.own.on && time.Since(time.Unix(l.Hole.Found, 0)) < holeTime)
+}
+
+// reportDelay sets the finding about a slow archive. One that is stuck has its own finding.
+func (a *archivist) reportDelay(w *walListing, stuck bool) {
+	var detail string
+	if w != nil && !stuck {
+		detail = describeDelay(w.longestWait(time.Now()))
+	}
+	a.s.findings.set(postgres.ArchiveSlow, detail, "speed the archive up, because the waiting WAL cannot be restored and fills the disks")
+}
+
+// describeDelay returns "" for a short wait. It rounds down, so that the finding seldom changes.
+func describeDelay(waited time.Duration) string {
+	var age string
+	switch {
+	case waited > 24*time.Hour:
+		age = "a day"
+	case waited > time.Hour:
+		age = "an hour"
+	case waited > 10*time.Minute:
+		age = "10 minutes"
+	case waited > archiveSlowTime:
+		age = "a minute"
+	default:
+		return ""
+	}
+	return "the archive falls behind: the oldest segment of WAL has waited for more than " + age
+}
+
+// longestWait returns how long the oldest segment has waited for the archiver.
+func (w *walListing) longestWait(now time.Time) time.Duration {
+	waiting := w.waiting("")
+	if len(waiting) == 0 {
+		return 0
+	}
+	info, err := os.Lstat(w.statuses().below(waiting[0] + ".ready").path)
+	if err != nil && len(waiting) > 1 { // it has just been archived
+		info, err = os.Lstat(w.statuses().below(waiting[len(waiting)/2] + ".ready").path)
+	}
+	if err != nil {
+		return 0
+	}
+	return now.Sub(info.ModTime())
 }
 
 // overdue describes a backup whose successor should have ended by now, or returns "".

@@ -20,10 +20,16 @@ type archivePlan struct {
 	settings   []postgres.Setting
 }
 
-// archiveSettings returns the settings of archiving. No copy of the directory contains them. The
-// mode is always on, so that archiving can begin without a restart. Until the archivist has looked
-// at a server, that keeps all WAL and archives none.
+// archiveSettings returns the settings of archiving and of a full disk. No copy of the directory
+// contains them.
 func (s *supervisor) archiveSettings() []postgres.Setting {
+	return append(s.plannedSettings(), s.spaceSettings()...)
+}
+
+// plannedSettings returns the archivist's settings. The mode is always on, so that archiving can
+// begin without a restart. Until the archivist has looked at a server, that keeps all WAL and
+// archives none.
+func (s *supervisor) plannedSettings() []postgres.Setting {
 	own := slices.DeleteFunc(slices.Clone(s.parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
 	if old := s.backups.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
 		s.changes.notify()
@@ -121,6 +127,11 @@ func (a *archivist) plan(now *situation, w *walListing) {
 		}
 	case a.own.library == "": // pgBackRest insists on finding its name in the command
 		add("archive_command", "exec /bin/sh "+filepath.Join(a.work.path, scriptFile)+" %p %f # runs pgbackrest, or your own command")
+	}
+	if a.opened == now.report.Run && runsPrimary(now) { // its slots and marks keep the WAL that is needed
+		if disks := a.s.dir.disks(); len(disks) > 0 && disks[len(disks)-1].released {
+			p.settings = append(p.settings, keepWAL(2*disks[0].unit>>20))
+		}
 	}
 	if old := a.s.backups.plan.Swap(p); old == nil || old.run != p.run || !slices.Equal(old.settings, p.settings) {
 		a.s.wake()

@@ -130,6 +130,28 @@ func (w *walListing) begun(name string) bool {
 	return copySegment(&header, w.dir, name, 16) == nil && binary.NativeEndian.Uint64(header.Bytes()[8:]) == w.index(name)*w.size
 }
 
+// recycled returns the files that wait for future WAL. Each has been renamed, so its first page has
+// a lower address than its name. A file that cannot be read does not count.
+func (w *walListing) recycled() (names []string) {
+	for _, name := range slices.Backward(w.files) {
+		if !segmentName.MatchString(name) {
+			continue
+		}
+		var header bytes.Buffer
+		if copySegment(&header, w.dir, name, 16) != nil {
+			break
+		}
+		address := binary.NativeEndian.Uint64(header.Bytes()[8:])
+		if address >= w.index(name)*w.size {
+			break
+		}
+		if address != 0 { // a new file has zeros, and a server with wal_recycle off makes those too
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // first returns the number of the segment at a bound. The bound may lie beyond a fork, because a
 // primary can archive WAL that no standby has received.
 func (w *walListing) first(bound string) uint64 {
@@ -168,6 +190,11 @@ func (w *walListing) archived() string {
 		return boundAfter(last)
 	}
 	return w.files[slices.IndexFunc(w.files, segmentName.MatchString)]
+}
+
+// waiting returns the segments after a bound that wait for the archiver.
+func (w *walListing) waiting(bound string) []string {
+	return slices.DeleteFunc(slices.Clone(w.ready), func(name string) bool { return name < bound || !segmentName.MatchString(name) })
 }
 
 // mark tells the archiver whether it must archive a file. The mark need not be durable, because

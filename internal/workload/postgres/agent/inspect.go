@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -55,6 +56,9 @@ type inspector struct {
 
 // runInspections inspects at intervals, and when the state of the instance has changed.
 func (s *supervisor) runInspections(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.watchSpace(ctx) })
 	s.slots.synchronize.Store(s.dir.hasLogicalSlots())
 	in := inspector{localesFound: map[string]time.Time{}}
 	changes := s.changes.subscribe()
@@ -81,6 +85,9 @@ func (s *supervisor) inspectDisks() {
 		if syscall.Statfs(path, &disk) == nil && runsLow(&disk) {
 			low = append(low, path)
 		}
+	}
+	if hasFinding(s.findings.list(), postgres.DiskFull) { // that says more
+		low = nil
 	}
 	var r remarks
 	r.add(low, "the disk of %s is nearly full", "make room, but delete no WAL that is in use")
@@ -110,6 +117,33 @@ const inspectionQuery = `with slots as (
 	union select oid::text, quote_ident(datname) from pg_database
 	order by 1, 2`
 
+const (
+	slotRetains = "WAL piles up for the replication slot %s"
+	slotAdvice  = "let its consumer catch up, or run pg_drop_replication_slot on this node"
+)
+
+// slotsOnFullDisk names the slots that keep the WAL of a full disk. It needs no server.
+func (s *supervisor) slotsOnFullDisk() (r remarks) {
+	if !hasFinding(s.findings.list(), postgres.DiskFull) {
+		return r
+	}
+	w, err := listWAL(s.dir)
+	if err != nil {
+		return r
+	}
+	slots, _ := s.dir.userSlots() // the server reports a damaged slot
+	newest := w.index(w.newest())
+	var names []string
+	for name, start := range slots {
+		if uint64(start)/w.size+4 < newest {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	r.add(names, slotRetains, slotAdvice)
+	return r
+}
+
 // inspectServer leaves the findings as they are while the server cannot be asked.
 func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situation) (failed error) {
 	if now.primary {
@@ -119,7 +153,7 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 	state := now.report.State
 	if !slices.Contains([]postgres.State{postgres.Primary, postgres.Streaming, postgres.CatchingUp, postgres.Waiting}, state) {
 		s.remark(postgres.Unsupported, remarks{})
-		s.remark(postgres.WALRetained, remarks{})
+		s.remark(postgres.WALRetained, s.slotsOnFullDisk())
 		return nil
 	}
 	c := s.localSession()
@@ -140,8 +174,10 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 	}
 	var retained, missing remarks
 	if state == postgres.Primary || state == postgres.Streaming { // otherwise its slots may soon be in use again
-		retained.add(found["retaining"], "WAL piles up for the replication slot %s",
-			"let its consumer catch up, or run pg_drop_replication_slot on this node")
+		retained.add(found["retaining"], slotRetains, slotAdvice)
+	}
+	if retained.details == nil {
+		retained = s.slotsOnFullDisk()
 	}
 	retained.add(s.dir.strayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
 	missing.add(s.missingLocales(in, now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",

@@ -35,6 +35,9 @@ func (o objection) Error() string { return string(o) }
 // The rest of a primary that has shut down is worth a try even if the rule needs none of it. It
 // saves a rewind, and the commits that have not waited for a standby.
 func (s *supervisor) qualify(ctx context.Context) (map[rule.Member]postgres.Point, error) {
+	if err := s.prepareRoom(ctx); err != nil {
+		return nil, err
+	}
 	var reached postgres.LSN
 	usePrimary := true
 	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
@@ -96,8 +99,16 @@ func (s *supervisor) requalify(ctx context.Context, lastResort bool) (map[rule.M
 	if err := s.publish(ctx, s.voice.last); err != nil {
 		return nil, err
 	}
+	// With a lower score, the planner has already preferred this member to the standbys.
+	heir := standbyWithRoom(s.record, s.view, s.config.clone)
+	if heir != "" && !lastResort && s.voice.last.score == primaryScore && s.dir.isShort() {
+		return nil, fmt.Errorf("its disk is full, and %s has room", heir)
+	}
+	if err := s.prepareRoom(ctx); err != nil {
+		return nil, err
+	}
 	if len(s.record.Standbys) > 0 && !lastResort {
-		if err := cmp.Or(s.awaitReplay(ctx), s.checkSpace()); err != nil {
+		if err := s.awaitReplay(ctx); err != nil {
 			return nil, err
 		}
 	}

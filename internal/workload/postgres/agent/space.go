@@ -1,17 +1,148 @@
 package agent
 
-import "fmt"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
-// promotionRoom is the free space that a promotion needs, in bytes: a few files of WAL.
-const promotionRoom = 48 << 20
+	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
+	"clusd/resmon/types"
+)
+
+// This file has what the loop does about a full disk. The cure has two stages:
+//
+//  1. A member that does not lead releases its reserve. That is enough for a promotion and a
+//     checkpoint. The primary is read-only by default until the reserve is back. space_watch.go
+//     frees the WAL when the cause ends.
+//  2. Clients can use that room up too. archive_relief.go then archives and deletes WAL without a
+//     primary, which needs no room.
+
+// The promotion scores of members that have released a reserve. They yield to all members with room.
+const (
+	shortPrimaryScore = "20"
+	shortStandbyScore = "10"
+)
 
 // checkSpace refuses a disk on which a promotion would fail. After that failure, no other member
 // could be promoted.
 func (s *supervisor) checkSpace() error {
-	for _, d := range []directory{s.dir, s.dir.beside("/pg_wal")} {
-		if room, err := d.room(); err == nil && room < promotionRoom {
-			return fmt.Errorf("the disk of %s is full: make room", d.path)
+	for _, d := range s.dir.disks() {
+		if d.full() {
+			return fmt.Errorf("the disk of %s is full", d.path)
 		}
 	}
 	return nil
+}
+
+// makeRoom frees what a member with a full disk can spare. Its server is not promoted. If mayKill is
+// set, the server may be gone afterwards. It reports whether a disk was short.
+func (s *supervisor) makeRoom(ctx context.Context, mayKill bool) bool {
+	if !s.dir.isShort() {
+		return false
+	}
+	err := s.dir.beside(oldEnding).discard()
+	if s.checkSpace() != nil {
+		s.discardStaged()
+	}
+	if s.server == nil && !s.dying {
+		err = errors.Join(err, s.dir.removeAll("base/pgsql_tmp")) // the server would, if it could start
+	}
+	if mayKill || s.server == nil {
+		err = errors.Join(err, s.removeRecycledWAL(ctx))
+	}
+	for _, d := range s.dir.disks() {
+		if d.full() && d.reserved > 0 {
+			s.log("the disk of %s is full, so its reserve is released", d.path)
+			err = errors.Join(err, d.release())
+		}
+	}
+	if err != nil {
+		s.log("failed to make room: %v", err)
+	}
+	s.reportSpace(s.dir.disks())
+	return true
+}
+
+// removeRecycledWAL deletes the files that the server has prepared for future WAL. A promotion
+// cannot use them. It kills the server first, which could begin to write one.
+func (s *supervisor) removeRecycledWAL(ctx context.Context) error {
+	w, err := listWAL(s.dir)
+	if err != nil || len(w.recycled()) == 0 || s.dir.has("backup_label") {
+		return err
+	}
+	if err = s.kill(ctx); err != nil {
+		return err
+	}
+	if w, err = listWAL(s.dir); err != nil {
+		return err
+	}
+	return w.dir.removeAll(w.recycled()...)
+}
+
+// reportSpace sets the finding about a full disk. Any goroutine may call it.
+func (s *supervisor) reportSpace(disks []disk) {
+	const cure = "repair the archive, drop what fills the disk, or enlarge it"
+	var detail, advice string
+	if at := slices.IndexFunc(disks, disk.full); at >= 0 {
+		detail, advice = "the disk of "+disks[at].path+" is full", cure
+	} else if at = slices.IndexFunc(disks, isReleased); at >= 0 {
+		detail = "the disk of " + disks[at].path + " is full except for its reserve, so a primary there is read-only"
+		advice = cure + "; to drop a table, first run SET default_transaction_read_only = off"
+	}
+	s.findings.set(postgres.DiskFull, detail, advice)
+}
+
+// spaceSettings returns the settings with which a server spares a released reserve, and frees the
+// room of old WAL.
+func (s *supervisor) spaceSettings() []postgres.Setting {
+	disks := s.dir.disks()
+	if !slices.ContainsFunc(disks, disk.short) {
+		return nil
+	}
+	settings := []postgres.Setting{{Name: "wal_recycle", Value: "off"}}
+	if !slices.ContainsFunc(disks, isReleased) {
+		return settings
+	}
+	return append(settings, []postgres.Setting{
+		{Name: "default_transaction_read_only", Value: "on"},
+		{Name: "autovacuum", Value: "off"},
+		{Name: "archive_timeout", Value: "0"}, // each checkpoint would cost a segment
+	}...)
+}
+
+// prepareRoom runs before a promotion. It leaves a server running, unless that cannot start.
+func (s *supervisor) prepareRoom(ctx context.Context) error {
+	if !s.makeRoom(ctx, true) {
+		return nil
+	}
+	if err := s.checkSpace(); err != nil && s.view.Named != s.config.node {
+		return objection(err.Error())
+	}
+	if err := s.noteEnd(ctx); err != nil {
+		return err
+	}
+	return s.ensureServer()
+}
+
+// standbyWithRoom returns the name of a node whose standby could take over and is not short of
+// room, or "".
+func standbyWithRoom(record *rule.Record, view *types.CloneView, clone string) string {
+	for _, p := range view.Peers {
+		recorded := slices.ContainsFunc(record.Standbys, func(m rule.Member) bool { return m.Node == p.Node })
+		if recorded && p.Up && scoreOf(p, clone) > number(shortPrimaryScore) {
+			return p.Name
+		}
+	}
+	return ""
+}
+
+func scoreOf(p types.PeerView, clone string) uint64 {
+	return number(p.Attributes[types.ScorePrefix+strings.ToLower(clone)])
+}
+
+func reportsFullDisk(p types.PeerView, clone string) bool {
+	return p.Up && hasFinding(reportOf(p, clone).Findings, postgres.DiskFull)
 }

@@ -28,6 +28,8 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	if err := s.aim(); err != nil {
 		return statement{}, err
 	}
+	_, led := s.primaryPeer()
+	s.makeRoom(ctx, !led)
 	var p probe
 	failed := s.ensureServer()
 	if failed == nil {
@@ -42,6 +44,11 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	}
 	if p.overridden {
 		s.written = ""
+	}
+	if led && p.id != "" && !p.streaming && s.checkSpace() == nil {
+		if killed, err := s.passTornRecord(ctx, p.replayed); killed {
+			return s.object(postgres.Report{State: postgres.Starting}, "its server is restarting"), err
+		}
 	}
 	if p.streaming && s.replication.upstream != "" {
 		s.repair = repairs{}
@@ -111,7 +118,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 	switch {
 	case s.record == nil:
 		return s.object(r, noRecord)
-	case full != nil && !s.isRecordedPrimary():
+	case full != nil:
 		return s.object(r, full.Error())
 	case !s.server.answered && time.Since(s.heard) < blindTime:
 		return s.object(r, "its server is starting")
@@ -122,9 +129,14 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 			return s.object(r, why)
 		}
 	}
+	short := s.dir.isShort()
 	switch {
-	case full != nil || !s.server.answered:
+	case !s.server.answered:
 		return s.offer(r, lastScore)
+	case short && s.isRecordedPrimary():
+		return s.offer(r, shortPrimaryScore)
+	case short:
+		return s.offer(r, shortStandbyScore)
 	case s.isRecordedPrimary():
 		return s.offer(r, primaryScore)
 	case p.blocked || max(p.sent, p.position) > p.replayed+largeLag || hasFinding(s.findings.list(), postgres.MissingOnNode):

@@ -214,7 +214,10 @@ func (s *supervisor) placeWAL(ctx context.Context, home string) error {
 	if err != nil {
 		return err
 	}
-	if err = s.fillSpareWAL(ctx, wal); err == nil {
+	if err = s.dir.removeWALReserve(); err == nil { // the next one is in the new home
+		err = s.fillSpareWAL(ctx, wal)
+	}
+	if err == nil {
 		err = os.NewSyscallError("exchange pg_wal",
 			unix.Renameat2(unix.AT_FDCWD, s.dir.below(spareLink).path, unix.AT_FDCWD, s.dir.below(walLink).path, unix.RENAME_EXCHANGE))
 	}

@@ -1,0 +1,252 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
+	"clusd/resmon/types"
+)
+
+// This file frees the disk of a member that does not lead. PostgreSQL archives and removes WAL only
+// with a primary, and a promotion needs room. So one member archives the backlog while there is no
+// primary, and each member deletes its oldest WAL. Neither needs a server or any room.
+
+// relief is the state of archiving without a primary.
+type relief struct {
+	next   time.Time // when it may go on
+	fault  string    // why the archive has refused a file, or ""
+	logged string    // the last failure of another kind
+}
+
+// relieve does nothing unless the disk of the WAL is short.
+func (a *archivist) relieve(ctx context.Context, now *situation) {
+	var wal disk
+	if holdsEpoch(now) && !now.primary && a.s.backups.parameters.Load() != nil && !a.s.env.InMaintenance() {
+		if disks := a.s.dir.disks(); len(disks) > 0 {
+			wal = disks[len(disks)-1]
+		}
+	}
+	if !wal.hasWAL || !wal.short() {
+		a.relief = relief{}
+		return
+	}
+	if err := a.freeWAL(ctx, now, wal); err != nil && err.Error() != a.relief.logged && ctx.Err() == nil {
+		a.relief.logged = err.Error()
+		a.s.log("failed to free the disk of %s: %v", wal.path, err)
+	}
+}
+
+func (a *archivist) freeWAL(ctx context.Context, now *situation, wal disk) error {
+	if err := a.refresh(now); err != nil {
+		return err
+	}
+	w, err := listWAL(a.s.dir)
+	if err != nil {
+		return err
+	}
+	a.mergeLedgers(now)
+	goal := wal.ample() + 2*wal.unit
+	switch {
+	case !a.active || !wal.full() || !archivesWithoutPrimary(now):
+		a.relief.fault = ""
+	case time.Now().After(a.relief.next):
+		err = a.archiveBacklog(ctx, now, w, int(goal/w.size)+1)
+		_ = a.shareLedger(ctx, now) // the disk may have no room for its file
+		// The pause also lets a member be promoted, whose archiver must not meet this one.
+		a.relief.next = time.Now().Add(archiveRetryPause)
+	}
+	if wal.room >= goal {
+		return err
+	}
+	return errors.Join(err, a.deleteOldWAL(now, w, goal-wal.room))
+}
+
+// archivesWithoutPrimary reports whether no node has the role, and this member is the first of the
+// record that lacks room. The WAL of each of them is a prefix of the last primary's.
+func archivesWithoutPrimary(now *situation) bool {
+	if slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Role }) {
+		return false
+	}
+	for _, m := range slices.Concat([]rule.Member{now.record.Primary}, now.record.Standbys) {
+		if m == now.self.Member {
+			return true
+		}
+		if slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Node == m.Node && reportsFullDisk(p, now.config.clone) }) {
+			return false
+		}
+	}
+	return false
+}
+
+// archiveBacklog archives up to count segments, and moves the ledger past them. It stops when a role
+// starts.
+func (a *archivist) archiveBacklog(ctx context.Context, now *situation, w *walListing, count int) error {
+	l := &a.ledger
+	a.relief.fault = ""
+	pending := slices.Collect(w.between(l.Archived, boundAfter(w.newest())))
+	// Only one member may raise the serial.
+	if now.record.Primary == now.self.Member && a.limitBacklog(now, pending, w.size) {
+		l.Serial++
+		return nil
+	}
+	if a.own.library != "" || standbysArchive(a.own.parameters) { // the script is bypassed
+		return nil
+	}
+	if err := ensureDirectories(a.work); err != nil {
+		return err
+	}
+	if err := a.writeScript(now, w, l.Place != "" && now.config.backup.Repository.Location != ""); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() { // an archive that hangs must not delay another cure
+		for ctx.Err() == nil && a.mayGoOn(now) {
+			pause(ctx, slowTick)
+		}
+		cancel()
+	})
+	for _, name := range pending[:min(len(pending), count)] {
+		if !a.mayGoOn(now) || !a.archiveWithHistory(ctx, now, w, name) {
+			return nil
+		}
+		l.Archived = boundAfter(name)
+	}
+	return nil
+}
+
+// mayGoOn reports whether archiving without a primary is still this member's task, with the same
+// configuration. Any goroutine may call it.
+func (a *archivist) mayGoOn(began *situation) bool {
+	now := a.s.situation.Load()
+	return holdsEpoch(now) && now.self == began.self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.suspended.Load()
+}
+
+// archiveWithHistory archives a segment after the history files that it needs. It reports whether
+// the archive has taken all.
+func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *walListing, segment string) bool {
+	l := &a.ledger
+	known := max(l.Timeline, timelineOfFile(l.Archived))
+	files := slices.DeleteFunc(slices.Clone(w.files), func(name string) bool {
+		return !historyFileName.MatchString(name) || timelineOfFile(name) <= known || timelineOfFile(name) > timelineOfFile(segment)
+	})
+	for _, name := range append(files, segment) {
+		if a.s.archiveFile(ctx, w.dir, name) != nil {
+			said, _ := a.work.read("kept") // the script may not have started
+			cause := cmp.Or(backRestCause(said, now.config.backup.Repository), "the archive has not taken it")
+			a.relief.fault = fmt.Sprintf("archiving fails at %s: %s", name, cause)
+			return false
+		}
+		if name != segment {
+			l.Timeline = timelineOfFile(name)
+		}
+	}
+	return true
+}
+
+// deleteOldWAL deletes the oldest segments that can be spared, until it has freed some bytes. It
+// disregards wal_keep_size and the slots of clusd, which only save a copy.
+func (a *archivist) deleteOldWAL(now *situation, w *walListing, bytes uint64) error {
+	needed, err := a.firstNeeded(now, w)
+	if err != nil {
+		return err
+	}
+	var freed uint64
+	for _, name := range w.files {
+		if freed >= bytes || !segmentName.MatchString(name) || w.index(name) >= needed {
+			continue
+		}
+		if err = errors.Join(w.dir.remove(name), w.statuses().remove(name+".ready"), w.statuses().remove(name+".done")); err != nil {
+			return err
+		}
+		freed += w.size
+	}
+	if freed > 0 {
+		a.s.log("the disk of its WAL is full, so %d MiB of old WAL are deleted", freed>>20)
+		a.s.wake()
+	}
+	return nil
+}
+
+// firstNeeded returns the number of the oldest segment that must stay. The member needs all from the
+// start of its last checkpoint, for its recovery and its position. The archive, the slots of users
+// and the synchronous standbys may need more.
+func (a *archivist) firstNeeded(now *situation, w *walListing) (uint64, error) {
+	d := a.s.dir
+	if d.has("backup_label") { // the recovery begins before the checkpoint of the control file
+		return 0, nil
+	}
+	control, err := readControlFile(d.owner, now.programs, d.path)
+	if err != nil {
+		return 0, err
+	}
+	slots, err := d.userSlots()
+	if err != nil {
+		return 0, err
+	}
+	positions := append(slices.Collect(maps.Values(slots)), parseLSN(control["Latest checkpoint's REDO location"]))
+	for _, p := range now.view.Peers {
+		at := reportOf(p, now.config.clone).Position
+		if at != nil && slices.Contains(now.record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {
+			positions = append(positions, at.LSN)
+		}
+	}
+	needed := uint64(slices.Min(positions)) / w.size
+	if standbysArchive(a.own.parameters) {
+		return min(needed, w.index(w.archived())), nil
+	}
+	if a.active {
+		return min(needed, w.first(a.ledger.Archived)), nil
+	}
+	return needed, nil
+}
+
+var ownSlot = regexp.MustCompile(`^clusd_[0-9]+$`)
+
+// userSlots returns the position from which each slot of a user keeps WAL. It reads their files,
+// which are never ahead of the server.
+func (d directory) userSlots() (map[string]postgres.LSN, error) {
+	names, err := d.below("pg_replslot").names()
+	if err != nil {
+		return nil, err
+	}
+	slots := map[string]postgres.LSN{}
+	for _, name := range slices.DeleteFunc(names, ownSlot.MatchString) {
+		state, unread := d.read("pg_replslot/" + name + "/state")
+		if unread != nil {
+			return nil, unread
+		}
+		start, ok := parseSlotStart(state)
+		if !ok {
+			return nil, fmt.Errorf("the file of the replication slot %s has an unknown format", name)
+		}
+		if start != 0 {
+			slots[name] = start
+		}
+	}
+	return slots, nil
+}
+
+// parseSlotStart returns the restart_lsn in the file of a slot. It is 0 if the slot keeps no WAL.
+func parseSlotStart(state string) (start postgres.LSN, ok bool) {
+	const (
+		magic = 0x1051CA1
+		at    = 16 + 64 + 16 // after the header, the name, and four numbers
+	)
+	if len(state) < at+8 || binary.NativeEndian.Uint32([]byte(state)) != magic {
+		return 0, false
+	}
+	return postgres.LSN(binary.NativeEndian.Uint64([]byte(state[at:]))), true
+}
