@@ -51,6 +51,8 @@ type CloneLive struct {
 	Objections map[uint32]string `json:"objections,omitempty"`
 	// Prospects says what becomes of those instances, by node.
 	Prospects map[uint32]Prospect `json:"prospects,omitempty"`
+	// Answers has the last answer of each instance that prepares moves, by node; see prepare.go.
+	Answers map[uint32]string `json:"answers,omitempty"`
 	// SwitchedFrom is the node that the role of such a clone has left on purpose, until the next
 	// promotion has ended.
 	SwitchedFrom uint32 `json:"switchedFrom,omitempty"`
@@ -111,7 +113,7 @@ func (s *State) cloneLive(name string) *CloneLive {
 
 func (l *CloneLive) deepen() {
 	l.Scores, l.Objections, l.Roles = maps.Clone(l.Scores), maps.Clone(l.Objections), slices.Clone(l.Roles)
-	l.Prospects = maps.Clone(l.Prospects)
+	l.Prospects, l.Answers = maps.Clone(l.Prospects), maps.Clone(l.Answers)
 	l.Transition, l.Progress = l.Transition.clone(), clonePointer(l.Progress)
 }
 

@@ -69,6 +69,14 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 			staying++
 			continue
 		}
+		if l.Move == nil && v.Kind == MoveDrain && l.MoveRefused > v.Since {
+			staying++
+			continue
+		}
+		if l.Move == nil && v.Kind == MoveDrain && s.followsPreparation(g) {
+			moving++ // when its leader stops
+			continue
+		}
 		if s.Live.Cluster.Shutdown != nil || v.Kind == MoveLeave && !s.Config.Cluster.DrainOnShutdown {
 			staying++ // it stops here, and moves when the node is down
 			continue

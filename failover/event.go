@@ -59,6 +59,8 @@ type Event struct {
 	Objections map[string]string `json:"objections,omitempty"`
 	// Prospects say, for EventScores, what becomes of those instances.
 	Prospects map[string]Prospect `json:"prospects,omitempty"`
+	// Answers are, for EventScores, those of the instances that prepare moves.
+	Answers map[string]string `json:"answers,omitempty"`
 
 	Attributes Attributes `json:"attributes,omitempty"` // EventAttributes: those that changed, on all nodes
 	Networks   *Networks  `json:"networks,omitempty"`   // EventNetworks: all of them
@@ -221,6 +223,10 @@ type Action struct {
 	Input    []byte `json:"input,omitempty"`    // lpInBuffer for the resource type
 	StopTime uint32 `json:"stopTime,omitempty"` // ActionOnline: ResourceLive.StopTime
 	Mount    Mount  `json:"mount,omitzero"`     // ActionOnline: ResourceLive.Mount
+
+	// HandedOver says, for ActionOnline, that the group has just stopped in order on another node, in a
+	// prepared move.
+	HandedOver bool `json:"handedOver,omitempty"`
 
 	// Notice describes the announced operation of a clone that an Online or Offline is part of.
 	Notice *Notice `json:"notice,omitempty"`

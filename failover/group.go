@@ -16,8 +16,8 @@ func (s *State) refresh(g string) {
 	l := s.Live.Groups[g]
 	state, online := s.groupState(s.members(g)), s.groupOnline(g)
 	shown := state
-	if l.Queued != nil && state != GroupFailed && (l.Queued.Kind != MoveFailback || !s.maintained(g)) {
-		// Maintenance may last for months.
+	queued := l.Queued != nil && (l.Queued.Kind != MoveFailback || !s.maintained(g)) // maintenance may last for months
+	if (queued || l.prepares()) && state != GroupFailed {
 		shown = GroupPending // otherwise clients could not cancel the move
 	}
 	if l.State != shown {

@@ -60,7 +60,7 @@ func (s *State) expire(g string) {
 // wants returns the members of a group that should be online.
 func (s *State) wants(g string) map[string]bool {
 	want := map[string]bool{}
-	if s.holdsDown(g) {
+	if s.holdsDown(g) && !s.Live.Groups[g].prepares() {
 		return want
 	}
 	members := s.members(g)
@@ -160,6 +160,9 @@ func (s *State) hopeless(r string) bool {
 func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 	place, _ := s.place(g)
 	stop := map[string]bool{}
+	if s.Live.Groups[g].prepares() { // any other reason to stop ends the preparation
+		return stop
+	}
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
@@ -298,7 +301,7 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
-		StopTime: l.StopTime, Mount: l.Mount, Notice: s.noticeFor(r, kind),
+		StopTime: l.StopTime, Mount: l.Mount, Notice: s.noticeFor(r, kind), HandedOver: kind == ActionOnline && s.handedOver(l.Group),
 	})
 }
 

@@ -106,6 +106,9 @@ func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 	if l.Deleting == deletionHeld {
 		add(l.Held + holdTime)
 	}
+	if l.prepares() {
+		add(l.Move.Preparation.Until)
+	}
 	nextOfAttributes(l, add)
 	if l.Outage != nil {
 		add(l.Outage.Leaves)

@@ -73,6 +73,7 @@ func (s *State) onNodeDown(e Event) {
 	s.setScores(n, nil)
 	s.setObjections(n, nil)
 	s.setProspects(n, nil)
+	s.setAnswers(n, nil)
 	l = s.editNode(n)
 	if v := l.Vacate; v != nil {
 		s.reply(v.Request, CodeOK, s.reason("the node is down, so nothing runs on it", ""))

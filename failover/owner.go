@@ -15,6 +15,7 @@ func (s *State) planOwner(g string) {
 		return
 	}
 	s.dropStaleMoves(g)
+	s.planPreparation(g)
 	s.postpone(g)
 	l := s.Live.Groups[g]
 	if l.Move == nil && s.up(l.Owner) {
@@ -68,11 +69,12 @@ func (s *State) dropQueued(g, rule string) {
 	s.note(g, "queued move cancelled", s.reason(rule, ""))
 }
 
-// startMove begins a move, which takes the members offline.
+// startMove begins a move, which takes the members offline after any preparation.
 func (s *State) startMove(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
 	l.Move = m
+	s.beginPreparation(g, m)
 	s.permit(s.members(g)...)               // only clients move a group in maintenance mode
 	s.dropFailback(g, func(n uint32) bool { // other targets survive a drain or a rescue; they may be better still
 		return n == m.To || m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveReturn
@@ -148,6 +150,7 @@ func (s *State) queue(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
 	m.Named = m.Named || m.Kind == MoveFailback
+	m.Preparation = nil
 	l.Queued = m
 }
 
@@ -227,6 +230,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	l.Anywhere = m.Flags&MoveIgnoreAffinity != 0
 	l.Parked = !s.hostable(g, to) || s.Config.Nodes[to].Paused
 	s.setReturn(l, m)
+	s.noteHandOver(l, m)
 	if m.Kind == MoveClient {
 		l.Tried, l.Earlier, l.DrainedBy = nil, nil, NodeNone
 		l.LeftNode, l.LeftAt = NodeNone, 0

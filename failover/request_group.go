@@ -252,6 +252,10 @@ func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 // cancelGroup is ApiCancelClusterGroupOperation, [MS-CMRP] 3.1.4.2.133.
 func (s *State) cancelGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
+	if r.Flags == 0 && l.Queued == nil && l.prepares() && l.Move.Kind == MoveClient {
+		s.stay(g, s.reason("the move was cancelled before any member had stopped", ""))
+		return plain(CodeOK, "the move is cancelled")
+	}
 	if a, refused := refusal(
 		check{r.Flags != 0, unknownFlags},
 		check{l.Queued == nil, plain(CodeInvalidState, "group %q has no queued move, so there is nothing to cancel", s.groupName(g))},

@@ -15,6 +15,7 @@ func (s *State) onScores(e Event) {
 		s.setScores(e.Node, e.Scores)
 		s.setObjections(e.Node, e.Objections)
 		s.setProspects(e.Node, e.Prospects)
+		s.setAnswers(e.Node, e.Answers)
 	}
 }
 

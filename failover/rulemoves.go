@@ -163,7 +163,7 @@ func (s *State) planRules() {
 // its followers could break other rules.
 func (s *State) mayRepair(g string) bool {
 	l := s.Live.Groups[g]
-	if len(s.followers(g)) > 0 {
+	if len(s.followers(g)) > 0 || l.MoveRefused != 0 && s.Now < l.MoveRefused+refusalTime {
 		return false
 	}
 	if !s.movable(g) || !s.available(l.Owner) || l.Queued != nil || s.busy(g) || l.Start != nil && l.Start.Awaits != NodeNone ||

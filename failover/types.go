@@ -215,6 +215,9 @@ type GroupLive struct {
 	// The node that it last left for an Outage, and when. A client's move clears them.
 	LeftNode uint32        `json:"leftNode,omitempty"`
 	LeftAt   time.Duration `json:"leftAt,omitempty"`
+
+	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move
+	HandedOver  time.Duration `json:"handedOver,omitempty"`  // when a prepared move gave it to its owner
 }
 
 // Waiter is a request that is answered when a group or node has settled.
@@ -267,6 +270,11 @@ type Move struct {
 	Keep   bool          `json:"keep,omitempty"`
 	Since  time.Duration `json:"since"`
 	Reason Reason        `json:"reason"`
+
+	// No member stops while this is set. It is replaced, never modified. A leader of an earlier
+	// version drops it, and goes on with the move.
+	Preparation *Preparation `json:"preparation,omitempty"`
+	Prepared    bool         `json:"prepared,omitempty"` // the primaries have answered
 }
 
 // ResourceLive is the volatile state of a resource.

@@ -91,10 +91,12 @@ type nodeScores struct {
 	values     map[string]int32
 	objections map[string]string
 	prospects  map[string]failover.Prospect
+	answers    map[string]string
 }
 
 func (s nodeScores) equal(other nodeScores) bool {
-	return maps.Equal(s.values, other.values) && maps.Equal(s.objections, other.objections) && maps.Equal(s.prospects, other.prospects)
+	return maps.Equal(s.values, other.values) && maps.Equal(s.objections, other.objections) && maps.Equal(s.prospects, other.prospects) &&
+		maps.Equal(s.answers, other.answers)
 }
 
 // maxObjectionBytes limits an objection, because decisions quote those of several nodes.
@@ -107,7 +109,7 @@ func readScores(tx *registry.Tx, n registry.NodeState) (nodeScores, error) {
 	if err = errors.Join(err, rebootErr); err != nil {
 		return nodeScores{}, err
 	}
-	scores := nodeScores{map[string]int32{}, map[string]string{}, map[string]failover.Prospect{}}
+	scores := nodeScores{map[string]int32{}, map[string]string{}, map[string]failover.Prospect{}, map[string]string{}}
 	for name, text := range (&attribute.Node{Reboot: reboot, Forever: all}).Effective() {
 		if clone, ok := strings.CutPrefix(name, types.ScorePrefix); ok {
 			if score, valid := parseScore(text); valid {
@@ -117,6 +119,9 @@ func readScores(tx *registry.Tx, n registry.NodeState) (nodeScores, error) {
 		if clone, ok := strings.CutPrefix(name, types.ObjectionPrefix); ok {
 			scores.objections[clone] = strings.ToValidUTF8(text[:min(len(text), maxObjectionBytes)], "")
 			scores.prospects[clone] = prospect(reboot, clone)
+		}
+		if clone, ok := strings.CutPrefix(name, types.PreparedPrefix); ok {
+			scores.answers[clone] = strings.ToValidUTF8(text[:min(len(text), maxObjectionBytes)], "")
 		}
 	}
 	return scores, nil

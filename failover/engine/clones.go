@@ -139,7 +139,7 @@ func (p *planner) scoreEvents(inputs []input) (list []input, err error) {
 				p.scores[n.Incarnation] = scores
 				list = append(list, input{event: failover.Event{
 					Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation,
-					Scores: scores.values, Objections: scores.objections, Prospects: scores.prospects,
+					Scores: scores.values, Objections: scores.objections, Prospects: scores.prospects, Answers: scores.answers,
 				}})
 			}
 		}

@@ -521,6 +521,12 @@ func (x *executor) begin(a failover.Action) {
 			a.Input = x.encodeNotice(r.Clone.Name, "", a.Notice)
 		}
 	}
+	if strings.EqualFold(r.Type, "IP Address") { // nor for this input
+		a.Input = nil
+		if a.HandedOver {
+			a.Input = []byte(types.HandedOver)
+		}
+	}
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action

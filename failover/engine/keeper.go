@@ -129,10 +129,11 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	})
 	addresses, addressesErr := netmon.ReplicationAddresses(tx, nodes)
 	names, floating, namesErr := clientNames(tx, live)
-	if err := errors.Join(namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
+	move, moveErr := preparedMove(tx, live, nodes)
+	if err := errors.Join(moveErr, namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
-	view, suffix := &types.CloneView{Record: record, Names: names, Addresses: floating}, strings.ToLower(c.Name)
+	view, suffix := &types.CloneView{Record: record, Names: names, Addresses: floating, Move: move}, strings.ToLower(c.Name)
 	for _, n := range nodes {
 		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}
 		if at := slices.IndexFunc(states, func(s registry.NodeState) bool { return s.Node == n.ID && s.Up }); at >= 0 {
@@ -150,6 +151,26 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 		view.Peers = append(view.Peers, peer)
 	}
 	return view, nil
+}
+
+// preparedMove returns the move that the primary of a clone should prepare, or nil.
+func preparedMove(tx *registry.Tx, clone *failover.CloneLive, nodes []schema.Node) (move *types.MoveView, err error) {
+	for _, id := range clone.Roles {
+		role, failed := peek[failover.ResourceLive](tx, resourceRecord(id))
+		err = errors.Join(err, failed)
+		if role == nil {
+			continue
+		}
+		g, failed := peek[failover.GroupLive](tx, groupRecord(role.Group))
+		err = errors.Join(err, failed)
+		if g == nil || g.Move == nil || g.Move.Preparation == nil {
+			continue
+		}
+		if at := slices.IndexFunc(nodes, func(n schema.Node) bool { return n.ID == g.Move.To }); at >= 0 {
+			move = &types.MoveView{Number: g.Move.Preparation.Number, To: strings.ToLower(nodes[at].Name), Forced: g.Move.Preparation.Forced}
+		}
+	}
+	return move, err
 }
 
 // clientNames returns the addresses and host names by which clients reach the primary, sorted. It

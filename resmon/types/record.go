@@ -13,6 +13,14 @@ import (
 // promotion score says why it has none. The value is a clause.
 const ObjectionPrefix = "objection-"
 
+// PreparedPrefix and the name of a clone form the node attribute in which a primary answers
+// CloneView.Move. The value is the Number of the move, followed by a space and a clause if the primary
+// refuses it. Planned moves wait for the answer only while the attribute exists, with any value.
+const PreparedPrefix = "prepared-"
+
+// HandedOver is the input of an IP Address that another node has just released in a prepared move.
+const HandedOver = "handed over"
+
 // Promoter is a type that implements the primary role of its own clones.
 type Promoter interface {
 	// OpenRole is Type.Open for a role whose Clone.Instance has this type.
@@ -51,6 +59,15 @@ type CloneView struct {
 	Names []string `json:"names,omitempty"`
 	// Addresses are those of the groups, also of agents. Those by which the nodes reach each other are left out.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
+	// Move is set while a planned move waits for the answer of the primary; see PreparedPrefix.
+	Move *MoveView `json:"move,omitempty"`
+}
+
+// MoveView describes a planned move of the primary role. Nothing has stopped for it yet.
+type MoveView struct {
+	Number uint64 `json:"number"`           // never 0
+	To     string `json:"to"`               // the node
+	Forced bool   `json:"forced,omitempty"` // it cannot be refused
 }
 
 // PeerView describes an instance of a clone.

@@ -35,6 +35,9 @@ type instance struct {
 const (
 	probeCount = 3
 	probeEvery = 100 * time.Millisecond
+	// briefProbeTime is the wait after the only probe for an address that was handed over. The
+	// cluster has used that until a moment ago, and clients wait for it.
+	briefProbeTime = 20 * time.Millisecond
 	// If all clusd processes on a node are killed at once, its kernel answers for the addresses
 	// until their lifetime expires. So Online waits longer than that for a duplicate to disappear.
 	duplicateTimeout = 2 * lifetime
@@ -137,7 +140,8 @@ func (i *instance) outwaitFormerOwner(ctx context.Context, l *link, w wanted) er
 func (i *instance) claim(ctx context.Context, l *link, w wanted) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, duplicateTimeout, errStillInUse)
 	defer cancel()
-	for {
+	w.handedOver = string(i.env.Input()) == types.HandedOver
+	for ; ; w.handedOver = false {
 		holder, err := l.claim(ctx, w)
 		if err == nil && holder == "" {
 			return nil

@@ -237,7 +237,11 @@ func (l *link) promote() error {
 // is " " if it is unknown.
 func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
 	if w.addr().Is4() && !w.ignoreARP {
-		mac, perr := l.probe(ctx, w.addr())
+		probe := l.probe
+		if w.handedOver {
+			probe = l.probeBriefly
+		}
+		mac, perr := probe(ctx, w.addr())
 		if perr != nil {
 			return "", perr
 		}

@@ -19,19 +19,24 @@ import (
 // probe sends ARP probes for an IPv4 address (RFC 5227 2.1). It returns the hardware address of a
 // machine that has the address or is also probing for it, or nil.
 func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
-	return l.probeFor(ctx, ip, conflictingSender)
+	return l.probeFor(ctx, ip, conflictingSender, probeCount, probeEvery)
+}
+
+// probeBriefly is probe with one short attempt.
+func (l *link) probeBriefly(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
+	return l.probeFor(ctx, ip, conflictingSender, 1, briefProbeTime)
 }
 
 // probeHolder is probe for a node that does not want the address. Other nodes may ask at the same
 // time, so their probes do not count.
 func (l *link) probeHolder(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
-	return l.probeFor(ctx, ip, holdingSender)
+	return l.probeFor(ctx, ip, holdingSender, probeCount, probeEvery)
 }
 
 // senderTest returns the hardware address of a frame's sender if that is the one sought.
 type senderTest func(frame []byte, ip netip.Addr) net.HardwareAddr
 
-func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest) (net.HardwareAddr, error) {
+func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest, count int, wait time.Duration) (net.HardwareAddr, error) {
 	if l.mac == nil {
 		return nil, nil
 	}
@@ -40,11 +45,11 @@ func (l *link) probeFor(ctx context.Context, ip netip.Addr, sought senderTest) (
 		return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 	}
 	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
-	for range probeCount {
+	for range count {
 		if err := l.sendARP(conn, arp.OperationRequest, netip.IPv4Unspecified(), ip); err != nil {
 			return nil, err
 		}
-		mac, err := l.awaitConflict(ctx, conn, ip, sought, time.Now().Add(probeEvery))
+		mac, err := l.awaitConflict(ctx, conn, ip, sought, time.Now().Add(wait))
 		if mac != nil || err != nil {
 			return mac, err
 		}

@@ -19,6 +19,8 @@ type wanted struct {
 	network string       // name of the cluster's network
 	label   string       // kernel label; "" uses the interface name
 
+	// handedOver means that another node has just released the address.
+	handedOver bool
 	// ignoreARP means that an answer to an ARP probe does not prove a duplicate. It is set behind a
 	// load balancer, because a cloud's network may answer for every address.
 	ignoreARP bool
