@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"clusd/internal/api/postgres"
@@ -21,6 +22,27 @@ type confirmation struct {
 
 var errNoReload = errors.New("the server does not reload its configuration, so commits may wait: correct the error in it")
 
+// waitFlag follows the shared flag by which the commits of a server wait for standbys. The
+// checkpointer sets it when it reads a synchronous_standby_names that is not empty, and else clears it.
+type waitFlag struct {
+	server  *server // nil for the one that is about to start
+	named   bool    // its files have named a standby
+	cleared bool    // they have named none after that
+}
+
+// note records the names that a server is given.
+func (f *waitFlag) note(v *server, names string) {
+	if f.server != nil && f.server != v {
+		*f = waitFlag{}
+	}
+	f.server = v
+	f.cleared = f.cleared || f.named && names == ""
+	f.named = f.named || names != ""
+}
+
+// sightTime is how long a confirmation tries to see a commit wait, before it makes checkpoints.
+const sightTime = 3 * time.Second
+
 // confirm starts a confirmation, or takes the barrier of one that has ended.
 func (s *supervisor) confirm() error {
 	l := &s.leader
@@ -37,9 +59,10 @@ func (s *supervisor) confirm() error {
 	ctx, cancel := context.WithCancel(s.lifetime)
 	c := &confirmation{cancel: cancel, done: make(chan struct{})}
 	l.confirmation = c
-	session, names, wasAlone := s.localSession(), standbyNames(s.replication.told, s.config.strict), l.wasAlone
+	names := standbyNames(s.replication.told, s.config.strict)
+	wasAlone, onlyRises := l.wasAlone, !s.waitFlag.cleared
 	go func() {
-		c.barrier, c.err = readBarrier(ctx, session, names, wasAlone)
+		c.barrier, c.err = s.readBarrier(ctx, names, wasAlone, onlyRises)
 		if close(c.done); c.err == nil {
 			s.wake()
 		}
@@ -61,8 +84,10 @@ func (s *supervisor) endConfirmation() {
 // A new session shows the value once the postmaster has signalled all its processes. A sender of
 // WAL gives up its priority when it handles that signal. Whether commits wait at all depends on a
 // flag that the checkpointer sets. It handles signals before it begins a checkpoint, so it has set
-// the flag when a second checkpoint has ended.
-func readBarrier(ctx context.Context, c *session, names string, wasAlone bool) (postgres.LSN, error) {
+// the flag when a second checkpoint has ended. If the flag only rises, as after a promotion, one
+// commit that waits is proof enough.
+func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, onlyRises bool) (postgres.LSN, error) {
+	c := s.localSession()
 	defer c.close()
 	query := fmt.Sprintf(`select current_setting('synchronous_standby_names') = '%[1]s' and not exists
 		(select from pg_stat_replication where sync_priority > 0 and strpos('%[1]s', application_name) = 0)`, names)
@@ -79,7 +104,8 @@ func readBarrier(ctx context.Context, c *session, names string, wasAlone bool) (
 			return 0, errNoReload
 		}
 	}
-	for i := 0; wasAlone && i < 2; i++ {
+	flagSet := !wasAlone || onlyRises && s.seeCommitWait(ctx, c)
+	for i := 0; !flagSet && i < 2; i++ {
 		if _, err := c.run(ctx, "checkpoint"); err != nil {
 			return 0, err
 		}
@@ -89,4 +115,31 @@ func readBarrier(ctx context.Context, c *session, names string, wasAlone bool) (
 		return 0, err
 	}
 	return parseLSN(row[0]), nil
+}
+
+// lockingCommit is a commit that waits for a standby, and changes no row.
+const lockingCommit = "set local synchronous_commit = on; select from pg_am limit 1 for key share"
+
+// seeCommitWait reports whether a commit has waited for a standby. It commits until the observer
+// sees one wait, because the database may be idle.
+func (s *supervisor) seeCommitWait(ctx context.Context, observer *session) bool {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	writing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	wg.Go(func() {
+		writer := s.localSession()
+		defer writer.close()
+		for ; writing.Err() == nil; pause(writing, time.Millisecond) {
+			_, _ = writer.rows(ctx, lockingCommit) // after a failure, the observer sees nothing
+		}
+	})
+	for ; time.Since(began) < sightTime; pause(ctx, time.Millisecond) {
+		row, err := observer.row(ctx, 1, "select exists (select from pg_stat_get_activity(null) where wait_event = 'SyncRep')")
+		if err != nil || row[0] == "t" {
+			return err == nil
+		}
+	}
+	return false
 }

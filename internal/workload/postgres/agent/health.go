@@ -82,7 +82,10 @@ func (s *supervisor) healthInterval() time.Duration {
 	return checkInterval
 }
 
-var errSilent = errors.New("the server does not answer")
+var (
+	errSilent = errors.New("the server does not answer")
+	errLocked = errors.New("new sessions wait for a lock on a catalog")
+)
 
 // checkHealth checks the disks and what a client needs.
 func (s *supervisor) checkHealth(ctx context.Context) {
@@ -110,6 +113,10 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 		// A disk that is slow under load still lets the WAL grow.
 		slow := disk.failing >= reportTime && disk.failing < 3*hangTime && errors.Is(disk.failure, errDisk) && client.progresses()
 		client.report(&s.findings, slow)
+		s.rescue.locks.report(&s.findings)
+		if s.rescue.locks.explainsSilence() || errors.Is(session.failure, errLocked) {
+			session.failing = min(session.failing, reportTime)
+		}
 		var f *fault
 		switch {
 		case disk.failing >= reportTime && !slow:
@@ -193,7 +200,7 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	}
 	clone, report := strings.ToLower(now.config.clone), now.report
 	report.State, report.Detail = postgres.Broken, f.cause.Error()
-	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode())}
+	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode()), types.PreparedPrefix + clone: nil}
 	if f.final || !s.run.granted() {
 		values[types.ScorePrefix+clone], values[types.ObjectionPrefix+clone] = nil, &report.Detail
 	}
@@ -205,7 +212,14 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 // endure is the step of an instance with a fault. A primary keeps the role until that is final.
 func (s *supervisor) endure(ctx context.Context, f *fault) statement {
 	s.heard, s.leader.streams = time.Now(), nil
+	s.stopPreparing(ctx)
+	if f.server != nil && !f.final {
+		s.watchLocks(ctx)
+	}
 	r := postgres.Report{State: postgres.Broken, Detail: f.cause.Error()}
+	if f.server != nil && s.rescue.locks.explainsSilence() {
+		r.Detail = errLocked.Error()
+	}
 	switch {
 	case f.final:
 	case s.leader.leads:

@@ -47,7 +47,7 @@ const commitStatement = "set local synchronous_commit = local; alter role " + po
 
 const noConnection = "all its connections are in use"
 
-// run opens a new session. It returns an error only if a restart or another node could help.
+// run opens a new session. It returns errLocked, or an error that a restart or another node could cure.
 func (c *clientCheck) run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, hangTime)
 	defer cancel()
@@ -62,8 +62,8 @@ func (c *clientCheck) run(ctx context.Context) error {
 			seen.refusal = "it refuses new sessions: " + refused.Message
 		}
 	}
-	idle := false
-	if err == nil {
+	idle, loggedOn := false, err == nil
+	if loggedOn {
 		idle, err = c.examine(ctx, session, &seen)
 	}
 	switch refused := refusalIn(err); {
@@ -78,7 +78,9 @@ func (c *clientCheck) run(ctx context.Context) error {
 		seen.busy, err = refused.Message, nil
 	case isAboutServer(refused):
 		err = errors.New("the server refuses new sessions: " + refused.Message)
-	default: // it concerns the role of clusd, which the loop repairs, or a lock
+	case refused.Code == lockNotAvailable && !loggedOn:
+		err = errLocked
+	default: // it concerns the role of clusd, which the loop repairs, or a lock that admits clients
 		err = nil
 	}
 	c.mu.Lock()

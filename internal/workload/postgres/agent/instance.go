@@ -86,6 +86,7 @@ func (i *instance) Terminate(ctx context.Context) error {
 		if err := errors.Join(i.env.Scope().Kill(ctx), s.end(ctx)); err != nil {
 			return err
 		}
+		s.endPreparation()
 	}
 	if err := i.env.Scope().Kill(ctx); err != nil {
 		return err

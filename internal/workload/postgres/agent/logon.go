@@ -20,10 +20,11 @@ import (
 
 // This file keeps what clusd needs to log on, whatever users do to it in SQL.
 
-// rescue is the state of logging on as another superuser.
+// rescue is the state of the cures for logons that fail.
 type rescue struct {
-	superuser string // the last one that was seen
-	switched  time.Time
+	superuser string    // the last other one that was seen
+	switched  time.Time // to that superuser
+	locks     lockWatch
 }
 
 // chooseRole switches the loop's session to another superuser while postgres.Role is unusable, and

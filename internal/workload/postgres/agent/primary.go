@@ -36,6 +36,9 @@ type leadership struct {
 	accompanied  time.Time // when a standby was last wanted
 	prompted     string    // the synchronous_standby_names that promptStandbys has last seen
 
+	preparation *preparation // nil unless a move is planned
+	slotsListed bool         // listSlots has succeeded
+
 	streams []stream
 	floored time.Time // when the floor was last raised
 
@@ -46,18 +49,23 @@ type leadership struct {
 // lead is the step of the instance that has the role.
 func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	if s.server == nil || !s.server.promoted {
+		s.stopPreparing(ctx)
 		if err := s.recoverInPlace(ctx); err != nil {
 			return statement{}, err
 		}
 	}
+	s.prepareMove(ctx)
 	p, err := s.ask(ctx)
 	if err == nil {
 		s.promptStandbys(ctx, p)
-		err = errors.Join(s.keepLogons(ctx, p), s.updateSlots(ctx, p), s.keepStandbys(ctx, p), s.raiseFloor(ctx))
+		err = errors.Join(s.keepLogons(ctx, p), s.updateSlots(ctx, p), s.keepStandbys(ctx, p), s.raiseFloor(ctx), s.listSlots(ctx))
 	} else {
 		err = errors.Join(err, s.configure(false)) // that may be the cure
 	}
-	r := postgres.Report{State: postgres.Primary, Alone: len(s.record.Standbys) == 0 || s.config.strict && s.leader.deserted, PendingRestart: p.pendingRestart}
+	if isLockTimeout(err) {
+		s.watchLocks(ctx)
+	}
+	r := postgres.Report{State: postgres.Primary, Alone: s.alone(), PendingRestart: p.pendingRestart}
 	if err = cmp.Or(err, s.checkReload(p)); err != nil {
 		r.Detail = err.Error()
 	}
@@ -70,6 +78,15 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 		s.abstain(fmt.Sprintf("its port %d is blocked", s.config.port))
 	}
 	return s.offer(r, primaryScore), nil
+}
+
+// alone reports whether no standby can take over. With strict durability that tells users that
+// commits wait, and they do not once a standby is told, although the record lists it only later.
+func (s *supervisor) alone() bool {
+	if s.config.strict {
+		return s.leader.deserted || len(s.replication.told) == 0
+	}
+	return len(s.record.Standbys) == 0
 }
 
 // promptStandbys writes one record of WAL when the server has taken other standbys. PostgreSQL
@@ -168,6 +185,7 @@ func (s *supervisor) settle(ctx context.Context, p probe) error {
 			return err
 		}
 		s.leader.wasAlone, s.written = true, ""
+		s.waitFlag.cleared = true
 		return s.tell()
 	}
 	s.leader.wasAlone = s.leader.wasAlone || len(s.replication.told) == 0

@@ -97,6 +97,8 @@ func killScope(ctx context.Context, scope types.Scope) error {
 // kill ends all processes of the instance.
 func (s *supervisor) kill(ctx context.Context) error {
 	s.endConfirmation()
+	s.endPreparation()
+	s.findings.set(postgres.SlotLost, "", "") // the next primary reports it
 	s.local.close()
 	err := killScope(ctx, s.env.Scope())
 	if ignoreDying(err) == nil {
@@ -109,6 +111,7 @@ func (s *supervisor) kill(ctx context.Context) error {
 func (s *supervisor) stop(ctx context.Context) error {
 	if v := s.server; v != nil && v.end() == nil {
 		s.endConfirmation()
+		s.endPreparation()
 		s.local.close()
 		v.stopping.Store(true)
 		v.Signal(unix.SIGINT)

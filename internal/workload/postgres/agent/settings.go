@@ -68,6 +68,7 @@ type configuration struct {
 	certificate certificate
 	proven      provenSettings
 	changed     time.Time // when a running server last got other settings
+	waitFlag    waitFlag
 
 	authority, judged, altered string // for the report
 }
@@ -274,14 +275,15 @@ func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
 	settings, shared := settingsText(s.serverSettings(r)), settingsText(slices.Concat(defaults, portable(s.parameters), safeWrites))
 	access, accounts := s.accessBlocks(r)
 	stored := shared + access
-	// A pg_hba.conf that has been corrected needs a reload too.
-	written := settings + stored + s.config.replicationPassword + s.certificate.withKey + r.ruleFault
+	// A corrected pg_hba.conf and a renewed certificate need a reload too.
+	written := settings + stored + s.config.replicationPassword + s.certificate.withKey + r.ruleFault + r.tlsFiles
 	thorough = thorough || s.written == "" || r != s.applied && r.needsEdit(access)
 	if written == s.written && !thorough {
 		s.server.sendReload(s.dir)
 		return nil
 	}
 	s.written = ""
+	s.waitFlag.note(s.server, standbyNames(s.replication.told, s.config.strict))
 	run := directory{s.run.sockets(), s.dir.owner}
 	err := errors.Join(run.write(certificateFile, s.certificate.withKey), run.write(settingsFile, settings),
 		s.run.writePassword(s.dir.owner, s.config.replicationPassword))

@@ -28,6 +28,7 @@ type proposal struct {
 	wanted    choices
 	instances int
 	access    string // the text of pg_hba.conf
+	tlsFiles  string // changes with the administrator's certificate, key and the like
 	fileFault string // why postgresql.conf cannot be read
 	garbled   bool   // postgresql.auto.conf has a line that is no setting
 	disabled  string // why clusd has disabled lines of that file
@@ -35,7 +36,7 @@ type proposal struct {
 
 func (p proposal) equals(q proposal) bool {
 	return p.config == q.config && maps.Equal(p.wanted, q.wanted) && p.instances == q.instances &&
-		p.access == q.access && p.fileFault == q.fileFault && p.garbled == q.garbled && p.disabled == q.disabled
+		p.access == q.access && p.tlsFiles == q.tlsFiles && p.fileFault == q.fileFault && p.garbled == q.garbled && p.disabled == q.disabled
 }
 
 // review is the outcome for a proposal. Nothing changes it once it is shared.
@@ -75,6 +76,7 @@ func propose(d directory, c *config, instances int, earlier choices) proposal {
 		}
 	}
 	p.access, _ = d.read(accessFile) // the trial reports the fault
+	p.tlsFiles = c.tls.stampOwnFiles(d, p.wanted)
 	return p
 }
 

@@ -24,6 +24,8 @@ const (
 	isOwnSlot = `slot_name ~ '^clusd_[0-9]+$'`
 	// syncMajor is the first version that can synchronize logical slots.
 	syncMajor = 17
+	// usableSlots selects the failover slots that a consumer could use, from that version on.
+	usableSlots = "select slot_name from pg_replication_slots where failover and not temporary and invalidation_reason is null"
 )
 
 // slots is what the loop shares with the inspections.
@@ -171,8 +173,7 @@ func advanceReserve(ctx context.Context, local, primary *session) error {
 // followLogicalSlots has PostgreSQL copy the failover slots while there are any. The originals on
 // a former primary have the same names, so they must go first.
 func (s *supervisor) followLogicalSlots(ctx context.Context, local, primary *session) (lacking []string, err error) {
-	const usable = "select slot_name from pg_replication_slots where failover and not temporary and invalidation_reason is null"
-	row, err := primary.row(ctx, 1, "select array("+usable+") where not pg_is_in_recovery()")
+	row, err := primary.row(ctx, 1, "select array("+usableSlots+") where not pg_is_in_recovery()")
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +181,7 @@ func (s *supervisor) followLogicalSlots(ctx context.Context, local, primary *ses
 	row, err = local.row(ctx, 2, fmt.Sprintf(`select pg_drop_replication_slot(slot_name) from pg_replication_slots
 		where slot_name = any ('%[1]s') and slot_type = 'logical' and not synced and not active and pg_is_in_recovery();
 		select exists (select from pg_replication_slots where synced),
-			array_to_string(array(select unnest('%[1]s'::name[]) except %[2]s and synced order by 1), ' ')`, wanted, usable))
+			array_to_string(array(select unnest('%[1]s'::name[]) except %[2]s and synced order by 1), ' ')`, wanted, usableSlots))
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,37 @@
+package agent
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// stampOwnFiles returns a text that changes whenever one of the administrator's files of TLS does.
+// PostgreSQL reads them only when it starts or reloads.
+func (t tlsConfig) stampOwnFiles(d directory, c choices) string {
+	if !c.enables("ssl") && !t.switchesOn(c) {
+		return ""
+	}
+	names := []string{c.value("ssl_ca_file"), c.value("ssl_crl_file"), c.value("ssl_dh_params_file")}
+	if !t.issues(d, c) {
+		names = append(names, cmp.Or(c.value("ssl_cert_file"), "server.crt"), cmp.Or(c.value("ssl_key_file"), "server.key"))
+	}
+	if dir := c.value("ssl_crl_dir"); dir != "" {
+		entries, _ := os.ReadDir(absolute(d.path, dir)) // the trial reports the fault
+		for _, e := range entries {
+			names = append(names, filepath.Join(dir, e.Name()))
+		}
+	}
+	var stamp strings.Builder
+	for _, name := range names {
+		var info unix.Stat_t
+		if name != "" && unix.Stat(absolute(d.path, name), &info) == nil {
+			fmt.Fprintln(&stamp, name, info.Dev, info.Ino, info.Size, info.Ctim) // a corrected mode counts too
+		}
+	}
+	return stamp.String()
+}
