@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -40,15 +41,22 @@ type contender interface {
 }
 
 // times are the results of the rounds, in seconds.
-type times struct{ failover, rejoin, switchover []float64 }
+type times struct{ failover, rejoin []float64 }
 
-// benchSettings are those of both databases. All but the last are PostgreSQL's defaults.
+// switchovers are the results of the rounds, in seconds: the longest pause of commits, and the time
+// from the request to the end of that pause.
+type switchovers struct{ pause, total []float64 }
+
+// benchSettings are those of both databases. All but the first and the last are PostgreSQL's defaults.
 var benchSettings = []string{
-	"shared_buffers=128MB", "max_connections=100", "autovacuum=on", "min_wal_size=80MB", "max_wal_size=1GB", "wal_keep_size=256MB",
+	"shared_buffers=384MB", "max_connections=100", "autovacuum=on", "min_wal_size=80MB", "max_wal_size=1GB", "wal_keep_size=256MB",
 }
 
 const (
 	benchSize = 150 // megabytes
+	// dirtyTable fills 250 MB of buffers with one row each, so it needs little WAL.
+	dirtyTable = `DROP TABLE IF EXISTS wide; CREATE TABLE wide (t text) WITH (fillfactor = 10);
+		INSERT INTO wide SELECT repeat('x', 500) FROM generate_series(1, 32000)`
 	// benchRate is the load during the faults, so that both have equally much to recover.
 	benchRate = "--rate=500"
 	// hungLimit ends the wait for the replacement of a hung primary.
@@ -56,7 +64,8 @@ const (
 )
 
 // BenchmarkBesidePatroni measures both databases under pgbench. Each has its default timing, and a
-// disk for each member. No connection uses TLS. Each of ROUNDS rounds takes about three minutes.
+// disk for each member. No connection uses TLS. Each of ROUNDS rounds takes about four minutes.
+// With CASES=switchover it measures only the switchovers, in about one minute a round.
 func BenchmarkBesidePatroni(b *testing.B) {
 	rounds := number(b, "ROUNDS", 3)
 	c := form(b, options{timing: timing.Standard, onDisk: true})
@@ -68,6 +77,15 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	compare := func(what string, own, other []float64, target string) {
 		b.Logf("%s: clusd %.2f %.2f, Patroni %.2f %.2f, ratio %.2f, target %s", what, median(own), own, median(other), other, median(own)/median(other), target)
 	}
+	for _, scene := range []struct{ name, sql string }{{"switchover", "SELECT"}, {"switchover with 250 MB of dirty buffers", dirtyTable}} {
+		own, other := switchOver(b, both[0], rounds, scene.sql), switchOver(b, both[1], rounds, scene.sql)
+		compare(scene.name+", longest pause of commits in seconds", own.pause, other.pause, "at most 0.5")
+		compare(scene.name+", seconds from the request to the end of that pause", own.total, other.total, "none")
+	}
+	b.ReportMetric(0, "ns/op")
+	if os.Getenv("CASES") == "switchover" {
+		return
+	}
 	var rates [2][]float64
 	for _, i := range slices.Repeat([]int{0, 1, 1, 0}, rounds) { // so that a drift of the machine favors neither
 		out, err := both[i].pgbench(b.Context(), both[i].hosts(), "--no-vacuum", "--client=8", "--time=5")
@@ -77,7 +95,6 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	compare("transactions per second", rates[0], rates[1], "at least 1")
 	ours, theirs := measure(b, both[0], rounds), measure(b, both[1], rounds)
 	compare("primary's node killed, seconds to the next commit", ours.failover, theirs.failover, "at most 0.2")
-	compare("switchover, seconds to the next commit", ours.switchover, theirs.switchover, "at most 0.5")
 	compare("old primary started, seconds to three members", ours.rejoin, theirs.rejoin, "at most 0.5")
 
 	var hung [2][]float64
@@ -100,7 +117,6 @@ func BenchmarkBesidePatroni(b *testing.B) {
 	}
 	b.Logf("one of two standbys lost, longest pause of commits in seconds: clusd %.2f %.2f, target under 1 s", median(pauses), pauses)
 	c.verify()
-	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(median(rates[0]), "tps")
 	b.ReportMetric(median(ours.failover), "failover-s")
 }
@@ -155,9 +171,9 @@ func measure(b *testing.B, db contender, rounds int) (t times) {
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 	l := db.startLoad(ctx, db.hosts(), benchRate)
-	var primary, standby int
+	var primary int
 	whole := func() (err error) {
-		primary, standby, err = db.whole()
+		primary, _, err = db.whole()
 		return err
 	}
 	timed := func(steps ...func() error) float64 {
@@ -174,13 +190,57 @@ func measure(b *testing.B, db contender, rounds int) (t times) {
 		old := primary
 		t.failover = append(t.failover, timed(func() error { return db.kill(old) }, func() error { return db.commitOn((old+1)%3, (old+2)%3) }))
 		t.rejoin = append(t.rejoin, timed(func() error { return db.start(old) }, whole))
-		answered := make(chan error, 1) // the answer may come after the first commit
-		go func() { answered <- db.switchover(primary, standby) }()
-		t.switchover = append(t.switchover, timed(func() error { return db.commitOn(standby) }))
-		timed(func() error { return <-answered })
 	}
-	timed(func() error { return l.check(db.member(standby).Address()) })
+	timed(func() error { return l.check(db.member(primary).Address()) })
 	return t
+}
+
+// switchOver measures switchovers under load. The primary runs a statement before each.
+func switchOver(b *testing.B, db contender, rounds int, sql string) (s switchovers) {
+	b.Helper()
+	ctx, cancel := context.WithCancel(b.Context())
+	defer cancel()
+	l := db.startLoad(ctx, db.hosts(), benchRate)
+	for range rounds {
+		primary, standby, err := db.whole()
+		if err == nil {
+			err = errors.Join(l.awaitProgress(), l.awaitProgress(), db.query(db.member(primary).Address(), sql))
+		}
+		if err == nil {
+			err = s.measure(db, primary, standby)
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	primary, _, err := db.whole()
+	if err == nil {
+		err = l.check(db.member(primary).Address())
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return s
+}
+
+// measure adds one switchover, during which a client commits again and again.
+func (s *switchovers) measure(db contender, from, to int) error {
+	answered := make(chan error, 1)
+	began := time.Now()
+	go func() { answered <- db.switchover(from, to) }()
+	var pause, total time.Duration
+	for last, done := began, false; !done; time.Sleep(writePause / 2) {
+		done = len(answered) > 0
+		if err := db.commitOn(from, to); err != nil {
+			return err
+		}
+		if gap := time.Since(last); gap > pause {
+			pause, total = gap, time.Since(began)
+		}
+		last = time.Now()
+	}
+	s.pause, s.total = append(s.pause, pause.Seconds()), append(s.total, total.Seconds())
+	return <-answered
 }
 
 // probe returns when one of the hosts has acknowledged a commit.
@@ -211,15 +271,8 @@ func (m measured) switchover(_, to int) error {
 	return m.Run(patience(), "", "clone", "switchover", name, m.Members[to].Name, "--yes", "--wait")
 }
 
-// commitOn also waits for the floating address, which is all that a client knows.
-func (m measured) commitOn(members ...int) error {
-	if len(members) == 1 {
-		if err := m.probe(patience(), m.Members[members[0]].Address()); err != nil {
-			return err
-		}
-	}
-	return m.probe(patience(), floating)
-}
+// commitOn uses the floating address, which is all that a client knows.
+func (m measured) commitOn(...int) error { return m.probe(patience(), floating) }
 
 func (m measured) whole() (primary, standby int, err error) {
 	if err = errors.Join(poll(m.checkReports), poll(m.CheckVoters)); err != nil {

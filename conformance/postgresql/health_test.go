@@ -115,13 +115,24 @@ func TestHealthOfBusyServer(t *testing.T) {
 	unchanged()
 }
 
-// A standby whose disk has only just stopped does not become the only eligible member.
+// A standby whose disk has only just stopped does not become the only eligible member. A switchover
+// to it ends before the primary has stopped.
 func TestHealthOfSuccessor(t *testing.T) {
 	c := start(t, options{onDisk: true})
-	_, standbys := c.roles()
+	old, standbys := c.roles()
 	frozen := standbys[0]
+	unchanged := c.undisturbed(old)
 	c.check(c.freeze(frozen))
 	c.must("clone", "switchover", name, frozen.Name, "--yes")
+	c.awaitOutput("the target of the move can no longer take the group", "history")
+	c.check(c.thaw(frozen))
+	c.verify()
+	unchanged()
+
+	c.must("group", "offline", role, "--yes", "--wait")
+	c.must("group", "move", role, frozen.Name, "--yes", "--wait")
+	c.check(c.freeze(frozen))
+	c.must("group", "online", role)
 	c.awaitOutput("the instance is not promoted", "resource", "logs", clones.InstanceName(name, frozen.Name))
 	c.awaitSuccessor(frozen)
 	c.check(c.thaw(frozen))

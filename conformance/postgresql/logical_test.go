@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
+	"clusd/internal/api/clones"
 )
+
+const createSlot = "SELECT pg_create_logical_replication_slot('feed', 'test_decoding', failover => true)"
 
 // consume runs pg_recvlogical on the slot feed until the test ends. It returns the file of changes.
 func (c *cluster) consume() string {
@@ -35,7 +38,7 @@ func (c *cluster) consume() string {
 func TestLogicalSlots(t *testing.T) {
 	c := start(t, options{programs: newestPrograms(t)}, parameters("wal_level=logical"))
 	c.everywhere("current_setting('hot_standby_feedback')", "off")
-	c.check(c.query(floating, "SELECT pg_create_logical_replication_slot('feed', 'test_decoding', failover => true)"))
+	c.check(c.query(floating, createSlot))
 	began, file := time.Now(), c.consume()
 	consumed := func() {
 		t.Helper()
@@ -74,11 +77,14 @@ func TestLogicalSlots(t *testing.T) {
 	c.check(signalAll(first, isServer, syscall.SIGKILL))
 	synchronized()
 
-	t.Log("a switchover, and back")
-	c.must("clone", "switchover", name, standbys[0].Name, "--yes", "--wait")
-	synchronized()
-	c.must("clone", "switchover", name, first.Name, "--yes", "--wait")
-	synchronized()
+	t.Log("a switchover and a restart, each with a switchover back as soon as that is accepted")
+	for _, away := range [][]string{{"clone", "switchover", name, standbys[0].Name, "--yes", "--wait"}, {"postgres", "restart", name, "--yes"}} {
+		c.must(away...)
+		c.await(func() error { return c.ask("clone", "switchover", name, first.Name, "--yes") })
+		c.await(func() error { return c.expect(first.Address(), "pg_is_in_recovery()", "false") })
+		consumed()
+		synchronized()
+	}
 
 	t.Log("a failover, after the consumer has had time to run ahead")
 	old := c.failAhead(func() { time.Sleep(time.Second) })
@@ -89,4 +95,38 @@ func TestLogicalSlots(t *testing.T) {
 	t.Log("a standby is lost")
 	c.check(old.Service.PowerOff())
 	consumed()
+}
+
+// No standby can copy a slot whose consumer is away. A drain is refused, and a failover reports the
+// loss. The test follows the advice of both.
+func TestSlotsWithoutConsumer(t *testing.T) {
+	c := start(t, options{programs: newestPrograms(t)}, parameters("wal_level=logical"))
+	old, _ := c.roles()
+	unchanged := c.undisturbed(old)
+	c.check(c.query(floating, createSlot))
+	c.commit()
+	if err := c.Run(time.Minute+patience(), "", "node", "drain", old.Name, "--yes", "--wait"); err == nil {
+		t.Fatal("the drain has succeeded")
+	}
+	c.awaitOutput("has no copy of the failover slot feed", "why", role)
+	unchanged()
+	c.must("node", "resume", old.Name)
+
+	c.check(old.Service.PowerOff())
+	c.awaitSuccessor(old)
+	c.awaitOutput("the failover slot feed is lost", "status")
+	c.check(old.Service.Start(), c.query(floating, "COMMENT ON ROLE clusd IS NULL"))
+	c.await(func() error { // the former primary still has the original, unless it was rewound
+		return c.query(old.Address(), "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE failover")
+	})
+	c.verify()
+	old, _ = c.roles()
+
+	c.check(c.query(floating, createSlot))
+	c.commit()
+	c.must("clone", "switchover", name, "--yes")
+	c.awaitOutput("preparing the move", "resource", "logs", clones.InstanceName(name, old.Name))
+	c.check(c.query(floating, "SELECT pg_drop_replication_slot('feed')"))
+	c.awaitSuccessor(old)
+	c.verify()
 }
