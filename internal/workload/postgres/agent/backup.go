@@ -195,6 +195,12 @@ func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder
 	if leads {
 		c, err = k.backUpIfDue(ctx, now, b, c, order)
 	}
+	if leads && err == nil {
+		k.upkeep.propertiesFault = ""
+		if failed := k.s.keepProperties(ctx, now, b, c); failed != nil {
+			k.upkeep.propertiesFault = failed.Error()
+		}
+	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -211,7 +217,7 @@ func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder
 	if leads {
 		c = k.maintain(ctx, now, b, c, nil)
 		k.report(ctx, c, b.stanza, nil)
-		if k.due(c, b.stanza, nil) != "" { // the verification has found damage, or has taken long
+		if c.last(b.stanza, "").Fault() != "" && k.due(c, b.stanza, nil) != "" {
 			k.next = time.Now()
 		}
 	}
@@ -237,7 +243,7 @@ func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err er
 		detail = "the backup " + last.Label + " has pages with wrong checksums"
 		advice = "switch over to a sound standby, and take a full backup"
 	default:
-		detail = cmp.Or(k.upkeep.archiveFault, k.upkeep.fault)
+		detail = cmp.Or(k.upkeep.archiveFault, k.upkeep.fault, k.upkeep.propertiesFault)
 	}
 	if noRoom.MatchString(detail) {
 		advice = "make room in the repository, or lower " + postgres.PropBackupKeep

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"clusd/internal/api/postgres"
@@ -129,6 +130,9 @@ func (k *scheduler) saveNotes(ctx context.Context, b backRest, c catalog) catalo
 		limited, cancel := context.WithTimeout(ctx, visitTime)
 		_, err := b.ask(limited, "", append(flags, "annotate", b.stanzaFlag(), "--set="+backup.Label)...)
 		cancel()
+		if err != nil && strings.Contains(err.Error(), "no backup set") { // it has vanished, and leaves the list soon
+			continue
+		}
 		if err != nil {
 			k.s.log("failed to annotate the backup %s: %v", backup.Label, err)
 			break

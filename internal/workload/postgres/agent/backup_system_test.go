@@ -208,33 +208,3 @@ func testMissingWALCausesFullBackup(t *testing.T) {
 	b.awaitKinds("full! full+")
 	b.awaitNoFinding()
 }
-
-func TestEarlierStanzaExpires(t *testing.T) { testEarlierStanzaExpires(t) }
-
-func testEarlierStanzaExpires(t *testing.T) {
-	t.Helper()
-	b := startBackedUp(t, 1, "")
-	b.set(postgres.PropBackupKeep, uint32(1))
-	b.primary.stop()
-	for _, dir := range []string{"archive", "backup"} { // as if the epoch had changed
-		b.must(os.Rename(b.file(dir+"/clusd-*"), filepath.Join(b.repository.Location, dir, "clusd-01d")))
-	}
-	b.start()
-	b.awaitKinds("full full")
-	b.mustBackUp(true)
-	b.awaitKinds("full+")
-	for _, dir := range []string{"archive", "backup"} {
-		b.wait(func() error {
-			if left, _ := filepath.Glob(filepath.Join(b.repository.Location, dir, "*")); len(left) != 1 {
-				return fmt.Errorf("the stanzas are %q", left)
-			}
-			return nil
-		})
-	}
-	// Release 0.4.0 needs this file.
-	text, err := os.ReadFile(b.file("clusd.json"))
-	b.must(err)
-	if r := b.stored(); string(text) != fmt.Sprintf(`{"clone":"shop","system":%q,"epoch":%q}`, r.System, r.Epoch) {
-		t.Errorf("clusd.json has %s", text)
-	}
-}

@@ -33,6 +33,7 @@ type upkeep struct {
 	failures        int
 	archiveFault    string // why the archive could not be listed
 	fault           string // why the last verification or expiry has failed
+	propertiesFault string // why the properties of the clone could not be stored
 }
 
 func (k *scheduler) verifies() bool { return k.duty.config.Verify.Every != 0 }
@@ -157,8 +158,11 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 			k.s.log("the backup %s has files that are missing or damaged", backup.Label)
 		}
 		k.note(c, backup.Label, noteFiles, state)
+		if walltime.Postdated(backup.Verified, time.Now()) { // it would hide this verification
+			k.note(c, backup.Label, noteVerified, "")
+		}
 	}
-	k.note(c, c.last(b.stanza, "").Label, noteVerified, strconv.FormatInt(time.Now().Unix(), 10))
+	k.unsaved[note{c.last(b.stanza, "").Label, noteVerified}] = strconv.FormatInt(time.Now().Unix(), 10)
 	return k.saveNotes(ctx, b, c), nil
 }
 
