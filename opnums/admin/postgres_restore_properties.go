@@ -142,8 +142,12 @@ func (h *heritage) takeSchedule(p postgres.SavedProperties) {
 	for _, s := range []struct{ name, text, standard string }{
 		{postgres.PropBackupSchedule, p.BackupSchedule, postgres.DefaultBackupSchedule},
 		{postgres.PropBackupFullSchedule, p.BackupFullSchedule, postgres.DefaultBackupFullSchedule},
+		{postgres.PropBackupVerifySchedule, p.BackupVerifySchedule, postgres.DefaultBackupVerifySchedule},
 	} {
-		switch schedule, invalid := postgres.ParseSchedule(cmp.Or(s.text, s.standard)); {
+		schedule, invalid := postgres.ParseSchedule(cmp.Or(s.text, s.standard))
+		switch {
+		case s.name == postgres.PropBackupVerifySchedule && strings.EqualFold(strings.TrimSpace(s.text), postgres.VerifyOff):
+			h.defaults = append(h.defaults, textProperty(s.name, postgres.VerifyOff))
 		case invalid != nil:
 			h.missing = append(h.missing, "the original's "+s.name+" is invalid")
 		case schedule.Text() != s.standard:
@@ -161,7 +165,7 @@ func (v databaseValues) savedProperties() postgres.SavedProperties {
 		Allow: v.list(postgres.PropAllow), AccessRules: v.list(postgres.PropAccessRules), Parameters: v.list(postgres.PropParameters),
 		Durability: v.text(postgres.PropDurability), TLS: v.text(postgres.PropTLS), TLSNames: v.list(postgres.PropTLSNames),
 		BackupSchedule: v.text(postgres.PropBackupSchedule), BackupFullSchedule: v.text(postgres.PropBackupFullSchedule),
-		BackupKeep: v.number(postgres.PropBackupKeep),
+		BackupVerifySchedule: v.text(postgres.PropBackupVerifySchedule), BackupKeep: v.number(postgres.PropBackupKeep),
 	}
 }
 

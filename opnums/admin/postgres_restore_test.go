@@ -71,7 +71,8 @@ func TestRestoreTakesPropertiesFromRepository(t *testing.T) {
 		Allow: []string{"198.51.100.0/24"}, AccessRules: []string{"host all eve all reject", "host all all all magic"},
 		Parameters: []string{"wal_level=logical", "fsync=off", "archive_timeout=5"}, Omitted: []string{"archive_command"},
 		Durability: postgres.Strict, TLS: postgres.TLSRequired, TLSNames: []string{"db.example.com", "198.51.100.7"},
-		BackupSchedule: "6h", BackupFullSchedule: "7d", BackupKeep: 5, Secrets: []string{postgres.PropPassword, postgres.PropTLSSecret},
+		BackupSchedule: "6h", BackupFullSchedule: "7d", BackupVerifySchedule: "off", BackupKeep: 5,
+		Secrets: []string{postgres.PropPassword, postgres.PropTLSSecret},
 	}
 	e.saved = saved.Encode()
 	req := restoreRequest(postgres.Restore{Repository: shopBucket})
@@ -89,6 +90,7 @@ func TestRestoreTakesPropertiesFromRepository(t *testing.T) {
 	wantValues(t, s, "copy", map[string]string{
 		"Allow": "198.51.100.0/24", "AccessRules": "host all eve all reject", "Parameters": "wal_level=logical", "TLS": "required",
 		"TLSNames": "db.example.com", "BackupSchedule": "6h", "BackupFullSchedule": "", "BackupKeep": "5", "Durability": "",
+		"BackupVerifySchedule": "off",
 	})
 	wantNotRestored(t, result, "not strict", "archive_command, an invalid one, archive_timeout", "198.51.100.7", "backups are off",
 		"another certificate authority", "the secrets Password")

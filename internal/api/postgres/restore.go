@@ -10,8 +10,8 @@ import (
 
 // RestorePlan says from which backups a restore can reach its target.
 type RestorePlan struct {
-	// Backups are of one stanza, in the order in which to try them: the newest first, but those with
-	// damaged pages last.
+	// Backups are of one stanza, in the order in which to try them: the newest first, but those that
+	// are known to be damaged last.
 	Backups  []Backup
 	Earliest time.Time // when the newest of them has ended
 	// Successor is a clause about the epoch that follows the stanza, or "" if there is none.
@@ -46,7 +46,7 @@ func PlanRestore(list []Backup, newest string, target, now time.Time) (RestorePl
 	plan := RestorePlan{Earliest: last.Ended}
 	for _, damaged := range []bool{false, true} {
 		for _, b := range slices.Backward(usable) {
-			if b.Stanza == last.Stanza && b.Damaged == damaged {
+			if b.Stanza == last.Stanza && (b.Damaged || b.Unusable != "") == damaged {
 				plan.Backups = append(plan.Backups, b)
 			}
 		}

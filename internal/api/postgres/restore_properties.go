@@ -32,9 +32,10 @@ type SavedProperties struct {
 	TLS         string   `json:"tls,omitempty"`
 	TLSNames    []string `json:"tlsNames,omitempty"`
 
-	BackupSchedule     string `json:"backupSchedule,omitempty"`
-	BackupFullSchedule string `json:"backupFullSchedule,omitempty"`
-	BackupKeep         uint32 `json:"backupKeep,omitempty"`
+	BackupSchedule       string `json:"backupSchedule,omitempty"`
+	BackupFullSchedule   string `json:"backupFullSchedule,omitempty"`
+	BackupVerifySchedule string `json:"backupVerifySchedule,omitempty"`
+	BackupKeep           uint32 `json:"backupKeep,omitempty"`
 
 	Omitted []string `json:"omitted,omitempty"` // the names of the parameters that are left out
 	Secrets []string `json:"secrets,omitempty"` // the names of the secrets that the clone has

@@ -13,7 +13,7 @@ func TestPlanRestore(t *testing.T) {
 		{Label: "a", Stanza: "old", Ended: at(1)},
 		{Label: "b", Stanza: "old", Ended: at(3)},
 		{Label: "c", Stanza: "new", Ended: at(5)},
-		{Label: "d", Stanza: "new", Ended: at(7)},
+		{Label: "d", Stanza: "new", Ended: at(7), Unusable: "it lacks files"},
 		{Label: "e", Stanza: "new", Ended: at(9), Damaged: true},
 	}
 	for _, c := range []struct {
@@ -21,13 +21,13 @@ func TestPlanRestore(t *testing.T) {
 		target       time.Time
 		labels, text string
 	}{
-		{labels: "dce"},
-		{newest: "new", target: at(8), labels: "dc"},
+		{labels: "ced"},
+		{newest: "new", target: at(8), labels: "cd"},
 		{target: at(2), labels: "a"},
 		{target: at(4), labels: "ba", text: "the next backup is of 2030-01-01T05:00:00Z"},
 		{newest: "old", labels: "ba", text: "the next backup"},
 		{newest: "newer", text: "give the time 2030-01-01T09:00:00Z"},
-		{newest: "newer", target: at(9), labels: "dce", text: "no backup has followed"},
+		{newest: "newer", target: at(9), labels: "ced", text: "no backup has followed"},
 	} {
 		plan, err := PlanRestore(list, c.newest, c.target, at(10))
 		labels, text := "", plan.Successor

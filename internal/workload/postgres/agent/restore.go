@@ -21,9 +21,8 @@ const restorePause = time.Minute
 
 // restoreState is what an instance remembers for restores.
 type restoreState struct {
-	failure    failedRestore  // belongs to the loop
-	properties keptProperties // belongs to the scheduler of backups
-	tests      restoreTests
+	failure failedRestore // belongs to the loop
+	tests   restoreTests
 }
 
 // restoreFailure is the name by which backups holds that state.
@@ -146,7 +145,11 @@ func (list backupFailures) clauses() (clauses []string) {
 	for i, f := range slices.Backward(list) {
 		labels = append(labels, f.label)
 		if i == 0 || list[i-1].cause != f.cause {
-			clauses = append(clauses, fmt.Sprintf("%s (backup %s)", f.cause, strings.Join(labels, ", ")))
+			clause := "backup " + labels[0] + ": " + f.cause
+			if len(labels) > 1 {
+				clause += " (also " + strings.Join(labels[1:], ", ") + ")"
+			}
+			clauses = append(clauses, clause)
 			labels = nil
 		}
 	}

@@ -13,20 +13,17 @@ import (
 
 // This file keeps the properties of a clone in its repository, as an annotation of a backup.
 
-const propertiesKey = "clusd-properties"
-
-// keptProperties says what a primary has last found in its repository, or stored there.
-type keptProperties struct {
-	run, place string
-	full       string // the label of the newest full backup
-	encoded    string
-}
+const noteProperties = "clusd-properties"
 
 // savedProperties returns what a restore on another cluster needs of the configuration.
 func (c *config) savedProperties() *postgres.SavedProperties {
 	p := &postgres.SavedProperties{
 		AccessRules: c.rules, TLS: c.tls.mode, TLSNames: c.tls.names,
 		BackupSchedule: c.backup.Schedule.Text(), BackupFullSchedule: c.backup.Full.Text(), BackupKeep: c.backup.keep,
+		BackupVerifySchedule: postgres.VerifyOff,
+	}
+	if c.backup.Verify.Every != 0 {
+		p.BackupVerifySchedule = c.backup.Verify.Text()
 	}
 	if c.strict {
 		p.Durability = postgres.Strict
@@ -48,104 +45,67 @@ func (c *config) savedProperties() *postgres.SavedProperties {
 	return p
 }
 
-// keepProperties stores the properties if they have changed, or if their backup will expire before
-// the newest does. Otherwise it runs no program. Only the scheduler may call it, because an
-// annotation and a backup exclude each other.
-func (s *supervisor) keepProperties(ctx context.Context, now *situation, b backRest, c catalog) error {
-	full := c.last(b.stanza, "full")
-	want := keptProperties{now.report.Run, b.repository.Place(), full.Label, now.config.savedProperties().Encode()}
-	if full.Label == "" || want == s.backups.restore.properties {
-		return nil
+// keepProperties notes the properties on the newest full backup, which expires last. It runs no
+// program if they are there. It returns a clause if it fails. Only the scheduler may call it, because
+// an annotation and a backup exclude each other.
+func (b backRest) keepProperties(ctx context.Context, own *config, c catalog) (fault string) {
+	label, encoded := c.last(b.stanza, "full").Label, own.savedProperties().Encode()
+	if label == "" || c.details[label].notes[noteProperties] == encoded {
+		return ""
 	}
-	if len(want.encoded) > postgres.MaxSavedProperties {
-		return fmt.Errorf("its properties are too large for the repository: shorten them to %d KiB", postgres.MaxSavedProperties*3/4>>10)
+	if len(encoded) > postgres.MaxSavedProperties {
+		return fmt.Sprintf("its properties are not in the repository, because they have more than %d KiB", postgres.MaxSavedProperties*3/4>>10)
 	}
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
-	found, err := b.readProperties(ctx)
-	if err == nil && (found.encoded != want.encoded || found.stanza != b.stanza || found.label != full.Label) {
-		err = b.annotateProperties(ctx, full.Label, want.encoded)
-	}
-	if err != nil {
-		return fmt.Errorf("it cannot keep its properties in the repository: %w", err)
-	}
-	s.backups.restore.properties = want
-	return nil
-}
-
-// annotateProperties passes the annotation in the configuration. A command line is short, and open
-// to all accounts.
-func (b backRest) annotateProperties(ctx context.Context, label, encoded string) error {
+	// A command line is too short for them, and open to all accounts.
 	with := b
-	with.options = append(slices.Clip(b.options), "annotation="+propertiesKey+"="+encoded)
+	with.options = append(slices.Clip(b.options), "annotation="+noteProperties+"="+encoded)
 	err := with.configure()
 	if err == nil {
 		_, err = with.ask(ctx, "", b.stanzaFlag(), "annotate", "--set="+label)
 	}
-	return errors.Join(err, b.configure())
+	if err = errors.Join(err, b.configure()); err != nil {
+		return "it cannot keep its properties in the repository: " + err.Error()
+	}
+	return ""
 }
 
-// foundProperties are the newest properties in a repository. They are zero if it has none.
-type foundProperties struct{ stanza, label, encoded string }
-
-func (b backRest) readProperties(ctx context.Context) (foundProperties, error) {
-	text, err := b.ask(ctx, "", "info", "--output=json")
-	if err != nil {
-		return foundProperties{}, err
-	}
-	return parseProperties(text)
-}
-
-// parseProperties reads the output of pgbackrest info.
-func parseProperties(text string) (found foundProperties, err error) {
-	var stanzas []struct {
-		Name   string
-		Backup []struct {
-			Label      string
-			Annotation map[string]string
-			Timestamp  struct{ Stop int64 }
+// properties returns the newest properties, or "". A text that is too long is cut, but stays so.
+func (c catalog) properties() string {
+	for _, b := range slices.Backward(c.backups) {
+		if encoded := c.details[b.Label].notes[noteProperties]; encoded != "" {
+			return encoded[:min(len(encoded), postgres.MaxSavedProperties+1)]
 		}
 	}
-	if err = json.Unmarshal([]byte(text), &stanzas); err != nil {
-		return found, fmt.Errorf("decode the list of backups: %w", err)
-	}
-	var newest int64
-	for _, s := range stanzas {
-		for _, b := range s.Backup {
-			if encoded := b.Annotation[propertiesKey]; encoded != "" && ownStanza.MatchString(s.Name) && b.Timestamp.Stop >= newest {
-				found, newest = foundProperties{s.Name, b.Label, encoded}, b.Timestamp.Stop
-			}
-		}
-	}
-	return found, nil
+	return ""
 }
 
 // answerReadProperties carries out postgres.ReadProperties.
 func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte {
 	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-askTime)
 	defer cancel()
-	var answer postgres.PropertiesAnswer
-	if found, err := readPropertiesFor(ctx, call); err != nil {
-		answer.Fault = err.Error()
-	} else { // what is too long stays so, and DecodeProperties refuses it
-		answer.Saved = found.encoded[:min(len(found.encoded), postgres.MaxSavedProperties+1)]
+	c, err := readCatalog(ctx, call)
+	answer := postgres.PropertiesAnswer{Saved: c.properties()}
+	if err != nil {
+		answer = postgres.PropertiesAnswer{Fault: err.Error()}
 	}
 	out, _ := json.Marshal(answer) //nolint:errchkjson // all fields can be encoded
 	return out
 }
 
-func readPropertiesFor(ctx context.Context, call postgres.BackupCall) (foundProperties, error) {
+func readCatalog(ctx context.Context, call postgres.BackupCall) (catalog, error) {
 	owner, err := findAccount(call.User)
 	if err != nil {
-		return foundProperties{}, err
+		return catalog{}, err
 	}
 	b := backRest{work: directory{string(runDirectoryOf("call-" + newID())), owner}, repository: call.Repository}
 	defer os.RemoveAll(b.work.path) //nolint:errcheck // it ends with a reboot at the latest
 	if err = b.work.renew(); err != nil {
-		return foundProperties{}, err
+		return catalog{}, err
 	}
 	if err = b.prepare(ctx, 0); err != nil {
-		return foundProperties{}, err
+		return catalog{}, err
 	}
-	return b.readProperties(ctx)
+	return b.catalog(ctx)
 }

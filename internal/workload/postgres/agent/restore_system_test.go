@@ -158,14 +158,14 @@ func TestRestoreFromFaultyRepository(t *testing.T) {
 			c.removeFromRepository(archived(thirdSegment))
 			c.rows.forget(third)
 			c.rows.forget(last)
-			c.followAdvice("the archive has a hole", "(backup "+newer.Label+")")
+			c.followAdvice("the archive has a hole", "failed: backup "+newer.Label)
 		},
 		"backup without its WAL": func(c *cluster) {
 			c.removeFromRepository(archived(newer.FirstWAL))
 			for _, id := range []string{second, third, last} {
 				c.rows.forget(id)
 			}
-			c.followAdvice(newer.FirstWAL+" is missing (backup "+newer.Label, older.Label)
+			c.followAdvice(older.Label, newer.Label, newer.FirstWAL+" is missing")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

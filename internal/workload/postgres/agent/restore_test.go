@@ -25,22 +25,31 @@ func TestSavedPropertiesHoldNoSecret(t *testing.T) {
 	}
 }
 
-const annotatedInfo = `[
-{"name":"clusd-02","backup":[{"label":"B","timestamp":{"stop":2},"annotation":{"clusd-properties":"new"}},{"label":"C","timestamp":{"stop":3}}]},
-{"name":"clusd-01","backup":[{"label":"A","timestamp":{"stop":1},"annotation":{"clusd-properties":"old"}}]},
-{"name":"foreign","backup":[{"label":"D","timestamp":{"stop":4},"annotation":{"clusd-properties":"foreign"}}]}]`
-
 func TestNewestPropertiesCount(t *testing.T) {
-	if found, err := parseProperties(annotatedInfo); err != nil || found != (foundProperties{"clusd-02", "B", "new"}) {
-		t.Errorf("found %+v: %v", found, err)
+	c, err := parseCatalog(`[
+{"name":"clusd-01","db":[{}],"backup":[
+	{"label":"B","timestamp":{"stop":2},"annotation":{"clusd-properties":"new"}},{"label":"C","timestamp":{"stop":3}}]},
+{"name":"clusd-02","db":[{}],"backup":[{"label":"A","timestamp":{"stop":1},"annotation":{"clusd-properties":"old"}}]},
+{"name":"foreign","db":[{}],"backup":[{"label":"D","timestamp":{"stop":4},"annotation":{"clusd-properties":"foreign"}}]}]`)
+	if found := c.properties(); err != nil || found != "new" {
+		t.Errorf("found %q: %v", found, err)
 	}
 }
 
-func FuzzParseProperties(f *testing.F) {
-	f.Add(annotatedInfo)
-	f.Fuzz(func(t *testing.T, text string) {
-		if found, _ := parseProperties(text); found.encoded != "" && !strings.HasPrefix(found.stanza, stanzaOf("")) {
-			t.Errorf("it takes the properties of the stanza %q", found.stanza)
-		}
-	})
+// An idle database runs no program for its properties.
+func TestUnchangedPropertiesAreNotStored(t *testing.T) {
+	own, err := parseConfig("shop", "a", nil)
+	succeed(t, err)
+	c := catalog{
+		backups: []postgres.Backup{{Label: "A", Kind: "full"}},
+		details: map[string]backupDetails{"A": {notes: map[string]string{noteProperties: own.savedProperties().Encode()}}},
+	}
+	unusable := backRest{work: ownDirectory(t).below("missing")}
+	if fault := unusable.keepProperties(t.Context(), own, c); fault != "" {
+		t.Errorf("it has tried to store them: %s", fault)
+	}
+	own.strict = true
+	if fault := unusable.keepProperties(t.Context(), own, c); !strings.Contains(fault, "cannot keep") {
+		t.Errorf("after a change, the fault is %q", fault)
+	}
 }
