@@ -19,8 +19,9 @@ type PropertiesAnswer struct {
 	Saved string `json:"saved,omitempty"` // see DecodeProperties; "" if the repository has none
 }
 
-// MaxSavedProperties limits the encoded properties, in bytes.
-const MaxSavedProperties = 512 << 10
+// MaxSavedProperties limits the encoded properties, in bytes. pgBackRest reads no line of its
+// configuration that has more than 64 KiB.
+const MaxSavedProperties = 60 << 10
 
 // SavedProperties are the properties that a clone keeps in its repository, so that a restore on
 // another cluster can bring them back. They hold no secret, and no path or account of a node.

@@ -58,7 +58,7 @@ func (b backRest) keepProperties(ctx context.Context, own *config, c catalog) (f
 	}
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
-	// A command line is too short for them, and open to all accounts.
+	// All accounts could read a command line, and a parameter may be confidential.
 	with := b
 	with.options = append(slices.Clip(b.options), "annotation="+noteProperties+"="+encoded)
 	err := with.configure()
