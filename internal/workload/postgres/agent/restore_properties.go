@@ -46,15 +46,15 @@ func (c *config) savedProperties() *postgres.SavedProperties {
 }
 
 // keepProperties notes the properties on the newest full backup, which expires last. It runs no
-// program if they are there. It returns a clause if it fails. Only the scheduler may call it, because
-// an annotation and a backup exclude each other.
-func (b backRest) keepProperties(ctx context.Context, own *config, c catalog) (fault string) {
-	label, encoded := c.last(b.stanza, "full").Label, own.savedProperties().Encode()
+// program if they are there. Only the scheduler may call it, because an annotation and a backup
+// exclude each other.
+func (*supervisor) keepProperties(ctx context.Context, now *situation, b backRest, c catalog) error {
+	label, encoded := c.last(b.stanza, "full").Label, now.config.savedProperties().Encode()
 	if label == "" || c.details[label].notes[noteProperties] == encoded {
-		return ""
+		return nil
 	}
 	if len(encoded) > postgres.MaxSavedProperties {
-		return fmt.Sprintf("its properties are not in the repository, because they have more than %d KiB", postgres.MaxSavedProperties*3/4>>10)
+		return fmt.Errorf("its properties are not in the repository, because they have more than %d KiB", postgres.MaxSavedProperties*3/4>>10)
 	}
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
@@ -66,9 +66,9 @@ func (b backRest) keepProperties(ctx context.Context, own *config, c catalog) (f
 		_, err = with.ask(ctx, "", b.stanzaFlag(), "annotate", "--set="+label)
 	}
 	if err = errors.Join(err, b.configure()); err != nil {
-		return "it cannot keep its properties in the repository: " + err.Error()
+		return fmt.Errorf("it cannot keep its properties in the repository: %w", err)
 	}
-	return ""
+	return nil
 }
 
 // properties returns the newest properties, or "". A text that is too long is cut, but stays so.

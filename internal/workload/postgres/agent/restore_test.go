@@ -2,7 +2,6 @@ package agent
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"clusd/internal/api/postgres"
@@ -45,11 +44,10 @@ func TestUnchangedPropertiesAreNotStored(t *testing.T) {
 		details: map[string]backupDetails{"A": {notes: map[string]string{noteProperties: own.savedProperties().Encode()}}},
 	}
 	unusable := backRest{work: ownDirectory(t).below("missing")}
-	if fault := unusable.keepProperties(t.Context(), own, c); fault != "" {
-		t.Errorf("it has tried to store them: %s", fault)
-	}
+	keep := func() error { return new(supervisor).keepProperties(t.Context(), &situation{config: own}, unusable, c) }
+	succeed(t, keep())
 	own.strict = true
-	if fault := unusable.keepProperties(t.Context(), own, c); !strings.Contains(fault, "cannot keep") {
-		t.Errorf("after a change, the fault is %q", fault)
+	if keep() == nil {
+		t.Error("it has not tried to store a change")
 	}
 }
