@@ -59,6 +59,7 @@ func TestExpiry(t *testing.T) {
 		{"cF cF? cI", 1, nil, "c:1"},
 		{"aF aF", 1, nil, ""},
 		{"aF aF cF!", 1, nil, ""},
+		{"aF aF aF cF! cI", 1, nil, ""},
 		{"aF aF cF", 1, nil, "a:1"},
 		{"a bF cF", 2, nil, "a:0"},
 		{"aF bF cF cF", 3, nil, "a:0"},
