@@ -182,13 +182,14 @@ func (c *cluster) wantMarked(m *rig.Member, suffixes ...string) {
 	c.tb.Fatalf("the old directory of %s has none of the suffixes %q", m.Name, suffixes)
 }
 
-// fill leaves no room on the disk of a node's database. It returns the function that undoes that.
+// fill leaves no room and no reserve on the disk of a node's database. It returns the function that
+// undoes that.
 func (c *cluster) fill(m *rig.Member) func() {
 	c.tb.Helper()
 	resize := func(size string) error { return unix.Mount("", c.own(m, ""), "", unix.MS_REMOUNT, "size="+size) }
 	nodes.Wait(c.tb, func() error { // it fails if a file has just grown
 		var st unix.Statfs_t
-		if err := unix.Statfs(c.own(m, ""), &st); err != nil {
+		if err := errors.Join(os.RemoveAll(c.data(m)+"~reserve"), unix.Statfs(c.own(m, ""), &st)); err != nil {
 			return err
 		}
 		return resize(fmt.Sprint(max(st.Blocks-st.Bfree, 1) * uint64(st.Bsize)))

@@ -376,6 +376,14 @@ func TestFullDisksHeal(t *testing.T) {
 	for _, m := range c.Members {
 		c.awaitRemark(m, postgres.DiskFull)
 	}
+	c.await(func() error {
+		status, _ := c.Output(rig.CheckTimeout, "", "status") // it exits with a code for problems
+		if !strings.Contains(status, "archiving fails") || strings.Contains(status, "clone promote") {
+			return errors.New("status lacks the cause, or offers a forced promotion:\n" + status)
+		}
+		t.Log(status)
+		return nil
+	})
 	c.must(backupCommand("off")...)
 	c.verify()
 }
