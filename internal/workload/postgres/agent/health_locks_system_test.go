@@ -5,6 +5,7 @@ package agent_test
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -42,7 +43,11 @@ func TestWaiterForCatalogIsCancelled(t *testing.T) {
 			a := db.nodes[0]
 			run := a.report().Run
 			reader := a.hold("begin; " + c.read)
-			cmd := tool(c.command[0], c.command[1:]...)
+			program := tool(c.command[0], c.command[1:]...)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTime)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, program.Path, program.Args[1:]...)
+			cmd.Dir = program.Dir
 			cmd.Env = []string{"PGHOST=" + a.address, fmt.Sprint("PGPORT=", a.port), "PGUSER=postgres", "PGPASSWORD=" + password}
 			out, err := cmd.CombinedOutput()
 			if err == nil || !strings.Contains(string(out), "canceling statement due to user request") {
