@@ -23,12 +23,13 @@ import (
 
 // relief is the state of archiving without a primary.
 type relief struct {
+	short  time.Time // when the disk was last short
 	next   time.Time // when it may go on
 	fault  string    // why the archive has refused a file, or ""
 	logged string    // the last failure of another kind
 }
 
-// relieve does nothing unless the disk of the WAL is short.
+// relieve does nothing unless the disk of the WAL is short, or has been so lately.
 func (a *archivist) relieve(ctx context.Context, now *situation) {
 	var wal disk
 	if holdsEpoch(now) && !now.primary && a.s.backups.parameters.Load() != nil && !a.s.env.InMaintenance() {
@@ -36,8 +37,15 @@ func (a *archivist) relieve(ctx context.Context, now *situation) {
 			wal = disks[len(disks)-1]
 		}
 	}
-	if !wal.hasWAL || !wal.short() {
+	if wal.short() {
+		a.relief.short = time.Now()
+	}
+	if !wal.hasWAL || !wal.short() && time.Since(a.relief.short) > aftercareTime {
 		a.relief = relief{}
+		return
+	}
+	if !wal.short() && wal.room >= wal.comfortable() {
+		a.relief.fault = ""
 		return
 	}
 	if err := a.freeWAL(ctx, now, wal); err != nil && err.Error() != a.relief.logged && ctx.Err() == nil {
@@ -56,6 +64,9 @@ func (a *archivist) freeWAL(ctx context.Context, now *situation, wal disk) error
 	}
 	a.mergeLedgers(now)
 	goal := wal.ample() + 2*wal.unit
+	if !wal.short() {
+		goal = wal.comfortable()
+	}
 	switch {
 	case !a.active || !wal.full() || !archivesWithoutPrimary(now):
 		a.relief.fault = ""

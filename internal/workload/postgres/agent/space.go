@@ -99,7 +99,7 @@ func (s *supervisor) reportSpace(disks []disk) {
 // room of old WAL.
 func (s *supervisor) spaceSettings() []postgres.Setting {
 	disks := s.dir.disks()
-	if !slices.ContainsFunc(disks, disk.short) {
+	if !slices.ContainsFunc(disks, func(d disk) bool { return d.released || d.room < d.comfortable() }) {
 		return nil
 	}
 	settings := []postgres.Setting{{Name: "wal_recycle", Value: "off"}}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,6 +22,8 @@ const (
 	promotionRoom = 48 << 20
 	// smallRoom is the free space that a server needs for all but its WAL, in bytes.
 	smallRoom = 2 << 20
+	// aftercareTime is how long clusd goes on freeing WAL on a disk that has been short.
+	aftercareTime = 10 * time.Minute
 )
 
 // disk is a file system of the data or of the WAL at one moment. Its figures are in bytes.
@@ -49,6 +52,11 @@ func (d disk) reserveSize() uint64 { return min(8*d.unit, d.size/8&^(1<<20-1)) }
 
 // ample returns the room from which a reserve is allocated. The disk is not full afterwards.
 func (d disk) ample() uint64 { return d.reserveSize() + 3*d.unit }
+
+// comfortable returns the room that ends the warning about a low disk, unless the disk is tiny.
+func (d disk) comfortable() uint64 {
+	return min(max(leastRoom, min(d.size/20, ampleRoom)), d.size/4) + 2*d.unit
+}
 
 func isReleased(d disk) bool { return d.released }
 

@@ -30,6 +30,7 @@ type spaceWatch struct {
 
 	swept     string    // the run of the server whose useless slots have been dropped
 	retention []string  // what decided which WAL the last checkpoint could remove
+	released  time.Time // when the reserve of the WAL was last seen released
 	hoarding  time.Time // since when an unused slot of clusd has kept too much WAL
 	outdone   time.Time // since when a standby has had the room that this primary lacks
 	yielded   bool      // the primary has given the role up since its reserve was released
@@ -178,7 +179,11 @@ func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal disk) erro
 	} else if dropped, err = w.dropHoardingSlots(ctx, c, now, wal); err != nil {
 		return err
 	}
-	if dropped || wal.released || room < 3*wal.unit {
+	if wal.released {
+		w.released = time.Now()
+	}
+	recovers := wal.room < wal.comfortable() && time.Since(w.released) < aftercareTime
+	if dropped || wal.released || recovers || room < 3*wal.unit {
 		row, failed := c.row(ctx, 1, retentionQuery)
 		if failed != nil {
 			return failed
