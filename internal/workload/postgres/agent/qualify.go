@@ -101,8 +101,8 @@ func (s *supervisor) requalify(ctx context.Context, lastResort bool) (map[rule.M
 	}
 	// With a lower score, the planner has already preferred this member to the standbys.
 	heir := standbyWithRoom(s.record, s.view, s.config.clone)
-	if heir != "" && !lastResort && s.voice.last.score == primaryScore && s.dir.isShort() {
-		return nil, fmt.Errorf("its disk is full, and %s has room", heir)
+	if heir != "" && !lastResort && s.voice.last.score == primaryScore && slices.ContainsFunc(s.dir.disks(), disk.tight) {
+		return nil, fmt.Errorf("its disk is nearly full, and %s has room", heir)
 	}
 	if err := s.prepareRoom(ctx); err != nil {
 		return nil, err

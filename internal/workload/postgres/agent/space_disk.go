@@ -58,6 +58,9 @@ func (d disk) comfortable() uint64 {
 	return min(max(leastRoom, min(d.size/20, ampleRoom)), d.size/4) + 2*d.unit
 }
 
+// tight reports whether the disk is short or low. It still is after its oldest WAL has been deleted.
+func (d disk) tight() bool { return d.released || d.room < max(d.comfortable(), d.ample()+2*d.unit)+2*d.unit }
+
 func isReleased(d disk) bool { return d.released }
 
 // disks returns the file systems of the directory that answer. The last one has the WAL.

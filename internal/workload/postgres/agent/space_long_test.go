@@ -134,6 +134,25 @@ func TestFullDiskLosesLeftovers(t *testing.T) {
 	}
 }
 
+// A primary that stops for lack of room leaves the role to a standby with room, although it could
+// delete some WAL and go on.
+func TestFullPrimaryIsReplaced(t *testing.T) {
+	db := startOnSmallDisks(t, 2, false, func(c *cluster) { c.resize("b", "512m") })
+	a, b := db.nodes[0], db.nodes[1]
+	for range 70 {
+		db.must(a.write("", bulk))
+	}
+	a.exec("checkpoint")
+	t.Log(a.writeUntilError("", bulk))
+	db.steerUntil(func(primary *node) error {
+		if primary != b {
+			return errors.New("the primary is not replaced")
+		}
+		return nil
+	})
+	db.awaitHealed()
+}
+
 // A read-only primary leaves the role to a standby whose disk has grown.
 func TestFullPrimaryYields(t *testing.T) {
 	db := startOnSmallDisks(t, 2, false, useOwnArchive)
