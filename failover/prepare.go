@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusd/internal/api/reason"
 )
 
 // A primary may prepare a planned move while its group still serves clients, and may refuse it.
@@ -139,6 +141,7 @@ func (s *State) planPreparation(g string) {
 		s.replaceTarget(g, m)
 	case refusal != "" && !m.Preparation.Forced:
 		why := Reason{Cause: refusal, Rule: "the primary refuses the move to " + s.nodeName(m.To)}
+		why.Considered = "to move anyway: clusctl group move " + reason.ShellQuote(s.groupName(g)) + " " + reason.ShellQuote(s.nodeName(m.To)) + " --force"
 		s.editGroup(g).MoveRefused = s.Now
 		s.decide(g, "stays on "+s.nodeName(l.Owner), why)
 		s.stay(g, why)

@@ -240,6 +240,7 @@ func (a *app) cloneRemoveCommand() *cobra.Command {
 func (a *app) switchoverCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "switchover NAME [NODE]", Short: "Demote the primary, and promote the best other instance or the one named"}
 	f := cloneFlags(cmd, true)
+	cmd.Flags().BoolVar(&f.forced, "force", false, forceMoveHelp)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 2 {
 			return nil

@@ -32,6 +32,7 @@ type verb struct {
 	do         ops.Action                                     // for each object
 	other      *other                                         // optional flag that selects another action
 	anyway     *other                                         // likewise; it overrides a policy
+	forced     *other                                         // likewise; it overrides the objection of a resource
 	always     bool                                           // waits even without --wait
 	removes    bool                                           // the name no longer exists afterwards
 	check      func(class *client.Class, args []string) error // validates args for --dry-run

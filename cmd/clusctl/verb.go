@@ -74,6 +74,7 @@ func groupVerbs() []verb {
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
 			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{flag: "queue", help: "if the move is not possible now, queue it until it is", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
 			anyway: &other{flag: "ignore-affinity", help: "move this group alone, even if that violates an affinity rule", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreAffinity))},
+			forced: &other{flag: "force", help: forceMoveHelp, do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreStatus))},
 			goal:   health.GoalSettled, moves: true,
 		},
 		{
@@ -82,6 +83,8 @@ func groupVerbs() []verb {
 		},
 	}
 }
+
+const forceMoveHelp = "move even if a resource is locked, or a database would lose a failover slot"
 
 // restartGroup restarts the resources of a group. The group's persistent state stays online, so the
 // cluster finishes even if clusctl exits.

@@ -21,6 +21,7 @@ import (
 // verbFlags holds the flags of a verb. Not every verb has all of them.
 type verbFlags struct {
 	wait, yes, dry, other, anyway bool
+	forced                        bool
 	limit                         time.Duration
 	recovery                      time.Duration // no flag; see progress.Observer
 }
@@ -57,6 +58,9 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 	if v.anyway != nil {
 		cmd.Flags().BoolVar(&f.anyway, v.anyway.flag, false, v.anyway.help)
 	}
+	if v.forced != nil {
+		cmd.Flags().BoolVar(&f.forced, v.forced.flag, false, v.forced.help)
+	}
 	if !v.always || v.ask != "" {
 		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
 	}
@@ -71,6 +75,8 @@ func (f *verbFlags) action(cmd *cobra.Command, v *verb) (do ops.Action, waits bo
 		return v.other.do, waits || v.other.waits && !cmd.Flags().Changed("wait")
 	case f.anyway:
 		return v.anyway.do, waits
+	case f.forced:
+		return v.forced.do, waits
 	}
 	return v.do, waits
 }
@@ -78,6 +84,9 @@ func (f *verbFlags) action(cmd *cobra.Command, v *verb) (do ops.Action, waits bo
 func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []string) error {
 	if f.other && f.anyway {
 		return exit.Usagef("--%s and --%s exclude each other", v.other.flag, v.anyway.flag)
+	}
+	if f.forced && (f.other || f.anyway) {
+		return exit.Usagef("--%s excludes --%s and --%s", v.forced.flag, v.other.flag, v.anyway.flag)
 	}
 	do, waits := f.action(cmd, v)
 	if waits && v.goal != 0 {

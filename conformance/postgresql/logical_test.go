@@ -130,3 +130,20 @@ func TestSlotsWithoutConsumer(t *testing.T) {
 	c.awaitSuccessor(old)
 	c.verify()
 }
+
+// A restart ends when its switchover is refused. The advised override moves, and the loss is reported.
+func TestSlotsOverridden(t *testing.T) {
+	c := start(t, options{programs: newestPrograms(t)}, parameters("wal_level=logical"))
+	old, _ := c.roles()
+	c.check(c.query(floating, createSlot))
+	c.commit()
+	err := c.Run(time.Minute+patience(), "", "postgres", "restart", name, "--yes")
+	if err == nil || !strings.Contains(err.Error(), "the primary stays on "+old.Name) {
+		t.Fatalf("the restart returned %v", err)
+	}
+	why := strings.Join(strings.Fields(c.must("why", role)), " ")
+	_, advice, _ := strings.Cut(why, "to move anyway: clusctl ")
+	advice, _, _ = strings.Cut(advice, ")")
+	c.must(append(strings.Fields(advice), "--yes", "--wait")...)
+	c.awaitOutput("the failover slot feed is lost", "status")
+}

@@ -109,6 +109,7 @@ func internalAttributes(list []*clonestore.Clone) map[string]bool {
 		if w := all.Find(c.Type); w != nil {
 			names[w.ReportAttribute(c.Name)] = true
 			names[types.ObjectionPrefix+strings.ToLower(c.Name)] = true
+			names[types.PreparedPrefix+strings.ToLower(c.Name)] = true
 		}
 	}
 	return names

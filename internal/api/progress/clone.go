@@ -7,6 +7,7 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
 
@@ -94,7 +95,7 @@ type DatabaseRestart struct {
 // not wait.
 func (r *DatabaseRestart) Advance(c Cluster, db *clones.Clone, now time.Time) (Report, error) {
 	if r.current != nil && !db.Restarted(r.current) {
-		return r.database.Waiting("the server on "+r.current.Node+" is not back in service", db.Stuck(), now), nil
+		return r.awaitStep(c, db, now)
 	}
 	if ready, err := r.database.Ready(c, db, now); ready.Result != health.Reached {
 		return ready, err
@@ -114,6 +115,21 @@ func (r *DatabaseRestart) Advance(c Cluster, db *clones.Clone, now time.Time) (R
 		return Report{Result: health.Reached}, nil
 	}
 	return Report{}, r.begin(c, db, next, switchOver)
+}
+
+// awaitStep judges a step that is not complete. A group that is online where it was has not moved.
+func (r *DatabaseRestart) awaitStep(c Cluster, db *clones.Clone, now time.Time) (Report, error) {
+	if r.switching && slices.Contains(db.Promoted, r.current.Node) {
+		group := db.Roles[0].Group
+		state, err := c.GroupState(group)
+		if err != nil {
+			return Report{}, err
+		}
+		if state == clones.Online {
+			return r.database.Waiting("the primary stays on "+r.current.Node+": see clusctl why "+reason.ShellQuote(group), true, now), nil
+		}
+	}
+	return r.database.Waiting("the server on "+r.current.Node+" is not back in service", db.Stuck(), now), nil
 }
 
 // Rehearse sends the requests of all steps without waiting, as a dry run needs.

@@ -68,8 +68,8 @@ func (c *call) target(name string) (*admin.Named, error) {
 
 func moveGroup(c *call, group admin.Named) (any, error) {
 	var in struct {
-		Node                  string
-		Queue, IgnoreAffinity bool
+		Node                         string
+		Queue, IgnoreAffinity, Force bool
 	}
 	if err := c.decode(&in); err != nil {
 		return nil, err
@@ -84,6 +84,9 @@ func moveGroup(c *call, group admin.Named) (any, error) {
 	}
 	if in.IgnoreAffinity {
 		how.Flags |= failover.MoveIgnoreAffinity
+	}
+	if in.Force {
+		how.Flags |= failover.MoveIgnoreLock
 	}
 	var from admin.GroupStatus
 	err = c.whenIdle(group, func() (failed error) {

@@ -13,6 +13,9 @@ import (
 	"clusd/opnums/win32"
 )
 
+// MoveIgnoreStatus is CLUSAPI_GROUP_MOVE_IGNORE_RESOURCE_STATUS ([MS-CMRP] 3.1.4.2.131).
+const MoveIgnoreStatus = 1
+
 // MoveIgnoreAffinity is CLUSAPI_GROUP_MOVE_IGNORE_AFFINITY_RULE ([MS-CMRP] 3.1.4.2.131).
 const MoveIgnoreAffinity = 0x20
 

@@ -1275,6 +1275,7 @@ components:
         node: {type: string, description: 'Default: the cluster chooses'}
         queue: {type: boolean, description: 'If the move is not possible now, queue it until it is'}
         ignoreAffinity: {type: boolean, description: 'Move this group alone, even if that violates an affinity rule'}
+        force: {type: boolean, description: 'Move even if a resource is locked, or a database would lose a failover slot'}
     Resume:
       type: object
       properties:
