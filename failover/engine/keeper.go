@@ -133,7 +133,8 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	if err := errors.Join(moveErr, namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
-	view, suffix := &types.CloneView{Record: record, Names: names, Addresses: floating, Move: move}, strings.ToLower(c.Name)
+	view := &types.CloneView{Record: record, HadData: c.HadData, Names: names, Addresses: floating, Move: move}
+	suffix := strings.ToLower(c.Name)
 	for _, n := range nodes {
 		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}
 		if at := slices.IndexFunc(states, func(s registry.NodeState) bool { return s.Node == n.ID && s.Up }); at >= 0 {

@@ -70,10 +70,12 @@ func checkInterval(tx *registry.Tx, c *clonestore.Clone) (longest time.Duration,
 }
 
 // ForgetLineages is for the restore of a whole cluster. Other instances may have been promoted since
-// the backup, so an administrator must name the primary of each clone that had one.
+// the backup, so an administrator must name the primary of each clone that had one. No database is
+// created again either, also if its archive is of a release that did not note its data.
 func ForgetLineages(tx *registry.Tx) error {
 	list, err := clonestore.List(tx)
 	for _, c := range list {
+		err = errors.Join(err, c.NoteData(tx))
 		if len(c.Lineage) > 0 {
 			err = errors.Join(err, c.SetLineage(tx, failover.PrimaryUnknown, nil))
 		}

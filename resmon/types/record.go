@@ -55,6 +55,8 @@ type CloneView struct {
 	Record string     `json:"record,omitempty"`
 	Peers  []PeerView `json:"peers"`           // all instances, by node ID
 	Named  string     `json:"named,omitempty"` // the node that an administrator has named as the primary
+	// HadData says that a database has had a record, or has come from a backup of the cluster.
+	HadData bool `json:"hadData,omitempty"`
 	// Names are the addresses and host names in the groups of the primary role, online or not.
 	Names []string `json:"names,omitempty"`
 	// Addresses are those of the groups, also of agents. Those by which the nodes reach each other are left out.

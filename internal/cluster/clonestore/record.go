@@ -35,6 +35,11 @@ func (c *Clone) SetRecord(tx *registry.Tx, text string) error {
 			return err
 		}
 	}
+	if text != "" {
+		if err := c.NoteData(tx); err != nil {
+			return err
+		}
+	}
 	return tx.SetHidden(c.recordName(), []byte(text))
 }
 

@@ -47,6 +47,7 @@ type Clone struct {
 
 	Lineage []string // the last primary and its heirs, as IDs of instances; empty if there is no record
 	byScore *bool
+	HadData bool // see NoteData
 
 	NeedsClones     []string // Write leaves it alone
 	NeedsAttributes []string // likewise
@@ -155,6 +156,8 @@ func (c *Clone) decode(v registry.Value) {
 		c.NeedsClones = registry.DecodeMultiSZ(v.Data)
 	case is(valLineage, registry.TypeMultiSZ):
 		c.Lineage = registry.DecodeMultiSZ(v.Data)
+	case is(valHadData, registry.TypeDWord):
+		c.HadData = number != 0
 	case is(valPromoteByScore, registry.TypeDWord):
 		c.byScore = new(number != 0)
 	case is(attribute.NeedsProperty, registry.TypeMultiSZ):
