@@ -94,7 +94,7 @@ cross: ## put clusctl, clusd-conformance and the PowerShell module for Windows a
 
 ##@ Test with Go alone
 
-test: $(if $(TAGS),build deps witness-tools) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
+test: $(if $(TAGS),build deps witness-tools newest-postgresql) $(if $(filter long,$(TAGS)),newest-pgbackrest) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
 ifneq ($(TAGS),)
 	$(COMPILE) ./cmd/... $(PRODUCT)
 	CLUSD_BIN=$(CURDIR)/bin/clusd $(GO) $(TEST) -tags $(TAGS) -p 2 $(PRODUCT)
@@ -221,7 +221,7 @@ deps: ## install the Debian packages in .ci/packages.txt; without root, list the
 	.ci/install-packages $(DEBS)
 witness-tools: ## install Azurite (npm) and SeaweedFS (micromamba) in .cache, for the tests of cloud witnesses
 	.ci/install-witness-tools
-newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micromamba) in .cache, for the long tier
+newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micromamba) in .cache, for the tests of upgrades and slots
 .cache/postgresql-%:
 	rm -rf .cache/postgresql .cache/postgresql-*
 	micromamba create -q -y -p $(CURDIR)/.cache/postgresql --override-channels -c conda-forge postgresql=$*

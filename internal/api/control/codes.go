@@ -57,6 +57,9 @@ var (
 	SetDatabaseBackup   = JSON[postgres.BackupPolicy, int]{Code: 0x07600816, Access: All}   // returns 1
 	ListDatabaseBackups = JSON[string, postgres.BackupList]{Code: 0x07200819, Access: Read} // takes the name of the clone
 	BackUpDatabase      = JSON[postgres.BackupRequest, postgres.BackupAnswer]{Code: 0x0760081e, Access: All}
+	ReplaceDatabase     = JSON[postgres.ReplaceRequest, postgres.ReplaceAnswer]{Code: 0x07600822, Access: All}
+	ReadReplacement     = JSON[postgres.ReplaceRequest, postgres.ReplaceAnswer]{Code: 0x07200825, Access: AllUnaudited}
+	TestDatabaseRestore = JSON[postgres.RestoreTest, postgres.RestoreTestAnswer]{Code: 0x0760082a, Access: All}
 
 	ListReceivers  = JSON[None, []alert.Summary]{Code: 0x07200a01, Access: AllUnaudited}
 	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1
@@ -113,11 +116,13 @@ const (
 	SurveyReplicatedDisk = 0x02000c01 // asks the type Replicated Disk whether one node can keep a copy
 )
 
-// Codes that ask one node about the backups of a database. They lack the user bits, so no client
-// can send them.
+// Codes that ask one node about the backups or the data of a database. They lack the user bits, so
+// no client can send them.
 const (
 	CallPostgreSQLRepository = 0x02000805 // to the type PostgreSQL
 	CallPostgreSQLBackup     = 0x01000809 // to an instance
+	TestPostgreSQLRestore    = 0x0100080d // likewise
+	CallPostgreSQLReplace    = 0x01000811 // likewise
 )
 
 // Codes of several classes. The sender adds the class in the top byte.
@@ -154,6 +159,8 @@ var Table = []Row{
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: CallPostgreSQLBackup, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
+	{Code: TestPostgreSQLRestore, Access: Internal, Request: "postgres.RestoreTest", Reply: "postgres.RestoreTestAnswer"},
+	{Code: CallPostgreSQLReplace, Access: Internal, Request: "postgres.ReplaceRequest", Reply: "postgres.ReplaceFacts"},
 	{Code: CallFileServer, Access: Internal, Request: "fileserver.Request", Reply: "fileserver.Answer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},

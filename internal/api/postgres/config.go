@@ -22,7 +22,7 @@ func IsType(name string) bool { return strings.EqualFold(name, Type) }
 const (
 	PropPort          = "Port"          // DWORD
 	PropDataDirectory = "DataDirectory" // "" selects DefaultDirectory
-	PropBinDirectory  = "BinDirectory"  // "" searches the directories of the distributions
+	PropBinDirectory  = "BinDirectory"  // directories, separated by colons; "" searches those of the distributions
 	PropUser          = "User"          // the Linux account that runs the server
 	PropAdopt         = "Adopt"         // NODE:DIRECTORY, which stays the data directory of that node
 	PropAllow         = "Allow"         // MULTI_SZ: the networks from which clients may log on

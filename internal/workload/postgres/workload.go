@@ -4,8 +4,6 @@ package postgres
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -90,7 +88,7 @@ func admitted(p workload.Properties) (allow []netip.Prefix) {
 func (Workload) Prospect(report string) failover.Prospect {
 	switch r := api.DecodeReport(report); {
 	case r == nil:
-	case r.State == api.Starting:
+	case r.State == api.Starting, r.AwaitsRoom():
 		return failover.ProspectBusy
 	case r.State == api.Empty, r.State == api.Copying, r.State == api.Rewinding:
 		return failover.ProspectEmpty
@@ -101,12 +99,9 @@ func (Workload) Prospect(report string) failover.Prospect {
 // Holders returns the primary, which has every commit, and its synchronous standbys, which have
 // every commit together.
 func (Workload) Holders(record string, _ []workload.Candidate) ([][]string, error) {
-	if record == "" {
-		return nil, nil
-	}
-	var r rule.Record
-	if err := json.Unmarshal([]byte(record), &r); err != nil {
-		return nil, fmt.Errorf("decode the record of the database: %w", err)
+	r, err := rule.DecodeRecord(record)
+	if err != nil || r.Primary.Node == "" {
+		return nil, err
 	}
 	sets := [][]string{{r.Primary.Node}}
 	var standbys []string
@@ -132,6 +127,6 @@ func (Workload) Built(report string, instances int) bool {
 
 // FailedOver reports whether a record is that of a database after its second promotion.
 func (Workload) FailedOver(record string) bool {
-	var r rule.Record
-	return json.Unmarshal([]byte(record), &r) == nil && r.Term > 1
+	r, err := rule.DecodeRecord(record)
+	return err == nil && r.Term > 1
 }

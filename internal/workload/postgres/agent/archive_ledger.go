@@ -99,14 +99,15 @@ func (l ledger) withReceipt(state directory) ledger {
 }
 
 // of returns the ledger as a member may use it. Only the directory whose promotion was forced takes
-// anything into the new epoch.
+// its position into the new epoch. All keep the place, so that an empty mount point does not pass for a
+// new repository.
 func (l ledger) of(self marker) ledger {
 	switch {
 	case l.Epoch == self.Epoch:
 	case l.Member == self.ID:
 		l = ledger{Archived: l.Archived, Timeline: l.Timeline, Place: l.Place, Forced: time.Now().Unix()}
 	default:
-		l = ledger{}
+		l = ledger{Place: l.Place}
 	}
 	l.Member, l.Epoch = self.ID, self.Epoch
 	return l

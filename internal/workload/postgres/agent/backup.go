@@ -75,7 +75,7 @@ type backups struct {
 	orders     sync.Map                           // of *backupOrder by token, until the answer is fetched
 
 	settingAside sync.Mutex
-	restore      restoreFailure // belongs to the loop
+	restore      restoreState
 }
 
 // sighting is what a primary has found in a repository that it has set up.

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
 )
 
@@ -22,11 +21,8 @@ const orderWait = 5 * time.Second
 
 var callToken = regexp.MustCompile(`^[A-Za-z0-9]{0,64}$`)
 
-// Control implements control.CallPostgreSQLBackup.
-func (i *instance) Control(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
-	if sent != control.CallPostgreSQLBackup {
-		return nil, statusBadFunction
-	}
+// answerBackupCall implements control.CallPostgreSQLBackup.
+func (i *instance) answerBackupCall(ctx context.Context, in []byte) ([]byte, uint32) {
 	return answerBackupCall(ctx, in, func(ctx context.Context, call postgres.BackupCall) (postgres.BackupAnswer, error) {
 		s, c, err := i.configuration()
 		if err != nil {

@@ -60,6 +60,7 @@ type cluster struct {
 
 	mu          sync.Mutex // guards what follows, and the last group of fields of each node
 	record      string
+	hadData     bool // the record has been stored once
 	named       string
 	beforeStore func(next rule.Record) error // may refuse a write of the record
 	log         []string

@@ -46,6 +46,19 @@ func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, ui
 	return out, 0
 }
 
+// Control implements types.Controller.
+func (i *instance) Control(ctx context.Context, sent uint32, in []byte) ([]byte, uint32) {
+	switch sent {
+	case control.CallPostgreSQLBackup:
+		return i.answerBackupCall(ctx, in)
+	case control.TestPostgreSQLRestore:
+		return i.answerRestoreTest(in)
+	case control.CallPostgreSQLReplace:
+		return i.answerReplaceCall(in)
+	}
+	return nil, statusBadFunction
+}
+
 // answerRestoreTest implements control.TestPostgreSQLRestore.
 func (i *instance) answerRestoreTest(in []byte) ([]byte, uint32) {
 	var call postgres.RestoreTest

@@ -25,7 +25,7 @@ import (
 const (
 	stagedEnding   = "~copy"     // a copy or a new database that is not complete
 	oldEnding      = "~old"      // what the last copy replaced; the primary has all its commits
-	keptEnding     = "~kept-"    // and a time: may hold the only copy of something, so it is never deleted
+	keptEnding     = "~kept-"    // and a time: may hold the only copy of something, so only an administrator deletes it
 	divergedEnding = "~diverged" // the WAL that the last rewind dropped
 	ownEnding      = "~own"      // the node's own files during a rewind
 )
@@ -319,15 +319,12 @@ func (d directory) install(superseded bool) error {
 }
 
 // kept returns the newest directory that is kept for good, or "".
-func (d directory) kept() (path string) {
-	parent, base := filepath.Split(d.path)
-	entries, _ := os.ReadDir(parent) // then there is none to report
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), base+keptEnding) {
-			path = parent + e.Name()
-		}
+func (d directory) kept() string {
+	all := d.allKept()
+	if all == nil {
+		return ""
 	}
-	return path
+	return all[len(all)-1].path
 }
 
 // room returns the bytes that PostgreSQL's account may still write there.

@@ -24,7 +24,8 @@ const createRole = `do $$ begin if not exists (select from pg_roles where rolnam
 
 const noRecord = "the cluster has no record of which instance has the latest data"
 
-// found is the step of an instance without a member, in a clone that never had a primary.
+// found is the step of an instance without a member, in a clone whose record names no primary. A
+// database that has had data is never made a second time.
 func (s *supervisor) found(ctx context.Context, held holding) (statement, error) {
 	empty := postgres.Report{State: postgres.Empty}
 	creating := "creating the database"
@@ -32,10 +33,14 @@ func (s *supervisor) found(ctx context.Context, held holding) (statement, error)
 		creating = "restoring the database"
 	}
 	switch {
-	case held == holdsAdoptable:
-		return s.founded(ctx, "adopting the database", s.adopt)
+	case s.decoded.Replacement != nil:
+		return s.object(empty, s.replacementObjection()), nil
 	case held == holdsRemains:
 		return statement{}, cmp.Or(s.dir.checkWALDisk(), fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.path))
+	case s.record == nil && s.view.HadData:
+		return s.object(empty, "it lacks the data that the database has had"), nil
+	case held == holdsAdoptable:
+		return s.founded(ctx, "adopting the database", s.adopt)
 	case s.config.adopts():
 		return statement{}, fmt.Errorf("there is no database to adopt in %s", s.dir.path)
 	case s.record != nil:
@@ -73,7 +78,7 @@ func (s *supervisor) create(ctx context.Context) error {
 	if err := s.initialize(ctx, staged); err != nil {
 		return err
 	}
-	m, err := s.prepare(ctx, staged)
+	m, err := s.newMarker(staged)
 	if err == nil {
 		err = staged.mark(m)
 	}
@@ -86,15 +91,19 @@ func (s *supervisor) create(ctx context.Context) error {
 	return s.dir.install(false)
 }
 
-// initialize fills an empty directory with a database.
+// initialize fills an empty directory with a database that has postgres.Role.
 func (s *supervisor) initialize(ctx context.Context, d directory) error {
 	if s.config.restores() {
 		return s.restoreFirst(ctx, d)
 	}
-	return s.withNewWAL(s.config.storage.wal, func(args ...string) error {
+	err := s.withNewWAL(s.config.storage.wal, func(args ...string) error {
 		return s.runTool(ctx, s.programs.path("initdb"), "", append(args, "--pgdata", d.path, "--username", postgres.Superuser,
 			"--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=scram-sha-256")...)
 	})
+	if err != nil {
+		return err
+	}
+	return s.addRole(ctx, d)
 }
 
 // adopt makes an existing database the first member.
@@ -105,7 +114,10 @@ func (s *supervisor) adopt(ctx context.Context) error {
 	if err := s.takeConfiguration(ctx); err != nil {
 		return err
 	}
-	m, err := s.prepare(ctx, s.dir)
+	if err := s.addRole(ctx, s.dir); err != nil {
+		return err
+	}
+	m, err := s.newMarker(s.dir)
 	if err == nil {
 		err = s.storeFirst(ctx, m)
 	}
@@ -115,12 +127,14 @@ func (s *supervisor) adopt(ctx context.Context) error {
 	return s.dir.mark(m)
 }
 
-// prepare creates postgres.Role in a database that no server runs, and returns a marker for it.
-func (s *supervisor) prepare(ctx context.Context, d directory) (marker, error) {
-	if err := s.runTool(ctx, s.programs.path("postgres"), createRole, "--single", "-D", d.path, "-c", "exit_on_error=on",
-		"-c", "synchronous_commit=local", "-c", "default_transaction_read_only=off", "postgres"); err != nil {
-		return marker{}, err
-	}
+// addRole creates postgres.Role in a database that no server runs.
+func (s *supervisor) addRole(ctx context.Context, d directory) error {
+	return s.runTool(ctx, s.programs.path("postgres"), createRole, "--single", "-D", d.path, "-c", "exit_on_error=on",
+		"-c", "synchronous_commit=local", "-c", "default_transaction_read_only=off", "postgres")
+}
+
+// newMarker returns a marker for the first member of a new epoch.
+func (s *supervisor) newMarker(d directory) (marker, error) {
 	control, err := readControlFile(d.owner, s.programs, d.path)
 	return marker{Member: newMember(s.config.node), System: control.system(), Epoch: newID()}, err
 }

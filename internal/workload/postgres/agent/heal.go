@@ -126,7 +126,7 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 	}
 	switch stalled := time.Since(r.since); {
 	case s.self.Epoch != s.record.Epoch:
-		why = "a promotion was forced"
+		why = "a promotion was forced, or the data was replaced"
 	case from.history.excludes(at):
 		now = s.object(postgres.Report{State: postgres.Rewinding}, "it is being rewound")
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })

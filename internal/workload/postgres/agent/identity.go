@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"clusd/internal/api/postgres"
 )
@@ -17,16 +18,23 @@ const (
 	holdsRemains           // files of this database that no server may use, as after an interrupted rewind
 )
 
-// choosePrograms selects the programs that match the database.
+// choosePrograms selects the programs that match the database and the property BinDirectory. No
+// server runs.
 func (s *supervisor) choosePrograms() (err error) {
 	major := s.dir.major()
 	if s.record != nil {
 		major = s.record.Major
 	}
-	if s.programs.dir == "" || major != 0 && major != s.programs.major {
+	if s.programs.dir == "" || s.searched != s.config.bin || major != 0 && major != s.programs.major {
 		s.programs, err = findPrograms(s.dir.owner, s.config.bin, major)
+		s.searched = s.config.bin
 	}
 	return err
+}
+
+// runsOtherPrograms reports whether the server runs programs that BinDirectory does not name.
+func (s *supervisor) runsOtherPrograms() bool {
+	return s.server != nil && s.searched != s.config.bin && !slices.Contains(programDirectories(s.config.bin), s.programs.dir)
 }
 
 // identifyRunning is identify for an instance that may have a server. It kills a server whose
@@ -58,6 +66,9 @@ func (s *supervisor) identify() (holding, error) {
 	if err := s.endInterruptedRewind(); err != nil {
 		return holdsNothing, err
 	}
+	if err := s.installReplacement(); err != nil {
+		return holdsNothing, err
+	}
 	names, err := s.dir.names()
 	if err != nil || len(names) == 0 {
 		return holdsNothing, err
@@ -65,6 +76,9 @@ func (s *supervisor) identify() (holding, error) {
 	m, err := s.dir.marker()
 	if err != nil {
 		return holdsNothing, err
+	}
+	if s.record != nil && m.Member != s.record.Primary && s.record.Supersedes(m.System, m.Epoch) {
+		return holdsRemains, nil
 	}
 	control, unread := readControlFile(s.dir.owner, s.programs, s.dir.path)
 	own := unread == nil && m.Node == s.config.node && memberID.MatchString(m.ID) && m.System == control.system()

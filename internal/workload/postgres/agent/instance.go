@@ -116,14 +116,15 @@ func (i *instance) Active(context.Context) (bool, error) {
 	return !empty || i.current() != nil, err
 }
 
-// Reload applies all properties but those that say where and as whom the server runs.
+// Reload applies all properties but those that say where and as whom the server runs. Other
+// programs take effect when the server starts next.
 func (i *instance) Reload(_ context.Context, r types.Resource) (bool, error) {
 	next, err := configOf(r)
 	s := i.current()
 	if err != nil || s == nil || next.replicationPassword == "" {
 		return false, err
 	}
-	if now := s.latest.Load(); next.port != now.port || next.dir != now.dir || next.user != now.user || next.bin != now.bin || next.storage != now.storage {
+	if now := s.latest.Load(); next.port != now.port || next.dir != now.dir || next.user != now.user || next.storage.wal != now.storage.wal {
 		return false, nil
 	}
 	i.resource = r

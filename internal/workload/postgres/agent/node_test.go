@@ -307,7 +307,7 @@ func (h host) ViewClone(context.Context, string) (*types.CloneView, error) {
 		h.n.noticed = true
 		return nil, errIsolated
 	}
-	view := &types.CloneView{Record: c.record, Named: c.named}
+	view := &types.CloneView{Record: c.record, HadData: c.hadData, Named: c.named}
 	for _, n := range c.nodes {
 		view.Peers = append(view.Peers, types.PeerView{
 			ID: n.id, Node: n.name, Name: strings.ToUpper(n.name), Up: n.up, Role: n.hasRole,
@@ -335,7 +335,7 @@ func (h host) SwapRecord(_ context.Context, _, old, next string) error {
 	if c.record != old {
 		return types.ErrRecordChanged
 	}
-	c.record = next
+	c.record, c.hadData = next, true
 	return nil
 }
 

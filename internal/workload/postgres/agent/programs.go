@@ -51,18 +51,24 @@ const queryTime = 10 * time.Second
 
 // query runs a program that changes nothing, and returns its output in English.
 func (a *account) query(path string, args ...string) (string, error) {
+	out, err := a.combinedOutput(path, args...)
+	if err != nil {
+		var last lastWords
+		last.addAll(out)
+		return "", last.explain(filepath.Base(path), err)
+	}
+	return out, nil
+}
+
+// combinedOutput is query for a caller that reads the output of a failure itself.
+func (a *account) combinedOutput(path string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Dir, cmd.Env = "/", []string{"LC_ALL=C"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &a.Credential}
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		var last lastWords
-		last.addAll(string(out))
-		return "", last.explain(filepath.Base(path), err)
-	}
-	return string(out), nil
+	return string(out), err
 }
 
 // programs is an installation of PostgreSQL.
@@ -79,7 +85,7 @@ var (
 )
 
 // findPrograms returns the installation with a major version, or the newest one if major is 0. It
-// searches only bin if that is set.
+// searches only the directories of bin if that is set.
 func findPrograms(a *account, bin string, major int) (programs, error) {
 	var found []programs
 	var failed error
@@ -108,8 +114,11 @@ func findPrograms(a *account, bin string, major int) (programs, error) {
 }
 
 func programDirectories(bin string) (dirs []string) {
-	if bin != "" {
+	if _, err := os.Stat(bin); err == nil { // a name may contain a colon
 		return []string{bin}
+	}
+	if bin != "" {
+		return slices.DeleteFunc(filepath.SplitList(bin), func(dir string) bool { return !filepath.IsAbs(dir) })
 	}
 	for _, pattern := range []string{"/usr/lib/postgresql/*/bin/postgres", "/usr/pgsql-*/bin/postgres"} {
 		servers, _ := filepath.Glob(pattern) // the patterns are valid

@@ -57,6 +57,9 @@ func (s *supervisor) claim(ctx context.Context) error {
 	if err := s.noteEnd(ctx); err != nil {
 		return err
 	}
+	if why := s.replacementObjection(); why != "" {
+		return objection(why)
+	}
 	for _, p := range s.view.Peers {
 		if p.Role && p.Node != s.config.node {
 			return objection(p.Name + " has a primary role too")
@@ -87,12 +90,12 @@ func (s *supervisor) claim(ctx context.Context) error {
 	if s.view.Named != s.config.node || ctx.Err() != nil {
 		return err
 	}
-	s.log("an administrator has forced the promotion, although %v", err)
-	forced := rule.Record{System: s.self.System, Major: s.programs.major, Epoch: newID()}
-	if s.record != nil {
-		forced.Term = s.record.Term
+	if why := s.replacementObjection(); why != "" { // it may have come since
+		return objection(why)
 	}
-	if err = s.store(ctx, forced.Promoted(s.self.Member, postgres.Point{})); err != nil {
+	s.log("an administrator has forced the promotion, although %v", err)
+	chosen := rule.Data{Member: s.self.Member, System: s.self.System, Major: s.programs.major, Epoch: newID()}
+	if err = s.store(ctx, s.decoded.Forced(chosen)); err != nil {
 		return err
 	}
 	return s.promote(ctx)
@@ -100,6 +103,9 @@ func (s *supervisor) claim(ctx context.Context) error {
 
 // succeed records and promotes a member that the rule allows with some positions.
 func (s *supervisor) succeed(ctx context.Context, all map[rule.Member]postgres.Point) error {
+	if why := s.replacementObjection(); why != "" {
+		return objection(why)
+	}
 	if err := s.checkDisks(ctx); err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,29 +23,33 @@ func (s *supervisor) look(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the record of the database: %w", err)
 	}
-	var r *rule.Record
-	if view.Record != "" {
-		if err = json.Unmarshal([]byte(view.Record), &r); err != nil {
-			return fmt.Errorf("decode the record of the database: %w", err)
-		}
+	r, err := rule.DecodeRecord(view.Record)
+	if err != nil {
+		return err
 	}
-	s.view, s.record = view, r
+	s.view = view
+	s.takeRecord(r)
 	s.voice.stored = s.peer(s.config.node).Attributes
 	return nil
+}
+
+func (s *supervisor) takeRecord(r rule.Record) {
+	s.decoded, s.record = r, nil
+	if r.NamesData() {
+		s.record = &r
+	}
 }
 
 // store replaces the record that was read last. It repeats the write until it knows the outcome. If
 // ctx ends first, the write may still arrive.
 func (s *supervisor) store(ctx context.Context, next rule.Record) error {
-	text, err := json.Marshal(next)
-	if err != nil {
-		return err
-	}
+	text := next.Encode()
 	for {
 		limited, cancel := context.WithTimeout(ctx, callTime)
-		err = s.env.RecordKeeper().SwapRecord(limited, s.id, s.view.Record, string(text))
+		err := s.env.RecordKeeper().SwapRecord(limited, s.id, s.view.Record, text)
 		if cancel(); err == nil {
-			s.view.Record, s.record = string(text), &next
+			s.view.Record = text
+			s.takeRecord(next)
 			return nil
 		}
 		if pause(ctx, quickTick); errors.Is(err, types.ErrRecordChanged) || ctx.Err() != nil {

@@ -25,9 +25,6 @@ type restoreState struct {
 	tests   restoreTests
 }
 
-// restoreFailure is the name by which backups holds that state.
-type restoreFailure = restoreState
-
 type failedRestore struct {
 	config backupConfig
 	err    error

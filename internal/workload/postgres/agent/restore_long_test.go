@@ -154,3 +154,19 @@ func TestRestoreWithNewTablespace(t *testing.T) {
 		t.Errorf("after a backup, the test has the fault %q", fault)
 	}
 }
+
+// The node lacks what the original's configuration asks for.
+func TestRestoreWithForeignConfiguration(t *testing.T) {
+	t.Parallel()
+	db := newOriginal(t, 1)
+	db.adopt()
+	a := db.nodes[0]
+	a.firstBackup()
+	// The running server has never started with these.
+	a.writeFile("postgresql.auto.conf", "huge_pages = on\nhuge_page_size = 1GB\nshared_buffers = 900GB\nshared_preload_libraries = 'absent'\n")
+	a.fullBackup()
+	a.archiveRow()
+	restored := restoredFrom(t, db)
+	restored.start()
+	restored.nodes[0].awaitFinding(postgres.SettingRefused, "shared_preload_libraries")
+}

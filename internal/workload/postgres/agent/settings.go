@@ -263,9 +263,15 @@ func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
 		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.owner.name))
 	}
 	accounts = admit(postgres.Role) // pgBackRest runs as the owner
-	if s.rescuer != "" && !strings.ContainsAny(s.rescuer, "\r\n") {
-		access = "local all " + quoteName(s.rescuer) + " peer map=clusd\n" + access
-		accounts += admit(quoteName(s.rescuer))
+	superusers := []string{s.rescuer}
+	if checker := s.errands.checker.Load(); checker != nil {
+		superusers = append(superusers, *checker)
+	}
+	for _, name := range superusers {
+		if name != "" && !strings.ContainsAny(name, "\r\n") {
+			access = "local all " + quoteName(name) + " peer map=clusd\n" + access
+			accounts += admit(quoteName(name))
+		}
 	}
 	return access, accounts
 }

@@ -49,8 +49,10 @@ type supervisor struct {
 
 	config   *config
 	programs programs
+	searched string // the BinDirectory in which the programs were found
 	view     *types.CloneView
-	record   *rule.Record // nil if the clone has none
+	decoded  rule.Record  // the stored record, or a zero one
+	record   *rule.Record // the same, or nil if it names no data
 	self     marker       // zero unless the directory is a member on this node
 
 	server       *server // nil unless one may run
@@ -71,6 +73,8 @@ type supervisor struct {
 	voice     voice
 	slots     slots
 	backups   backups
+	replacing replacing
+	errands   errands
 }
 
 // newSupervisor checks that this node can run the database.
@@ -83,6 +87,7 @@ func newSupervisor(ctx context.Context, env instanceEnv, id string, c *config) (
 		env: env, id: id, run: runDirectoryOf(id), dir: directory{c.dir, owner}, config: c, output: types.KeepOutput(env, "clusd"),
 		requests: make(chan request, 1), woken: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
+	s.errands.queue = make(chan *errand, 1)
 	s.latest.Store(c)
 	s.local = s.localSession()
 	if err = errors.Join(s.dir.checkMovable(), checkUnused(s.dir), checkPort(c.port)); err != nil {
@@ -116,6 +121,7 @@ func (s *supervisor) begin() error {
 		defer close(s.ended)
 		var wg sync.WaitGroup
 		wg.Go(func() { s.listen(s.lifetime, l) })
+		wg.Go(func() { s.runErrands(s.lifetime) })
 		for _, task := range s.tasks() {
 			wg.Go(func() { task(s.lifetime) })
 		}
@@ -213,6 +219,7 @@ func (s *supervisor) tick(ctx context.Context) {
 	if err != nil {
 		now = s.object(postgres.Report{State: postgres.Broken, Detail: err.Error()}, err.Error())
 	}
+	s.noteLoss(now)
 	_ = s.publish(ctx, now) // the next tick sees that the attributes differ
 }
 
@@ -222,6 +229,9 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 		return s.observe(ctx)
 	}
 	if err := s.noteEnd(ctx); err != nil {
+		return statement{}, err
+	}
+	if err := s.watchReplacement(ctx); err != nil && !errors.Is(err, types.ErrRecordChanged) { // another node was quicker
 		return statement{}, err
 	}
 	if f := s.fault.Load(); f != nil && (f.server == nil || f.server == s.server) {
@@ -241,6 +251,8 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 	switch {
 	case s.leader.leads:
 		return s.lead(ctx)
+	case s.makesReplacement():
+		return s.replaceData(ctx)
 	case held == holdsMember:
 		return s.follow(ctx)
 	case s.record == nil || s.record.Term == 0 && s.record.Primary.Node == s.config.node:

@@ -67,6 +67,8 @@ func (s *supervisor) object(r postgres.Report, objection string) statement {
 
 func (s *supervisor) offer(r postgres.Report, score string) statement {
 	switch {
+	case s.decoded.Replacement != nil: // without a score, the role is demoted
+		return s.object(r, s.replacementObjection())
 	case s.voice.abstains():
 		return s.object(r, s.voice.abstention)
 	case s.leader.resigned: // without a score, the role is demoted
@@ -77,11 +79,15 @@ func (s *supervisor) offer(r postgres.Report, score string) statement {
 
 // clause makes a text fit for an attribute, which every account may read.
 func (s *supervisor) clause(text string) string {
+	return candidacy.Clause(s.config.withoutSecrets(text))
+}
+
+func (c *config) withoutSecrets(text string) string {
 	var filter redact.Filter
-	for _, secret := range []string{s.config.password, s.config.replicationPassword, s.config.application.password, s.config.tls.secret} {
+	for _, secret := range []string{c.password, c.replicationPassword, c.application.password, c.tls.secret} {
 		filter = filter.WithSecret(secret)
 	}
-	return candidacy.Clause(filter.Apply(text))
+	return filter.Apply(text)
 }
 
 // publish stores a statement in the attributes of this node, unless they have it.
@@ -93,6 +99,7 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	}
 	r.Position, r.Authority, r.Settings, r.Altered = s.known().own, s.authority, s.judged, s.altered
 	r.Obstructed = s.repair.obstructed() && (r.State == postgres.Empty || r.State == postgres.CatchingUp)
+	r.PendingRestart = r.PendingRestart || s.runsOtherPrograms()
 	r.Findings = s.findings.list()
 	for i := range r.Findings {
 		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)

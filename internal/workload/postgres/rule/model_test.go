@@ -504,6 +504,8 @@ var (
 		{1, (*world).powerOff},
 		{1, (*world).demote},
 		{1, (*world).wipe},
+		{4, (*world).failUpgrade},
+		{2, (*world).checkWayBack},
 		{2, (*world).partition},
 		{3, (*world).disconnect},
 	}
@@ -548,7 +550,7 @@ func simulate(r rule, seed uint64, seen map[string]int) error {
 		w.nodes = append(w.nodes, &node{name: fmt.Sprint("node", i)})
 	}
 	w.newDirectory(w.nodes[0], wal{{timeline: 1}})
-	w.record.Primary = w.nodes[0].dir.member
+	w.record = Record{System: "1", Primary: w.nodes[0].dir.member}
 	w.play(2000, func() bool { return false })
 
 	w.calm = true

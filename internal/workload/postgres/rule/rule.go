@@ -30,8 +30,9 @@ type Member struct {
 type Record struct {
 	System string `json:"system"` // PostgreSQL's system identifier
 	Major  int    `json:"major"`
-	// Epoch changes when a promotion is forced. A directory of another epoch may hold the only copy
-	// of acknowledged commits, and its timelines may have the same numbers as the new ones.
+	// Epoch changes when a promotion is forced, or the data is replaced. A directory of another epoch
+	// may hold the only copy of acknowledged commits, and its timelines may have the same numbers as
+	// the new ones.
 	Epoch string `json:"epoch"`
 	Term  uint64 `json:"term"` // counts the promotions
 	// Serial counts the changes in a term. So no record returns, and a write that was given up
@@ -60,6 +61,11 @@ type Record struct {
 	// Earlier are the epochs that this one has succeeded, the oldest first. Their backups belong to
 	// this database, also if an upgrade has changed System.
 	Earlier []string `json:"earlier,omitempty"`
+
+	Replacement *Replacement `json:"replacement,omitempty"`
+	Outcome     *Outcome     `json:"outcome,omitempty"`
+	// Before says who had the data that was replaced last, until that is discarded.
+	Before *Record `json:"before,omitempty"`
 }
 
 // Promoted returns the record that must be stored before a member is promoted. end is that of the

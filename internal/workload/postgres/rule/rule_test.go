@@ -19,7 +19,7 @@ func TestModel(t *testing.T) {
 		"promote the primary", "promote at Final", "promote the highest", "catch up with the primary",
 		"catch up with a standby", "await the silent", "await the members", "rest", "store fewer",
 		"store as many", "store more", "tell", "confirm", "commit", "copy", "rewind", "late write", "healed",
-		"WAL is lost", "keep", "replace", "hand over", "expose",
+		"WAL is lost", "keep", "replace", "hand over", "expose", "failed upgrade", "way back",
 	} {
 		if seen[name] < 20 {
 			t.Errorf("the model reached %q only %d times", name, seen[name])

@@ -1,0 +1,98 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/api/reason"
+	"clusd/internal/workload/postgres/rule"
+	"clusd/resmon/types"
+)
+
+// This file restores a database from its own repository, and says when it needs that.
+
+func (s *supervisor) restoreInPlace(ctx context.Context, order rule.Replacement) (newData, error) {
+	staged := s.dir.beside(stagedEnding)
+	if err := staged.renew(); err != nil {
+		return newData{}, err
+	}
+	result, err := s.restore(ctx, staged, restoreOrder{
+		source: s.config.backup.Repository, target: order.Time, inPlace: true, wanted: s.whileOrdered(ctx, order),
+	})
+	if err != nil {
+		return newData{}, err
+	}
+	if order.Time.IsZero() && !order.Force {
+		if err = s.checkNotOlder(staged, result); err != nil {
+			return newData{}, err
+		}
+	}
+	if s.self.ID != "" {
+		if err = s.dir.shareOwnFiles(staged); err != nil {
+			return newData{}, err
+		}
+	}
+	made := newData{backedUp: result.epochs, detail: "it was restored from the backup " + result.backup.Label}
+	if !result.lastCommit.IsZero() {
+		made.detail += ", up to the commit at " + result.lastCommit.UTC().Format(time.RFC3339Nano)
+	}
+	for _, failure := range result.failures.clauses() {
+		made.detail += "; skipped: " + failure
+	}
+	made.Data, err = s.enroll(staged)
+	return made, err
+}
+
+// checkNotOlder refuses a restore to the end of the archive if a node may have later commits.
+func (s *supervisor) checkNotOlder(staged directory, result restored) error {
+	if s.record == nil || s.self.ID == "" && !slices.ContainsFunc(s.view.Peers, s.mayHaveData) {
+		return nil
+	}
+	control, err := readControlFile(s.dir.owner, s.programs, staged.path)
+	if err != nil {
+		return err
+	}
+	need := s.record.Floor
+	if size := postgres.LSN(number(control["Bytes per WAL segment"])); s.record.Final != 0 && size != 0 {
+		need = s.record.Final - s.record.Final%size // an archiving primary ends its segment before its last checkpoint
+	}
+	switch {
+	case result.backup.Stanza != stanzaOf(s.record.Epoch):
+		return errors.New("the newest backup is not of the present data: give a time, or force the restore")
+	case control.checkpoint().lsn < need:
+		return errors.New("the archive may lack commits that the present data has: repair the archive, give a time, or force the restore")
+	}
+	return nil
+}
+
+// mayHaveData reports whether another node has not shown that its directory is empty.
+func (s *supervisor) mayHaveData(p types.PeerView) bool {
+	return p.Node != s.config.node && reportOf(p, s.config.clone).State != postgres.Empty
+}
+
+// noteLoss sets the finding of a database that has no data on any node. now is the statement of
+// this instance.
+func (s *supervisor) noteLoss(now statement) {
+	hadData := s.record == nil && s.view.HadData || s.record != nil && s.record.Term > 0
+	if !hadData || s.decoded.Replacement != nil || now.report.State != postgres.Empty || slices.ContainsFunc(s.view.Peers, s.mayHaveData) {
+		s.findings.set(postgres.NeedsRestore, "", "")
+		return
+	}
+	detail := "no node has its data"
+	if last := s.decoded.Outcome; last != nil && last.Fault != "" {
+		detail += ", and " + last.Fault
+	}
+	s.findings.set(postgres.NeedsRestore, detail, s.lossAdvice())
+}
+
+func (s *supervisor) lossAdvice() string {
+	name := reason.ShellQuote(s.config.clone)
+	if s.config.backup.Repository.Location != "" {
+		return "run clusctl postgres restore " + name + " --in-place"
+	}
+	return fmt.Sprintf("it has no backups: bring a data directory back, or begin without the data with clusctl postgres recreate %s", name)
+}

@@ -1,0 +1,222 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
+)
+
+// This file runs pg_upgrade. It copies the files, so the old directory stays whole for the way back.
+
+// upgradePlan has the facts of the present database with which the new one must be initialized.
+type upgradePlan struct {
+	token                    string // of the request that has checked it
+	superuser                string // the first role
+	encoding, collate, ctype string
+}
+
+// upgrader runs pg_upgrade once, for the check or for the upgrade itself.
+type upgrader struct {
+	upgradePlan
+	old, next programs
+	from, to  directory
+	work      directory // has the sockets, which only PostgreSQL's account can reach
+	// run runs a program to its end.
+	run func(path string, args ...string) error
+}
+
+// upgrade makes the new data from the directory of the last primary.
+func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newData, error) {
+	plan := s.errands.plan.Load()
+	if plan == nil || plan.token != order.ID || !s.isRecordedPrimary() {
+		return newData{}, errors.New("the primary has changed since the check: try again")
+	}
+	if err := s.checkShutDown(ctx); err != nil {
+		return newData{}, err
+	}
+	next, err := findPrograms(s.dir.owner, s.config.bin, order.Major)
+	if err != nil {
+		return newData{}, err
+	}
+	u := &upgrader{
+		upgradePlan: *plan, old: s.programs, next: next,
+		from: s.dir, to: s.dir.beside(stagedEnding), work: directory{s.run.path("upgrade"), s.dir.owner},
+		run: func(path string, args ...string) error {
+			p, failed := s.launch(path, args, "")
+			if failed != nil {
+				return failed
+			}
+			return s.await(ctx, p, s.whileOrdered(ctx, order))
+		},
+	}
+	defer os.RemoveAll(u.work.path) //nolint:errcheck // it ends with the instance at the latest
+	if err = s.withNewWAL(s.dir.walHome(), u.initialize); err != nil {
+		return newData{}, err
+	}
+	if err = s.dir.remove(standbyFile); err != nil {
+		return newData{}, err
+	}
+	err = u.execute("--jobs=2")
+	if err = errors.Join(err, s.dir.write(standbyFile, "")); err != nil {
+		return newData{}, err
+	}
+	made := newData{detail: fmt.Sprintf("it was upgraded from PostgreSQL %d to %d", u.old.major, next.major)}
+	s.programs = next
+	made.Data, err = s.enroll(u.to)
+	return made, err
+}
+
+// checkShutDown refuses a directory that may lack a commit, or that pg_upgrade would have to recover.
+func (s *supervisor) checkShutDown(ctx context.Context) error {
+	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	if err != nil {
+		return err
+	}
+	end, err := s.readWAL(ctx)
+	if err != nil {
+		return err
+	}
+	if s.record.Final == 0 || !control.stoppedAsPrimary() || !s.record.HasAllAlone(s.self.Member, end.Point) {
+		return errors.New("the primary has not shut down cleanly: try again")
+	}
+	return nil
+}
+
+// initialize makes an empty database of the new version with the configuration of the old one.
+func (u *upgrader) initialize(args ...string) error {
+	control, err := readControlFile(u.from.owner, u.old, u.from.path)
+	if err != nil {
+		return err
+	}
+	if err = u.to.renew(); err != nil {
+		return err
+	}
+	args = append(args, "--pgdata", u.to.path, "--username="+u.superuser, "--auth=reject", "--no-sync", "--encoding="+u.encoding,
+		"--locale=C", "--lc-collate="+u.collate, "--lc-ctype="+u.ctype, fmt.Sprint("--wal-segsize=", number(control["Bytes per WAL segment"])>>20))
+	switch {
+	case control["Data page checksum version"] != "0":
+		args = append(args, "--data-checksums")
+	case u.next.major >= 18:
+		args = append(args, "--no-data-checksums")
+	}
+	if err = u.run(u.next.path("initdb"), args...); err != nil {
+		return err
+	}
+	return u.takeConfiguration()
+}
+
+func (u *upgrader) takeConfiguration() error {
+	for _, name := range []string{mainFile, alteredFile, accessFile, "pg_ident.conf", settingsFile, originFile} {
+		if !u.from.has(name) {
+			continue
+		}
+		text, err := u.from.readAsOwner(u.from.below(name).path)
+		if err != nil {
+			return err
+		}
+		if err = u.to.write(name, text); err != nil {
+			return err
+		}
+	}
+	if err := u.from.shareOwnFiles(u.to); err != nil {
+		return err
+	}
+	out, err := u.to.owner.combinedOutput(u.next.path("postgres"), "-C", "port", "-D", u.to.path)
+	if err != nil {
+		return fmt.Errorf("PostgreSQL %d refuses the settings: %s", u.next.major, refusedSettings(out, err))
+	}
+	return nil
+}
+
+var settingComplaint = regexp.MustCompile(`(?m)(?:LOG|FATAL): +(.*?)(?: in file "[^"]*/([^"/]*)" line \d+)?$`)
+
+// refusedSettings returns the first complaint of a server that has not accepted its files.
+func refusedSettings(out string, failure error) string {
+	complaint := settingComplaint.FindStringSubmatch(out)
+	switch {
+	case complaint == nil:
+		return failure.Error()
+	case complaint[2] == settingsFile:
+		return complaint[1] + " in the property " + postgres.PropParameters
+	}
+	return strings.TrimSuffix(complaint[1]+" in "+complaint[2], " in ")
+}
+
+// execute runs pg_upgrade. The servers that it starts admit only PostgreSQL's account, and archive
+// nothing. The old one removes no WAL, which it may still have to archive or send.
+func (u *upgrader) execute(more ...string) error {
+	if err := u.work.renew(); err != nil {
+		return err
+	}
+	if err := u.work.write("hba", "local all all trust\n"); err != nil {
+		return err
+	}
+	options := "-c hba_file=" + u.work.below("hba").path + " -c ssl=off -c archive_mode=off -c logging_collector=off -c log_destination=stderr" +
+		" -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"
+	args := []string{
+		"-c", `cd "$0" && exec "$@" >output 2>&1`, u.work.path, u.next.path("pg_upgrade"), "--username=" + u.superuser, "--socketdir=" + u.work.path,
+		"--old-bindir=" + u.old.dir, "--old-datadir=" + u.from.path, "--old-options=" + options + " -c wal_keep_size=1TB -c wal_log_hints=on",
+		"--new-bindir=" + u.next.dir, "--new-datadir=" + u.to.path, "--new-options=" + options,
+	}
+	err := u.run("/bin/sh", append(args, more...)...)
+	if err == nil {
+		return u.to.removeAll("pg_upgrade_output.d")
+	}
+	output, _ := u.work.read("output") // it only improves the message
+	if cause := upgradeFailure(output, u.readReport); cause != "" {
+		return errors.New("pg_upgrade: " + cause)
+	}
+	return err
+}
+
+// readReport reads a file that pg_upgrade has named. It is deleted afterwards.
+func (u *upgrader) readReport(path string) string {
+	if name, inside := strings.CutPrefix(path, u.to.path+"/"); inside {
+		text, _ := u.to.read(name) // it only improves the message
+		return text
+	}
+	text, _ := u.work.read(filepath.Base(path)) // likewise
+	return text
+}
+
+var (
+	passedUpgradeStep = regexp.MustCompile(`(?s)^.*(\bok\n|-{10}\n)`)
+	listedProblems    = regexp.MustCompile(`(?s)\s*A list of [^:]*:\s*(\S[^\n]*\.txt).*`)
+	consultedLog      = regexp.MustCompile(`(?s)\s*Consult the last few lines of "([^"]*)".*`)
+	loggedError       = regexp.MustCompile(`(?m)(?:FATAL|ERROR): +(.*)`)
+)
+
+// maxUpgradeFailure limits the bytes of a cause, which may list any number of objects.
+const maxUpgradeFailure = 1000
+
+// upgradeFailure shortens the output of pg_upgrade to a clause, with what its files add.
+func upgradeFailure(output string, read func(path string) string) string {
+	if !strings.Contains(output, "Failure, exiting") {
+		return ""
+	}
+	text := strings.NewReplacer("Failure, exiting", "", "*failure*", ":", " fatal\n", ":").Replace(passedUpgradeStep.ReplaceAllString(output, ""))
+	if file := listedProblems.FindStringSubmatch(text); file != nil {
+		text = strings.TrimSuffix(text, file[0]) + " " + read(file[1])
+	} else if file = consultedLog.FindStringSubmatch(text); file != nil {
+		text = strings.TrimSuffix(text, file[0])
+		if all := loggedError.FindAllStringSubmatch(read(file[1]), -1); all != nil {
+			text += " " + all[len(all)-1][1]
+		}
+	}
+	text = strings.ReplaceAll(strings.Join(strings.Fields(text), " "), " :", ":")
+	return strings.ToValidUTF8(text[:min(len(text), maxUpgradeFailure)], "")
+}
+
+// liveArguments make pg_upgrade check a server that runs. The new server needs another port, although
+// it listens only on a socket.
+func liveArguments(port int) []string {
+	return []string{"--check", "--old-port=" + strconv.Itoa(port), "--new-port=" + strconv.Itoa(port^1)}
+}

@@ -1,0 +1,160 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file checks an upgrade while the database serves.
+
+const (
+	// upgradeCheckTime limits a check. Its duration grows with the number of databases and objects.
+	upgradeCheckTime = 30 * time.Minute
+	// firstWithSlots is the first version from which pg_upgrade keeps logical slots and subscriptions.
+	firstWithSlots = 17
+)
+
+const upgradeQuery = `select (select rolname from pg_authid where oid = 10), pg_encoding_to_char(encoding), datcollate, datctype,
+	(select sum(pg_database_size(oid)) from pg_database), (select count(*) from pg_tablespace where spcname !~ '^pg_'),
+	(select string_agg(slot_name, ', ') from pg_replication_slots where slot_type = 'logical' and not temporary),
+	(select string_agg(subname, ', ') from pg_subscription)
+	from pg_database where datname = 'template0'`
+
+// checkUpgrade checks that this node could run the new version. The primary also runs the checks of
+// pg_upgrade.
+func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceRequest) (facts postgres.ReplaceFacts, err error) {
+	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTime)
+	defer cancel()
+	now := s.situation.Load()
+	next, err := findUpgradePrograms(s.dir.owner, now.config, req.Major)
+	if err != nil {
+		return facts, err
+	}
+	c := s.localSession()
+	defer c.close()
+	rows, err := c.run(ctx, upgradeQuery)
+	if err != nil {
+		return facts, fmt.Errorf("ask its server: %w", err)
+	}
+	if len(rows) != 1 {
+		return facts, errors.New("the database template0 is missing")
+	}
+	row := rows[0]
+	size, tablespaces, slots, subscriptions := number(row[4]), number(row[5]), row[6], row[7]
+	if tablespaces != 0 {
+		return facts, errors.New("the database has tablespaces: move their tables into the default one")
+	}
+	need := size + size/10 + 2*promotionRoom
+	if room, unknown := s.dir.room(); unknown == nil && room < need {
+		return facts, fmt.Errorf("the new data needs %d MiB beside %s, but %d MiB are free: make room", need>>20, s.dir.path, room>>20)
+	}
+	facts.Present, facts.Missing = compareLibraries(now.programs, next)
+	if !now.primary {
+		return facts, nil
+	}
+	if slots != "" && now.programs.major < firstWithSlots {
+		facts.Notes = append(facts.Notes, "the upgrade drops these logical slots: "+slots)
+	}
+	if subscriptions != "" && now.programs.major < firstWithSlots {
+		facts.Notes = append(facts.Notes, "the upgrade disables these subscriptions, and forgets their positions: "+subscriptions)
+	}
+	plan := upgradePlan{token: req.Token, superuser: row[0], encoding: row[1], collate: row[2], ctype: row[3]}
+	if err = s.checkLive(ctx, now, plan, next); err != nil {
+		return facts, err
+	}
+	s.errands.plan.Store(&plan)
+	return facts, nil
+}
+
+// findUpgradePrograms returns the installation of the new version, if the backups can follow it.
+func findUpgradePrograms(owner *account, c *config, major int) (programs, error) {
+	next, err := findPrograms(owner, c.bin, major)
+	if err != nil && c.bin != "" {
+		return next, fmt.Errorf("%w, and list both directories in %s, as OLD:NEW", err, postgres.PropBinDirectory)
+	}
+	if err != nil {
+		return next, err
+	}
+	if _, err = os.Stat(next.path("pg_upgrade")); err != nil {
+		return next, fmt.Errorf("%s lacks the program pg_upgrade: install it", next.dir)
+	}
+	if c.backup.Repository.Location == "" {
+		return next, nil
+	}
+	printed, _ := owner.query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
+	return next, checkBackRestVersion(printed, major)
+}
+
+// compareLibraries says which libraries of the old version the new one has. Debian, the RPMs and a
+// build from source all keep them in lib beside bin, or in its subdirectory postgresql.
+func compareLibraries(old, next programs) (present, missing []string) {
+	for _, dir := range []string{"../lib", "../lib/postgresql"} {
+		names, _ := directory{path: old.path(dir)}.names() // one of the two is missing
+		for _, name := range names {
+			switch {
+			case filepath.Ext(name) != ".so":
+			case directory{path: next.path("../lib")}.has(name), directory{path: next.path("../lib/postgresql")}.has(name):
+				present = append(present, name)
+			default:
+				missing = append(missing, name)
+			}
+		}
+	}
+	return present, missing
+}
+
+// checkLive runs pg_upgrade --check on the running primary and a scratch database.
+func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next programs) (err error) {
+	u := &upgrader{
+		upgradePlan: plan, old: now.programs, next: next,
+		from: s.dir, to: s.dir.beside(disposableEnding + newID()), work: directory{s.run.path("upgrade-check"), s.dir.owner},
+		run: func(path string, args ...string) error {
+			p, failed := s.launch(path, args, "")
+			if failed != nil {
+				return failed
+			}
+			defer p.Signal(syscall.SIGKILL)
+			return p.wait(ctx)
+		},
+	}
+	defer func() {
+		if pid := u.to.runningServer(); pid != 0 { // pg_upgrade was killed
+			_ = syscall.Kill(int(pid), syscall.SIGQUIT) // it may just have ended
+		}
+		err = errors.Join(err, u.to.discard(), os.RemoveAll(u.work.path))
+	}()
+	if err = u.initialize(); err != nil {
+		return err
+	}
+	defer s.errands.checker.Store(nil)
+	if err = s.admitChecker(ctx, plan.superuser); err != nil {
+		return err
+	}
+	return u.execute(liveArguments(now.config.port)...)
+}
+
+// admitChecker lets PostgreSQL's account log on as the first role, on which pg_upgrade insists.
+func (s *supervisor) admitChecker(ctx context.Context, superuser string) (err error) {
+	s.errands.checker.Store(&superuser)
+	s.wake()
+	c := s.localSession()
+	c.user = superuser
+	defer c.close()
+	for began := time.Now(); ctx.Err() == nil; pause(ctx, quickTick) {
+		_, err = c.rows(ctx, "select")
+		if err == nil || time.Since(began) > callTime {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("pg_upgrade must log on as the role %s: %w", superuser, err)
+	}
+	return ctx.Err()
+}
