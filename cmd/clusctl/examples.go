@@ -71,6 +71,9 @@ clusctl postgres access add shop 'hostssl orders orders 198.51.100.0/24 scram-sh
 clusctl postgres certificate shop > root.crt
 clusctl postgres backup set shop --repository /mnt/backups/shop --schedule 02:30
 clusctl postgres backup set shop --repository s3://backups/shop --endpoint https://s3.example.com --key-file s3.key
+clusctl postgres backup test shop
+clusctl postgres restore shop --in-place --time 2030-01-31T14:05:00Z
+clusctl postgres upgrade shop --to 18
 clusctl postgres restore shop2 --from shop --time 2030-01-31T14:05:00Z --address 192.0.2.101/24 --port 5433
 clusctl affinity create Controllers --type DifferentNode DC1 DC2
 clusctl affinity set Controllers --soft

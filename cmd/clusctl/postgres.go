@@ -23,7 +23,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-const postgresHelp = `Create, configure, back up and restore replicated PostgreSQL databases.
+const postgresHelp = `Create, configure, back up, restore and upgrade replicated PostgreSQL databases.
 
 A database is a clone of the type PostgreSQL. The commands of clusctl clone show, switch over, stop and delete it.`
 
@@ -38,18 +38,22 @@ const databaseWaitTimeout = 30 * time.Minute
 
 func (a *app) postgresCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "postgres", Aliases: []string{"postgresql"}, Short: "Create, configure, back up and restore replicated PostgreSQL databases",
+		Use: "postgres", Aliases: []string{"postgresql"}, Short: "Create, configure, back up, restore and upgrade replicated PostgreSQL databases",
 		Long: postgresHelp, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand(), a.postgresBackupCommand(), a.postgresRestoreCommand())
 	cmd.AddCommand(a.postgresSettingsCommands()...)
+	cmd.AddCommand(a.postgresReplaceCommands()...)
 	return cmd
 }
 
 // databaseFlags adds the flags of a command that always waits for a database.
-func databaseFlags(cmd *cobra.Command) *verbFlags {
+func databaseFlags(cmd *cobra.Command) *verbFlags { return waitingFlags(cmd, databaseWaitTimeout) }
+
+// waitingFlags is databaseFlags with another default for the wait.
+func waitingFlags(cmd *cobra.Command, limit time.Duration) *verbFlags {
 	f := &verbFlags{}
-	cmd.Flags().DurationVar(&f.limit, "wait-timeout", databaseWaitTimeout, "maximum time to wait")
+	cmd.Flags().DurationVar(&f.limit, "wait-timeout", limit, "maximum time to wait")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	return f
@@ -64,13 +68,13 @@ func (a *app) postgresCreateCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.Adopt, "adopt", "", "take over the data directory of a stopped server, as NODE:DIRECTORY")
 	cmd.Flags().StringVar(&req.Database, "database", "", "also make this database for an application, and a role that owns it")
 	cmd.Flags().StringVar(&req.Owner, "owner", "", "the name of that role (default: that of the database)")
-	return a.createsDatabase(cmd, &req, "that of the address; --adopt keeps the old rules")
+	return a.createsDatabase(cmd, &req, databaseFlags(cmd), "that of the address; --adopt keeps the old rules")
 }
 
 // createsDatabase gives a command the flags of a new database, and makes it send the request.
 // allowed describes the default of --allow.
-func (a *app) createsDatabase(cmd *cobra.Command, req *postgres.CreateRequest, allowed string) *cobra.Command {
-	flags, f := cmd.Flags(), databaseFlags(cmd)
+func (a *app) createsDatabase(cmd *cobra.Command, req *postgres.CreateRequest, f *verbFlags, allowed string) *cobra.Command {
+	flags := cmd.Flags()
 	flags.StringVar(&req.Address, "address", "", "the address of the primary, such as 192.0.2.100/24")
 	flags.StringSliceVar(&req.Allow, "allow", nil, "a network from which clients may log on; repeat it for more (default: "+allowed+")")
 	flags.StringSliceVar(&req.Nodes, "nodes", nil, "the nodes that run an instance, separated by commas (default: all)")
@@ -173,6 +177,9 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 	err := a.run(cmd.Context(), func(c *client.Client) error {
 		answer, failed := sendDatabase(c, &req)
 		result.Warning = cmp.Or(answer.Warning, result.Warning)
+		if answer.NotRestored != nil {
+			result.NotRestored = answer.NotRestored
+		}
 		if lost && errors.Is(failed, win32.ErrObjectAlreadyExists) {
 			return nil
 		}
@@ -184,6 +191,9 @@ func (a *app) createDatabase(cmd *cobra.Command, req postgres.CreateRequest, res
 	}
 	if result.Warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: warning:", printable.String(result.Warning))
+	}
+	for _, lack := range result.NotRestored {
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl: not restored:", printable.String(lack))
 	}
 	w := a.databaseWait(cmd, req.Name, limit)
 	if err == nil && result.Unconfirmed != "" {
@@ -217,6 +227,13 @@ func (a *app) databaseWait(cmd *cobra.Command, name string, limit time.Duration)
 
 // until polls until observe reports an outcome.
 func (w *databaseWait) until(ctx context.Context, observe func(progress.Cluster, *clones.Clone, time.Time) (progress.Report, error)) error {
+	return w.poll(ctx, func(c *client.Client, db *clones.Clone) (progress.Report, error) {
+		return observe(remoteCluster{c}, db, time.Now())
+	})
+}
+
+// poll is until for an observer that makes its own calls.
+func (w *databaseWait) poll(ctx context.Context, observe func(*client.Client, *clones.Clone) (progress.Report, error)) error {
 	limited, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
 	done := false
@@ -225,7 +242,7 @@ func (w *databaseWait) until(ctx context.Context, observe func(progress.Cluster,
 		db, err := ops.Clone(c, w.name)
 		if err == nil {
 			w.show(db)
-			r, err = observe(remoteCluster{c}, db, time.Now())
+			r, err = observe(c, db)
 		}
 		switch {
 		case err != nil:

@@ -30,10 +30,10 @@ const maxCAFile = 128 << 10
 
 func (a *app) postgresBackupCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "backup", Short: "Set up, list and take the backups of a database",
+		Use: "backup", Short: "Set up, list, take and test the backups of a database",
 		Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.postgresBackupSetCommand(), a.postgresBackupNowCommand(), a.postgresBackupOffCommand(),
+	cmd.AddCommand(a.postgresBackupSetCommand(), a.postgresBackupNowCommand(), a.postgresBackupOffCommand(), a.postgresBackupTestCommand(),
 		a.shows(&cobra.Command{Use: "list NAME", Aliases: []string{"ls"}, Short: "List the backups in the repository"}, listDatabaseBackups))
 	for _, sub := range cmd.Commands() {
 		sub.Args, sub.ValidArgsFunction = takes("NAME"), a.completeClone

@@ -1,25 +1,135 @@
 package main
 
 import (
-	"github.com/spf13/cobra"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
+	"clusd/internal/frontend/exit"
+	"clusd/internal/text/printable"
+	"clusd/opnums/client"
 )
 
-const postgresRestoreHelp = `Restore backups as a new database. The original and its repository are left alone.
+const postgresRestoreHelp = `Restore backups into an existing database, or as a new one.
 
-With --from, the new database takes the nodes, settings and access rules of the original, and needs another port on those nodes. ` +
-	`Its roles have the passwords that they had at that time. It has no backups until you give it a repository of its own.`
+With --in-place, the database keeps its address, settings, secrets and authority, and takes its data from its own repository. ` +
+	`Every node keeps the directory that is replaced. If the restore fails, the present data serves again.
+
+Otherwise the original and its repository are left alone. The new database takes the settings and access rules of the original, ` +
+	`and needs another port on the same nodes. It has no backups until you give it a repository of its own.`
+
+const postgresBackupTestHelp = `Prove that the backups can be restored. The database and its repository are left alone.
+
+One node restores into a scratch directory beside its own, replays the WAL, opens the result, and removes it. It needs room for that.`
+
+// inPlaceFlags are the flags of postgres restore that go with --in-place.
+var inPlaceFlags = []string{"in-place", "time", "force", "wait-timeout", "dry-run", "yes"}
 
 func (a *app) postgresRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "restore NAME --from ORIGINAL --address ADDRESS/PREFIX [PROPERTY=VALUE...]", Short: "Restore to a point in time, as a new database",
+		Use: "restore NAME {--in-place | --from ORIGINAL --address ADDRESS/PREFIX [PROPERTY=VALUE...]}", Short: "Restore backups, in place or as a new database",
 		Long: postgresRestoreHelp, Args: takesName, ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var r postgres.Restore
-	cmd.Flags().StringVar(&r.From, "from", "", "the original database; if it is gone, give --repository instead")
-	cmd.Flags().StringVar(&r.Time, "time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
+	flags := cmd.Flags()
+	inPlace := flags.Bool("in-place", false, "replace the data of the database NAME")
+	force := flags.Bool("force", false, "restore in place to the end of an archive that lacks the newest commits")
+	flags.StringVar(&r.From, "from", "", "the original database; if it is gone, give --repository instead")
+	flags.StringVar(&r.Time, "time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
 	repositoryFlags(cmd, &r.Repository)
 	req := &postgres.CreateRequest{CreateOptions: postgres.CreateOptions{Restore: &r}}
-	return a.createsDatabase(cmd, req, "those of --from, or else that of the address")
+	f := databaseFlags(cmd)
+	create := a.createsDatabase(cmd, req, f, "those of the original, or else that of the address").RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case *inPlace:
+		case *force:
+			return exit.Usagef("--force needs --in-place")
+		case req.Address == "" && r.From == "" && r.Repository.Location == "":
+			return exit.Usagef("postgres restore takes --in-place, or --address and --from for a new database")
+		default:
+			return create(cmd, args)
+		}
+		if err := checkInPlace(cmd, args); err != nil {
+			return err
+		}
+		if !flags.Changed("wait-timeout") {
+			f.limit = replaceWaitTimeout
+		}
+		return a.replaceDatabase(cmd, postgres.ReplaceRequest{Name: args[0], Action: postgres.RestoreInPlace, Time: r.Time, Force: *force}, f)
+	}
+	return cmd
+}
+
+// checkInPlace refuses what describes a new database.
+func checkInPlace(cmd *cobra.Command, args []string) (err error) {
+	if len(args) > 1 {
+		return exit.Usagef("--in-place keeps the properties: change them with clusctl clone set")
+	}
+	cmd.LocalNonPersistentFlags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && !slices.Contains(inPlaceFlags, flag.Name) {
+			err = exit.Usagef("--in-place keeps the database's own settings and repository, so it takes no --%s", flag.Name)
+		}
+	})
+	return err
+}
+
+func (a *app) postgresBackupTestCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "test NAME", Short: "Prove a restore, without touching the database", Long: postgresBackupTestHelp}
+	var req postgres.RestoreTest
+	flags, dry := cmd.Flags(), dryRun(cmd)
+	flags.StringVar(&req.Time, "time", "", "a time with a zone, such as 2030-01-31T14:05:00Z (default: the end of the archive)")
+	flags.StringVar(&req.Node, "node", "", "the node that restores (default: a standby)")
+	limit := flags.Duration("wait-timeout", replaceWaitTimeout, "maximum time to wait")
+	a.completeFlag(cmd, "node", client.Nodes)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if flags.Changed("time") && strings.TrimSpace(req.Time) == "" {
+			return exit.Usagef("--time is empty: give a value, or leave it out")
+		}
+		req.Name, req.Token = args[0], rand.Text()
+		answer := postgres.RestoreTestAnswer{Pending: true}
+		send := func(c *client.Client) error {
+			answer = postgres.RestoreTestAnswer{}
+			return callDatabase(c, control.TestDatabaseRestore, req, &answer)
+		}
+		if *dry {
+			return a.change(cmd, "", described("would test a restore of database "+req.Name, send))
+		}
+		for deadline := time.Now().Add(*limit); answer.Pending; req.Node = answer.Node { // a pending answer takes some seconds
+			if answer.Progress != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), printable.String(answer.Node+": "+answer.Progress))
+			}
+			if err := a.run(cmd.Context(), send); err != nil {
+				return err
+			}
+			if answer.Pending && time.Now().After(deadline) {
+				return exit.Errorf(exit.Timeout, "timed out: the test is given up")
+			}
+		}
+		result := &document{answer, answer.Backup.Label, func(s *screen, _ bool) { printRestoreTest(s, answer) }}
+		return result.print(a.screen(cmd), a.format)
+	}
+	return cmd
+}
+
+func printRestoreTest(out io.Writer, answer postgres.RestoreTestAnswer) {
+	line := fmt.Sprintf("%s has restored the backup %s in %.1f s", answer.Node, answer.Backup.Label, answer.Seconds)
+	if !answer.LastCommit.IsZero() {
+		line += ", up to the commit at " + answer.LastCommit.UTC().Format(time.RFC3339Nano)
+	}
+	fmt.Fprintln(out, printable.String(line))
+	for _, failure := range answer.Skipped {
+		fmt.Fprintln(out, "skipped:", printable.String(failure))
+	}
+	if answer.Warning != "" {
+		fmt.Fprintln(out, "warning:", printable.String(answer.Warning))
+	}
 }

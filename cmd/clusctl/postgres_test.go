@@ -28,6 +28,8 @@ type fakeDatabase struct {
 	onCreate    func()
 	unlogged    bool
 	requests    []string // about settings and backups, as JSON
+	replaced    []postgres.ReplaceRequest
+	fault       string // of a replacement
 }
 
 var fakeBackups = []postgres.Backup{{Label: "1F", Kind: "full", Ended: time.Unix(0, 0), Bytes: 3 << 20, StoredBytes: 1 << 19}}
@@ -74,6 +76,16 @@ func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut 
 			answer = postgres.BackupAnswer{Backups: fakeBackups}
 		}
 		d.requests = append(d.requests, string(in.InBuffer))
+	case control.ReplaceDatabase.Code:
+		var r postgres.ReplaceRequest
+		_ = json.Unmarshal(in.InBuffer, &r) // the test checks the request
+		begun := !r.Check && r.Action != postgres.Discard && r.Action != postgres.Recreate
+		d.replaced = append(d.replaced, r)
+		answer = postgres.ReplaceAnswer{Begun: begun, Pending: begun, Detail: "the plan"}
+	case control.ReadReplacement.Code:
+		answer = postgres.ReplaceAnswer{Begun: true, Detail: "the outcome", Fault: d.fault}
+	case control.TestDatabaseRestore.Code:
+		answer = postgres.RestoreTestAnswer{Node: "B", Backup: fakeBackups[0], Seconds: 2, Skipped: []string{"it is damaged"}}
 	case control.CreatePostgreSQL.Code, control.CreateDatabase.Code:
 		var r postgres.CreateRequest
 		if json.Unmarshal(in.InBuffer, &r) == nil && !r.DryRun {

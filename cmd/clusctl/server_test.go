@@ -466,6 +466,12 @@ var fatal = []struct{ command, calls string }{
 	{"postgres backup list shop", fmt.Sprintf("Code:%d ", control.ListDatabaseBackups.Code)},
 	{"postgres backup now shop", fmt.Sprintf("Code:%d ", control.BackUpDatabase.Code)},
 	{"postgres restore shop --from old --address 192.0.2.100/24", fmt.Sprintf("Code:%d ", control.CreateDatabase.Code)},
+	{"postgres backup test shop", fmt.Sprintf("Code:%d ", control.TestDatabaseRestore.Code)},
+	{"postgres restore shop --in-place --yes", fmt.Sprintf("Code:%d ", control.ReadReplacement.Code)},
+	{"postgres upgrade shop --to 18 --yes", fmt.Sprintf("Code:%d ", control.ReadReplacement.Code)},
+	{"postgres undo shop --yes", fmt.Sprintf("Code:%d ", control.ReadReplacement.Code)},
+	{"postgres discard shop --yes", fmt.Sprintf("Code:%d ", control.ReplaceDatabase.Code)},
+	{"postgres recreate shop --yes", fmt.Sprintf("Code:%d ", control.ReplaceDatabase.Code)},
 }
 
 func TestFatal(t *testing.T) {

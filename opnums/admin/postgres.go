@@ -84,6 +84,10 @@ func (s *Session) checkDatabaseProperties(tx *registry.Tx, c *clonestore.Clone, 
 	}
 	was, errWas := footprintOf(tx, c.Name, key, nil)
 	will, errWill := footprintOf(tx, c.Name, key, list)
+	if was.BinDirectory != will.BinDirectory && strings.Contains(will.BinDirectory, ":/") && !s.db.AllKnow(registry.RoutineVersion) {
+		return false, refusef(win32.ErrClusterUpgradeIncompatible,
+			"a node with an earlier release of clusd takes only one directory in %s: upgrade all nodes first", postgres.PropBinDirectory)
+	}
 	at := slices.Index([]bool{
 		was.DataDirectory != will.DataDirectory, was.Adopt != will.Adopt, was.User != will.User, was.Port != will.Port,
 		was.WALDirectory != will.WALDirectory,
@@ -144,6 +148,11 @@ func (e *databaseEdit) configure(tx *registry.Tx, c *clonestore.Clone, nodes []s
 	}
 	if e.values, err = databaseValuesOf(tx, template, list); err != nil {
 		return err
+	}
+	if e.Verb == clones.Create && e.fromClusterBackup() {
+		if err = errors.Join(c.NoteData(tx), c.EndCreation(tx)); err != nil {
+			return err
+		}
 	}
 	e.footprint = e.values.footprint(c.Name)
 	e.hosts = slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !c.Wants(n.ID) })

@@ -31,7 +31,10 @@ var sharedProperties = slices.Concat(repositoryProperties(postgres.ForBackup), r
 }, routineProperties)
 
 // routineProperties are the shared properties that need registry.RoutineVersion.
-var routineProperties = []string{postgres.PropArchiveBacklogLimit}
+var routineProperties = []string{
+	postgres.PropArchiveBacklogLimit, postgres.PropBackupVerifySchedule,
+	postgres.ForBackup + postgres.FieldPassphrase, postgres.ForRestore + postgres.FieldPassphrase,
+}
 
 func repositoryProperties(use string) []string {
 	return slices.Sorted(maps.Keys(repositoryTexts(use, postgres.Repository{})))

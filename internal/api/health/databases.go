@@ -164,7 +164,7 @@ func (a *assessment) addDatabaseNotes(d *Database) {
 	for _, i := range d.Instances {
 		if i.Report != nil && i.Report.Kept != "" {
 			a.add(DirectoryKept, d.object(), fmt.Sprintf("kept directory: %q of %q on %s", i.Report.Kept, d.Name, i.Node),
-				"it may hold commits that exist nowhere else", "save what you need, and delete it")
+				"it may hold commits that exist nowhere else", "save what you need, and run clusctl postgres discard "+reason.ShellQuote(d.Name))
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func databaseRoutes() []route {
-	return []route{
+	return append([]route{
 		creates("POST /postgresql", "createPostgreSQL", createPostgreSQL).rehearsable(),
 		cloneItem.changes("POST /postgresql/{id}/restart", "restartPostgreSQL", restartPostgreSQL).waiting(),
 		cloneItem.changes("PATCH /postgresql/{id}/settings", "changeDatabaseSettings", changeDatabaseSettings).withBody().waiting(),
@@ -21,7 +21,8 @@ func databaseRoutes() []route {
 		cloneItem.changes("PATCH /postgresql/{id}/backups", "setDatabaseBackups", setDatabaseBackups).withBody().withQuery("force"),
 		cloneItem.changes("POST /postgresql/{id}/backups/off", "stopDatabaseBackups", stopDatabaseBackups),
 		changes("POST /postgresql/{id}/backups", "backUpDatabase", backUpDatabase).withBody().waiting(),
-	}
+		changes("POST /postgresql/{id}/backups/test", "testDatabaseRestore", testDatabaseRestore).withBody().waiting(),
+	}, replaceRoutes()...)
 }
 
 // newDatabase is the body of createPostgreSQL.
@@ -107,15 +108,18 @@ func listDatabaseBackups(c *call) (any, error) {
 
 func setDatabaseBackups(c *call) (any, error) {
 	var in struct {
-		Repository             postgres.Repository
-		Schedule, FullSchedule string
-		Keep                   *uint32
+		Repository                             postgres.Repository
+		Schedule, FullSchedule, VerifySchedule string
+		Keep                                   *uint32
 	}
 	force, err := c.flag("force")
 	if err = cmp.Or(err, c.decode(&in)); err != nil {
 		return nil, err
 	}
-	p := postgres.BackupPolicy{Name: c.pathName(), Repository: in.Repository, Schedule: in.Schedule, FullSchedule: in.FullSchedule, Force: force}
+	p := postgres.BackupPolicy{
+		Name: c.pathName(), Repository: in.Repository, Force: force,
+		Schedule: in.Schedule, FullSchedule: in.FullSchedule, VerifySchedule: in.VerifySchedule,
+	}
 	if in.Keep != nil {
 		if p.Keep = *in.Keep; p.Keep == 0 {
 			return nil, invalid("keep takes a number from 1 to %d", postgres.MaxBackupKeep)

@@ -80,6 +80,105 @@ paths:
         "200": {$ref: '#/components/responses/Done'}
         "204": {$ref: '#/components/responses/Valid'}
         default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/backups/test:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: testDatabaseRestore
+      summary: Restore into a scratch directory, which leaves the database alone
+      description: |
+        The request always waits. The test ends soon after the request does.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseRestoreTest'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseRestoreTestResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/restore:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: restoreDatabase
+      summary: Restore a database in place from its own repository
+      description: |
+        It keeps its address, settings, secrets and authority. Every node keeps the replaced directory.
+        The request always waits. Once the checks have passed, the cluster goes on without it.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/upgrade:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: upgradeDatabase
+      summary: Upgrade a database to a later major version
+      description: |
+        Every node keeps the replaced directory.
+        The request always waits. Once the checks have passed, the cluster goes on without it.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/undo:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: undoDatabase
+      summary: Return to the data from before an upgrade or a restore, or cancel one
+      description: |
+        The commits made since then leave the database.
+        The request always waits. Once the checks have passed, the cluster goes on without it.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/discard:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: discardDatabaseDirectories
+      summary: Delete the directories that the nodes have kept
+      description: |
+        They may hold commits that exist nowhere else. The request always waits.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /postgresql/{id}/recreate:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: recreateDatabase
+      summary: Let a database that has lost all data begin as at its creation
+      description: |
+        The request always waits.
+      parameters:
+        - {$ref: '#/components/parameters/wait'}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplacement'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DatabaseReplaced'}}}
+        default: {$ref: '#/components/responses/Error'}
 components:
   schemas:
     NewDatabase:
@@ -105,6 +204,7 @@ components:
         ownerCommand: {type: string, description: A shell command that connects as the owner}
         unlogged: {type: boolean, description: The adoption empties unlogged tables}
         warning: {type: string}
+        notRestored: {type: array, items: {type: string}, description: What a restored database lacks of its original}
     CloneInstance:
       properties:
         settingsPending: {type: boolean, description: Its server has yet to try a changed setting or access rule}
@@ -139,6 +239,7 @@ components:
         ca: {type: string, description: The certificates in PEM that verify the service}
         accessKey: {type: string, description: It is stored as a secret.}
         secretKey: {type: string, description: It is stored as a secret.}
+        passphrase: {type: string, description: 'It encrypts the backups, and is stored as a secret.'}
     DatabaseBackupPolicy:
       type: object
       description: A field that is left out or empty keeps its value.
@@ -146,6 +247,7 @@ components:
         repository: {$ref: '#/components/schemas/DatabaseRepository'}
         schedule: {type: string, description: 'An interval such as 6h, or a time in UTC such as 02:30 or Sun 02:30'}
         fullSchedule: {type: string, description: When a scheduled backup is a full one}
+        verifySchedule: {type: string, description: 'When the backups are read back, or off'}
         keep: {type: integer, description: The number of full backups to keep}
     DatabaseBackupRequest:
       type: object
@@ -158,6 +260,7 @@ components:
         repository: {type: string, description: Absent while backups are off}
         schedule: {type: string}
         fullSchedule: {type: string}
+        verifySchedule: {type: string}
         keep: {type: integer}
         backups: {type: array, items: {$ref: '#/components/schemas/DatabaseBackup'}, description: The oldest first}
     DatabaseBackup:
@@ -174,3 +277,34 @@ components:
         storedBytes: {type: integer, description: What it adds to the repository}
         damaged: {type: boolean, description: It has pages with wrong checksums}
         firstWal: {type: string}
+        verified: {type: string, format: date-time, description: When its files were last read back}
+        unusable: {type: string, description: Why it cannot be restored}
+        missingWal: {type: string, description: The first later file of WAL that is missing or damaged}
+    DatabaseRestoreTest:
+      type: object
+      properties:
+        time: {type: string, description: A time with a zone. The default is the end of the archive.}
+        node: {type: string, description: The default is a standby.}
+    DatabaseRestoreTestResult:
+      type: object
+      required: [node, backup]
+      properties:
+        node: {type: string}
+        backup: {$ref: '#/components/schemas/DatabaseBackup'}
+        lastCommit: {type: string, format: date-time, description: Absent if no commit was replayed}
+        seconds: {type: number, description: The duration of the restore}
+        skipped: {type: array, items: {type: string}, description: Why other backups have failed}
+        warning: {type: string, description: Why the archive may lack the newest commits}
+    DatabaseReplacement:
+      type: object
+      properties:
+        time: {type: string, description: 'For a restore, a time with a zone. The default is the end of the archive.'}
+        major: {type: integer, description: 'For an upgrade, the new version'}
+        force: {type: boolean, description: As the flag --force of the command with the same name}
+        check: {type: boolean, description: 'Make the checks, and change nothing'}
+    DatabaseReplaced:
+      type: object
+      required: [detail]
+      properties:
+        detail: {type: string, description: 'What was done, or would be'}
+        notes: {type: array, items: {type: string}}

@@ -16,7 +16,9 @@ const columns: Column<Schemas["DatabaseBackup"]>[] = [
     title: "Kind",
     cell: (b) => (
       <>
-        {b.kind === "full" ? "Full" : "Incremental"} {b.damaged && <Tag tone="bad">Damaged</Tag>}
+        {b.kind === "full" ? "Full" : "Incremental"}{" "}
+        {(b.damaged || b.unusable) && <Tag tone="bad">Damaged</Tag>}{" "}
+        {b.missingWal && <Tag tone="bad">Later WAL is missing</Tag>}
       </>
     ),
   },

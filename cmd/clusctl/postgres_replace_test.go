@@ -1,0 +1,46 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"clusd/internal/api/postgres"
+)
+
+// A replacement is checked first, needs a confirmation, and is then sent once with the same token.
+func TestReplaceCommands(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		command, fault, want string
+		orders               int
+	}{
+		{command: "restore shop --in-place --time 2030-01-31T14:05Z --yes", want: "the outcome\nnote: the nodes keep", orders: 1},
+		{command: "upgrade shop --to 18 --yes", want: "vacuumdb --all", orders: 1},
+		{command: "upgrade shop --to 18 --yes", fault: "no room", want: `"shop" is unchanged: no room`, orders: 1},
+		{command: "upgrade shop --to 18", want: "--yes"},
+		{command: "upgrade shop --yes", want: "takes --to"},
+		{command: "discard shop", want: "--yes"},
+		{command: "restore shop --yes", want: "takes --in-place"},
+		{command: "restore shop --in-place --yes --time=", want: "--time is empty"},
+		{command: "restore shop --in-place --yes --repository /b", want: "takes no --repository"},
+		{command: "restore shop --in-place --yes Port=1", want: "keeps the properties"},
+		{command: "restore copy --from shop --address 192.0.2.9/24 --force", want: "--force needs --in-place"},
+		{command: "backup test shop", want: "B has restored the backup 1F in 2.0 s\nskipped: it is damaged"},
+	} {
+		d := newFakeDatabase()
+		d.fault = c.fault
+		out, err := clusctl(t, d.server().start(t), strings.Fields("postgres "+c.command)...)
+		if err != nil {
+			out += err.Error()
+		}
+		var orders []postgres.ReplaceRequest
+		for _, r := range d.replaced {
+			if !r.Check {
+				orders = append(orders, r)
+			}
+		}
+		if !strings.Contains(out, c.want) || len(orders) != c.orders || c.orders > 0 && (!d.replaced[0].Check || d.replaced[0].Token != orders[0].Token) {
+			t.Errorf("%s has sent %+v, and printed:\n%s", c.command, d.replaced, out)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package admin
+
+import (
+	"testing"
+	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/internal/api/postgres"
+	"clusd/internal/cluster/clonestore"
+	"clusd/internal/workload/postgres/rule"
+)
+
+func shopRecord(t *testing.T, s *Session) (c *clonestore.Clone, record rule.Record) {
+	t.Helper()
+	succeed(t, s.View(func(tx *registry.Tx) (err error) {
+		c, record, err = databaseRecord(tx, "shop")
+		return err
+	}))
+	return c, record
+}
+
+func TestRestoreInPlaceIsOrderedOnce(t *testing.T) {
+	t.Parallel()
+	s, e := newDatabaseCluster(t)
+	createShop(t, s)
+	req := postgres.ReplaceRequest{Name: "shop", Token: "a", Action: postgres.RestoreInPlace, Time: "2021-01-01T00:00Z"}
+	refuse := func(text string, change func(*postgres.ReplaceRequest)) {
+		t.Helper()
+		changed := req
+		change(&changed)
+		_, err := s.ReplaceDatabase(changed)
+		wantRefusal(t, err, text)
+	}
+	refuse("has no repository", func(*postgres.ReplaceRequest) {})
+	succeed(t, s.SetDatabaseBackup(postgres.BackupPolicy{Name: "shop", Repository: shopBucket}))
+	refuse("has no backup", func(*postgres.ReplaceRequest) {})
+	e.answers[postgres.ListBackups] = postgres.BackupAnswer{Backups: []postgres.Backup{{Ended: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}}}
+	refuse("before the oldest backup", func(r *postgres.ReplaceRequest) { r.Time = "2019-01-01T00:00Z" })
+	refuse("a time with a zone", func(r *postgres.ReplaceRequest) { r.Time = "yesterday" })
+	refuse("token", func(r *postgres.ReplaceRequest) { r.Token = "" })
+	refuse("unknown action", func(r *postgres.ReplaceRequest) { r.Action = "drop" })
+	refuse("it has no primary", func(r *postgres.ReplaceRequest) { r.Action = postgres.Upgrade })
+	refuse("may have its only data", func(r *postgres.ReplaceRequest) { r.Action = postgres.Discard })
+	refuse("has not shown that it has no data", func(r *postgres.ReplaceRequest) { r.Action = postgres.Recreate })
+	refuse("no data that a restore or an upgrade has replaced", func(r *postgres.ReplaceRequest) { r.Action = postgres.Undo })
+	check := req
+	check.Check = true
+	_, err := s.ReplaceDatabase(check)
+	succeed(t, err)
+	if c, record := shopRecord(t, s); record.Replacement != nil || c.HadData {
+		t.Fatalf("a check or a refusal has left %+v", record)
+	}
+
+	for range 2 { // the first answer is lost
+		answer, failed := s.ReplaceDatabase(req)
+		c, record := shopRecord(t, s)
+		if failed != nil || !answer.Begun || record.Serial != 1 || record.Replacement.Node != "node1" || record.Replacement.Time.Year() != 2021 || !c.HadData {
+			t.Fatalf("the answer is %+v, and the record %s: %v", answer, record.Encode(), failed)
+		}
+	}
+	refuse("is under way", func(r *postgres.ReplaceRequest) { r.Token = "b" })
+	_, err = s.ReplaceDatabase(postgres.ReplaceRequest{Name: "shop", Token: "c", Action: postgres.Undo})
+	succeed(t, err)
+	for _, ask := range []func(postgres.ReplaceRequest) (postgres.ReplaceAnswer, error){s.ReadReplacement, s.ReplaceDatabase} {
+		if answer, failed := ask(req); failed != nil || answer.Pending || answer.Fault != "it was cancelled" {
+			t.Errorf("the answer after the cancellation is %+v: %v", answer, failed)
+		}
+	}
+	_, err = s.ReadReplacement(postgres.ReplaceRequest{Name: "shop", Token: "d"})
+	wantRefusal(t, err, "has lost the outcome")
+}
