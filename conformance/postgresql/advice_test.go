@@ -15,14 +15,7 @@ import (
 	"clusd/conformance/nodes"
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
-	"clusd/internal/testkit/advice"
 )
-
-func (c *cluster) follow(kind health.Kind, answers ...string) {
-	c.tb.Helper()
-	run := advice.Clusctl(func(args ...string) (string, error) { return c.Output(patience(), "", args...) })
-	c.check(run.Follow(c.tb.Context(), kind, answers...))
-}
 
 // watchCreation returns the findings about the database that status shows until ctx ends.
 func (c *cluster) watchCreation(ctx context.Context) (seen []health.Problem) {

@@ -16,6 +16,8 @@ import (
 
 const (
 	share = "/run/share" // a directory that all nodes have
+	// mountShare is the command by which a node gets it.
+	mountShare = "install -d -o postgres $shared/share " + share + "; mount --bind $shared/share " + share + "\n"
 	// The restored database.
 	copyName    = "copy"
 	copyAddress = "10.79.0.101"
@@ -26,8 +28,7 @@ const (
 func startWithShare(t *testing.T, settings ...string) *cluster {
 	t.Helper()
 	need.Programs(t, "pgbackrest")
-	mount := fmt.Sprintf("install -d -o postgres $shared/share %s; mount --bind $shared/share %[1]s\n", share)
-	return start(t, options{nodes: 2, furnish: mount}, parameters(append(settings, "wal_keep_size=0")...))
+	return start(t, options{nodes: 2, furnish: mountShare}, parameters(append(settings, "wal_keep_size=0")...))
 }
 
 // shared returns the path by which the test reaches a file of the share.

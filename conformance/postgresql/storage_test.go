@@ -354,28 +354,28 @@ func TestFullDisksHeal(t *testing.T) {
 	}
 	c.must(backupCommand("set", "--repository", share)...)
 	c.must(backupCommand("now")...)
-	fillUntil := func(statement, text string) {
-		t.Helper()
-		c.await(func() error {
-			for c.query(floating, statement) == nil { //nolint:revive // the condition does the work
-			}
-			if status, _ := c.Output(rig.CheckTimeout, "", "status"); strings.Contains(status, "is full") && strings.Contains(status, text) {
-				return nil
-			}
-			return errors.New("status does not say: " + text)
-		})
+	fill := func(statement string) {
+		for c.query(floating, statement) == nil { //nolint:revive // the condition does the work
+		}
 	}
 	c.check(os.Chmod(c.shared("archive"), 0))
-	fillUntil(switchWAL+"; CREATE TEMP TABLE t ()", "default_transaction_read_only is on")
+	c.await(func() error {
+		fill(switchWAL + "; CREATE TEMP TABLE t ()")
+		return errors.Join(c.failsWith("is full", "status"), c.failsWith("default_transaction_read_only is on", "status"))
+	})
 	c.check(c.query(floating, "SELECT count(*) FROM numbers"), os.Chmod(c.shared("archive"), 0o750))
 	c.verify()
 
 	t.Log("a client uses the reserves up")
 	c.check(os.Chmod(c.shared("archive"), 0))
-	fillUntil("SET transaction_read_only = off; "+switchWAL, "lacks its primary")
-	for _, m := range c.Members {
-		c.awaitRemark(m, postgres.DiskFull)
-	}
+	c.await(func() error { // a member that finds some room becomes the primary again
+		fill("SET transaction_read_only = off; " + switchWAL)
+		v, err := c.show()
+		if err == nil && slices.ContainsFunc(v.Instances, func(i clones.Instance) bool { return i.Database == nil || !i.Database.AwaitsRoom() }) {
+			return errors.New("a member has room")
+		}
+		return err
+	})
 	c.await(func() error {
 		status, _ := c.Output(rig.CheckTimeout, "", "status") // it exits with a code for problems
 		if !strings.Contains(status, "archiving fails") || strings.Contains(status, "clone promote") {
@@ -384,6 +384,6 @@ func TestFullDisksHeal(t *testing.T) {
 		t.Log(status)
 		return nil
 	})
-	c.must(backupCommand("off")...)
+	c.must(backupCommand("off", "--yes")...)
 	c.verify()
 }
