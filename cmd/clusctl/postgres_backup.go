@@ -190,7 +190,12 @@ func (l databaseBackups) print(s *screen, format string) error {
 		return encode(s, format, l)
 	}
 	t := &table{empty: "Backups are off. Turn them on with clusctl postgres backup set.", columns: []column{
-		{title: "BACKUP"}, {title: "KIND"}, {title: "ENDED"}, {title: "DATA"}, {title: "STORED"}, {title: "STANZA", wide: true},
+		{title: "BACKUP"},
+		{title: "KIND"},
+		{title: "ENDED"},
+		{title: "DATA"},
+		{title: "STORED"},
+		{title: "STANZA", wide: true},
 		{title: "VERIFIED", wide: true},
 	}}
 	mebibytes := func(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

@@ -355,7 +355,7 @@ func TestFullDisksHeal(t *testing.T) {
 	c.must(backupCommand("set", "--repository", share)...)
 	c.must(backupCommand("now")...)
 	fill := func(statement string) {
-		for c.query(floating, statement) == nil { //nolint:revive // the condition does the work
+		for c.query(floating, statement) == nil { // the condition does the work
 		}
 	}
 	c.check(os.Chmod(c.shared("archive"), 0))

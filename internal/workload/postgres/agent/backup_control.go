@@ -84,7 +84,7 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *superviso
 	if err = cmp.Or(b.work.renew(), b.prepare(ctx, majorToProve(call, owner, s))); err != nil {
 		return answer, err
 	}
-	switch call.Action {
+	switch call.Action { //nolint:exhaustive // only the type answers ReadProperties
 	case postgres.WriteProof:
 		return postgres.BackupAnswer{Encrypts: true}, b.writeProof(ctx, call, s)
 	case postgres.ReadProofs:

@@ -89,17 +89,17 @@ func (b backRest) expire(ctx context.Context, c catalog, plan map[string]int) (e
 }
 
 func (b backRest) deleteStanza(ctx context.Context, stanza string) error {
-	if _, err := b.ask(ctx, "", "stop", "--stanza="+stanza); err != nil { // stanza-delete requires it
+	if _, err := b.ask(ctx, "stop", "--stanza="+stanza); err != nil { // stanza-delete requires it
 		return err
 	}
-	_, err := b.ask(ctx, "", "stanza-delete", "--stanza="+stanza, "--pg1-path="+b.work.path) // no server runs there
+	_, err := b.ask(ctx, "stanza-delete", "--stanza="+stanza, "--pg1-path="+b.work.path) // no server runs there
 	return err
 }
 
 // shortenStanza keeps the newest full backups of a list, with all that follows them.
 func (b backRest) shortenStanza(ctx context.Context, stanza string, list []postgres.Backup, kept int) error {
 	args := []string{"expire", "--stanza=" + stanza, fmt.Sprint("--repo1-retention-full=", kept)}
-	_, err := b.ask(ctx, "", args...)
+	_, err := b.ask(ctx, args...)
 	if err == nil || !noRoom.MatchString(err.Error()) {
 		return err
 	}
@@ -112,7 +112,7 @@ func (b backRest) shortenStanza(ctx context.Context, stanza string, list []postg
 			return err
 		}
 	}
-	_, err = b.ask(ctx, "", args...)
+	_, err = b.ask(ctx, args...)
 	return err
 }
 

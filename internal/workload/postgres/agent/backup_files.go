@@ -16,7 +16,7 @@ import (
 
 // read returns a small file that clusd has written, or "" if it is missing.
 func (b backRest) read(ctx context.Context, name string) (string, error) {
-	text, err := b.ask(ctx, "", "repo-get", "--raw", "--ignore-missing", name)
+	text, err := b.ask(ctx, "repo-get", "--raw", "--ignore-missing", name)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
 		return "", nil
 	}
@@ -31,7 +31,7 @@ type repositoryFile struct {
 
 // list returns the entries of a directory by name. A missing directory has none.
 func (b backRest) list(ctx context.Context, dir string, flags ...string) (files map[string]repositoryFile, err error) {
-	text, err := b.ask(ctx, "", append([]string{"repo-ls", "--output=json", dir}, flags...)...)
+	text, err := b.ask(ctx, append([]string{"repo-ls", "--output=json", dir}, flags...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -128,7 +128,7 @@ func (k *scheduler) saveNotes(ctx context.Context, b backRest, c catalog) catalo
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, visitTime)
-		_, err := b.ask(limited, "", append(flags, "annotate", b.stanzaFlag(), "--set="+backup.Label)...)
+		_, err := b.ask(limited, append(flags, "annotate", b.stanzaFlag(), "--set="+backup.Label)...)
 		cancel()
 		if err != nil && strings.Contains(err.Error(), "no backup set") { // it has vanished, and leaves the list soon
 			continue

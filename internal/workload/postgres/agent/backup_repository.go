@@ -34,7 +34,7 @@ type backupDetails struct {
 }
 
 func (b backRest) catalog(ctx context.Context) (catalog, error) {
-	text, err := b.ask(ctx, "", "info", "--output=json")
+	text, err := b.ask(ctx, "info", "--output=json")
 	if err != nil {
 		return catalog{}, err
 	}

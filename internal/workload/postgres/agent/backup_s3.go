@@ -44,7 +44,7 @@ func requestS3(ctx context.Context, r postgres.Repository, method, name, body st
 	if err != nil {
 		return fmt.Errorf("reach %s: %w", r.Endpoint, err)
 	}
-	defer answer.Body.Close() //nolint:errcheck // it is only read
+	defer answer.Body.Close()
 	if answer.StatusCode/100 == 2 || method == http.MethodDelete && answer.StatusCode == http.StatusNotFound {
 		return nil
 	}

@@ -122,7 +122,7 @@ func (b backRest) setUp(ctx context.Context, self tenancy, wasSetUp bool) (catal
 		err = b.writeTenant(ctx, self)
 	}
 	if _, exists := c.lastWAL[b.stanza]; err == nil && !exists {
-		_, err = b.ask(ctx, "", b.stanzaFlag(), "stanza-create")
+		_, err = b.ask(ctx, b.stanzaFlag(), "stanza-create")
 	}
 	return c, err
 }

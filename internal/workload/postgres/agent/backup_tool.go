@@ -92,8 +92,8 @@ func backRestCause(said string, r postgres.Repository) string {
 }
 
 // ask runs a short command of pgBackRest, and returns its output.
-func (b backRest) ask(ctx context.Context, input string, args ...string) (string, error) {
-	return b.output(ctx, input, b.command(args...)...)
+func (b backRest) ask(ctx context.Context, args ...string) (string, error) {
+	return b.output(ctx, "", b.command(args...)...)
 }
 
 // output is execute for a program whose standard error matters only after a failure.

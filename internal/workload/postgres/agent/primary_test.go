@@ -33,8 +33,13 @@ func TestWaitFlag(t *testing.T) {
 		names   string
 		cleared bool
 	}{
-		{nil, "", false}, {first, "", false}, {first, "b", false}, {first, "", true}, {first, "b", true},
-		{nil, "b", false}, {&server{}, "", true},
+		{nil, "", false},
+		{first, "", false},
+		{first, "b", false},
+		{first, "", true},
+		{first, "b", true},
+		{nil, "b", false},
+		{&server{}, "", true},
 	} {
 		f.note(step.server, step.names)
 		if f.cleared != step.cleared {

@@ -216,7 +216,7 @@ func (s *supervisor) pushSegment(ctx context.Context, b backRest, path string) e
 	if err := b.prepare(ctx, s.record.Major); err != nil {
 		return err
 	}
-	_, err := b.ask(ctx, "", b.stanzaFlag(), "archive-push", path)
+	_, err := b.ask(ctx, b.stanzaFlag(), "archive-push", path)
 	return err
 }
 

@@ -63,7 +63,7 @@ func (*supervisor) keepProperties(ctx context.Context, now *situation, b backRes
 	with.options = append(slices.Clip(b.options), "annotation="+noteProperties+"="+encoded)
 	err := with.configure()
 	if err == nil {
-		_, err = with.ask(ctx, "", b.stanzaFlag(), "annotate", "--set="+label)
+		_, err = with.ask(ctx, b.stanzaFlag(), "annotate", "--set="+label)
 	}
 	if err = errors.Join(err, b.configure()); err != nil {
 		return fmt.Errorf("it cannot keep its properties in the repository: %w", err)

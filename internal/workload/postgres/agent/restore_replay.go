@@ -94,7 +94,7 @@ func (r *restoration) timeline(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
 	name := fmt.Sprintf("%08X.history", newest)
-	if _, err := r.tool.ask(ctx, "", r.tool.stanzaFlag(), "archive-get", name, filepath.Join(r.tool.work.path, "history")); err != nil {
+	if _, err := r.tool.ask(ctx, r.tool.stanzaFlag(), "archive-get", name, filepath.Join(r.tool.work.path, "history")); err != nil {
 		return "latest" // it may still reach the target
 	}
 	return fmt.Sprint(newest)

@@ -59,7 +59,9 @@ func (d disk) comfortable() uint64 {
 }
 
 // tight reports whether the disk is short or low. It still is after its oldest WAL has been deleted.
-func (d disk) tight() bool { return d.released || d.room < max(d.comfortable(), d.ample()+2*d.unit)+2*d.unit }
+func (d disk) tight() bool {
+	return d.released || d.room < max(d.comfortable(), d.ample()+2*d.unit)+2*d.unit
+}
 
 func isReleased(d disk) bool { return d.released }
 

@@ -63,7 +63,7 @@ func TestDelayOfArchive(t *testing.T) {
 		w.ready = append(w.ready, segmentFile(1, index, w.size))
 	}
 	succeed(t, w.mark(w.ready[0], true))
-	for waited, want := range map[time.Duration]string{0: "", 30 * time.Second: "", 2 * time.Minute: prefix + "a minute", 2 * time.Hour: prefix + "an hour"} {
+	for waited, want := range map[time.Duration]string{0: "", 30 * time.Second: "", 2 * time.Minute: prefix + "a minute", 2 * time.Hour: prefix + "an hour"} { //nolint:exhaustive // the keys are ages, not units
 		if got := describeDelay(w.longestWait(time.Now().Add(waited))); got != want {
 			t.Errorf("after %v: got %q", waited, got)
 		}

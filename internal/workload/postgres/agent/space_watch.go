@@ -42,7 +42,8 @@ type spaceWatch struct {
 func (s *supervisor) watchSpace(ctx context.Context) {
 	w := &spaceWatch{s: s, noReserve: map[string]bool{}}
 	changes := s.changes.subscribe()
-	for limit := fileInterval; ctx.Err() == nil; changes.wait(ctx, limit) {
+	var limit time.Duration
+	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
 		limit = fileInterval
 		now := s.situation.Load()
 		if !holdsEpoch(now) {
