@@ -24,7 +24,7 @@ func (c *cluster) followPage(page, section string, names ...string) {
 	c.check(err)
 	inTest, count := strings.NewReplacer(append(names, "shop", name)...), 0
 	for _, step := range steps {
-		if step.Section != section {
+		if step.Machine != "CLIENT" || step.Section != section {
 			continue
 		}
 		args := strings.Fields(inTest.Replace(step.Command))[1:]

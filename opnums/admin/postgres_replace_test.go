@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/api/postgres"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/workload/postgres/rule"
@@ -39,6 +41,11 @@ func TestRestoreInPlaceIsOrderedOnce(t *testing.T) {
 	refuse("a time with a zone", func(r *postgres.ReplaceRequest) { r.Time = "yesterday" })
 	refuse("token", func(r *postgres.ReplaceRequest) { r.Token = "" })
 	refuse("unknown action", func(r *postgres.ReplaceRequest) { r.Action = "drop" })
+	refuse("down or paused", func(*postgres.ReplaceRequest) {})
+	succeed(t, s.Update(func(tx *registry.Tx) error { // the node gets the type
+		key, err := optionalKey(tx, schema.KeyResourceTypes, postgres.Type)
+		return errors.Join(err, tx.SetStrings(key, schema.ValPossibleOwners, []string{"1"}))
+	}))
 	refuse("it has no primary", func(r *postgres.ReplaceRequest) { r.Action = postgres.Upgrade })
 	refuse("may have its only data", func(r *postgres.ReplaceRequest) { r.Action = postgres.Discard })
 	refuse("has not shown that it has no data", func(r *postgres.ReplaceRequest) { r.Action = postgres.Recreate })

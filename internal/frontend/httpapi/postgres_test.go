@@ -112,7 +112,7 @@ func TestDatabaseBackups(t *testing.T) {
 	u.want(409, "POST"+path+"?wait=30", "", `"wait":"failed"`, "it is full")
 	const restore = `{"name":"copy","address":"10.0.0.51/24","restore":{"from":"pg"}}`
 	u.inert(204, "POST /postgresql?dryRun=true", restore)
-	seen += u.want(201, "POST /postgresql", restore, `"command":"psql -h 10.0.0.51 -U postgres"}`)
+	seen += u.want(201, "POST /postgresql", restore, `"command":"psql -h 10.0.0.51 -U postgres",`, `"notRestored":["backups are off`)
 	if seen += u.auditLog.String() + strings.ReplaceAll(u.registryState(), "\x00", ""); strings.Contains(seen, "hush") {
 		t.Errorf("a key is readable in %s", seen)
 	}
