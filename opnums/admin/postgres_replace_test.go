@@ -44,7 +44,7 @@ func TestRestoreInPlaceIsOrderedOnce(t *testing.T) {
 	refuse("down or paused", func(*postgres.ReplaceRequest) {})
 	succeed(t, s.Update(func(tx *registry.Tx) error { // the node gets the type
 		key, err := optionalKey(tx, schema.KeyResourceTypes, postgres.Type)
-		return errors.Join(err, tx.SetStrings(key, schema.ValPossibleOwners, []string{"1"}))
+		return errors.Join(err, tx.SetStrings(key, schema.ValPossibleNodes, []string{"1"}))
 	}))
 	refuse("it has no primary", func(r *postgres.ReplaceRequest) { r.Action = postgres.Upgrade })
 	refuse("may have its only data", func(r *postgres.ReplaceRequest) { r.Action = postgres.Discard })

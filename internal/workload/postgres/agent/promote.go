@@ -37,6 +37,7 @@ func (s *supervisor) takeOver(ctx context.Context) error {
 		err = s.publish(ctx, statement{report: s.voice.last.report, score: primaryScore})
 	}
 	if err == nil {
+		s.share() // a call for the primary may come before the next tick
 		return nil
 	}
 	if !errors.As(err, new(objection)) && ctx.Err() == nil {

@@ -154,9 +154,23 @@ func (d disk) release() error {
 	return errors.Join(f.Truncate(0), f.Sync(), f.Close()) // some file systems free the room at the sync
 }
 
-// allocate fills the reserve without writing its blocks. A failure leaves no file, so that the disk
-// does not count as short.
+// allocate fills the reserve. A new one gets its name only when it has its size, because an empty one
+// makes the primary read-only.
 func (d disk) allocate() error {
+	if d.released || d.reserved > 0 {
+		return d.extend()
+	}
+	staged := d
+	staged.reserve += ".new"
+	if err := staged.extend(); err != nil {
+		return err
+	}
+	return os.Rename(staged.reserve, d.reserve)
+}
+
+// extend gives the reserve its size without writing its blocks. A failure leaves no file, so that the
+// disk does not count as short.
+func (d disk) extend() error {
 	f, err := d.openReserve()
 	if err != nil {
 		return err
