@@ -143,3 +143,19 @@ func TestRecreate(t *testing.T) {
 	c.follow("database-needs-restore", "--yes")
 	c.await(func() error { return c.expect(floating, "to_regclass('numbers') IS NULL", "true") })
 }
+
+// The archive and the repository of release 0.4.0 do not say that the database has had data.
+func TestAllNodesOfEarlierReleaseAreLost(t *testing.T) {
+	need.Programs(t, "pgbackrest")
+	if err := nodes.Command("", "../compat/build-releases"); err != nil {
+		t.Fatal(err)
+	}
+	c := start(t, options{furnish: mountShare, lease: 4 * time.Second, release: "../../.cache/bin/clusd-396bc96e"})
+	c.must(backupCommand("set", "--repository", share)...)
+	c.must(backupCommand("now")...)
+	c.check(c.failsWith("needs a newer version of clusd", "postgres", "restore", name, "--in-place", "--yes"))
+	for _, m := range c.Members {
+		c.check(m.Install(nodes.Clusd())) // the nodes run it only after their loss
+	}
+	c.loseAndRestore()
+}

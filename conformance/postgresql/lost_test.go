@@ -86,13 +86,10 @@ func (c *cluster) wantRows(earlier []seen.Event, since time.Time) {
 	c.check(err, lossOf("the database", lost), c.checkPrimaries(time.Time{}))
 }
 
-// After the loss of all nodes, no empty database takes the address. The command that status names
-// brings the data back.
-func TestAllNodesAreLost(t *testing.T) {
-	need.Programs(t, "pgbackrest")
-	c := start(t, options{furnish: mountShare})
-	c.must(backupCommand("set", "--repository", share)...)
-	c.must(backupCommand("now")...)
+// loseAndRestore checks that no empty database takes the address after the loss of all nodes, and that
+// the command which status names brings the data back.
+func (c *cluster) loseAndRestore() {
+	c.tb.Helper()
 	authority, rows := c.must("postgres", "certificate", name), c.archivedRows()
 	c.loseAllNodes()
 	lost := time.Now()
@@ -100,11 +97,19 @@ func TestAllNodesAreLost(t *testing.T) {
 	c.must("clone", "online", name)
 	c.await(func() error { return c.failsWith("no node has its data", "status") })
 	if written := c.acknowledged.Since(lost); len(written) > 0 {
-		t.Fatalf("a database without the data has accepted %d rows", len(written))
+		c.tb.Fatalf("a database without the data has accepted %d rows", len(written))
 	}
 	c.follow("database-needs-restore", "--yes")
 	c.wantRows(rows, lost)
 	if c.must("postgres", "certificate", name) != authority {
-		t.Error("the authority has changed")
+		c.tb.Error("the authority has changed")
 	}
+}
+
+func TestAllNodesAreLost(t *testing.T) {
+	need.Programs(t, "pgbackrest")
+	c := start(t, options{furnish: mountShare})
+	c.must(backupCommand("set", "--repository", share)...)
+	c.must(backupCommand("now")...)
+	c.loseAndRestore()
 }

@@ -56,5 +56,29 @@ func TestMutants(t *testing.T) {
 			Name: "a damaged directory is taken for superseded", Test: "TestDamagedDirectoryWithLostCommitsIsKept", File: "copy.go",
 			Old: "old.Epoch == m.Epoch && (held == holdsMember || !s.mayBeAhead(old))", New: "old.Epoch == m.Epoch && held != holdsAdoptable",
 		},
+		{
+			Name: "a lost record is taken for a new database", Test: "TestLostDatabaseWaitsForRestore", File: "found.go",
+			Old: "case s.record == nil && s.view.HadData:", New: "case false:",
+		},
+		{
+			Name: "a restore to the end may drop commits", Test: "TestRestoreToEndLosesNoCommit", File: "replace_restore.go",
+			Old: "case control.checkpoint().lsn < need:", New: "case need == 0:",
+		},
+		{
+			Name: "a replacement outlasts its node", Test: "TestReplacementOnLostNode", File: "replace.go",
+			Old: "case !peer.Up:", New: "case false:",
+		},
+		{
+			Name: "an undo leaves the kept directory where it is", Test: "TestRestoreInPlace", File: "replace.go",
+			Old: "slices.IndexFunc(kept, isNew); at >= 0", New: "slices.IndexFunc(kept, isNew); at > len(kept)",
+		},
+		{
+			Name: "a standby takes its replaced directory for another database", Test: "TestMajorUpgrade", File: "identity.go",
+			Old: "s.record.Supersedes(m.System, m.Epoch)", New: "false",
+		},
+		{
+			Name: "a restart keeps the old programs", Test: "TestOtherProgramsTakeEffectAtRestart", File: "identity.go",
+			Old: `s.programs.dir == "" || s.searched != s.config.bin ||`, New: `s.programs.dir == "" ||`,
+		},
 	})
 }
