@@ -27,6 +27,9 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 		return err
 	}
 	defer s.discardStaged()
+	if err := s.emptyRemains(); err != nil {
+		return err
+	}
 	if err := s.checkRoom(ctx, from, staged); err != nil {
 		return err
 	}
@@ -58,6 +61,26 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 		s.repair, s.failedStarts, s.nextStart = repairs{copied: true}, 0, time.Time{}
 	}
 	return err
+}
+
+// emptyRemains frees the room of a directory that is no member, as after a failed rewind, if a disk is
+// nearly full. The primary has all its commits. The node's own files stay.
+func (s *supervisor) emptyRemains() error {
+	m, err := s.dir.marker()
+	if err != nil || m.ID != "" || m.Epoch != s.record.Epoch || !slices.ContainsFunc(s.dir.disks(), disk.tight) {
+		return err
+	}
+	wal := s.dir.below(walLink)
+	names, err := wal.names()
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !segmentName.MatchString(name) }) {
+		if err = wal.remove(name); err != nil {
+			return err
+		}
+	}
+	return s.dir.removeAll("base")
 }
 
 // mayBeAhead judges a member that has lost its WAL or its control file, and so has not met its fate.

@@ -212,7 +212,8 @@ func (c *cluster) fillUntilNoPrimary() {
 			return primary.writeUntilError(override, bulk)
 		}
 		for _, n := range c.nodes {
-			if r := n.report(); n.instance != nil && (!r.AwaitsRoom() || !strings.Contains(n.objection(), "is full")) {
+			// The primary may have stopped during a rewind, which leaves that node without data.
+			if r := n.report(); n.instance != nil && r.State != postgres.Empty && (!r.AwaitsRoom() || !strings.Contains(n.objection(), "is full")) {
 				return fmt.Errorf("%s does not wait for room: %s", n.name, r.Encode())
 			}
 		}

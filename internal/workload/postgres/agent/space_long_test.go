@@ -227,3 +227,18 @@ func TestSlowArchive(t *testing.T) {
 	db.must(os.Remove(slow))
 	a.await("a quick archive", func(postgres.Report) bool { return a.finding(postgres.ArchiveSlow) == "" })
 }
+
+// The remains of a failed rewind fill the disk on which the copy needs room.
+func TestRemainsMakeRoomForCopy(t *testing.T) {
+	db := startOnSmallDisks(t, 2, true, nil)
+	b, record := db.nodes[1], db.stored()
+	b.stop()
+	b.writeFile("clusd.member", fmt.Sprintf(`{"system":%q,"epoch":%q}`, record.System, record.Epoch))
+	b.writeFile("own.key", "of the node")
+	for i := 0; os.WriteFile(fmt.Sprintf("%s/pg_wal/00000001000000FF%08X", b.dir, i), make([]byte, 1<<20), 0o600) == nil; {
+		i++
+	}
+	b.start()
+	db.awaitHealed()
+	b.checkFile("own.key", "of the node")
+}
