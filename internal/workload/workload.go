@@ -22,7 +22,7 @@ type Workload interface {
 
 	// Describe completes the description of an instance for clients. report is "" unless the
 	// instance is online and has reported.
-	Describe(report string, p Properties, i *clones.Instance)
+	Describe(report, record string, p Properties, i *clones.Instance)
 	// Observe adds a clone to the snapshot by which the health of the cluster is judged.
 	Observe(c *Clone, s *health.Snapshot)
 	// Prospect says what becomes of an instance that cannot be promoted now.

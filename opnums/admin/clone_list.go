@@ -206,7 +206,9 @@ func (l *cloneLister) addReport(c *clonestore.Clone, i clonestore.Instance, out 
 	}
 	resource, _, err := engine.Provider(l.tx, i.Resource)
 	l.ok(err)
-	w.Describe(report, resource.Properties, out)
+	record, err := c.Record(l.tx)
+	l.ok(err)
+	w.Describe(report, record, resource.Properties, out)
 }
 
 var memberStates = map[uint32]string{

@@ -27,7 +27,7 @@ func (Workload) Type() string { return api.Type }
 func (Workload) ReportAttribute(clone string) string { return api.ReportAttribute(clone) }
 
 // Describe adds the report of an instance. A copy without one counts as behind.
-func (Workload) Describe(report string, _ workload.Properties, i *clones.Instance) {
+func (Workload) Describe(report, _ string, _ workload.Properties, i *clones.Instance) {
 	i.Copy = api.DecodeReport(report)
 	i.Behind = !i.Copy.Usable()
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"clusd/failover"
 	"clusd/internal/api/clones"
@@ -26,11 +27,16 @@ func (Workload) Type() string { return api.Type }
 // ReportAttribute returns the name of the node attribute in which an instance reports.
 func (Workload) ReportAttribute(clone string) string { return api.ReportAttribute(clone) }
 
-// Describe adds the report of an instance, and what follows from it.
-func (Workload) Describe(report string, p workload.Properties, i *clones.Instance) {
+// Describe adds the report of an instance, and what follows from it. The record overrules a standby
+// that has yet to notice that it is not listed.
+func (Workload) Describe(report, record string, p workload.Properties, i *clones.Instance) {
 	r := api.DecodeReport(report)
 	if r == nil {
 		return
+	}
+	if stored, err := rule.DecodeRecord(record); err == nil && stored.NamesData() {
+		listed := slices.ContainsFunc(stored.Standbys, func(m rule.Member) bool { return strings.EqualFold(m.Node, i.Node) })
+		r.Synchronous = r.Synchronous && listed
 	}
 	i.Database = r
 	i.Behind = !i.Promoted && r.State != api.Primary && !r.Synchronous
