@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
 
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/engine"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/postgres"
@@ -61,6 +63,10 @@ func TestDatabaseReplacement(t *testing.T) {
 	u.monitor.Answer(func(resmon.ControlRequest) ([]byte, uint32) {
 		return []byte(`{"backups":[{"label":"1F"}],"backup":{"label":"1F"},"kept":["/d~kept"]}`), 0
 	})
+	u.ok(u.db.Update(u.Context(), registry.Who{}, func(tx *registry.Tx) error { // the node gets the type
+		key, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\`+postgres.Type)
+		return errors.Join(err, tx.SetStrings(key, schema.ValPossibleNodes, []string{"1"}))
+	}))
 	u.carryOutOrders()
 	u.want(200, post+"backups/test", "", `"node":"N1"`, `"label":"1F"`)
 	u.as("reader").want(403, post+"restore", "")
