@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,6 +43,21 @@ func TestReplaceCommands(t *testing.T) {
 		}
 		if !strings.Contains(out, c.want) || len(orders) != c.orders || c.orders > 0 && (!d.replaced[0].Check || d.replaced[0].Token != orders[0].Token) {
 			t.Errorf("%s has sent %+v, and printed:\n%s", c.command, d.replaced, out)
+		}
+	}
+}
+
+// A passphrase must not depend on the editor that has saved its file, or a restore would fail.
+func TestPassphraseFile(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"päss", "päss\n", "\xef\xbb\xbfpäss\r\n", "\xff\xfep\x00\xe4\x00s\x00s\x00\r\x00\n\x00"} {
+		d, file := newFakeDatabase(), filepath.Join(t.TempDir(), "passphrase")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := clusctl(t, d.server().start(t), "postgres", "backup", "set", "shop", "--repository", "/b", "--passphrase-file", file)
+		if err != nil || len(d.requests) != 1 || !strings.Contains(d.requests[0], `"passphrase":"päss"`) {
+			t.Errorf("%q has sent %q: %v\n%s", content, d.requests, err, out)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 const postgresRestoreHelp = `Restore backups into an existing database, or as a new one.
 
 With --in-place, the database keeps its address, settings, secrets and authority, and takes its data from its own repository. ` +
-	`Every node keeps the directory that is replaced. If the restore fails, the present data serves again.
+	`Every node keeps the directory that is replaced. If the restore fails, the present data serves again. The command waits for up to 24h.
 
 Otherwise the original and its repository are left alone. The new database takes the settings and access rules of the original, ` +
 	`and needs another port on the same nodes. It has no backups until you give it a repository of its own.`

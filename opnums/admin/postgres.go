@@ -150,7 +150,10 @@ func (e *databaseEdit) configure(tx *registry.Tx, c *clonestore.Clone, nodes []s
 		return err
 	}
 	if e.Verb == clones.Create && e.fromClusterBackup() {
-		if err = errors.Join(c.NoteData(tx), c.EndCreation(tx)); err != nil {
+		if err = c.NoteData(tx); err != nil {
+			return err
+		}
+		if err = c.EndCreation(tx); err != nil {
 			return err
 		}
 	}

@@ -271,7 +271,8 @@ func (r *replacement) order(host int, order rule.Replacement) error {
 	if r.onlyChecks() {
 		return nil
 	}
-	order.ID, order.Action, order.Node = r.req.Token, r.req.Action, strings.ToLower(r.hosts[host].Name)
+	order.ID, order.Action = r.req.Token, r.req.Action
+	order.Node = strings.ToLower(r.hosts[host].Name)
 	err := r.change(func(tx *registry.Tx, c *clonestore.Clone, now rule.Record) error {
 		return c.SetRecord(tx, now.Ordered(order).Encode())
 	})

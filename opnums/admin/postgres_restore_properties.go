@@ -220,7 +220,8 @@ func (b *backupScope) readProperties() (string, error) {
 	for _, h := range b.hosts {
 		var answer postgres.PropertiesAnswer
 		fault := b.askNode(ctx, h.ID, "", postgres.Type, control.CallPostgreSQLRepository, call, &answer)
-		if fault = cmp.Or(fault, answer.Fault); fault == "" {
+		fault = cmp.Or(fault, answer.Fault)
+		if fault == "" {
 			return answer.Saved, nil
 		}
 		err = cmp.Or(err, refusef(win32.ErrInvalidState, "the repository %s cannot be used on %s: %s", call.Repository.Location, h.Name, fault))

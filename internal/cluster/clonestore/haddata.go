@@ -1,8 +1,6 @@
 package clonestore
 
 import (
-	"errors"
-
 	"clusd/clusdb/registry"
 	"clusd/internal/api/restypes"
 )
@@ -24,6 +22,12 @@ func (c *Clone) NoteData(tx *registry.Tx) error {
 
 // ForgetData makes a database a new one.
 func (c *Clone) ForgetData(tx *registry.Tx) error {
+	if err := c.dropRecord(tx); err != nil {
+		return err
+	}
 	c.HadData = false
-	return errors.Join(c.dropRecord(tx), tx.SetDWord(c.Key, valHadData, 0), c.MarkNew(tx))
+	if err := tx.SetDWord(c.Key, valHadData, 0); err != nil {
+		return err
+	}
+	return c.MarkNew(tx)
 }

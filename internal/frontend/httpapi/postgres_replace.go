@@ -77,7 +77,8 @@ func replaceDatabase(c *call, action postgres.ReplaceAction) (any, error) {
 		switch {
 		case answer.Pending:
 		case answer.Fault != "":
-			p.Result, p.State, p.Cause = health.Failed, clones.Failed, answer.Fault
+			p.Result, p.State = health.Failed, clones.Failed
+			p.Cause = answer.Fault
 		case answer.Begun || action == postgres.Recreate && !in.Check:
 			return c.ObserveDatabase(req.Name, &observer)
 		default:

@@ -146,7 +146,8 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 		return c, err
 	}
 	k.upkeep.listAt = time.Time{}
-	if c = k.checkArchive(ctx, b, c); k.upkeep.archiveFault != "" {
+	c = k.checkArchive(ctx, b, c)
+	if k.upkeep.archiveFault != "" {
 		return c, errors.New(k.upkeep.archiveFault)
 	}
 	dropped := func(segment string) bool { return segment != w.name(w.index(segment)) } // by a failover

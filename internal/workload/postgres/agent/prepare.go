@@ -122,7 +122,8 @@ func (m mover) prepare(ctx context.Context) (refusal string) {
 	if m.forced {
 		deadline = time.Now().Add(forcedSlotTime)
 	}
-	if refusal = m.awaitSlots(ctx, deadline); refusal != "" && !m.forced {
+	refusal = m.awaitSlots(ctx, deadline)
+	if refusal != "" && !m.forced {
 		return refusal
 	}
 	began := time.Now()

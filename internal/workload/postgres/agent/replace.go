@@ -226,7 +226,10 @@ func (s *supervisor) enroll(staged directory) (rule.Data, error) {
 	if err != nil {
 		return rule.Data{}, err
 	}
-	return rule.Data{Member: m.Member, System: m.System, Major: s.programs.major, Epoch: m.Epoch}, staged.mark(m)
+	if err = staged.mark(m); err != nil {
+		return rule.Data{}, err
+	}
+	return rule.Data{Member: m.Member, System: m.System, Major: s.programs.major, Epoch: m.Epoch}, nil
 }
 
 // installReplacement puts the directory in place that a replacement has recorded, and keeps the

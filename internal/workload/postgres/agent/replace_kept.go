@@ -67,10 +67,13 @@ func (s *supervisor) takeBack(ctx context.Context) (newData, error) {
 	if kept.path == "" {
 		return newData{}, errors.New("the node lacks a complete directory of the replaced data")
 	}
+	if err = checkUnused(kept); err != nil {
+		return newData{}, err
+	}
 	return newData{
 		Data:   rule.Data{Member: member, System: before.System, Major: before.Major, Epoch: newID()},
 		detail: fmt.Sprintf("it has returned to %s, of PostgreSQL %d", kept.path, before.Major),
-	}, checkUnused(kept)
+	}, nil
 }
 
 // discardKept deletes the kept directories. Each loses its name first, so that no remains pass for

@@ -57,7 +57,8 @@ func (s *supervisor) checkNotOlder(staged directory, result restored) error {
 		return err
 	}
 	need := s.record.Floor
-	if size := postgres.LSN(number(control["Bytes per WAL segment"])); s.record.Final != 0 && size != 0 {
+	size := postgres.LSN(number(control["Bytes per WAL segment"]))
+	if s.record.Final != 0 && size != 0 {
 		need = s.record.Final - s.record.Final%size // an archiving primary ends its segment before its last checkpoint
 	}
 	switch {

@@ -76,7 +76,8 @@ func (r *restoration) libraries() string {
 	printed, _ := r.dir.owner.query(r.programs.path("postgres"), "-C", name, "-D", r.dir.path, "-c", "log_min_messages=fatal") // "" is none
 	for _, s := range append([]postgres.Setting{{Name: name, Value: printed}}, r.config.parameters...) {
 		for library := range strings.SplitSeq(s.Value, ",") {
-			if library = strings.TrimSpace(library); s.Name == name && library != "" && !slices.Contains(list, library) {
+			library = strings.TrimSpace(library)
+			if s.Name == name && library != "" && !slices.Contains(list, library) {
 				list = append(list, library)
 			}
 		}

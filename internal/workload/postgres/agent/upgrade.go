@@ -65,7 +65,8 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 		return newData{}, err
 	}
 	err = u.execute("--jobs=2")
-	if err = errors.Join(err, s.dir.write(standbyFile, "")); err != nil {
+	unmarked := s.dir.write(standbyFile, "")
+	if err = errors.Join(err, unmarked); err != nil {
 		return newData{}, err
 	}
 	made := newData{detail: fmt.Sprintf("it was upgraded from PostgreSQL %d to %d", u.old.major, next.major)}

@@ -47,7 +47,8 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 		return facts, errors.New("the database template0 is missing")
 	}
 	row := rows[0]
-	size, tablespaces, slots, subscriptions := number(row[4]), number(row[5]), row[6], row[7]
+	size, tablespaces := number(row[4]), number(row[5])
+	slots, subscriptions := row[6], row[7]
 	if tablespaces != 0 {
 		return facts, errors.New("the database has tablespaces: move their tables into the default one")
 	}
