@@ -51,6 +51,8 @@ func (s *Session) ReplaceDatabase(req postgres.ReplaceRequest) (answer postgres.
 		return known, r.start()
 	case known.Begun:
 		return known, nil
+	case r.record.Outcome != nil && r.record.Outcome.CancelledBy == req.Token: // it must not become an undo
+		return postgres.ReplaceAnswer{Detail: "the replacement is cancelled, and the present data stays"}, nil
 	case order != nil && req.Action == postgres.Undo:
 		err = r.cancel()
 	case order != nil:
@@ -294,7 +296,7 @@ func (r *replacement) cancel() error {
 		return nil
 	}
 	return r.change(func(tx *registry.Tx, c *clonestore.Clone, now rule.Record) error {
-		return c.SetRecord(tx, now.Abandoned("it was cancelled").Encode())
+		return c.SetRecord(tx, now.Cancelled(r.req.Token).Encode())
 	})
 }
 

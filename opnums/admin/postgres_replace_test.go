@@ -66,8 +66,10 @@ func TestRestoreInPlaceIsOrderedOnce(t *testing.T) {
 		}
 	}
 	refuse("is under way", func(r *postgres.ReplaceRequest) { r.Token = "b" })
-	_, err = s.ReplaceDatabase(postgres.ReplaceRequest{Name: "shop", Token: "c", Action: postgres.Undo})
-	succeed(t, err)
+	for range 2 { // likewise
+		_, err = s.ReplaceDatabase(postgres.ReplaceRequest{Name: "shop", Token: "c", Action: postgres.Undo})
+		succeed(t, err)
+	}
 	for _, ask := range []func(postgres.ReplaceRequest) (postgres.ReplaceAnswer, error){s.ReadReplacement, s.ReplaceDatabase} {
 		if answer, failed := ask(req); failed != nil || answer.Pending || answer.Fault != "it was cancelled" {
 			t.Errorf("the answer after the cancellation is %+v: %v", answer, failed)

@@ -93,6 +93,17 @@ func (d directory) discardKept() error {
 	return d.discardDisposable()
 }
 
+// disposeOfStaged gives up what an interrupted restore, upgrade or copy has left beside a member. It
+// runs before the loop starts, and leaves the deletion to runErrands.
+func (s *supervisor) disposeOfStaged() {
+	if s.self.ID == "" {
+		return
+	}
+	if err := os.Rename(s.dir.path+stagedEnding, s.dir.path+disposableEnding+newID()); ignoreMissing(err) != nil {
+		s.log("failed to remove an incomplete copy: %v", err)
+	}
+}
+
 func (d directory) discardDisposable() error {
 	for _, scratch := range d.siblings(disposableEnding) {
 		if err := scratch.discard(); err != nil {

@@ -200,8 +200,10 @@ func TestReplacementOnLostNode(t *testing.T) {
 		t.Fatalf("the outcome is %+v", outcome)
 	}
 	a.elect()
+	db.mkdir("b/data~copy")
 	b.start()
 	db.settle()
+	b.wantSiblings("~[cs]", 0)
 }
 
 // After the loss of all nodes the database waits. Its restore outlasts a crash between the record and

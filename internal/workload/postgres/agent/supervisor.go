@@ -102,6 +102,7 @@ func newSupervisor(ctx context.Context, env instanceEnv, id string, c *config) (
 	if _, err = s.identify(); err != nil {
 		return nil, err
 	}
+	s.disposeOfStaged()
 	// The score of an earlier run must not count for this one.
 	return s, s.publish(ctx, s.object(postgres.Report{State: postgres.Starting}, "its server is starting"))
 }

@@ -35,6 +35,8 @@ type Outcome struct {
 	ID     string `json:"id"`
 	Fault  string `json:"fault,omitempty"`  // a clause; the data is as it was
 	Detail string `json:"detail,omitempty"` // a clause that describes the new data
+	// CancelledBy is the token of the request that has cancelled it.
+	CancelledBy string `json:"cancelledBy,omitempty"`
 }
 
 // Data describes the one directory with which an epoch begins.
@@ -79,6 +81,13 @@ func (r Record) Abandoned(fault string) Record {
 	r.Replacement = nil
 	r.Serial++
 	return r
+}
+
+// Cancelled is Abandoned for the request of an administrator.
+func (r Record) Cancelled(token string) Record {
+	next := r.Abandoned("it was cancelled")
+	next.Outcome.CancelledBy = token
+	return next
 }
 
 // Replaced returns the record after its replacement has made new data. backedUp are the epochs of
