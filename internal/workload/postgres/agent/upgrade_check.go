@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -66,12 +67,44 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 	if subscriptions != "" && now.programs.major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade disables these subscriptions, and forgets their positions: "+subscriptions)
 	}
+	if err = s.checkTableNumbers(ctx, c); err != nil {
+		return facts, err
+	}
 	plan := upgradePlan{token: req.Token, superuser: row[0], encoding: row[1], collate: row[2], ctype: row[3]}
 	if err = s.checkLive(ctx, now, plan, next); err != nil {
 		return facts, err
 	}
 	s.errands.plan.Store(&plan)
 	return facts, nil
+}
+
+// earlyTableQuery finds a table of a user that has the OID of a system object. Single-user mode gives
+// such OIDs before the first start.
+const earlyTableQuery = `select c.oid::regclass from pg_class c join pg_namespace n on n.oid = relnamespace
+	where c.oid < 16384 and relkind in ('r', 'm') and nspname not in ('pg_catalog', 'information_schema') limit 1`
+
+var connectionQuoter = strings.NewReplacer(`\`, `\\`, `'`, `\'`)
+
+// checkTableNumbers refuses a table that pg_upgrade would leave empty without a word.
+func (s *supervisor) checkTableNumbers(ctx context.Context, c *session) error {
+	databases, err := c.run(ctx, "select datname from pg_database where datallowconn")
+	if err != nil {
+		return fmt.Errorf("list the databases: %w", err)
+	}
+	for _, database := range databases {
+		inside := s.localSession()
+		inside.target += " dbname='" + connectionQuoter.Replace(database[0]) + "'"
+		tables, failed := inside.run(ctx, earlyTableQuery)
+		inside.close()
+		if failed != nil {
+			return fmt.Errorf("look into the database %q: %w", database[0], failed)
+		}
+		if tables != nil {
+			return fmt.Errorf("pg_upgrade would empty the table %s of the database %q, which has the OID of a system object: copy its rows into a new table",
+				tables[0][0], database[0])
+		}
+	}
+	return nil
 }
 
 // findUpgradePrograms returns the installation of the new version, if the backups can follow it.

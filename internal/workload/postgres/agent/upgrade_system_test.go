@@ -56,8 +56,6 @@ func TestMajorUpgrade(t *testing.T) {
 	db.properties[postgres.PropWALDirectory] = filepath.Join(db.dir, "wal")
 	db.adopt()
 	a, b := db.nodes[0], db.nodes[1]
-	// The template's table has the OID of a system object, and pg_upgrade copies none of those.
-	a.exec("alter table orders rename to first; create table orders as table first; drop table first")
 	old, run := db.stored().Major, a.report().Run
 	check := func(n *node, fault string) rule.Replacement {
 		t.Helper()
@@ -75,6 +73,9 @@ func TestMajorUpgrade(t *testing.T) {
 		}
 		return nil
 	})
+	check(a, "would empty the table public.orders") // the template has it from single-user mode
+	a.exec("alter table orders rename to first; create table orders as table first; drop table first")
+	a.exec(`create database "it's \ odd"`)
 	a.exec("alter system set vacuum_defer_cleanup_age = 1")
 	check(a, `"vacuum_defer_cleanup_age" in postgresql.auto.conf`)
 	a.exec("alter system reset all")
