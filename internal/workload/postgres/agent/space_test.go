@@ -33,7 +33,12 @@ func TestReserveIsNoLink(t *testing.T) {
 	succeed(t, os.WriteFile(other, []byte("kept"), 0o600))
 	for name, link := range map[string]func(string, string) error{"soft": os.Symlink, "hard": os.Link} {
 		d := disk{reserve: filepath.Join(dir, name), size: 1 << 30, unit: 1 << 20}
+		succeed(t, link(other, d.reserve+".new"))
+		if d.allocate() == nil {
+			t.Errorf("a %s link is taken for a new reserve", name)
+		}
 		succeed(t, link(other, d.reserve))
+		d.reserved = 4 // as disks measures it
 		if d.release() == nil || d.allocate() == nil {
 			t.Errorf("a %s link is taken for a reserve", name)
 		}
