@@ -224,7 +224,9 @@ func (b *backupScope) readProperties() (string, error) {
 		if fault == "" {
 			return answer.Saved, nil
 		}
-		err = cmp.Or(err, refusef(win32.ErrInvalidState, "the repository %s cannot be used on %s: %s", call.Repository.Location, h.Name, fault))
+		if err == nil {
+			err = refusef(win32.ErrInvalidState, "the repository %s cannot be used on %s: %s", call.Repository.Location, h.Name, fault)
+		}
 	}
 	return "", err
 }
