@@ -33,7 +33,7 @@
 - {name: postgresql-load, run: make long-part, packages: [./conformance/postgresql], tests: ^TestUnderLoad$}
 - {name: postgresql-troubles, run: make long-part, packages: [./conformance/postgresql], tests: ^Test(Blocker|Health|Rollback|Stranger|Reported|Upgrade)}
 - {name: postgresql-storage, run: make long-part, packages: [./conformance/postgresql], tests: (Backup|Archiv|Restore|Storage|Rewind|Slots|WAL)}
-- {name: postgresql-life, run: make long-part, packages: [./conformance/postgresql], tests: ^Test(WholeLife|Recreate|AllNodes.*)$}
+- {name: postgresql-life, run: make long-part, packages: [./conformance/postgresql], tests: ^Test(WholeLife|Recreate|AllNodes.*|DataIsLost)$}
 - {name: postgresql-faults, run: make long-part, packages: [./conformance/postgresql], tests: (Wiped|Copy|Primary|Update)}
 - {name: postgresql, run: make long-part, packages: [./conformance/postgresql]}
 - {name: management, run: make long-part, packages: [./conformance/management, ./conformance/realms]}

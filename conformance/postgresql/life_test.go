@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/conformance/documents"
+	"clusd/conformance/internal/seen"
 	"clusd/conformance/nodes"
 	"clusd/internal/api/postgres"
 	"clusd/internal/testkit/need"
@@ -158,4 +159,38 @@ func TestAllNodesOfEarlierReleaseAreLost(t *testing.T) {
 		c.check(m.Install(nodes.Clusd())) // the nodes run it only after their loss
 	}
 	c.loseAndRestore()
+}
+
+// The data is lost while the cluster runs on: first with the record intact, and then with a clone that
+// returns from an archive. Status says so each time, and its advice works.
+func TestDataIsLost(t *testing.T) {
+	need.Programs(t, "pgbackrest")
+	c := start(t, options{furnish: mountShare})
+	c.must(backupCommand("set", "--repository", share)...)
+	archive := filepath.Join(c.memory, "cluster.clusbak")
+	c.must("backup", "create", archive)
+	var rows []seen.Event
+	var since time.Time
+	for _, deleted := range []bool{false, true} {
+		c.must(backupCommand("now")...)
+		rows = append(rows, c.acknowledged.Since(since)...)
+		c.archivedRows()
+		c.must("clone", "offline", name, "--yes", "--wait")
+		for _, m := range c.Members {
+			c.check(os.RemoveAll(filepath.Dir(c.data(m))))
+		}
+		since = time.Now()
+		if deleted {
+			c.must("resource", "rm", postgres.AddressName(name), "--yes")
+			c.must("clone", "rm", name, "--yes")
+			c.must("backup", "restore", archive, "--group", name, "--group", role, "--yes")
+		}
+		c.must("clone", "online", name)
+		c.awaitOutput("no node has its data", "status")
+		if written := c.acknowledged.Since(since); len(written) > 0 {
+			t.Fatalf("a database without the data has accepted %d rows", len(written))
+		}
+		c.follow("database-needs-restore", "--yes")
+		c.wantRows(rows, since)
+	}
 }
