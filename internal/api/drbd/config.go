@@ -24,10 +24,12 @@ const (
 	PropAddresses  = "Addresses"  // MULTI_SZ: NODE=ADDRESS; by default the address that nodes use
 	PropPort       = "Port"       // DWORD
 	PropMinor      = "Minor"      // DWORD; it cannot change
-	PropSize       = "Size"       // QWORD: bytes of data; it cannot change
+	PropSize       = "Size"       // QWORD: bytes of data; it can only rise
 	PropFileSystem = "FileSystem" // SZ: what a new disk is formatted with
 	PropAdopt      = "Adopt"      // SZ: the name of the DRBD resource whose data the disk takes over
 	PropSecret     = "Secret"     // SZ
+
+	PropCompareDays = "CompareDays" // DWORD: days between two comparisons; 0 for none
 )
 
 // Defaults and limits of the properties.
@@ -35,6 +37,9 @@ const (
 	FirstPort = 7788
 	MaxMinor  = 1<<20 - 1
 	MinSize   = 16 << 20
+
+	DefaultCompareDays = 30
+	MaxCompareDays     = 3650
 
 	DefaultFileSystem = "ext4"
 	NoFileSystem      = "none"

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // State says what a copy is good for.
@@ -30,7 +31,69 @@ type Report struct {
 	// Percent and RemainingBytes give the progress while the state is Resyncing.
 	Percent        int    `json:"percent,omitempty"`
 	RemainingBytes uint64 `json:"remainingBytes,omitempty"`
+
+	// Size is the bytes of data that the device has. It is 0 unless the device is attached, and in
+	// each report of 0.4.0.
+	Size uint64 `json:"size,omitempty"`
+	// Incomplete says that the copy has no data of any one moment, so not even force can promote it.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Unfilled says that the copy waits for a resync of most of its data.
+	Unfilled bool `json:"unfilled,omitempty"`
+	// Unclaimed says that the device looks blank, and that nothing proves that it was given to clusd.
+	Unclaimed bool `json:"unclaimed,omitempty"`
+	// LaterDevices is the value of Devices under which the copy has run last, if the cluster has
+	// another value and no record. The copy is then not attached.
+	LaterDevices []string `json:"laterDevices,omitempty"`
+
+	// ReadError is a clause that names the place at which the device cannot be read.
+	ReadError string `json:"readError,omitempty"`
+	// Apart says why a current copy does not connect to the other at present.
+	Apart Separation `json:"apart,omitempty"`
+
+	// Growth is the present step of a growth, and GrowthError says why that step has failed.
+	Growth      GrowthStep `json:"growth,omitempty"`
+	GrowthError string     `json:"growthError,omitempty"`
+
+	// Comparison is the present step of a comparison.
+	Comparison ComparisonStep `json:"comparison,omitempty"`
+	// Compared is the number of the last comparison that has ended, and ComparedAt its end.
+	Compared   uint64    `json:"compared,omitempty"`
+	ComparedAt time.Time `json:"comparedAt,omitzero"`
+	// DifferingBytes counts the blocks in which two current copies are known to differ.
+	DifferingBytes uint64 `json:"differingBytes,omitempty"`
 }
+
+// Separation is a reason for which a current copy stays away from the other.
+type Separation string
+
+// The reasons.
+const (
+	ApartToGrow      Separation = "growth"      // until both copies have the new size
+	ApartToRead      Separation = "reading"     // until it has read its whole device without an error
+	ApartInterrupted Separation = "interrupted" // for a while, after resyncs that have not finished
+	ApartStalled     Separation = "stalled"     // for a while, after a resync that did not advance
+)
+
+// GrowthStep is a step of a growth. Only the primary reports the last two.
+type GrowthStep string
+
+// The steps.
+const (
+	GrowsDevice     GrowthStep = "device"
+	AwaitsMount     GrowthStep = "mount" // a file system grows only while it is mounted
+	GrowsFileSystem GrowthStep = "file-system"
+)
+
+// ComparisonStep is a step of a comparison.
+type ComparisonStep string
+
+// The steps. Each copy first reads its device, because DRBD detaches a device that it cannot read.
+const (
+	ComparisonWaits ComparisonStep = "waiting" // until both copies are current and connected
+	ComparisonReads ComparisonStep = "reading"
+	ComparisonReady ComparisonStep = "ready"
+	ComparisonRuns  ComparisonStep = "comparing"
+)
 
 // ReportAttribute returns the node attribute that holds the reports of a clone.
 func ReportAttribute(clone string) string { return "copy-" + strings.ToLower(clone) }

@@ -7,6 +7,16 @@ type SurveyRequest struct {
 	Address    string `json:"address,omitempty"` // it must be one of the node's own
 	FileSystem string `json:"fileSystem,omitempty"`
 	Adopt      string `json:"adopt,omitempty"`
+	// Copy, if set, says that the device may already hold that copy, and may be in use. The answer then
+	// has its Size and its Stamp, and its data is no fault.
+	Copy *SurveyedCopy `json:"copy,omitempty"`
+}
+
+// SurveyedCopy names the copy of a clone on a node.
+type SurveyedCopy struct {
+	Clone string `json:"clone"`
+	Node  string `json:"node"`
+	Size  uint64 `json:"size"` // the present value of the property
 }
 
 // Survey says whether a node can keep a copy.
@@ -16,6 +26,8 @@ type Survey struct {
 	Faults []string `json:"faults,omitempty"`
 	// Size is the greatest Size that the device can hold. With Adopt, it is the size of the data.
 	Size uint64 `json:"size,omitempty"`
+	// Stamp is the count on a device that has the stamp of SurveyRequest.Copy, and otherwise nil.
+	Stamp *uint32 `json:"stamp,omitempty"`
 	// WWID identifies the disk that has the device, if it has such a name. Two copies need two disks.
 	WWID string `json:"wwid,omitempty"`
 	// SectorSize is the logical one. A file system may not work on a copy with another.

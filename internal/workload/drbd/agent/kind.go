@@ -33,6 +33,7 @@ func Kind() types.Kind {
 			{Name: drbd.PropMinor, Format: types.DWORD, Default: uint32(0), Max: drbd.MaxMinor},
 			{Name: drbd.PropSize, Format: types.QWORD, Default: uint64(0)},
 			{Name: drbd.PropFileSystem, Format: types.SZ, Default: drbd.DefaultFileSystem},
+			{Name: drbd.PropCompareDays, Format: types.DWORD, Default: uint32(drbd.DefaultCompareDays), Max: drbd.MaxCompareDays},
 		},
 	}}
 }

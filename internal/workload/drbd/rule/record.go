@@ -25,6 +25,8 @@ type Copy struct {
 	Stamp uint32 `json:"stamp,omitempty"`
 	// Unverified says that the stamp could not rule out a rollback.
 	Unverified bool `json:"unverified,omitempty"`
+	// Given is the path of a blank device that an administrator has named, until it has a stamp.
+	Given string `json:"given,omitempty"`
 }
 
 // Record is what the cluster database holds for a replicated disk.
@@ -38,7 +40,21 @@ type Record struct {
 	// Epoch rises when a copy is attached or is left alone. A connection belongs to one epoch.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// Unformatted says that the disk is new, and has never been in use.
-	Unformatted bool `json:"unformatted,omitempty"`
+	Unformatted bool   `json:"unformatted,omitempty"`
+	Chores      Chores `json:"chores,omitzero"`
+}
+
+// Chores is the work that is ordered for a disk. The rule does not read it, and an instance of 0.4.0
+// deletes it.
+type Chores struct {
+	// FileSystemSize is the Size for which the file system has yet to grow, or 0.
+	FileSystemSize uint64 `json:"fileSystemSize,omitempty"`
+	// Ordered and Compared number the comparisons. One is due while Ordered is greater.
+	Ordered  uint64 `json:"ordered,omitempty"`
+	Compared uint64 `json:"compared,omitempty"`
+	// Since is the Unix time of the end of the last comparison. Before the first one, it is the time
+	// at which the schedule began.
+	Since int64 `json:"since,omitempty"`
 }
 
 // DecodeRecord parses a stored record. A missing one is "", and gives the zero Record.
@@ -56,4 +72,12 @@ func DecodeRecord(text string) (r Record, err error) {
 func (r *Record) Encode() string {
 	text, _ := json.Marshal(r) //nolint:errchkjson // all fields can be encoded
 	return string(text)
+}
+
+// Edited returns the text that the server stores for a record that it has changed. The new serial
+// voids every swap that is under way.
+func (r *Record) Edited() string {
+	next := *r
+	next.Serial++
+	return next.Encode()
 }
