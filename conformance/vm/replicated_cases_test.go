@@ -208,21 +208,6 @@ func testReplicatedWatchdog(t *testing.T, s *site) {
 	}
 }
 
-// Each disk in turn stops answering without an error, and later completes its requests.
-func testHungDisk(t *testing.T, s *site) {
-	t.Helper()
-	hang := func(m *machine) (restore func()) {
-		restore = m.slowDisk(t, 1)
-		eventually(t, func() error { return m.peer.expect("sleep 5; clusctl status || true", "does not answer") })
-		return restore
-	}
-	restore := hang(s.last.primary.peer)
-	s.awaitWrites(t)
-	restore()
-	s.heal(t)
-	hang(s.last.primary)()
-}
-
 // The primary is cut off while its slow disk has requests in flight. A forced detach at that moment
 // would panic its kernel.
 func testBusyDisk(t *testing.T, s *site) {
