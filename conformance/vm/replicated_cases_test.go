@@ -121,39 +121,6 @@ func (m *machine) expect(command string, words ...string) error {
 	return errors.Join(err, mentions(out, words...))
 }
 
-// Measures synced writes to a replicated disk and to plain DRBD, in turns. It asserts nothing.
-func testSpeed(t *testing.T, s *site) {
-	t.Helper()
-	const minor, turns = 11, 11
-	s.makeByHand(t, plainDisk, minor)
-	s.node1.run(t, "clusctl disk replicate timed %s --mount /srv/timed", s.placements(timedDisk))
-	s.heal(t)
-	s.node1.run(t, "clusctl group move timed-primary node1 --yes --wait")
-	s.node1.run(t, `mkfs.ext4 -q /dev/drbd%d; mount --mkdir /dev/drbd%[1]d /srv/plain
-		head -c 1M /dev/zero | tee /srv/plain/file >/srv/timed/file; sync`, minor)
-	s.store.run(t, "systemctl kill --signal=STOP clients.slice")
-	defer s.store.run(t, "systemctl kill --signal=CONT clients.slice")
-	times := map[string][]time.Duration{}
-	order := []string{plainDisk, timedDisk}
-	for range turns {
-		for _, name := range order {
-			d, err := time.ParseDuration(s.node1.run(t, "/opt/test/agent time /srv/%s/file", name))
-			if err != nil {
-				t.Fatal(err)
-			}
-			times[name] = append(times[name], d)
-		}
-		slices.Reverse(order)
-	}
-	for name, list := range times {
-		slices.Sort(list)
-		t.Logf("%s: a synced write takes %v (median of %d runs, from %v to %v)", name, list[turns/2], turns, list[0], list[turns-1])
-	}
-	t.Logf("the replicated disk has %.2f of the speed of plain DRBD", float64(times[plainDisk][turns/2])/float64(times[timedDisk][turns/2]))
-	s.node1.run(t, "umount /srv/plain; clusctl group rm timed-primary --resources --yes; clusctl clone rm timed --yes")
-	s.onBoth(t, "drbdadm down "+plainDisk)
-}
-
 // checkWaits checks that a machine does not serve its copy, and that `why` names the other one.
 func (s *site) checkWaits(t *testing.T, m *machine, since time.Time) {
 	t.Helper()

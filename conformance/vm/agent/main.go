@@ -1,9 +1,10 @@
 // Command agent runs inside the guests of the VM tests.
 //
-//	agent serve       runs the scripts that the tests send, and reports mounts and writes
-//	agent write FILE  appends numbered records to FILE and reports each write: the test application
-//	agent fill FILE   does the same as the client of a share
-//	agent time FILE   prints the mean time of a synced write to FILE
+//	agent serve            runs the scripts that the tests send, and reports mounts and writes
+//	agent write FILE       appends numbered records to FILE and reports each write
+//	agent fill FILE        does the same as the client of a share
+//	agent time FILE OTHER  prints the mean time of synced writes, of which a few go to OTHER
+//	agent pair FILE OTHER  writes to both files by turns, and prints the mean time for each
 package main
 
 import (
@@ -38,12 +39,12 @@ func main() {
 		log.Fatal(write(args[1]))
 	case len(args) == 2 && args[0] == "fill":
 		log.Fatal(fill(args[1]))
-	case len(args) == 2 && args[0] == "time":
-		if err := timeWrites(args[1]); err != nil {
-			log.Fatal(err)
-		}
+	case len(args) == 3 && args[0] == "time":
+		fmt.Println(timeTurn(openTimed(args[1]), openTimed(args[2])))
+	case len(args) == 3 && args[0] == "pair":
+		fmt.Println(timePairs(openTimed(args[1]), openTimed(args[2])))
 	default:
-		log.Fatal("usage: agent serve | agent write|fill|time FILE")
+		log.Fatal("usage: agent serve | agent write|fill FILE | agent time|pair FILE OTHER")
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"log"
 	"net"
 	"os"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,20 +39,4 @@ func fill(path string) error {
 		}
 		log.Print(errors.Join(failed, f.Close()))
 	}
-}
-
-// timeWrites prints the mean time of a synced write. The run is long enough to include the work that
-// clusd does once a second.
-func timeWrites(path string) error {
-	const length, blockSize, blocks = 2 * time.Second, 4096, 256
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_SYNC, 0)
-	if err != nil {
-		return err
-	}
-	block, begun, n := slices.Repeat([]byte{1}, blockSize), time.Now(), int64(0)
-	for ; err == nil && time.Since(begun) < length; n++ {
-		_, err = f.WriteAt(block, n%blocks*blockSize)
-	}
-	fmt.Println(time.Since(begun) / time.Duration(n))
-	return errors.Join(err, f.Close())
 }
