@@ -17,6 +17,8 @@ import (
 // portQueueLen is how many frames wait for a guest that does not read. Later ones are dropped.
 const portQueueLen = 1024
 
+const narrowFrameSize = 1000
+
 // network is an Ethernet switch between the guests. It has no uplink.
 type network struct {
 	mu    sync.Mutex // guards the fields below
@@ -26,6 +28,7 @@ type network struct {
 // port is the cable of one guest.
 type port struct {
 	unplugged atomic.Bool
+	narrow    atomic.Bool                // it drops the frames of replication above narrowFrameSize, as a wrong MTU does
 	cuts      [trafficKinds]atomic.Int32 // how many faults drop each kind of traffic
 	out       chan []byte
 }
@@ -58,6 +61,11 @@ func classify(frame []byte) traffic {
 }
 
 func (p *port) drops(kind traffic) bool { return p.unplugged.Load() || p.cuts[kind].Load() > 0 }
+
+func (p *port) dropsFrame(frame []byte) bool {
+	kind := classify(frame)
+	return p.drops(kind) || kind == replicationTraffic && len(frame) > narrowFrameSize && p.narrow.Load()
+}
 
 // cut drops some kinds of traffic in both directions, until the result is called.
 func (p *port) cut(kinds ...traffic) (reconnect func()) {
@@ -106,16 +114,16 @@ func (n *network) connect(conn net.Conn, mac [6]byte) *port {
 
 // forward queues a packet, which is a frame behind its length, for its destinations.
 func (n *network) forward(from *port, packet []byte) {
-	kind := classify(packet[4:])
-	if from.drops(kind) || len(packet) < 10 {
+	frame := packet[4:]
+	if from.dropsFrame(frame) || len(packet) < 10 {
 		return
 	}
-	destination := [6]byte(packet[4:])
+	destination := [6]byte(frame)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	_, known := n.ports[destination] // multicast and frames for a guest's own guest go to all ports
 	for mac, p := range n.ports {
-		if p == from || p.drops(kind) || known && mac != destination {
+		if p == from || p.dropsFrame(frame) || known && mac != destination {
 			continue
 		}
 		select {

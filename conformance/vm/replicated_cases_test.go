@@ -36,13 +36,15 @@ func testRefusals(t *testing.T, s *site) {
 		}
 	}
 	loop := func(size string) string {
-		return m.name + "=" + m.run(t, "truncate -s %s /run/test/%[1]s; losetup --find --show /run/test/%[1]s", size)
+		m.run(t, "truncate -s %s /run/test/%[1]s; ln -s $(losetup --find --show /run/test/%[1]s) /dev/small-%[1]s", size)
+		return m.name + "=/dev/small-" + size
 	}
 	refuse(replicate+loop("8M"), "MiB")
 	refuse("clusctl disk replace data --yes "+m.name+" "+loop("32M"), "MiB")
+	refuse(replicate+m.name+"="+m.kernelName(t, refusedDisk), "/dev/disk/by-id")
 	replicate += m.placement(refusedDisk)
 
-	m.run(t, "losetup --detach-all; systemd-run --unit listener --socket-property ListenStream=7900 true")
+	m.run(t, "rm /dev/small-*; losetup --detach-all; systemd-run --unit listener --socket-property ListenStream=7900 true")
 	refuse(replicate+" --port 7900", "port", "7900")
 
 	m.run(t, "systemctl stop listener.socket; mkfs.ext4 -q %s", m.device(refusedDisk))
@@ -61,11 +63,10 @@ func testReplace(t *testing.T, s *site) {
 	m := s.last.primary.peer
 	m.failDisk(t)
 	s.awaitAlone(t, m.peer)
-	if out, err := m.try("clusctl disk replace data %s %s --yes", m.peer.name, m.peer.placement(spareDisk)); err == nil {
+	if out, err := m.try("clusctl disk replace data %s %s --yes", m.peer.name, m.peer.placement(m.peer.blankDisk(t))); err == nil {
 		t.Fatalf("the only current copy was replaced: %s", out)
 	}
-	t.Log(m.run(t, "clusctl disk replace data %s %s --yes", m.name, m.placement(spareDisk)))
-	m.data = spareDisk
+	m.replaceCopy(t)
 	s.heal(t)
 	m.run(t, "clusctl group move Files %s --yes --wait", m.name)
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,6 +63,35 @@ func (s *site) wroteSince(since time.Time) error {
 		}
 	}
 	return nil
+}
+
+// checkNoErrors reports each client whose writes have failed since a time. It logs their longest pauses.
+func (s *site) checkNoErrors(t *testing.T, since time.Time, files ...string) {
+	t.Helper()
+	s.awaitWrites(t)
+	for _, file := range files {
+		if failed := s.store.writes(file, refused, since); len(failed) > 0 {
+			t.Errorf("%d writes have failed, the first with: %s", len(failed), failed[0].Error)
+		}
+		var pause time.Duration
+		last := since
+		for _, w := range s.store.writes(file, acknowledged, since) {
+			pause = max(pause, w.at.Sub(last))
+			last = w.at
+		}
+		t.Logf("the longest pause of %s was %v", file, onGuestClock(pause))
+	}
+}
+
+// checkUndisturbed checks that no client has had an error since a time, and that nothing was mounted.
+func (s *site) checkUndisturbed(t *testing.T, since time.Time) {
+	t.Helper()
+	s.checkNoErrors(t, since, slices.Sorted(maps.Keys(ledgers))...)
+	for _, m := range s.machines {
+		if _, mounted := m.find(eventMounted+mountPoint, since); mounted {
+			t.Errorf("%s has mounted the disk again", m.name)
+		}
+	}
 }
 
 // awaitAlone waits until a machine serves the clients without its peer, and `status` has a problem.
@@ -153,7 +183,7 @@ func (s *site) check(t *testing.T, now *snapshot) {
 		t.Errorf("the copies differ in %d blocks, from %d to %d", n, different[0], different[n-1])
 	}
 	for m, content := range now.disks {
-		image := filepath.Join(s.logs, m.name+".img")
+		image := s.savedImage(m)
 		if err := os.WriteFile(image, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -163,15 +193,49 @@ func (s *site) check(t *testing.T, now *snapshot) {
 	}
 }
 
-// checkWrites reports the acknowledged writes to a file that an image lacks, each of them once.
-func (s *site) checkWrites(t *testing.T, image, file string, before time.Time) {
+// savedImage returns the path of a machine's disk in the last snapshot.
+func (s *site) savedImage(m *machine) string { return filepath.Join(s.logs, m.name+".img") }
+
+// debugfs runs a request on an image, and returns the output.
+func debugfs(t *testing.T, image, request string) string {
 	t.Helper()
-	content, err := exec.Command("debugfs", "-R", "cat "+ledgers[file], image).Output()
+	out, err := exec.Command("debugfs", "-R", request, image).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(out)
+}
+
+// checkFile compares a file of the last snapshot, on both disks, with the content that it must have.
+func (s *site) checkFile(t *testing.T, path, want string) {
+	t.Helper()
+	for _, m := range s.machines {
+		got := debugfs(t, s.savedImage(m), "cat "+path)
+		if got == want {
+			continue
+		}
+		at := 0
+		for at < min(len(got), len(want)) && got[at] == want[at] {
+			at++
+		}
+		t.Errorf("%s on %s has %d of %d bytes, and %.32q at byte %d", path, m.name, len(got), len(want), got[at:], at)
+	}
+}
+
+// checkFileSystem checks the file system of the last snapshot, whose copies are equal.
+func (s *site) checkFileSystem(t *testing.T) {
+	t.Helper()
+	image := filepath.Join(t.TempDir(), "image")
+	host(t, "cp", s.savedImage(s.last.primary), image)
+	host(t, "e2fsck", "-p", image) // it frees the deleted files that were open; any repair is a failure
+	host(t, "e2fsck", "-fn", image)
+}
+
+// checkWrites reports the acknowledged writes to a file that an image lacks, each of them once.
+func (s *site) checkWrites(t *testing.T, image, file string, before time.Time) {
+	t.Helper()
 	stored := map[string]bool{}
-	for line := range strings.Lines(string(content)) {
+	for line := range strings.Lines(debugfs(t, image, "cat "+ledgers[file])) {
 		stored[strings.Trim(line, "\x00\n")] = true // a failed write leaves a hole
 	}
 	var lost []string

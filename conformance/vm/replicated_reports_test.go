@@ -38,11 +38,10 @@ func testReportFailover(t *testing.T, s *site) {
 // inverse-inc/packetfence#2833: an orderly reboot of the primary ends in a split brain.
 func testReportReboot(t *testing.T, s *site) {
 	t.Helper()
-	m, begun := s.last.primary, time.Now()
+	m := s.last.primary
 	const count = "dmesg | grep -ci split-brain || true"
 	before := m.peer.run(t, count)
-	m.run(t, "systemd-run --on-active=1 --timer-property AccuracySec=1ms systemctl reboot")
-	m.await(t, eventReset, begun)
+	reboot(t, m)
 	s.awaitAlone(t, m.peer)
 	s.heal(t)
 	if m.peer.run(t, count) != before {

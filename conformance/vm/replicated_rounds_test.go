@@ -45,7 +45,7 @@ var faults = []fault{
 
 // openings need two current copies, so they can only begin a round.
 var openings = []fault{
-	{"wipe", passes, func(r *round, m *machine) func() { return r.restore(m, make([]byte, localDiskSize)) }},
+	{"wipe", passes, func(r *round, m *machine) func() { return r.restore(m, make([]byte, m.size(r.t, m.data))) }},
 	{"roll back", passes, func(r *round, m *machine) func() { return r.restore(m, r.oldCopy(r.t, m)) }},
 }
 

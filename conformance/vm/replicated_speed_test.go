@@ -34,14 +34,13 @@ func testSpeed(t *testing.T, s *site) {
 	s.node1.run(t, "clusctl disk replicate timed %s --mount /srv/timed", s.placements(timedDisk))
 	s.heal(t)
 	s.node1.run(t, "clusctl group move timed-primary node1 --yes --wait")
-	s.node1.run(t, `mkfs.ext4 -q -E lazy_itable_init=0 /dev/drbd%d; mount --mkdir /dev/drbd%[1]d /srv/plain
+	s.node1.run(t, `mkfs.ext4 -q -E nodiscard /dev/drbd%d; mount --mkdir /dev/drbd%[1]d /srv/plain
 		head -c 1M /dev/zero | tee %s >%s; sync`, minor, plainFile, timedFile)
 	// The clients and the health checks of Samba would add noise.
 	s.store.run(t, "systemctl kill --signal=STOP clients.slice")
 	defer s.store.run(t, "systemctl kill --signal=CONT clients.slice")
 	s.node1.run(t, "clusctl group offline Files --yes --wait")
 	defer s.node1.run(t, "clusctl group online Files --wait")
-	t.Log(s.node1.run(t, "for d in plain timed; do dumpe2fs -h $(findmnt -no SOURCE /srv/$d) 2>&1 | grep -E 'Block size|features'; findmnt -n /srv/$d; done"))
 
 	plain := &series{arguments: "time " + plainFile + " " + plainFile}
 	control := &series{arguments: plain.arguments}

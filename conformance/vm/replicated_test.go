@@ -24,13 +24,14 @@ const (
 	dataMinor  = 0 // of the first replicated disk
 	mountPoint = "/srv/files"
 	smbAddress = "192.0.2.80"
-	nfsAddress = "192.0.2.81"
+	nfsAddress = smbAddress // the guide gives both servers one address
+	nfsLedger  = "/mnt/nfs/ledger"
 
 	commandLimit = 40 * time.Second // for a command that waits for nothing
 )
 
 // ledgers maps each file that the client writes to its path in the replicated file system.
-var ledgers = map[string]string{"/mnt/smb/ledger": "/docs/ledger", "/mnt/nfs/ledger": "/export/ledger"}
+var ledgers = map[string]string{"/mnt/smb/ledger": "/docs/ledger", nfsLedger: "/export/ledger"}
 
 // unusedUnits would only slow down each boot.
 var unusedUnits = strings.Fields(`open-iscsi.service iscsid.service blk-availability.service rpc-statd.service rpc-statd-notify.service
@@ -39,6 +40,11 @@ var unusedUnits = strings.Fields(`open-iscsi.service iscsid.service blk-availabi
 
 // guestTime returns how long a time of the guests lasts on the host.
 func guestTime(d time.Duration) time.Duration { return time.Duration(float64(d) * *slowdownFlag) }
+
+// onGuestClock is the inverse of guestTime, rounded for the log.
+func onGuestClock(d time.Duration) time.Duration {
+	return time.Duration(float64(d) / *slowdownFlag).Round(100 * time.Millisecond)
+}
 
 // site is a file server on a replicated disk. Its nodes are unfenced, so that no reset hides a fault.
 type site struct {
@@ -51,6 +57,45 @@ type site struct {
 	damaged bool           // a case has failed, and the site has not been whole since
 }
 
+// replicatedCases run in this order on one site. Each begins and ends with a site that is whole.
+var replicatedCases = []struct {
+	name string
+	run  func(*testing.T, *site)
+}{
+	{"Grow", testGrow},
+	{"Compare", testCompare},
+	{"BadSectorCompare", testBadSectorCompare},
+	{"BadSectorCopy", testBadSectorCopy},
+	{"LargePackets", testLargePackets},
+	{"CutBeforeGrowth", testCutBeforeGrowth},
+	{"CutAfterCommand", testCutAfterCommand},
+	{"CutDuringGrowth", testCutDuringGrowth},
+	{"ResizeByHand", testResizeByHand},
+	{"ForeignDisk", testForeignDisk},
+	{"Restore", testRestore},
+	{"FirstWrite", testFirstWrite},
+	{"Reinstall", testReinstall},
+	{"Moves", testMoves},
+	{"LinkWithoutUdev", testLinkWithoutUdev},
+	{"WholeLife", testWholeLife},
+	{"Refusals", testRefusals},
+	{"Replace", testReplace},
+	{"Adopt", testAdopt},
+	{"Speed", testSpeed},
+	{"HungDisk", testHungDisk},
+	{"BusyDisk", testBusyDisk},
+	{"OneReturns", testOneReturns},
+	{"ReturnsRolledBack", testReturnsRolledBack},
+	{"Watchdog", testReplicatedWatchdog},
+	{"ReportOldData", testReportOldData},
+	{"ReportFailover", testReportFailover},
+	{"ReportReboot", testReportReboot},
+	{"ReportHeldOpen", testReportHeldOpen},
+	{"ReportCable", testReportCable},
+	{"BesideSamba", testBesideSamba},
+	{"ThirdNode", testThirdNode},
+}
+
 func testReplicated(t *testing.T) {
 	s := bootSite(t)
 	defer func() {
@@ -61,27 +106,7 @@ func testReplicated(t *testing.T) {
 	s.createFileServer(t)
 	s.startClients(t)
 	s.heal(t)
-	for _, test := range []struct {
-		name string
-		run  func(*testing.T, *site)
-	}{
-		{"Refusals", testRefusals},
-		{"Replace", testReplace},
-		{"Adopt", testAdopt},
-		{"Speed", testSpeed},
-		{"HungDisk", testHungDisk},
-		{"BusyDisk", testBusyDisk},
-		{"OneReturns", testOneReturns},
-		{"ReturnsRolledBack", testReturnsRolledBack},
-		{"Watchdog", testReplicatedWatchdog},
-		{"ReportOldData", testReportOldData},
-		{"ReportFailover", testReportFailover},
-		{"ReportReboot", testReportReboot},
-		{"ReportHeldOpen", testReportHeldOpen},
-		{"ReportCable", testReportCable},
-		{"BesideSamba", testBesideSamba},
-		{"ThirdNode", testThirdNode},
-	} {
+	for _, test := range replicatedCases {
 		s.runCase(t, test.name, func(t *testing.T) {
 			t.Helper()
 			test.run(t, s)
@@ -108,7 +133,7 @@ func (s *site) runCase(t *testing.T, name string, run func(*testing.T)) {
 		return
 	}
 	s.damaged = true
-	if _, err := s.whole(t); err != nil {
+	if !s.recovers(t) {
 		t.Log("helping: both nodes are reset, and the group is brought online")
 		for _, m := range s.machines {
 			m.powerOff(t)()
@@ -118,6 +143,18 @@ func (s *site) runCase(t *testing.T, name string, run func(*testing.T)) {
 	}
 	s.heal(t)
 	s.damaged = false
+}
+
+// recovers reports whether the site is soon whole without help.
+func (s *site) recovers(t *testing.T) bool {
+	t.Helper()
+	const limit = 20 * time.Second
+	for begun := time.Now(); time.Since(begun) < guestTime(limit); time.Sleep(time.Second) {
+		if _, err := s.whole(t); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func bootSite(t *testing.T) *site {
@@ -154,22 +191,15 @@ func (s *site) placements(disk string) string {
 	return s.machines[0].placement(disk) + " " + s.machines[1].placement(disk)
 }
 
-// createFileServer follows docs/guides/file-server.md, and adds an NFS Share.
+// createFileServer follows the guide, with its NFS Share.
 func (s *site) createFileServer(t *testing.T) {
 	t.Helper()
-	for _, command := range []string{
-		"clusctl disk replicate data " + s.placements(firstDisk) + " --group Files",
-		"clusctl fileserver create Files --disk data --address " + smbAddress + "/24 --share docs",
-		"echo " + password + " | clusctl fileserver user add Files alice",
-	} {
-		t.Logf("$ %s\n%s", command, s.node1.run(t, "%s", command))
-	}
-	s.primary(t).run(t, `mkdir %s/export
-		clusctl resource create Export --group Files --type 'NFS Share' Path=%[1]s/export Clients=192.0.2.0/24 \
-			Options=rw,sync,no_root_squash,no_subtree_check,fsid=7
-		clusctl resource create ExportIP --group Files --type 'IP Address' Address=%s SubnetMask=255.255.255.0
-		clusctl dep set Export '[data-disk]'; clusctl dep set ExportIP '[Export]'
-		clusctl group online Files --wait`, mountPoint, nfsAddress)
+	a, b := s.machines[0], s.machines[1]
+	devices := strings.NewReplacer("NODE1=/dev/vg0/data", a.placement(firstDisk), "NODE2=/dev/vg0/data", b.placement(firstDisk))
+	a.administer(t, "%s", devices.Replace(guideCommand(t, fileServerGuide, "clusctl disk replicate")))
+	a.administer(t, "%s", guideCommand(t, fileServerGuide, "clusctl fileserver create"))
+	a.administer(t, "echo %s | %s", password, guideCommand(t, fileServerGuide, "clusctl fileserver user add"))
+	s.primary(t).administer(t, "%s", guideBlock(t, fileServerGuide, `"NFS Share"`))
 }
 
 // startClients mounts both shares with short timeouts, and starts a writer on each.
@@ -227,16 +257,20 @@ func (s *site) diagnose(t *testing.T) {
 // eventually waits until a check passes, and ends the test with its error if that takes too long.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(guestTime(*patienceFlag)); ; {
-		begun := time.Now()
+	const logInterval = 30 * time.Second
+	first := time.Now()
+	for logged := first; ; time.Sleep(time.Second) {
+		waited := time.Since(first)
 		err := check()
-		if err == nil {
+		switch {
+		case err == nil:
 			return
-		}
-		if begun.After(deadline) {
+		case waited > guestTime(*patienceFlag):
 			t.Fatalf("after %v: %v", *patienceFlag, err)
+		case time.Since(logged) > logInterval:
+			logged = time.Now()
+			t.Logf("waiting: %v", err)
 		}
-		time.Sleep(time.Second)
 	}
 }
 
