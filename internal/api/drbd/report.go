@@ -44,6 +44,8 @@ type Report struct {
 	// LaterDevices is the value of Devices under which the copy has run last, if the cluster has
 	// another value and no record. The copy is then not attached.
 	LaterDevices []string `json:"laterDevices,omitempty"`
+	// StampedDevices is the value of Devices in the copy's stamp, while the cluster has no record.
+	StampedDevices []string `json:"stampedDevices,omitempty"`
 
 	// ReadError is a clause that names the place at which the device cannot be read.
 	ReadError string `json:"readError,omitempty"`

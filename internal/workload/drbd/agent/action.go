@@ -67,6 +67,10 @@ func (s *supervisor) act(ctx context.Context, h *held, action rule.Action) (err 
 		if err != nil {
 			return h.nameUsers(err)
 		}
+	case rule.Grow:
+		s.grow(ctx, h)
+	case rule.Compare:
+		return s.startComparison(ctx, h)
 	case rule.Wait, rule.Attach, rule.Empty:
 	}
 	return err

@@ -28,6 +28,7 @@ type disk struct {
 	drbddev.Layout
 	unreadable error
 	refused    error // the result of the last attach
+	identity
 
 	attached time.Time // the last attempt
 	delay    time.Duration
@@ -58,7 +59,9 @@ func (s *supervisor) observeDisk(ctx context.Context) {
 	if s.claim != nil {
 		return
 	}
-	if d.Release(); d.Layout != layout {
+	d.Release()
+	if d.Layout != layout {
+		d.zeroCheck.reset()
 		*d = newDisk(s.run, layout)
 	}
 	if foreign, _, _ := s.run.readStatus(layout.Minor); foreign.Exists {
@@ -68,6 +71,7 @@ func (s *supervisor) observeDisk(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTime)
 	defer cancel()
 	s.facts.Backing, d.unreadable = d.Inspect(ctx)
+	s.identify()
 }
 
 // attach stamps the backing device, and creates the DRBD device on it.
@@ -76,19 +80,36 @@ func (s *supervisor) attach(ctx context.Context, empty bool) error {
 	if d.delay = min(max(2*d.delay, minAttachDelay), maxAttachDelay); time.Since(d.attached) > 2*maxAttachDelay {
 		d.delay = minAttachDelay
 	}
-	if d.attached = time.Now(); empty {
+	d.attached = time.Now()
+	own := s.record.Copies[s.facts.Self]
+	opening := drbddev.Opening{Count: own.Stamp + 1, Devices: s.devicesToStamp()}
+	if empty {
 		s.log("writing new metadata to " + d.Path)
 		s.formatted = false // the file system may have been on another device
+		opening.EmptySize = max(d.Size, s.peer.Size)
+		s.resync = resync{readable: own.Standing == rule.Current} // a new disk has no users to protect
 	}
-	if err := d.Open(ctx, s.record.Copies[s.facts.Self].Stamp+1, empty); err != nil {
+	if err := d.Open(ctx, opening); err != nil {
 		return err
 	}
 	s.facts.Emptied = empty
 	d.stampedKiB, d.late = 0, nil
-	if err := s.run.writeClaim(&claim{Layout: d.Layout}); err != nil {
+	layout := d.Layout
+	layout.Size = d.DataSize()
+	if err := s.run.writeClaim(&claim{Layout: layout}); err != nil {
 		return err
 	}
-	return s.run.hold(ctx, func(h *held) error { return h.Attach(ctx, cmp.Or(s.config.adopt, s.config.clone), d.Layout) })
+	return s.run.hold(ctx, func(h *held) error { return h.Attach(ctx, cmp.Or(s.config.adopt, s.config.clone), layout) })
+}
+
+// follow keeps the stamp in step with an attached device. Like stamp, it does not wait for a slow disk.
+func (s *supervisor) follow(ctx context.Context) {
+	if s.size == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	_ = s.disk.Follow(ctx, s.devicesToStamp(), s.facts.Linked()) // the next step repeats it
 }
 
 // stamp raises the stamp after writes, and reports whether there is a new one to record. It does not

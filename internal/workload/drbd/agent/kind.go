@@ -16,6 +16,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/drbd"
@@ -63,6 +64,7 @@ type config struct {
 	devices                   [2]drbd.Placement
 	addresses                 map[string]netip.Addr
 	port                      uint16
+	compareInterval           time.Duration // 0 for no schedule
 	fileSystem, adopt, secret string
 }
 
@@ -107,6 +109,7 @@ func configOf(r types.Resource) (*config, error) {
 		return nil, fmt.Errorf("property %s has no device for %s: use clusctl disk replace", drbd.PropDevices, r.Node)
 	}
 	c.clone, c.node, c.peer = r.Clone.Name, strings.ToLower(r.Node), strings.ToLower(c.devices[1-own].Node)
+	c.compareInterval = time.Duration(r.Properties.Number(drbd.PropCompareDays)) * day
 	c.layout = drbddev.Layout{
 		Path: c.devices[own].Device, Minor: r.Properties.Number(drbd.PropMinor), Size: size,
 		Owner: drbddev.Owner(c.clone, c.node), Adopts: c.adopt != "",

@@ -89,9 +89,24 @@ func (s *supervisor) connect(ctx context.Context, h *held) (err error) {
 	if err = s.run.writeClaim(h.claim); err != nil {
 		return err
 	}
+	if err = s.setPause(ctx, h); err != nil {
+		return err
+	}
 	secret := hmac.New(sha256.New, []byte(s.config.secret))
 	fmt.Fprint(secret, f.Epoch)
 	err = h.Connect(ctx, h.Endpoints, base64.RawURLEncoding.EncodeToString(secret.Sum(nil)), s.record.Copies[f.Self].Standing == rule.Behind)
 	s.link.dialing = err == nil
 	return err
+}
+
+// setPause keeps the next connection from reading a device that may have a bad sector. Its handshake
+// can still prove that the copy is current.
+func (s *supervisor) setPause(ctx context.Context, h *held) error {
+	switch pause := s.mustReadFirst(); {
+	case pause == h.status.Paused:
+		return nil
+	case pause:
+		return h.PauseResync(ctx)
+	}
+	return h.ResumeResync(ctx)
 }

@@ -20,6 +20,9 @@ type machine interface {
 	unlocked(minor uint32) device
 	newBacking(drbddev.Layout) backing
 	format(ctx context.Context, minor uint32, kind string) error
+	growFileSystem(ctx context.Context, minor uint32) error
+	start(work func(context.Context) error) job
+	deviceNumber(path string) string // "" if there is no such device
 	taken(path string) bool
 	users(path string) string
 	cutOff(path string) error
@@ -38,6 +41,10 @@ type device interface {
 	Demote(context.Context) error
 	Thaw(context.Context) error
 	DropDisk(context.Context) error
+	Resize(ctx context.Context, size uint64) error
+	Compare(context.Context) error
+	PauseResync(context.Context) error
+	ResumeResync(context.Context) error
 	Remove(context.Context) error
 	Release()
 }
@@ -45,7 +52,13 @@ type device interface {
 // backing has the methods of drbddev.Backing.
 type backing interface {
 	Inspect(context.Context) (rule.Backing, error)
-	Open(ctx context.Context, count uint32, empty bool) error
+	CheckZero(context.Context) error
+	Open(context.Context, drbddev.Opening) error
+	DataSize() uint64
+	CheckRoom(size uint64) error
+	ReadData(ctx context.Context, from uint64, gently bool) error
+	Follow(ctx context.Context, devices string, linked bool) error
+	StampAhead(ctx context.Context, size uint64) error
 	Count() uint32
 	Advance(ctx context.Context, recorded uint32) error
 	MarkClosed(context.Context) error
@@ -59,6 +72,7 @@ func (linux) prepare(ctx context.Context) error   { return drbddev.Prepare(ctx) 
 func (linux) unlocked(minor uint32) device        { return drbddev.Unlocked(minor) }
 func (linux) newBacking(l drbddev.Layout) backing { return drbddev.NewBacking(l) }
 func (linux) taken(path string) bool              { return blockdev.Taken(path) }
+func (linux) deviceNumber(path string) string     { return blockdev.Number(path) }
 func (linux) users(path string) string            { return storage.Users(path) }
 func (linux) cutOff(path string) error            { return storage.CutOff(path) }
 func (linux) withdraw(list []netip.Addr) error    { return address.Withdraw(list) }
@@ -77,6 +91,10 @@ func (linux) acquire(ctx context.Context, minor uint32) (device, error) {
 
 func (linux) format(ctx context.Context, minor uint32, kind string) error {
 	return drbddev.Format(ctx, minor, kind)
+}
+
+func (linux) growFileSystem(ctx context.Context, minor uint32) error {
+	return drbddev.GrowFileSystem(ctx, minor)
 }
 
 func (linux) pause(ctx context.Context, d time.Duration) {

@@ -62,7 +62,7 @@ func (n *node) makeFileSystem() {
 
 func (w *world) bothCurrent() bool {
 	a, b := w.nodes[0], w.nodes[1]
-	return w.wire && a.phase == established && len(a.inbox)+len(b.inbox) == 0 && a.status().InSync() && b.status().InSync() &&
+	return w.wire && !a.clogged && !b.clogged && a.phase == established && len(a.inbox)+len(b.inbox) == 0 && a.status().InSync() && b.status().InSync() &&
 		w.record.Copies[0].Standing == rule.Current && w.record.Copies[1].Standing == rule.Current
 }
 
@@ -99,7 +99,7 @@ func (w *world) check() {
 		}
 	}
 	if a, b := w.nodes[0], w.nodes[1]; w.bothCurrent() {
-		if a.device.data != b.device.data {
+		if a.device.data != b.device.data && !w.decayed {
 			w.fail(errUnequal)
 		}
 		if !a.failing && !b.failing {
@@ -163,7 +163,7 @@ func (w *world) serves() bool {
 	return n != nil && n.reachable() && n.serving && !n.frozen && n.disk == rule.DiskUpToDate && !n.failing && (w.wire || !n.linked())
 }
 
-func (w *world) healthy() bool { return w.bothCurrent() && w.serves() }
+func (w *world) healthy() bool { return w.bothCurrent() && w.serves() && w.choresDone() }
 
 // await runs without faults until done has held for a while.
 func (w *world) await(done func() bool) bool {
@@ -220,6 +220,7 @@ var drills = []fault{
 	{"one node crashes", (*node).crash},
 	{"one disk fails", func(n *node) { n.failing = true }},
 	{"the replication is cut", (*node).cutWire},
+	{"the source of a full copy has a bad sector", func(n *node) { n.badSector = true; n.peer.insertBlank() }},
 	{"the role moves", func(n *node) { n.w.owner = n }},
 	{"both stop, and one returns", func(n *node) { n.stop(); n.peer.stop(); n.repair() }},
 	{"the survivor crashes and returns", func(n *node) {

@@ -17,7 +17,7 @@ const (
 	allBlocks  = ^blocks(0)
 	evenBlocks = allBlocks / 3
 	fileSystem = blocks(1)       // what formatting writes
-	garbage    = blocks(1) << 63 // what a new device holds
+	garbage    = blocks(1) << 63 // what a new device holds; it also stands for free space and for a new part
 )
 
 // generations are DRBD's UUIDs.
@@ -54,6 +54,10 @@ type image struct {
 	active       blocks // the activity log
 	disk         rule.Disk
 	peerOutdated bool
+
+	size, fileSystemSize uint64
+	stampAhead           uint64 // the size behind which it has a second stamp
+	stranger             bool   // it looks blank, and has somebody else's data
 }
 
 // verdict is the result of a comparison. The peer's is the negative.

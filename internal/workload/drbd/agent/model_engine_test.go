@@ -63,6 +63,7 @@ type inputs struct {
 	named, reachable   bool
 	failing, hanging   bool
 	maintained         bool
+	care               careInputs
 }
 
 func (n *node) inputs() inputs {
@@ -72,12 +73,16 @@ func (n *node) inputs() inputs {
 		content: n.device.Content, peerName: n.peer.name, peerState: n.peer.report.State, fileChanges: n.fileChanges,
 		alone: r.Alone, unformatted: r.Unformatted, peerStamped: r.Copies[n.peer.index].Stamp > 0, dirty: n.meta.dirty != 0,
 		named: n.named, reachable: n.reachable(), failing: n.failing, hanging: n.hanging, maintained: n.w.maintained,
+		care: n.careInputs(),
 	}
 }
 
 func (n *node) config() *config {
-	layout := drbddev.Layout{Path: "/dev/" + n.name}
-	return &config{clone: cloneName, node: n.name, peer: n.peer.name, layout: layout, port: drbd.FirstPort, secret: "secret"}
+	layout := drbddev.Layout{Path: n.placement().Device, Size: n.w.size}
+	return &config{
+		clone: cloneName, node: n.name, peer: n.peer.name, layout: layout, port: drbd.FirstPort, secret: "secret",
+		devices: [2]drbd.Placement{n.w.nodes[0].placement(), n.w.nodes[1].placement()}, compareInterval: n.w.compareInterval,
+	}
 }
 
 // facts returns those of the supervisor's present or last step.
@@ -142,8 +147,11 @@ func (n *node) supervisorIdle(p *process) bool {
 		return false
 	case !n.seen.reachable:
 		return true
+	case !p.settled && n.supervisor.hasLongWork():
+		p.nap = min(2*max(p.nap, minNap), maxReadDelay+time.Nanosecond)
+		return false
 	case !p.settled && n.waitsForClock(p):
-		if p.nap == maxNap && !n.w.oneIn(32) {
+		if p.nap >= maxNap && !n.w.oneIn(32) {
 			return true // it has tried the same step many times
 		}
 		p.nap = min(2*max(p.nap, minNap), maxNap)

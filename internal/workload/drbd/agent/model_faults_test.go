@@ -36,6 +36,11 @@ var allFaults = append([]fault{
 	{"force quorum", (*node).forceQuorum},
 	{"force a promotion", (*node).force},
 	{"kill the resource host", (*node).restartInstance},
+	{"damage a sector", func(n *node) { n.badSector = true }},
+	{"drop large packets", func(n *node) { n.w.narrow = true }},
+	{"grow", func(n *node) { n.w.orderGrowth() }},
+	{"order a comparison", func(n *node) { n.w.orderComparison() }},
+	{"order a repair", func(n *node) { n.w.orderRepair() }},
 	{"fail commands", func(n *node) { n.flaky = true }},
 }, mildFaults...)
 
@@ -45,6 +50,7 @@ func (w *world) dropWire() {
 		w.wire = false
 		for _, n := range w.nodes {
 			n.inbox = n.inbox[:w.pick(len(n.inbox)+1)]
+			n.clogged = false
 		}
 	}
 }
@@ -84,6 +90,9 @@ func (n *node) repair() {
 	}
 	n.off, n.isolated, n.failing, n.w.cut = false, false, false, false
 	n.flaky = false
+	if n.w.calm || n.w.oneIn(4) {
+		n.endLastingFaults()
+	}
 }
 
 func (n *node) restore(to image) {
@@ -96,7 +105,7 @@ func (n *node) wipe() {
 	if b.Content == rule.Wiped {
 		b.Stamp, b.Closed = n.device.Stamp, n.device.Closed
 	}
-	n.restore(image{Backing: b})
+	n.restore(image{Backing: b, stranger: b.Content == rule.Blank && n.w.oneIn(2)})
 }
 
 // replace moves a copy to a new node. The other copy's node has to be in the record.

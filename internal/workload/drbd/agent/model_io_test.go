@@ -21,7 +21,7 @@ func (n *node) submit(block blocks) {
 	}
 	remote := n.linked() && (n.peerDisk == rule.DiskUpToDate || n.phase > beforeSource)
 	if remote {
-		n.send((*node).onWrite, block)
+		n.sendData((*node).onWrite, block)
 	}
 	hadDisk := n.disk != rule.DiskDetached
 	if hadDisk {

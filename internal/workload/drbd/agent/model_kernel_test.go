@@ -1,6 +1,10 @@
 package agent
 
-import "clusd/internal/workload/drbd/rule"
+import (
+	"time"
+
+	"clusd/internal/workload/drbd/rule"
+)
 
 // This file models DRBD 8.4 as Linux 6.1 has it. A side knows of the other only through packets.
 
@@ -66,6 +70,7 @@ type packet struct {
 	meta       metadata
 	yields     bool
 	mask, data blocks
+	size       uint64
 }
 
 // request is a write in flight.
@@ -90,6 +95,8 @@ type kernel struct {
 	writtenKiB     uint64
 	yields         bool
 	flight         request
+	paused         bool
+	comparing      bool
 	misled         bool // for the checks: its disk has failed just when DRBD takes an old copy for UpToDate
 }
 
@@ -98,6 +105,7 @@ func (n *node) status() rule.Status {
 	return rule.Status{
 		Exists: n.exists, Primary: n.primary, PeerPrimary: n.peerPrimary, Disk: n.disk, PeerDisk: max(n.peerDisk, rule.DiskDetached),
 		Link: links[n.phase], Frozen: n.frozen,
+		Sending: n.phase == source && !n.paused, Paused: n.paused, Comparing: n.comparing || n.w.wire && n.peer.comparing,
 	}
 }
 
@@ -152,8 +160,8 @@ func (n *node) newGeneration() {
 }
 
 func (n *node) send(handle func(*node, *packet), mask blocks) {
-	if n.w.wire {
-		n.peer.inbox = append(n.peer.inbox, packet{n.state, handle, n.meta, n.yields, mask, n.device.data})
+	if n.w.wire && !n.clogged {
+		n.peer.inbox = append(n.peer.inbox, packet{n.state, handle, n.meta, n.yields, mask, n.device.data, n.device.size})
 	}
 }
 
@@ -174,6 +182,10 @@ func (n *node) network() {
 	switch w := n.w; {
 	case n.phase >= greeting && !w.wire:
 		n.hangUp(listening)
+	case n.clogged && n.flight.block != 0 && time.Since(n.cloggedAt) >= sendTimeout:
+		w.dropWire()
+	case n.comparing && w.oneIn(4):
+		n.compareBlocks()
 	case n.phase != listening || n.peer.phase != listening || w.cut:
 	case n.secret != n.peer.secret:
 		n.refuse()
@@ -192,6 +204,7 @@ func (n *node) network() {
 func (n *node) hangUp(next phase) {
 	n.w.dropWire()
 	n.phase, n.inbox = next, n.inbox[:0]
+	n.comparing = false
 	if n.changed(); !n.frozen {
 		n.complete(false)
 	}
@@ -220,7 +233,7 @@ func (n *node) onGreeting(p *packet) {
 		n.newGeneration()
 		n.hangUp(listening)
 		return
-	case !ok || n.primary && p.primary:
+	case !ok || n.primary && p.primary || !n.agreesOnSize(p):
 		n.refuse()
 		return
 	case v > equal:
@@ -287,8 +300,8 @@ func (n *node) onResyncStart(p *packet) {
 }
 
 func (n *node) onResyncRequest(p *packet) {
-	if n.phase == source && n.diskWorks() {
-		n.send((*node).onResyncData, p.mask)
+	if n.phase == source && !n.paused && !n.peer.paused && n.reads(p.mask) {
+		n.sendData((*node).onResyncData, p.mask)
 	}
 }
 

@@ -100,9 +100,9 @@ func (p *process) unlocked(uint32) device {
 
 func (d modelDevice) Release() { d.p.n.lockTaken = false }
 
-func (d modelDevice) Attach(context.Context, string, drbddev.Layout) error {
+func (d modelDevice) Attach(_ context.Context, _ string, l drbddev.Layout) error {
 	return d.p.command("attach", func(n *node) bool {
-		if n.exists || n.device.Content != rule.Stamped {
+		if n.exists || n.device.Content != rule.Stamped || l.Size != n.device.size {
 			n.w.fail(errAttach)
 		}
 		n.exists = true
@@ -222,29 +222,33 @@ func (b *modelBacking) Inspect(context.Context) (rule.Backing, error) {
 	}
 	found := n.device.Backing
 	found.Coarse, found.Consistent = n.w.coarse, n.device.disk >= rule.DiskOutdated
+	if found.Coarse {
+		found.Devices = ""
+	}
 	return found, nil
 }
 
-func (b *modelBacking) Open(_ context.Context, count uint32, empty bool) error {
+func (b *modelBacking) Open(_ context.Context, o drbddev.Opening) error {
 	b.p.interrupt()
+	count, empty := o.Count, o.EmptySize > 0
 	n := b.p.n
 	d := &n.device
 	switch {
 	case n.failing:
 		return errDisk
-	case d.Content == rule.Foreign, !empty && d.Content < rule.Unstamped, n.exists:
+	case d.Content == rule.Foreign, d.stranger, !empty && d.Content < rule.Unstamped, n.exists:
 		n.w.fail(errAttach)
 	case empty:
 		n.w.note("empty")
 		if !n.peer.damaged { // a limit: the peer's report can outlive its copy
 			n.overwrites(^n.peer.device.data)
 		}
-		*d = image{disk: rule.DiskInconsistent, data: garbage}
+		*d = image{disk: rule.DiskInconsistent, data: garbage, size: o.EmptySize}
 		d.current, d.dirty = justCreated, allBlocks
 		n.disguised = false
 	}
 	n.w.changes++
-	d.Backing, b.count = rule.Backing{Content: rule.Stamped, Stamp: count}, count
+	d.Backing, b.count = rule.Backing{Content: rule.Stamped, Stamp: count, Devices: o.Devices}, count
 	return nil
 }
 

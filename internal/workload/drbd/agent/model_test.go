@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"clusd/internal/workload/drbd/rule"
 )
@@ -39,8 +40,13 @@ type node struct {
 	hanging   bool // the device has a request that it does not complete
 	slow      bool // a stamp reaches the device only after its call has returned
 	lateStamp func()
-	portTaken bool // each Connect fails
-	flaky     bool // commands fail at random
+	badSector bool // in free space
+	clogged   bool // a large packet blocks its side of the connection
+	cloggedAt time.Time
+	noRoom    error  // why the device cannot grow
+	path      string // of its device, unless that is /dev/NAME
+	portTaken bool   // each Connect fails
+	flaky     bool   // commands fail at random
 	off       bool
 	isolated  bool // it cannot reach the record
 	expelled  bool // the same, until its instance has stopped
@@ -64,27 +70,31 @@ type world struct {
 	coarse bool   // the disk was adopted
 	hot    blocks // what the activity log covers besides the last write
 
-	nodes      [2]*node
-	record     rule.Record
-	stored     string // the text of record
-	version    int    // counts the swaps
-	reports    int    // counts the changes of attributes
-	late       []swap
-	wire       bool // a connection carries packets
-	cut        bool
-	owner      *node // of the role
-	offline    bool  // the role is not to run
-	stalled    uint64
-	maintained bool // the disk is in maintenance mode
-	calm       bool // the faults have ended
-	idle       bool // the users have stopped writing
-	ids        uint32
-	changes    int    // counts what happens, other than writes
-	block      blocks // of the last write
-	writtenIn  [2]state
+	nodes           [2]*node
+	record          rule.Record
+	stored          string // the text of record
+	version         int    // counts the swaps
+	reports         int    // counts the changes of attributes
+	late            []swap
+	wire            bool // a connection carries packets
+	cut             bool
+	compareInterval time.Duration
+	narrow          bool   // the link drops large packets
+	size            uint64 // the property Size
+	owner           *node  // of the role
+	offline         bool   // the role is not to run
+	stalled         uint64
+	maintained      bool // the disk is in maintenance mode
+	calm            bool // the faults have ended
+	idle            bool // the users have stopped writing
+	ids             uint32
+	changes         int    // counts what happens, other than writes
+	block           blocks // of the last write
+	writtenIn       [2]state
 
 	promoted  *node // last
 	acked     blocks
+	decayed   bool // a test has changed a block behind DRBD's back
 	forgotten bool // the record was deleted since the copies were last in sync
 }
 
@@ -156,7 +166,7 @@ func (w *world) runChanges(count int) {
 
 // newWorld must be called in a bubble of synctest, and followed by end.
 func newWorld(seed uint64) *world {
-	w := &world{block: fileSystem, acked: fileSystem}
+	w := &world{block: fileSystem, acked: fileSystem, size: firstSize}
 	w.random.Seed(seed, seed)
 	a, b := &node{w: w, name: "a"}, &node{w: w, name: "b", index: 1}
 	w.nodes, a.peer, b.peer = [2]*node{a, b}, b, a
@@ -181,7 +191,7 @@ func (w *world) end() {
 }
 
 func (w *world) adopt() {
-	old := image{Backing: rule.Backing{Content: rule.Unstamped}, data: fileSystem, disk: rule.DiskConsistent}
+	old := image{Backing: rule.Backing{Content: rule.Unstamped}, data: fileSystem, disk: rule.DiskConsistent, size: firstSize}
 	old.current = w.newID()
 	w.nodes[0].device, w.nodes[1].device, w.coarse, w.forgotten = old, old, true, true
 }
@@ -256,6 +266,7 @@ func traceRun(t *testing.T, seed uint64) {
 var mustReach = []string{
 	"split brain", "thaw by a connection", "late swap", "forced", "help", "command without the lock", "connect without a swap",
 	"attach", "empty", "remove", "connect", "lock", "disconnect", "promote", "promote alone", "demote", "thaw", "drop the disk",
+	"resize", "grow the file system", "compare", "pause", "bad sector found", "bad sector met",
 }
 
 func TestModel(t *testing.T) {
@@ -296,22 +307,24 @@ func runSeeds(t *testing.T, first, count uint64) {
 	}
 }
 
-func eventsOf(seed uint64) (all []string) {
-	w := newWorld(seed)
-	w.trace = func(event string) { all = append(all, event+w.stored) }
-	_ = w.simulate() // TestModel judges the result
+// eventsOf gives each run a clock of its own, because the record has a time.
+func eventsOf(t *testing.T, seed uint64) (all []string) {
+	t.Helper()
+	synctest.Test(t, func(*testing.T) {
+		w := newWorld(seed)
+		w.trace = func(event string) { all = append(all, event+w.stored) }
+		_ = w.simulate() // TestModel judges the result
+	})
 	return all
 }
 
 func TestSeedRepeatsItsRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for seed := range uint64(10) {
-			first := eventsOf(seed)
-			if !slices.Equal(first, eventsOf(seed)) {
-				t.Errorf("two runs of the seed %d differ", seed)
-			}
+	for seed := range uint64(10) {
+		first := eventsOf(t, seed)
+		if !slices.Equal(first, eventsOf(t, seed)) {
+			t.Errorf("two runs of the seed %d differ", seed)
 		}
-	})
+	}
 }
 
 // TestMildFaults harms no device. The rule's TestMutants expects it to fail with a

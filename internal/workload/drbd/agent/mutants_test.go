@@ -41,7 +41,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "attaches without raising the stamp", File: "disk.go", Test: "TestModel",
-			Old: ".Stamp+1, empty)", New: ".Stamp, empty)",
+			Old: "Count: own.Stamp + 1", New: "Count: own.Stamp",
 		},
 		{
 			Name: "drops a slow disk that is the only current one", File: "disk.go", Test: "TestHungDisk",

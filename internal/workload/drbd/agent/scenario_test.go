@@ -149,6 +149,7 @@ func TestHungDisk(t *testing.T) {
 			w := calmWorld(t)
 			primary, secondary := w.healthyPair(t)
 			secondary.crash()
+			w.until(t, "the primary serves alone", func() bool { return w.record.Alone && !primary.frozen })
 			w.offline = true
 			w.until(t, "the role has stopped", func() bool { return primary.role == roleStopped })
 			primary.hanging = true

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,11 +39,17 @@ type supervisor struct {
 	facts    rule.Facts
 	counters rule.Counters
 	phase    string
+	size     uint64      // of the data, or 0 without an attached device
+	peer     drbd.Report // zero if the peer has none
 
-	disk    disk
-	link    link
-	voice   voice
-	trouble error // of the last action
+	disk       disk
+	link       link
+	resync     resync
+	reading    reading
+	growth     growth
+	comparison comparison
+	voice      voice
+	trouble    error // of the last action
 
 	formatted        bool // the file system exists, but the record may not say so yet
 	failedPromotions int
@@ -77,7 +84,7 @@ func (s *supervisor) end(ctx context.Context) error {
 
 func (s *supervisor) loop(ctx context.Context) {
 	defer close(s.ended)
-	defer func() { s.disk.Release() }()
+	defer s.release()
 	for logged := ""; ctx.Err() == nil; {
 		moved, err := s.step(ctx)
 		switch {
@@ -92,6 +99,13 @@ func (s *supervisor) loop(ctx context.Context) {
 			s.rest(ctx)
 		}
 	}
+}
+
+func (s *supervisor) release() {
+	s.disk.zeroCheck.reset()
+	s.reading.reset()
+	s.growth.fileSystem.reset()
+	s.disk.Release()
 }
 
 // rest returns when the device or the role changes, or the cluster is due to be read.
@@ -116,7 +130,12 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 	if err = s.look(ctx); err != nil {
 		return false, err
 	}
-	next := s.decide()
+	s.observeResync()
+	s.observeComparison()
+	s.advanceReading()
+	s.advanceGrowth()
+	s.facts.Apart = s.separation() != ""
+	next := s.addChores(s.decide())
 	if next != (rule.Step{}) {
 		if s.voice.last.Usable() && !rule.Promotable(s.record, s.facts) {
 			_, _ = s.publish(ctx) // first, because the action may hang; conclude repeats it
@@ -131,6 +150,7 @@ func (s *supervisor) step(ctx context.Context) (moved bool, err error) {
 			return true, nil
 		}
 	}
+	s.follow(ctx)
 	return false, errors.Join(err, s.watchProgress(ctx), s.conclude(ctx, err))
 }
 
@@ -153,15 +173,21 @@ func (s *supervisor) look(ctx context.Context) (err error) {
 	if s.claim, f.Status, err = s.run.readClaim(); err != nil {
 		return err
 	}
-	f.Wanted, f.Named, f.Peer = s.phase == wanted, s.view.Named == s.config.node, ""
+	f.Wanted, f.Named = s.phase == wanted, s.view.Named == s.config.node
+	s.peer = drbd.Report{}
 	if report := drbd.DecodeReport(s.node(s.config.peer).Attributes[drbd.ReportAttribute(s.config.clone)]); report != nil {
-		f.Peer = report.State
+		s.peer = *report
 	}
+	f.Peer = s.peer.State
+	s.size, s.counters = 0, rule.Counters{}
 	if s.observeDisk(ctx); s.claim == nil {
 		return nil
 	}
 	f.Status, s.counters, err = s.run.readStatus(s.claim.Layout.Minor)
 	f.Dirty = s.counters.OutOfSyncKiB > 0
+	if f.Disk != rule.DiskDetached {
+		s.size = s.disk.DataSize()
+	}
 	if s.observeLink(); err != nil || slices.Equal(s.claim.Addresses, s.view.Addresses) {
 		return err
 	}
@@ -206,17 +232,46 @@ func (s *supervisor) decide() rule.Step {
 	case s.claim == nil, maintained:
 	case f.Primary && s.phase == "":
 		return rule.Step{Action: rule.Abandon}
-	case !f.Primary && (f.Disk == rule.DiskDetached || s.claim.Layout != s.config.layout):
+	case !f.Primary && (f.Disk == rule.DiskDetached || s.movesToOtherDevice()):
 		return rule.Step{Action: rule.Detach}
-	case f.Link != rule.StandAlone && f.Disk != rule.DiskDetached && s.endpointsChanged():
+	case f.Link != rule.StandAlone && f.Disk != rule.DiskDetached && (s.endpointsChanged() || f.Paused && !s.mustReadFirst()):
 		return rule.Step{Action: rule.Disconnect}
 	}
 	next := rule.Next(s.record, f)
-	attaches := next.Action == rule.Attach || next.Action == rule.Empty
-	if attaches && (maintained || !f.Wanted && !s.disk.mayAttach()) || next.Action == rule.Connect && (maintained || !s.mayConnect()) {
-		return rule.Step{}
+	switch next.Action {
+	case rule.Attach, rule.Empty:
+		if maintained || !f.Wanted && !s.disk.mayAttach() || s.laterDevices() != nil {
+			return rule.Step{}
+		}
+	case rule.Connect:
+		if maintained || !s.mayConnect() || s.mustGrow() {
+			return rule.Step{}
+		}
+	default:
 	}
 	return next
+}
+
+// addChores adds work that the rule does not know to a step that has nothing urgent to do.
+func (s *supervisor) addChores(step rule.Step) rule.Step {
+	if step != (rule.Step{}) && !s.onlyStamps(step) {
+		return step
+	}
+	if action := cmp.Or(s.growthAction(), s.comparisonAction()); action != rule.Wait && !s.env.InMaintenance() {
+		return rule.Step{Action: action}
+	}
+	next := s.record
+	if step.Record != nil {
+		next = *step.Record
+	}
+	before := next
+	s.noteClaimedDevice(&next)
+	s.noteGrowth(&next.Chores)
+	s.noteComparison(&next.Chores)
+	if next == before {
+		return step
+	}
+	return rule.Step{Record: rule.Noted(next, s.facts)}
 }
 
 // swap stores a record in place of the one that was read. After an error, it may still arrive.

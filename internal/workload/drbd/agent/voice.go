@@ -34,7 +34,14 @@ func (v *voice) abstain(why string) { v.abstention, v.abstainUntil = why, time.N
 // report describes the copy as the present step has seen it.
 func (s *supervisor) report() drbd.Report {
 	f, v, peer := s.facts, &s.voice, s.node(s.config.peer)
-	r := drbd.Report{Device: s.disk.Path, Connected: f.Linked(), Connecting: rule.AwaitsConnection(s.record, f)}
+	r := drbd.Report{
+		Device: s.devicePath(), Connected: f.Linked(), Connecting: rule.AwaitsConnection(s.record, f), Size: s.size,
+		Incomplete: !rule.Promotable(s.record, f) && !rule.Forcible(f),
+		Unfilled:   f.Disk == rule.DiskInconsistent && s.counters.OutOfSyncKiB<<10 > s.size/2,
+		Apart:      s.separation(), ReadError: s.reading.failure(),
+	}
+	s.describeGrowth(&r)
+	s.describeComparison(&r)
 	r.State, r.Detail = rule.Describe(s.record, f, peer.Name)
 	switch failure := cmp.Or(s.trouble, s.disk.refused); {
 	case s.disk.hung:
@@ -47,10 +54,12 @@ func (s *supervisor) report() drbd.Report {
 		r.State, r.Detail = drbd.Broken, failure.Error()
 	case s.trouble != nil && !f.InSync():
 		r.Detail += "; " + s.trouble.Error()
+	case s.peer.Apart != "": // nobody listens there
 	case f.Refused: // it has reached the peer, and a pause between two refusals must not change the report
 	case f.Link == rule.Connecting && f.Peer != "" && time.Since(s.link.dialed) > connectTime:
 		r.Detail += fmt.Sprintf("; it cannot reach %s at %s", peer.Name, s.claim.Endpoints.Remote)
 	}
+	s.describeIdentity(&r)
 	r.Detail = candidacy.Clause(strings.TrimPrefix(r.Detail, "; "))
 	if left := s.counters.OutOfSyncKiB; r.State == drbd.Resyncing {
 		v.resyncKiB = max(v.resyncKiB, left)

@@ -1,28 +1,40 @@
 package drbddev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"sync/atomic"
 
+	"clusd/internal/host/blockdev"
 	"clusd/internal/workload/drbd/rule"
 )
+
+// deviceDirectory, followed by the minor number, describes a device of DRBD. Tests replace it.
+var deviceDirectory = "/sys/block/drbd"
 
 // Layout says where a copy is, and whose it is.
 type Layout struct {
 	Path   string `json:"path"`
 	Minor  uint32 `json:"minor"`
-	Size   uint64 `json:"size"` // of the data
+	Size   uint64 `json:"size"` // of the data, unless the device says otherwise
 	Owner  uint32 `json:"owner"`
 	Adopts bool   `json:"adopts,omitempty"`
 }
 
-func (l Layout) stampOffset() uint64 { return (l.Size + blockSize - 1) &^ (blockSize - 1) }
+func (l Layout) meta(ctx context.Context, args ...string) error {
+	_, err := run(ctx, nil, "drbdmeta", append([]string{fmt.Sprint(l.Minor), "v08", l.Path, "internal"}, args...)...)
+	return err
+}
 
-func (l Layout) hasRoom(d *rawDevice) bool {
-	return l.stampOffset()+blockSize <= capacity(d.size, d.super)
+func (l Layout) checkRoom(room, size uint64) error {
+	if room < size {
+		return fmt.Errorf("%s has room for %d bytes, and the disk needs %d", l.Path, room, size)
+	}
+	return nil
 }
 
 // Backing is the backing device of a copy. Its methods run one at a time. Each returns when its
@@ -33,6 +45,13 @@ type Backing struct {
 	count atomic.Uint32
 	// attached stays open between stamps, because udev probes a device each time a writer closes it.
 	attached atomic.Pointer[rawDevice]
+	// openedSize is the size of the data that Open has chosen.
+	openedSize atomic.Uint64
+	noted      atomic.Pointer[note]
+
+	// Only the holder of the turn uses these.
+	devices   string // for the next stamp
+	notedSize uint64 // of the backing device, as it was given to drbdmeta; or 0
 }
 
 // NewBacking opens nothing yet.
@@ -53,9 +72,13 @@ func (b *Backing) inTurn(ctx context.Context, work func() error) error {
 	}
 }
 
-func (b *Backing) meta(ctx context.Context, args ...string) error {
-	_, err := run(ctx, nil, "drbdmeta", append([]string{fmt.Sprint(b.Minor), "v08", b.Path, "internal"}, args...)...)
-	return err
+func (b *Backing) whileAttached(ctx context.Context, work func(*rawDevice) error) error {
+	return b.inTurn(ctx, func() error {
+		if d := b.attached.Load(); d != nil {
+			return work(d)
+		}
+		return nil
+	})
 }
 
 // Inspect reads a device that is not attached. After an error, it counts as unreadable.
@@ -82,10 +105,11 @@ func (b *Backing) Inspect(ctx context.Context) (rule.Backing, error) {
 }
 
 func (b *Backing) classify(ctx context.Context, d *rawDevice) (found rule.Backing, err error) {
-	if room := capacity(d.size, d.super); room < b.Size {
-		return found, fmt.Errorf("%s has room for %d bytes, and the disk has %d", b.Path, room, b.Size)
+	if err = b.checkRoom(capacity(d.size, d.super), b.dataSize(d)); err != nil {
+		return found, err
 	}
-	s, coarse, stampErr := b.readStamp(d)
+	own, stampErr := b.readStamp(d)
+	s := own.word
 	header, err := d.hasHeader()
 	if err = errors.Join(stampErr, err); err != nil {
 		return found, err
@@ -98,9 +122,12 @@ func (b *Backing) classify(ctx context.Context, d *rawDevice) (found rule.Backin
 	}
 	switch adoptable := b.Adopts && d.super != nil; {
 	case data == "":
-		found.Content = rule.Blank
+		found.Content, found.Marked = rule.Blank, s != 0
 	case s != 0 && d.super != nil && (header || s&headerFlag == 0):
-		found.Content, found.Stamp, found.Closed, found.Coarse = rule.Stamped, s.count(), s&closedFlag != 0, coarse
+		found = rule.Backing{
+			Content: rule.Stamped, Consistent: found.Consistent,
+			Stamp: s.count(), Closed: s&closedFlag != 0, Coarse: own.coarse, Devices: own.devices,
+		}
 	case s != 0 && d.super != nil, adoptable && d.super.unused:
 		found.Content = rule.Wiped
 	case adoptable:
@@ -111,96 +138,84 @@ func (b *Backing) classify(ctx context.Context, d *rawDevice) (found rule.Backin
 	return found, err
 }
 
-// readStamp returns this copy's stamp, or 0. coarse says that it is not in a block of its own.
-func (b *Backing) readStamp(d *rawDevice) (_ stamp, coarse bool, _ error) {
-	if b.hasRoom(d) {
-		block, err := d.read(b.stampOffset(), blockSize)
-		if s := parseStamp(block); err != nil || s.owner() == b.Owner {
-			return s, false, err
-		}
-	}
-	if d.super != nil && stamp(d.super.deviceUUID).owner() == b.Owner {
-		return stamp(d.super.deviceUUID), true, nil
-	}
-	return 0, true, nil
+// Opening is the request of Open.
+type Opening struct {
+	Count   uint32
+	Devices string
+	// EmptySize, unless it is 0, gives the device new metadata for that many bytes of data.
+	EmptySize uint64
 }
 
-// writeStamp needs a detached device with metadata, unless there is room for a block.
-func (b *Backing) writeStamp(ctx context.Context, d *rawDevice, count uint32, flags stamp) error {
-	header, err := d.hasHeader()
-	if err != nil {
-		return err
-	}
-	s := stamp(b.Owner)<<ownerShift | flags | stamp(count)
-	if header {
-		s |= headerFlag
-	}
-	if b.hasRoom(d) {
-		err = d.writeBlock(b.stampOffset(), s.encode())
-	} else if err = b.meta(ctx, "apply-al"); err == nil {
-		err = b.meta(ctx, "write-dev-uuid", fmt.Sprintf("%016X", uint64(s)))
-		_ = b.meta(ctx, "check-resize") // notes the new UUID, for the day on which the device grows
-	}
-	if err == nil {
-		b.count.Store(count)
-	}
-	return err
-}
-
-// Open writes an open stamp, and makes the device ready to be attached. With empty, it gets new
-// metadata. The order of the steps keeps the device recognizable if the node crashes between them.
-func (b *Backing) Open(ctx context.Context, count uint32, empty bool) error {
+// Open writes an open stamp, and makes the device ready to be attached. The order of the steps keeps
+// the device recognizable if the node crashes between them.
+func (b *Backing) Open(ctx context.Context, o Opening) error {
 	return b.inTurn(ctx, func() error {
 		b.Release()
 		d, err := openRaw(b.Path, os.O_RDWR)
 		if err != nil {
 			return err
 		}
-		b.attached.Store(d)
-		if empty && b.hasRoom(d) {
-			err = b.writeStamp(ctx, d, 0, 0)
-		}
-		if empty && err == nil {
-			d.super, err = nil, b.meta(ctx, "create-md", "--force", "--ignore-sanity-checks")
-		}
-		if err == nil {
-			err = b.meta(ctx, "apply-al")
-		}
-		if err != nil {
+		if err = b.prepare(ctx, d, o); err != nil {
+			d.release()
 			return err
 		}
-		return b.writeStamp(ctx, d, count, 0)
-	})
-}
-
-// Count returns the count that was written last.
-func (b *Backing) Count() uint32 { return b.count.Load() }
-
-// Advance raises the count of an attached device by one, if it is the recorded one. It does nothing
-// on a device without room for a block.
-func (b *Backing) Advance(ctx context.Context, recorded uint32) error {
-	return b.inTurn(ctx, func() error {
-		if d := b.attached.Load(); d != nil && b.hasRoom(d) && b.Count() == recorded {
-			return b.writeStamp(ctx, d, recorded+1, 0)
-		}
+		b.attached.Store(d)
 		return nil
 	})
 }
 
-// MarkClosed closes the stamp of a device that has been detached.
-func (b *Backing) MarkClosed(ctx context.Context) error {
-	return b.inTurn(ctx, func() error {
-		d, err := openRaw(b.Path, os.O_RDWR)
-		if err != nil {
+func (b *Backing) prepare(ctx context.Context, d *rawDevice, o Opening) error {
+	size := cmp.Or(o.EmptySize, b.dataSize(d))
+	if o.EmptySize > 0 {
+		if err := b.createMetadata(ctx, d, size); err != nil {
 			return err
 		}
-		defer d.release()
-		s, _, err := b.readStamp(d)
-		if err != nil || s == 0 {
-			return err
-		}
-		return b.writeStamp(ctx, d, s.count(), closedFlag)
-	})
+	}
+	if err := b.stampBlock(d, size, o.Count, 0, o.Devices); err != nil {
+		return err
+	}
+	if err := b.stampMetadata(ctx, d, o.Count, 0); err != nil {
+		return err
+	}
+	if d.super == nil {
+		return fmt.Errorf("%s has no metadata of DRBD", b.Path)
+	}
+	b.devices, b.notedSize = o.Devices, 0
+	b.count.Store(o.Count)
+	b.openedSize.Store(size)
+	b.noted.Store(&note{dataSize: size, devices: o.Devices})
+	return nil
+}
+
+// createMetadata first stamps the place at which a device with unused metadata has its stamp.
+func (b *Backing) createMetadata(ctx context.Context, d *rawDevice, size uint64) error {
+	if err := b.checkRoom(capacity(d.size, nil), size); err != nil {
+		return err
+	}
+	if err := b.stampBlock(d, b.Size, 0, 0, ""); err != nil {
+		return err
+	}
+	if err := b.meta(ctx, "create-md", "--force", "--ignore-sanity-checks"); err != nil {
+		return err
+	}
+	return d.readSuperblock()
+}
+
+// DataSize returns the bytes of data of a device that was opened. It does not wait for the disk.
+func (b *Backing) DataSize() uint64 {
+	text := blockdev.Attribute(fmt.Sprint(deviceDirectory, b.Minor), "size")
+	sectors, _ := strconv.ParseUint(text, 10, 64) // 0 before the attach
+	return cmp.Or(sectors*sectorSize, b.openedSize.Load())
+}
+
+// CheckRoom returns an error unless an attached device is large enough to grow to a size. It does not
+// wait for the disk.
+func (b *Backing) CheckRoom(size uint64) error {
+	d := b.attached.Load()
+	if d == nil {
+		return fmt.Errorf("%s is not attached", b.Path)
+	}
+	return b.checkRoom(capacity(d.presentSize(), nil), size)
 }
 
 // Release lets go of a device that is no longer attached.

@@ -70,7 +70,7 @@ func TestStampedDevice(t *testing.T) {
 	b.expect(t, rule.Backing{Content: rule.Blank})
 	shell(t, b.Path, format)
 	b.expect(t, rule.Backing{Content: rule.Foreign})
-	must(t, b.Open(ctx, 5, true))
+	must(t, b.Open(ctx, Opening{Count: 5, EmptySize: b.Size}))
 	must(t, b.Advance(ctx, 5))
 	must(t, b.Advance(ctx, 5)) // 6 is not recorded yet
 	b.expect(t, rule.Backing{Content: rule.Stamped, Stamp: 6})
@@ -85,7 +85,7 @@ func TestStampedDevice(t *testing.T) {
 	shell(t, b.Path, "dd if=/dev/zero of=$1 bs=1M count=1 conv=fsync")
 	b.expect(t, rule.Backing{Content: rule.Wiped})
 	shell(t, b.Path, "blkdiscard -fz -o 130M $1")
-	b.expect(t, rule.Backing{Content: rule.Blank})
+	b.expect(t, rule.Backing{Content: rule.Blank, Marked: true})
 	shell(t, b.Path, "mkswap $1") // the stamp is still there
 	b.expect(t, rule.Backing{Content: rule.Foreign})
 }
@@ -99,13 +99,13 @@ func TestAdoptedDevice(t *testing.T) {
 	sum := fmt.Sprintf("head -c %d $1 | cksum", b.Size)
 	before := shell(t, b.Path, sum)
 	b.expect(t, rule.Backing{Content: rule.Unstamped, Consistent: true})
-	must(t, b.Open(ctx, 1, false))
+	must(t, b.Open(ctx, Opening{Count: 1}))
 	must(t, b.Advance(ctx, 1))
 	b.expect(t, rule.Backing{Content: rule.Stamped, Consistent: true, Stamp: 1, Coarse: true})
 	must(t, b.MarkClosed(ctx))
 	shell(t, b.Path, grow)
 	b.expect(t, rule.Backing{Content: rule.Stamped, Consistent: true, Stamp: 1, Coarse: true, Closed: true})
-	must(t, b.Open(ctx, 2, false))
+	must(t, b.Open(ctx, Opening{Count: 2}))
 	b.expect(t, rule.Backing{Content: rule.Stamped, Consistent: true, Stamp: 2})
 	if shell(t, b.Path, sum) != before {
 		t.Error("the data has changed")

@@ -128,8 +128,28 @@ func (d *Device) Attach(ctx context.Context, name string, layout Layout) error {
 			err = d.setup(ctx, command[0], command[1:]...)
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return d.makeLink(name)
 }
+
+// Resize moves the metadata to the end of the backing device, and sets the size of the data. DRBD
+// marks a new part as out of sync. The device must have no connection.
+func (d *Device) Resize(ctx context.Context, size uint64) error {
+	return d.setup(ctx, "resize", d.minor, fmt.Sprintf("--size=%ds", size/sectorSize), "--assume-peer-has-space")
+}
+
+// Compare starts a comparison of all blocks with the peer's. DRBD marks those that differ.
+func (d *Device) Compare(ctx context.Context) error {
+	return d.setup(ctx, "verify", d.minor, "--start=0")
+}
+
+// PauseResync keeps each resync from copying anything, also in later connections.
+func (d *Device) PauseResync(ctx context.Context) error { return d.setup(ctx, "pause-sync", d.minor) }
+
+// ResumeResync undoes PauseResync.
+func (d *Device) ResumeResync(ctx context.Context) error { return d.setup(ctx, "resume-sync", d.minor) }
 
 // Connect makes the device wait for its peer. With yield, it gives up its writes in a split brain.
 func (d *Device) Connect(ctx context.Context, e Endpoints, secret string, yield bool) error {
@@ -194,6 +214,9 @@ func (d *Device) DropDisk(ctx context.Context) error {
 // Remove detaches and deletes a device that has no connection.
 func (d *Device) Remove(ctx context.Context) error {
 	if err := d.setup(ctx, "down", d.resource); err != nil {
+		return err
+	}
+	if err := d.removeLinks(); err != nil {
 		return err
 	}
 	return os.RemoveAll(d.file(".conf"))

@@ -21,12 +21,14 @@ type superblock struct {
 	dataSize, metadataSize uint64
 	deviceUUID             uint64
 	consistent             bool
+	fullSync               bool // the bitmap and the activity log do not count
 	unused                 bool // it was created, and has never had data
 }
 
 // parseSuperblock returns nil if a block is no superblock.
 func parseSuperblock(block []byte) *superblock {
 	const cleanMagic, uncleanMagic, consistentFlag, justCreated = 0x8374026b, 0x8374026c, 1, 4
+	const fullSyncFlag = 8
 	var raw struct {
 		Sectors, Generation           uint64
 		_                             [3]uint64
@@ -38,7 +40,7 @@ func parseSuperblock(block []byte) *superblock {
 	}
 	return &superblock{
 		dataSize: raw.Sectors * sectorSize, metadataSize: uint64(raw.MetadataSectors) * sectorSize, deviceUUID: raw.DeviceUUID,
-		consistent: raw.Flags&consistentFlag != 0, unused: raw.Generation&^1 == justCreated,
+		consistent: raw.Flags&consistentFlag != 0, fullSync: raw.Flags&fullSyncFlag != 0, unused: raw.Generation&^1 == justCreated,
 	}
 }
 
@@ -52,7 +54,8 @@ func capacity(deviceSize uint64, super *superblock) uint64 {
 }
 
 // stamp is stored as one big-endian word: 30 bits of the owner, two flags and the count. In its own
-// block it follows stampMagic. Where there is no room for that block, it is the device UUID.
+// block it follows stampMagic, and is followed by the lines of Devices, which 0.4.0 leaves out. The
+// device UUID holds the stamp of the last attach. It counts where there is no room for the block.
 type stamp uint64
 
 const (
@@ -61,6 +64,8 @@ const (
 	headerFlag stamp = 1 << 33 // the data did not begin with zeros
 	ownerShift       = 34
 )
+
+func stampOffset(dataSize uint64) uint64 { return (dataSize + blockSize - 1) &^ (blockSize - 1) }
 
 func (s stamp) owner() uint32 { return uint32(s >> ownerShift) }
 func (s stamp) count() uint32 { return uint32(s) }
@@ -71,12 +76,16 @@ func Owner(clone, node string) uint32 {
 }
 
 // parseStamp returns 0 if a block has no stamp.
-func parseStamp(block []byte) stamp {
-	word, found := bytes.CutPrefix(block, []byte(stampMagic))
-	if !found || len(word) < 8 {
-		return 0
+func parseStamp(block []byte) (_ stamp, devices string) {
+	const wordSize = 8
+	rest, found := bytes.CutPrefix(block, []byte(stampMagic))
+	if !found || len(rest) < wordSize {
+		return 0, ""
 	}
-	return stamp(binary.BigEndian.Uint64(word))
+	devices, _, _ = strings.Cut(string(rest[wordSize:]), "\x00")
+	return stamp(binary.BigEndian.Uint64(rest)), devices
 }
 
-func (s stamp) encode() []byte { return binary.BigEndian.AppendUint64([]byte(stampMagic), uint64(s)) }
+func (s stamp) encode(devices string) []byte {
+	return append(binary.BigEndian.AppendUint64([]byte(stampMagic), uint64(s)), devices...)
+}

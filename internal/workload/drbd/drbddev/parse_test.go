@@ -52,7 +52,7 @@ func TestCheckModule(t *testing.T) {
 // Stamps are stored data, so neither their form nor the owner's number may change.
 func TestStampFormat(t *testing.T) {
 	s := stamp(Owner("Data", "NODE1"))<<ownerShift | closedFlag | 7
-	if got := string(s.encode()); got != "clusd stamp 1\n\xc0\x72\xe4\x1d\x00\x00\x00\x07" {
+	if got := string(s.encode("")); got != "clusd stamp 1\n\xc0\x72\xe4\x1d\x00\x00\x00\x07" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -72,13 +72,13 @@ func FuzzConfiguration(f *testing.F) {
 }
 
 func FuzzBlock(f *testing.F) {
-	f.Add(stamp(1<<40|5).encode(), uint64(1<<30))
+	f.Add(stamp(1<<40|5).encode("a=/dev/a\nb=/dev/b"), uint64(1<<30))
 	f.Add(append(make([]byte, 60), 0x83, 0x74, 0x02, 0x6b, 0xff, 0, 0, 80), uint64(1<<20))
 	f.Fuzz(func(t *testing.T, block []byte, size uint64) {
 		if got := capacity(size, parseSuperblock(block)); got > size {
 			t.Errorf("a device of %d bytes holds %d", size, got)
 		}
-		if s := parseStamp(block); s != 0 && !strings.HasPrefix(string(block), string(s.encode())) {
+		if s, devices := parseStamp(block); s != 0 && !strings.HasPrefix(string(block), string(s.encode(devices))) {
 			t.Errorf("parsed %x", s)
 		}
 	})

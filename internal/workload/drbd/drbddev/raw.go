@@ -18,8 +18,8 @@ import (
 // rawDevice is an open backing device. It bypasses the page cache, as DRBD does.
 type rawDevice struct {
 	*os.File
-	size  uint64
-	super *superblock // as it was at the open, or nil
+	size  uint64      // up to the end of the metadata
+	super *superblock // as it was read last, or nil
 }
 
 func openRaw(path string, mode int) (*rawDevice, error) {
@@ -42,14 +42,47 @@ func openRaw(path string, mode int) (*rawDevice, error) {
 		err = fmt.Errorf("%s has only %d bytes", path, size)
 	}
 	if err == nil {
-		var block []byte
-		block, err = d.read(d.size&^(blockSize-1)-blockSize, blockSize)
-		d.super = parseSuperblock(block)
+		err = d.readSuperblock()
 	}
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return d, nil
+}
+
+func (d *rawDevice) superblockAt(end uint64) (*superblock, error) {
+	block, err := d.read(end&^(blockSize-1)-blockSize, blockSize)
+	return parseSuperblock(block), err
+}
+
+func (d *rawDevice) readSuperblock() (err error) {
+	d.super, err = d.superblockAt(d.size)
+	return err
+}
+
+// presentSize asks the kernel, and returns 0 after an error.
+func (d *rawDevice) presentSize() uint64 {
+	size, _ := d.Seek(0, io.SeekEnd)
+	return uint64(max(size, 0))
+}
+
+// followMetadata notices that DRBD has moved its metadata to the end of an enlarged device. The new
+// end may also hold the metadata of an earlier user, which has another UUID.
+func (d *rawDevice) followMetadata() error {
+	size := d.presentSize()
+	if size <= d.size {
+		return nil
+	}
+	super, err := d.superblockAt(size)
+	if super != nil && super.deviceUUID == d.super.deviceUUID {
+		d.size, d.super = size, super
+	}
+	return err
+}
+
+// hasRoom reports whether a block fits between data of a size and the metadata.
+func (d *rawDevice) hasRoom(dataSize uint64) bool {
+	return stampOffset(dataSize)+blockSize <= capacity(d.size, d.super)
 }
 
 func (d *rawDevice) release() { _ = d.Close() } // all writes are synchronous

@@ -115,7 +115,7 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 	dir := blockdev.SysfsDir(r.Device)
 	s.WWID, s.SectorSize = describeDisk(dir)
 	mode := os.O_RDONLY | os.O_EXCL
-	if s.Adopted != nil && s.Adopted.Up {
+	if r.Copy != nil || s.Adopted != nil && s.Adopted.Up {
 		mode = os.O_RDONLY
 	}
 	d, err := openRaw(r.Device, mode)
@@ -125,6 +125,9 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 	defer d.release()
 	if blockdev.Attribute(dir, "ro") == "1" {
 		return fmt.Errorf("%s is read-only", r.Device)
+	}
+	if r.Copy != nil {
+		return surveyCopy(d, r.Copy, s)
 	}
 	if r.Adopt != "" {
 		if d.super == nil || d.super.dataSize == 0 {
@@ -143,6 +146,16 @@ func surveyDevice(ctx context.Context, r drbd.SurveyRequest, s *drbd.Survey) err
 		remedy, erase = "adopt it as a new disk", fmt.Sprintf("%s && blkdiscard -fz -o %d %s", erase, s.Size, r.Device)
 	}
 	return fmt.Errorf("%s has data (%s): %s, or erase it with %s", r.Device, data, remedy, erase)
+}
+
+// surveyCopy measures a device that may be in use, and looks for the stamp of a copy.
+func surveyCopy(d *rawDevice, c *drbd.SurveyedCopy, s *drbd.Survey) error {
+	s.Size = capacity(d.size, d.super) - blockSize
+	found, err := Layout{Size: c.Size, Owner: Owner(c.Clone, c.Node)}.readStamp(d)
+	if found.word != 0 {
+		s.Stamp = new(found.word.count())
+	}
+	return err
 }
 
 // describeDisk returns the registered name and the sector size of the disk that has a device. Other

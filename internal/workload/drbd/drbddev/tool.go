@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"clusd/internal/api/drbd"
 	"clusd/internal/workload/drbd/rule"
 )
 
@@ -26,6 +25,7 @@ const (
 var packages = map[string]string{
 	"drbdsetup": "drbd-utils", "drbdmeta": "drbd-utils", "drbdadm": "drbd-utils",
 	"modprobe": "kmod", "wipefs": "util-linux", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs",
+	"resize2fs": "e2fsprogs", "xfs_growfs": "xfsprogs",
 }
 
 func findProgram(name string) (string, error) {
@@ -92,7 +92,7 @@ func loadModule(ctx context.Context) error {
 // checkModule refuses an untested version, and a helper that could thaw a frozen primary.
 func checkModule(status, helper string) error {
 	if version, _, _ := strings.Cut(strings.TrimPrefix(status, "version: "), " "); !strings.HasPrefix(version, "8.4.") {
-		return fmt.Errorf("the module drbd has version %s, and clusd was tested with 8.4 only: use the module that comes with Linux", version)
+		return fmt.Errorf("the module drbd has version %s, and clusd was tested with 8.4 only: use a kernel that has its own, such as Debian's standard one", version)
 	}
 	if name := filepath.Base(helper); name != "drbdadm" && name != "true" {
 		return fmt.Errorf("the module drbd has usermode_helper=%s: set it to /sbin/drbdadm", helper)
@@ -107,15 +107,4 @@ func ReadStatus(minor uint32) (rule.Status, rule.Counters, error) {
 		return rule.Status{}, rule.Counters{}, err
 	}
 	return rule.ParseStatus(string(text), minor)
-}
-
-// Format creates a file system on a device that is primary.
-func Format(ctx context.Context, minor uint32, kind string) (err error) {
-	switch kind {
-	case "ext4":
-		_, err = run(ctx, nil, "mkfs.ext4", "-q", "-F", "-E", "nodiscard", drbd.DevicePath(minor))
-	case "xfs":
-		_, err = run(ctx, nil, "mkfs.xfs", "-q", "-f", "-K", drbd.DevicePath(minor))
-	}
-	return err
 }

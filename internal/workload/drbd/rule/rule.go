@@ -124,7 +124,9 @@ func (d *decision) intact() bool {
 	if d.own.Standing == Unknown && d.own.Stamp == 0 {
 		return b.Content >= Unstamped
 	}
-	return d.own.Standing != Lost && b.Content == Stamped && b.Stamp >= d.own.Stamp && b.Stamp <= d.own.Stamp+stampLead
+	// After a restore, a later device can take the place of a replaced one. DRBD still compares it.
+	inRange := b.Stamp >= d.own.Stamp && (b.Stamp <= d.own.Stamp+stampLead || d.own.Standing == Unknown)
+	return d.own.Standing != Lost && b.Content == Stamped && inRange
 }
 
 // ours reports whether the device has nothing but this copy, in whatever condition.
@@ -250,7 +252,7 @@ func (d *decision) peerIsLost() bool {
 func (d *decision) mustBeAlone() bool {
 	promotes := d.Wanted && !d.Primary
 	switch {
-	case d.peerIsLost():
+	case d.peerIsLost(), d.Apart:
 		return true
 	case d.Linked():
 		return promotes && d.PeerPrimary
@@ -274,7 +276,7 @@ func (d *decision) alone() Step {
 		return d.swap(Thaw)
 	case d.Wanted && !d.Primary:
 		return d.swap(PromoteAlone)
-	case standing == Behind && d.peerReady() && d.Disk >= DiskConsistent && !d.record.Unformatted:
+	case standing == Behind && d.peerReady() && d.Disk >= DiskConsistent && !d.record.Unformatted && !d.Apart:
 		d.record.Alone = false
 		return d.swap(Connect)
 	}
@@ -284,5 +286,8 @@ func (d *decision) alone() Step {
 // Formatted returns the record after a copy has created the file system.
 func Formatted(r Record, f Facts) *Record {
 	r.Unformatted = false
-	return newDecision(r, f).swap(Wait).Record
+	return Noted(r, f)
 }
+
+// Noted returns the record that stores a change of what the rule does not read.
+func Noted(r Record, f Facts) *Record { return newDecision(r, f).swap(Wait).Record }

@@ -25,6 +25,10 @@ type Backing struct {
 	Closed bool
 	// Coarse says that the stamp rises only when the device is attached, and not with writes.
 	Coarse bool
+	// Devices has the lines of that property as the stamp has them, or is "".
+	Devices string
+	// Marked says that a Blank device still has this copy's stamp.
+	Marked bool
 }
 
 // Facts are what an instance knows besides the record. It reads Status after the record.
@@ -45,6 +49,7 @@ type Facts struct {
 	// Hints. If they are wrong, the disk heals later, but no write is lost.
 	Peer    drbd.State // from the peer's report, or "" if it has none
 	Refused bool       // DRBD has refused several connections of this epoch
+	Apart   bool       // a current copy is to go on without a connection
 }
 
 // Action is a change of the local device.
@@ -73,6 +78,11 @@ const (
 	Thaw
 	// Abandon ends a primary that must not write. No user learns the result of a write in flight.
 	Abandon
+
+	// Grow enlarges a device that has no connection. The agent adds it, and the rule never returns it.
+	Grow
+	// Compare starts a comparison of two current copies. The agent adds it too.
+	Compare
 )
 
 // Step is what an instance does next. If there is a Record, the instance first swaps it for the one

@@ -52,6 +52,7 @@ var traits = map[string]func(*decision){
 	"wanted":          func(d *decision) { d.Wanted = true },
 	"named":           func(d *decision) { d.Named = true },
 	"refused":         func(d *decision) { d.Refused = true },
+	"apart":           func(d *decision) { d.Apart = true },
 	"hears-current":   func(d *decision) { d.Peer = drbd.UpToDate },
 	"hears-behind":    func(d *decision) { d.Peer = drbd.Stale },
 	"hears-resyncing": func(d *decision) { d.Peer = drbd.Resyncing },
@@ -86,6 +87,7 @@ var stepCases = []struct {
 	{"other metadata is not overwritten", "behind/current unstamped", "", Wait},
 	{"a lost copy without a stamp is not attached", "lost/current no-stamp", "", Wait},
 	{"a rollback counts before the first comparison", "rolled-back", "", Wait},
+	{"a later device counts before the first comparison", "ahead ahead", "next-stamp next-stamp next-epoch", Attach},
 	{"a stamp may be one ahead", "current/current closed ahead", "next-stamp next-epoch", Attach},
 	{"a stamp may not be two ahead", "current/current ahead ahead", "lost/current", Wait},
 	{"a crash needs no full copy", "current/current", "unproven/current next-epoch", Attach},
@@ -134,12 +136,14 @@ var stepCases = []struct {
 	{"a frozen primary does not wait for a connection", "current/behind connecting hears-behind primary frozen", "", Disconnect},
 	{"a copy whose peer is silent is alone", "current/behind attached", "alone next-epoch", Wait},
 	{"a peer that is refused is lost", "current/behind attached hears-behind refused", "current/lost alone next-epoch", Wait},
+	{"a copy that is to be apart drops its connection", "current/behind source hears-resyncing apart", "", Disconnect},
+	{"a copy that is to be apart does not connect", "current/behind alone attached hears-behind apart", "", Wait},
 	{"a lost peer is not connected", "current/lost alone attached hears-behind", "", Wait},
 }
 
 var actionNames = [...]string{
 	Wait: "wait", Attach: "attach", Empty: "empty", Detach: "detach", Connect: "connect", Lock: "lock", Disconnect: "disconnect",
-	Promote: "promote", PromoteAlone: "promote alone", Thaw: "thaw", Abandon: "abandon",
+	Promote: "promote", PromoteAlone: "promote alone", Thaw: "thaw", Abandon: "abandon", Grow: "grow", Compare: "compare",
 }
 
 func checkCases() (err error) {

@@ -36,6 +36,9 @@ type Status struct {
 	Disk, PeerDisk       Disk
 	Link                 Link
 	Frozen               bool // I/O is suspended
+	Sending              bool // it is the source of a resync that has begun and is not paused
+	Paused               bool // this side keeps resyncs from copying
+	Comparing            bool
 }
 
 // Linked reports whether the device is connected to its peer.
@@ -87,7 +90,9 @@ func ParseStatus(text string, minor uint32) (s Status, c Counters, err error) {
 	disk, peerDisk, _ := strings.Cut(strings.TrimPrefix(words[2], "ds:"), "/")
 	s.Link, s.Disk, s.PeerDisk = parseLink(words[0]), diskStates[disk], diskStates[peerDisk]
 	s.Primary, s.PeerPrimary = strings.HasPrefix(words[1], "ro:Primary/"), strings.HasSuffix(words[1], "/Primary")
-	s.Frozen = strings.HasPrefix(words[len(words)-1], "s")
+	s.Sending, s.Comparing = words[0] == "SyncSource", strings.HasPrefix(words[0], "Verify")
+	flags := words[len(words)-1]
+	s.Frozen, s.Paused = strings.HasPrefix(flags, "s"), strings.Contains(flags, "u")
 	figures := map[string]uint64{}
 	for word := range strings.FieldsSeq(second) {
 		name, value, _ := strings.Cut(word, ":")

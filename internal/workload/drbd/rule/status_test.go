@@ -15,11 +15,13 @@ const procDRBD = `version: 8.4.11 (api:1/proto:86-101)
  2: cs:Unconfigured
  3: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----
 
- 4: cs:WFBitMapS ro:Secondary/Secondary ds:UpToDate/Consistent C r-----
+ 4: cs:WFBitMapS ro:Secondary/Secondary ds:UpToDate/Consistent C r--u--
 
  5: cs:VerifyS ro:Secondary/Secondary ds:UpToDate/UpToDate C r-----
 
  6: cs:Connected st:Primary/Secondary ld:Consistent
+
+ 8: cs:SyncSource ro:Secondary/Secondary ds:UpToDate/Inconsistent C r-----
 
 107: cs:StandAlone ro:Secondary/Unknown ds:Failed/Outdated   r----s
 `
@@ -31,8 +33,9 @@ func TestParseStatus(t *testing.T) {
 		1:   {Exists: true, PeerPrimary: true, Disk: DiskInconsistent, PeerDisk: DiskUpToDate, Link: Syncing},
 		2:   {Exists: true},
 		3:   {Exists: true, Primary: true, Disk: DiskUpToDate, Link: Connecting, Frozen: true},
-		4:   {Exists: true, Disk: DiskUpToDate, PeerDisk: DiskConsistent, Link: Syncing},
-		5:   {Exists: true, Disk: DiskUpToDate, PeerDisk: DiskUpToDate, Link: Connected},
+		4:   {Exists: true, Disk: DiskUpToDate, PeerDisk: DiskConsistent, Link: Syncing, Paused: true},
+		5:   {Exists: true, Disk: DiskUpToDate, PeerDisk: DiskUpToDate, Link: Connected, Comparing: true},
+		8:   {Exists: true, Disk: DiskUpToDate, PeerDisk: DiskInconsistent, Link: Syncing, Sending: true},
 		7:   {},
 		107: {Exists: true, PeerDisk: DiskOutdated},
 	} {
