@@ -63,5 +63,49 @@ func TestMutants(t *testing.T) {
 			Name: "connects to a peer of another epoch", File: "link.go", Test: "TestModel",
 			Old: "fmt.Fprint(secret, f.Epoch)", New: "",
 		},
+		{
+			Name: "overwrites whatever looks blank", File: "identity.go", Test: "TestBlankDeviceIsOverwrittenOnlyWithProof",
+			Old: "b.Content = rule.Foreign", New: "",
+		},
+		{
+			Name: "trusts zeros under a kernel's name", File: "identity.go", Test: "TestBlankDeviceIsOverwrittenOnlyWithProof",
+			Old: "disks.CheckName(d.Path, \"\") == nil", New: "disks.CheckName(\"/a\", \"\") == nil",
+		},
+		{
+			Name: "attaches a copy that has had a later peer", File: "supervisor.go", Test: "TestRestoredClusterServesNoReplacedCopy",
+			Old: " || s.laterDevices() != nil", New: "",
+		},
+		{
+			Name: "takes other names for other devices", File: "identity.go", Test: "TestRestoredClusterServesRenamedCopies",
+			Old: " || drbd.SameDevices(list, s.peer.StampedDevices)", New: "",
+		},
+		{
+			Name: "grows without a stamp behind the new size", File: "growth.go", Test: "TestDiskGrowsWhileItServes",
+			Old: "s.disk.StampAhead(ctx, size)", New: "s.disk.StampAhead(ctx, s.size)",
+		},
+		{
+			Name: "grows the file system before the device", File: "growth.go", Test: "TestGrowthWithoutRoomHarmsNobody",
+			Old: " || s.size < ordered", New: "",
+		},
+		{
+			Name: "makes a full copy without reading", File: "resync.go", Test: "TestBadSectorDoesNotStopSourceOfFullCopy",
+			Old: " || s.peer.Unfilled", New: "",
+		},
+		{
+			Name: "proves itself in a resync that reads", File: "link.go", Test: "TestResyncCostsSourceItsDiskOnlyOnce",
+			Old: "h.PauseResync(ctx)", New: "nil",
+		},
+		{
+			Name: "repeats a stalled resync at once", File: "resync.go", Test: "TestLinkThatDropsLargePacketsIsTriedEverMoreRarely",
+			Old: "r.fail(leastPause, maxResyncDelay)", New: "r.fail(leastPause, leastPause)",
+		},
+		{
+			Name: "compares before the peer has read", File: "comparison.go", Test: "TestComparisonMeetsNoBadSector",
+			Old: " && s.peer.Comparison == drbd.ComparisonReady", New: "",
+		},
+		{
+			Name: "takes an interrupted comparison for a finished one", File: "comparison.go", Test: "TestInterruptedComparisonIsRepeated",
+			Old: "case !s.facts.InSync() || !s.link.dialed.Equal(c.dialed):", New: "case false:",
+		},
 	})
 }
