@@ -527,6 +527,7 @@ func (x *executor) begin(a failover.Action) {
 			a.Input = []byte(types.HandedOver)
 		}
 	}
+	a.Input = x.fileServerInput(a, &r)
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action

@@ -17,6 +17,10 @@ const (
 	ShareType = "File Share"
 )
 
+// ServerStops is the input of a share's Offline if its server stops next. The input of a server's
+// Online has the IDs of the shares that start next, separated by spaces.
+const ServerStops = "its server stops"
+
 // OwnUsers names a DWORD property. With 1, a server keeps its users on a disk that it depends on
 // from its first start, and admits none of the Samba users of its nodes.
 const OwnUsers = "OwnUsers"
