@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"unicode"
 
 	"golang.org/x/sys/unix"
@@ -57,11 +58,16 @@ type export struct {
 	path, options string
 	clients       []string
 	claim         string // its file in exports
+	file          exportFile
+
+	haltedPolls atomic.Int64 // the polls in a row that have found the NFS server stopped
+	halted      tool.Symptom
 }
 
 func newExport(env types.Env, r types.Resource) *tool.Steps {
 	p := r.Properties
 	e := &export{env: env, path: p.Text("Path"), options: p.Text("Options"), clients: p.Texts("Clients"), claim: filepath.Join(exports, r.ID)}
+	e.file = exportFileOf(r.ID)
 	if len(e.clients) == 0 {
 		e.clients = []string{"*"}
 	}
@@ -98,10 +104,19 @@ func (e *export) start(ctx context.Context) error {
 	if err = os.WriteFile(e.claim, []byte(path+"\n"+strings.Join(clients, "\n")), 0o600); err != nil {
 		return err
 	}
-	err = e.each(ctx, path, clients, "-o", e.options)
+	e.haltedPolls.Store(0)
+	e.halted.Reset()
+	if err = e.file.write(path, clients, e.options); err != nil { // no reason to keep clients out
+		types.SetTrouble(e.env, "file", types.Trouble{
+			Kind: types.InDanger, Text: "a restart of the NFS server would remove the export: " + err.Error(),
+			Advice: "make " + exportsDir + " writable, and restart the resource",
+		})
+	}
+	// Without -i, a host would inherit the options that a file has for its network.
+	err = e.each(ctx, path, clients, "-i", "-o", e.options)
 	// The first exportfs on a node exports, but fails because its table does not exist yet.
 	if err != nil {
-		err = e.each(ctx, path, clients, "-o", e.options)
+		err = e.each(ctx, path, clients, "-i", "-o", e.options)
 	}
 	return err
 }
@@ -130,28 +145,70 @@ func addresses(ctx context.Context, clients []string) ([]string, error) {
 }
 
 func (e *export) stop(ctx context.Context, _ bool) error {
-	path, own, _, err := e.own(ctx)
-	switch {
-	case err != nil:
-	case len(own) > 0:
-		err = e.each(ctx, path, own, "-u")
-	case path != "" && threads() > 0:
-		// exportfs writes its table before it flushes the kernel's cache. If it was killed in between,
-		// the kernel serves the export for up to 30 minutes more.
-		_, err = tool.Run(ctx, e.env, exporter, "-f")
+	if err := e.file.remove(); err != nil {
+		return err
 	}
+	path, clients, err := e.claimed()
 	if err != nil {
 		return err
+	}
+	// An "exportfs -r" may have read the file, and not yet written the table. Unlike a listing, the
+	// removal waits for it.
+	if failed := e.each(ctx, path, clients, "-u"); failed != nil {
+		if err = e.checkRemoved(ctx, failed); err != nil {
+			return err
+		}
 	}
 	return os.RemoveAll(e.claim)
 }
 
+// checkRemoved returns the error of a removal, unless no export is left.
+func (e *export) checkRemoved(ctx context.Context, failed error) error {
+	own, _, err := e.own(ctx)
+	switch {
+	case err != nil:
+	case len(own) > 0:
+		err = failed
+	case threads() > 0:
+		// exportfs writes its table before it flushes the kernel's cache. If it was killed in between,
+		// the kernel serves the export for up to 30 minutes more.
+		_, err = tool.Run(ctx, e.env, exporter, "-f")
+	}
+	return err
+}
+
+// restartPolls is the number of polls in a row for which the NFS server may be stopped. By default
+// that is about a minute, in which a restart ends and clients only wait.
+const restartPolls = 12
+
 func (e *export) healthy(ctx context.Context) error {
+	err := e.check(ctx)
+	if err != nil { // the server may have stopped, or restarted, during the check
+		err = e.check(ctx)
+	}
+	if !errors.Is(err, errHalted) {
+		e.haltedPolls.Store(0)
+		e.halted.Note(e.env, "server", types.Trouble{})
+		return err
+	}
+	if e.haltedPolls.Add(1) > restartPolls {
+		return err
+	}
+	e.halted.Note(e.env, "server", types.Trouble{
+		Kind: types.CannotServe, Text: "the NFS server of its node does not run", Advice: "start nfs-server there",
+	})
+	return nil
+}
+
+// check fails unless the NFS server runs and has the export.
+func (e *export) check(ctx context.Context) error {
 	if threads() == 0 {
 		return errHalted
 	}
-	_, own, all, err := e.own(ctx)
+	own, all, err := e.own(ctx)
 	switch {
+	case threads() == 0:
+		return errHalted
 	case err != nil:
 		return &tool.Error{Tool: exporter, Err: err}
 	case len(own) < all:
@@ -194,20 +251,25 @@ func (e *export) each(ctx context.Context, path string, clients []string, args .
 	return errors.Join(errs...)
 }
 
-// own returns the directory that this resource exports, its current clients as the NFS server names
-// them, and the expected number of clients.
-func (e *export) own(ctx context.Context) (path string, own []string, all int, err error) {
+// claimed returns the directory and the clients in the claim. Without a claim, there are no clients.
+func (e *export) claimed() (path string, clients []string, err error) {
 	b, err := os.ReadFile(e.claim)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil, len(e.clients), nil
-	}
-	if err != nil {
-		return "", nil, 0, err
+		return "", nil, nil
 	}
 	path, rest, _ := strings.Cut(string(b), "\n")
-	clients := strings.Fields(rest)
+	return path, strings.Fields(rest), err
+}
+
+// own returns the current clients of this resource as the NFS server names them, and the expected
+// number of clients.
+func (e *export) own(ctx context.Context) (own []string, all int, err error) {
+	path, clients, err := e.claimed()
+	if err != nil || len(clients) == 0 {
+		return nil, len(e.clients), err
+	}
 	own, err = e.table(ctx, path)
-	return path, slices.DeleteFunc(own, func(name string) bool { return at(clients, name) < 0 }), len(clients), err
+	return slices.DeleteFunc(own, func(name string) bool { return at(clients, name) < 0 }), len(clients), err
 }
 
 // table returns all clients to which a directory is exported, by any means.

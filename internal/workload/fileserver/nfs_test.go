@@ -17,7 +17,8 @@ import (
 func serveNFS(t *testing.T) {
 	t.Helper()
 	tooltest.Shell(t, "mount -t tmpfs proc /proc/fs; mkdir /proc/fs/nfsd; echo 8 >/proc/fs/nfsd/threads")
-	t.Cleanup(func() { tooltest.Shell(t, "umount /proc/fs") })
+	tooltest.Shell(t, "mkdir -p %s; mount -t tmpfs exports %[1]s", exportsDir)
+	t.Cleanup(func() { tooltest.Shell(t, "umount /proc/fs %s", exportsDir) })
 }
 
 // A directory is in the real export table while its resource is online. The kernel's NFS server is
@@ -29,7 +30,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 	dir, link := filepath.Join(n.Dir, "home"), filepath.Join(n.Dir, "link")
 	tooltest.Shell(t, "mkdir %s; ln -s home %s", dir, link)
 	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": link, "Clients": []string{"192.0.2.0/24", "2001:db8::/64"}, "Options": "ro,fsid=7,no_subtree_check"})
-	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
+	r.LooksAlive, r.IsAlive = 100*time.Millisecond, 100*time.Millisecond
 	table := func() int { return strings.Count(tooltest.Shell(t, exporter+" -s"), dir+" ") }
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
@@ -70,7 +71,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 		t.Errorf("exported to %d clients still", got)
 	}
 
-	// A stopped NFS server is a failure, whatever is in the table.
+	// An NFS server that stays stopped is a failure, whatever is in the table.
 	n.Run(resmon.Online, r, resmon.Onlined)
 	tooltest.Shell(t, "echo 0 >/proc/fs/nfsd/threads")
 	if e := n.Failure(r); !strings.Contains(e.Reason, "does not run") {
@@ -122,6 +123,6 @@ func TestNFSShareInterruptedWithStandInServer(t *testing.T) {
 	n := tooltest.Start(t, Kinds(nil)...)
 	r := tooltest.Resource(1, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24"}})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	n.Run(resmon.Terminate, r, resmon.Stopped) // at the second attempt
+	n.Run(resmon.Terminate, r, resmon.Stopped)
 	tooltest.Shell(t, "test -e %s/flushed", dir)
 }
