@@ -333,7 +333,10 @@ func (s smbCluster) fileServer(t *testing.T) {
 	s.WaitOnline(t, "Files", s.modern)
 	for i, at := range []struct{ group, address, resource string }{{"Files", own, "Files IP"}, {"Cluster Group", shared, "Cluster IP Address"}} {
 		server, share := fmt.Sprint("Server", i), fmt.Sprint("data", i)
-		s.Create(t, nodes.Resource{Group: at.group, Name: server, Type: "File Server", DependsOn: []string{at.resource}})
+		s.Create(t, nodes.Resource{
+			Group: at.group, Name: server, Type: "File Server", DependsOn: []string{at.resource},
+			Properties: []string{"Options=restrict anonymous = 0"},
+		})
 		s.Create(t, nodes.Resource{
 			Group: at.group, Name: share, Type: "File Share", DependsOn: []string{server},
 			Properties: []string{"ShareName=" + share, "Path=" + t.TempDir()},

@@ -38,7 +38,7 @@ func (l *lab) fileServerRole(t *testing.T) {
 		Assert-Same ($role, $role.GroupType, $role.State, $role.OwnerNode) 'LABFS FileServer Online node3'
 		Assert-Failure { Add-ClusterFileServerRole @files } '*belongs to the group "LABFS"*'`)
 	must(t, l.check([]string{"dep", "show", `File Server (\\LABFS)`}, "([LABFS]) and ([Cluster Disk 1])"))
-	mustOutput(t, l.machines.Command("smbclient", "--no-pass", "--list", "10.79.0.110"))
+	mustOutput(t, l.machines.Command("sh", "-c", "smbclient --user stranger%secret --list 10.79.0.110 2>&1 | grep NT_STATUS_LOGON_FAILURE"))
 	l.onNode(t, `
 		Remove-ClusterGroup LABFS -RemoveResources -Force
 		Assert-Same @(Get-ClusterAvailableDisk).Count 1`)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
@@ -230,7 +231,11 @@ func addFileServerRole(t *testing.T, cluster *nodes.Cluster) {
 	wantMounted(r.msClient, cluster, disk)
 	nodes.Wait(t, func() error {
 		return cluster.Network.Do(func() error {
-			return nodes.Command("", "smbclient", "--no-pass", "--list", r.address)
+			out, err := nodes.Output("", "smbclient", "--user", "stranger%secret", "--list", r.address)
+			if !strings.Contains(out, "NT_STATUS_LOGON_FAILURE") {
+				return fmt.Errorf("a stranger gets %q: %w", out, err)
+			}
+			return nil
 		})
 	})
 }

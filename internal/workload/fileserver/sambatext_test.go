@@ -28,7 +28,7 @@ func TestSambaTakesTextAsTyped(t *testing.T) {
 	}
 	text += "%"
 	database := filepath.Join(n.Dir, `100% "a" #;b.tdb`)
-	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": database})
+	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": database, "Options": []string{"restrict anonymous = 0"}})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.91"}}}
 	n.Run(resmon.Online, server, resmon.Onlined)
 	share := func(id int, name, dir, remark string) types.Resource {

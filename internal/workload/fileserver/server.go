@@ -35,8 +35,8 @@ type server struct {
 	env      types.Env
 	resource types.Resource
 
-	turn       *semaphore.Weighted // held by a request
-	restarting sync.RWMutex        // held by a request while the daemons are down, and read by polls
+	turn       *semaphore.Weighted // held by a request, or by the supervisor
+	restarting sync.RWMutex        // held while an online server starts daemons, and read by polls
 	polled     atomic.Bool         // there has been a LooksAlive since the start
 
 	mu      sync.Mutex      // guards what follows
@@ -44,9 +44,11 @@ type server struct {
 	leave   context.CancelCauseFunc
 	setup   *sambaSetup // as of the start
 	daemons []*daemon
-	program os.FileInfo // the smbd that it runs
+	wake    chan struct{} // of the supervisor
 	notices [noticeCount]string
 	bound   []string // addresses that it listens on
+
+	registration registration
 }
 
 func (serverType) Open(env types.Env, r types.Resource) (types.Instance, error) {
@@ -144,15 +146,26 @@ func sidOf(id string) string {
 	return fmt.Sprintf("S-1-5-21-%d-%d-%d", part(0), part(4), part(8))
 }
 
-// Online starts the server and waits until it answers.
+// Online starts the server and waits until it answers. If shares start next, smbd starts after them.
 func (s *server) Online(ctx context.Context) error {
 	s.releaseDaemons()
+	if err := os.MkdirAll(serverDir(s.resource.ID), 0o755); err != nil {
+		return err
+	}
+	for id := range strings.FieldsSeq(string(s.env.Input())) {
+		if err := s.awaited().add(id); err != nil {
+			return err
+		}
+	}
 	if err := s.start(ctx); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.online, s.leave = context.WithCancelCause(context.Background())
+	s.wake = make(chan struct{}, 1)
+	s.wake <- struct{}{}
+	go s.supervise(s.online, s.wake) // Terminate waits for its work through s.turn
 	return nil
 }
 
@@ -189,14 +202,9 @@ func (s *server) prepare(ctx context.Context) (c *sambaSetup, err error) {
 	return c, nil
 }
 
-// start starts the daemons.
+// start starts the daemons. It leaves smbd to the supervisor while shares are awaited.
 func (s *server) start(ctx context.Context) error {
-	path, err := tool.Find("smbd")
-	if err != nil {
-		return err
-	}
-	installed, err := os.Stat(path)
-	if err != nil {
+	if _, err := tool.Find("smbd"); err != nil {
 		return err
 	}
 	addresses, err := s.addresses()
@@ -208,14 +216,29 @@ func (s *server) start(ctx context.Context) error {
 		return fmt.Errorf("configure Samba: %w", err)
 	}
 	s.mu.Lock()
-	s.program, s.bound, s.setup = installed, addresses, c
+	s.bound, s.setup = addresses, c
+	s.registration = registration{}
 	s.mu.Unlock()
+	s.polled.Store(false)
+	s.warn(upgradeNotice, types.Trouble{})
 	if c.state.joined() {
 		if err = s.startWinbind(ctx, c); err != nil {
 			return err
 		}
 	}
-	if err = s.startDaemon(ctx, c, "smbd", func() bool { return s.listens(addresses) && s.answers(ctx) == nil }); err != nil {
+	if s.awaited().exists() {
+		return nil
+	}
+	return s.startSmbd(ctx)
+}
+
+// startSmbd starts smbd, and waits until it answers.
+func (s *server) startSmbd(ctx context.Context) error {
+	s.mu.Lock()
+	addresses, c := s.bound, s.setup
+	s.mu.Unlock()
+	err := s.startDaemon(ctx, c, "smbd", func() bool { return s.listens(addresses) && s.answers(ctx) == nil })
+	if err != nil {
 		if rival := s.rival(); rival.Text != "" {
 			err = fmt.Errorf("%w; %s: %s", err, rival.Text, rival.Advice)
 		}
@@ -225,9 +248,7 @@ func (s *server) start(ctx context.Context) error {
 	if c.state != nil { // the daemons may have created databases
 		err = c.state.sync()
 	}
-	s.polled.Store(false)
 	s.warn(portNotice, s.rival())
-	s.showUpgraded()
 	return errors.Join(err, s.watchDaemons())
 }
 
@@ -267,28 +288,43 @@ func (s *server) Terminate(ctx context.Context) error {
 }
 
 func (s *server) LooksAlive(ctx context.Context) error {
+	return s.poll(func() error {
+		if !s.polled.Swap(true) { // Online does not wait for a domain controller
+			s.checkDomain(ctx)
+		}
+		return s.watchDaemons()
+	})
+}
+
+func (s *server) IsAlive(ctx context.Context) error {
+	return s.poll(func() error {
+		s.warn(portNotice, s.rival())
+		if err := errors.Join(s.watchDaemons(), s.answers(ctx)); err != nil {
+			return err
+		}
+		s.checkDomain(ctx)
+		return nil
+	})
+}
+
+// poll runs a health check, unless smbd is stopped on purpose.
+func (s *server) poll(check func() error) error {
 	if !s.restarting.TryRLock() { // the restart reports its own failure
 		return nil
 	}
 	defer s.restarting.RUnlock()
-	if !s.polled.Swap(true) { // Online does not wait for a domain controller
-		s.checkDomain(ctx)
+	var err error
+	if !s.awaited().exists() {
+		err = check()
 	}
-	return s.watchDaemons()
-}
-
-func (s *server) IsAlive(ctx context.Context) error {
-	if !s.restarting.TryRLock() {
+	if s.awaited().exists() { // a share may have ended smbd during the check
+		s.wakeSupervisor()
 		return nil
 	}
-	defer s.restarting.RUnlock()
-	s.showUpgraded()
-	s.warn(portNotice, s.rival())
-	if err := errors.Join(s.watchDaemons(), s.answers(ctx)); err != nil {
-		return err
+	if s.upgraded() {
+		s.wakeSupervisor()
 	}
-	s.checkDomain(ctx)
-	return nil
+	return err
 }
 
 func (s *server) Active(context.Context) (bool, error) {

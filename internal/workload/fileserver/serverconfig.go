@@ -93,9 +93,11 @@ func (s *server) configure(ctx context.Context, dir string, state *serverState) 
 		lines = append(lines, memberOptions(state.Domain)...)
 	}
 	lines = append(lines,
-		"registry shares = yes", "smb ports = "+s.port(), "map to guest = Bad User", "log file = /dev/stdout", "max log size = 0",
+		"registry shares = yes", "smb ports = "+s.port(), "log file = /dev/stdout", "max log size = 0",
 		"passdb backend = "+passdb, "interfaces = "+strings.Join(addresses, " "), "bind interfaces only = yes",
 		"strict sync = yes", hidingState("veto files = "))
+	lines = append(lines, withoutGuests...)
+	lines = append(lines, "include = "+c.path(guestsFile))
 	if name != "" {
 		lines = append(lines, "netbios name = "+name)
 	}

@@ -3,6 +3,7 @@ package fileserver
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,6 +19,8 @@ import (
 // daemon is a started smbd or winbindd.
 type daemon struct {
 	name    string
+	path    string
+	program os.FileInfo // the file at path, as of the start
 	process types.Process
 	ended   chan struct{}
 	wanted  atomic.Bool            // an exit counts as a failure
@@ -32,7 +35,10 @@ func (s *server) startDaemon(ctx context.Context, c *sambaSetup, name string, re
 	if err != nil {
 		return err
 	}
-	d := &daemon{name: name, ended: make(chan struct{})}
+	d := &daemon{name: name, path: path, ended: make(chan struct{})}
+	if d.program, err = os.Stat(path); err != nil {
+		return err
+	}
 	d.last.Store(new(string))
 	keep := types.KeepOutput(s.env, name)
 	d.process, err = s.env.Scope().Start(types.Command{
@@ -45,7 +51,11 @@ func (s *server) startDaemon(ctx context.Context, c *sambaSetup, name string, re
 		},
 	}, func(how error) {
 		close(d.ended)
-		if d.wanted.Load() {
+		switch {
+		case !d.wanted.Load():
+		case name == "smbd" && s.awaited().exists(): // a share has ended it
+			s.wakeSupervisor()
+		default:
 			s.env.Failed(fmt.Sprintf("%s has ended (%v): %s", name, how, *d.last.Load()))
 		}
 	})
@@ -53,6 +63,7 @@ func (s *server) startDaemon(ctx context.Context, c *sambaSetup, name string, re
 		return err
 	}
 	s.mu.Lock()
+	s.daemons = slices.DeleteFunc(s.daemons, func(former *daemon) bool { return former.name == name })
 	s.daemons = append(s.daemons, d)
 	s.mu.Unlock()
 	for !ready() {
@@ -82,6 +93,26 @@ func (d *daemon) whyEnded(ctx context.Context, c *sambaSetup) string {
 	return "it printed no reason; see the logs in /var/log/samba"
 }
 
+func (d *daemon) hasEnded() bool {
+	select {
+	case <-d.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *server) startedDaemons() []*daemon {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.daemons)
+}
+
+// runs reports whether a daemon has started and not ended.
+func (s *server) runs(name string) bool {
+	return slices.ContainsFunc(s.startedDaemons(), func(d *daemon) bool { return d.name == name && !d.hasEnded() })
+}
+
 // watchDaemons makes the exit of any daemon a failure, and returns an error if one has ended.
 func (s *server) watchDaemons() error {
 	s.mu.Lock()
@@ -91,10 +122,8 @@ func (s *server) watchDaemons() error {
 	}
 	for _, d := range s.daemons {
 		d.wanted.Store(true)
-		select {
-		case <-d.ended:
+		if d.hasEnded() {
 			return fmt.Errorf("%s has ended: %s", d.name, *d.last.Load())
-		default:
 		}
 	}
 	return nil

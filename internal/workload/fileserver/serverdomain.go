@@ -78,6 +78,16 @@ func (c *sambaSetup) checkAccountUnused(ctx context.Context, r *fileserver.Reque
 	return nil
 }
 
+var lacksRights = regexp.MustCompile(`(?i)insufficient access|access.denied|access is denied`)
+
+// adviceOnRights returns what to append to the reason why a join has failed, or "".
+func adviceOnRights(why, computer string) string {
+	if !lacksRights.MatchString(why) {
+		return ""
+	}
+	return "; if the account has rights only in one organizational unit, create the computer account " + computer + " there, and join again"
+}
+
 // join creates or resets the server's computer account. The caller saves the state, and restarts
 // the server.
 func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request) (note string, err error) {
@@ -101,12 +111,11 @@ func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request)
 			return "", fmt.Errorf("join %s as %s: %w", r.Domain, r.User, err)
 		}
 	}
-	label, _, _ := strings.Cut(cmp.Or(s.networkName().Text("DnsName"), s.name()), ".")
-	host := strings.ToLower(label + "." + realm)
+	host := s.hostName(realm)
 	out, err = c.run(ctx, r.Password+"\n", "net", "ads", "join", "--user="+r.User, "--no-dns-updates", "dnshostname="+host)
 	if _, why, refused := strings.Cut(out, "Failed to join domain: "); refused {
 		why, _, _ = strings.Cut(why, "\n")
-		err = errors.New(why)
+		err = errors.New(why + adviceOnRights(why, c.state.Domain.Computer))
 	}
 	if err != nil {
 		return "", fmt.Errorf("join %s as %s: %w", r.Domain, r.User, err)
@@ -117,22 +126,11 @@ func (s *server) join(ctx context.Context, c *sambaSetup, r *fileserver.Request)
 	return note, nil
 }
 
-// register enters the server in the domain's DNS, unless its Network Name does that.
-func (s *server) register(ctx context.Context, c *sambaSetup, host string) error {
-	addresses, err := s.addresses()
-	if err != nil || s.networkName().Text("DnsServer") != "" {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
-	defer cancel()
-	_, err = c.run(ctx, "", "net", append([]string{"--machine-pass", "ads", "dns", "register", host}, addresses...)...)
-	return err
-}
-
 var ntStatus = regexp.MustCompile(`NT_STATUS_\w+`)
 
 // checkDomain shows in the status whether a domain controller accepts the server. If none does, a
-// restart or a move would only disconnect the clients that still work.
+// restart or a move would only disconnect the clients that still work. If one does, the server keeps
+// its name in DNS.
 func (s *server) checkDomain(ctx context.Context) {
 	s.mu.Lock()
 	c := s.setup
@@ -160,5 +158,6 @@ func (s *server) checkDomain(ctx context.Context) {
 		})
 	default:
 		s.warn(domainNotice, types.Trouble{})
+		s.refreshName(sooner, c)
 	}
 }

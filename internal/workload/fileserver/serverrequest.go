@@ -109,7 +109,10 @@ func (s *server) serve(caller context.Context, r *fileserver.Request) (a fileser
 		return a, err
 	}
 	if live.state == nil || r.Verb == fileserver.Join {
-		return a, s.restart(online)
+		if err = s.restart(online); err != nil {
+			err = fmt.Errorf("the change is stored, but the server has not restarted: %w", err)
+		}
+		return a, err
 	}
 	return a, (&sambaSetup{dir: live.dir, state: next.state}).writeUsers()
 }
@@ -144,11 +147,8 @@ func (s *server) restart(online context.Context) error {
 	if err == nil {
 		err = s.start(ctx)
 	}
-	if err == nil {
-		return nil
-	}
-	if online.Err() == nil {
+	if err != nil && online.Err() == nil {
 		s.env.Failed(err.Error())
 	}
-	return fmt.Errorf("the change is stored, but the server has not restarted: %w", err)
+	return err
 }

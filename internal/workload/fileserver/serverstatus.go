@@ -2,18 +2,16 @@ package fileserver
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
-	"clusd/internal/api/reason"
-	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
 // The subjects of a server's status, in the order in which they are shown.
 const (
 	domainNotice = iota
+	dnsNotice
 	usersNotice
 	portNotice
 	upgradeNotice
@@ -22,7 +20,7 @@ const (
 
 // warn sets a trouble, and shows it in the status too. The zero Trouble ends both.
 func (s *server) warn(subject int, t types.Trouble) {
-	names := [noticeCount]string{"domain", "users", "port", "upgrade"}
+	names := [noticeCount]string{"domain", "dns", "users", "port", "upgrade"}
 	types.SetTrouble(s.env, names[subject], t)
 	if t.Advice != "" {
 		t.Text += ": " + t.Advice
@@ -39,27 +37,6 @@ func (s *server) show(subject int, text string) {
 	}
 	s.notices[subject] = text
 	s.env.Status(strings.Join(slices.DeleteFunc(slices.Clone(s.notices[:]), func(n string) bool { return n == "" }), "; "), 0)
-}
-
-// showUpgraded shows in the status that Samba was upgraded after the server started. That is not a
-// failure, since connected clients can keep working. But Samba loads modules when a client connects
-// to a share, and the new modules do not match the old executable.
-func (s *server) showUpgraded() {
-	path, _ := tool.Find("smbd")
-	installed, err := os.Stat(path)
-	if err != nil { // it is being replaced
-		return
-	}
-	var t types.Trouble
-	s.mu.Lock()
-	if !os.SameFile(s.program, installed) {
-		t = types.Trouble{
-			Kind: types.InDanger, Text: "Samba was upgraded, and may refuse new connections",
-			Advice: "clusctl resource restart " + reason.ShellQuote(s.resource.Name),
-		}
-	}
-	s.mu.Unlock()
-	s.warn(upgradeNotice, t)
 }
 
 // rival describes a program that has the server's port on all addresses, or returns the zero

@@ -25,6 +25,7 @@ type share struct {
 	env      types.Env
 	resource types.Resource
 	access   access
+	netFails tool.Symptom
 }
 
 func (shareType) Open(env types.Env, r types.Resource) (types.Instance, error) {
@@ -86,8 +87,15 @@ var errNoServer = errors.New("no Samba is configured: make the share depend on a
 
 func (s *share) name() string { return s.resource.Properties.Text("ShareName") }
 
-// Online adds the share.
+// Online adds the share. A share that fails does not keep its server waiting.
 func (s *share) Online(ctx context.Context) error {
+	s.netFails.Reset()
+	err := s.add(ctx)
+	unserved := s.arrive(ctx, err == nil)
+	return errors.Join(err, unserved)
+}
+
+func (s *share) add(ctx context.Context) error {
 	p := s.resource.Properties
 	path := p.Text("Path")
 	if err := s.createDirectory(path); err != nil {
@@ -137,8 +145,14 @@ func (s *share) Online(ctx context.Context) error {
 	if err := s.define(ctx, parameters, p.Texts("Options"), "path = "+path); err != nil {
 		return err
 	}
+	if err := s.updateGuests(ctx); err != nil {
+		return err
+	}
 	s.follow()
-	return s.IsAlive(ctx)
+	if err := s.LooksAlive(ctx); err != nil {
+		return err
+	}
+	return s.checkPresent(ctx)
 }
 
 // served rejects a node's Samba that would not serve registry shares. A File Server always serves
@@ -209,9 +223,25 @@ func (s *share) IsAlive(ctx context.Context) error {
 	if err := s.LooksAlive(ctx); err != nil {
 		return err
 	}
+	err := s.checkPresent(ctx)
+	if err == nil || errors.Is(err, errShareGone) || ctx.Err() != nil {
+		s.netFails.Note(s.env, "tool", types.Trouble{})
+		return err
+	}
+	// net does not run in the middle of an upgrade, and a restart would need it too.
+	s.netFails.Note(s.env, "tool", types.Trouble{
+		Kind: types.CannotCheck, Text: "its state is unknown: " + err.Error(),
+		Advice: "repair Samba on its node; until then it cannot be stopped or moved",
+	})
+	return nil
+}
+
+var errShareGone = errors.New("the server has no share")
+
+func (s *share) checkPresent(ctx context.Context) error {
 	there, err := s.present(ctx)
 	if err == nil && !there {
-		err = fmt.Errorf("the server has no share %s any more", s.name())
+		err = fmt.Errorf("%w %s any more", errShareGone, s.name())
 	}
 	return err
 }

@@ -98,17 +98,7 @@ func TestFileShare(t *testing.T) {
 	if _, err := os.Stat(serverDir(server.ID)); err == nil {
 		t.Error("files of the server are left")
 	}
-	server.IsAlive = 100 * time.Millisecond
-	n.Run(resmon.Configure, server, resmon.Configured)
 	n.Run(resmon.Online, server, resmon.Onlined)
-	tooltest.Shell(t, "cp /usr/sbin/smbd %s/new", n.Dir)
-	tooltest.Replace(t, "/usr/sbin/smbd", n.Dir+"/new")
-	if _, trouble := n.AwaitTrouble(types.InDanger, "upgrade"); trouble.Advice != `clusctl resource restart 'File Server'` {
-		t.Errorf("%+v", trouble)
-	}
-	n.Run(resmon.Offline, server, resmon.Stopped)
-	n.Run(resmon.Online, server, resmon.Onlined)
-	n.Wait("no more of that", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
 	tooltest.Shell(t, "kill -9 $(cat %s/pid/smbd.pid)", serverDir(server.ID))
 	if e := n.Failure(server); !strings.Contains(e.Reason, "smbd has ended") {
 		t.Errorf("%+v", e)

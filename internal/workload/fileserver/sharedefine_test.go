@@ -22,7 +22,9 @@ func TestShareAdmitsEarlyClient(t *testing.T) {
 	dir := filepath.Join(n.Dir, "data")
 	tooltest.Shell(t, "chmod 755 %s; mkdir -m 777 %s; ip addr add 192.0.2.94/32 dev lo", n.Dir, dir)
 	t.Cleanup(func() { tooltest.Shell(t, "ip addr del 192.0.2.94/32 dev lo") }) // after the clients have left
-	server := tooltest.Resource(1, "File Server", types.Properties{"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
+	server := tooltest.Resource(1, "File Server", types.Properties{
+		"Name": "FILES", "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb"), "Options": []string{"restrict anonymous = 0"},
+	})
 	server.Providers = []types.Provider{{ID: "1", Type: "IP Address", Properties: types.Properties{"Address": "192.0.2.94"}}}
 	n.Run(resmon.Online, server, resmon.Onlined)
 	tooltest.Intercept(t, "/usr/bin/net", "sleep 0.1")

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"clusd/internal/api/fileserver"
 	"clusd/internal/host/grace"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
@@ -24,7 +25,12 @@ func (s *share) removalRecord() string {
 	return filepath.Join(tool.MarkerDir, s.resource.ID+".clients")
 }
 
-func (s *share) Offline(ctx context.Context) error { return s.Terminate(ctx) }
+func (s *share) Offline(ctx context.Context) error {
+	if string(s.env.Input()) == fileserver.ServerStops {
+		s.closeServer(ctx)
+	}
+	return s.Terminate(ctx)
+}
 
 // Terminate removes the share, and has Samba disconnect its clients and close their files.
 func (s *share) Terminate(ctx context.Context) error {
@@ -46,6 +52,7 @@ func (s *share) Terminate(ctx context.Context) error {
 	if err = s.disconnect(ctx); err != nil {
 		return fmt.Errorf("disconnect the clients of %s: %w", s.name(), err)
 	}
+	_ = s.updateGuests(ctx) // guests cannot use the other shares, so this must not prevent the stop
 	return os.RemoveAll(s.removalRecord())
 }
 

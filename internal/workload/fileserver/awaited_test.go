@@ -1,0 +1,26 @@
+package fileserver
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A share that never starts delays the server only by shareTimeout after the last one that did.
+func TestMissingShareIsGivenUp(t *testing.T) {
+	awaited := awaitedBy(t.TempDir() + "/smb.conf")
+	synctest.Test(t, func(t *testing.T) {
+		for _, id := range []string{"slow", "absent"} {
+			if err := awaited.add(id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		const slow = shareTimeout - time.Second
+		time.AfterFunc(slow, func() { awaited.remove("slow") })
+		begun := time.Now()
+		err := awaited.wait(t.Context())
+		if got := time.Since(begun).Round(time.Second); err != nil || got != slow+shareTimeout {
+			t.Errorf("waited for %v of simulated time: %v", got, err)
+		}
+	})
+}
