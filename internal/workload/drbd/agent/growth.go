@@ -16,7 +16,10 @@ import (
 // This file grows the device and its file system. Each step follows from the property Size, the
 // record and the sizes of the devices, so a growth resumes after any interruption.
 
-const maxGrowthDelay = 10 * time.Minute
+const (
+	maxGrowthDelay = 10 * time.Minute
+	blockSize      = 4096 // a direct read begins at a multiple of it
+)
 
 type growth struct {
 	backoff
@@ -91,6 +94,7 @@ func (s *supervisor) growthAction() rule.Action {
 // grow keeps a failure for the report. It is no failure of the copy.
 func (s *supervisor) grow(ctx context.Context, h *held) {
 	g := &s.growth
+	s.resync.doubt(s.size &^ (blockSize - 1))
 	g.failure = s.resize(ctx, h, g.size)
 	if g.failure != nil {
 		g.fail(minRetryDelay, maxGrowthDelay)

@@ -65,6 +65,20 @@ func TestGrowthWithoutRoomHarmsNobody(t *testing.T) {
 	})
 }
 
+func TestBadSectorInNewPartDoesNotStopPrimary(t *testing.T) {
+	inCalmWorld(t, func(t *testing.T, w *world, primary, _ *node) {
+		t.Helper()
+		primary.badSector = true
+		w.orderGrowth()
+		w.never(t, "the primary stops serving", func() bool { return !primary.serving })
+		if from := primary.supervisor.reading.purpose.from; primary.report.ReadError == "" || from != firstSize {
+			t.Errorf("the primary reads from byte %d, and reports %+v", from, primary.report)
+		}
+		primary.badSector = false
+		w.healthyPair(t)
+	})
+}
+
 // After the restore of a cluster, Size may be that of the time before a growth.
 func TestDeviceKeepsItsSizeUnderOlderProperty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -89,7 +89,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "makes a full copy without reading", File: "resync.go", Test: "TestBadSectorDoesNotStopSourceOfFullCopy",
-			Old: " || s.peer.Unfilled", New: "",
+			Old: " || s.peer.Unfilled && !s.resync.readable", New: "",
 		},
 		{
 			Name: "proves itself in a resync that reads", File: "link.go", Test: "TestResyncCostsSourceItsDiskOnlyOnce",

@@ -23,6 +23,7 @@ type reading struct {
 // purpose is zero if nothing is to be read.
 type purpose struct {
 	resync     bool
+	from       uint64
 	comparison uint64
 }
 
@@ -36,8 +37,10 @@ func (r *reading) failure() string {
 func (s *supervisor) readingPurpose() purpose {
 	switch {
 	case s.size == 0:
-	case s.mustReadFirst():
+	case s.mustReadFirst() && s.peer.Unfilled:
 		return purpose{resync: true}
+	case s.mustReadFirst():
+		return purpose{resync: true, from: s.resync.doubtFrom}
 	case s.comparisonIsDue() && rule.Promotable(s.record, s.facts):
 		return purpose{comparison: s.record.Chores.Ordered}
 	}
@@ -47,19 +50,20 @@ func (s *supervisor) readingPurpose() purpose {
 // advanceReading resumes a failed reading at its bad block.
 func (s *supervisor) advanceReading() {
 	r, p := &s.reading, s.readingPurpose()
-	if p != r.purpose {
+	if p != r.purpose || p == (purpose{}) {
 		r.reset()
 		r.purpose = p
 	}
 	if p == (purpose{}) {
 		return
 	}
-	device, from := s.disk.backing, uint64(0)
+	device, from := s.disk.backing, p.from
 	if failed, ok := errors.AsType[*drbddev.ReadError](r.err); ok {
 		from = failed.Offset
 	}
 	r.advance(s.run, maxReadDelay, func(ctx context.Context) error { return device.ReadData(ctx, from, !p.resync) })
 	if r.done && p.resync {
-		s.resync.readable = true
+		s.resync.inDoubt, s.resync.readable = false, p.from == 0
+		r.purpose = purpose{} // so that a later doubt starts another reading
 	}
 }

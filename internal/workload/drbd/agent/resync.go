@@ -33,8 +33,10 @@ type resync struct {
 	progressed time.Time
 	looks      int // since then
 
-	droppedOut bool // its disk has failed while DRBD could read it for the other copy
-	readable   bool // it has read all its data since
+	// The data from doubtFrom on is in doubt after a growth, or after the disk has failed as a source.
+	inDoubt   bool
+	doubtFrom uint64
+	readable  bool // it has read all its data since
 }
 
 // progress has what changes while a resync or a user's write gets through.
@@ -68,7 +70,7 @@ func (s *supervisor) observeResync() {
 		r.devices, r.backoff = s.config.devices, backoff{}
 	}
 	if s.claim != nil && f.Disk == rule.DiskDetached && s.mayBeSource() && !s.record.Alone {
-		r.droppedOut, r.readable = true, false
+		r.doubt(0)
 	}
 	switch {
 	case f.Link == rule.Syncing && s.mayBeSource() && !f.Paused && !f.Apart:
@@ -97,15 +99,23 @@ func (s *supervisor) watchResync() {
 	}
 }
 
+// doubt makes the next resync wait until the data from an offset on has been read.
+func (r *resync) doubt(from uint64) {
+	if !r.inDoubt || from < r.doubtFrom {
+		r.doubtFrom = from
+	}
+	r.inDoubt, r.readable = true, false
+}
+
 func (r *resync) end(reason drbd.Separation, leastPause time.Duration) {
 	r.underWay, r.reason = false, reason
 	r.fail(leastPause, maxResyncDelay)
 }
 
 // mustReadFirst reports whether a resync may meet a bad sector. DRBD would then detach the only good
-// copy. The reading delays the resync, so it precedes only a full copy and a second attempt.
+// copy. The reading delays the resync, so it precedes only a full copy and data that is in doubt.
 func (s *supervisor) mustReadFirst() bool {
-	return s.mayBeSource() && !s.resync.readable && (s.resync.droppedOut || s.peer.Unfilled)
+	return s.mayBeSource() && (s.resync.inDoubt || s.peer.Unfilled && !s.resync.readable)
 }
 
 // separation returns why a current copy is to go on without a connection, or "". Only a primary that

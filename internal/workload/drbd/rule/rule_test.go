@@ -138,6 +138,7 @@ var stepCases = []struct {
 	{"a peer that is refused is lost", "current/behind attached hears-behind refused", "current/lost alone next-epoch", Wait},
 	{"a copy that is to be apart drops its connection", "current/behind source hears-resyncing apart", "", Disconnect},
 	{"a copy that is to be apart does not connect", "current/behind alone attached hears-behind apart", "", Wait},
+	{"a disk without a file system does not connect", "current/behind alone unformatted attached hears-behind", "", Wait},
 	{"a lost peer is not connected", "current/lost alone attached hears-behind", "", Wait},
 }
 
