@@ -68,6 +68,10 @@ func TestResyncCostsSourceItsDiskOnlyOnce(t *testing.T) {
 		primary.flush()
 		secondary.off = false
 		w.until(t, "the disk drops out", func() bool { return primary.disk == rule.DiskDetached })
+		w.until(t, "it is attached and connected again", func() bool { return primary.disk != rule.DiskDetached && primary.linked() })
+		w.stalled = stalledSupervisor << primary.index
+		w.never(t, "DRBD reads before the supervisor can disconnect", func() bool { return primary.disk == rule.DiskDetached })
+		w.stalled = 0
 		w.until(t, "the primary serves again", func() bool { return w.serves() && w.record.Alone && primary.report.ReadError != "" })
 		w.never(t, "the primary stops serving", func() bool { return !primary.serving })
 		w.wantEvents(t, map[string]int{"bad sector met": 1})
