@@ -83,8 +83,8 @@ linters:
             - "!**/{conformance,internal/testkit,internal/workload,resmon/types/all,resmon/types/postgresql}/**"
             # The operations, commands and judges of one workload
             - "!**/{opnums/admin,internal/frontend/httpapi,internal/frontend/manifest}/{postgres,replicated}*.go"
-            - "!**/cmd/clusctl/{postgres*,disk_replicate,clonedatabase,clonedisk,internal/pacemaker/drbd}.go"
-            - "!**/internal/api/{clones/database,clones/disk,health/databases,health/disks}.go"
+            - "!**/cmd/clusctl/{postgres*,disk_replicate,disk_care,clonedatabase,clonedisk,internal/pacemaker/drbd}.go"
+            - "!**/internal/api/{clones/database,clones/disk*,health/databases,health/disks*}.go"
             # Tables with a row for each type, and the builder of a file server on a replicated disk
             - "!**/internal/api/{restypes/table,control/codes,claims/types,clones/clones,health/report}.go"
             - "!**/{opnums/admin/clone_workloads,internal/frontend/role/storage}.go"

@@ -54,7 +54,7 @@ func (a *app) cloneCommand() *cobra.Command {
 
 // completeClone completes the name of a clone, and the node to promote. It ignores errors.
 func (a *app) completeClone(cmd *cobra.Command, args []string, typed string) (names []string, _ cobra.ShellCompDirective) {
-	if len(args) == 1 && (cmd.Name() == "switchover" || cmd.Name() == "promote") {
+	if len(args) == 1 && (cmd.Name() == "switchover" || cmd.Name() == "promote" || cmd.Name() == "repair") {
 		return a.complete(client.Nodes)(cmd, nil, typed)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), completeTimeout)
@@ -260,8 +260,7 @@ func (a *app) switchoverCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		verbs := groupVerbs()
-		move := verbs[slices.IndexFunc(verbs, func(v verb) bool { return strings.HasPrefix(v.use, "move ") })]
+		move := moveVerb()
 		move.ask = fmt.Sprintf("Switch the primary of clone %q over, and move", args[0])
 		if err = a.doVerb(cmd, noun{class: client.Groups}, &move, f, append([]string{role.Group}, args[1:]...)); err != nil || !f.waits(cmd) {
 			return err
@@ -269,6 +268,11 @@ func (a *app) switchoverCommand() *cobra.Command {
 		return a.awaitClone(cmd.Context(), args[0], f.limit, clones.SwitchedFrom(role.Node, target))
 	}
 	return cmd
+}
+
+func moveVerb() verb {
+	verbs := groupVerbs()
+	return verbs[slices.IndexFunc(verbs, func(v verb) bool { return strings.HasPrefix(v.use, "move ") })]
 }
 
 // switchableRole adds exit codes and advice to the refusals of Clone.SwitchableRole.

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/drbd"
@@ -70,10 +73,38 @@ func copyNotes(c *clones.Clone) (text string) {
 			text += fmt.Sprintf(" (%d MiB left)", max(left/mebibyte, 1))
 		}
 	}
+	for _, line := range careNotes(c) {
+		text += "\n" + printable.String(line)
+	}
 	if drbd.IsType(c.Type) && len(c.Instances) == 1 {
 		text += "\nThe second copy is missing: see clusctl disk replace --help"
 	}
 	return text
+}
+
+// careNotes returns a line each for the size of a disk, for the work on its copies, and for the
+// result of the last comparison.
+func careNotes(c *clones.Clone) (lines []string) {
+	if !drbd.IsType(c.Type) {
+		return nil
+	}
+	if size := c.DiskSize(); size != 0 {
+		lines = append(lines, "Size: "+humanize.IBytes(size))
+	}
+	lines = append(lines, c.CopyWork()...)
+	var compared time.Time
+	for _, i := range c.Instances {
+		if i.Copy != nil && i.Copy.ComparedAt.After(compared) {
+			compared = i.Copy.ComparedAt
+		}
+	}
+	if !compared.IsZero() {
+		lines = append(lines, "Last comparison: "+compared.Local().Format(time.DateTime))
+	}
+	if differing := c.DifferingBytes(); differing != 0 {
+		lines = append(lines, fmt.Sprintf("The copies differ in %s: see clusctl disk repair --help", humanize.IBytes(differing)))
+	}
+	return lines
 }
 
 // copiesOfGroup returns a sentence for each copy of the disks whose role or instance is in a group.

@@ -36,7 +36,8 @@ A replicated disk is a clone. The commands of clusctl clone show, switch over, s
 		var found []disks.Disk
 		err := diskControl(c, control.ListDisks, control.None{}, &found)
 		return diskTable(found, *all), err
-	}), a.diskAddCommand(), a.diskReplicateCommand(), a.diskReplaceCommand())
+	}), a.diskAddCommand(), a.diskReplicateCommand(), a.diskReplaceCommand(),
+		a.diskGrowCommand(), a.diskCompareCommand(), a.diskRepairCommand())
 	return cmd
 }
 

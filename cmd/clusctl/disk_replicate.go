@@ -32,7 +32,10 @@ Both nodes are checked before anything changes. The command makes the clone NAME
 const diskReplaceHelp = `Give up the copy of a replicated disk on one node, for a blank device on the same or another node.
 
 The remaining copy must be current, and the node must not be the primary. It may be down or evicted. ` +
-	`The disk stays online, and has one usable copy until the resync ends. The old device is not erased.`
+	`The disk stays online, and has one usable copy until the resync ends. The old device is not erased.
+
+A device that holds the copy already only gives it another name, which is allowed on the primary too. ` +
+	`The path that the copy has can be named again if its device looks blank, and clusd waits for the permission to overwrite it.`
 
 // diskWaitTimeout is the default limit of the wait for a new disk, which has to be formatted.
 const diskWaitTimeout = 10 * time.Minute
@@ -95,7 +98,7 @@ func diskSender[Request, Reply any](code control.JSON[Request, Reply], request R
 			return exit.With(exit.Usage, err)
 		}
 		lost = lost || ops.InDoubt(c, err)
-		return ops.IfUnsupported(err, errors.New("the server lacks the type Replicated Disk: it needs a newer version of clusd"))
+		return ops.IfUnsupported(err, errors.New("the server lacks the type Replicated Disk, or this command for it: it needs a newer version of clusd"))
 	}
 }
 
@@ -120,7 +123,7 @@ func diskUsable(c *clones.Clone) (health.Progress, clones.Failure) {
 
 func (a *app) diskReplaceCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "replace NAME OLD-NODE NODE=DEVICE", Short: "Replace one copy of a replicated disk",
+		Use: "replace NAME OLD-NODE NODE=DEVICE", Short: "Replace one copy of a replicated disk, or name its device",
 		Long: diskReplaceHelp, Args: takes("NAME", "OLD-NODE", "NODE=DEVICE"), ValidArgsFunction: a.completeClone,
 	}
 	address := cmd.Flags().String("address", "", "the new copy's address, if the disk has Addresses (default: that in the other copy's network)")
@@ -132,11 +135,20 @@ func (a *app) diskReplaceCommand() *cobra.Command {
 			return exit.With(exit.Usage, err)
 		}
 		what := printable.String(fmt.Sprintf("the copy of %q on %s with %s", req.Name, req.Node, req.With))
-		err := a.change(cmd, "Replace "+what+"?", described("would replace "+what, diskSender(control.ReplaceDiskCopy, req, new(int))))
-		if err == nil && !*dry {
-			fmt.Fprintf(a.prose(cmd), "replaced %s; it is unusable until its resync ends: see clusctl clone show %s\n", what, req.Name)
+		outcome := 0 // it stays so if the response is lost
+		err := a.change(cmd, "Replace "+what+"?", described("would replace "+what, diskSender(control.ReplaceDiskCopy, req, &outcome)))
+		if err != nil || *dry {
+			return err
 		}
-		return err
+		result := "replaced " + what
+		switch outcome {
+		case drbd.CopyReplaced:
+			result += "; it is unusable until its resync ends"
+		case drbd.CopyRenamed:
+			result = printable.String(fmt.Sprintf("%s holds the copy of %q already, so only its name has changed", req.With, req.Name))
+		}
+		fmt.Fprintf(a.prose(cmd), "%s: see clusctl clone show %s\n", result, req.Name)
+		return nil
 	}
 	return cmd
 }

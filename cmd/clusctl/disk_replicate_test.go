@@ -19,10 +19,12 @@ func replicatingServer(promoted ...string) *server {
 		switch in.ControlCode {
 		case control.ReplicateDisk.Code:
 			answer = drbd.CreateResult{Name: "data", Group: "Files", Device: "/dev/drbd0", Warning: "it has no witness"}
+		case control.GrowDisk.Code:
+			answer = drbd.GrowResult{Name: "data"}
 		case control.ListClones.Code:
 			answer = []clones.Clone{{
 				Name: "data", Type: drbd.Type, State: clones.PartialOnline, Promoted: promoted,
-				Instances: []clones.Instance{{Copy: &drbd.Report{State: drbd.Resyncing}}},
+				Instances: []clones.Instance{{Member: clones.Member{Node: "A"}, Copy: &drbd.Report{State: drbd.Resyncing}}},
 			}}
 		}
 		text, _ := json.Marshal(answer) //nolint:errchkjson // all answers can be encoded

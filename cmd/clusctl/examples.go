@@ -46,6 +46,10 @@ clusctl disk list --all
 clusctl disk replicate data NODE1=/dev/vg0/data NODE2=/dev/vg0/data --group Files --mount /srv/files
 clusctl disk replicate data --adopt r0 --mount /srv/files
 clusctl disk replace data NODE2 NODE3=/dev/vg0/data
+clusctl disk grow data
+clusctl disk grow data --size 2TiB
+clusctl disk compare data
+clusctl disk repair data NODE1
 clusctl disk add wwn-0x5000c500a1b2c3d4 --group Shop --mount-point /srv/shop
 clusctl groupset create Backends
 clusctl groupset add-group Backends Database

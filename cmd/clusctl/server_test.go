@@ -31,8 +31,9 @@ import (
 // with empty output.
 type server struct {
 	answers []any
-	strange bool // it does not know the account
-	stopped bool // a client has stopped it: its endpoint mapper is there, and nothing else
+	cluster *msrpc.Interface // if set, it answers instead, and the account is an administrator
+	strange bool             // it does not know the account
+	stopped bool             // a client has stopped it: its endpoint mapper is there, and nothing else
 
 	mu    sync.Mutex // of what follows
 	conns []net.Conn
@@ -123,8 +124,13 @@ func (s *server) Serve(c *msrpc.Call) error {
 func (s *server) start(t *testing.T) (host string) {
 	t.Helper()
 	users, err := auth.CreateUsers(filepath.Join(t.TempDir(), "users.json"))
+	api := &msrpc.Interface{Name: "clusapi", ID: *uuid.MustParse(opnums.InterfaceID), Major: 3, NumOps: 188, Handler: s}
+	var groups []string
+	if s.cluster != nil {
+		api, groups = s.cluster, []string{"S-1-5-32-544"}
+	}
 	if err == nil && !s.strange {
-		_, err = users.Add(clusterUser, clusterPassword, nil)
+		_, err = users.Add(clusterUser, clusterPassword, groups)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +139,6 @@ func (s *server) start(t *testing.T) (host string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := &msrpc.Interface{Name: "clusapi", ID: *uuid.MustParse(opnums.InterfaceID), Major: 3, NumOps: 188, Handler: s}
 	var endpoints msrpc.Registry
 	if !s.stopped {
 		endpoints.Add(msrpc.Endpoint{Interface: api.ID, Major: api.Major, Port: uint16(listener.Addr().(*net.TCPAddr).Port)})
@@ -451,6 +456,9 @@ var fatal = []struct{ command, calls string }{
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
 	{"disk replicate data --adopt r0", fmt.Sprintf("Code:%d ", control.ReplicateDisk.Code)},
 	{"disk replace data B C=/dev/c --yes", fmt.Sprintf("Code:%d ", control.ReplaceDiskCopy.Code)},
+	{"disk grow data --wait=false", fmt.Sprintf("Code:%d ", control.GrowDisk.Code)},
+	{"disk compare data --wait=false", fmt.Sprintf("Code:%d ", control.CompareDisk.Code)},
+	{"disk repair data A --yes --wait=false", fmt.Sprintf("Code:%d ", control.RepairDisk.Code)},
 	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.AddDisk.Code)},
 	{"postgres create shop --address 192.0.2.100/24", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, control.CreatePostgreSQL.Code)},
 	{"postgres restart shop --yes", `(?s)ApiRestartResource .*ApiRestartResource .*ApiMoveGroup `},
@@ -479,7 +487,7 @@ func TestFatal(t *testing.T) {
 	for _, f := range fatal {
 		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
 		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced, clusterAnswer(`{"resource":"Cluster Disk 1"}`)}}
-		if strings.HasPrefix(f.command, "disk repl") {
+		if strings.HasPrefix(f.command, "disk ") && strings.Contains(f.command, " data ") {
 			s = replicatingServer("A")
 		}
 		if strings.HasPrefix(f.command, "postgres ") {

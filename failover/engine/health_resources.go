@@ -43,6 +43,7 @@ func (m *mirror) resourceReport(id string, facts types.Facts) health.ResourceRep
 		return r
 	}
 	r.Node, r.Troubles = nodeName(c, l.At.Node), troubles(facts)
+	r.Device = l.Mount.Device
 	if !restypes.Find(c.Resources[id].Type).KeepsRecord { // such a type reports its own
 		r.Pending = facts.Pending
 	}

@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/clones"
+	"clusd/internal/api/disks"
 	"clusd/internal/api/drbd"
 	"clusd/internal/cluster/clonestore"
 	"clusd/internal/workload/drbd/rule"
@@ -98,7 +99,7 @@ func readLayout(tx *registry.Tx, clone string, list []property.Assignment) (l di
 	return l, addresses, nil
 }
 
-// noCopy is diskPlan.replaced if both copies stay.
+// noCopy stands for the position of a copy if there is none.
 const noCopy = -1
 
 // diskRules implements workloadRules.
@@ -108,7 +109,7 @@ func (diskRules) edit(e *cloneEdit) workloadEdit { return newDiskPlan(e) }
 
 // newDiskPlan returns the plan of a change, and makes it the workloadEdit of that change.
 func newDiskPlan(e *cloneEdit) *diskPlan {
-	d := &diskPlan{plainEdit: plainEdit{e}, name: e.Change.Name, replaced: noCopy}
+	d := &diskPlan{plainEdit: plainEdit{e}, name: e.Change.Name, replaced: noCopy, named: noCopy}
 	e.workload = d
 	return d
 }
@@ -123,6 +124,9 @@ type diskPlan struct {
 	nodes     []schema.Node         // of the cluster
 	states    map[uint32]uint32     // of those nodes
 	replaced  int                   // the position of the copy that a change gives up
+	renamed   [2]bool               // by position: the changed entry of Devices holds its copy already
+	named     int                   // the position of the copy that a ReplaceRequest names
+	fills     bool                  // Size is to rise to all that the devices hold
 	first     int                   // the position of the copy on which a new disk starts
 	faults    []string
 }
@@ -170,6 +174,32 @@ func (d *diskPlan) plan() error {
 	return cmp.Or(d.ctx.Err(), err, d.refusal())
 }
 
+// editDisk returns the plan for an operation on a replicated disk that exists, with its present
+// layout.
+func (s *Session) editDisk(name string) (*diskPlan, error) {
+	if err := s.requireAll(); err != nil {
+		return nil, err
+	}
+	d := newDiskPlan(&cloneEdit{Session: s, Change: &clones.Change{Verb: clones.Update, Name: name}})
+	return d, s.View(func(tx *registry.Tx) error {
+		if err := d.validateType(tx); err != nil {
+			return err
+		}
+		if !drbd.IsType(d.Type) {
+			return refusef(win32.ErrInvalidParameter, "clone %q has the type %s, not %s", name, d.Type, drbd.Type)
+		}
+		return d.load(tx)
+	})
+}
+
+// requireUpgrade refuses work that an instance of an earlier release would not do.
+func (d *diskPlan) requireUpgrade(work string) error {
+	if d.db.AllKnow(registry.RoutineVersion) {
+		return nil
+	}
+	return refusef(win32.ErrClusterUpgradeIncompatible, "a node with an earlier release of clusd cannot %s a replicated disk: upgrade all nodes first", work)
+}
+
 func (d *diskPlan) load(tx *registry.Tx) (err error) {
 	if _, missing := d.find(tx); missing == nil && d.Verb == clones.Create {
 		return refusef(win32.ErrObjectAlreadyExists, "clone %q already exists", d.name)
@@ -200,6 +230,10 @@ func numberProperty(name string, n uint32) bulk.Property {
 	return privateProperty(name, proplist.SyntaxDWord, registry.EncodeDWord(n))
 }
 
+func sizeProperty(bytes uint64) bulk.Property {
+	return privateProperty(drbd.PropSize, proplist.SyntaxULarge, binary.LittleEndian.AppendUint64(nil, bytes))
+}
+
 func (d *diskPlan) planNew() error {
 	if !d.will.placed() && d.will.adopt == "" {
 		return refusef(win32.ErrInvalidParameter, "a replicated disk needs Devices, with NODE=DEVICE for each of its two copies, or Adopt")
@@ -215,6 +249,10 @@ func (d *diskPlan) planNew() error {
 	if err := cmp.Or(d.checkAddressNodes(), d.assignNodes()); err != nil {
 		return err
 	}
+	if d.will.adopt == "" {
+		d.checkStableName(0)
+		d.checkStableName(1)
+	}
 	list := []*copySurvey{d.newCopy(0, d.will.adopt), d.newCopy(1, d.will.adopt)}
 	d.surveyCopies(list...)
 	d.noteFaults(list...)
@@ -226,8 +264,17 @@ func (d *diskPlan) planNew() error {
 	d.assign(listProperty(drbd.PropDevices, d.will.devices()))
 	d.assign(numberProperty(drbd.PropPort, d.will.port))
 	d.assign(numberProperty(drbd.PropMinor, d.will.minor))
-	d.assign(privateProperty(drbd.PropSize, proplist.SyntaxULarge, binary.LittleEndian.AppendUint64(nil, d.will.size)))
+	d.assign(sizeProperty(d.will.size))
 	return nil
+}
+
+// checkStableName notes a fault if a device that is to be overwritten has a name that may pass to
+// another disk. A blank device has no tag such as UUID=.
+func (d *diskPlan) checkStableName(at int) {
+	p := d.will.copies[at]
+	if err := disks.CheckName(p.Device, "one in /dev/disk/by-path, or a logical volume"); err != nil {
+		d.fault("%s: %v", p.Node, err)
+	}
 }
 
 // checkAddressNodes refuses Addresses of other nodes than those of the copies.
@@ -262,6 +309,8 @@ func (d *diskPlan) assignNodes() error {
 func (d *diskPlan) firstRecord() *rule.Record {
 	first, second := strings.ToLower(d.will.copies[d.first].Node), strings.ToLower(d.will.copies[1-d.first].Node)
 	record, self, _ := rule.Enroll(rule.Record{}, second, first) // an empty record takes any nodes
+	record.Copies[self].Given = d.will.copies[1-d.first].Device
+	record.Copies[1-self].Given = d.will.copies[d.first].Device
 	return rule.Next(record, rule.Facts{Self: self, Backing: rule.Backing{Content: rule.Blank}}).Record
 }
 
@@ -283,20 +332,18 @@ func (d *diskPlan) confirm(tx *registry.Tx, c *clonestore.Clone) error {
 		return err
 	case now != d.was:
 		return d.errChangedMeanwhile()
-	case d.replaced != noCopy:
-		d.faults = nil // of an earlier attempt
-		if err = d.checkReplaceable(tx, c); err != nil || d.faults != nil {
-			return cmp.Or(err, d.refusal())
-		}
-		if err = d.passOwnership(tx, c); err != nil {
-			return err
-		}
 	case d.Verb == clones.Create && d.will.adopt == "":
-		if err = c.SetRecord(tx, d.firstRecord().Encode()); err != nil {
-			return err
-		}
+		err = c.SetRecord(tx, d.firstRecord().Encode())
+	case d.Verb == clones.Create:
+	case d.changesDevices():
+		err = d.confirmDevices(tx)
+	case d.will.size != d.was.size:
+		err = d.confirmGrowth(tx)
 	case d.will == d.was:
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	return d.takeClaims(tx, d.claimOf(map[string]string{
 		drbd.PropDevices: strings.Join(d.will.devices(), "\n"), drbd.PropPort: fmt.Sprint(d.will.port), drbd.PropMinor: fmt.Sprint(d.will.minor),

@@ -56,6 +56,14 @@ func (d *diskPlan) newCopy(at int, adopt string) *copySurvey {
 	return s
 }
 
+// presentCopy returns the question about a device that may hold its copy already, and may be in use.
+func (d *diskPlan) presentCopy(at int) *copySurvey {
+	s := d.newCopy(at, "")
+	s.request.FileSystem = drbd.NoFileSystem
+	s.request.Copy = &drbd.SurveyedCopy{Clone: d.name, Node: d.will.copies[at].Node, Size: d.was.size}
+	return s
+}
+
 // surveyCopies fills in the answers, in parallel.
 func (d *diskPlan) surveyCopies(list ...*copySurvey) {
 	ctx, cancel := d.limitedContext(surveyTimeout)

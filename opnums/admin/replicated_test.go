@@ -152,7 +152,7 @@ func TestReplicatedDiskIsCompletedAndGuarded(t *testing.T) {
 	d.refused(d.addResource("below", TypePhysicalDisk, textProperty("Device", "/dev/vg/a"), textProperty("MountPoint", "/mnt")), "used by clone")
 
 	for text, p := range map[string]bulk.Property{
-		"Size of":              privateProperty(drbd.PropSize, proplist.SyntaxULarge, nil),
+		"cannot shrink":        privateProperty(drbd.PropSize, proplist.SyntaxULarge, nil),
 		"Minor of":             numberProperty(drbd.PropMinor, 9),
 		"Adopt of":             textProperty(drbd.PropAdopt, "r0"),
 		"FileSystem of":        textProperty(drbd.PropFileSystem, "xfs"),

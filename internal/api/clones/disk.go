@@ -39,12 +39,18 @@ func (c *Clone) diskMoves() bool {
 }
 
 // copyRisk is PromotionRisk for a disk.
-func (i *Instance) copyRisk() string {
+func (c *Clone) copyRisk(i *Instance) string {
 	if i.Copy.Usable() {
 		return "The copy on " + i.Node + " has every write now. If that changes first, it is still promoted, and what it lacks is lost."
 	}
-	return fmt.Sprintf("The copy on %s is %s. Every write that it lacks is lost, even if it was synced, and the other copy is overwritten.",
-		i.Node, i.CopySummary())
+	doubt := ""
+	for _, other := range c.Instances {
+		if other.Node != i.Node && other.Copy != nil && other.Copy.LaterDevices != nil {
+			doubt = " It may be a replaced one, because the copy on " + other.Node + " has run with other devices."
+		}
+	}
+	return fmt.Sprintf("The copy on %s is %s.%s Every write that it lacks is lost, even if it was synced, and the other copy is overwritten.",
+		i.Node, i.CopySummary(), doubt)
 }
 
 // CheckNamedCopy refuses to promote by hand a copy of a disk that is sure to decline, or that would
@@ -56,6 +62,9 @@ func (c *Clone) CheckNamedCopy(node string) error {
 	case i == nil || i.Copy.Usable():
 	case i.copyIs(drbd.Resyncing):
 		return reason.Errorf(win32.ErrInvalidState, "the copy of disk %q on %s is %s: wait for that", c.Name, i.Node, i.CopySummary())
+	case i.Copy != nil && i.Copy.Incomplete:
+		return reason.Errorf(win32.ErrInvalidState, "the copy of disk %q on %s is only partly filled, so it cannot be promoted: use the other copy",
+			c.Name, i.Node)
 	case works >= 0:
 		current := &c.Instances[works]
 		return reason.Errorf(win32.ErrInvalidState, "disk %q is in use on %s, and the copy on %s cannot take over (%s): "+

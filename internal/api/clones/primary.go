@@ -57,7 +57,7 @@ func promotionObstacle(i *Instance) string {
 // PromotionRisk says what the promotion of an instance by hand may lose.
 func (c *Clone) PromotionRisk(i *Instance) string {
 	if restypes.Find(c.Type).ReplicatesDisk {
-		return i.copyRisk()
+		return c.copyRisk(i)
 	}
 	var doubts []string
 	switch {

@@ -71,7 +71,10 @@ var (
 	EndDryRun    = JSON[forecast.DryRun, int]{Code: 0x07200b09, Access: AllUnaudited} // returns 1
 
 	ReplicateDisk   = JSON[drbd.CreateRequest, *drbd.CreateResult]{Code: 0x07600c06, Access: All}
-	ReplaceDiskCopy = JSON[drbd.ReplaceRequest, int]{Code: 0x07600c0a, Access: All} // returns 1
+	ReplaceDiskCopy = JSON[drbd.ReplaceRequest, int]{Code: 0x07600c0a, Access: All} // returns drbd.CopyReplaced or drbd.CopyRenamed
+	GrowDisk        = JSON[drbd.GrowRequest, *drbd.GrowResult]{Code: 0x07600c0e, Access: All}
+	CompareDisk     = JSON[string, uint64]{Code: 0x07600c12, Access: All}          // takes the name of the clone; returns the number of the comparison
+	RepairDisk      = JSON[drbd.RepairRequest, int]{Code: 0x07600c16, Access: All} // returns 1
 
 	// ListUnstored takes the path of a registry key, and names the values that it shows but does not store.
 	ListUnstored = JSON[string, []string]{Code: 0x07200705, Access: Read}

@@ -34,10 +34,16 @@ func MountName(clone string) string { return clone + "-disk" }
 // ReplaceRequest is the input of control.ReplaceDiskCopy.
 type ReplaceRequest struct {
 	Name    string `json:"name"`
-	Node    string `json:"node"`              // its copy is given up
+	Node    string `json:"node"`              // its copy is given up, or gets another name
 	With    string `json:"with"`              // NODE=DEVICE
 	Address string `json:"address,omitempty"` // of the new copy, if the disk has Addresses
 }
+
+// The outputs of control.ReplaceDiskCopy.
+const (
+	CopyReplaced = 1 // the device is filled from the other copy
+	CopyRenamed  = 2 // the device holds the copy already
+)
 
 // Same reports whether two entries name the same copy.
 func (p Placement) Same(other Placement) bool {

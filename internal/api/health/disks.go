@@ -18,6 +18,10 @@ type ReplicatedDisk struct {
 	Copies  []DiskCopy
 	Missing []string // the nodes that Devices names, and that have no instance
 	New     bool     // it has no file system yet
+	Unused  bool     // the record is missing, or shows no use of the disk
+
+	Devices []drbd.Placement
+	Paths   []string // of the device that the primary provides
 }
 
 // DiskCopy is the instance of a ReplicatedDisk on one node.
@@ -41,18 +45,35 @@ func (d *ReplicatedDisk) usableOn() string {
 	return ""
 }
 
+// other returns the second copy. It has no report if it is missing.
+func (d *ReplicatedDisk) other(c DiskCopy) DiskCopy {
+	if at := slices.IndexFunc(d.Copies, func(other DiskCopy) bool { return other.Node != c.Node }); at >= 0 {
+		return d.Copies[at]
+	}
+	return DiskCopy{}
+}
+
+// replaceCommand returns the command that replaces a copy. with is NODE=DEVICE, quoted if necessary.
+func (d *ReplicatedDisk) replaceCommand(node, with string) string {
+	return fmt.Sprintf("clusctl disk replace %s %s %s", reason.ShellQuote(d.Name), reason.ShellQuote(node), with)
+}
+
 // replacement returns the advice to replace a copy. It is "" while that copy may be the best one.
 func (d *ReplicatedDisk) replacement(node string) string {
 	if d.usableOn() == "" {
 		return ""
 	}
-	return fmt.Sprintf("replace the copy: clusctl disk replace %s %s NODE=DEVICE", reason.ShellQuote(d.Name), reason.ShellQuote(node))
+	return "replace the copy: " + d.replaceCommand(node, "NODE=DEVICE")
 }
 
-// promotion returns the advice to go on with a copy that is not known to be current.
-func (d *ReplicatedDisk) promotion(node string) string {
+// promotion returns the advice to go on with a copy that is not known to be current. It is ""
+// if the copy cannot be promoted, or may be one that was replaced.
+func (d *ReplicatedDisk) promotion(c DiskCopy) string {
+	if c.Report.Incomplete || d.other(c).ranLater() {
+		return ""
+	}
 	return fmt.Sprintf("to use this copy, lose the writes that it lacks and overwrite the other: clusctl clone promote %s %s",
-		reason.ShellQuote(d.Name), reason.ShellQuote(node))
+		reason.ShellQuote(d.Name), reason.ShellQuote(c.Node))
 }
 
 // lacksRole reports whether the primary role may be among what a group lacks. The group of a disk
@@ -75,6 +96,10 @@ func (a *assessment) judgeDisk(d *ReplicatedDisk) (first *Problem) {
 	if a.creations[d.Name].note != nil {
 		return nil
 	}
+	if p := a.judgeLaterDevices(d); p != nil { // it explains the state of both copies
+		return p
+	}
+	a.judgeData(d)
 	for _, node := range d.Missing {
 		advice := cmp.Or(d.replacement(node), "bring that node back, or make the other copy the primary and then replace this one")
 		first = cmp.Or(first, a.addCopy(CopyMissing, d, node, "is missing", "that node has no instance of the clone", advice))
@@ -90,8 +115,9 @@ func (a *assessment) judgeDisk(d *ReplicatedDisk) (first *Problem) {
 		}
 	}
 	if first == nil && slices.ContainsFunc(d.Copies, func(c DiskCopy) bool { return !c.Report.Connected }) {
+		cause, advice := d.separation()
 		return a.add(CopiesApart, d.object(), fmt.Sprintf("the copies of disk %q are not connected", d.Name),
-			"new writes cannot reach both", checkLink)
+			join("; ", cause, "new writes cannot reach both"), advice)
 	}
 	if node := d.usableOn(); first != nil && node != "" {
 		first.Detail = join("; ", first.Detail, fmt.Sprintf("only %s has all data of disk %q", node, d.Name))
@@ -128,17 +154,23 @@ func (a *assessment) judgeUnusableCopy(d *ReplicatedDisk, c DiskCopy) *Problem {
 	r := c.Report
 	detail, lines := output.Split(r.Detail)
 	kind, advice := CopyBehind, ""
+	cause, remedy := d.separation()
 	switch {
 	case r.State == drbd.Resyncing:
 		kind, detail = CopyResyncing, join("; ", fmt.Sprintf("%d%% done, and it is unusable until the end", r.Percent), detail)
 		advice = "keep both nodes running"
+	case r.Unclaimed && r.State != drbd.Broken: // it is claimed without help if it has only zeros
+	case r.Unclaimed:
+		kind, advice = CopyUnclaimed, d.claimAdvice(c)
 	case r.State == drbd.Broken:
 		kind, advice = CopyBroken, join(", or ", "fix that", d.replacement(c.Node))
 	case r.Connected: // DRBD is comparing the copies
+	case cause != "":
+		detail, advice = join("; ", detail, cause), remedy
 	case d.usableOn() != "", r.Connecting, slices.ContainsFunc(d.Copies, func(other DiskCopy) bool { return a.starts(other.Group) }):
 		detail, advice = join("; ", detail, "it is not connected"), checkLink
 	default:
-		advice = "let it connect to the other copy; or, " + d.promotion(c.Node)
+		advice = join("; or, ", "let it connect to the other copy", d.promotion(c))
 	}
 	p := a.addCopy(kind, d, c.Node, "is "+string(r.State), detail, advice)
 	p.Output = lines
@@ -162,7 +194,8 @@ func (a *assessment) noteNewDisks() {
 	for i := range a.Disks {
 		d := &a.Disks[i]
 		reportable := func(c DiskCopy) bool {
-			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.runs() && (c.Report.State == drbd.Broken || c.Report.State == drbd.Resyncing)
+			return !a.undisturbed(c.Node, c.Group, c.runs()) || c.ranLater() ||
+				c.runs() && (c.Report.State == drbd.Broken || c.Report.State == drbd.Resyncing)
 		}
 		if d.New && d.Missing == nil && !slices.ContainsFunc(d.Copies, reportable) {
 			a.noteCreation(d.object(), "disk", "", false)

@@ -164,6 +164,11 @@ const (
 	CopyResyncing    Kind = "copy-resyncing"
 	CopyBroken       Kind = "copy-broken"
 	CopiesApart      Kind = "copies-not-connected"
+	CopiesDiffer     Kind = "copies-differ"
+	CopyUnreadable   Kind = "copy-unreadable"
+	CopyUnclaimed    Kind = "copy-unclaimed"
+	DevicesOutdated  Kind = "devices-outdated"
+	GrowthFailing    Kind = "growth-failing"
 	Maintenance      Kind = "maintenance"
 	Unsuspendable    Kind = "unsuspendable"
 	AgentRefused     Kind = "agent-refused"
@@ -208,6 +213,8 @@ var kinds = map[Kind]struct {
 	BeingCreated: {Note, true}, NetworkNotAllowed: {Note, true},
 	CopyMissing: {Warning, false}, CopyDown: {Warning, false}, CopyBehind: {Warning, false},
 	CopyResyncing: {Warning, false}, CopyBroken: {Warning, false}, CopiesApart: {Warning, false},
+	CopiesDiffer: {Critical, false}, CopyUnreadable: {Warning, false}, CopyUnclaimed: {Warning, false},
+	DevicesOutdated: {Critical, false}, GrowthFailing: {Warning, false},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
 	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},

@@ -37,6 +37,7 @@ type Trouble struct {
 type ResourceReport struct {
 	ID, Name  string
 	Node      string // where it is online, or ""
+	Device    string // the device of DRBD that it has mounted, or ""
 	Troubles  []Trouble
 	Pending   []string // the changed properties that it does not use yet
 	Obstacles []NodeObstacle
@@ -56,7 +57,8 @@ func (a *assessment) judgeResourceReports() {
 			if troubleTexts[t.Kind] == "" { // from a later release
 				t.Kind = InDanger
 			}
-			p := a.add(t.Kind, object, fmt.Sprintf(troubleTexts[t.Kind], r.Name, r.Node), t.Text, t.Advice)
+			advice := join("; ", t.Advice, a.growthAdvice(r, t))
+			p := a.add(t.Kind, object, fmt.Sprintf(troubleTexts[t.Kind], r.Name, r.Node), t.Text, advice)
 			p.condition = r.ID + " " + t.Subject
 		}
 		if len(r.Pending) > 0 {

@@ -27,7 +27,7 @@ func TestCloneHasReportOfCopy(t *testing.T) {
 	u.await("GET /clones", `"resyncing"`)
 	var list []clones.Clone
 	f.ok(json.Unmarshal([]byte(u.want(200, "GET /clones", "")), &list))
-	if i := list[0].Instances[0]; *i.Copy != report || !i.Behind || len(i.Attributes) > 0 {
+	if i := list[0].Instances[0]; i.Copy.Encode() != report.Encode() || !i.Behind || len(i.Attributes) > 0 {
 		t.Errorf("the instance is %+v with %+v", i, i.Copy)
 	}
 	u.await("GET /overview", `"kind":"copy-resyncing"`)

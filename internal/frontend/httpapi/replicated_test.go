@@ -2,13 +2,14 @@ package httpapi
 
 import (
 	"testing"
+	"time"
 
 	"clusd/internal/api/drbd"
 	"clusd/internal/testkit/diskcluster"
 	"clusd/internal/workload/drbd/rule"
 )
 
-func TestReplicateDiskAndReplaceCopy(t *testing.T) {
+func TestLifeOfReplicatedDisk(t *testing.T) {
 	t.Parallel()
 	nodes := diskcluster.Start(t, "N")
 	u := newFixture(t, func(c *fixtureConfig) {
@@ -29,4 +30,33 @@ func TestReplicateDiskAndReplaceCopy(t *testing.T) {
 	u.inert(204, replace+"?dryRun=true", body)
 	u.want(200, replace, body)
 	u.await("GET /groups/data-N3", `"state":"Online"`)
+
+	const grow, compare, repair = "POST /replicated-disks/data/grow", "POST /replicated-disks/data/compare", "POST /replicated-disks/data/repair"
+	u.inert(409, grow, `{}`, "lvextend")
+	for _, n := range nodes {
+		n.SetSurvey(drbd.Survey{Size: 2 * diskcluster.Size})
+	}
+	u.inert(204, grow+"?dryRun=true", `{}`)
+	u.want(200, grow, `{}`, `"size":2147483648`)
+
+	u.inert(409, compare, "", "without the copy on N3")
+	nodes[0].SetRecord(t, "data", &rule.Record{Copies: [2]rule.Copy{{Node: "n1", Standing: rule.Current}, {Node: "n3", Standing: rule.Current}}})
+	nodes[0].Report(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/a", Connected: true})
+	second := drbd.Report{State: drbd.UpToDate, Device: "/dev/c", Connected: true}
+	nodes[2].Report(t, "data", second)
+	u.inert(204, compare+"?dryRun=true", "")
+	u.want(200, compare, "", `"number":1`)
+
+	u.inert(400, repair, `{}`, "needs the field node")
+	u.inert(409, repair, `{"node":"N3"}`, "not known to differ")
+	second.Compared, second.ComparedAt, second.DifferingBytes = 1, time.Now(), 4096
+	nodes[2].Report(t, "data", second)
+	u.await("GET /clones/data", `"differingBytes":4096`)
+	u.await("GET /overview", `"kind":"copies-differ"`)
+	u.inert(204, repair+"?dryRun=true", `{"node":"N3"}`)
+	u.want(200, repair, `{"node":"N3"}`)
+	u.want(200, "GET /clones/data", "", `"promoted":["N3"]`)
+	if record := nodes[0].Record(t, "data"); record.Epoch != 1 {
+		t.Errorf("the record after the repair is %+v", record)
+	}
 }

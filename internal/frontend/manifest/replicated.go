@@ -33,13 +33,15 @@ func nodesOfCopies(kind string, change *clones.Change, otherwise []string) []str
 }
 
 // keepCopies makes the restore of a disk leave its data alone. A deleted disk adopts its devices,
-// and one that exists keeps its copies. have is nil for a deleted one.
+// and one that exists keeps its copies. Either keeps its size, which may have grown since the
+// backup. have is nil for a deleted one.
 func (r *restorer) keepCopies(spec *cloneSpec, saved, have *clones.Clone) {
 	keys := map[string]string{} // a key may also name the type of its value
 	for key := range spec.Properties {
 		name, _, _ := ops.CutType(key)
 		keys[fold(name)] = key
 	}
+	delete(spec.Properties, keys[fold(drbd.PropSize)])
 	adopt := keys[fold(drbd.PropAdopt)]
 	if have == nil {
 		if spec.Properties[adopt].text == "" {

@@ -3,11 +3,14 @@ package manifest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/drbd"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/testkit/diskcluster"
+	"clusd/internal/testkit/testnode"
+	"clusd/internal/workload/drbd/rule"
 )
 
 func TestReplicatedDisk(t *testing.T) {
@@ -34,10 +37,29 @@ func TestReplicatedDisk(t *testing.T) {
 		t.Errorf("the export has the steps %+v: %v\n%s", steps, failed, text)
 	}
 
+	// A backup from before a growth restores the disk with its present size, also after a deletion.
 	saved := n.backUp(t)
-	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.Delete, Name: "data"}))
+	for _, node := range nodes {
+		node.SetSurvey(drbd.Survey{Size: 2 * diskcluster.Size})
+	}
+	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.BringOnline, Name: "data", InstancesOnly: true}))
+	nodes[0].Publish(t, "data", drbd.Report{State: drbd.UpToDate, Device: "/dev/a"}, rule.Current)
+	const grown = "2147483648"
+	succeed(t, testnode.Poll(t.Context(), time.Minute, func() error { // until the instance is online
+		_, failed := n.plan(t, "clones: [{name: data, type: Replicated Disk, properties: {Size: "+grown+"}}]")
+		return failed
+	}))
+	n.apply(t, "clones: [{name: data, type: Replicated Disk, properties: {Size: "+grown+"}}]")
+	n.restore(t, saved, Selection{Groups: []string{"data"}})
+	if text = n.export(t); !strings.Contains(text, grown) {
+		t.Errorf("the export after the growth is\n%s", text)
+	}
+	n.do(t, ops.CloneChanger(clones.Change{Verb: clones.TakeOffline, Name: "data"}))
+	succeed(t, testnode.Poll(t.Context(), time.Minute, func() error { // until the instances have stopped
+		return n.connect(t.Context(), 0, ops.CloneChanger(clones.Change{Verb: clones.Delete, Name: "data"}))
+	}))
 	n.restore(t, saved, Selection{Groups: []string{"data", "data-primary"}})
-	if text = n.export(t); !strings.Contains(text, drbd.PropAdopt) {
+	if text = n.export(t); !strings.Contains(text, drbd.PropAdopt) || !strings.Contains(text, grown) {
 		t.Errorf("the export after the restore is\n%s", text)
 	}
 

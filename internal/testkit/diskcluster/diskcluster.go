@@ -83,7 +83,8 @@ func configure(tx *registry.Tx) error {
 	const delay, threshold = 2000, 30
 	return errors.Join(
 		tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, delay), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold),
-		schema.CreateObject(tx, schema.KeyResourceTypes, drbd.Type), schema.CreateObject(tx, schema.KeyResourceTypes, clones.RoleType),
+		schema.CreateObject(tx, schema.KeyResourceTypes, drbd.Type, schema.ValPossibleNodes, []string{"1", "2", "3"}),
+		schema.CreateObject(tx, schema.KeyResourceTypes, clones.RoleType),
 		schema.Touch(tx, schema.ClassResourceType))
 }
 
@@ -124,8 +125,70 @@ func (m monitor) FindType(name string) (resmon.TypeInfo, error) {
 
 // SetSurvey sets the node's answer to every survey.
 func (n *Node) SetSurvey(s drbd.Survey) {
-	out, _ := json.Marshal(s) //nolint:errchkjson // all fields can be encoded
-	n.Monitor.Answer(func(resmon.ControlRequest) ([]byte, uint32) { return out, 0 })
+	n.AnswerSurveys(func(drbd.SurveyRequest) drbd.Survey { return s })
+}
+
+// AnswerSurveys makes a function answer the node's surveys.
+func (n *Node) AnswerSurveys(answer func(drbd.SurveyRequest) drbd.Survey) {
+	n.Monitor.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
+		var request drbd.SurveyRequest
+		if json.Unmarshal(r.In, &request) != nil {
+			return nil, 1
+		}
+		out, _ := json.Marshal(answer(request)) //nolint:errchkjson // all fields can be encoded
+		return out, 0
+	})
+}
+
+// HoldCopy makes a device of the node hold a copy with a stamp. All other devices are blank.
+func (n *Node) HoldCopy(device string, stamp uint32) {
+	n.AnswerSurveys(func(r drbd.SurveyRequest) drbd.Survey {
+		switch {
+		case r.Device != device:
+			return drbd.Survey{Size: Size}
+		case r.Copy == nil:
+			return drbd.Survey{Size: Size, Faults: []string{device + " has data"}}
+		}
+		return drbd.Survey{Size: Size, Stamp: &stamp}
+	})
+}
+
+// Report stores the report of the node's copy. A usable one gets a score, and any other an
+// objection.
+func (n *Node) Report(tb testing.TB, clone string, report drbd.Report) {
+	tb.Helper()
+	values := map[string]*string{drbd.ReportAttribute(clone): new(report.Encode())}
+	score, objection := types.ScorePrefix+clone, types.ObjectionPrefix+clone
+	values[score], values[objection] = nil, new(report.Summary())
+	if report.Usable() {
+		values[score], values[objection] = new("1"), nil
+	}
+	n.update(tb, func(tx *registry.Tx) error {
+		return engine.WriteAttributes(tx, n.DB.NodeID(), attribute.Reboot, values)
+	})
+}
+
+// Record returns the record of a disk.
+func (n *Node) Record(tb testing.TB, clone string) rule.Record {
+	tb.Helper()
+	var text string
+	must(tb, n.DB.View(tb.Context(), func(tx *registry.Tx) (err error) {
+		text, err = (&clonestore.Clone{Name: clone}).Record(tx)
+		return err
+	}))
+	record, err := rule.DecodeRecord(text)
+	must(tb, err)
+	return record
+}
+
+// SetRecord stores the record of a disk. nil deletes it, as a restore does.
+func (n *Node) SetRecord(tb testing.TB, clone string, record *rule.Record) {
+	tb.Helper()
+	text := ""
+	if record != nil {
+		text = record.Edited()
+	}
+	n.update(tb, func(tx *registry.Tx) error { return (&clonestore.Clone{Name: clone}).SetRecord(tx, text) })
 }
 
 // Publish stores the report of the node's copy, a score, and a record that has only this copy.

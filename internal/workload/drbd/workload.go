@@ -33,15 +33,18 @@ func (Workload) Describe(report, _ string, _ workload.Properties, i *clones.Inst
 }
 
 // Observe adds a disk to a snapshot.
-func (Workload) Observe(c *workload.Clone, s *health.Snapshot) {
+func (w Workload) Observe(c *workload.Clone, s *health.Snapshot) {
 	d := health.ReplicatedDisk{Name: c.Name}
 	for _, i := range c.Instances {
 		d.Copies = append(d.Copies, health.DiskCopy{Node: i.Node, Group: i.Group, Promoted: i.Promoted, Report: reportOf(i)})
 	}
 	record, unreadable := rule.DecodeRecord(c.Record) // the instances report that
-	d.New = c.Record != "" && unreadable == nil && record.New()
+	d.Unused = unreadable == nil && record.New()
+	d.New = d.Unused && c.Record != ""
+	d.Paths, _ = w.Device(c.Name, c.Properties)
 	for _, text := range c.Properties.Texts(api.PropDevices) {
 		p, _ := api.ParsePlacement(text) // the instances report an invalid one
+		d.Devices = append(d.Devices, p)
 		if !slices.ContainsFunc(c.Instances, func(i workload.Instance) bool { return names.Equal(i.Node, p.Node) }) {
 			d.Missing = append(d.Missing, p.Node)
 		}
@@ -59,8 +62,12 @@ func reportOf(i workload.Instance) *api.Report {
 
 // Prospect says what becomes of a copy that cannot be promoted now.
 func (Workload) Prospect(report string) failover.Prospect {
-	if r := api.DecodeReport(report); r != nil && r.Settles() {
+	switch r := api.DecodeReport(report); {
+	case r == nil:
+	case r.Settles(), r.LaterDevices != nil: // a change of Devices ends that wait, and loses nothing
 		return failover.ProspectBusy
+	case r.Incomplete, r.Unclaimed:
+		return failover.ProspectEmpty
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/api/disks"
 	"clusd/resmon/types"
 )
 
@@ -46,7 +47,7 @@ func (s *space) check(ctx context.Context, env types.Env, point string) {
 	if lacking := *s.lacking.Load(); lacking != "" {
 		t = types.Trouble{Kind: types.InDanger, Text: "the volume at " + point + " " + lacking, Advice: "remove files from it, or enlarge it"}
 	}
-	types.SetTrouble(env, "space", t)
+	types.SetTrouble(env, disks.SpaceTrouble, t)
 }
 
 // shortage says what keeps a file system from taking more files, or returns "". One that was full

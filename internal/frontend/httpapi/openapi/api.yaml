@@ -1126,6 +1126,20 @@ components:
         connecting: {type: boolean, description: 'It waits only for its connection to the other copy, which runs'}
         percent: {type: integer, description: How much of a resync is done}
         remainingBytes: {type: integer, description: What a resync has yet to copy}
+        size: {type: integer, description: The bytes of data on the attached device}
+        incomplete: {type: boolean, description: 'It has no data of any one moment, so it cannot be promoted'}
+        unfilled: {type: boolean, description: It waits for a resync of most of its data}
+        unclaimed: {type: boolean, description: 'The device looks blank, and nothing proves that it was given to clusd'}
+        laterDevices: {type: array, items: {type: string}, description: 'The value of `Devices` with which it has last run, if a restore has brought back another'}
+        stampedDevices: {type: array, items: {type: string}, description: 'The value of `Devices` in its stamp, while the cluster has no record of it'}
+        readError: {type: string, description: The place at which the device cannot be read}
+        apart: {type: string, description: 'Why a current copy does not connect at present: growth, reading, interrupted or stalled'}
+        growth: {type: string, description: 'The step of a growth: device, mount or file-system'}
+        growthError: {type: string, description: Why that step has failed}
+        comparison: {type: string, description: 'The step of a comparison: waiting, reading, ready or comparing'}
+        compared: {type: integer, description: The number of the last comparison that has ended}
+        comparedAt: {type: string, format: date-time, description: The end of that comparison}
+        differingBytes: {type: integer, description: The size of the blocks in which two current copies are known to differ}
     DatabaseReport:
       type: object
       description: What an online instance of the type PostgreSQL says of itself
