@@ -90,6 +90,9 @@ func (s *Scope) dir() string { return filepath.Join(s.root.Cgroup, s.id) }
 
 // openDir creates and opens the scope's cgroup.
 func (s *Scope) openDir() (*os.File, error) {
+	if err := s.renewKilled(); err != nil {
+		return nil, err
+	}
 	// This also creates the root's cgroup, which is removed whenever it is empty.
 	if err := os.MkdirAll(s.dir(), 0o755); err != nil {
 		return nil, fmt.Errorf("create a control group: %w", err)
@@ -115,8 +118,11 @@ func cgroupEmpty(dir string) (bool, error) {
 }
 
 // killCgroup kills all processes below dir and removes the cgroups.
-func killCgroup(ctx context.Context, dir string) error {
-	return until(ctx, func() (bool, error) {
+func killCgroup(ctx context.Context, dir string) error { return until(ctx, cgroupKilled(dir)) }
+
+// cgroupKilled returns the step for until that killCgroup repeats.
+func cgroupKilled(dir string) func() (bool, error) {
+	return func() (bool, error) {
 		empty, err := cgroupEmpty(dir)
 		switch {
 		case err != nil:
@@ -130,7 +136,7 @@ func killCgroup(ctx context.Context, dir string) error {
 			err = killEach(dir)
 		}
 		return false, err
-	})
+	}
 }
 
 func ignoreBusy(err error) error {

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -36,6 +37,8 @@ type Scope struct {
 	whole    bool      // see Whole
 	strays   strays
 	proof    proof
+
+	keptKilled atomic.Bool // stuck processes have kept the cgroup after a Kill
 }
 
 var _ types.Scope = (*Scope)(nil)
@@ -92,8 +95,14 @@ func (s *Scope) search() ([]int, error) {
 	return s.strays.among(all, s.mark()), nil
 }
 
-// Empty reports whether the scope has no processes. Zombies do not count.
+// Empty reports whether the scope has no processes. Zombies do not count, nor do killed processes
+// that wait for a disk that was given up.
 func (s *Scope) Empty() (bool, error) {
+	empty, err := s.hasNoProcess()
+	return empty || err == nil && s.onlyStuck(), err
+}
+
+func (s *Scope) hasNoProcess() (bool, error) {
 	if s.root.Cgroup != "" {
 		if empty, err := cgroupEmpty(s.dir()); err != nil || !empty || !s.whole {
 			return empty, err
@@ -133,15 +142,16 @@ func (s *Scope) Signal(sigs ...unix.Signal) error {
 }
 
 // Kill kills every process in the scope and waits until none is left. It fails if ctx ends first: a
-// process that is blocked on an unresponsive device cannot be killed.
+// process that is blocked on an unresponsive device cannot be killed. It does not wait for processes
+// that Empty does not count.
 func (s *Scope) Kill(ctx context.Context) error {
 	if s.root.Cgroup == "" {
-		return until(ctx, noneLeft(s.found))
+		return until(ctx, s.untilStuck(noneLeft(s.found), s.found))
 	}
-	if err := killCgroup(ctx, s.dir()); err != nil || !s.whole {
+	if err := until(ctx, s.untilStuck(cgroupKilled(s.dir()), s.contained)); err != nil || !s.whole {
 		return err
 	}
-	return until(ctx, func() (bool, error) { return killFound(s.found) })
+	return until(ctx, s.untilStuck(func() (bool, error) { return killFound(s.found) }, s.found))
 }
 
 // Strike kills the scope's processes without waiting for the result. Do not start anything in the

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/grace"
+	"clusd/internal/host/hungdisk"
 )
 
 // A unit has stopped when systemd has no work for it or its triggers, its processes are gone, and
@@ -102,7 +103,7 @@ func (u *unit) force(ctx context.Context, conn *dbus.Conn, p unitProperties, rec
 		if p, err = readUnit(ctx, conn, u.name); err != nil {
 			return err
 		}
-		if active, err := unitRuns(ctx, conn, p); err != nil || !active && len(outside) == 0 {
+		if active, err := u.runs(ctx, conn, p); err != nil || !active && len(outside) == 0 {
 			return err
 		}
 		cancelKill()
@@ -162,9 +163,9 @@ func (u *unit) find(ctx context.Context, conn *dbus.Conn) (p unitProperties, kno
 	return p, true, err
 }
 
-// unitRuns reports whether a process of the unit exists, or systemd may start one. Processes can
+// runs reports whether a process of the unit exists, or systemd may start one. Processes can
 // remain in an inactive unit that has KillMode=process or failed to stop.
-func unitRuns(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, error) {
+func (u *unit) runs(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, error) {
 	if !p.idle() {
 		return true, nil
 	}
@@ -173,7 +174,9 @@ func unitRuns(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, err
 			return true, err
 		}
 	}
-	return unitCgroup(p["ControlGroup"]).populated()
+	group := unitCgroup(p["ControlGroup"])
+	populated, err := group.populated()
+	return populated && !hungdisk.OnlyStuck(u.resource.ID, func() ([]int, error) { return group.processes(), nil }), err
 }
 
 // Active reports whether any work of the unit may be running or is queued, whoever started it.
@@ -184,7 +187,7 @@ func (u *unit) Active(ctx context.Context) (bool, error) {
 		if err != nil || !known {
 			return err
 		}
-		if active, err = unitRuns(ctx, conn, p); err != nil || active {
+		if active, err = u.runs(ctx, conn, p); err != nil || active {
 			return err
 		}
 		if active, err = owesStop(ctx, conn, p); err != nil || active {

@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
+	"clusd/internal/host/hungdisk"
 	"clusd/internal/host/mounts"
 )
 
@@ -69,6 +70,9 @@ func CutOff(device string) error {
 		shutDown(m)
 	}
 	grace.Kill(holders(devices, opened(devices)...))
+	if len(all) == 0 && hungdisk.GivenUp(device) {
+		releaseNFS(device)
+	}
 	return err
 }
 
@@ -96,7 +100,7 @@ func shutDown(m mounts.Mount) {
 			select {
 			case <-returned:
 			case <-time.After(time.Millisecond):
-				if _, failed := unix.Lgetxattr(m.Point, "trusted.clusd", nil); !errors.Is(failed, unix.EIO) {
+				if !isShutDown(m) {
 					continue
 				}
 			}
@@ -108,4 +112,10 @@ func shutDown(m mounts.Mount) {
 	case <-effective:
 	case <-time.After(shutdownWait):
 	}
+}
+
+// isShutDown reports whether a file system fails all calls. It may wait for the device if not.
+func isShutDown(m mounts.Mount) bool {
+	_, err := unix.Lgetxattr(m.Point, "trusted.clusd", nil)
+	return errors.Is(err, unix.EIO)
 }

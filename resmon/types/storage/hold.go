@@ -17,6 +17,7 @@ import (
 	"clusd/internal/host/atomicfile"
 	"clusd/internal/host/blockdev"
 	"clusd/internal/host/grace"
+	"clusd/internal/host/hungdisk"
 	"clusd/internal/host/mounts"
 	"clusd/resmon/types"
 )
@@ -101,7 +102,7 @@ func (h *hold) devices() ([]string, error) {
 }
 
 // look returns the resource's current mounts, and the block devices of its current and earlier
-// mounts that are still in use.
+// mounts that are still in use. A device that was given up counts only while it is in the mount table.
 func (h *hold) look() (now []mounts.Mount, busy []string, err error) {
 	devices, err := h.devices()
 	if err != nil {
@@ -122,7 +123,7 @@ func (h *hold) look() (now []mounts.Mount, busy []string, err error) {
 		}
 	}
 	h.seen = slices.DeleteFunc(h.seen, func(b string) bool {
-		return !blockdev.Taken(b) || !backs(mounts.Mount{Source: b}, devices) // a loop device may have been reused
+		return hungdisk.GivenUp(b) || !blockdev.Taken(b) || !backs(mounts.Mount{Source: b}, devices) // a loop device may have been reused
 	})
 	for _, m := range now {
 		if !slices.Contains(h.seen, m.Source) {
@@ -186,19 +187,15 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 		if err != nil || len(busy) == 0 {
 			return err
 		}
+		if detachGivenUp(now) && ctx.Err() == nil {
+			time.Sleep(wait)
+			continue
+		}
 		free := len(now) > 0
 		_ = h.note(busy) // unmount even if this fails
 		for _, m := range slices.Backward(now) {
-			if kill {
-				flush(m)
-			}
-			err = unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
-			for _, unblock := range []func(mounts.Mount) bool{unlock, h.expireFor(ctx)} {
-				if errors.Is(err, unix.EBUSY) && unblock(m) {
-					err = unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
-				}
-			}
-			if err != nil && !errors.Is(err, unix.EBUSY) && !errors.Is(err, unix.EINVAL) { // EINVAL: already unmounted
+			err = unlessGivenUp(m, func() error { return h.unmount(ctx, m, kill) })
+			if err != nil && !errors.Is(err, unix.EBUSY) && !errors.Is(err, errGivenUp) && !errors.Is(err, unix.EINVAL) { // EINVAL: already unmounted
 				return fmt.Errorf("unmount %s: %w", m.Point, err)
 			}
 			free = free && err == nil
@@ -224,6 +221,21 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 		case <-time.After(wait):
 		}
 	}
+}
+
+// unmount tries to unmount a file system, if necessary with the help of the NFS server. With forced, it
+// calls flush first.
+func (h *hold) unmount(ctx context.Context, m mounts.Mount, forced bool) error {
+	if forced {
+		flush(m)
+	}
+	err := unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
+	for _, unblock := range []func(mounts.Mount) bool{unlock, h.expireFor(ctx)} {
+		if errors.Is(err, unix.EBUSY) && unblock(m) {
+			err = unix.Unmount(m.Point, unix.UMOUNT_NOFOLLOW)
+		}
+	}
+	return err
 }
 
 // flush syncs an unused mount while it is still mounted. Once a mount has left the table, the
