@@ -130,10 +130,11 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	addresses, addressesErr := netmon.ReplicationAddresses(tx, nodes)
 	names, floating, namesErr := clientNames(tx, live)
 	move, moveErr := preparedMove(tx, live, nodes)
-	if err := errors.Join(moveErr, namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
+	stop, stopErr := stoppingGroup(tx, live)
+	if err := errors.Join(stopErr, moveErr, namesErr, recordErr, liveErr, rolesErr, nodesErr, statesErr, addressesErr); err != nil {
 		return nil, err
 	}
-	view := &types.CloneView{Record: record, HadData: c.HadData, Names: names, Addresses: floating, Move: move}
+	view := &types.CloneView{Record: record, HadData: c.HadData, Names: names, Addresses: floating, Move: move, Stop: stop}
 	suffix := strings.ToLower(c.Name)
 	for _, n := range nodes {
 		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}

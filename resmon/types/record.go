@@ -63,6 +63,15 @@ type CloneView struct {
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Move is set while a planned move waits for the answer of the primary; see PreparedPrefix.
 	Move *MoveView `json:"move,omitempty"`
+	// Stop is set while the primary role stops, or waits for its dependents to stop.
+	Stop *StopView `json:"stop,omitempty"`
+}
+
+// StopView describes the group of a primary role that has begun to stop.
+type StopView struct {
+	Resources []string `json:"resources"` // the IDs of all members
+	// Waits says why the group would wait for a lost node that is not fenced. It is "" if it would not.
+	Waits string `json:"waits,omitempty"`
 }
 
 // MoveView describes a planned move of the primary role. Nothing has stopped for it yet.
