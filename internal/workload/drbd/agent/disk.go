@@ -142,13 +142,14 @@ func (d *disk) raise(ctx context.Context, recorded uint32, writtenKiB uint64) {
 }
 
 // watchProgress notices a backing device that has stopped answering. A secondary drops it if the peer
-// has the data. A primary cannot, see DropDisk, so it only reports that and gives up the role.
+// has the data. A primary cannot, see DropDisk, so it gives up the role.
 func (s *supervisor) watchProgress(ctx context.Context) error {
 	d, f, done := &s.disk, s.facts, s.counters.WrittenKiB+s.counters.ReadKiB
 	if f.Disk == rule.DiskDetached || f.Frozen || s.counters.LocalRequests == 0 || done != d.progressedKiB || d.progressed.IsZero() {
 		d.progressed, d.progressedKiB = time.Now(), done
 	}
 	d.hung = time.Since(d.progressed) >= hangTime
+	s.handOver()
 	if !d.hung || f.Primary || f.PeerDisk != rule.DiskUpToDate || s.env.InMaintenance() {
 		return nil
 	}

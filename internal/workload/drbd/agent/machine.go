@@ -14,6 +14,7 @@ import (
 
 // machine is the node as the agent uses it. The tests put a model of the kernel in its place.
 type machine interface {
+	hungDevices
 	prepare(context.Context) error
 	readStatus(minor uint32) (rule.Status, rule.Counters, error)
 	acquire(ctx context.Context, minor uint32) (device, error)

@@ -86,7 +86,7 @@ func (n *node) checkProof() {
 func (w *world) check() {
 	for _, n := range w.nodes {
 		n.checkProof()
-		if n.role == roleStopped && serves(n.status()) {
+		if n.role == roleStopped && serves(n.status()) && !n.givenUp {
 			w.fail(errNoRole)
 		}
 	}

@@ -58,6 +58,7 @@ func (p *process) ViewClone(context.Context, string) (*types.CloneView, error) {
 		}
 	}
 	view.Peers[n.index].Attributes = n.attributes
+	view.Stop = n.stopView()
 	return view, nil
 }
 

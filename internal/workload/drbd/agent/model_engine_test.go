@@ -31,6 +31,8 @@ type software struct {
 	serving                bool // users have the device open
 	shutDown               bool // its users were cut off since the promotion
 	withdrawn              bool // the same for the group's address
+	givenUp                bool // the device was given up while its disk hung
+	groupWaits             string
 
 	files       map[string]string // nil if there is no run directory
 	claim       *claim
@@ -181,19 +183,25 @@ func (n *node) place() {
 		w.owner = nil
 	case w.owner != n && n.mayEndRole():
 		n.endRole()
-	case w.owner == nil && fit && n.role == roleStopped && !n.primary && (!n.peer.primary || !n.peer.reachable()):
+	case w.owner == nil && fit && n.role == roleStopped && !n.primary && n.peer.leavesRole():
 		w.owner = n
 		n.startRole()
 	}
 	n.roleHost.proceed()
 }
 
+// leavesRole reports whether the other node may start the role.
+func (n *node) leavesRole() bool {
+	return !n.primary || !n.reachable() || n.givenUp && n.role == roleStopped
+}
+
 // mayEndRole reports whether the role runs, and its users have no write that will still complete.
+// Users cannot stop while the disk hangs.
 func (n *node) mayEndRole() bool {
 	if n.role == roleStopped || n.role == roleStopping {
 		return false
 	}
-	return !n.serving || n.reachable() && (n.flight.block == 0 || n.frozen)
+	return !n.serving || n.reachable() && !n.hanging && (n.flight.block == 0 || n.frozen)
 }
 
 func (n *node) startRole() {

@@ -46,19 +46,20 @@ func (r *role) Online(ctx context.Context) error {
 func (r *role) Offline(ctx context.Context) error   { return r.run.endRole(ctx, false) }
 func (r *role) Terminate(ctx context.Context) error { return r.run.endRole(ctx, true) }
 
-// Active reports whether the device is, or may become, a primary with data.
+// Active reports whether the device is, or may become, a primary with data. One that was given up has no
+// users left.
 func (r *role) Active(context.Context) (bool, error) {
-	_, status, err := r.run.readClaim()
-	return r.run.phase() != "" || serves(status), err
+	c, status, err := r.run.readClaim()
+	return r.run.phase() != "" || serves(status) && !r.run.hasGivenUp(c), err
 }
 
 // LooksAlive checks that the device is a primary with a current disk on either node.
 func (r *role) LooksAlive(context.Context) error {
-	_, status, err := r.run.readClaim()
+	c, status, err := r.run.readClaim()
 	switch {
 	case err != nil:
 		return err
-	case !status.Primary || r.run.phase() != granted:
+	case !status.Primary || r.run.phase() != granted || r.run.hasGivenUp(c):
 		return errors.New("the copy has stopped being the primary")
 	case max(status.Disk, status.PeerDisk) != rule.DiskUpToDate:
 		return errors.New("its disk has failed, and it reaches no other current copy")

@@ -68,7 +68,7 @@ func serves(s rule.Status) bool { return s.Primary && (s.HasData() || s.Frozen) 
 func active(s rule.Status) bool { return serves(s) || s.Disk != rule.DiskDetached }
 
 // endRole demotes the device once its users have let go. With force, it abandons a device that is
-// frozen or stays in use.
+// frozen or stays in use. A device that was given up is left to the instance.
 func (r runDirectory) endRole(ctx context.Context, force bool) error {
 	if err := errors.Join(r.move(wanted, ending), r.move(granted, ending)); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (r runDirectory) endRole(ctx context.Context, force bool) error {
 	for limit := time.Now().Add(grace.Period(ctx, demoteTime)); ; r.pause(ctx, tick/4) {
 		late := time.Now().After(limit) || ctx.Err() != nil
 		err := r.hold(ctx, func(h *held) error {
-			if !serves(h.status) {
+			if !serves(h.status) || r.hasGivenUp(h.claim) {
 				return nil
 			}
 			err := h.demote(ctx)
@@ -182,6 +182,9 @@ func (h *held) remove(ctx context.Context) error {
 		return err
 	}
 	h.closeStamp(ctx)
+	if err := h.run.forgetGivenUp(h.Layout.Minor); err != nil {
+		return err
+	}
 	return h.run.remove(claimFile)
 }
 
@@ -191,7 +194,12 @@ func (r runDirectory) stopDevice(ctx context.Context) error {
 	if err := r.endRole(ctx, true); err != nil {
 		return err
 	}
-	failed := r.hold(ctx, func(h *held) error { return h.remove(ctx) })
+	failed := r.hold(ctx, func(h *held) error {
+		if err := h.endGivenUp(ctx); err != nil {
+			return err
+		}
+		return h.remove(ctx)
+	})
 	if failed == nil {
 		return r.removeAll()
 	}

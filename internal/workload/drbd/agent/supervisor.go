@@ -53,6 +53,7 @@ type supervisor struct {
 
 	formatted        bool // the file system exists, but the record may not say so yet
 	failedPromotions int
+	handover         handover
 }
 
 func newSupervisor(env instanceEnv, id string, run runDirectory, c *config) *supervisor {
@@ -173,6 +174,9 @@ func (s *supervisor) look(ctx context.Context) (err error) {
 	if s.claim, f.Status, err = s.run.readClaim(); err != nil {
 		return err
 	}
+	if err = s.observeHandover(); err != nil {
+		return err
+	}
 	f.Wanted, f.Named = s.phase == wanted, s.view.Named == s.config.node
 	s.peer = drbd.Report{}
 	if report := drbd.DecodeReport(s.node(s.config.peer).Attributes[drbd.ReportAttribute(s.config.clone)]); report != nil {
@@ -229,6 +233,8 @@ func (s *supervisor) node(name string) types.PeerView {
 func (s *supervisor) decide() rule.Step {
 	f, maintained := s.facts, s.env.InMaintenance()
 	switch {
+	case s.handover.givenUp:
+		return s.leftoverStep()
 	case s.claim == nil, maintained:
 	case f.Primary && s.phase == "":
 		return rule.Step{Action: rule.Abandon}
@@ -254,7 +260,7 @@ func (s *supervisor) decide() rule.Step {
 
 // addChores adds work that the rule does not know to a step that has nothing urgent to do.
 func (s *supervisor) addChores(step rule.Step) rule.Step {
-	if step != (rule.Step{}) && !s.onlyStamps(step) {
+	if step != (rule.Step{}) && !s.onlyStamps(step) || s.disk.hung || s.handover.givenUp {
 		return step
 	}
 	if action := cmp.Or(s.growthAction(), s.comparisonAction()); action != rule.Wait && !s.env.InMaintenance() {

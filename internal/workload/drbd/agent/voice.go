@@ -44,10 +44,8 @@ func (s *supervisor) report() drbd.Report {
 	s.describeComparison(&r)
 	r.State, r.Detail = rule.Describe(s.record, f, peer.Name)
 	switch failure := cmp.Or(s.trouble, s.disk.refused); {
-	case s.disk.hung:
-		if r.Detail = s.disk.Path + " does not answer"; f.PeerDisk == rule.DiskUpToDate { // or else it keeps its score
-			r.State = drbd.Broken
-		}
+	case s.disk.hung || s.handover.givenUp:
+		r.State, r.Detail = s.describeHung(r.State)
 	case s.disk.unreadable != nil:
 		r.Detail = s.disk.unreadable.Error()
 	case failure != nil && f.Disk == rule.DiskDetached:
