@@ -175,7 +175,7 @@ func TestAdviceForDiskDevices(t *testing.T) {
 	s.follow(health.CopyUnclaimed, func() {
 		s.report(1, func(r *drbd.Report) { r.State, r.Connected, r.Unclaimed = drbd.UpToDate, true, false })
 	}, "--yes")
-	if given := s.record().Copies[1].Given; given != "/dev/vg/b" {
+	if given := s.record().Copies[1].Given; given != "n2=/dev/vg/b" {
 		t.Errorf("the record gives %q", given)
 	}
 

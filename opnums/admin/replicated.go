@@ -309,8 +309,8 @@ func (d *diskPlan) assignNodes() error {
 func (d *diskPlan) firstRecord() *rule.Record {
 	first, second := strings.ToLower(d.will.copies[d.first].Node), strings.ToLower(d.will.copies[1-d.first].Node)
 	record, self, _ := rule.Enroll(rule.Record{}, second, first) // an empty record takes any nodes
-	record.Copies[self].Given = d.will.copies[1-d.first].Device
-	record.Copies[1-self].Given = d.will.copies[d.first].Device
+	record.Copies[self].Give(d.will.copies[1-d.first])
+	record.Copies[1-self].Give(d.will.copies[d.first])
 	return rule.Next(record, rule.Facts{Self: self, Backing: rule.Backing{Content: rule.Blank}}).Record
 }
 

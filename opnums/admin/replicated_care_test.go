@@ -58,7 +58,7 @@ func (d *diskTest) wantGiven(want string) {
 	var got []string
 	for _, c := range d.record().Copies {
 		if c.Given != "" {
-			got = append(got, c.Node+"="+c.Given)
+			got = append(got, c.Given)
 		}
 	}
 	if strings.Join(got, " ") != want {
@@ -119,7 +119,7 @@ func TestBlankDevicesAreGiven(t *testing.T) {
 	d.refused(d.replace("N2", "N3=/dev/vg/c"), "the disk needs 1025 MiB")
 	d.report(0, firstCopy)
 	d.wantOutcome(drbd.CopyReplaced, "N2", "N3=/dev/vg/c")
-	d.wantGiven("n2=/dev/vg/c") // N3 takes that entry over
+	d.wantGiven("n3=/dev/vg/c")
 }
 
 func TestRenameDiskCopy(t *testing.T) {

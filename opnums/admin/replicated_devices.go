@@ -112,7 +112,7 @@ func (d *diskPlan) rejoined(s *diskState, at int) bool {
 // gives an unclaimed device to the disk, because a manifest repeats all entries of Devices.
 func (d *diskPlan) keepsDevice(s *diskState, at int) bool {
 	c := &s.copies[at]
-	claims := at == d.named && c.report.Unclaimed && c.report.Device == c.Device && c.recorded.Given != c.Device
+	claims := at == d.named && c.report.Unclaimed && c.report.Device == c.Device && !c.recorded.IsGiven(c.Placement)
 	return d.will.copies[at].Same(c.Placement) && !d.rejoined(s, at) && !claims
 }
 
@@ -220,7 +220,7 @@ func (d *diskPlan) recordDevices(s *diskState) {
 		}
 		switch {
 		case at == d.replaced:
-			recorded.Given = d.will.copies[at].Device
+			recorded.Give(d.will.copies[at])
 		case d.renamed[at] && s.undecided(): // the entry is that of the device which a restore has brought back
 			*recorded = rule.Copy{Node: strings.ToLower(d.will.copies[at].Node)}
 		case d.renamed[at]:

@@ -28,7 +28,7 @@ type identity struct {
 func (s *supervisor) identify() {
 	d, b := &s.disk, &s.facts.Backing
 	d.stampedDevices = b.Devices
-	d.unclaimed = b.Content == rule.Blank && !b.Marked && s.record.Copies[s.facts.Self].Given != d.Path
+	d.unclaimed = b.Content == rule.Blank && !b.Marked && !s.record.Copies[s.facts.Self].IsGiven(s.placement())
 	number := s.run.deviceNumber(d.Path)
 	if !d.unclaimed || number != d.checked {
 		d.zeroCheck.reset()
@@ -43,9 +43,13 @@ func (s *supervisor) identify() {
 	}
 }
 
+func (s *supervisor) placement() drbd.Placement {
+	return drbd.Placement{Node: s.config.node, Device: s.disk.Path}
+}
+
 // noteClaimedDevice ends the permission to overwrite a device, once that has its stamp.
 func (s *supervisor) noteClaimedDevice(r *rule.Record) {
-	if own := &r.Copies[s.facts.Self]; s.size > 0 && own.Given == s.disk.Path {
+	if own := &r.Copies[s.facts.Self]; s.size > 0 && own.IsGiven(s.placement()) {
 		own.Given = ""
 	}
 }

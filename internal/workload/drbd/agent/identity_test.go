@@ -22,13 +22,14 @@ func TestBlankDeviceIsOverwrittenOnlyWithProof(t *testing.T) {
 				t.Helper()
 				n.insertBlank()
 				n.path, n.device.stranger = c.path, c.stranger
+				w.editRecord(func(r *rule.Record) { r.Copies[n.index].Give(drbd.Placement{Node: "another", Device: c.path}) })
 				w.never(t, "the device is overwritten", func() bool { return n.device.Content != rule.Blank })
 				if r := n.report; r.State != drbd.Broken || !r.Unclaimed {
 					t.Errorf("the report is %+v", r)
 				}
 				n.device.stranger = false                                       // the administrator gives its data up
 				n.supervisor.disk.zeroCheck.until = time.Now().AddDate(1, 0, 0) // only the record can help
-				w.editRecord(func(r *rule.Record) { r.Copies[n.index].Given = c.path })
+				w.editRecord(func(r *rule.Record) { r.Copies[n.index].Give(n.placement()) })
 				w.healthyPair(t)
 				if given := w.record.Copies[n.index].Given; given != "" {
 					t.Errorf("the record still gives %s away", given)

@@ -3,6 +3,9 @@ package rule
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
+
+	"clusd/internal/api/drbd"
 )
 
 // Standing is what the cluster knows of a copy's data.
@@ -25,9 +28,16 @@ type Copy struct {
 	Stamp uint32 `json:"stamp,omitempty"`
 	// Unverified says that the stamp could not rule out a rollback.
 	Unverified bool `json:"unverified,omitempty"`
-	// Given is the path of a blank device that an administrator has named, until it has a stamp.
+	// Given is NODE=DEVICE of a blank device that an administrator has named, until it has a stamp. The
+	// node of a replaced copy still uses this entry for a moment, and may have the same path.
 	Given string `json:"given,omitempty"`
 }
+
+// Give permits a node to overwrite a blank device.
+func (c *Copy) Give(p drbd.Placement) { c.Given = strings.ToLower(p.Node) + "=" + p.Device }
+
+// IsGiven reports whether a node may overwrite a blank device.
+func (c *Copy) IsGiven(p drbd.Placement) bool { return c.Given == strings.ToLower(p.Node)+"="+p.Device }
 
 // Record is what the cluster database holds for a replicated disk.
 type Record struct {
