@@ -78,10 +78,12 @@ func (x *executor) stoppingServer(tx *registry.Tx, share *resmon.Resource) (stri
 			continue
 		}
 		l, err := x.e.ViewResource(tx, p.ID)
-		if err != nil || l == nil || l.State != failover.ResourceOfflinePending {
+		if err != nil {
 			return "", err
 		}
-		return fileserver.ServerStops, nil
+		if l != nil && (l.State == failover.ResourceOfflinePending || l.State == failover.ResourceFailed) {
+			return fileserver.ServerStops, nil
+		}
 	}
 	return "", nil
 }

@@ -55,6 +55,7 @@ func TestFileServerInput(t *testing.T) {
 		want(failover.RequestOnlineGroup, "g", "server: first second")
 		want(failover.RequestOfflineResource, "second")
 		want(failover.RequestRestartResource, "server", "first: "+fileserver.ServerStops, "server: first")
+		want(failover.RequestFailResource, "server", "first: "+fileserver.ServerStops, "server: first")
 		want(failover.RequestOfflineGroup, "g", "first: "+fileserver.ServerStops)
 	})
 }
