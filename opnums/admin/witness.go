@@ -43,11 +43,16 @@ func (s *Session) SetWitness(req quorumsetup.Request) (result quorumsetup.Result
 	if err != nil {
 		return result, refusef(win32.ErrInvalidParameter, "%v", err)
 	}
-	r := former
-	if !l.SameStore(was) {
-		r = nil
-	}
-	if err = s.View(func(tx *registry.Tx) error { return s.checkWitnessDevice(tx, l, r) }); err != nil {
+	present, r := l.SameStore(was) && former != nil, former
+	err = s.View(func(tx *registry.Tx) (failed error) {
+		if !present {
+			if r, failed = s.leftoverWitness(tx, l); failed != nil {
+				return failed
+			}
+		}
+		return s.checkWitnessDevice(tx, l, r)
+	})
+	if err != nil {
 		return result, err
 	}
 	var fit quorumsetup.Timing
@@ -65,10 +70,10 @@ func (s *Session) SetWitness(req quorumsetup.Request) (result quorumsetup.Result
 		change := func(tx *registry.Tx) error { return clusdb.ChangeWitness(tx, witnessStore(l, fit.Budget)) }
 		return result, witnessError(l, nil, s.commit(change, true))
 	}
-	if r != nil {
+	if present {
 		result.Resource, err = r.name, s.commitWitness(r, l, fit.Budget, func(tx *registry.Tx) error { return writePrivate(tx, r, assignments(l)) })
 	} else {
-		result.Resource, err = s.replaceWitness(former, l, fit.Budget)
+		result.Resource, err = s.replaceWitness(former, r, l, fit.Budget)
 	}
 	if err != nil {
 		return result, err
@@ -230,20 +235,32 @@ func unchanged(r *entry, l location.Location) func(*registry.Tx) error {
 	}
 }
 
-// replaceWitness makes a new resource the witness, deletes former unless that is nil, and returns the
-// name of the new resource.
-func (s *Session) replaceWitness(former *entry, l location.Location, budget time.Duration) (string, error) {
-	name := l.ResourceType()
-	if l.Kind == location.Disk {
-		name = "Disk Witness"
+// replaceWitness makes leftover the witness, or a new resource if that is nil. It deletes former unless
+// that is nil, and returns the name of the witness.
+func (s *Session) replaceWitness(former, leftover *entry, l location.Location, budget time.Duration) (_ string, err error) {
+	name, r := witnessName(l), leftover
+	prepare := func(tx *registry.Tx) error { return writePrivate(tx, r, assignments(l)) }
+	if leftover == nil {
+		r = &entry{id: schema.NewID(), kind: l.ResourceType()}
+		prepare = unchanged(r, l)
+		if _, err = s.create(func(tx *registry.Tx) (Object, error) { return s.createWitness(tx, r, name, l) }); err != nil {
+			return "", err
+		}
 	}
-	r := &entry{id: schema.NewID(), kind: l.ResourceType()}
-	o, err := s.create(func(tx *registry.Tx) (Object, error) { return s.createWitness(tx, r, name, l) })
+	o := Object{LevelAll, schema.ClassResource, r.key, r.id}
+	err = s.commitWitness(r, l, budget, prepare)
+	end := s.outliveClient()
+	defer end()
 	if err != nil {
-		return "", err
-	}
-	if err = s.commitWitness(r, l, budget, unchanged(r, l)); err != nil {
-		return "", errors.Join(err, s.DeleteResource(o)) // refused if the update was committed after all
+		now, _, unknown := s.presentWitness()
+		switch {
+		case unknown == nil && now != nil && now.key == r.key: // the update was committed after all
+			err = nil
+		case leftover != nil:
+			return "", err
+		default:
+			return "", errors.Join(err, s.DeleteResource(o))
+		}
 	}
 	// The vote depends on neither resource, so the request has succeeded whatever follows.
 	if former != nil {
