@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -109,6 +110,29 @@ func (f *fileCluster) rights() string {
 	return f.must("", f.as("anna", "smbcacls", filesShare, "private")...) + f.must("", f.as("anna", "smbcacls", filesShare, "local")...)
 }
 
+// joinWithRightsToOneUnit follows the advice of a refused join.
+func (f *fileCluster) joinWithRightsToOneUnit() {
+	f.t.Helper()
+	f.samba("ou", "create", "OU=Servers")
+	sid := regexp.MustCompile(`S-1-5-21[-\d]+`).FindString(f.samba("user", "show", "ben", "--attributes=objectSid"))
+	f.samba("dsacl", "set", "--objectdn=OU=Servers,DC=corp,DC=example", "--sddl=(A;CI;GA;;;"+sid+")")
+	f.manage(password, "join Files corp.example --account ben", "create the computer account FILES there")
+	f.samba("computer", "create", "FILES", "--computerou=OU=Servers")
+	f.manage(password, "join Files corp.example --account ben", "is a member")
+}
+
+// keepsStrangersOut checks that a client without an account learns no names, and gets no session.
+func (f *fileCluster) keepsStrangersOut() {
+	f.t.Helper()
+	for account, want := range map[string]string{"%": "NT_STATUS_ACCESS_DENIED", `CORP\stranger%x`: "NT_STATUS_LOGON_FAILURE"} {
+		out, _ := f.try("", "rpcclient", "--configfile="+f.path("client.conf"), "--use-kerberos=off", "--user="+account,
+			nodes.Free(0, 110).Addr().String(), "-c", "enumdomusers; lookupnames anna")
+		if !strings.Contains(out, want) || strings.Contains(out, "alice") || strings.Contains(out, "S-1-5-21") {
+			f.t.Errorf("%s gets %s, want %s", account, out, want)
+		}
+	}
+}
+
 // Users of the domain and of the server keep their access, and files their owners and ACLs, when
 // the owner crashes just after a change of the machine's password.
 func TestFileServerInDomain(t *testing.T) {
@@ -122,6 +146,7 @@ func TestFileServerInDomain(t *testing.T) {
 	f.manage(adminPass, "join Files corp.example", "has already joined as FILES$")
 	f.samba("computer", "delete", "FILES")
 	f.put(alice, "local", true)
+	f.joinWithRightsToOneUnit()
 	f.manage(adminPass, "join Files corp.example", "is a member")
 	f.manage("wrong", "join Files corp.example", "join corp.example as Administrator: ")
 	f.put("anna", "private", true)
@@ -140,6 +165,13 @@ func TestFileServerInDomain(t *testing.T) {
 		t.Errorf("the administrator's password is in\n%s", found)
 	}
 
+	f.keepsStrangersOut()
+
+	address := nodes.Free(0, 110).Addr().String()
+	dns := func(verb string, args ...string) []string {
+		return append([]string{"samba-tool", "dns", verb, kdcAddr, "corp.example", "files", "A", "-s", f.path("dc/etc/smb.conf"), "-U", "Administrator%" + adminPass}, args...)
+	}
+	f.must("", dns("delete", address)...) // as the scavenging of Windows does
 	f.onOwner("env $(cat /run/clusd-fileserver/*/environment) wbinfo --change-secret")
 	crashed := f.owner
 	if err := crashed.Crash(); err != nil {
@@ -148,6 +180,13 @@ func TestFileServerInDomain(t *testing.T) {
 	c.WaitGroup(t, "Files", "Offline") // without fencing, the disk waits for an administrator
 	c.OnlineGroup(t, "Files")
 	f.owner = c.WaitElsewhere(t, "Files", crashed)
+	nodes.Wait(t, func() error {
+		out, err := f.try("", dns("query")...)
+		if !strings.Contains(out, address) {
+			return fmt.Errorf("the name is not registered again: %s: %w", out, err)
+		}
+		return nil
+	})
 	f.put(`CORP\ben`, "his", true)
 	f.put("ben", "private", false)
 	f.put("anna", "private", true)

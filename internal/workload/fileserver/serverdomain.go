@@ -78,7 +78,7 @@ func (c *sambaSetup) checkAccountUnused(ctx context.Context, r *fileserver.Reque
 	return nil
 }
 
-var lacksRights = regexp.MustCompile(`(?i)insufficient access|access.denied|access is denied`)
+var lacksRights = regexp.MustCompile(`(?i)not have administrator privileges|insufficient access|access.(is )?denied`)
 
 // adviceOnRights returns what to append to the reason why a join has failed, or "".
 func adviceOnRights(why, computer string) string {
