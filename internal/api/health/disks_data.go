@@ -43,7 +43,7 @@ func (a *assessment) judgeData(d *ReplicatedDisk) {
 }
 
 func (a *assessment) judgeUnreadableCopy(d *ReplicatedDisk, c DiskCopy) {
-	p := a.addCopy(CopyUnreadable, d, c.Node, "has an unreadable block", c.Report.ReadError, "")
+	p := a.addCopy(DeviceUnreadable, d, c.Node, "has an unreadable block", c.Report.ReadError, "")
 	other := d.other(c)
 	switch {
 	case !other.usable() || other.unreadable():

@@ -26,18 +26,18 @@ func TestDiskDataProblems(t *testing.T) {
 		},
 		"an unreadable secondary": {
 			primary, drbd.Report{State: drbd.UpToDate, Connected: true, Device: "/dev/b", ReadError: bad},
-			"copy-unreadable warning|on N3 has an unreadable block: " + bad + "|disk replace pg N3 NODE=DEVICE", "switchover",
+			"device-unreadable warning|on N3 has an unreadable block: " + bad + "|disk replace pg N3 NODE=DEVICE", "switchover",
 		},
 		"an unreadable primary": {
 			drbd.Report{State: drbd.Primary, Connected: true, ReadError: bad}, current, "clone switchover pg N3; then|disk replace pg N1", "",
 		},
 		"the only good copy is unreadable": {
 			drbd.Report{State: drbd.Primary, ReadError: bad, Apart: drbd.ApartToRead}, behind,
-			"copy-unreadable critical|disk-care.md|N1 connects when it has read", "clusctl|firewall|let it connect",
+			"device-unreadable critical|disk-care.md|N1 connects when it has read", "clusctl|firewall|let it connect",
 		},
 		"both are unreadable": {
 			drbd.Report{State: drbd.Primary, Connected: true, ReadError: bad}, drbd.Report{State: drbd.UpToDate, Connected: true, ReadError: bad},
-			"copy-unreadable critical|disk-care.md", "clusctl",
+			"device-unreadable critical|disk-care.md", "clusctl",
 		},
 		"a growth":             {apart(drbd.ApartToGrow), behind, "when both copies have grown", "firewall"},
 		"a growth that begins": {apart(drbd.ApartToGrow), drbd.Report{State: drbd.UpToDate}, "copies-not-connected|have grown", "firewall"},

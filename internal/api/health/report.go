@@ -165,7 +165,7 @@ const (
 	CopyBroken       Kind = "copy-broken"
 	CopiesApart      Kind = "copies-not-connected"
 	CopiesDiffer     Kind = "copies-differ"
-	CopyUnreadable   Kind = "copy-unreadable"
+	DeviceUnreadable Kind = "device-unreadable"
 	CopyUnclaimed    Kind = "copy-unclaimed"
 	DevicesOutdated  Kind = "devices-outdated"
 	GrowthFailing    Kind = "growth-failing"
@@ -213,7 +213,7 @@ var kinds = map[Kind]struct {
 	BeingCreated: {Note, true}, NetworkNotAllowed: {Note, true},
 	CopyMissing: {Warning, false}, CopyDown: {Warning, false}, CopyBehind: {Warning, false},
 	CopyResyncing: {Warning, false}, CopyBroken: {Warning, false}, CopiesApart: {Warning, false},
-	CopiesDiffer: {Critical, false}, CopyUnreadable: {Warning, false}, CopyUnclaimed: {Warning, false},
+	CopiesDiffer: {Critical, false}, DeviceUnreadable: {Warning, false}, CopyUnclaimed: {Warning, false},
 	DevicesOutdated: {Critical, false}, GrowthFailing: {Warning, false},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},

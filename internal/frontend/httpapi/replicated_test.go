@@ -39,8 +39,8 @@ func TestLifeOfReplicatedDisk(t *testing.T) {
 	u.inert(204, grow+"?dryRun=true", `{}`)
 	u.want(200, grow, `{}`, `"size":2147483648`)
 
-	u.inert(409, compare, "", "without the copy on N3")
-	nodes[0].SetRecord(t, "data", &rule.Record{Copies: [2]rule.Copy{{Node: "n1", Standing: rule.Current}, {Node: "n3", Standing: rule.Current}}})
+	u.inert(409, compare, "", "it is not connected")
+	nodes[0].SetRecord(t, "data", &rule.Record{Epoch: 1, Copies: [2]rule.Copy{{Node: "n1", Standing: rule.Current}, {Node: "n3", Standing: rule.Current}}})
 	nodes[0].Report(t, "data", drbd.Report{State: drbd.Primary, Device: "/dev/a", Connected: true})
 	second := drbd.Report{State: drbd.UpToDate, Device: "/dev/c", Connected: true}
 	nodes[2].Report(t, "data", second)
@@ -56,7 +56,7 @@ func TestLifeOfReplicatedDisk(t *testing.T) {
 	u.inert(204, repair+"?dryRun=true", `{"node":"N3"}`)
 	u.want(200, repair, `{"node":"N3"}`)
 	u.want(200, "GET /clones/data", "", `"promoted":["N3"]`)
-	if record := nodes[0].Record(t, "data"); record.Epoch != 1 {
+	if record := nodes[0].Record(t, "data"); record.Epoch != 2 {
 		t.Errorf("the record after the repair is %+v", record)
 	}
 }

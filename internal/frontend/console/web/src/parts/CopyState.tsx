@@ -9,6 +9,7 @@ export function CopyState({ instance }: { instance: CloneInstance }) {
     return <Status state={instance.state.startsWith("Online") ? "starting" : "Down"} />;
   }
   const { state, detail, connected, percent = 0, remainingBytes = 0 } = instance.copy;
+  const { differingBytes = 0, readError, growthError } = instance.copy;
   return (
     <>
       <Status state={state} /> {!connected && <Tag tone="warn">Not connected</Tag>}
@@ -18,6 +19,11 @@ export function CopyState({ instance }: { instance: CloneInstance }) {
         </small>
       )}
       {detail && <small>{detail}</small>}
+      {differingBytes > 0 && (
+        <small>It differs from the other copy in {bytes(differingBytes)}.</small>
+      )}
+      {readError && <small>{readError}</small>}
+      {growthError && <small>It cannot grow: {growthError}</small>}
     </>
   );
 }
