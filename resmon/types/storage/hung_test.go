@@ -19,6 +19,9 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
+// stopLimit ends a stop that hangs, so that a failed test still thaws its file system.
+const stopLimit = 20 * time.Second
+
 // hangingDevice returns a loop device with a file system. Its writes hang from the call of hang to
 // that of answer, because its file is on a frozen file system.
 func hangingDevice(t *testing.T) (device string, hang, answer func()) {
@@ -55,6 +58,7 @@ func TestGiveUp(t *testing.T) {
 	defer answer()
 	point := filepath.Join(n.Dir, "mnt")
 	disk := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": linkTo(t, device), "MountPoint": point})
+	disk.PendingTimeout, disk.DeadlockTimeout = stopLimit, stopLimit
 	n.Run(resmon.Online, disk, resmon.Onlined)
 	tooltest.Shell(t, "head -c 4096 /dev/zero >%s/file; sync %[1]s/file", point)
 	hang()
@@ -80,7 +84,7 @@ func TestGiveUp(t *testing.T) {
 	if err := GiveUp(device, []string{disk.ID, writer.ID}); err != nil {
 		t.Fatal(err)
 	}
-	writer.DeadlockTimeout = 0
+	writer.DeadlockTimeout = stopLimit
 	n.Run(resmon.Terminate, writer, resmon.Stopped)
 	n.Run(resmon.Terminate, stranger, resmon.NotStopped)
 	n.Run(resmon.Offline, disk, resmon.Stopped)
@@ -93,7 +97,7 @@ func TestGiveUp(t *testing.T) {
 	if err := hungdisk.Forget(device); err != nil {
 		t.Fatal(err)
 	}
-	stranger.DeadlockTimeout = 0
+	stranger.DeadlockTimeout = stopLimit
 	n.Run(resmon.Terminate, stranger, resmon.Stopped)
 	n.Run(resmon.Online, disk, resmon.Onlined)
 	writer.Properties = types.Properties{"CommandLine": `/bin/sh -c "touch ` + point + `/again; exec sleep 1000"`}
@@ -110,6 +114,7 @@ func TestGiveUpDuringUnmount(t *testing.T) {
 	defer answer()
 	point := filepath.Join(n.Dir, "mnt")
 	disk := tooltest.Resource(1, "Physical Disk", types.Properties{"Device": linkTo(t, device), "MountPoint": point})
+	disk.PendingTimeout, disk.DeadlockTimeout = stopLimit, stopLimit
 	n.Run(resmon.Online, disk, resmon.Onlined)
 	hang()
 	var giving sync.WaitGroup
