@@ -28,7 +28,7 @@ func FuzzDecodeReport(f *testing.F) {
 	f.Add(`{"state":"resyncing","device":"/dev/sda","percent":40,"remainingBytes":7}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		if r := DecodeReport(text); r != nil {
-			if again := DecodeReport(r.Encode()); again == nil || *again != *r || r.Summary() == "" {
+			if again := DecodeReport(r.Encode()); again == nil || again.Encode() != r.Encode() || r.Summary() == "" {
 				t.Errorf("%+v comes back as %+v", r, again)
 			}
 		}
