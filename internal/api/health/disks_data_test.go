@@ -21,22 +21,26 @@ func TestDiskDataProblems(t *testing.T) {
 		want, never   string // lists with the separator |
 	}{
 		"a difference": {
-			primary, drbd.Report{State: drbd.UpToDate, Connected: true, DifferingBytes: 4096},
+			primary,
+			drbd.Report{State: drbd.UpToDate, Connected: true, DifferingBytes: 4096},
 			"copies-differ critical|4.0 KiB|the copy to keep: clusctl disk repair pg NODE", "",
 		},
 		"an unreadable secondary": {
-			primary, drbd.Report{State: drbd.UpToDate, Connected: true, Device: "/dev/b", ReadError: bad},
+			primary,
+			drbd.Report{State: drbd.UpToDate, Connected: true, Device: "/dev/b", ReadError: bad},
 			"device-unreadable warning|on N3 has an unreadable block: " + bad + "|disk replace pg N3 NODE=DEVICE", "switchover",
 		},
 		"an unreadable primary": {
 			drbd.Report{State: drbd.Primary, Connected: true, ReadError: bad}, current, "clone switchover pg N3; then|disk replace pg N1", "",
 		},
 		"the only good copy is unreadable": {
-			drbd.Report{State: drbd.Primary, ReadError: bad, Apart: drbd.ApartToRead}, behind,
+			drbd.Report{State: drbd.Primary, ReadError: bad, Apart: drbd.ApartToRead},
+			behind,
 			"device-unreadable critical|disk-care.md|N1 connects when it has read", "clusctl|firewall|let it connect",
 		},
 		"both are unreadable": {
-			drbd.Report{State: drbd.Primary, Connected: true, ReadError: bad}, drbd.Report{State: drbd.UpToDate, Connected: true, ReadError: bad},
+			drbd.Report{State: drbd.Primary, Connected: true, ReadError: bad},
+			drbd.Report{State: drbd.UpToDate, Connected: true, ReadError: bad},
 			"device-unreadable critical|disk-care.md", "clusctl",
 		},
 		"a growth":             {apart(drbd.ApartToGrow), behind, "when both copies have grown", "firewall"},

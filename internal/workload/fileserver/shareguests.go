@@ -41,7 +41,7 @@ func (s *share) updateGuests(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer dir.Close() // this unlocks it
+	defer func() { _ = dir.Close() }() // this unlocks it, and nothing was written
 	if err = waitUntil(ctx, func() bool { return unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil }); err != nil {
 		return err
 	}

@@ -18,7 +18,9 @@ import (
 
 func TestMain(m *testing.M) { typetest.Main(m, registry) }
 
-func registry() (*types.Registry, error) { return types.NewRegistry(append(Kinds(), types.Generic()...)) }
+func registry() (*types.Registry, error) {
+	return types.NewRegistry(append(Kinds(), types.Generic()...))
+}
 
 // start starts a node with a directory for disks.
 func start(t *testing.T) *typetest.Node {

@@ -97,12 +97,12 @@ func TestLinkThatDropsLargePacketsIsTriedEverMoreRarely(t *testing.T) {
 		secondary.crash()
 		w.until(t, "the primary has written alone", func() bool { return w.record.Alone && primary.meta.dirty != 0 })
 		w.narrow, w.idle, secondary.off = true, true, false
-		for _, want := range []time.Duration{1, 2, 4, 8, 10, 10} {
+		for _, want := range []int{1, 2, 4, 8, 10, 10} {
 			w.until(t, "the link is blocked", func() bool { return primary.clogged })
 			w.until(t, "the resync is ended", func() bool { return primary.phase == unconfigured && primary.report.Apart == drbd.ApartStalled })
 			pause := primary.supervisor.resync.backoff
 			w.until(t, "the primary connects", func() bool { return primary.phase != unconfigured })
-			if pause.delay != want*time.Minute || time.Now().Before(pause.until) {
+			if pause.delay != time.Duration(want)*time.Minute || time.Now().Before(pause.until) {
 				t.Fatalf("it has connected %v before the end of a pause of %v, want a pause of %d min", time.Until(pause.until), pause.delay, want)
 			}
 		}

@@ -244,16 +244,12 @@ func (s *supervisor) decide() rule.Step {
 		return rule.Step{Action: rule.Disconnect}
 	}
 	next := rule.Next(s.record, f)
-	switch next.Action {
-	case rule.Attach, rule.Empty:
-		if maintained || !f.Wanted && !s.disk.mayAttach() || s.laterDevices() != nil {
-			return rule.Step{}
-		}
-	case rule.Connect:
-		if maintained || !s.mayConnect() || s.mustGrow() {
-			return rule.Step{}
-		}
-	default:
+	attaches := next.Action == rule.Attach || next.Action == rule.Empty
+	if attaches && (maintained || !f.Wanted && !s.disk.mayAttach() || s.laterDevices() != nil) {
+		return rule.Step{}
+	}
+	if next.Action == rule.Connect && (maintained || !s.mayConnect() || s.mustGrow()) {
+		return rule.Step{}
 	}
 	return next
 }
