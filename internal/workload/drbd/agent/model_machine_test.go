@@ -31,6 +31,12 @@ func (p *process) readStatus(uint32) (rule.Status, rule.Counters, error) {
 	if n.hanging {
 		counters.LocalRequests = 1
 	}
+	if n.clogged {
+		counters.PeerRequests = 1
+	}
+	if n.clogged && n.phase == source { // writes wait for the part that is being resynced
+		counters.LocalRequests = 1
+	}
 	return n.status(), counters, nil
 }
 

@@ -84,7 +84,8 @@ func (s *supervisor) observeResync() {
 func (s *supervisor) watchResync() {
 	r := &s.resync
 	now := progress{s.counters.OutOfSyncKiB, s.counters.WrittenKiB, s.facts.Sending}
-	if !r.underWay || now != r.progress || s.counters.LocalRequests > 0 || s.env.InMaintenance() {
+	waitsForDisk := s.counters.LocalRequests > 0 && s.counters.PeerRequests == 0
+	if !r.underWay || now != r.progress || waitsForDisk || s.env.InMaintenance() {
 		r.underWay, r.progress = true, now
 		r.progressed, r.looks = time.Now(), 0
 	}

@@ -56,7 +56,9 @@ func (s Status) HasData() bool { return s.Disk != DiskDetached || s.Link != Stan
 type Counters struct {
 	WrittenKiB, ReadKiB uint64 // of the backing device; they wrap around
 	OutOfSyncKiB        uint64
-	LocalRequests       uint64 // that the backing device has not completed
+	// LocalRequests wait for the backing device, or for a part of it that a resync or a comparison holds.
+	LocalRequests uint64
+	PeerRequests  uint64 // that the peer has not answered
 }
 
 var diskStates = map[string]Disk{
@@ -98,5 +100,5 @@ func ParseStatus(text string, minor uint32) (s Status, c Counters, err error) {
 		name, value, _ := strings.Cut(word, ":")
 		figures[name], _ = strconv.ParseUint(value, 10, 64) // not every word has a number
 	}
-	return s, Counters{figures["dw"], figures["dr"], figures["oos"], figures["lo"]}, nil
+	return s, Counters{figures["dw"], figures["dr"], figures["oos"], figures["lo"], figures["pe"]}, nil
 }

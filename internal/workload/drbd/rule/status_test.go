@@ -27,7 +27,7 @@ const procDRBD = `version: 8.4.11 (api:1/proto:86-101)
 `
 
 func TestParseStatus(t *testing.T) {
-	counters := map[uint32]Counters{0: {WrittenKiB: 3, ReadKiB: 4, LocalRequests: 7}, 1: {OutOfSyncKiB: 4096}}
+	counters := map[uint32]Counters{0: {WrittenKiB: 3, ReadKiB: 4, LocalRequests: 7, PeerRequests: 8}, 1: {OutOfSyncKiB: 4096}}
 	for minor, want := range map[uint32]Status{
 		0:   {Exists: true, Primary: true, Disk: DiskUpToDate, PeerDisk: DiskUpToDate, Link: Connected},
 		1:   {Exists: true, PeerPrimary: true, Disk: DiskInconsistent, PeerDisk: DiskUpToDate, Link: Syncing},
