@@ -82,7 +82,9 @@ func (d *diskPlan) passOwnership(tx *registry.Tx, c *clonestore.Clone, roles []*
 		if missing != nil {
 			return missing
 		}
-		err = cmp.Or(err, pass(g.key, schema.ValPreferredOwners))
+		if failed := pass(g.key, schema.ValPreferredOwners); failed != nil {
+			return failed
+		}
 		for _, id := range g.members {
 			key, failed := optionalKey(tx, schema.KeyResources, id)
 			if key != 0 {

@@ -259,7 +259,8 @@ func (s *Session) replaceWitness(former, leftover *entry, l location.Location, b
 		case leftover != nil:
 			return "", err
 		default:
-			return "", errors.Join(err, s.DeleteResource(o))
+			undeleted := s.DeleteResource(o)
+			return "", errors.Join(err, undeleted)
 		}
 	}
 	// The vote depends on neither resource, so the request has succeeded whatever follows.

@@ -114,5 +114,7 @@ func (h *held) endGivenUp(ctx context.Context) error {
 	if now.LocalRequests > 0 {
 		return fmt.Errorf("%s does not answer", h.Layout.Path)
 	}
-	return errors.Join(h.abandon(ctx), h.refresh())
+	failed := h.abandon(ctx)
+	unread := h.refresh()
+	return errors.Join(failed, unread)
 }
