@@ -74,6 +74,8 @@ func testRebootsInResync(t *testing.T, s *site) {
 	target.administer(t, "clusctl disk replace data %s %s --yes", target.name, target.placement(disk))
 	for _, machines := range [][]*machine{{target}, {target.peer}, s.machines} {
 		target.awaitResync(t)
+		// DRBD would queue so much for the slow disk that each write of a client takes a minute.
+		target.run(t, "drbdsetup disk-options %d --c-plan-ahead=0 --resync-rate=100k", dataMinor)
 		s.awaitWrites(t)
 		reboot(t, machines...)
 	}

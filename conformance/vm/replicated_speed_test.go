@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-var turnsFlag = flag.Int("turns", 30, "number of turns of each kind in the case Speed; at least 20")
+var turnsFlag = flag.Int("turns", 30, "number of turns of each kind in the case Speed; at least 8")
 
 const (
 	plainFile = "/srv/plain/file"
@@ -87,7 +87,6 @@ func (s *site) timeWrites(t *testing.T, arguments string) []float64 {
 // speedRatio returns the geometric mean of the speed of turns relative to their partners, with its
 // 95% confidence interval.
 func speedRatio(seconds, partners []float64) string {
-	const studentT = 2.093 // for 20 turns; it is a little too wide for more
 	logs := make([]float64, len(seconds))
 	for i := range logs {
 		logs[i] = math.Log(partners[i] / seconds[i])
@@ -98,6 +97,7 @@ func speedRatio(seconds, partners []float64) string {
 		squares += (x - centre) * (x - centre)
 	}
 	n := float64(len(logs))
+	studentT := 1.96 + 2.372/(n-1) + 2.823/(n-1)/(n-1) // the first terms of its series
 	margin := studentT * math.Sqrt(squares/(n-1)/n)
 	return fmt.Sprintf("%.3f (%.3f to %.3f)", math.Exp(centre), math.Exp(centre-margin), math.Exp(centre+margin))
 }
