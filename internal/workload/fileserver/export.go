@@ -183,7 +183,12 @@ const restartPolls = 12
 
 func (e *export) healthy(ctx context.Context) error {
 	err := e.check(ctx)
-	if err != nil { // the server may have stopped, or restarted, during the check
+	if err != nil && !errors.Is(err, errHalted) {
+		// An upgrade of Debian's package empties the table. The export's file restores it, unless a stop
+		// has emptied that too. The next check judges the result.
+		_, _ = tool.Run(ctx, e.env, exporter, "-a")
+	}
+	if err != nil { // the server may also have stopped, or restarted, during the check
 		err = e.check(ctx)
 	}
 	if !errors.Is(err, errHalted) {

@@ -54,6 +54,8 @@ func TestNFSShareSurvivesRestartOfStandInServer(t *testing.T) {
 	if got := exportTable(t); got != before {
 		t.Errorf("a reload has changed\n%s\ninto\n%s", before, got)
 	}
+	tooltest.Shell(t, "cd /var/lib/nfs; touch unpacked; mv unpacked etab") // as dpkg does
+	tooltest.Shell(t, "timeout 60 sh -c 'until [ $(grep -c fsid=7 /var/lib/nfs/etab) = 3 ]; do sleep 0.1; done'")
 	tooltest.Shell(t, stopNFS)
 	n.AwaitTrouble(types.CannotServe, "server")
 	tooltest.Shell(t, startNFS)

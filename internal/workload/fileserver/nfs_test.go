@@ -65,6 +65,7 @@ func TestNFSShareWithStandInServer(t *testing.T) {
 	}
 	n.Run(resmon.Offline, other, resmon.Stopped)
 	n.Run(resmon.Online, r, resmon.Onlined)
+	tooltest.Shell(t, ": >%s", exportFileOf(r.ID).text)    // so that nothing can restore the export
 	tooltest.Shell(t, exporter+" -u 192.0.2.0/24:%s", dir) // one of two is a failure
 	n.Failure(r)
 	if got := table(); got != 0 {
