@@ -46,7 +46,10 @@ func exited(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is
 // uninterruptibly and exits when it wakes.
 func threadEnds(stat string) bool {
 	const (
-		stateField, flagsField, pendingField = 0, 6, 28 // counted from behind the name
+		// The fields are counted from behind the name.
+		stateField   = 0
+		flagsField   = 6
+		pendingField = 28
 
 		exiting = 0x4 // PF_EXITING of Linux
 		killed  = 1 << (unix.SIGKILL - 1)

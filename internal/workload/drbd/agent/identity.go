@@ -23,7 +23,7 @@ type identity struct {
 	stampedDevices string // as the last inspection has found them
 }
 
-// identify follows an inspection. A device that merely looks blank may be somebody's data under a name
+// identify follows an inspection. A device that merely looks blank may be foreign data under a name
 // that has changed hands, so the rule sees it as foreign.
 func (s *supervisor) identify() {
 	d, b := &s.disk, &s.facts.Backing

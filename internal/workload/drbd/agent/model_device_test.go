@@ -57,7 +57,7 @@ type image struct {
 
 	size, fileSystemSize uint64
 	stampAhead           uint64 // the size behind which it has a second stamp
-	stranger             bool   // it looks blank, and has somebody else's data
+	stranger             bool   // it looks blank, and has foreign data
 }
 
 // verdict is the result of a comparison. The peer's is the negative.
