@@ -42,6 +42,7 @@ type leaseHolder struct {
 
 	lease         atomic.Pointer[lease.Lease] // nil: no lease
 	lastRequest   atomic.Int64                // time of the last client request, by Options.Clock
+	lastGrant     atomic.Int64                // likewise for the last grant
 	wakes         progress                    // counts the grants to a dormant node
 	slow          atomic.Bool                 // the leader has asked this node to stay dormant
 	wakeRequested atomic.Int64                // time of the last requestWake
@@ -315,6 +316,7 @@ func (h *leaseHolder) onGrant(g lease.Grant) {
 	if h.holder != nil {
 		if l := h.holder.Grant(g); l.RunUntil != 0 { // 0: a late grant for another process or a closed holder
 			h.noteSlow(g)
+			h.lastGrant.Store(int64(h.db.o.Clock()))
 			if was := h.lease.Swap(&l); was != nil && was.Dormant {
 				h.wakes.advance(h.wakes.load() + 1)
 			}

@@ -32,6 +32,8 @@ type leaseLeader struct {
 	timed    bool
 	from     lease.Instant
 	fromTime time.Duration
+
+	elected, grantBefore lease.Instant // see TermStart
 }
 
 func (l *leaseLeader) changed() {
@@ -108,6 +110,7 @@ func (l *leaseLeader) setLeading(leading bool, term uint64) {
 	case l.leader == nil || l.term != term:
 		now := l.db.o.Clock()
 		l.leader, l.term, l.ready, l.timed = lease.NewLeader(term, now), term, false, false
+		l.elected, l.grantBefore = now, lease.Instant(l.db.holding.lastGrant.Load())
 		l.changed()
 		l.output(l.leader.Step(now, l.progress(l.db.pos.Load(), 0)))
 	}

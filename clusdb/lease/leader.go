@@ -161,6 +161,14 @@ func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.Stretch(l.state.longest())))
 }
 
+// Heard returns the time of an incarnation's last renewal in this term, or 0.
+func (l *Leader) Heard(id NodeID, inc Incarnation) Instant {
+	if p := l.peers[id]; p != nil && p.inc == inc {
+		return p.heard
+	}
+	return 0
+}
+
 // Dormant reports whether a node is dormant for lack of requests, and so needs no stable index
 // before its next grant.
 func (l *Leader) Dormant(id NodeID) bool {
