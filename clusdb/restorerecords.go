@@ -42,6 +42,7 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 		switch {
 		case strings.HasPrefix(name, registry.HiddenToken), strings.HasPrefix(name, registry.HiddenAPITokens):
 		case r.o.NewIdentity && (name == registry.HiddenRotation || name == registry.HiddenProblems):
+		case r.o.NewIdentity && (strings.HasPrefix(name, registry.HiddenIncidents) || strings.HasPrefix(name, registry.HiddenDecisions)):
 		case strings.HasPrefix(name, registry.HiddenAlertDelay): // the event may have arrived since
 		case r.o.NewIdentity && !plain[name]:
 			r.Lost = append(r.Lost, secretName(name))

@@ -66,6 +66,8 @@ type GroupConfig struct {
 	PrefersAttributes []string `json:"prefersAttributes,omitempty"` // conditions that its node should meet, most important first
 
 	WaitForPowerOff bool `json:"waitForPowerOff"` // after a node loss it waits until that node is off or back
+
+	Core bool `json:"core,omitempty"` // it is the cluster's own group, or that of the available storage
 }
 
 // DefaultGroup returns a group configuration with every property at its default.

@@ -27,6 +27,8 @@ const (
 	HiddenAPITokens   = `api token\` // begins the names of all records about API tokens
 	HiddenCloneRecord = `clone\`     // plus the folded name: what the type of a clone knows of its data
 	HiddenAlertDelay  = `delay\`     // plus a receiver's name: the position of its waiting event
+	HiddenIncidents   = `incident\`  // begins the names of all records about incidents
+	HiddenDecisions   = `decision\`  // begins the names of the archive of the planner's history
 )
 
 // MemberName returns the name of a replica's hidden record.

@@ -70,6 +70,8 @@ type Config struct {
 	// SharesMachine means that the nodes run on one machine, where the probe of a standby would find
 	// the owner's copy. Probes are then not repeated.
 	SharesMachine bool
+	// Record turns on the recording of incidents, and the archive of the history.
+	Record bool
 }
 
 // Engine is one node's part in failover. Its methods are safe for concurrent use while Run is
@@ -86,6 +88,7 @@ type Engine struct {
 	trace         *trace
 	mirrors       *mirrorPool // for Health
 	executor      *executor
+	recorder      *recorder // nil without Config.Record
 	fencing       *fencing.Service
 	stopped       chan struct{}   // closed by halted
 	stop          sync.Once       // closes stopped
@@ -116,6 +119,9 @@ func New(c Config) (*Engine, error) {
 	e.trace, e.mirrors = &trace{dir: c.Trace}, newMirrorPool()
 	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
+	if c.Record {
+		e.recorder = newRecorder(e)
+	}
 	if c.Former != nil {
 		e.reloadedAt = time.Now()
 		e.executor.succeed(c.Former)

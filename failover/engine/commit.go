@@ -86,6 +86,9 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 		p.plan, p.seen, p.echo = b.next, b.seen, b.next.Version
 	}
 	p.changeLog.flush(p.e.log)
+	if p.e.recorder != nil {
+		p.e.recorder.put(p.term, p.services.take())
+	}
 	p.e.trace.add(b.steps)
 	return p.unpackOverflow(ctx)
 }
@@ -123,6 +126,9 @@ func (b *batch) stepInput(ctx context.Context, in input) error {
 	}
 	b.steps = append(b.steps, traced{Event: e, Actions: actions})
 	b.p.changeLog.observe(b.p.state, e, actions)
+	if b.p.e.recorder != nil {
+		b.p.services.observe(stepFacts{state: b.p.state, event: e, actions: actions, wall: b.wall, lastHeard: b.p.e.db.LastHeard})
+	}
 	return b.take(e, actions)
 }
 

@@ -33,6 +33,9 @@ func (e *Engine) run(ctx context.Context) error {
 	all.Go(func() { e.executor.reports.run(ctx) })
 	all.Go(func() { e.fencing.Run(ctx) })
 	all.Go(func() { e.failUnplugged(ctx) })
+	if e.recorder != nil {
+		all.Go(func() { e.recorder.run(ctx) })
+	}
 	if e.readiness != nil {
 		go e.checkReadiness(ctx)
 	}
@@ -48,6 +51,9 @@ func (e *Engine) run(ctx context.Context) error {
 			planning.put(c)
 			acting.put(c)
 			e.wakeFencing(c)
+			if e.recorder != nil {
+				e.recorder.follow(c)
+			}
 		case errors.Is(err, clusdb.ErrLost):
 			e.Claims().Lost()
 			planning.lose()

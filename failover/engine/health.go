@@ -60,12 +60,14 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 		m = nil // it may be half updated
 		return health.Snapshot{}, err
 	}
+	s.Applications = m.applications()
 	maps.Copy(m.unsuspendable, e.unsuspendable(running))
 	for i := range s.Groups {
 		s.Groups[i].Unsuspendable = m.unsuspendable[s.Groups[i].ID]
 	}
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
+	whole.Applications = s.Applications
 	whole.Update = s.Update
 	whole.Reports = s.Reports
 	whole.Unpromoted = m.unpromoted()

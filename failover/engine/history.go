@@ -49,21 +49,14 @@ func history(tx *registry.Tx, q query.Question) ([]Entry, error) {
 	if limit <= 0 {
 		limit = 100
 	}
-	p, err := peek[plan](tx, planRecord)
-	if err != nil || p == nil {
-		return nil, err
-	}
 	var list []Entry
-	for n := p.History; n > 0 && p.History-n < historySlots && len(list) < limit; n-- {
-		h, err := peek[Entry](tx, historyRecord(n-1))
-		if err != nil {
-			return nil, err
-		}
-		if h != nil && (q.Group == "" || h.Action.Group == q.Group) && (q.Node == failover.NodeNone || h.Action.Node == q.Node) {
+	err := eachEntry(tx, func(h *Entry) bool {
+		if (q.Group == "" || h.Action.Group == q.Group) && (q.Node == failover.NodeNone || h.Action.Node == q.Node) {
 			list = append(list, *h)
 		}
-	}
-	return list, nil
+		return len(list) < limit
+	})
+	return list, err
 }
 
 // Down returns since when and why a node is down. It returns nil if the planner knows the node to

@@ -97,7 +97,9 @@ func (o *read) readGroup(b valueMap) {
 	g.DefaultOwner = b.dword("DefaultOwner", g.DefaultOwner)
 	g.AntiAffinity = b.list("AntiAffinityClassNames")
 	g.PreferredSites = b.list("PreferredSite")
-	g.Special = b.dword("GroupType", 0) == typeSharedCluster
+	groupType := b.dword(schema.ValGroupType, 0)
+	g.Special = groupType == typeSharedCluster
+	g.Core = groupType == schema.GroupTypeCore || groupType == schema.GroupTypeStorage
 	g.StartDelay = b.dword("GroupStartDelay", g.StartDelay)
 	g.ColdStart = b.dword("ColdStartSetting", g.ColdStart)
 	g.DependsOn = b.list(schema.ValDependsOn)

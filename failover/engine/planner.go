@@ -32,6 +32,7 @@ type planner struct {
 	seen        map[uint32]seen // as committed, by node
 	loader      loader
 	changeLog   changeLog
+	services    serviceWatch
 	orders      map[string]bool            // resources that have an action record
 	cleanup     map[uint64]map[string]bool // records to be deleted when an incarnation goes Down
 	inputs      []input                    // not stepped yet

@@ -47,6 +47,7 @@ type world struct {
 	script              func(resmon.Command) fakemon.Behaviour // for new monitors; nil: all commands succeed
 	left                []string                               // their leftovers
 	directReportTimeout time.Duration                          // for new nodes; 0: the default
+	record              bool                                   // for new nodes
 
 	mu       sync.Mutex // protects the following
 	runs     map[string]map[uint32]bool
@@ -100,9 +101,13 @@ func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 	if testing.Verbose() {
 		log = zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.InfoLevel)
 	}
-	w := emptyWorld(t, log)
+	return emptyWorld(t, log).form(size, delay, threshold)
+}
+
+func (w *world) form(size int, delay, threshold uint32) *world {
+	w.t.Helper()
 	w.add()
-	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *registry.Tx) error {
 		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, delay), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold))
 	}))
 	for range size - 1 {
@@ -192,7 +197,7 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	} else if !db.Succeed(true) {
 		m.w.t.Fatalf("node %d: not the successor", m.id)
 	}
-	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness})
+	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness, Record: m.w.record})
 	m.w.must(err)
 	m.e.executor.reports.directReportTimeout = cmp.Or(m.w.directReportTimeout, directReportTimeout)
 	m.e.executor.reports.chainReportDelay = cmp.Or(m.w.directReportTimeout, chainReportDelay)

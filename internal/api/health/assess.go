@@ -37,6 +37,22 @@ type assessment struct {
 
 // Assess judges a cluster. Its cost is linear in the size of the snapshot, which it does not modify.
 func Assess(s Snapshot) Report {
+	a := assess(s)
+	r := Report{Program: s.Program, Problems: []Problem{}, Notes: []Problem{}}
+	for _, p := range a.found {
+		if p.Severity == Note {
+			r.Notes = append(r.Notes, *p)
+		} else {
+			r.Problems = append(r.Problems, *p)
+		}
+	}
+	r.Well = len(r.Problems) == 0
+	r.Survives, r.NextFailure, r.SurvivesAny = a.outlook()
+	return r
+}
+
+// assess finds the problems and the notes.
+func assess(s Snapshot) *assessment {
 	a := &assessment{Snapshot: s, absent: map[string]*Problem{}, roles: map[string]string{}, waiting: map[*Problem][]string{}, spelled: map[*Problem]int{}}
 	noQuorum := a.judgeQuorum()
 	a.judgeConditions()
@@ -61,22 +77,14 @@ func Assess(s Snapshot) Report {
 	for _, p := range s.Remarks {
 		a.found = append(a.found, &p)
 	}
-	r := Report{Program: s.Program, Problems: []Problem{}, Notes: []Problem{}}
 	for _, p := range a.found {
 		if names := a.waiting[p]; len(names) == 1 {
 			p.Detail = join("; ", p.Detail, "group "+quoteSome(names)+" waits for it")
 		} else if names != nil {
 			p.Detail = join("; ", p.Detail, "groups "+quoteSome(names)+" wait for it")
 		}
-		if p.Severity == Note {
-			r.Notes = append(r.Notes, *p)
-		} else {
-			r.Problems = append(r.Problems, *p)
-		}
 	}
-	r.Well = len(r.Problems) == 0
-	r.Survives, r.NextFailure, r.SurvivesAny = a.outlook()
-	return r
+	return a
 }
 
 // add records a finding with the usual severity of its kind.

@@ -66,6 +66,24 @@ func (d *Database) Alone() bool {
 		p.Report.Strict && d.nodesThat(func(r *postgres.Report) bool { return r.State == postgres.Streaming }) == nil)
 }
 
+// Refusal says why a database accepts no commits although its primary role is online, or returns "".
+func (d *Database) Refusal() string {
+	at := slices.IndexFunc(d.Instances, func(i DatabaseInstance) bool { return i.Promoted && i.Report != nil })
+	if at < 0 || d.New {
+		return ""
+	}
+	i := &d.Instances[at]
+	switch {
+	case !i.is(postgres.Primary):
+		return "its server on " + i.Node + " accepted no writes"
+	case i.Report.Strict && d.Alone():
+		return "its commits waited for a synchronous standby"
+	case slices.ContainsFunc(i.Report.Findings, func(f postgres.Finding) bool { return f.Kind == postgres.NoCommits }):
+		return "its server on " + i.Node + " could not commit"
+	}
+	return ""
+}
+
 // judgeDatabase returns the problem that says that the primary is alone, or nil.
 func (a *assessment) judgeDatabase(d *Database) *Problem {
 	if a.creations[d.Name].note != nil {

@@ -37,6 +37,8 @@ type Snapshot struct {
 	Checks     []Check
 	Losses     []Loss // a node that has none is not known to be dispensable
 
+	Applications []Application
+
 	// Remarks are findings that arrive as text, such as those of a server of an earlier release.
 	// Make them with Remark.
 	Remarks []Problem

@@ -6,6 +6,8 @@ package restypes
 import (
 	"fmt"
 	"strings"
+
+	"clusd/internal/api/application"
 )
 
 // Status says whether an OCF agent may be used. One that has a promoted role or calls Pacemaker's
@@ -38,6 +40,9 @@ type Facts struct {
 	Secrets            []string // the properties that are always secrets
 	GeneratedSecrets   []string // the secrets that the cluster generates if they are missing
 	LinuxProperties    []string // a resource that is imported from Windows needs one of these
+
+	Kind            application.Kind // of an application that has such a resource; see KindOf
+	AddressProperty string           // has the address or the name by which clients reach it
 
 	Status Status
 	// Note is a clause. For a refused agent, it gives the reason and the alternative. For the
@@ -81,6 +86,26 @@ type Server struct {
 // IsAgent reports whether a resource type is an OCF agent.
 func IsAgent(typeName string) bool { return hasPrefix(typeName, "ocf:") }
 
+// IsFenceAgent reports whether a resource type is a fence agent.
+func IsFenceAgent(typeName string) bool { return hasPrefix(typeName, FenceAgent.Type) }
+
+// KindOf returns the kind of an application that consists of a resource of a type.
+func KindOf(typeName string) application.Kind {
+	switch f := Find(typeName); {
+	case f.Kind != "":
+		return f.Kind
+	case f.Guest:
+		return application.VirtualMachine
+	case f.ReplicatesDatabase:
+		return application.Database
+	case f.WritesDisk, f.ReplicatesDisk:
+		return application.Disk
+	case f.AddressProperty != "":
+		return application.Address
+	}
+	return application.Service
+}
+
 func hasPrefix(name, prefix string) bool {
 	return len(name) > len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }
@@ -93,7 +118,7 @@ func Find(typeName string) Facts {
 		}
 	}
 	switch {
-	case hasPrefix(typeName, "stonith:"):
+	case IsFenceAgent(typeName):
 		return FenceAgent
 	case IsAgent(typeName) && !hasPrefix(typeName, "ocf:heartbeat:") && !strings.HasSuffix(typeName, ":"):
 		return Facts{WritesDisk: Find("ocf:heartbeat" + typeName[strings.LastIndex(typeName, ":"):]).WritesDisk}

@@ -1,6 +1,7 @@
 package restypes
 
 import (
+	"clusd/internal/api/application"
 	"clusd/internal/api/drbd"
 	"clusd/internal/api/postgres"
 )
@@ -33,15 +34,15 @@ var table = []Facts{
 	{Type: "Generic Script", BuiltIn: true},
 	{Type: "Generic Service", BuiltIn: true},
 	{Type: "Connectivity Check", BuiltIn: true},
-	{Type: "IP Address", BuiltIn: true, Single: true},
-	{Type: "IPv6 Address", BuiltIn: true, Single: true},
-	{Type: "Network Name", BuiltIn: true, Single: true},
-	{Type: "Distributed Network Name", BuiltIn: true, Single: true},
-	{Type: "File Server", BuiltIn: true, Single: true},
-	{Type: "File Share", BuiltIn: true, Single: true},
-	{Type: "NFS Share", BuiltIn: true, Single: true},
+	{Type: "IP Address", AddressProperty: "Address", BuiltIn: true, Single: true},
+	{Type: "IPv6 Address", AddressProperty: "Address", BuiltIn: true, Single: true},
+	{Type: "Network Name", AddressProperty: "DnsName", BuiltIn: true, Single: true},
+	{Type: "Distributed Network Name", AddressProperty: "DnsName", BuiltIn: true, Single: true},
+	{Type: "File Server", Kind: application.FileServer, BuiltIn: true, Single: true},
+	{Type: "File Share", Kind: application.FileServer, BuiltIn: true, Single: true},
+	{Type: "NFS Share", Kind: application.FileServer, BuiltIn: true, Single: true},
 	{Type: "OCF Promotion", BuiltIn: true, Single: true},
-	{Type: "Container", BuiltIn: true, Single: true, LinuxProperties: []string{"Image"}},
+	{Type: "Container", Kind: application.Container, BuiltIn: true, Single: true, LinuxProperties: []string{"Image"}},
 	{Type: "Physical Disk", BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"Device"}},
 	{Type: "Storage Pool", BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"VolumeGroup", "Devices"}},
 	{Type: "Virtual Machine", Guest: true, BuiltIn: true, Single: true, WritesDisk: true, LinuxProperties: []string{"Domain"}},
@@ -70,18 +71,18 @@ var table = []Facts{
 	{Type: "ocf:heartbeat:nvmet-namespace", WritesDisk: true},
 	{Type: "ocf:heartbeat:AoEtarget", WritesDisk: true},
 
-	{Type: "ocf:heartbeat:pgsql", Status: Tested, RunsAlone: true, Note: "PostgreSQL with streaming replication", ReplicasStopFirst: true},
+	{Type: "ocf:heartbeat:pgsql", Kind: application.Database, Status: Tested, RunsAlone: true, Note: "PostgreSQL with streaming replication", ReplicasStopFirst: true},
 
-	{Type: "ocf:heartbeat:redis", Status: Tested, Note: "Redis; its replication is asynchronous"},
+	{Type: "ocf:heartbeat:redis", Kind: application.Database, Status: Tested, Note: "Redis; its replication is asynchronous"},
 
 	{
-		Type: "ocf:heartbeat:pgsqlms", Status: Tested, Note: "PostgreSQL with PAF", ComparesReplicas: true,
+		Type: "ocf:heartbeat:pgsqlms", Kind: application.Database, Status: Tested, Note: "PostgreSQL with PAF", ComparesReplicas: true,
 		CrashProneServer: &Server{Directory: []string{"datadir", "pgdata"}, PIDFile: "postmaster.pid"},
 	},
 
-	{Type: "ocf:heartbeat:galera", Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
+	{Type: "ocf:heartbeat:galera", Kind: application.Database, Status: Tested, Note: "MariaDB with Galera", PromoteByScore: true},
 
-	{Type: "ocf:heartbeat:mariadb", Status: Tested, Note: "MariaDB with replication, on two nodes", ScoresLate: true},
+	{Type: "ocf:heartbeat:mariadb", Kind: application.Database, Status: Tested, Note: "MariaDB with replication, on two nodes", ScoresLate: true},
 
 	{
 		Type: "ocf:linbit:drbd", Status: Refused, OutlivesLease: true,
@@ -94,12 +95,12 @@ var table = []Facts{
 	{Type: "ocf:pacemaker:Stateful", Status: Tested, Note: "an example without a service"},
 
 	{
-		Type: "ocf:mssql:ag", Status: Untested, Attaches: true, OutlivesLease: true,
+		Type: "ocf:mssql:ag", Kind: application.Database, Status: Untested, Attaches: true, OutlivesLease: true,
 		Note: "[SQL Server](#sql-server); tests run a stand-in that follows its source",
 	},
 	{Type: "ocf:heartbeat:conntrackd", Status: Untested, Note: "connection tracking of a firewall"},
-	{Type: "ocf:heartbeat:db2", Status: Untested, RunsAlone: true, Note: "Db2, alone or with HADR"},
-	{Type: "ocf:heartbeat:mysql", Status: Untested, RunsAlone: true, Note: "MySQL, alone or with asynchronous replication"},
+	{Type: "ocf:heartbeat:db2", Kind: application.Database, Status: Untested, RunsAlone: true, Note: "Db2, alone or with HADR"},
+	{Type: "ocf:heartbeat:mysql", Kind: application.Database, Status: Untested, RunsAlone: true, Note: "MySQL, alone or with asynchronous replication"},
 	{Type: "ocf:heartbeat:SAPInstance", Status: Untested, RunsAlone: true, Note: "SAP, alone or with a replicated enqueue server"},
 	{Type: "ocf:heartbeat:mpathpersist", Status: Untested, Note: reservations},
 	{Type: "ocf:heartbeat:sg_persist", Status: Untested, Note: reservations},

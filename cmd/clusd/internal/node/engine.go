@@ -90,7 +90,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	files := checkpoint.New(n.monitor, db, n.log)
 	n.engine, err = engine.New(engine.Config{
 		DB: db, Monitor: files, NodeID: db.NodeID(), Logger: n.log, Trace: c.Dir, Former: next,
-		SharesMachine: c.NodeAddress.IsLoopback(),
+		SharesMachine: c.NodeAddress.IsLoopback(), Record: true,
 		Readiness: func(ctx context.Context) (map[string]health.Obstacle, error) {
 			return probe.Readiness(ctx, db, n.monitor.FindType)
 		},
