@@ -25,22 +25,32 @@ func besideClusd(name string) (string, error) {
 	return path, Command("", "go", "build", "-o", path, "clusd/cmd/"+name)
 }
 
+// Clusctl runs clusctl against the node, and returns its output and its errors. The node must be one
+// of StartForFaults.
+func (n *Node) Clusctl(ctx context.Context, args ...string) (string, error) {
+	program, err := Clusctl()
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", n.Host.Namespace, program}, args...)...)
+	cmd.Env = []string{
+		fmt.Sprint("CLUSCTL_HOST=", n.Address(), ":", EndpointMapperPort), "CLUSCTL_USER=" + User, "CLUSCTL_PASSWORD=" + Password,
+		"CLUSCTL_PROFILE=" + filepath.Join(Dir(), "no-profile"),
+	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
 // AwaitProblem waits until `clusctl status` at the node fails, and prints all the given texts.
 // The node must be one of StartForFaults.
 func (n *Node) AwaitProblem(ctx context.Context, want ...string) error {
-	program, err := Clusctl()
-	if err != nil {
+	if _, err := Clusctl(); err != nil {
 		return err
 	}
 	return Poll(ctx, Patience, func() error {
-		cmd := exec.CommandContext(ctx, "ip", "netns", "exec", n.Host.Namespace, program, "status")
-		cmd.Env = []string{
-			fmt.Sprint("CLUSCTL_HOST=", n.Address(), ":", EndpointMapperPort), "CLUSCTL_USER=" + User, "CLUSCTL_PASSWORD=" + Password,
-			"CLUSCTL_PROFILE=" + filepath.Join(Dir(), "no-profile"),
-		}
-		out, failed := cmd.CombinedOutput()
+		out, failed := n.Clusctl(ctx, "status")
 		for _, text := range want {
-			if failed == nil || !strings.Contains(string(out), text) {
+			if failed == nil || !strings.Contains(out, text) {
 				return fmt.Errorf("clusctl status at %s reports no problem with %q:\n%s", n.Name, text, out)
 			}
 		}
