@@ -23,6 +23,8 @@ func clusterControls() []controlRow {
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: control.Ask, run: none, then: askEngine},
 		serveList(control.Health, reportHealth),
+		serve(control.ListApplications, listApplications, nil),
+		serve(control.ListIncidents, listIncidents, nil),
 		explainType(),
 		serveList(control.Validate, (*Session).Validate),
 		serveRaw(control.ListObjects, listInBulk, nil).inTurn(),
