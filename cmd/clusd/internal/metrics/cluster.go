@@ -123,6 +123,7 @@ func metricFamilies() []metric {
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
 	}, workloadMetrics(), []metric{
+		metricApplicationUp, metricAvailability, metricDowntime,
 		metricWell, metricProblems, metricProblem, metricLossQuorum, metricLossGroups,
 		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricFallbacks, metricErrors,
@@ -205,6 +206,7 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	err := m.db.Local(func(tx *registry.Tx) error { return m.objects(tx, g, &now) })
 	if unjudged == nil && err == nil {
 		verdictMetrics(g, new(health.Assess(now)))
+		err = m.applications(g, &now)
 	}
 	g.setBool(metricErrors, errors.Join(failed, unjudged, err, m.collectMoves(ch)) != nil)
 }
