@@ -116,6 +116,7 @@ type fixture struct {
 	url      string
 	tls      *http.Transport
 	served   map[string]bool // the operations that have succeeded
+	record   bool
 }
 
 // fixtureConfig lets a test change the parts of a fixture before they start.
@@ -124,6 +125,7 @@ type fixtureConfig struct {
 	admin  func(*admin.Config)
 	server func(*Config)
 	start  func(*fixture) nodeEngine
+	record bool // the engine records incidents
 }
 
 func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
@@ -134,10 +136,11 @@ func newFixture(tb testing.TB, options ...func(*fixtureConfig)) *fixture {
 			succeeded.Store(name, true)
 		}
 	})
-	change := fixtureConfig{func(e nodeEngine) admin.Engine { return e }, func(*admin.Config) {}, func(*Config) {}, (*fixture).startNode}
+	change := fixtureConfig{func(e nodeEngine) admin.Engine { return e }, func(*admin.Config) {}, func(*Config) {}, (*fixture).startNode, false}
 	for _, option := range options {
 		option(&change)
 	}
+	f.record = change.record
 	var err error
 	f.doc, err = document()
 	f.ok(err)
@@ -191,7 +194,7 @@ func (f *fixture) startNode() nodeEngine {
 			tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, access))
 	}))
 	f.monitor = fakemon.New(nil, nil)
-	eng, err := engine.New(engine.Config{DB: f.db, Monitor: f.monitor, NodeID: f.db.NodeID(), Logger: zerolog.Nop()})
+	eng, err := engine.New(engine.Config{DB: f.db, Monitor: f.monitor, NodeID: f.db.NodeID(), Logger: zerolog.Nop(), Record: f.record})
 	f.ok(err)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = eng.Run(f.Context()) }) // it ends with the context

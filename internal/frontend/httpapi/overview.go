@@ -55,6 +55,7 @@ type overviewCache struct {
 	mu      sync.Mutex // guards the following; held while an overview is made
 	of      *state.Snapshot
 	made    time.Time
+	facts   *health.Snapshot
 	encoded []byte
 }
 
@@ -71,18 +72,38 @@ func getOverview(c *call) (any, error) {
 func (cache *overviewCache) get(c *call, now *state.Snapshot) ([]byte, error) {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
+	if err := cache.refresh(c, now); err != nil {
+		return nil, err
+	}
+	return cache.encoded, nil
+}
+
+// currentFacts returns the facts of the overview for a snapshot. The caller must not modify them.
+func (cache *overviewCache) currentFacts(c *call, now *state.Snapshot) (*health.Snapshot, error) {
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if err := cache.refresh(c, now); err != nil {
+		return nil, err
+	}
+	return cache.facts, nil
+}
+
+// refresh makes a new overview unless the latest is current. The caller holds mu.
+func (cache *overviewCache) refresh(c *call, now *state.Snapshot) error {
 	if cache.of == now && time.Since(cache.made) < overviewMaxAge {
-		return cache.encoded, nil
+		return nil
 	}
 	facts, err := c.Health()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	encoded, err := json.Marshal(newOverview(&now.Cluster, health.Assess(facts)))
-	if err == nil {
-		cache.of, cache.made, cache.encoded = now, time.Now(), encoded
+	if err != nil {
+		return err
 	}
-	return encoded, err
+	cache.of, cache.made = now, time.Now()
+	cache.facts, cache.encoded = &facts, encoded
+	return nil
 }
 
 func newOverview(cluster *state.Cluster, r health.Report) *overview {

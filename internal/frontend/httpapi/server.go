@@ -54,6 +54,8 @@ type Server struct {
 	overview overviewCache
 	streams  streamCount
 
+	applications applicationCache
+
 	// Semaphores for questions to the engine and for backups.
 	questions, backups chan struct{}
 	plans              planSlots
