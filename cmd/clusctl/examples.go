@@ -112,6 +112,9 @@ clusctl log --dir .
 clusctl why Shop
 clusctl why web
 clusctl history Shop --limit 5
+clusctl application list
+clusctl application show Shop
+clusctl incidents Shop --since 168h
 clusctl whatif down NODE1
 clusctl whatif set group Shop Priority=0
 `

@@ -80,7 +80,7 @@ on a node administers that node's cluster without a password.`,
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
 	}
-	root.AddCommand(a.moduleCommand())
+	root.AddCommand(a.applicationCommand(), a.incidentsCommand(), a.moduleCommand())
 	addExamples(root)
 	return root
 }

@@ -216,11 +216,11 @@ const (
 func coloured(state string) string {
 	colour := yellow
 	switch state {
-	case "Online", "Up", "yes":
+	case "Online", "Up", "yes", "healthy":
 		colour = green
-	case "Failed", "Down", "Unreachable", "Partitioned", "no":
+	case "Failed", "Down", "Unreachable", "Partitioned", "no", "down", "critical":
 		colour = red
-	case "Offline":
+	case "Offline", "offline":
 		return state
 	}
 	return paint(colour, state)

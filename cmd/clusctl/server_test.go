@@ -206,7 +206,7 @@ func TestOtherServer(t *testing.T) {
 		wire.ClusterControlOut{Status: invalidFunction}, wire.GetNodeIDOut{ID: "1"}, wire.GetClusterNameOut{ClusterName: "CLUS1", NodeName: "NODE1"},
 	}}
 	host := s.start(t)
-	for _, command := range []string{"why Shop", "history", "whatif down NODE1", "whatif drain NODE1", "log --node NODE1"} {
+	for _, command := range []string{"why Shop", "history", "whatif down NODE1", "whatif drain NODE1", "log --node NODE1", "app list", "app show Shop", "incidents"} {
 		out, err := clusctl(t, host, strings.Fields(command)...)
 		if err == nil || !strings.Contains(err.Error(), "only clusd does") {
 			t.Errorf("clusctl %s: %v\n%s", command, err, out)
