@@ -1,6 +1,9 @@
 package resmon
 
-import "sync"
+import (
+	"strings"
+	"sync"
+)
 
 // events is an unbounded queue from many producers to one consumer. Its goroutine ends when the
 // queue is closed and drained, or when drop is closed.
@@ -21,6 +24,7 @@ func newEvents() *events {
 }
 
 func (e *events) add(ev Event) {
+	ev.Reason = strings.ReplaceAll(ev.Reason, "\n", "; ") // errors.Join gives each cause a line
 	e.mu.Lock()
 	if !e.closed {
 		e.queue = append(e.queue, ev)

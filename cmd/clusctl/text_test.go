@@ -29,7 +29,7 @@ func TestNamesAreEscaped(t *testing.T) {
 	}}
 	host := s.start(t)
 	for format, want := range map[string]string{
-		"table": "a�[2J���b ", "wide": "a�[2J���b ", "name": "a�[2J���b\n", "json": `"a\u001b[2J\n\u202e\u009bb"`, "yaml": `"a\e[2J\n\u202e\x9Bb"`,
+		"table": "a�[2J; ��b ", "wide": "a�[2J; ��b ", "name": "a�[2J; ��b\n", "json": `"a\u001b[2J\n\u202e\u009bb"`, "yaml": `"a\e[2J\n\u202e\x9Bb"`,
 	} {
 		out, err := clusctl(t, host, "group", "list", "-o", format)
 		if err != nil || !strings.Contains(out, want) || strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && usertext.Unsafe(r) }) {

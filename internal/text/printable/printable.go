@@ -8,14 +8,30 @@ import (
 )
 
 // String replaces the characters with which a name could send commands to the terminal, break the
-// line or reorder it.
+// line or reorder it. It joins lines by a semicolon, because errors.Join gives each cause a line.
 func String(s string) string {
+	if strings.Contains(s, "\n") {
+		s = joinLines(s)
+	}
 	return strings.Map(func(r rune) rune {
 		if usertext.Unsafe(r) {
 			return '�'
 		}
 		return r
 	}, s)
+}
+
+// joinLines leaves the line breaks at both ends, which would otherwise not be seen.
+func joinLines(s string) string {
+	inner := strings.Trim(s, "\r\n")
+	before, after, _ := strings.Cut(s, inner)
+	var lines []string
+	for line := range strings.SplitSeq(inner, "\n") {
+		if line = strings.TrimSuffix(line, "\r"); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return before + strings.Join(lines, "; ") + after
 }
 
 // Lines is like String, but keeps line breaks.
