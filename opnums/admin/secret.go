@@ -121,7 +121,7 @@ func (x *controlOp) mayBeSecret(p *property.Object, name string) error {
 	case declared && row.Syntax != proplist.SyntaxSZ:
 		why = "only a string can be one"
 	case !variableName.MatchString(variable):
-		why = "use at most 128 letters, digits and underscores in its name"
+		why = "use at most 128 ASCII letters, digits and underscores in its name"
 	case !x.db.AllKnow(registry.SecretsVersion):
 		return refusef(win32.ErrInvalidParameter, "property %s cannot be a secret yet: some nodes run a version of clusd "+
 			"that would start the resource without it: upgrade them first", name)

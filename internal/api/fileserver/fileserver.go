@@ -83,7 +83,7 @@ func (r *Request) Check() error {
 		return errors.Join(checkAccount(r.User), checkPassword(r.Password))
 	case AddUser:
 		if !userName.MatchString(r.User) {
-			return fmt.Errorf("%q is not a user name: use up to 20 letters, digits, dots, hyphens and underscores, with a letter first", r.User)
+			return fmt.Errorf("%q is not a user name: use up to 20 ASCII letters, digits, dots, hyphens and underscores, with a letter first", r.User)
 		}
 		return checkPassword(r.Password)
 	case Join:

@@ -85,7 +85,7 @@ func CheckClone(name string) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf(`the name of a clone has at most %d letters, digits, "_", "." and "-", and starts with a letter or digit, but this one %s`,
+	return fmt.Errorf(`the name of a clone has at most %d ASCII letters, digits, "_", "." and "-", and starts with a letter or digit, but this one %s`,
 		MaxClone, cause)
 }
 
@@ -95,7 +95,7 @@ func CheckHost(name string, limit int) error {
 	case name == "":
 		return Check(name)
 	case i >= 0:
-		return fmt.Errorf("the name contains %s: use only letters, digits and hyphens", describe(name[i:]))
+		return fmt.Errorf("the name contains %s: use only ASCII letters, digits and hyphens", describe(name[i:]))
 	case len(name) > limit:
 		return tooLong(len(name), limit)
 	case name[0] == '-' || name[len(name)-1] == '-':

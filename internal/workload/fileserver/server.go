@@ -69,7 +69,7 @@ func checkServer(p types.Properties) error {
 		}
 	}
 	if name := p.Text("Name"); name != "" && !netbios(name) {
-		return fmt.Errorf("property Name: %q is not a NetBIOS name: 1 to 15 letters, digits and hyphens", name)
+		return fmt.Errorf("property Name: %q is not a NetBIOS name: 1 to 15 ASCII letters, digits and hyphens", name)
 	}
 	if p.Number(fileserver.OwnUsers) == 1 && p.Text("PasswordDatabase") != "" {
 		return errors.New("property PasswordDatabase: a server with OwnUsers=1 would ignore it: set OwnUsers=0 to take over its users")

@@ -270,7 +270,7 @@ func label(name string, limit int) error {
 	case len(name) > limit:
 		return fmt.Errorf("%q is longer than %d characters", name, limit)
 	case strings.IndexFunc(name, notHostName) >= 0:
-		return fmt.Errorf("%q may hold only letters, digits and hyphens", name)
+		return fmt.Errorf("%q may hold only ASCII letters, digits and hyphens", name)
 	case strings.HasPrefix(name, "-"), strings.HasSuffix(name, "-"):
 		return fmt.Errorf("%q begins or ends with a hyphen", name)
 	case strings.Trim(name, "0123456789") == "":
