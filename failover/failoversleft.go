@@ -31,3 +31,13 @@ func (s *State) resetFailovers(g string, members ...string) {
 		s.editGroup(g).Failovers = nil
 	}
 }
+
+// resetFailoversOfRunning forgets the failovers of a running group that a client brings online. A
+// script that repeats the request defeats FailoverThreshold, so the history names each reset.
+func (s *State) resetFailoversOfRunning(g string) {
+	if len(s.failovers(g)) == 0 || !s.satisfied(g) {
+		return
+	}
+	s.editGroup(g).Failovers = nil
+	s.note(g, "failovers reset", s.reason("a request to bring a running group online resets the count of its failovers", ""))
+}

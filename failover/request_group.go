@@ -52,6 +52,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		s.confirmStopped(s.members(g))
 		s.resetFailovers(g, s.members(g)...)
 	}
+	s.resetFailoversOfRunning(g)
 	s.persistGroup(g, true)
 	s.permit(s.members(g)...)
 	for _, m := range s.members(g) {

@@ -440,7 +440,8 @@ func (c *checker) forgive(s *State, g string) {
 	}
 }
 
-// forgiveFailovers resets the failover count of a group in which a client starts a resource.
+// forgiveFailovers resets the failover count of a group that a client brings online, or in which it
+// starts a resource.
 func (c *checker) forgiveFailovers(before snapshot, request *Request, s *State) {
 	for id, r := range s.Config.Resources {
 		named := map[RequestKind]bool{ //nolint:exhaustive // the others start nothing
@@ -449,7 +450,7 @@ func (c *checker) forgiveFailovers(before snapshot, request *Request, s *State) 
 			RequestOnlineGroup:     request.Object == r.Group,
 			RequestOnlineClone:     s.roleOf(r.Group) != "",
 		}[request.Kind]
-		if named && before.states[id] != ResourceOnline {
+		if named && (before.states[id] != ResourceOnline || request.Kind == RequestOnlineGroup) {
 			c.failovers[r.Group] = nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/output"
+	"clusd/internal/api/reason"
 	"clusd/internal/frontend/exit"
 	"clusd/opnums/client"
 )
@@ -77,6 +78,7 @@ time zone.`,
 			}
 			if x.NoFailoverLeft {
 				s.sentence("The group has no failover left: its FailoverThreshold is used up, so a failure of a resource would not move it.")
+				s.paragraph("  ", "    ", "To reset the count: clusctl group online "+reason.ShellQuote(x.Group))
 			}
 			if x.Cutoff != "" {
 				s.sentence("%s", x.Cutoff)

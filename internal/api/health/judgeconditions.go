@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"clusd/internal/api/reason"
 )
 
 // This file judges the conditions that the nodes report.
@@ -157,7 +159,8 @@ func (a *assessment) noteFailovers() {
 	}
 	if slices.Sort(names); names != nil {
 		a.add(FailoversUsedUp, a.cluster(), "no failover left: "+quoteSome(names),
-			"within its FailoverPeriod, such a group moves if its node is lost, but not if a resource fails", "raise its FailoverThreshold")
+			"within its FailoverPeriod, such a group moves if its node is lost, but not if a resource fails",
+			"once the cause is repaired, reset the count with clusctl group online "+reason.ShellQuote(names[0]))
 	}
 }
 
