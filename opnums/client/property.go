@@ -13,6 +13,7 @@ import (
 	"unicode/utf16"
 
 	"clusd/internal/api/control"
+	"clusd/internal/api/proptable"
 	"clusd/opnums/proplist"
 )
 
@@ -299,7 +300,8 @@ func SyntaxOf(kind string) (proplist.Syntax, error) {
 	return 0, fmt.Errorf("%q is not a property type; allowed: %s", kind, strings.Join(names, ", "))
 }
 
-// SetText parses a value: numbers in decimal or with 0x, lists separated by commas, bytes in hex.
+// SetText parses a value: numbers in decimal or with 0x, lists separated by commas, bytes in hex. A
+// number that is a length of time may have a unit, as in 90s or 5m.
 func (p *Property) SetText(s string) error {
 	k := kindOf(p.Syntax)
 	if k == nil {
@@ -325,8 +327,8 @@ func (p *Property) SetText(s string) error {
 			n, ok = parseTime(s)
 		}
 		if !ok {
-			if n, err = strconv.ParseUint(withoutOctal(s), 0, 8*k.size); err != nil {
-				return fmt.Errorf("%s takes %s, not %q", p.Name, p.takes(k), s)
+			if n, err = p.parseNumber(k, s); err != nil {
+				return err
 			}
 		}
 		p.Data = binary.LittleEndian.AppendUint64(nil, n)[:k.size]
@@ -342,6 +344,23 @@ func (p *Property) SetText(s string) error {
 		}
 	}
 	return nil
+}
+
+// parseNumber parses a number, or a length of time in the unit of the property.
+func (p *Property) parseNumber(k *kind, s string) (uint64, error) {
+	n, err := strconv.ParseUint(withoutOctal(s), 0, 8*k.size)
+	if err == nil {
+		return n, nil
+	}
+	unit := proptable.UnitOf(p.Name, p.Private)
+	if unit.Size == 0 || k.syntax != proplist.SyntaxDWord {
+		return 0, fmt.Errorf("%s takes %s, not %q", p.Name, p.takes(k), s)
+	}
+	count, err := unit.Parse(s)
+	if err != nil {
+		return 0, fmt.Errorf("%s %w, not %q", p.Name, err, s)
+	}
+	return uint64(count), nil
 }
 
 var leadingZeros = regexp.MustCompile(`^([-+]?)0[0_]*([0-9])`)

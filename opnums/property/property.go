@@ -460,10 +460,13 @@ func (p *Object) bounds(row *Definition, list []proplist.Property, data []byte) 
 		}
 		least = other
 	}
-	if n < least || n > row.Max {
-		return reason.Errorf(win32.ErrInvalidParameter, "%d is not from %d to %d", n, least, row.Max)
+	if n >= least && n <= row.Max {
+		return nil
 	}
-	return nil
+	if unit := proptable.UnitOf(row.Name, false); unit.Size != 0 {
+		return reason.Errorf(win32.ErrInvalidParameter, "%d is not from %d to %d %s", n, least, min(row.Max, math.MaxUint32), unit.Plural)
+	}
+	return reason.Errorf(win32.ErrInvalidParameter, "%d is not from %d to %d", n, least, row.Max)
 }
 
 // least returns the value of the common property that is the lower bound of another. It returns 0

@@ -40,7 +40,7 @@ type Row struct {
 	Default     string // as text, or NoDefault
 	Number      uint64 // the default of a number
 	Version     uint32 // the command version that all nodes need for a value other than the default
-	Unit        string // "ms", "s", "min", "h" or ""
+	Unit        string // the symbol of a Unit, or ""
 	Words       []Word // written as "NAME=VALUE NAME=VALUE"
 	Meaning     string
 	NoEffect    string // why setting it has no effect: the rest of a Meaning that starts with a mark
@@ -171,7 +171,7 @@ func parseRow(c []string) (r Row, err error) {
 		Class: c[0], Type: c[1], Name: c[2], Syntax: Formats[c[3]], Mode: Mode(c[4]), Max: math.MaxUint64, Default: c[7],
 		Version: uint32(number(cmp.Or(c[8], "0"), 32)), Unit: c[9], Meaning: c[11],
 	}
-	if r.Syntax == 0 || !slices.Contains([]Mode{Writable, ReadOnly, Late, Same}, r.Mode) || !slices.Contains([]string{"", "ms", "s", "min", "h"}, r.Unit) {
+	if r.Syntax == 0 || !slices.Contains([]Mode{Writable, ReadOnly, Late, Same}, r.Mode) || units[r.Unit].Symbol != r.Unit {
 		return r, fmt.Errorf("unknown format %q, mode %q or unit %q", c[3], r.Mode, r.Unit)
 	}
 	if mark, why, _ := strings.Cut(r.Meaning, ": "); mark == markStored || mark == markIgnored {
