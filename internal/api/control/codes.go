@@ -119,13 +119,14 @@ const (
 	SurveyReplicatedDisk = 0x02000c01 // asks the type Replicated Disk whether one node can keep a copy
 )
 
-// Codes that ask one node about the backups or the data of a database. They lack the user bits, so
-// no client can send them.
+// Codes that ask one node about the backups, the data or the settings of a database. They lack the
+// user bits, so no client can send them.
 const (
 	CallPostgreSQLRepository = 0x02000805 // to the type PostgreSQL
 	CallPostgreSQLBackup     = 0x01000809 // to an instance
 	TestPostgreSQLRestore    = 0x0100080d // likewise
 	CallPostgreSQLReplace    = 0x01000811 // likewise
+	TryPostgreSQLSettings    = 0x01000815 // likewise
 )
 
 // Codes of several classes. The sender adds the class in the top byte.
@@ -164,6 +165,7 @@ var Table = []Row{
 	{Code: CallPostgreSQLBackup, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},
 	{Code: TestPostgreSQLRestore, Access: Internal, Request: "postgres.RestoreTest", Reply: "postgres.RestoreTestAnswer"},
 	{Code: CallPostgreSQLReplace, Access: Internal, Request: "postgres.ReplaceRequest", Reply: "postgres.ReplaceFacts"},
+	{Code: TryPostgreSQLSettings, Access: Internal, Request: "postgres.SettingsTrial", Reply: "postgres.SettingsVerdict", Secret: true},
 	{Code: CallFileServer, Access: Internal, Request: "fileserver.Request", Reply: "fileserver.Answer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},

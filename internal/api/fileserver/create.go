@@ -4,11 +4,28 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
 // ResourceName is the format of the name of a role's File Server. It takes the name of the role.
 const ResourceName = `File Server (\\%s)`
+
+// GroupType is the CLUSGROUP_TYPE of a group that is created for a file server.
+const GroupType = 100
+
+// NameOf returns the name of the file server that has a File Server resource.
+func NameOf(resource string) string {
+	prefix, suffix, _ := strings.Cut(ResourceName, "%s")
+	if !strings.HasPrefix(resource, prefix) || !strings.HasSuffix(resource, suffix) {
+		return resource
+	}
+	return resource[len(prefix) : len(resource)-len(suffix)]
+}
+
+// DiskName returns the name of a Physical Disk that is created for a file server. stem is the name
+// of the server, or of a replicated disk.
+func DiskName(stem string) string { return stem + "-disk" }
 
 // CallTimeout limits the wait for the answer to a Request.
 const CallTimeout = 3 * time.Minute

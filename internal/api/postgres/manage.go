@@ -13,6 +13,19 @@ type SettingsChange struct {
 	First       bool     `json:"first,omitempty"`    // they precede the others instead
 }
 
+// SettingsTrial asks a running instance whether it could use other values of PropParameters and
+// PropAccessRules.
+type SettingsTrial struct {
+	Parameters []string `json:"parameters,omitempty"`
+	Rules      []string `json:"rules,omitempty"`
+}
+
+// SettingsVerdict answers a SettingsTrial. It is zero if the server would accept all.
+type SettingsVerdict struct {
+	Refused string `json:"refused,omitempty"` // as in the finding SettingRefused
+	Fault   string `json:"fault,omitempty"`   // why the trial had no outcome
+}
+
 // BackupPolicy says where and when a database is backed up. A zero field is not changed.
 type BackupPolicy struct {
 	Name           string     `json:"name"` // of the clone
