@@ -49,6 +49,8 @@ type Problem struct {
 	Advice   Advice   `json:"advice,omitzero"`
 	Output   []string `json:"output,omitempty"` // the last output of failed resources
 
+	Interruption Interruption `json:"-"` // only ProblemsOf sets it
+
 	condition string // identifies the Condition or the copy behind it, whichever nodes report that
 }
 
