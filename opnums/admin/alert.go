@@ -30,7 +30,7 @@ func (c *Cluster) Problems(ctx context.Context) ([]health.Problem, error) {
 		s := c.Session(ctx, Caller{})
 		err = s.View(func(tx *registry.Tx) error { return s.addNetworks(tx, &snapshot) })
 	}
-	return health.Assess(snapshot).Problems, err
+	return health.ProblemsOf(snapshot), err
 }
 
 // AlertReceivers returns the cluster's receivers without their secrets. It requires LevelAll.
@@ -56,6 +56,9 @@ func (s *Session) SetAlertReceiver(r alert.Receiver) error {
 	return s.change(func(tx *registry.Tx) error {
 		if !s.db.AllKnow(registry.MachineVersion) {
 			return refusef(win32.ErrClusterUpgradeIncompatible, "alert receivers need a newer version of clusd on every node")
+		}
+		if r.Format != alert.OwnFormat && !s.db.AllKnow(registry.RoutineVersion) {
+			return refusef(win32.ErrClusterUpgradeIncompatible, "the formats of webhooks need a newer version of clusd on every node")
 		}
 		return alertstore.Set(tx, r)
 	})
@@ -90,10 +93,14 @@ func (s *Session) TestAlerts(t alert.Test) ([]alert.Result, error) {
 
 // setReceiver implements control.SetReceiver.
 func setReceiver(s *Session, r alert.Request) (int, error) {
-	if r.DryRun {
-		return 1, s.Rehearse(func() error { return s.SetAlertReceiver(r.Receiver) })
+	reply := 1
+	if r.Format != alert.OwnFormat {
+		reply = alert.FormatStored
 	}
-	return 1, s.SetAlertReceiver(r.Receiver)
+	if r.DryRun {
+		return reply, s.Rehearse(func() error { return s.SetAlertReceiver(r.Receiver) })
+	}
+	return reply, s.SetAlertReceiver(r.Receiver)
 }
 
 // removeReceiver implements control.RemoveReceiver.

@@ -27,13 +27,25 @@ const (
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$`)
 
+// Format is the shape of the body that a webhook gets.
+type Format string
+
+// The formats.
+const (
+	OwnFormat    Format = "" // the event as JSON
+	Slack        Format = "slack"
+	Teams        Format = "teams"
+	Alertmanager Format = "alertmanager"
+)
+
 // Settings say where events go. Exactly one of Webhook, Script and Mail is set.
 type Settings struct {
 	Webhook string `json:"webhook,omitempty"` // a URL; all but its scheme, host and port is a secret
 	Script  string `json:"script,omitempty"`
 	Mail    *Mail  `json:"mail,omitempty"`
 
-	ProblemsOnly bool `json:"problemsOnly,omitempty"` // only the beginning and the end of problems
+	Format       Format `json:"format,omitempty"`       // of a webhook's body
+	ProblemsOnly bool   `json:"problemsOnly,omitempty"` // only problems and unplanned incidents
 }
 
 // Receiver is a destination of events. It holds secrets, so show only its Summary.
@@ -48,12 +60,17 @@ type Request struct {
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
+// FormatStored is the reply to a Request with a format. A server of an earlier release ignores the
+// format, and replies 1.
+const FormatStored = 2
+
 // Summary describes a receiver without its secrets.
 type Summary struct {
 	Name         string `json:"name"`
 	Kind         string `json:"kind"` // webhook, script or mail
 	Target       string `json:"target"`
 	Mail         *Mail  `json:"mail,omitempty"`
+	Format       Format `json:"format,omitempty"`
 	ProblemsOnly bool   `json:"problemsOnly"`
 }
 
@@ -93,6 +110,9 @@ func (r Receiver) Check() error {
 	if err := CheckName(r.Name); err != nil {
 		return err
 	}
+	if err := r.checkFormat(); err != nil {
+		return err
+	}
 	switch webhook, script, mail := r.Webhook != "", r.Script != "", r.Mail != nil; {
 	case webhook && !script && !mail:
 		return cmp.Or(checkText("URL", r.Webhook), CheckURL(r.Webhook))
@@ -105,6 +125,20 @@ func (r Receiver) Check() error {
 		return r.Mail.check()
 	}
 	return errors.New("a receiver needs exactly one of a webhook, a script and mail")
+}
+
+// checkFormat omits the format from its error, because that may be a misplaced URL.
+func (s Settings) checkFormat() error {
+	switch s.Format {
+	case OwnFormat:
+		return nil
+	case Slack, Teams, Alertmanager:
+		if s.Webhook == "" {
+			return errors.New("only a webhook has a format")
+		}
+		return nil
+	}
+	return errors.New("the format must be slack, teams or alertmanager; omit it for clusd's own JSON")
 }
 
 // CheckURL returns why a text is not the URL of a webhook. The error omits the text.
@@ -125,7 +159,7 @@ func checkText(what, text string) error {
 
 // Summary returns the receiver without its secrets.
 func (r Receiver) Summary() Summary {
-	s := Summary{Name: r.Name, ProblemsOnly: r.ProblemsOnly}
+	s := Summary{Name: r.Name, Format: r.Format, ProblemsOnly: r.ProblemsOnly}
 	switch {
 	case r.Mail != nil:
 		s.Kind = "mail"

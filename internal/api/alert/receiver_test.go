@@ -19,6 +19,9 @@ var checkCases = map[string]string{
 	`"script":"x"`:                                         "absolute",
 	`"script":"/x\u0000"`:                                  "control",
 	`"script":"/x","webhook":"http://localhost"`:           "exactly one",
+	`"webhook":"http://localhost","format":"teams"`:        "<nil>",
+	`"webhook":"http://localhost","format":"SECRET"`:       "slack, teams or alertmanager",
+	`"script":"/x","format":"slack"`:                       "only a webhook",
 	`"problemsOnly":true`:                                  "exactly one",
 
 	someMail + `,"user":"u","password":"SECRET","tls":"TLS"}`:   "<nil>",

@@ -62,7 +62,7 @@ var (
 	TestDatabaseRestore = JSON[postgres.RestoreTest, postgres.RestoreTestAnswer]{Code: 0x0760082a, Access: All}
 
 	ListReceivers  = JSON[None, []alert.Summary]{Code: 0x07200a01, Access: AllUnaudited}
-	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1
+	SetReceiver    = JSON[alert.Request, int]{Code: 0x07600a06, Access: All} // returns 1 or alert.FormatStored
 	RemoveReceiver = JSON[alert.Request, int]{Code: 0x07600a0a, Access: All} // returns 1
 	TestReceivers  = JSON[alert.Test, []alert.Result]{Code: 0x07600a0e, Access: All}
 

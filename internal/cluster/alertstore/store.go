@@ -35,6 +35,9 @@ func PositionRecord(name string) string {
 // has not accepted.
 func DelayRecord(name string) string { return registry.HiddenAlertDelay + strings.ToLower(name) }
 
+// BacklogRecord returns the name of the hidden record with the events that wait for a receiver.
+func BacklogRecord(name string) string { return DelayRecord(name) + `\backlog` }
+
 // Changed reports whether a change has set or removed a receiver.
 func Changed(change *registry.Change) bool {
 	return slices.ContainsFunc(change.Ops, func(op registry.ChangeOp) bool {
@@ -79,7 +82,8 @@ func Remove(tx *registry.Tx, name string) error {
 	if len(rest) == len(list) {
 		return Missing(name)
 	}
-	return errors.Join(write(tx, rest), tx.SetVolatile(PositionRecord(name), nil), tx.SetHidden(DelayRecord(name), nil))
+	return errors.Join(write(tx, rest), tx.SetVolatile(PositionRecord(name), nil),
+		tx.SetHidden(DelayRecord(name), nil), tx.SetHidden(BacklogRecord(name), nil))
 }
 
 // Missing returns the error for a name that no receiver has.

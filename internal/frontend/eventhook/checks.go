@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
 	"clusd/clusdb/registry"
+	"clusd/internal/api/alert"
 	"clusd/internal/api/health"
 	"clusd/internal/host/condition"
 )
@@ -43,8 +45,13 @@ func (s *Service) checkNodes() {
 
 // checkVersions reports an older node that has joined a cluster with receivers.
 func (s *Service) checkVersions() error {
-	if len(s.allSenders()) > len(s.cfg.InFile) && !s.cfg.DB.AllKnow(registry.MachineVersion) {
+	senders := s.allSenders()
+	if len(senders) > len(s.cfg.InFile) && !s.cfg.DB.AllKnow(registry.MachineVersion) {
 		return errors.New("an older clusd ignores the cluster's receivers while it leads")
+	}
+	hasFormat := func(to *sender) bool { return to.receiver.Load().Format != alert.OwnFormat }
+	if slices.ContainsFunc(senders, hasFormat) && !s.cfg.DB.AllKnow(registry.RoutineVersion) {
+		return errors.New("an older clusd ignores the formats of webhooks while it leads")
 	}
 	return nil
 }

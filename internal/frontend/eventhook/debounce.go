@@ -19,14 +19,25 @@ const (
 // announced holds the event that began each problem that has not ended, by Event.Key.
 type announced map[string]Event
 
-// apply records the beginning or the end of a problem.
-func (open announced) apply(e Event) {
-	if e.Kind == "problem-ended" {
-		delete(open, e.Key)
-		return
+func (open announced) has(key string) bool {
+	_, isOpen := open[key]
+	return isOpen
+}
+
+// apply records the beginning or the end of a problem. It returns the event with Was set.
+func (open announced) apply(e Event) Event {
+	if was := open[e.Key].Severity; was != e.Severity {
+		e.Was = was
 	}
-	e.Reason = "" // the end does not repeat it
-	open[e.Key] = e
+	if e.isEnd() {
+		delete(open, e.Key)
+		return e
+	}
+	kept := e
+	kept.Was = ""
+	kept.Incidents, kept.MoreIncidents = nil, 0
+	open[e.Key] = kept
+	return e
 }
 
 // debouncer turns the results of periodic checks into few events. It holds the counts for each
@@ -94,7 +105,7 @@ func beginningOf(p *health.Problem) Event {
 	text, _ := output.Split(p.Text) // the output of a resource may hold secrets
 	detail, _ := output.Split(p.Detail)
 	e := Event{
-		Kind: "problem", Severity: "warning", Problem: p.Kind, Key: p.Identity(), Text: fmt.Sprintf("%.300s", text),
+		Kind: kindProblem, Severity: "warning", Problem: p.Kind, Key: p.Identity(), Text: fmt.Sprintf("%.300s", text),
 		Reason: fmt.Sprintf("%.2000s", strings.Trim(detail+"; "+p.Advice.String(), "; ")),
 	}
 	if p.Severity == health.Critical {
@@ -114,7 +125,8 @@ func beginningOf(p *health.Problem) Event {
 }
 
 func endOf(e Event) Event {
-	e.Kind = "problem-ended"
+	e.Kind = kindProblemEnded
+	e.Reason = ""
 	e.Severity = "info"
 	e.Text = "ended: " + e.Text
 	return e

@@ -7,7 +7,8 @@
 //
 // The leader also writes the beginning and the end of each problem of status to the database, so
 // that they become events in the same way. A node that cannot do that, such as one without quorum,
-// sends an event about that by itself.
+// sends an event about that by itself. The recorded incidents join the events of their problems, or
+// get events of their own.
 package eventhook
 
 import (
@@ -23,6 +24,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
+	"clusd/internal/api/application"
 	"clusd/internal/api/health"
 	"clusd/internal/api/output"
 	"clusd/internal/frontend/wording"
@@ -34,6 +36,15 @@ const (
 	groupRecord    = "f/g/"
 	resourceRecord = "f/r/"
 	historyRecord  = "f/h/"
+)
+
+// The kinds of the events that the leader announces.
+const (
+	endedSuffix       = "-ended"
+	kindProblem       = "problem"
+	kindProblemEnded  = kindProblem + endedSuffix
+	kindIncident      = "incident"
+	kindIncidentEnded = kindIncident + endedSuffix
 )
 
 // Event is what a receiver gets, in JSON.
@@ -52,9 +63,17 @@ type Event struct {
 	Reason    string      `json:"reason,omitempty"`
 	Problem   health.Kind `json:"problem,omitempty"`
 	Key       string      `json:"key,omitempty"` // the same for the beginning and the end of a problem
+	Was       string      `json:"was,omitempty"` // the former severity for Key, if that has changed
+
+	// Repeats marks the event of a problem whose outage another event has told.
+	Repeats       bool                   `json:"repeats,omitempty"`
+	Incidents     []application.Incident `json:"incidents,omitempty"`
+	MoreIncidents int                    `json:"moreIncidents,omitempty"` // that Incidents leaves out
 
 	at position
 }
+
+func (e *Event) isEnd() bool { return e.Kind == kindProblemEnded || e.Kind == kindIncidentEnded }
 
 // position orders events. It holds the epoch, the index of the change, and the number of the
 // operation in it.

@@ -112,13 +112,13 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// A new leader skips what the old one has recorded. The queue is bounded, and attempts are too.
+// A new leader skips what the old one has recorded. The queue is bounded, and a rejection is final.
 func TestSender(t *testing.T) {
 	db := testnode.OpenDB(t)
 	var sent []string
 	s := newSender(Config{DB: db, Timeout: patience, Retries: []time.Duration{0, 0}}, webhook(t, "test", func(_ context.Context, e Event) int {
 		sent = append(sent, e.ID)
-		return cmp.Or(map[string]int{"4103": http.StatusBadGateway, "4104": http.StatusNotFound}[e.ID], http.StatusOK)
+		return cmp.Or(map[int]int{2: http.StatusBadGateway, 3: http.StatusBadGateway, 5: http.StatusNotFound}[len(sent)], http.StatusOK)
 	}))
 	for i := range uint64(maxQueued + 10) {
 		s.observe(&registry.Change{}, []Event{{ID: fmt.Sprint(i), Time: time.Now(), at: position{1, i}}})
@@ -199,18 +199,18 @@ func TestWebhook(t *testing.T) {
 	defer server.Close()
 	defer close(release)
 	e := &Event{Text: `"},{"x`}
-	check(t, post(t.Context(), server.URL+"/ok", e))
+	check(t, send(t.Context(), alert.Settings{Webhook: server.URL + "/ok"}, e, time.Now()))
 	if got := receive(t, events); got.Text != e.Text {
 		t.Errorf("got %q", got.Text)
 	}
 	for path, final := range map[string]bool{"/busy": false, "/moved": true, "/absent": true, "/echo-secret": false} {
-		if err := post(t.Context(), server.URL+path, e); err == nil || errors.Is(err, errRejected) != final || strings.Contains(err.Error(), "secret") {
+		if err := post(t.Context(), server.URL+path, nil); err == nil || errors.Is(err, errRejected) != final || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := post(ctx, server.URL+"/hang-secret", e); err == nil || strings.Contains(err.Error(), "secret") {
+	if err := post(ctx, server.URL+"/hang-secret", nil); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("a webhook that hangs: %v", err)
 	}
 }

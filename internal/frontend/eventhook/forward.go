@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,15 +34,18 @@ type Config struct {
 	InFile []alert.Receiver // the receivers in its clusd.yaml
 	Logger zerolog.Logger
 
-	Timeout time.Duration   // of one attempt; default 10 s
-	Retries []time.Duration // the wait before each further attempt; default 1, 2, 4, 8 and 16 s
+	Timeout time.Duration   // of one attempt, or of connecting to a mail server; default 10 s
+	Retries []time.Duration // the wait before each further attempt; default 1, 2, 4, 8, 16 and 30 s
 }
 
 // attempt sends an event once.
-func (c *Config) attempt(ctx context.Context, to alert.Settings, e *Event) error {
+func (c *Config) attempt(ctx context.Context, to alert.Settings, d *delivery) error {
+	if to.Mail != nil { // each of its steps has a time limit
+		return withTrust(func(roots *x509.CertPool) error { return sendMail(ctx, to.Mail, roots, c.Timeout, d) })
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	err := send(ctx, to, e)
+	err := send(ctx, to, &d.Event, c.DB.Now())
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("no answer within %v: %w", c.Timeout, err)
 	}
@@ -60,13 +64,14 @@ type Service struct {
 	mu      sync.Mutex          // guards the following, and additions to wg
 	senders map[string]*sender  // by alertstore.PositionRecord
 	tests   map[string]*testRun // by ID
+	since   time.Time           // when this node got its first receiver
 }
 
 // Start sends the events that happen from now on, until Stop is called.
 func Start(ctx context.Context, cfg Config) *Service {
 	cfg.Timeout = cmp.Or(cfg.Timeout, 10*time.Second)
 	if cfg.Retries == nil {
-		cfg.Retries = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 16 * time.Second}
+		cfg.Retries = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 16 * time.Second, 30 * time.Second}
 	}
 	s := &Service{cfg: cfg, senders: map[string]*sender{}, tests: map[string]*testRun{}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
@@ -110,6 +115,12 @@ func (s *Service) allSenders() []*sender {
 	return slices.Collect(maps.Values(s.senders))
 }
 
+func (s *Service) listeningSince() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.since
+}
+
 // reload reads the cluster's receivers. After a failure the last known ones stay.
 func (s *Service) reload() {
 	s.reloading.Lock()
@@ -135,6 +146,9 @@ func (s *Service) setReceivers(list []alert.Receiver) {
 	if s.ctx.Err() != nil {
 		return
 	}
+	if len(s.senders) == 0 && len(list) > 0 {
+		s.since = s.cfg.DB.Now()
+	}
 	for key, to := range s.senders {
 		if !slices.ContainsFunc(list, func(r alert.Receiver) bool { return alertstore.PositionRecord(r.Name) == key }) {
 			to.stop()
@@ -143,7 +157,9 @@ func (s *Service) setReceivers(list []alert.Receiver) {
 	}
 	for _, r := range list {
 		if to := s.senders[alertstore.PositionRecord(r.Name)]; to != nil {
-			to.receiver.Store(&r)
+			if to.receiver.Swap(&r).Format != r.Format {
+				to.poke()
+			}
 			continue
 		}
 		to := newSender(s.cfg, r)

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"clusd/internal/api/alert"
+	"clusd/internal/api/application"
 	"clusd/internal/testkit/need"
 	"clusd/internal/text/printable"
 )
@@ -60,15 +61,18 @@ func TestMail(t *testing.T) {
 	for mode, text := range map[string]string{
 		alert.NoTLS: "a\r\nBcc: other@example.com\r\n.\r\n", alert.StartTLS: "Größe 日本", alert.ImplicitTLS: "=?utf-8?q?all_is_well?=",
 	} {
-		check(t, sendMail(t.Context(), settings(mode), roots, &Event{Cluster: "C1", Severity: "error", Text: text, Reason: "it rains"}))
+		check(t, sendMail(t.Context(), settings(mode), roots, patience, &delivery{Event: Event{
+			Cluster: "C1", Severity: "error", Text: text, Reason: "it rains", Incidents: []application.Incident{{Text: "Web is wet"}},
+		}}))
 		got := next()
 		title := strings.TrimPrefix(got["Subject"], " ") // Python keeps the space of a folded line
-		if title != "[C1] error: "+printable.String(text) || got["Bcc"] != "" || !strings.Contains(got["body"], "Reason: it rains") {
+		if title != "[C1] error: "+printable.String(text) || got["Bcc"] != "" ||
+			!strings.Contains(got["body"], "Reason: it rains") || !strings.Contains(got["body"], "Web is wet.") {
 			t.Errorf("%s: %q", mode, got)
 		}
 	}
 	fails := func(m *alert.Mail, trusted *x509.CertPool, want string, final bool) {
-		err := sendMail(t.Context(), m, trusted, &Event{})
+		err := sendMail(t.Context(), m, trusted, patience, &delivery{})
 		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "secret") || errors.Is(err, errRejected) != final {
 			t.Fatalf("got %s, want %s", got, want)
 		}
@@ -77,7 +81,7 @@ func TestMail(t *testing.T) {
 	fails(settings(alert.ImplicitTLS), x509.NewCertPool(), "unknown authority", false)
 	m := settings(alert.StartTLS)
 	m.Password = "wrong-secret"
-	fails(m, roots, "SMTP status 535", true)
+	fails(m, roots, "SMTP status 535 5.7.139", true)
 	m.Server = servers[alert.NoTLS]
 	fails(m, roots, "does not support STARTTLS", false)
 	m = settings(alert.NoTLS)
@@ -96,7 +100,8 @@ func TestSilentMailServer(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- sendMail(ctx, &alert.Mail{Server: l.Addr().String(), TLS: alert.ImplicitTLS}, nil, &Event{})
+		m := &alert.Mail{Server: l.Addr().String(), TLS: alert.ImplicitTLS, From: "a@example.com", To: []string{"b@example.com"}}
+		ended <- sendMail(ctx, m, nil, patience, &delivery{})
 	}()
 	conn, err := l.Accept()
 	check(t, err)

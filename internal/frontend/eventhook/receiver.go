@@ -5,15 +5,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"os/exec"
-	"sync/atomic"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -22,43 +22,62 @@ import (
 
 const (
 	maxAnswerBytes = 64 << 10 // of a webhook's response, which is read and dropped
+	maxRetryAfter  = 15 * time.Minute
 	scriptPath     = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	scriptWait     = 100 * time.Millisecond // for its standard input to close after it has ended
 )
 
-// errRejected means that another attempt would fail too.
-var errRejected = errors.New("the receiver has rejected the event")
+// exitTempFail is EX_TEMPFAIL of sysexits.h, with which a script asks for another attempt.
+const exitTempFail = 75
 
-// send makes one attempt to deliver an event. It returns when ctx ends. Its error has no secret.
-func send(ctx context.Context, to alert.Settings, e *Event) error {
-	switch {
-	case to.Mail != nil:
-		return sendMail(ctx, to.Mail, nil, e)
-	case to.Script != "":
-		return runScript(ctx, to.Script, e)
-	}
-	return post(ctx, to.Webhook, e)
+var (
+	// errRejected means that another attempt would fail too.
+	errRejected = errors.New("the receiver has rejected the event")
+	// errScriptRan means that a script may have done a part of its work, so it is not repeated often.
+	errScriptRan = errors.New("the script has failed")
+)
+
+// busyError is the refusal of a server that has named the time for the next attempt.
+type busyError struct {
+	status int
+	wait   time.Duration
 }
 
-// post sends an event to a webhook. It follows no redirect.
-func post(ctx context.Context, address string, e *Event) error {
-	body, err := json.Marshal(e)
+func (e busyError) Error() string { return fmt.Sprintf("HTTP status %d", e.status) }
+
+// send makes one attempt to deliver an event to a script or a webhook. It returns when ctx ends. Its
+// error has no secret.
+func send(ctx context.Context, to alert.Settings, e *Event, now time.Time) error {
+	if to.Script != "" {
+		return runScript(ctx, to.Script, e)
+	}
+	body, err := webhookBody(to.Format, e, now)
 	if err != nil {
 		return err
 	}
-	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	return post(ctx, to.Webhook, body)
+}
+
+// post sends JSON to a webhook. It follows no redirect.
+func post(ctx context.Context, address string, body []byte) error {
+	return withTrust(func(roots *x509.CertPool) error {
+		c := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		if roots != nil {
+			secure := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+			c.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: secure}
+		}
+		return postWith(ctx, c, address, body)
+	})
+}
+
+func postWith(ctx context.Context, c *http.Client, address string, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
 	if err != nil {
 		return withoutURL(err)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "clusd")
-	c := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := c.Do(request)
-	if err != nil && !connected.Load() && ctx.Err() != nil { // the client does not say what timed out
-		return &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
-	}
 	if err != nil {
 		return withoutURL(err)
 	}
@@ -68,9 +87,21 @@ func post(ctx context.Context, address string, e *Event) error {
 	case code/100 == 2:
 		return nil
 	case code/100 == 5, code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:
-		return fmt.Errorf("HTTP status %d", code)
+		return busyError{code, retryAfter(answer.Header.Get("Retry-After"), time.Now())}
 	}
 	return fmt.Errorf("%w: HTTP status %d", errRejected, answer.StatusCode)
+}
+
+// retryAfter returns the wait that a Retry-After header asks for, from 0 to maxRetryAfter.
+func retryAfter(header string, now time.Time) time.Duration {
+	var wait time.Duration
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		wait = time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(header); err == nil {
+		wait = at.Sub(now)
+	}
+	return min(max(wait, 0), maxRetryAfter)
 }
 
 // withoutURL returns the part of an HTTP client's error that cannot hold the URL. Other parts may
@@ -121,5 +152,9 @@ func runScript(ctx context.Context, path string, e *Event) error {
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
-	return fmt.Errorf("run %s: %w", path, cmp.Or(ctx.Err(), err))
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	if ctx.Err() != nil || exited && exit.ExitCode() != exitTempFail {
+		return fmt.Errorf("%w: run %s: %w", errScriptRan, path, cmp.Or(ctx.Err(), err))
+	}
+	return fmt.Errorf("run %s: %w", path, err)
 }

@@ -48,3 +48,33 @@ func TestLeaderStopsWhileAnEventWaits(t *testing.T) {
 		t.Error("a delivered event counts as lost")
 	}
 }
+
+// The announcements that wait for a receiver outlast a restart of all nodes, and arrive once.
+func TestBacklogOutlastsRestart(t *testing.T) {
+	cfg := impatientConfig(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	first := newSender(cfg, webhook(t, "ops", func(_ context.Context, e Event) int {
+		if e.ID == "1" {
+			return http.StatusOK
+		}
+		stop()
+		return http.StatusBadGateway
+	}))
+	for i := range uint64(3) {
+		first.enqueue(Event{ID: fmt.Sprint(i + 1), Problem: applicationDown, Time: time.Now(), at: position{1, i}})
+	}
+	first.drain(ctx)
+	repaired, events := collector(t, "ops")
+	for range 2 {
+		testnode.Update(t, cfg.DB, func(tx *registry.Tx) error { return tx.SetVolatile(alertstore.PositionRecord("ops"), nil) })
+		s := newSender(cfg, repaired)
+		s.drain(t.Context())
+		if s.conditions() != nil {
+			t.Errorf("the conditions are %v", s.conditions())
+		}
+	}
+	if len(events) != 2 || receive(t, events).ID != "2" || receive(t, events).ID != "3" {
+		t.Errorf("the wrong events have arrived; %d are left", len(events))
+	}
+}

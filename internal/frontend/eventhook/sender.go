@@ -3,7 +3,6 @@ package eventhook
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,7 +16,12 @@ import (
 
 const (
 	maxQueued = 4096      // events for each receiver; the oldest is dropped
-	maxAge    = time.Hour // an older event is dropped
+	maxAge    = time.Hour // an older event is not repeated
+	// lastChance is how much older an event may get for its first attempt. It may have waited behind
+	// one that the receiver could not process.
+	lastChance = maxRetryAfter + 5*time.Minute
+	// scriptAttempts limits the runs of a script that fails without asking for another attempt.
+	scriptAttempts = 6
 
 	recordInterval = 100 * time.Millisecond // the least time between two writes during a burst
 	recordTimeout  = 5 * time.Second
@@ -33,7 +37,13 @@ type sender struct {
 	wake           chan struct{}
 	stop           context.CancelFunc
 	trouble        trouble
-	knownDelay     position // the last delay that run has recorded or checked
+
+	// The following belong to run.
+	knownDelay position             // the last delay that it has recorded or checked
+	finished   position             // of the last event that it has dealt with
+	recorded   []byte               // the backlog that it has recorded
+	begun      map[string]*delivery // by Event.ID: those that were attempted, and are not finished
+	ownOpen    announced            // this node's own problems, as the receiver knows them
 
 	mu      sync.Mutex // guards the following
 	queue   []Event    // the cluster's events, which only the leader sends
@@ -41,9 +51,25 @@ type sender struct {
 	dropped int        // from queue, since the last report
 }
 
+// delivery is an event on its way to one receiver.
+type delivery struct {
+	Event Event    `json:"event"`
+	At    position `json:"at"`
+	// Done has the recipients of mail that have got it, or have rejected it for good.
+	Done []string `json:"done,omitempty"`
+
+	rejection error    // why one of Done has not got it
+	only      []string // if not nil, the present attempt is limited to these recipients
+}
+
+func (d *delivery) skips(recipient string) bool {
+	return slices.Contains(d.Done, recipient) || d.only != nil && !slices.Contains(d.only, recipient)
+}
+
 func newSender(cfg Config, r alert.Receiver) *sender {
 	s := &sender{Config: cfg, positionRecord: alertstore.PositionRecord(r.Name), wake: make(chan struct{}, 1)}
 	s.Logger = cfg.Logger.With().Str("receiver", r.Name).Logger()
+	s.begun, s.ownOpen = map[string]*delivery{}, announced{}
 	s.receiver.Store(&r)
 	return s
 }
@@ -68,7 +94,7 @@ func (s *sender) enqueue(events ...Event) {
 	for _, e := range events {
 		if e.isOwn() {
 			s.own = append(s.own, e)
-		} else if e.Problem != "" || !s.receiver.Load().ProblemsOnly {
+		} else if wants(s.receiver.Load().Settings, &e) {
 			s.queue = append(s.queue, e)
 		}
 	}
@@ -76,6 +102,17 @@ func (s *sender) enqueue(events ...Event) {
 		s.queue = s.queue[excess:]
 		s.dropped += excess
 	}
+	s.poke()
+}
+
+// wants reports whether a receiver gets an event of the cluster. People hear of an outage once. A
+// program may wait for a problem of a certain kind, so it gets the repeats too.
+func wants(to alert.Settings, e *Event) bool {
+	forPeople := to.Mail != nil || to.Format == alert.Slack || to.Format == alert.Teams
+	return !to.ProblemsOnly || e.Problem != "" && (!e.Repeats || !forPeople)
+}
+
+func (s *sender) poke() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -114,7 +151,7 @@ func (s *sender) next() *Event {
 	_ = s.DB.Local(s.resume) // a damaged store is a finding of its own
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.queue) > 0 && s.tooOld(&s.queue[0]) {
+	for len(s.queue) > 0 && s.age(&s.queue[0]) > maxAge+lastChance {
 		s.queue = s.queue[1:]
 		s.dropped++
 	}
@@ -124,12 +161,13 @@ func (s *sender) next() *Event {
 		s.dropped = 0
 	}
 	if len(s.queue) == 0 {
+		clear(s.begun) // another leader may have finished some
 		return nil
 	}
 	return new(s.queue[0])
 }
 
-func (s *sender) tooOld(e *Event) bool { return s.DB.Now().Sub(e.Time) > maxAge }
+func (s *sender) age(e *Event) time.Duration { return s.DB.Now().Sub(e.Time) }
 
 func (s *sender) leads() bool {
 	_, ok := s.DB.Leads()
@@ -142,9 +180,14 @@ func (s *sender) conditions() []health.Condition {
 
 func (s *sender) run(ctx context.Context) {
 	defer s.DB.Conditions().AddSource(s.conditions)()
+	var refreshDue <-chan time.Time // nil if it is due at once, or not needed
 	for {
 		changed := s.DB.LeadsChanged()
 		s.drain(ctx)
+		if refreshDue == nil && s.receiver.Load().Format == alert.Alertmanager {
+			s.refresh(ctx)
+			refreshDue = time.After(refreshInterval)
+		}
 		if !s.leads() {
 			s.trouble.attempted(nil) // the next leader reports its own attempts
 		}
@@ -152,6 +195,9 @@ func (s *sender) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
+			refreshDue = nil
+		case <-refreshDue:
+			refreshDue = nil
 		case <-s.wake:
 		}
 	}
@@ -166,6 +212,7 @@ func (s *sender) drain(ctx context.Context) {
 			continue
 		}
 		s.dropUpTo(e.at)
+		s.finished = e.at
 		if unrecorded = e; time.Since(recordedAt) >= recordInterval {
 			s.record(ctx, e.at)
 			unrecorded, recordedAt = nil, time.Now()
@@ -179,24 +226,39 @@ func (s *sender) drain(ctx context.Context) {
 // deliver sends an event until it is accepted or given up. It returns false if it has left the
 // event to the next leader.
 func (s *sender) deliver(ctx context.Context, e *Event) bool {
-	for try := 0; ; try++ {
-		err := s.attempt(ctx, s.receiver.Load().Settings, e)
+	d := s.begin(e)
+	if e.isOwn() {
+		s.ownOpen.apply(*e)
+	} else if e.Problem != "" { // no later leader would announce it again
+		s.recordDelay(ctx, e)
+	}
+	for try, scriptRuns := 0, 0; ; try++ {
+		changed := s.DB.LeadsChanged()
+		err := s.attempt(ctx, s.receiver.Load().Settings, d)
 		s.trouble.attempted(err)
+		if errors.Is(err, errScriptRan) {
+			scriptRuns++
+		}
 		switch {
 		case err == nil:
+			delete(s.begun, e.ID)
 			return true
 		case ctx.Err() != nil:
 			return false
-		case errors.Is(err, errRejected), s.tooOld(e), try >= len(s.Retries) && !unreachable(err):
+		case errors.Is(err, errRejected), s.age(e) > maxAge, scriptRuns >= scriptAttempts:
 			s.Logger.Warn().Err(err).Str("id", e.ID).Str("event", e.Text).Msg("failed to send an event")
 			s.trouble.lose(1, err)
+			delete(s.begun, e.ID)
 			return true
 		}
+		s.overtake(ctx, d)
 		s.recordDelay(ctx, e)
+		busy, _ := errors.AsType[busyError](err)
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(s.Retries[min(try, len(s.Retries)-1)]):
+		case <-changed:
+		case <-time.After(max(busy.wait, s.Retries[min(try, len(s.Retries)-1)])):
 		}
 		if !e.isOwn() && !s.leads() {
 			return false
@@ -204,9 +266,37 @@ func (s *sender) deliver(ctx context.Context, e *Event) bool {
 	}
 }
 
-// unreachable reports whether an attempt got no connection. The event has then not arrived and is
-// not the cause, so it can wait for the receiver.
-func unreachable(err error) bool {
-	network, ok := errors.AsType[*net.OpError](err)
-	return ok && (network.Op == "dial" || network.Op == "proxyconnect")
+// begin returns the delivery of an event.
+func (s *sender) begin(e *Event) *delivery {
+	if s.begun[e.ID] == nil {
+		s.begun[e.ID] = &delivery{Event: *e, At: e.at}
+	}
+	return s.begun[e.ID]
+}
+
+// overtake sends the waiting events to the recipients that have got the one before them. So a full
+// mailbox delays no other recipient.
+func (s *sender) overtake(ctx context.Context, head *delivery) {
+	to := s.receiver.Load().Settings
+	if to.Mail == nil || len(head.Done) == 0 {
+		return
+	}
+	leads := s.leads()
+	s.mu.Lock()
+	waiting := slices.Clone(s.own)
+	if leads {
+		waiting = append(waiting, s.queue...)
+	}
+	s.mu.Unlock()
+	ready := head.Done
+	for i := range waiting {
+		d := s.begin(&waiting[i])
+		d.only = ready
+		_ = s.attempt(ctx, to, d) // deliver repeats or reports a failure in its turn
+		d.only = nil
+		ready = slices.DeleteFunc(slices.Clone(ready), func(recipient string) bool { return !slices.Contains(d.Done, recipient) })
+		if len(ready) == 0 {
+			return
+		}
+	}
 }

@@ -19,8 +19,9 @@ const (
 	// testPoll is how long a node waits for a test before it answers. A delivery may take longer
 	// than a question between nodes.
 	testPoll     = time.Second
-	testLifetime = time.Minute // of results that are not fetched
-	maxTests     = 4           // at once
+	testLifetime = time.Minute      // of results that are not fetched
+	testTimeout  = 25 * time.Second // of a delivery; clusctl waits 30 s for the results
+	maxTests     = 4                // at once
 )
 
 // testRun is a test on this node.
@@ -119,10 +120,9 @@ func (s *Service) testHere(receiver string) ([]alert.Result, error) {
 	results := make([]alert.Result, len(senders))
 	var wg sync.WaitGroup
 	for i, to := range senders {
-		r := to.receiver.Load()
-		results[i] = alert.Result{Receiver: r.Name, Node: s.cfg.Node}
+		results[i] = alert.Result{Receiver: to.receiver.Load().Name, Node: s.cfg.Node}
 		wg.Go(func() {
-			if failed := to.attempt(s.ctx, r.Settings, &e); failed != nil {
+			if failed := to.test(s.ctx, &e); failed != nil {
 				results[i].Error = fmt.Sprintf("%.1000s", failed)
 				return
 			}
@@ -131,4 +131,14 @@ func (s *Service) testHere(receiver string) ([]alert.Result, error) {
 	}
 	wg.Wait()
 	return results, nil
+}
+
+func (s *sender) test(ctx context.Context, e *Event) error {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	err := s.attempt(ctx, s.receiver.Load().Settings, &delivery{Event: *e})
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("no answer within %v: %w", testTimeout, err)
+	}
+	return err
 }

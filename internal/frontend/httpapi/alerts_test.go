@@ -22,6 +22,9 @@ func TestAlertReceivers(t *testing.T) {
 	u.want(200, "GET /alerts/receivers", "", `"mail":{"server":"localhost:587","user":"u","from":"a@b","to":["c@d"]}`)
 	u.want(204, "PUT /alerts/receivers/OPS", `{"webhook":"https://u:p@localhost/token"}`)
 	u.want(200, "GET /alerts/receivers", "", `[{"name":"OPS","kind":"webhook","target":"https://localhost","problemsOnly":false}]`)
+	u.want(400, "PUT /alerts/receivers/ops", `{"script":"/bin/true","format":"slack"}`, "only a webhook")
+	u.want(204, "PUT /alerts/receivers/ops", `{"webhook":"https://localhost/token","format":"teams"}`)
+	u.want(200, "GET /alerts/receivers", "", `"format":"teams"`)
 	u.want(204, "DELETE /alerts/receivers/ops", "")
 	for i := range alert.MaxReceivers {
 		u.want(204, fmt.Sprint("PUT /alerts/receivers/r", i), script)

@@ -26,7 +26,7 @@ class Handler:
 def authenticate(server: SMTP, session: Session, envelope: Envelope, mechanism: str, login: LoginPassword) -> AuthResult:
     if login == (b"robot", b"right-secret"):
         return AuthResult(success=True)
-    return AuthResult(success=False, handled=False, message="535 not " + login.password.decode())
+    return AuthResult(success=False, handled=False, message="535 5.7.139 not " + login.password.decode())
 
 
 async def listen(implicit: ssl.SSLContext | None, **options: object) -> str:

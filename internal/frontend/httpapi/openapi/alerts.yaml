@@ -50,7 +50,12 @@ components:
         webhook: {type: string, description: A URL}
         script: {type: string, description: The absolute path of a program on every node}
         mail: {$ref: '#/components/schemas/AlertMail'}
-        problemsOnly: {type: boolean, description: Send only the beginning and the end of problems}
+        format: {$ref: '#/components/schemas/AlertFormat'}
+        problemsOnly: {type: boolean, description: Send only problems and unplanned incidents}
+    AlertFormat:
+      type: string
+      enum: [slack, teams, alertmanager]
+      description: The shape of a webhook's body. Without it, the body is the event as JSON.
     AlertMail:
       type: object
       required: [server, from, to]
@@ -69,6 +74,7 @@ components:
         kind: {type: string, enum: [webhook, script, mail]}
         target: {type: string, description: 'For a webhook only the scheme, host and port'}
         mail: {$ref: '#/components/schemas/AlertMail'}
+        format: {$ref: '#/components/schemas/AlertFormat'}
         problemsOnly: {type: boolean}
     AlertTest:
       type: object
