@@ -159,6 +159,7 @@ var Table = []Row{
 	{Code: ReadOutput, Access: AllUnaudited, Request: "output.Query", Reply: "output.Page"},
 	{Code: SurveyFileServer, Access: Internal, Request: "fileserver.SurveyRequest", Reply: "fileserver.Survey"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
+	{Code: ListChoices, Access: Internal, Request: "disks.ScanRequest", Reply: "choices.Answer"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},

@@ -22,7 +22,7 @@ import (
 var cloneItem = item{cloneTag, readClone}
 
 func (s *Server) cloneRoutes() []route {
-	return slices.Concat(topologyRoutes(), attributeRoutes(), s.relationRoutes(), storageRoutes(), databaseRoutes(), replicatedDiskRoutes(), []route{
+	return slices.Concat(topologyRoutes(), attributeRoutes(), s.relationRoutes(), storageRoutes(), choiceRoutes(), databaseRoutes(), replicatedDiskRoutes(), []route{
 		reads("GET /clones", "listClones", listClones).within(s.questions),
 		creates("POST /clones", "createClone", createClone).rehearsable(),
 		cloneItem.reads("GET /clones/{id}", "getClone"),

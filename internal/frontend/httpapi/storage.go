@@ -20,6 +20,7 @@ func storageRoutes() []route {
 // sharedDisk is the schema Disk.
 type sharedDisk struct {
 	Disk       string   `json:"disk"`
+	Device     string   `json:"device,omitempty"`
 	ID         string   `json:"id,omitempty"`
 	Size       uint64   `json:"size"`
 	FileSystem string   `json:"fileSystem,omitempty"`
@@ -33,7 +34,7 @@ func listDisks(c *call) (any, error) {
 	found, err := c.Disks()
 	list := make([]sharedDisk, len(found))
 	for i, d := range found {
-		list[i] = sharedDisk{Disk: d.Link, Size: d.Size, Nodes: d.Nodes, Available: d.Problem == "", Problem: d.Problem}
+		list[i] = sharedDisk{Disk: d.Link, Device: d.Device, Size: d.Size, Nodes: d.Nodes, Available: d.Problem == "", Problem: d.Problem}
 		if len(d.Volumes) > 0 {
 			list[i].ID, list[i].FileSystem, list[i].Label = d.ID.String(), d.Volumes[0].FileSystem, d.Volumes[0].Label
 		}

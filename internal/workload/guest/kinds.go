@@ -9,7 +9,7 @@ import (
 
 // Kind returns the type Virtual Machine.
 func Kind() types.Kind {
-	return types.Kind{Code: tool.StepsType(machine), Info: types.Info{
+	return types.Kind{Code: machineType{machine}, Info: types.Info{
 		Name: "Virtual Machine", Unavailable: tool.Unavailable("virsh"), Check: checkMachine,
 		LooksAlive: types.DefaultLooksAlive, IsAlive: types.DefaultIsAlive,
 		Properties: []types.Property{

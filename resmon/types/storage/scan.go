@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"clusd/internal/api/choices"
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/host/blockdev"
@@ -36,10 +37,10 @@ type scanningDiskType struct {
 	probes *singleflight.Group // by device, so that a dead disk blocks only one probe
 }
 
-// TypeControl implements control.ScanDisks. It opens devices only for reading.
+// TypeControl implements control.ScanDisks and control.ListChoices. It opens devices only for reading.
 func (t scanningDiskType) TypeControl(ctx context.Context, code uint32, in []byte) ([]byte, uint32) {
 	var req disks.ScanRequest
-	if code != control.ScanDisks {
+	if code != control.ScanDisks && code != control.ListChoices {
 		return nil, statusBadFunction
 	}
 	if json.Unmarshal(in, &req) != nil {
@@ -51,6 +52,9 @@ func (t scanningDiskType) TypeControl(ctx context.Context, code uint32, in []byt
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	if code == control.ListChoices {
+		return choices.Encode(t.blankDisks(ctx, use)), statusOK
+	}
 	found := linkedDisks()
 	seen := make([]disks.Seen, len(found))
 	var wg sync.WaitGroup

@@ -63,6 +63,7 @@ components:
       required: [disk, size, available]
       properties:
         disk: {type: string, description: Its path in /dev/disk/by-id}
+        device: {type: string, description: The path of the disk or partition that has its file system}
         id: {type: string}
         size: {type: integer, format: int64, description: In bytes}
         fileSystem: {type: string}

@@ -1,0 +1,47 @@
+package guest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"clusd/internal/api/choices"
+	"clusd/internal/api/control"
+	"clusd/internal/workload/tool"
+	"clusd/resmon/types"
+)
+
+// definitions is the directory in which libvirt keeps the domains of qemu:///system.
+const definitions = "/etc/libvirt/qemu"
+
+// machineType is the type Virtual Machine.
+type machineType struct{ tool.StepsType }
+
+// TypeControl implements control.ListChoices.
+func (machineType) TypeControl(_ context.Context, code uint32, _ []byte) ([]byte, uint32) {
+	const invalidFunction = 1
+	if code != control.ListChoices {
+		return nil, invalidFunction
+	}
+	return choices.Encode(listGuests(definitions)), 0
+}
+
+// listGuests returns the guests that are defined in a directory. It does not ask libvirt, because a
+// connection can start libvirtd, which then starts the guests that have autostart.
+func listGuests(dir string) ([]choices.Entry, error) {
+	files, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list the guests of libvirt: %w", err)
+	}
+	var list []choices.Entry
+	for _, f := range files {
+		name, isDomain := strings.CutSuffix(f.Name(), ".xml")
+		if isDomain && checkMachine(types.Properties{"Domain": name}) == nil {
+			list = append(list, choices.Entry{Name: name})
+		}
+	}
+	return list, nil
+}
