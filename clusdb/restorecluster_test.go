@@ -55,6 +55,7 @@ func (w *world) backedUp() *archive.Archive {
 		}
 		return errors.Join(err, tx.SetSecret("s", []byte("secret")), tx.SetHidden(registry.HiddenToken+"00", []byte("token")),
 			tx.SetHidden(registry.HiddenAPITokens+"00", []byte("token")),
+			tx.SetHidden(registry.HiddenIncidents+"head", []byte("incident")),
 			tx.SetHidden(registry.HiddenCloneRecord+"DB", []byte("record")))
 	})
 	w.set(a, "n", 1)
@@ -195,6 +196,9 @@ func TestRestoreCluster(t *testing.T) {
 			secret, err1 := tx.Secret("s")
 			join, err2 := tx.Hidden(registry.HiddenToken + "00")
 			record, err3 := tx.Hidden(registry.HiddenCloneRecord + "DB")
+			if incident, failed := tx.Hidden(registry.HiddenIncidents + "head"); incident == nil {
+				t.Errorf("the incidents are lost: %v", failed)
+			}
 			if api, failed := tx.Hidden(registry.HiddenAPITokens + "00"); api != nil || failed != nil {
 				t.Errorf("API token %q, %v", api, failed)
 			}
@@ -417,6 +421,9 @@ func TestRestoreClusterNewIdentity(t *testing.T) {
 			id, err2 := tx.String(registry.Root, schema.ValClusterID)
 			if secret != nil || id != db.ClusterID() {
 				t.Errorf("secret %q, ID %s", secret, id)
+			}
+			if incident, failed := tx.Hidden(registry.HiddenIncidents + "head"); incident != nil || failed != nil {
+				t.Errorf("the new cluster has the incidents of the original: %v", failed)
 			}
 			return errors.Join(err1, err2)
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -234,9 +235,11 @@ func TestIncidentOfPowerCut(t *testing.T) {
 		time.Sleep(50 * time.Second)
 		before := m.answer(`{"kind":"history","limit":1000}`).History
 		began := time.Now()
+		var all sync.WaitGroup
 		for _, each := range w.list {
-			each.cutPower()
+			all.Go(each.cutPower)
 		}
+		all.Wait()
 		time.Sleep(time.Hour)
 		for _, each := range w.list {
 			each.start()
@@ -346,6 +349,10 @@ func TestApplications(t *testing.T) {
 		want := []string{"Db database down not-running 3 [Db]", "g service healthy yes 1 []", "idle service offline not-running 1 []"}
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		present, err := w.list[0].e.PresentHealth(t.Context()) // the alerts use it
+		if err != nil || len(present.Applications) != len(want) {
+			t.Errorf("the present health has %+v: %v", present.Applications, err)
 		}
 	})
 }
