@@ -33,7 +33,7 @@ func BenchmarkConsole(b *testing.B) {
 		b.ReportMetric(times[len(times)/2], "ms-median")
 		b.ReportMetric(times[len(times)-1], "ms-max")
 	}
-	// From the start of a navigation with an empty cache until the overview is painted.
+	// From the start of a navigation with an empty cache until the applications are painted.
 	b.Run("FirstPage", func(b *testing.B) {
 		measure(b, "timeFirstPage", strconv.Itoa(groups))
 		b.ReportMetric(page.do(b, "assetBytes"), "asset-bytes")

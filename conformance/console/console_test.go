@@ -57,7 +57,9 @@ type session struct {
 func (s *session) logIn(t *testing.T) {
 	s.b.do(t, "refuseLogin", admin, "wrong")
 	s.b.do(t, "logIn", admin, nodes.Password)
-	s.b.do(t, "see", "", "All is well", "survives the loss of any one node", "3 of 3")
+	s.b.do(t, "see", "", "All is well", "survives the loss of any one node", "The cluster has no applications")
+	s.b.do(t, "see", "overview", "All is well", "3 of 3")
+	s.b.do(t, "see", "")
 }
 
 func (s *session) createRole(t *testing.T) {
@@ -69,6 +71,7 @@ func (s *session) createRole(t *testing.T) {
 	}
 	s.b.do(t, "seeOutput", "Shop service", "listening")
 	s.b.do(t, "cannotDelete", "Shop service")
+	s.b.do(t, "seeApplication", "Shop", "Service", address.Addr().String(), owner.Name, "Healthy", "Yes", "100%")
 }
 
 func (s *session) editProperties(t *testing.T) {
@@ -88,7 +91,7 @@ func (s *session) hostileName(t *testing.T) {
 	s.b.do(t, "seeAsText", hostile, "<b>bold</b>", "<script>alert(2)</script>")
 }
 
-// failedResource follows the overview's advice for a program that needs a file.
+// failedResource follows the first page's advice for a program that needs a file.
 func (s *session) failedResource(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "settings")
 	r := application("Reports", `/bin/sh -c "cat `+file+` && exec sleep 100000"`)
@@ -108,7 +111,7 @@ func (s *session) access(t *testing.T) {
 	s.b.do(t, "takeOfflineByKeyboard", "Reporting")
 	s.c.WaitGroup(t, "Reporting", "Offline")
 	s.b.do(t, "switchTheme")
-	s.b.do(t, "fitPhone", "", "groups", "groups/Shop", "resources/Shop service/properties", "clones",
+	s.b.do(t, "fitPhone", "", "applications/Shop", "overview", "groups", "groups/Shop", "resources/Shop service/properties", "clones",
 		"nodes", "networks", "quorum", "timeline", "cluster")
 }
 
@@ -125,7 +128,8 @@ func (s *session) care(t *testing.T) {
 func (s *session) readOnly(t *testing.T) {
 	s.b.do(t, "logOut")
 	s.b.do(t, "logIn", reader, nodes.Password)
-	s.b.do(t, "offerNoChanges", "", "groups", "groups/Shop", "groups/Shop/timeline", "groups/Shop/properties",
+	s.b.do(t, "offerNoChanges", "", "applications/Shop", "applications/Shop/parts", "overview",
+		"groups", "groups/Shop", "groups/Shop/timeline", "groups/Shop/properties",
 		"resources/Shop service", "nodes", "nodes/NODE1", "networks", "quorum", "timeline",
 		"clones", "validation", "cluster")
 	s.b.do(t, "simulateFailure", s.c.WaitOnline(t, "Shop", nil).Name, "Shop")
@@ -157,6 +161,7 @@ func (s *session) loseNode(t *testing.T) {
 	s.b.do(t, "seeReconnected", s.c.WaitElsewhere(t, coreGroup, lost).Name)
 	s.b.do(t, "seeOwner", "Shop", owner.Name)
 	s.b.do(t, "readReason", "Shop", "Node lost", lost.Name, owner.Name)
+	s.b.do(t, "seeIncident", "Shop", "was down from", "because node "+lost.Name+" was lost, and now runs on "+owner.Name)
 	s.b.do(t, "see", "", "attention", lost.Name+`" is Down`)
 	s.b.do(t, "see", "nodes/"+lost.Name, "has been down since")
 	s.b.do(t, "see", "nodes/"+lost.Name+"/timeline", "Lost")
@@ -186,6 +191,7 @@ func (s *session) database(t *testing.T) {
 	s.b.do(t, "seeBackups", "orders", "Turn them on")
 	repository := backUpDatabase(t, s.c, "orders")
 	s.b.do(t, "seeBackups", "orders", repository, "Backup ended", "MiB")
+	s.b.do(t, "seeApplication", "orders", "Database", nodes.Free(0, 109).Addr().String())
 }
 
 func (s *session) clone(t *testing.T) {

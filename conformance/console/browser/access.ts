@@ -34,7 +34,13 @@ export async function seeAsText(page: Page, name: string, description: string, o
     await shows(main, ...texts);
     assert.equal(await page.locator("main :is(img, script, b), dialog img").count(), 0);
   };
-  for (const path of ["", "timeline?show=all", "groups"]) {
+  for (const path of [
+    "",
+    `applications/${encodeURIComponent(name)}`,
+    "overview",
+    "timeline?show=all",
+    "groups",
+  ]) {
     await visit(page, path);
     await check(name);
   }

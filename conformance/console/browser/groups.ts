@@ -126,7 +126,7 @@ export async function deleteRule(page: Page, rule: string) {
 }
 
 export async function countGroupsOnce(page: Page) {
-  await visit(page, "");
+  await visit(page, "overview");
   const total = (await page.locator(".tile strong").first().innerText()).replace(/.* of /, "");
   await visit(page, "groups");
   await shows(page.locator(".page-head"), `${total} groups.`);

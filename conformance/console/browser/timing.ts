@@ -12,16 +12,15 @@ async function painted([selector, text]: readonly [string, string]) {
   return performance.now();
 }
 
-/** Loads the overview with an empty cache, until it shows its verdict and the number of groups. */
+/** Loads the first page with an empty cache, until it shows its verdict and the applications. */
 export async function timeFirstPage(page: Page, groups: string) {
   await visit(page, "");
   const devtools = await page.context().newCDPSession(page);
   await devtools.send("Network.clearBrowserCache");
   await page.reload({ waitUntil: "commit" });
-  const time = await page.evaluate(painted, [".verdict", "The cluster survives"] as const);
-  const total = await page.locator(".tile strong").first().innerText();
-  if (Number(total.replace(/.* of |,/g, "")) < Number(groups))
-    throw new Error(`only ${total} groups`);
+  const verdict = [".page:has(td) .verdict", "The cluster survives"] as const;
+  const time = await page.evaluate(painted, verdict);
+  await shows(page.locator(".page-head"), `${Number(groups).toLocaleString("en")} applications`);
   return time;
 }
 

@@ -11,7 +11,7 @@ export function MissingPage() {
         <Empty
           icon={SearchX}
           title="There is nothing at this address"
-          action={<a href={href()}>Go to the overview</a>}
+          action={<a href={href()}>Go to the applications</a>}
         >
           The object may have been deleted.
         </Empty>

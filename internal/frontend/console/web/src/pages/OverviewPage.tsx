@@ -1,50 +1,19 @@
-import { createRole } from "../actions/groups";
-import { problemTone } from "../actions/problems";
 import { api, call } from "../api/client";
-import type { Overview } from "../api/types";
+import { ClusterVerdict } from "../parts/ClusterVerdict";
 import { Losses } from "../parts/Losses";
 import { NodeCard } from "../parts/NodeCard";
-import { ProblemList } from "../parts/ProblemList";
 import { describeStates } from "../parts/StateBar";
 import { Tile } from "../parts/Tile";
 import { Timeline } from "../parts/Timeline";
-import { Verdict } from "../parts/Verdict";
 import { cluster, countedGroups, networks, nodes, overview } from "../state/cluster";
 import { href } from "../state/route";
-import { mayChange } from "../state/session";
 import { live } from "../state/stream";
 import { useLoad } from "../state/useLoad";
-import { ActionButton } from "../ui/ActionButton";
 import { Age } from "../ui/Age";
 import { Card } from "../ui/Card";
 import { Facts } from "../ui/Facts";
 import { Page } from "../ui/Page";
-import { capitalize, count } from "../ui/text";
-
-function verdict(o?: Overview) {
-  if (!live.value)
-    return (
-      <Verdict
-        tone="idle"
-        title="The cluster's health is unknown"
-        detail="The console is not connected."
-      />
-    );
-  if (!o) return <Verdict tone="busy" title="Checking the cluster" detail="This takes a moment." />;
-  const urgent = o.problems.some((p) => problemTone(p) === "bad");
-  const n = o.problems.length;
-  return (
-    <Verdict
-      tone={o.well ? "good" : urgent ? "bad" : "warn"}
-      title={
-        o.well ? "All is well" : `${count(n, "problem")} ${n === 1 ? "needs" : "need"} attention`
-      }
-      detail={`The cluster ${o.nextFailure}.`}
-    >
-      {!o.well && <ProblemList problems={o.problems} />}
-    </Verdict>
-  );
-}
+import { capitalize } from "../ui/text";
 
 /** Returns a figure such as "2 of 3", and a line that names the objects that are not up. */
 function upShare(list: { name: string; state: string }[]) {
@@ -64,12 +33,8 @@ export function OverviewPage() {
   const notes = overview.value?.notes ?? [];
   const risks = (overview.value?.survives ?? []).filter((s) => s.ok && s.reasons?.length);
   return (
-    <Page
-      title="Overview"
-      subtitle={cluster.value?.description}
-      actions={mayChange.value && <ActionButton action={createRole} primary />}
-    >
-      {verdict(overview.value)}
+    <Page title="Overview" subtitle={cluster.value?.description}>
+      <ClusterVerdict />
       <div class="tiles">
         <Tile
           label="Groups online"

@@ -1,12 +1,17 @@
+import { IncidentList } from "../parts/IncidentList";
 import { TimelineCard } from "../parts/TimelineCard";
+import { Card } from "../ui/Card";
 import { Page } from "../ui/Page";
 
 export function TimelinePage() {
   return (
     <Page
       title="Timeline"
-      subtitle="What the cluster decided, and why. Times are in your time zone."
+      subtitle="When applications were down, what the cluster decided, and why. Times are in your time zone."
     >
+      <Card title="Incidents" flush>
+        <IncidentList first={4} />
+      </Card>
       <TimelineCard />
     </Page>
   );

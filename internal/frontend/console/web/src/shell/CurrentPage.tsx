@@ -1,6 +1,8 @@
 import { useErrorBoundary } from "preact/hooks";
 import { messageOf } from "../api/client";
 import { AccessPage } from "../pages/AccessPage";
+import { ApplicationPage } from "../pages/ApplicationPage";
+import { ApplicationsPage } from "../pages/ApplicationsPage";
 import { ClonesPage } from "../pages/ClonesPage";
 import { ClusterPage } from "../pages/ClusterPage";
 import { DisksPage } from "../pages/DisksPage";
@@ -26,6 +28,9 @@ import { Notice } from "../ui/Notice";
 function sectionPage(page: string) {
   switch (page) {
     case "":
+    case "applications":
+      return <ApplicationsPage />;
+    case "overview":
       return <OverviewPage />;
     case "groups":
       return <GroupsPage />;
@@ -61,6 +66,8 @@ function sectionPage(page: string) {
 /** Returns the page of an object, which an address may name by ID or by name. */
 function objectPage(page: string, id: string) {
   switch (page) {
+    case "applications":
+      return <ApplicationPage id={id} />;
     case "groups": {
       const group = groups.find(id);
       return group && <GroupPage group={group} />;

@@ -1,5 +1,6 @@
 import { Fragment } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { preloadApplications } from "../state/applications";
 import { cluster } from "../state/cluster";
 import { closeDialog, dialog } from "../state/dialog";
 import { route } from "../state/route";
@@ -20,6 +21,7 @@ export function Shell() {
   useLayoutEffect(() => {
     const stop = new AbortController();
     void follow(stop.signal);
+    if (page === "") preloadApplications();
     return () => stop.abort();
   }, []);
   useLayoutEffect(listenForShortcuts, []);

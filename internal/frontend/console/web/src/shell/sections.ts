@@ -1,4 +1,5 @@
 import {
+  AppWindow,
   Boxes,
   ClipboardCheck,
   Copy,
@@ -17,7 +18,8 @@ import {
 
 /** The entries of the navigation. Typing g and then the key opens the page. */
 export const sections = [
-  { page: "", title: "Overview", key: "o", icon: Gauge },
+  { page: "", title: "Applications", key: "p", icon: AppWindow },
+  { page: "overview", title: "Overview", key: "o", icon: Gauge },
   { page: "groups", title: "Groups", key: "g", icon: Layers },
   { page: "resources", title: "Resources", key: "r", icon: Boxes },
   { page: "clones", title: "Clones", key: "c", icon: Copy },
@@ -33,7 +35,11 @@ export const sections = [
   { page: "cluster", title: "Settings", key: "s", icon: Settings },
 ];
 
-const parents: Record<string, string> = { disks: "resources", interfaces: "networks" };
+const parents: Record<string, string> = {
+  applications: "",
+  disks: "resources",
+  interfaces: "networks",
+};
 
 /** Returns the page of the navigation entry that a page belongs to. */
 export const sectionOf = (page: string) => parents[page] ?? page;

@@ -13,13 +13,19 @@ export interface Loaded<T> {
 const paceMs = 150;
 /** Some changes cause no event, such as a decision that leaves all states as they are. */
 const refreshMs = 10_000;
+/** The cluster records incidents about 500 ms after the events that cause them, and sends no event. */
+const recordedMs = 1200;
 
 /**
  * Loads data that the event stream does not carry, and loads it again when the cluster changes.
  * A new key discards the data. One request is in progress at a time. With once, only reload loads
- * it again.
+ * it again. With recorded, one more load follows the last event, for incidents and availability.
  */
-export function useLoad<T>(key: string, load: () => Promise<T>, { once = false } = {}): Loaded<T> {
+export function useLoad<T>(
+  key: string,
+  load: () => Promise<T>,
+  { once = false, recorded = false } = {},
+): Loaded<T> {
   const [result, setResult] = useState<{ key: string; data?: T; error?: string }>();
   const reload = useRef(() => {});
 
@@ -44,11 +50,17 @@ export function useLoad<T>(key: string, load: () => Promise<T>, { once = false }
       reload.current();
       return () => void (active = false);
     }
-    const unsubscribe = revision.subscribe(() => reload.current());
+    let followUp: ReturnType<typeof setTimeout> | undefined;
+    const unsubscribe = revision.subscribe(() => {
+      reload.current();
+      clearTimeout(followUp);
+      if (recorded) followUp = setTimeout(() => reload.current(), recordedMs);
+    });
     const timer = setInterval(() => document.hidden || reload.current(), refreshMs);
     return () => {
       active = false;
       unsubscribe();
+      clearTimeout(followUp);
       clearInterval(timer);
     };
   }, [key]);

@@ -35,3 +35,6 @@ export function bytes(n: number) {
   for (; n >= 10 * 1024 && units.length > 1; units.shift()) n = Math.floor(n / 1024);
   return `${n} ${units[0]}`;
 }
+
+/** Returns a ratio with up to three decimals. It rounds down, so that only 1 is 100%. */
+export const percentage = (ratio: number) => `${Math.floor(ratio * 1e5 + 1e-6) / 1e3}%`;

@@ -7,12 +7,16 @@ export const now = signal(Date.now());
 setInterval(() => (now.value = Date.now()), 10_000);
 
 const format = (options: Intl.DateTimeFormatOptions) => {
-  const formatter = new Intl.DateTimeFormat(undefined, options);
-  return (time: string | Date) => formatter.format(new Date(time));
+  let formatter: Intl.DateTimeFormat | undefined; // costly, and the first page needs none
+  return (time: string | Date) => {
+    formatter ??= new Intl.DateTimeFormat(undefined, options);
+    return formatter.format(new Date(time));
+  };
 };
 
 export const clock = format({ timeStyle: "medium", hourCycle: "h23" });
 export const day = format({ dateStyle: "full" });
+export const utcDay = format({ dateStyle: "medium", timeZone: "UTC" });
 export const moment = format({ dateStyle: "medium", timeStyle: "long", hourCycle: "h23" });
 
 const units = [

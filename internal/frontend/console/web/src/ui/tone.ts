@@ -6,6 +6,7 @@ const tones: Record<string, Tone> = {
   Up: "good",
   Met: "good",
   pass: "good",
+  healthy: "good",
   primary: "good",
   streaming: "good",
   current: "good",
@@ -28,6 +29,8 @@ const tones: Record<string, Tone> = {
   behind: "warn",
   Failed: "bad",
   Down: "bad",
+  down: "bad",
+  critical: "bad",
   error: "bad",
   broken: "bad",
 };
