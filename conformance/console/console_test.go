@@ -188,7 +188,7 @@ func (s *session) database(t *testing.T) {
 	if _, err := s.c.Property(clones.InstanceName("orders", "NODE3"), "Port"); err == nil {
 		t.Error("the database has an instance on a node that was not chosen")
 	}
-	s.b.do(t, "seeBackups", "orders", "Turn them on")
+	s.b.do(t, "seeBackups", "orders", "Set up backups")
 	repository := backUpDatabase(t, s.c, "orders")
 	s.b.do(t, "seeBackups", "orders", repository, "Backup ended", "MiB")
 	s.b.do(t, "seeApplication", "orders", "Database", nodes.Free(0, 109).Addr().String())

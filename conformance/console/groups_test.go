@@ -75,7 +75,7 @@ func (s *session) relateGroups(t *testing.T) {
 
 	s.b.do(t, "logOut")
 	s.b.do(t, "logIn", reader, nodes.Password)
-	s.b.do(t, "offerNoChanges", "groups", "groups/Web", "resources", "disks", "rules")
+	s.b.do(t, "offerNoChanges", "groups", "groups/Web", "resources", "disks", "rules", "alerts")
 	s.b.do(t, "logOut")
 	s.b.do(t, "logIn", admin, nodes.Password)
 	s.b.do(t, "deleteRule", hostile)

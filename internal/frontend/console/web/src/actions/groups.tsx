@@ -19,11 +19,14 @@ import { allowed, type Action } from "./action";
 import { maintenanceAction } from "./maintenance";
 import { groupReaches } from "./progress";
 
-export const createRole: Action = {
-  label: "Create role",
+const createRoleOf = (label: string, type: string): Action => ({
+  label,
   icon: Plus,
-  run: () => openDialog(<CreateRoleDialog launch={launch} />),
-};
+  run: () => openDialog(<CreateRoleDialog initialType={type} launch={launch} />),
+});
+
+export const createRole = createRoleOf("Create role", "Generic Application");
+export const createDatabase = createRoleOf("New database", "PostgreSQL");
 
 export const addResource = (g: Group): Action => ({
   label: "Add resource",
@@ -54,8 +57,8 @@ export const moveGroup = ({ id, name }: Group, node?: string) =>
   });
 
 /** Moves a new group from the node that created it to its preferred owner, and starts it. */
-async function launch(group: Group, online: boolean) {
-  const node = group.preferredOwners.find((name) => nodes.named(name)?.state === "Up");
+async function launch(group: Group, owners: string[], online: boolean) {
+  const node = owners.find((name) => nodes.named(name)?.state === "Up");
   if (node && node !== group.owner) await moveGroup(group, node);
   if (online) onlineGroup(group).run();
 }

@@ -10,23 +10,7 @@ import { FormDialog } from "../ui/FormDialog";
 import { Notice } from "../ui/Notice";
 import { SelectField } from "../ui/SelectField";
 import { TextField } from "../ui/TextField";
-
-/** Returns two fields for a new password, and a function that throws unless they agree. */
-function useNewPassword() {
-  const [first, second] = [useSignal(""), useSignal("")];
-  const shared = { password: true, required: true, autocomplete: "new-password" };
-  const fields = (
-    <>
-      <TextField label="New password" value={first} {...shared} />
-      <TextField label="Repeat the password" value={second} {...shared} />
-    </>
-  );
-  function read() {
-    if (first.value !== second.value) throw new Error("The two passwords differ.");
-    return first.value;
-  }
-  return { fields, read };
-}
+import { useNewPassword } from "../ui/useNewPassword";
 
 /** Lists the sessions and tokens that end with the account's password. */
 function Effects({ account }: { account: string }) {

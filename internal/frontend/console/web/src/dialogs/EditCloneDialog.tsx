@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { api, byId, call, callTagged, RequestError } from "../api/client";
-import type { Property } from "../api/types";
+import type { Clone, Property } from "../api/types";
 import { CloneFields, type CloneSettings } from "../parts/CloneFields";
 import { PropertyField } from "../parts/PropertyField";
 import { fromText, isEditable, isUseful, toText } from "../parts/propertyRules";
@@ -10,18 +10,26 @@ import { Await } from "../ui/Await";
 import { FormDialog } from "../ui/FormDialog";
 import { Notice } from "../ui/Notice";
 
+/** The other properties of a replicated disk are set at its creation, or by clusctl disk. */
+const diskSettings = ["CompareDays"];
+
+const isDisk = (clone: Clone) => clone.type === "Replicated Disk";
+
 /** Reads the ETag first, so that it covers no change that the form does not show. */
 async function read(name: string) {
   const { data: clone, etag } = await callTagged(api.GET("/clones/{id}", byId(name)));
   const all = await call(api.GET("/clones/{id}/properties", byId(name)));
-  return { clone, etag, properties: all.filter((p) => isEditable(p) && p.type !== "binary") };
+  const raw = (p: Property) => isDisk(clone) && p.private && !diskSettings.includes(p.name);
+  const properties = all.filter((p) => isEditable(p) && p.type !== "binary" && !raw(p));
+  return { clone, etag, properties };
 }
 
 type Stored = Awaited<ReturnType<typeof read>>;
 
 const storedText = (p: Property) => toText(p.value ?? p.default);
 const isSecret = (p: Property) => p.concealed === "secret" || p.concealed === "lost";
-const comesFirst = (p: Property) => p.required || p.value !== undefined;
+const comesFirst = (p: Property) =>
+  p.required || p.value !== undefined || diskSettings.includes(p.name);
 
 async function save({ clone, etag }: Stored, settings: CloneSettings, texts: [Property, string][]) {
   const plain = (isPrivate: boolean) =>
@@ -68,7 +76,7 @@ export function EditCloneDialog({ name }: { name: string }) {
     return (
       <>
         {properties.filter(comesFirst).map(field)}
-        <CloneFields clone={clone} edits={settings} onChange={setSettings} />
+        {!isDisk(clone) && <CloneFields clone={clone} edits={settings} onChange={setSettings} />}
         {dropped.length > 0 && (
           <Notice tone="warn">
             These instances would be deleted, and must be offline for that:{" "}

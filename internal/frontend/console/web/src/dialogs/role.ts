@@ -1,6 +1,6 @@
 import ipaddr from "ipaddr.js";
-import type { NewResource, Values } from "../api/types";
-import { withDerived } from "../parts/propertyRules";
+import type { NewResource, Schemas, Values } from "../api/types";
+import { asciiName, withDerived } from "../parts/propertyRules";
 import { networks } from "../state/cluster";
 
 /** The input of the dialog that creates a role. Empty fields leave their resource out. */
@@ -9,24 +9,29 @@ export interface Role {
   type: string;
   values: Values;
   address: string;
-  device: string;
-  mountPoint: string;
   keepTrying: boolean;
 }
 
-/** Returns the resources of a role. The main resource depends on the address and the disk. */
-export function roleResources(role: Role): NewResource[] {
+/** The disk of a role: a Physical Disk whose group it joins, or a device that it mounts. */
+export type RoleDisk =
+  | { resource: string; group: string; created?: Schemas["CreatedReplicatedDisk"] }
+  | { device: string; mountPoint: string };
+
+export const defaultMountPoint = (role: string) => `/srv/${asciiName(role).toLowerCase()}`;
+
+/** Returns the new resources of a role. The main resource depends on the address and the disk. */
+export function roleResources(role: Role, disk?: RoleDisk): NewResource[] {
   const providers: NewResource[] = [];
-  if (role.address) providers.push({ name: `${role.name} address`, ...address(role.address) });
-  if (role.device || role.mountPoint) {
-    if (!role.device || !role.mountPoint) {
-      throw new Error("A shared disk needs both a device and a mount point.");
-    }
-    const values = { Device: role.device, MountPoint: role.mountPoint };
+  const text = role.address.trim();
+  if (text) providers.push({ name: `${role.name} address`, ...address(text) });
+  if (disk && "device" in disk) {
+    const MountPoint = disk.mountPoint || defaultMountPoint(role.name);
+    const values = { Device: disk.device, MountPoint };
     providers.push({ name: `${role.name} disk`, type: "Physical Disk", private: values });
   }
   if (!role.type) return providers;
   const dependencies = providers.map((p) => [p.name]);
+  if (disk && "resource" in disk) dependencies.push([disk.resource]);
   const main = {
     name: `${role.name} service`,
     type: role.type,

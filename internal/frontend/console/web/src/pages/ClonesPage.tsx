@@ -1,8 +1,8 @@
 import { Copy } from "lucide-preact";
 import { createClone } from "../actions/clones";
+import { createDatabase } from "../actions/groups";
 import { api, call } from "../api/client";
 import type { Clone } from "../api/types";
-import { createDatabase } from "../dialogs/CreateDatabaseDialog";
 import { CloneCard } from "../parts/CloneCard";
 import { href } from "../state/route";
 import { mayChange } from "../state/session";

@@ -3,6 +3,7 @@ import { addResource, groupActions } from "../actions/groups";
 import { api, byId, call } from "../api/client";
 import type { Explanation, Group } from "../api/types";
 import { DependencyGraph } from "../parts/DependencyGraph";
+import { fileServersOf, FileServerUsers } from "../parts/FileServerUsers";
 import { priorityOf } from "../parts/GroupTable";
 import { GroupTags } from "../parts/GroupTags";
 import { NodeLink } from "../parts/NodeLink";
@@ -106,6 +107,7 @@ export function GroupPage({ group }: { group: Group }) {
               {placement(group, why)}
             </>
           ),
+          ...(fileServersOf(id).length > 0 && { Users: <FileServerUsers group={id} /> }),
           Timeline: <TimelineCard group={id} />,
           Properties: <Properties subject={{ class: "groups", id }} />,
         }}

@@ -1,10 +1,11 @@
-import { RefreshCw } from "lucide-preact";
+import { backupActions } from "../actions/databaseBackups";
 import { api, byId, call } from "../api/client";
 import type { Schemas } from "../api/types";
 import { useLoad } from "../state/useLoad";
 import { ActionButton } from "../ui/ActionButton";
 import { Await } from "../ui/Await";
 import { Facts } from "../ui/Facts";
+import { Menu } from "../ui/Menu";
 import { Table, type Column } from "../ui/Table";
 import { Tag } from "../ui/Tag";
 import { bytes, count } from "../ui/text";
@@ -27,49 +28,48 @@ const columns: Column<Schemas["DatabaseBackup"]>[] = [
   { title: "Label", class: "wide", cell: (b) => b.label },
 ];
 
-function factsOf(name: string, list: Schemas["DatabaseBackups"]) {
+function factsOf(list: Schemas["DatabaseBackups"]) {
   const { repository, schedule, fullSchedule, keep = 0, backups } = list;
-  if (!repository) {
-    const command = <code>{`clusctl postgres backup set ${name} --repository PLACE`}</code>;
-    return { Backups: <>Off. Turn them on with {command}</> };
-  }
+  if (!repository) return { Backups: "Off. A deleted table cannot be restored." };
   return {
     Backups: `${count(backups.length, "backup")} in ${repository}`,
     Schedule: `${schedule}; full: ${fullSchedule}; keeps ${count(keep, "full backup")}`,
   };
 }
 
-/** Shows the backups of a database. Each load reads the repository, so events cause none. */
+function describe(name: string, list: Schemas["DatabaseBackups"]) {
+  return (
+    <>
+      <div class="card-body">
+        <Facts items={factsOf(list)} />
+      </div>
+      {list.backups.length > 0 && (
+        <Table
+          label={`Backups of ${name}`}
+          columns={columns}
+          rows={list.backups.toReversed()}
+          rowKey={(b) => b.stanza + b.label}
+        />
+      )}
+    </>
+  );
+}
+
+/**
+ * The backups of a database with their actions, for a flush card. Each load reads the repository,
+ * so events cause none.
+ */
 export function DatabaseBackups({ name }: { name: string }) {
   const load = () => call(api.GET("/postgresql/{id}/backups", byId(name)));
   const loaded = useLoad(name, load, { once: true });
+  const actions = backupActions(name, loaded);
   return (
-    <Await loaded={loaded}>
-      {(list) => (
-        <>
-          <div class="card-body stack">
-            <Facts items={factsOf(name, list)} />
-            <div>
-              <ActionButton
-                action={{
-                  label: "Refresh backups",
-                  icon: RefreshCw,
-                  reads: true,
-                  run: loaded.reload,
-                }}
-              />
-            </div>
-          </div>
-          {list.backups.length > 0 && (
-            <Table
-              label={`Backups of ${name}`}
-              columns={columns}
-              rows={list.backups.toReversed()}
-              rowKey={(b) => b.stanza + b.label}
-            />
-          )}
-        </>
-      )}
-    </Await>
+    <>
+      <Await loaded={loaded}>{(list) => describe(name, list)}</Await>
+      <div class="card-body row">
+        {actions.map((a) => a.main && <ActionButton key={a.label} action={a} />)}
+        <Menu label="More backup actions" actions={actions.filter((a) => !a.main)} />
+      </div>
+    </>
   );
 }

@@ -1,8 +1,10 @@
 import { useState } from "preact/hooks";
 import { api, byId, call } from "../api/client";
+import type { Offer } from "../api/offers";
 import type { Property, Values } from "../api/types";
 import { useLoad } from "../state/useLoad";
 import { Await } from "../ui/Await";
+import { ListedProperty, listings } from "./ListedProperty";
 import { PropertyField } from "./PropertyField";
 import { essentials, fromText, isDerived, toText } from "./propertyRules";
 
@@ -11,6 +13,8 @@ interface Props {
   /** Only the properties that the user has set. */
   values: Values;
   onChange: (values: Values) => void;
+  /** Gets the entry that the user has chosen from the nodes' list, or undefined for a typed one. */
+  onChoose?: (offer?: Offer) => void;
 }
 
 /** For a type without known essentials, this many properties are shown at once. */
@@ -26,8 +30,22 @@ const nameLabels: Record<string, string> = {
 
 const derived = { required: false, help: "Optional. By default it follows from the name above." };
 
-/** The private properties of a new resource. */
-export function ParameterFields({ type, values, onChange }: Props) {
+/** Examples for the help of properties, by type and name. */
+const examples: Record<string, string> = {
+  "Container Options": "--publish=192.0.2.82:8080:80 or --volume=/srv/app:/data",
+  "Container HealthCheck": "192.0.2.82:8080",
+  "Generic Service HealthCheck": "http://127.0.0.1/",
+  "Generic Application HealthCheck": "http://127.0.0.1:8080/",
+};
+
+function describe(type: string, p: Property): Property {
+  const example = examples[`${type} ${p.name}`];
+  if (example) return { ...p, help: `${p.help}. Example: ${example}` };
+  return isDerived(type, p.name) ? { ...p, ...derived } : p;
+}
+
+/** The private properties of a new resource that have an effect. */
+export function ParameterFields({ type, values, onChange, onChoose }: Props) {
   const loaded = useLoad(type, () => call(api.GET("/resource-types/{id}/parameters", byId(type))));
   // The texts are kept as typed, because the value of a list drops empty lines.
   const [texts, setTexts] = useState<ReadonlyMap<string, string>>(new Map());
@@ -40,6 +58,16 @@ export function ParameterFields({ type, values, onChange }: Props) {
       onChange(text === "" ? others : { ...others, [p.name]: fromText(p, text) });
     }
     const text = texts.get(p.name) ?? toText(p.default);
+    const listing = listings[type];
+    if (listing?.property === p.name) {
+      const choose = (text: string, offer?: Offer) => {
+        onInput(text);
+        onChoose?.(offer);
+      };
+      return (
+        <ListedProperty key={p.name} listing={listing} property={p} text={text} onInput={choose} />
+      );
+    }
     const required = p.required || p.name === names?.[0];
     const label = p.name === "Name" ? (nameLabels[type] ?? "Parameter Name") : p.name;
     return (
@@ -56,8 +84,8 @@ export function ParameterFields({ type, values, onChange }: Props) {
 
   function fields(list: Property[]) {
     const writable = list
-      .filter((p) => !p.readOnly && p.type !== "binary")
-      .map((p) => (isDerived(type, p.name) ? { ...p, ...derived } : p));
+      .filter((p) => !p.readOnly && !p.warning && p.type !== "binary")
+      .map((p) => describe(type, p));
     const usual =
       names?.flatMap((name) => writable.filter((p) => p.name === name)) ??
       writable.slice(0, firstFields);

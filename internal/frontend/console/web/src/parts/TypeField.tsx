@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import type { ResourceType } from "../api/types";
 import { resourceTypes } from "../state/cluster";
 import { Field } from "../ui/Field";
 import { FilterBox } from "../ui/FilterBox";
@@ -7,7 +8,7 @@ import { essentials } from "./propertyRules";
 
 interface Props {
   type: string;
-  /** Offers the empty type, which stands for no resource, and no fence agents. */
+  /** Offers whole applications first, the empty type for no resource, and no fence agents. */
   forRole?: boolean;
   onChange: (type: string) => void;
 }
@@ -16,44 +17,60 @@ const hints: Record<string, string> = {
   "Generic Application": "Program (Generic Application)",
   "Generic Service": "systemd unit (Generic Service)",
   "Generic Script": "Script (Generic Script)",
+  PostgreSQL: "Database (PostgreSQL)",
 };
+
+/** The types for which the dialog of a role creates all that they need. */
+const applications = [
+  "Container",
+  "File Server",
+  "Generic Application",
+  "Generic Script",
+  "Generic Service",
+  "PostgreSQL",
+  "Virtual Machine",
+];
 
 const fenceAgents = "Fence agents";
 
-function sectionOf(name: string) {
-  if (name.startsWith("stonith:")) return fenceAgents;
+/** Reports whether resources of a type come from a dialog of their own. */
+const isManaged = (name: string) =>
+  name.endsWith(" Witness") || ["OCF Promotion", "PostgreSQL", "Replicated Disk"].includes(name);
+
+/** Returns the title under which a type is offered, or "" if it is not. */
+function sectionOf({ name, available }: ResourceType, forRole?: boolean) {
+  if (forRole && applications.includes(name)) return "Applications";
+  if (!available || isManaged(name)) return "";
+  if (name.startsWith("stonith:")) return forRole ? "" : fenceAgents;
   if (name.startsWith("ocf:")) return "OCF agents";
-  return Object.hasOwn(essentials, name) ? "Common" : "Other";
+  return !forRole && Object.hasOwn(essentials, name) ? "Common" : "Other";
 }
 
-/** Reports whether resources of a type come from setting a witness or creating a clone. */
-const isManaged = (name: string) => name.endsWith(" Witness") || name === "OCF Promotion";
+const titles = ["Applications", "Common", "Other", "OCF agents", fenceAgents];
 
 export function TypeField({ type, forRole, onChange }: Props) {
   const [filter, setFilter] = useState("");
-  const titles = ["Common", "Other", "OCF agents", ...(forRole ? [] : [fenceAgents])];
-  const offered = resourceTypes.all.filter(
-    (t) => t.available && !isManaged(t.name) && titles.includes(sectionOf(t.name)),
-  );
+  const offered = resourceTypes.all.filter((t) => sectionOf(t, forRole));
   const find = (text: string) => offered.filter((t) => matches(text, t.name, hints[t.name]));
   const found = find(filter);
 
   function search(text: string) {
     setFilter(text);
     const [only, ...others] = find(text);
-    if (only && others.length === 0 && only.name !== type) onChange(only.name);
+    if (only?.available && others.length === 0 && only.name !== type) onChange(only.name);
   }
 
   const section = (title: string) => {
     const types = offered.filter(
-      (t) => sectionOf(t.name) === title && (t.name === type || found.includes(t)),
+      (t) => sectionOf(t, forRole) === title && (t.name === type || found.includes(t)),
     );
     return (
       types.length > 0 && (
         <optgroup key={title} label={title}>
-          {types.map(({ name }) => (
-            <option key={name} value={name}>
+          {types.map(({ name, available }) => (
+            <option key={name} value={name} disabled={!available}>
               {hints[name] ?? name}
+              {!available && " (not installed on any node)"}
             </option>
           ))}
         </optgroup>

@@ -8,6 +8,7 @@ export const essentials: Record<string, string[]> = {
   "Generic Service": ["ServiceName", "HealthCheck"],
   "Generic Script": ["ScriptFilepath"],
   Container: ["Image", "Command", "Options", "HealthCheck"],
+  "Virtual Machine": ["Domain", "ConfigFile"],
   "IP Address": ["Address", "SubnetMask"],
   "IPv6 Address": ["Address", "PrefixLength"],
   "Network Name": ["Name", "DnsName"],
@@ -20,16 +21,16 @@ export const essentials: Record<string, string[]> = {
 export const isDerived = (type: string, property: string) =>
   type === "Container" && property === "Name";
 
-/** Completes the values of a new resource with those that follow from the name in its dialog. */
-export function withDerived(type: string, name: string, values: Values): Values {
-  if (!isDerived(type, "Name")) return values;
-  // podman takes ASCII only. Code points keep the names in other scripts distinct.
-  const Name = name
+/** Returns a name that podman and DRBD accept. Code points keep those in other scripts distinct. */
+export const asciiName = (name: string) =>
+  name
     .trim()
     .replace(/\s+/g, "-")
     .replace(/^[_.-]|[^\w.-]/gu, (c) => `u${c.codePointAt(0)?.toString(16)}`);
-  return { Name, ...values };
-}
+
+/** Completes the values of a new resource with those that follow from the name in its dialog. */
+export const withDerived = (type: string, name: string, values: Values): Values =>
+  isDerived(type, "Name") ? { Name: asciiName(name), ...values } : values;
 
 /** Returns a value as the text that a form control holds. */
 export const toText = (value?: Value) =>

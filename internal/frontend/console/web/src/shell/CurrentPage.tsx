@@ -1,6 +1,7 @@
 import { useErrorBoundary } from "preact/hooks";
 import { messageOf } from "../api/client";
 import { AccessPage } from "../pages/AccessPage";
+import { AlertsPage } from "../pages/AlertsPage";
 import { ApplicationPage } from "../pages/ApplicationPage";
 import { ApplicationsPage } from "../pages/ApplicationsPage";
 import { ClonesPage } from "../pages/ClonesPage";
@@ -56,6 +57,8 @@ function sectionPage(page: string) {
       return <LogsPage />;
     case "manifest":
       return <ManifestPage />;
+    case "alerts":
+      return <AlertsPage />;
     case "access":
       return <AccessPage />;
     case "cluster":

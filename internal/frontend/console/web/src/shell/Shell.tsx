@@ -2,7 +2,7 @@ import { Fragment } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { preloadApplications } from "../state/applications";
 import { cluster } from "../state/cluster";
-import { closeDialog, dialog } from "../state/dialog";
+import { closeDialog, closeDialogOfOtherPage, dialog } from "../state/dialog";
 import { route } from "../state/route";
 import { follow, live, outage } from "../state/stream";
 import { Banners } from "./Banners";
@@ -26,8 +26,9 @@ export function Shell() {
   }, []);
   useLayoutEffect(listenForShortcuts, []);
   useLayoutEffect(askBeforeLeaving, []);
+  useLayoutEffect(closeDialog, []); // that of an earlier session
   useLayoutEffect(() => {
-    closeDialog();
+    closeDialogOfOtherPage();
     scrollTo(0, 0);
     main.current?.focus({ preventScroll: true });
   }, [page, id]);

@@ -1,5 +1,6 @@
 import {
   AppWindow,
+  Bell,
   Boxes,
   ClipboardCheck,
   Copy,
@@ -31,6 +32,7 @@ export const sections = [
   { page: "validation", title: "Validation", key: "v", icon: ClipboardCheck },
   { page: "logs", title: "Logs", key: "l", icon: ScrollText },
   { page: "manifest", title: "Manifest", key: "m", icon: FileCode },
+  { page: "alerts", title: "Alerts", key: "e", icon: Bell },
   { page: "access", title: "Access", key: "a", icon: Users },
   { page: "cluster", title: "Settings", key: "s", icon: Settings },
 ];

@@ -2,6 +2,7 @@ import type { ControlProps } from "./Field";
 
 interface Props<V extends string> extends Partial<ControlProps> {
   "aria-label"?: string;
+  required?: boolean;
   value: V;
   /** Pairs of value and text. */
   options: (readonly [V, string])[];

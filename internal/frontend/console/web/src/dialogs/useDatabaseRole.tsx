@@ -1,22 +1,17 @@
-import { useSignal } from "@preact/signals";
-import { Plus } from "lucide-preact";
-import type { Action } from "../actions/action";
-import { api, call } from "../api/client";
+import { useSignal, type Signal } from "@preact/signals";
+import { api } from "../api/client";
 import type { components } from "../api/schema";
 import { NamePicker } from "../parts/NamePicker";
+import { change } from "../state/change";
 import { nodes } from "../state/cluster";
 import { openDialog } from "../state/dialog";
+import { go, href } from "../state/route";
 import { Checkbox } from "../ui/Checkbox";
 import { Field } from "../ui/Field";
 import { FormDialog } from "../ui/FormDialog";
 import { Notice } from "../ui/Notice";
 import { TextField } from "../ui/TextField";
-
-export const createDatabase: Action = {
-  label: "New database",
-  icon: Plus,
-  run: () => openDialog(<CreateDatabaseDialog />),
-};
+import type { RoleForm } from "./roleForm";
 
 function Created({ database }: { database: components["schemas"]["CreatedDatabase"] }) {
   const { name, command, password, unconfirmed, warning } = database;
@@ -27,6 +22,7 @@ function Created({ database }: { database: components["schemas"]["CreatedDatabas
         {command}
       </pre>
       {password && <Notice tone="warn">Save the password. It is shown only here.</Notice>}
+      <p>It has no backups until you choose “Set up backups” on its page.</p>
       {warning && <Notice tone="warn">{warning}</Notice>}
       {unconfirmed && (
         <Notice tone="warn">
@@ -39,8 +35,8 @@ function Created({ database }: { database: components["schemas"]["CreatedDatabas
   );
 }
 
-function CreateDatabaseDialog() {
-  const [name, address] = [useSignal(""), useSignal("")];
+/** The form of a PostgreSQL database. */
+export function useDatabaseRole(name: string, address: Signal<string>): RoleForm {
   const [allow, adopt] = [useSignal(""), useSignal("")];
   const port = useSignal("");
   const chosen = useSignal<string[]>([]);
@@ -49,7 +45,7 @@ function CreateDatabaseDialog() {
 
   async function create() {
     const body = {
-      name: name.value.trim(),
+      name,
       address: address.value.trim(),
       port: port.value ? Number(port.value) : undefined,
       nodes: chosen.value,
@@ -58,12 +54,13 @@ function CreateDatabaseDialog() {
       emptyUnlogged: emptyUnlogged.value,
       durability: strict.value ? ("strict" as const) : undefined,
     };
-    openDialog(<Created database={await call(api.POST("/postgresql", { body }))} />);
+    const database = await change(api.POST("/postgresql", { body }));
+    go(href("clones", database.name));
+    openDialog(<Created database={database} />);
   }
 
-  return (
-    <FormDialog title="Create a PostgreSQL database" confirm="Create database" onSubmit={create}>
-      <TextField label="Name" value={name} required />
+  const fields = (
+    <>
       <TextField
         label="IP address"
         help="An unused address for clients, which follows the primary."
@@ -110,6 +107,7 @@ function CreateDatabaseDialog() {
       <Checkbox checked={strict.value} onChange={(on) => (strict.value = on)}>
         Strict durability: commits wait while no standby is left
       </Checkbox>
-    </FormDialog>
+    </>
   );
+  return { fields, confirm: "Create database", create };
 }
