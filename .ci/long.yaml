@@ -38,6 +38,7 @@
 - {name: postgresql, run: make long-part, packages: [./conformance/postgresql]}
 - {name: management, run: make long-part, packages: [./conformance/management, ./conformance/realms]}
 - {name: powershell, run: make long-part, packages: [./conformance/powershell]}
+- {name: console, run: make long-part, packages: [./conformance/console]}
 - {name: other-suites, run: make long-part, packages: [./conformance/...]}
 - {name: resmon, run: make long-part, packages: [./resmon/..., ./internal/workload/...]}
 - {name: other-packages, run: make long-part, packages: [./...]}

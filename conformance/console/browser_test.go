@@ -53,10 +53,10 @@ func buildDriver(tb testing.TB) string {
 
 // awaitAddresses waits until IPv6 has confirmed the link-local addresses of the clients' namespace.
 // Chromium aborts its requests whenever an address appears.
-func awaitAddresses(tb testing.TB, c *nodes.Cluster) {
+func awaitAddresses(tb testing.TB, network *nodes.Network) {
 	tb.Helper()
 	nodes.Wait(tb, func() error {
-		out, err := exec.CommandContext(tb.Context(), "ip", "-n", c.Network.Clients, "-6", "-o", "addr", "show", "tentative").CombinedOutput()
+		out, err := exec.CommandContext(tb.Context(), "ip", "-n", network.Clients, "-6", "-o", "addr", "show", "tentative").CombinedOutput()
 		if len(out) > 0 {
 			return fmt.Errorf("tentative addresses: %s", out)
 		}
@@ -65,7 +65,7 @@ func awaitAddresses(tb testing.TB, c *nodes.Cluster) {
 }
 
 // startBrowser runs Chromium in the clients' namespace, from which it can reach only the nodes.
-func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser {
+func startBrowser(tb testing.TB, network *nodes.Network, driver, url string) *browser {
 	tb.Helper()
 	must := func(err error) {
 		if tb.Helper(); err != nil {
@@ -90,8 +90,8 @@ func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser 
 	must(err)
 	out, err := cmd.StdoutPipe()
 	must(err)
-	awaitAddresses(tb, c)
-	must(c.Network.Do(cmd.Start))
+	awaitAddresses(tb, network)
+	must(network.Do(cmd.Start))
 	tb.Cleanup(func() { _ = cmd.Wait() }) // the status is that of the signal
 	return &browser{json.NewEncoder(in), json.NewDecoder(out)}
 }

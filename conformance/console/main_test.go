@@ -52,7 +52,7 @@ func start(tb testing.TB) (*nodes.Cluster, *browser) {
 	c.Must(tb, func(cl *client.Client) error { return cl.SetAccess(users, client.AccessRead, false) })
 	c.WaitOnline(tb, coreGroup, nil)
 	nodes.Wait(tb, func() error { return c.ThreeVotes(tb.Context()) })
-	return c, startBrowser(tb, c, driver, fmt.Sprintf("https://%s:%d/", address.Addr(), port))
+	return c, startBrowser(tb, c.Network, driver, fmt.Sprintf("https://%s:%d/", address.Addr(), port))
 }
 
 // agentDir returns a directory that has only the OCF agent Stateful, because loading all is slow.
