@@ -64,7 +64,6 @@ export function useDatabaseRole(name: string, address: Signal<string>): RoleForm
       <TextField
         label="IP address"
         help="An unused address for clients, which follows the primary."
-        placeholder="ADDRESS/PREFIX"
         value={address}
         required
       />
