@@ -110,6 +110,7 @@ func (a *alertmanager) expect(want ...string) {
 }
 
 func TestAlertmanager(t *testing.T) {
+	t.Parallel()
 	a := newAlertmanager(t)
 	s := newScene(t, 2)
 	s.facts.Nodes[0].Name = markup

@@ -137,6 +137,7 @@ func drainUntil(t *testing.T, s *sender) (stop func()) {
 }
 
 func TestEximGreylists(t *testing.T) {
+	t.Parallel()
 	x := startExim(t)
 	s := x.sender(impatientConfig(t), "a grey gone b", "one")
 	s.drain(t.Context())
@@ -150,6 +151,7 @@ func TestEximGreylists(t *testing.T) {
 }
 
 func TestEximLimitsRate(t *testing.T) {
+	t.Parallel()
 	x := startExim(t)
 	x.write("limit", "2.5")
 	s := x.sender(impatientConfig(t), "a b c", "one", "two", "three", "four")
@@ -167,6 +169,7 @@ func TestEximLimitsRate(t *testing.T) {
 
 // A full mailbox delays no other recipient. A leader that has restarted sends each what it lacks.
 func TestEximDefersOneRecipient(t *testing.T) {
+	t.Parallel()
 	x := startExim(t)
 	x.write("full", "")
 	cfg := impatientConfig(t)
@@ -185,6 +188,7 @@ func TestEximDefersOneRecipient(t *testing.T) {
 
 // The confirmation may take longer than an attempt at a webhook.
 func TestEximConfirmsLate(t *testing.T) {
+	t.Parallel()
 	x := startExim(t)
 	cfg := impatientConfig(t)
 	cfg.Timeout = time.Second

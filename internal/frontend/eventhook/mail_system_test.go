@@ -92,6 +92,24 @@ func TestMail(t *testing.T) {
 	}
 }
 
+func TestNewCertificateAuthorityOfMail(t *testing.T) {
+	_, next := startSMTP(t)
+	servers := next()
+	dir := t.TempDir()
+	t.Setenv("SSL_CERT_DIR", dir)
+	attempt := func(mode string) error {
+		m := &alert.Mail{Server: servers[mode], TLS: mode, From: "c@example.com", To: []string{"ops@example.com"}, User: "robot", Password: "right-secret"}
+		return (&Config{Timeout: patience}).attempt(t.Context(), alert.Settings{Mail: m}, &delivery{})
+	}
+	if err := attempt(alert.StartTLS); !strings.Contains(fmt.Sprint(err), "unknown authority") {
+		t.Fatalf("before the installation: %v", err)
+	}
+	donor := httptest.NewTLSServer(nil)
+	donor.Close()
+	installAuthority(t, dir, donor)
+	check(t, errors.Join(attempt(alert.StartTLS), attempt(alert.ImplicitTLS)))
+}
+
 func TestSilentMailServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)

@@ -20,7 +20,7 @@ const applicationDown health.Kind = "application-down"
 // Waits, as numbers of checks.
 const (
 	checksToSettle   = 6   // for an incident to settle, or to become a problem
-	checksToGather   = 12  // for a problem that is about to be announced, and for further ends
+	checksToGather   = 12  // for a problem's announcement, for further ends, and for a loop's restart
 	checksIfFrequent = 180 // for an application that has been in maxInSeries events lately
 	checksIfLooping  = 720 // for an application that is known to keep failing
 )
@@ -33,7 +33,7 @@ const maxInSeries = 3
 type narrator struct {
 	checks   int
 	subjects map[string]health.Interruption // by the key of a problem that is present or open
-	began    map[string]int                 // by incident: the check since which it has been news
+	began    map[string]int                 // by incident or interruption: the check since which it has been news
 	ended    map[string]int                 // by incident: the check since which its end has been news
 	series   map[string]series              // by application
 }
@@ -122,6 +122,9 @@ func (r *round) toldWith(key string) []*application.Incident {
 func (r *round) continueOutages() {
 	r.knownDown = map[string]*application.Incident{}
 	for _, i := range r.incidents {
+		if t, isTold := r.ledger.Told[i.ID]; isTold && t.Key == "" { // an event has shown its return
+			delete(r.knownDown, i.Application)
+		}
 		earlier := r.knownDown[i.Application]
 		if earlier != nil && r.ledger.isNews(i) && (i.Cause == earlier.Cause || i.Cause == application.ResourceFailed) {
 			r.ledger.Told[i.ID] = r.ledger.Told[earlier.ID]
@@ -132,16 +135,25 @@ func (r *round) continueOutages() {
 	}
 }
 
-// tell adds incidents to an event, and records that.
-func (r *round) tell(e *Event, list []*application.Incident) {
+// tell adds incidents to an event, records that, and returns their summary. If another event has
+// told of a later outage that lasts, this one shows it too, so that it reports no false return.
+func (r *round) tell(e *Event, list []*application.Incident) string {
 	r.ledger.tell(e.Key, list)
-	for _, i := range list {
-		delete(r.knownDown, i.Application)
-		if i.Lasts() {
-			r.knownDown[i.Application] = i
+	shown := slices.Clone(list)
+	for _, o := range outagesOf(list) {
+		id := o.last.Application
+		later := r.knownDown[id]
+		switch {
+		case o.last.Lasts():
+			r.knownDown[id] = o.last
+		case later != nil && later.Lasts():
+			shown = append(shown, later)
+		default:
+			delete(r.knownDown, id)
 		}
 	}
-	e.attach(list)
+	e.attach(shown)
+	return summary(shown)
 }
 
 // isKnown reports whether a problem is only about outages that the receivers know.
@@ -207,8 +219,7 @@ func (r *round) problemEvent(e Event) Event {
 	if len(list) == 0 {
 		return e
 	}
-	r.tell(&e, list)
-	e.Text += "; " + summary(list)
+	e.Text += "; " + r.tell(&e, list)
 	if e.Kind == kindProblem {
 		r.ledger.Open.apply(e)
 	}
@@ -216,15 +227,18 @@ func (r *round) problemEvent(e Event) Event {
 }
 
 // endedWith returns the incidents for the end of a problem. It marks the end as a repeat if all its
-// applications are still down, because another problem has then taken its place.
+// applications are still down, because another problem has then taken its place. An end that tells
+// of a return is no repeat.
 func (r *round) endedWith(e *Event) []*application.Incident {
 	var held []*application.Incident
 	if e.Problem == health.RepeatedFailures && !e.Repeats {
 		held = r.newsFor(e.Key)
 	}
 	list := r.toldWith(e.Key)
-	allLast := !slices.ContainsFunc(list, func(i *application.Incident) bool { return !i.Lasts() })
-	if e.Node == "" && len(held) == 0 && len(list) > 0 && allLast {
+	switch {
+	case slices.ContainsFunc(list, func(i *application.Incident) bool { return !i.Lasts() }):
+		e.Repeats = false
+	case e.Node == "" && len(held) == 0 && len(list) > 0:
 		e.Repeats = true
 	}
 	return r.where(func(i *application.Incident) bool {
@@ -232,13 +246,13 @@ func (r *round) endedWith(e *Event) []*application.Incident {
 	})
 }
 
-// waited returns for how many checks an incident has waited, and notes the start of that in next.
-func (r *round) waited(i *application.Incident, last, next map[string]int) int {
-	since, known := last[i.ID]
+// waited returns for how many checks a key has waited, and notes the start of that in next.
+func (r *round) waited(key string, last, next map[string]int) int {
+	since, known := last[key]
 	if !known {
 		since = r.checks
 	}
-	next[i.ID] = since
+	next[key] = since
 	return r.checks - since
 }
 
@@ -259,14 +273,14 @@ func (r *round) ends() (events []Event) {
 	ended := map[string]int{}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		_, isPresent := r.present[key]
-		if r.open.has(key) && (!isPresent || r.open[key].Problem == health.RepeatedFailures) {
+		if r.open.has(key) && !isPresent {
 			continue
 		}
 		list := r.toldWith(key)
 		var waits []int
 		for _, i := range list {
 			if !unsettled[i.Application] {
-				waits = append(waits, r.waited(i, r.ended, ended))
+				waits = append(waits, r.waited(i.ID, r.ended, ended))
 			}
 		}
 		if len(waits) == len(list) || len(waits) > 0 && slices.Min(waits) >= checksToGather {
@@ -279,8 +293,8 @@ func (r *round) ends() (events []Event) {
 
 // endEvent tells that some or all of the incidents with a key have ended.
 func (r *round) endEvent(key string, list []*application.Incident) Event {
-	e := Event{Kind: kindIncidentEnded, Severity: "info", Problem: applicationDown, Key: key, Text: summary(list)}
-	r.tell(&e, list)
+	e := Event{Kind: kindIncidentEnded, Severity: "info", Problem: applicationDown, Key: key}
+	e.Text = r.tell(&e, list)
 	began := r.ledger.Open[key]
 	if len(list) == 0 {
 		e.Text = "ended: " + began.Text
@@ -321,11 +335,12 @@ func (r *round) areDue(list []*application.Incident, began map[string]int) bool 
 	awaited, looping := r.awaitedIncidents(), r.loopingApplications()
 	var overdue, settled, unsettled, announcing bool
 	for _, i := range list {
-		waited := r.waited(i, r.began, began)
+		waited := r.waited(i.ID, r.began, began)
 		announcing = announcing || awaited[i.ID] && waited < checksToGather
 		switch s := r.series[i.Application]; {
 		case looping[i.Application] && i.Cause == application.ResourceFailed:
-			overdue = overdue || waited >= checksIfLooping
+			staysDown := i.Lasts() && r.waited(interruptionOf(i), r.began, began) >= checksToGather
+			overdue = overdue || staysDown || waited >= checksIfLooping
 		case s.events >= maxInSeries && !i.Lasts():
 			overdue = overdue || r.checks-s.lastCheck >= checksIfFrequent
 		case i.Settled:
@@ -337,6 +352,11 @@ func (r *round) areDue(list []*application.Incident, began map[string]int) bool 
 		}
 	}
 	return !announcing && (overdue || settled && !unsettled)
+}
+
+// interruptionOf identifies the latest interruption of an incident.
+func interruptionOf(i *application.Incident) string {
+	return fmt.Sprintf("%s %d", i.ID, i.Interruptions)
 }
 
 // awaitedIncidents returns the IDs of the incidents whose problem is about to be announced.
@@ -365,13 +385,15 @@ func (r *round) loopingApplications() map[string]bool {
 }
 
 func (r *round) beginEvent(list []*application.Incident) Event {
-	e := Event{Kind: kindIncident, Severity: "warning", Problem: applicationDown, Text: headline(list)}
+	e := Event{Kind: kindIncident, Severity: "warning", Problem: applicationDown}
 	if anyLasts(list) {
 		e.Severity = "error"
-		e.Key = fmt.Sprintf("%s %s %d", applicationDown, list[0].ID, list[0].Interruptions)
+		e.Key = string(applicationDown) + " " + interruptionOf(list[0])
+	}
+	e.Text = sharedReason(list) + r.tell(&e, list)
+	if e.Key != "" {
 		r.ledger.Open.apply(e)
 	}
-	r.tell(&e, list)
 	for _, o := range outagesOf(list) {
 		id := o.last.Application
 		r.series[id] = series{r.series[id].events + 1, r.checks}

@@ -102,8 +102,14 @@ func TestNewCertificateAuthority(t *testing.T) {
 	if err := post(t.Context(), server.URL, nil); !strings.Contains(fmt.Sprint(err), "unknown authority") || errors.Is(err, errRejected) {
 		t.Fatalf("before the installation: %v", err)
 	}
-	check(t, os.WriteFile(filepath.Join(dir, "own.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	installAuthority(t, dir, server)
 	check(t, post(t.Context(), server.URL, nil))
+}
+
+func installAuthority(t *testing.T, dir string, of *httptest.Server) {
+	t.Helper()
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: of.Certificate().Raw})
+	check(t, os.WriteFile(filepath.Join(dir, "own.pem"), text, 0o600))
 }
 
 func TestHelloName(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"clusd/internal/api/application"
 )
@@ -24,11 +25,20 @@ func anyLasts(list []*application.Incident) bool {
 
 // attach adds the first incidents of a list to an event. Those that last come first.
 func (e *Event) attach(list []*application.Incident) {
+	latest := map[string]*application.Incident{} // by application
+	for _, i := range list {
+		latest[i.Application] = i
+	}
 	for _, lasts := range []bool{true, false} {
 		for _, i := range list {
-			if i.Lasts() == lasts && len(e.Incidents) < maxIncidents {
-				e.Incidents = append(e.Incidents, *i)
+			if i.Lasts() != lasts || len(e.Incidents) == maxIncidents {
+				continue
 			}
+			shown := *i
+			if i != latest[i.Application] {
+				shown.Text = i.DescribePast(time.UTC)
+			}
+			e.Incidents = append(e.Incidents, shown)
 		}
 	}
 	e.MoreIncidents = len(list) - len(e.Incidents)
@@ -59,13 +69,13 @@ func outagesOf(list []*application.Incident) (outages []*outage) {
 	return outages
 }
 
-// headline is summary after the reason of the incidents, if they share one.
-func headline(list []*application.Incident) string {
+// sharedReason returns the start of a line with the reason of all incidents, or "" if they differ.
+func sharedReason(list []*application.Incident) string {
 	why := list[0].Why
 	if slices.ContainsFunc(list, func(i *application.Incident) bool { return i.Why != why }) {
-		return summary(list)
+		return ""
 	}
-	return shorten(why, maxReasonRunes) + "; " + summary(list)
+	return shorten(why, maxReasonRunes) + "; "
 }
 
 // summary says which applications are down, and where the others run.
