@@ -35,13 +35,14 @@ func listReceivers(c *client.Client, _ []string) (view, error) {
 	err := callAlerts(c, control.ListReceivers, control.None{}, &list)
 	t := &table{empty: "The cluster has no alert receivers. Those in clusd.yaml are not listed.", columns: []column{
 		{"NAME", "name", false}, {"KIND", "kind", false}, {"EVENTS", "events", false}, {"TARGET", "target", false},
+		{"FORMAT", "format", true},
 	}}
 	for _, r := range list {
 		events := "all"
 		if r.ProblemsOnly {
 			events = "problems"
 		}
-		t.add(r.Name, r.Kind, events, r.Target)
+		t.add(r.Name, r.Kind, events, r.Target, string(r.Format))
 	}
 	return typedTable{t, list}, err
 }
@@ -63,6 +64,7 @@ prompt on a terminal, or else from standard input.`,
 	var mail alert.Mail
 	flags, dry := cmd.Flags(), dryRun(cmd)
 	webhook := flags.Bool("webhook", false, "post each event to a URL")
+	format := flags.String("format", "", "the body of a webhook: slack, teams or alertmanager (default: the event as JSON)")
 	file := flags.String("file", "-", "file with the URL or the password; - is standard input")
 	flags.StringVar(&r.Script, "script", "", "run this program for each event; every node needs it")
 	flags.StringVar(&mail.Server, "smtp", "", "send mail through this server, as HOST:PORT")
@@ -70,23 +72,39 @@ prompt on a terminal, or else from standard input.`,
 	flags.StringVar(&mail.User, "smtp-user", "", "log in at the server as this user")
 	flags.StringVar(&mail.From, "from", "", "the sender of the mail")
 	flags.StringSliceVar(&mail.To, "to", nil, "the recipients of the mail")
-	flags.BoolVar(&r.ProblemsOnly, "problems-only", false, "send only the beginning and the end of the problems that status shows")
+	flags.BoolVar(&r.ProblemsOnly, "problems-only", false, "send only the problems that status shows, and unplanned incidents")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Name = args[0]
 		r.DryRun = *dry
+		r.Format = alert.Format(strings.ToLower(*format))
 		if cmp.Or(mail.Server, mail.TLS, mail.User, mail.From) != "" || mail.To != nil {
 			r.Mail = &mail
 		}
 		if err := completeReceiver(cmd, &r.Receiver, *webhook, *file); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		err := a.run(cmd.Context(), func(c *client.Client) error { return callAlerts(c, control.SetReceiver, r, new(int)) })
+		err := a.run(cmd.Context(), func(c *client.Client) error { return setReceiver(c, r) })
 		if summary := r.Summary(); err == nil && *dry {
 			fmt.Fprintf(cmd.OutOrStdout(), "would set receiver %s to %s %s\n", r.Name, summary.Kind, printable.String(summary.Target))
 		}
 		return err
 	}
 	return a.plain(cmd)
+}
+
+// setReceiver rehearses a request with a format first, because an older server would ignore that.
+func setReceiver(c *client.Client, r alert.Request) error {
+	var reply int
+	if r.Format != alert.OwnFormat {
+		err := callAlerts(c, control.SetReceiver, alert.Request{Receiver: r.Receiver, DryRun: true}, &reply)
+		if err == nil && reply != alert.FormatStored {
+			return errors.New("the server has no formats of webhooks: it needs a newer version of clusd")
+		}
+		if err != nil || r.DryRun {
+			return err
+		}
+	}
+	return callAlerts(c, control.SetReceiver, r, &reply)
 }
 
 // completeReceiver reads the secret that a receiver needs, and checks the result.

@@ -102,7 +102,7 @@ clusctl cluster access grant S-1-5-21-1004336348-1177238915-682003330-1109 --rea
 clusctl cluster access grant viewer --read
 clusctl token create deploy --account robot --full --lifetime 90d
 clusctl alert set ops --smtp mail.example.com:587 --from clusd@example.com --to ops@example.com
-clusctl alert set chat --webhook --file url.txt --problems-only
+clusctl alert set chat --webhook --format slack --file url.txt --problems-only
 clusctl reg set Parameters/Shop colour blue
 clusctl reg export Groups groups.reg
 clusctl reg export / cluster.hiv --hive

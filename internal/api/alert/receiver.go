@@ -89,7 +89,7 @@ type Result struct {
 // CheckName returns why a name is not valid. The error omits the name, which may be a misplaced URL.
 func CheckName(name string) error {
 	if !validName.MatchString(name) {
-		return errors.New("the name of a receiver has 1 to 40 letters, digits, - or _, and begins with a letter or digit")
+		return errors.New("the name of a receiver has 1 to 40 ASCII letters, digits, - or _, and begins with a letter or digit")
 	}
 	return nil
 }
