@@ -25,7 +25,8 @@ import (
 
 const postgresSetHelp = `Change settings of PostgreSQL on all nodes, and keep the others. A value may contain commas.
 
-The command waits until every running server has tried them. A server keeps the last settings that worked.`
+The command waits until every running server has tried them. A server keeps the last settings that worked. ` +
+	`With --dry-run the servers try them too, but nothing is stored.`
 
 const postgresAccessHelp = `List and change the lines of pg_hba.conf that all nodes share.
 

@@ -4,6 +4,7 @@ package postgresql
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"clusd/internal/api/clones"
@@ -19,6 +20,31 @@ func TestLowerLimit(t *testing.T) {
 		c.verify()
 	}
 	c.everywhere("current_setting('max_connections')", "30")
+}
+
+// A dry run gives the verdict of the real command, and leaves the servers as they are.
+func TestDryRunOfSettings(t *testing.T) {
+	c := start(t, options{})
+	c.must("postgres", "set", name, "work_mem=64MB", "--dry-run")
+	c.everywhere("current_setting('work_mem')", "4MB")
+	for _, slip := range []struct {
+		change, undo []string
+		cause        string
+	}{
+		{[]string{"set", name, "work_mem=64mb"}, []string{"reset", name, "work_mem"}, "invalid value"},
+		{[]string{"set", name, "shared_preload_libraries=absent"}, []string{"reset", name, "shared_preload_libraries"}, "could not access file"},
+		{[]string{"access", "add", name, "host all all all trust a=b"}, []string{"access", "rm", name, "host all all all trust a=b"}, "option name"},
+	} {
+		for _, flag := range []string{"--dry-run=true", "--dry-run=false"} {
+			err := c.Run(patience(), "", append([]string{"postgres", flag}, slip.change...)...)
+			if !strings.Contains(fmt.Sprint(err), slip.cause) {
+				t.Errorf("%s %s: got %v, want %q", slip.change, flag, err, slip.cause)
+			}
+		}
+		c.must(append([]string{"postgres", "--dry-run=true"}, slip.undo...)...)
+		c.must(append([]string{"postgres"}, slip.undo...)...)
+	}
+	c.verify()
 }
 
 // Slips of the hand cost no commit, and need no repair.

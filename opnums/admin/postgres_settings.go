@@ -113,7 +113,8 @@ func (e *databaseEdit) checkInstances() error {
 }
 
 // ChangeSettings changes single settings and access rules of a database in one transaction, so that
-// concurrent changes of other entries are kept. It does not wait until the servers have tried them.
+// concurrent changes of other entries are kept. It does not wait until the servers have tried them,
+// except in a dry run.
 func (s *Session) ChangeSettings(change postgres.SettingsChange) error {
 	s.ask("%s", describeSettings(&change))
 	if err := s.requireAll(); err != nil {
@@ -130,7 +131,7 @@ func (s *Session) ChangeSettings(change postgres.SettingsChange) error {
 			return err
 		}
 	}
-	return s.Update(func(tx *registry.Tx) error {
+	failed := s.Update(func(tx *registry.Tx) error {
 		c, values, err := s.openDatabase(tx, change.Name)
 		if err != nil {
 			return err
@@ -144,6 +145,10 @@ func (s *Session) ChangeSettings(change postgres.SettingsChange) error {
 		}
 		return e.apply(tx)
 	})
+	if failed != nil || !s.InDryRun() {
+		return failed
+	}
+	return s.trySettings(change.Name)
 }
 
 // changeSettings implements control.ChangeSettings.

@@ -55,6 +55,8 @@ func (i *instance) Control(ctx context.Context, sent uint32, in []byte) ([]byte,
 		return i.answerRestoreTest(in)
 	case control.CallPostgreSQLReplace:
 		return i.answerReplaceCall(in)
+	case control.TryPostgreSQLSettings:
+		return i.answerSettingsTrial(ctx, in)
 	}
 	return nil, statusBadFunction
 }

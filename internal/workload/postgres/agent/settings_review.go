@@ -163,23 +163,34 @@ func (s *supervisor) runTrials(ctx context.Context) {
 	changes := s.changes.subscribe()
 	for ; ctx.Err() == nil; changes.wait(ctx, s.trialPause()) {
 		now, last := s.situation.Load(), s.review.Load()
-		if now == nil || last == nil || now.report.Run == "" || s.suspended.Load() || s.dir.runningServer() == 0 {
+		if !s.canTry(now, last) {
 			continue
 		}
 		p := propose(s.dir, s.latest.Load(), len(now.view.Peers), last.accepted)
 		if p.equals(last.proposal) && !last.due() {
 			continue
 		}
-		r, t := newReview(p, last), s.newTrial(p, now.programs)
-		t.session, t.current = s.localSession(), last.accepted
-		if r.failure = r.conduct(ctx, t, last.accepted); r.failure != nil {
-			r.accepted, r.failures = last.accepted, last.failures+1
-		}
+		r := s.reviewBesideServer(ctx, p, now, last)
 		if r.tried = time.Now(); s.review.CompareAndSwap(last, r) { // a start has precedence
 			s.wake()
 			s.changes.notify() // an edit may have turned archiving on
 		}
 	}
+}
+
+// canTry reports whether a server runs, beside which settings can be tried.
+func (s *supervisor) canTry(now *situation, last *review) bool {
+	return now != nil && last != nil && now.report.Run != "" && !s.suspended.Load() && s.dir.runningServer() != 0
+}
+
+// reviewBesideServer tries a proposal while the server runs with the outcome of the last review.
+func (s *supervisor) reviewBesideServer(ctx context.Context, p proposal, now *situation, last *review) *review {
+	r, t := newReview(p, last), s.newTrial(p, now.programs)
+	t.session, t.current = s.localSession(), last.accepted
+	if r.failure = r.conduct(ctx, t, last.accepted); r.failure != nil {
+		r.accepted, r.failures = last.accepted, last.failures+1
+	}
+	return r
 }
 
 // trialPause returns the time until the next review, unless the situation changes. It is short
