@@ -363,13 +363,27 @@ func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(m.deps.dependents(r.id)) > 0 {
-		return nil, refusef(win32.ErrDependentResourceExists, "a resource of group %q depends on %q: remove the dependency first", m.group.name, r.name)
+	if dependents := m.deps.dependents(r.id); len(dependents) > 0 {
+		return nil, e.refuseDependent(tx, r, dependents[0])
 	}
 	if err = e.mustBeCleanedUp(tx, r); errors.Is(err, win32.ErrResourceOnline) && !errors.As(err, new(cleanupError)) {
 		return nil, refusef(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
 	}
 	return m.group, err
+}
+
+// refuseDependent returns the refusal to delete a member of the clone on which a resource depends.
+func (e *cloneEdit) refuseDependent(tx *registry.Tx, member *entry, id string) error {
+	dependent, err := e.lookup(tx, schema.ClassResource, id)
+	if err != nil {
+		return err
+	}
+	advice := "remove the dependency first, or delete that resource"
+	if rules := rulesOf(e.Type); e.Verb == clones.Delete && rules.createdWith(e.Change.Name, dependent) {
+		advice = "remove the dependency first, or delete both with " + rules.removeCommand() + " " + reason.ShellQuote(e.Change.Name)
+	}
+	return refusef(win32.ErrDependentResourceExists, "resource %q depends on %q, which belongs to clone %q: %s",
+		dependent.name, member.name, e.Change.Name, advice)
 }
 
 // planDeletion checks that a clone may be deleted, and returns its instances and roles.

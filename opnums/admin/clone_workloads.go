@@ -20,6 +20,12 @@ type workloadRules interface {
 	checkProperties(x *controlOp, p *property.Object, list []property.Assignment) error
 	// addClaims gives a planned clone the claims that follow from defaults.
 	addClaims(tx *registry.Tx, change *claimindex.Change, list []property.Assignment) error
+	// createdWith reports whether a dependent of the primary role was created with the clone.
+	createdWith(clone string, r *entry) bool
+	// removeCommand returns the command that deletes a clone with such a dependent.
+	removeCommand() string
+	// keptData returns sentences that say where the data stays when the clone is deleted.
+	keptData(tx *registry.Tx, c *clonestore.Clone) ([]string, error)
 }
 
 // workloadEdit has the steps of a change of a clone that depend on its type, in their order.
@@ -73,6 +79,12 @@ func (plainRules) checkProperties(*controlOp, *property.Object, []property.Assig
 func (plainRules) addClaims(*registry.Tx, *claimindex.Change, []property.Assignment) error {
 	return nil
 }
+
+func (plainRules) createdWith(string, *entry) bool { return false }
+
+func (plainRules) removeCommand() string { return "clusctl clone rm" }
+
+func (plainRules) keptData(*registry.Tx, *clonestore.Clone) ([]string, error) { return nil, nil }
 
 func (plainEdit) plan() error       { return nil }
 func (plainEdit) checkHosts() error { return nil }

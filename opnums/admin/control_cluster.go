@@ -54,6 +54,8 @@ func clusterControls() []controlRow {
 		serve(control.GrowDisk, (*Session).GrowDisk, describeGrowth),
 		serve(control.CompareDisk, (*Session).CompareDisk, describeComparison),
 		serve(control.RepairDisk, repairDisk, describeRepair),
+		serve(control.PlanRemoval, (*Session).PlanRemoval, nil),
+		serve(control.Remove, (*Session).Remove, describeRemoval),
 		serveView(control.ListAccountNames, listAccountNames),
 		serveList(control.BeginDryRun, beginDryRun),
 		serve(control.ReadForecast, readForecast, nil),

@@ -8,6 +8,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/internal/cluster/survey"
 	"clusd/internal/text/clusterlog"
+	"clusd/internal/text/duration"
 	"clusd/opnums/admin"
 )
 
@@ -57,7 +58,7 @@ func parseMoment(name, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if age, err := time.ParseDuration(strings.ToLower(text)); err == nil && age >= 0 {
+	if age, err := duration.Parse(strings.ToLower(text)); err == nil && age >= 0 {
 		return now.Add(-age), nil
 	}
 	// The + of an offset arrives as a space if the client has not escaped it.

@@ -75,7 +75,7 @@ func newPropertyInfo(class *client.Class, kind string, p client.Property, def *p
 	if p.Syntax != proplist.SyntaxDWord {
 		return info
 	}
-	info.Min, info.Max, info.Unit = new(def.Min), new(min(def.Max, math.MaxUint32)), row.Unit
+	info.Min, info.Max, info.Unit = new(def.Min), new(min(def.Max, math.MaxUint32)), proptable.UnitOf(p.Name, p.Private).Symbol
 	for _, w := range proptable.Words(p.Name, p.Private) {
 		info.Choices = append(info.Choices, choice{w.Value, w.Name})
 	}

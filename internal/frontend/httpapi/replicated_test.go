@@ -59,4 +59,8 @@ func TestLifeOfReplicatedDisk(t *testing.T) {
 	if record := nodes[0].Record(t, "data"); record.Epoch != 2 {
 		t.Errorf("the record after the repair is %+v", record)
 	}
+
+	u.inert(204, "DELETE /replicated-disks/data?dryRun=true", "")
+	u.want(200, "DELETE /replicated-disks/data", "", `"resources":["data-disk","data-primary"]`, "stays on N1=/dev/a and N3=/dev/c")
+	u.want(404, "GET /groups/data-primary", "")
 }

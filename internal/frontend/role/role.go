@@ -19,7 +19,7 @@ type Kind uint32
 
 // The kinds of roles.
 const (
-	FileServer  Kind = 100
+	FileServer  Kind = fileserver.GroupType
 	Application Kind = 107
 	Service     Kind = 108
 	Script      Kind = 109

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/disks"
 	"clusd/internal/api/drbd"
+	"clusd/internal/api/fileserver"
 	"clusd/internal/api/names"
 	"clusd/internal/api/reason"
 	"clusd/internal/frontend/exit"
@@ -191,7 +192,7 @@ func (f *diskFinder) create(stem, device string, provider ...string) {
 	if f.share != nil {
 		f.mount = cmp.Or(f.share.mount, f.mount)
 	}
-	disk := resource{name: stem + "-disk", kind: diskType, settings: []string{"Device=" + device, "MountPoint=" + f.mount}, needsOneOf: provider}
+	disk := resource{name: fileserver.DiskName(stem), kind: diskType, settings: []string{"Device=" + device, "MountPoint=" + f.mount}, needsOneOf: provider}
 	f.created, f.present = append(f.created, disk), append(f.present, disk.name)
 }
 

@@ -1241,7 +1241,7 @@ components:
     Values:
       description: |
         Property values by name. A number may also be a string that clusctl set accepts, such as
-        high or default. NAME:TYPE adds a private property that no schema has.
+        high, default or a time like 90s. NAME:TYPE adds a private property that no schema has.
       type: object
       additionalProperties: {$ref: '#/components/schemas/Value'}
     Property:

@@ -7,6 +7,7 @@ paths:
       description: |
         The other entries of the properties `Parameters` and `AccessRules` are kept. With `wait`, the
         request fails if a server refuses a setting. That setting stays stored until you reset it.
+        A dry run has the servers try the settings, and fails likewise.
       parameters:
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/rehearse'}
