@@ -22,7 +22,7 @@ func (a *app) alertCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the cluster's receivers, without their secrets", Args: noArgs}
-	cmd.AddCommand(a.setAlertCommand(), a.shows(list, listReceivers), a.removeAlertCommand(), a.testAlertCommand())
+	cmd.AddCommand(a.setAlertCommand(), a.shows(list, listReceivers), a.showAlertCommand(), a.removeAlertCommand(), a.testAlertCommand())
 	return cmd
 }
 

@@ -41,7 +41,7 @@ func dryRun(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("dry-run", false, "print what would be done, without doing it")
 }
 
-// yesFlag adds the flag --yes.
+// yesFlag lists --yes among the own flags of a command that asks. The others inherit it.
 func yesFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 }

@@ -152,6 +152,7 @@ func addCloneProperties(cmd *cobra.Command, c *client.Client, change *clones.Cha
 		change.Properties = append(change.Properties, bulk.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax, Data: p.Data})
 	}
 	printWarnings(cmd, proptable.Warnings(client.Resources.Noun, kind, ops.AssignedByArguments(args)))
+	printWarnings(cmd, ops.BareTimeWarnings(args))
 	return nil
 }
 

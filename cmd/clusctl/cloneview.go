@@ -90,24 +90,28 @@ func showClone(c *client.Client, args []string) (view, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := newCloneResult(clone)
-	return &document{result, clone.Name, func(s *screen, wide bool) {
+	return &document{newCloneResult(clone), clone.Name, func(s *screen, wide bool) {
 		s.sentence("Clone %q of type %s is %s.", clone.Name, clone.Type, clone.State)
-		if clone.Promotable && len(clone.Promoted) == 0 && onlineInstances(clone) > 0 {
-			s.sentence("It has no primary.")
-		}
-		fmt.Fprintln(s)
-		instanceTable(clone).text(s, wide)
-		if trouble := cloneTrouble(clone) + databaseNotes(clone) + copyNotes(clone); trouble != "" {
-			fmt.Fprintln(s, trouble)
-		}
-		if note := lineageNote(clone); note != "" && !restypes.Find(clone.Type).KeepsRecord { // its table says who can take over
-			fmt.Fprintf(s, "\n%s\n", printable.String(note))
-		}
-		if wide && len(result.Properties) > 0 {
-			fmt.Fprintf(s, "\nProperties: %s\n", printable.String(assignments(result.Properties)))
-		}
+		writeInstances(s, clone, wide)
 	}}, nil
+}
+
+// writeInstances writes all that follows the first sentence about a clone.
+func writeInstances(s *screen, clone *clones.Clone, wide bool) {
+	if clone.Promotable && len(clone.Promoted) == 0 && onlineInstances(clone) > 0 {
+		s.sentence("It has no primary.")
+	}
+	fmt.Fprintln(s)
+	instanceTable(clone).text(s, wide)
+	if trouble := cloneTrouble(clone) + databaseNotes(clone) + copyNotes(clone); trouble != "" {
+		fmt.Fprintln(s, trouble)
+	}
+	if note := lineageNote(clone); note != "" && !restypes.Find(clone.Type).KeepsRecord { // its table says who can take over
+		fmt.Fprintf(s, "\n%s\n", printable.String(note))
+	}
+	if stored := newCloneResult(clone).Properties; wide && len(stored) > 0 {
+		fmt.Fprintf(s, "\nProperties: %s\n", printable.String(assignments(stored)))
+	}
 }
 
 func instanceTable(c *clones.Clone) *table {

@@ -26,13 +26,21 @@ func (a *app) diskCommand() *cobra.Command {
 		Long: `A shared disk is available if every node sees it in /dev/disk/by-id with the same single file system, and
 nothing uses it. The nodes only read the disks. A cluster of one node has no available disks.
 
-A replicated disk is a clone. The commands of clusctl clone show, switch over, stop and delete it.`,
+A replicated disk is a clone. To change its primary, use clusctl clone switchover; to stop it, clusctl clone offline.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the available disks", Args: noArgs}
+	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the available disks, or with --in-use those that the cluster has", Args: noArgs}
 	all := list.Flags().Bool("all", false, "also list the other disks, and why they are not available")
+	inUse := list.Flags().Bool("in-use", false, "list the replicated disks and the Physical Disks of the cluster instead")
+	cmd.AddCommand(a.diskObjectCommands()...)
 	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) {
+		if *inUse && *all {
+			return nil, exit.Usagef("--all and --in-use exclude each other")
+		}
+		if *inUse {
+			return listUsedDisks(c, nil)
+		}
 		var found []disks.Disk
 		err := diskControl(c, control.ListDisks, control.None{}, &found)
 		return diskTable(found, *all), err
@@ -51,7 +59,7 @@ func diskTable(found []disks.Disk, all bool) *table {
 			{"ID", "id", true},
 			{"BYTES", "bytes", true},
 		},
-		empty: "No disk is available; clusctl disk list --all says why.",
+		empty: "No disk is available; clusctl disk list --all says why.\nclusctl disk list --in-use lists the disks that the cluster has.",
 	}
 	if all {
 		t.columns = append(t.columns, column{"NOT AVAILABLE BECAUSE", "problem", false})

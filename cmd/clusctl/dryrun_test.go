@@ -43,10 +43,7 @@ func TestDryRuns(t *testing.T) {
 		if (err != nil) != refused || !regexp.MustCompile(pattern).MatchString(out) {
 			t.Errorf("%s --dry-run: %v, want refusal %t and %s:\n%s", row[0], err, refused, pattern, out)
 		} else if refused {
-			if cmd, _, _ := newApp().root().Find(strings.Fields(row[0])); cmd.Flag("yes") != nil {
-				row[0] += " --yes"
-			}
-			if actual, _ := b.clusctl(row[0]); actual != out {
+			if actual, _ := b.clusctl(row[0] + " --yes"); actual != out {
 				t.Errorf("%s prints\n%sbut its dry run prints\n%s", row[0], actual, out)
 			}
 		}

@@ -38,11 +38,14 @@ clusctl group rm Shop --resources
 clusctl resource create 'Shop IP' --group Shop --type 'IP Address' Address=192.0.2.80 SubnetMask=255.255.255.0
 clusctl resource create web --group Shop --type 'Generic Application' CommandLine='/usr/bin/python3 -m http.server 80' CurrentDirectory=/srv
 clusctl resource set web RestartThreshold=5 CommandLine='/usr/bin/python3 -m http.server 8080'
+clusctl resource set web PendingTimeout=5m RestartDelay=500ms
 clusctl resource owners web NODE1 NODE2
 clusctl dep add web 'Shop IP'
 clusctl dep set web '[Shop IP] and ([Disk A] or [Disk B])'
 clusctl checkpoint add web /etc/shop
 clusctl disk list --all
+clusctl disk list --in-use
+clusctl disk rm data --dry-run
 clusctl disk replicate data NODE1=/dev/vg0/data NODE2=/dev/vg0/data --group Files --mount /srv/files
 clusctl disk replicate data --adopt r0 --mount /srv/files
 clusctl disk replace data NODE2 NODE3=/dev/vg0/data
@@ -63,11 +66,13 @@ clusctl clone switchover cache NODE2 --wait
 clusctl clone promote cache NODE3 --wait
 clusctl fileserver create Files --disk data --address 192.0.2.80/24 --share docs
 clusctl fileserver create Files --disk /dev/disk/by-id/wwn-0x5000c500a1b2c3d4 --address 192.0.2.80 --share docs
+clusctl fileserver rm Files --dry-run
 clusctl fileserver user add Files alice
 clusctl fileserver join Files corp.example
 clusctl postgres create shop --address 192.0.2.100/24
 clusctl postgres create shop --address 192.0.2.100/24 --adopt NODE1:/var/lib/postgresql/15/main
 clusctl postgres create shop --address 192.0.2.100/24 --database orders --tls required
+clusctl postgres rm shop --dry-run
 clusctl postgres restart shop
 clusctl postgres set shop work_mem=16MB shared_preload_libraries=pg_stat_statements,auto_explain
 clusctl postgres reset shop work_mem
@@ -89,7 +94,7 @@ clusctl node drain NODE1 --dry-run
 clusctl node drain NODE1 --wait
 clusctl node resume NODE1 --wait
 clusctl quorum vote NODE3 off
-clusctl cluster set SameSubnetDelay=1000 SameSubnetThreshold=16
+clusctl cluster set SameSubnetDelay=1s SameSubnetThreshold=16
 clusctl cluster check node1 node2 node3
 clusctl cluster create CLUS1 --node node1,node2,node3 --address 192.0.2.10
 clusctl node add root@node4=192.0.2.14

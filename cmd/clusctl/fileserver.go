@@ -16,9 +16,9 @@ import (
 	"clusd/opnums/client"
 )
 
-const fileServerHelp = `Create SMB file servers, and manage their users.
+const fileServerHelp = `Create, list and remove SMB file servers, and manage their users.
 
-A file server runs in a group. The commands of clusctl group show, move, stop and delete it.`
+A file server runs in a group. The commands of clusctl group move it, stop it and start it.`
 
 const fileServerCreateHelp = `Create an address, a network name, a File Server and its first share, and wait until they are online.
 
@@ -30,10 +30,11 @@ Each possible owner is checked before anything changes. A server that then fails
 
 func (a *app) fileServerCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "fileserver", Short: "Create SMB file servers, and manage their users", Long: fileServerHelp,
+		Use: "fileserver", Short: "Create, list and remove SMB file servers, and manage their users", Long: fileServerHelp,
 		Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.fileServerCreateCommand(), a.fileServerUserCommand(), a.fileServerJoinCommand())
+	cmd.AddCommand(a.fileServerObjectCommands()...)
 	return cmd
 }
 

@@ -37,7 +37,7 @@ func TestEveryChangeHasAForecastOrAReason(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		changes := cmd.Flag("dry-run") != nil || cmd.Flag("yes") != nil
+		changes := cmd.Flag("dry-run") != nil || cmd.LocalFlags().Lookup("yes") != nil
 		for operation := range strings.FieldsSeq(row[1]) {
 			changes = changes || methods[operation] != "GET" && operation != "whatIf"
 		}

@@ -28,7 +28,8 @@ The login gets the name of its cluster, or that of --login. The logins of other 
 		RunE: a.logIn,
 	}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the saved logins", Args: noArgs, RunE: a.listLogins},
+		&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the saved logins", Args: noArgs, RunE: a.showLogins},
+		&cobra.Command{Use: "show NAME", Short: "Show a saved login, without its password", Args: takes("NAME"), ValidArgsFunction: a.completeLogin, RunE: a.showLogins},
 		a.editLoginCommand("use NAME", "Make a login the current one", func(s *logins.Set, l *logins.Login, _ []string) error {
 			s.Current = l
 			return nil
@@ -102,7 +103,8 @@ func (a *app) saveLogin(notes io.Writer, l *logins.Login) (string, error) {
 	return path, err
 }
 
-func (a *app) listLogins(cmd *cobra.Command, _ []string) error {
+// showLogins prints all logins, or the one that args names.
+func (a *app) showLogins(cmd *cobra.Command, args []string) error {
 	if err := checkFormat(a.format); err != nil {
 		return err
 	}
@@ -133,7 +135,14 @@ func (a *app) listLogins(cmd *cobra.Command, _ []string) error {
 		t.add(l.Name, mark, l.Cluster, account, strings.Join(l.Hosts, ","))
 	}
 	a.warnOfOverride(cmd)
-	return typedTable{t, rows}.print(a.screen(cmd), a.format)
+	if len(args) == 0 {
+		return typedTable{t, rows}.print(a.screen(cmd), a.format)
+	}
+	one, err := typedTable{t, rows}.one("login", args[0])
+	if err != nil {
+		return err
+	}
+	return one.print(a.screen(cmd), a.format)
 }
 
 // warnOfOverride warns if commands do not go to the current login.

@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/compat"
 	"clusd/internal/frontend/exit"
+	"clusd/internal/frontend/timeflag"
 	"clusd/internal/host/hangup"
 )
 
@@ -58,8 +58,8 @@ on a node administers that node's cluster without a password.`,
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		if args := cmd.Flags().Args(); len(args) > 0 && counterparts[cmd.CommandPath()+" "+args[0]] != "" {
-			return noArgs(cmd, args) // the flag belongs to the command that was meant
+		if args := cmd.Flags().Args(); len(args) > 0 && cmd.HasSubCommands() {
+			return unknownCommand(cmd, args) // the flag belongs to the command that was meant
 		}
 		return exit.Usagef("%w; see %s --help", err, cmd.CommandPath())
 	})
@@ -71,6 +71,7 @@ on a node administers that node's cluster without a password.`,
 	flags.BoolVarP(&a.kerberos, "kerberos", "k", false, "log on with your Kerberos tickets (kinit, KRB5CCNAME); the default if no account is named")
 	flags.StringVarP(&a.format, "output", "o", "table", "output format: table, wide, json, yaml or name")
 	flags.DurationVar(&a.timeout, "timeout", 0, "time limit for connecting and for each call, except shutdown and evict, which wait for groups to stop (default 30s)")
+	flags.BoolP("yes", "y", false, "do not ask for confirmation; commands that never ask accept it too")
 	root.AddCommand(
 		a.statusCommand(), a.topCommand(), a.eventsCommand(), a.quorumCommand(), a.logCommand(), a.applyCommand(), a.exportCommand(), a.whyCommand(),
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
@@ -81,7 +82,10 @@ on a node administers that node's cluster without a password.`,
 		root.AddCommand(a.nounCommand(n))
 	}
 	root.AddCommand(a.applicationCommand(), a.incidentsCommand(), a.moduleCommand())
+	addAliases(root)
+	addSections(root)
 	addExamples(root)
+	timeflag.Extend(root)
 	return root
 }
 
@@ -111,15 +115,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	meant := ""
-	cmd.SuggestionsMinimumDistance = 2
-	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
-		meant = " (did you mean " + strings.Join(like, ", ") + "?)"
-	}
-	if counterpart := counterparts[cmd.CommandPath()+" "+args[0]]; counterpart != "" {
-		meant = " (did you mean clusctl " + counterpart + "?)"
-	}
-	return exit.Usagef("%q is not a command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
+	return unknownCommand(cmd, args)
 }
 
 // takes returns a validator that requires exactly the named arguments.

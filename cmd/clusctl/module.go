@@ -22,7 +22,7 @@ type moduleOperation func(cmd *cobra.Command) error
 func (a *app) moduleCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "module OPERATION", Short: "Serve the PowerShell module of the same version", Hidden: true, Args: takes("OPERATION")}
 	dryRun(cmd)
-	cmd.Flags().Bool("yes", true, "the module has asked for confirmation")
+	cmd.Flags().BoolP("yes", "y", true, "the module has asked for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		all := map[string]moduleOperation{"serve": a.serveModule, "this-node": a.printThisNode, "set": a.setForModule}
 		maps.Copy(all, a.verbOperations())

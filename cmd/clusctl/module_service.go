@@ -120,7 +120,7 @@ func (a *app) serviceAccess(cmd *cobra.Command) (*lifecycle.Access, error) {
 		return nil, err
 	}
 	access := &lifecycle.Access{Config: cfg, Warn: func(format string, args ...any) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl:", printable.String(strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")))
+		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl:", printable.String(fmt.Sprintf(format, args...)))
 	}}
 	if cfg.Local == nil {
 		return access, nil

@@ -25,7 +25,7 @@ import (
 
 const postgresHelp = `Create, configure, back up, restore and upgrade replicated PostgreSQL databases.
 
-A database is a clone of the type PostgreSQL. The commands of clusctl clone show, switch over, stop and delete it.`
+A database is a clone of the type PostgreSQL. To change its primary, use clusctl clone switchover; to stop it, clusctl clone offline.`
 
 const postgresCreateHelp = `Create a replicated database with an address that follows its primary, and print how to connect.
 
@@ -42,6 +42,7 @@ func (a *app) postgresCommand() *cobra.Command {
 		Long: postgresHelp, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.postgresCreateCommand(), a.postgresRestartCommand(), a.postgresBackupCommand(), a.postgresRestoreCommand())
+	cmd.AddCommand(a.postgresObjectCommands()...)
 	cmd.AddCommand(a.postgresSettingsCommands()...)
 	cmd.AddCommand(a.postgresReplaceCommands()...)
 	return cmd

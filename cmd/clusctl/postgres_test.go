@@ -62,6 +62,9 @@ func (d *fakeDatabase) control(in wire.ClusterControlIn) wire.ClusterControlOut 
 	switch in.ControlCode {
 	case control.ListClones.Code:
 		answer = []clones.Clone{d.Clone}
+	case control.ListObjects.Code:
+		address := bulk.Property{Name: "Address", Private: true, Syntax: proplist.SyntaxSZ, Data: proplist.AppendText(nil, "192.0.2.100")}
+		answer = bulk.Listing{Groups: []bulk.Group{{Resources: []bulk.Resource{{Type: "IP Address", Stored: []bulk.Property{address}}}}}}
 	case control.ChangeClone.Code:
 		var change clones.Change
 		if json.Unmarshal(in.InBuffer, &change) == nil && !change.DryRun {
@@ -220,6 +223,14 @@ var databaseOutputs = map[string]string{
 	"settings":    "SETTING      VALUE\nsearch_path  a,b\n",
 	"access list": "RULE\nlocal all all peer\n",
 	"certificate": "PEM of B\n",
+	"list":        "NAME  STATE   ADDRESS      PORT  PRIMARY  RUNNING\nshop  Online  192.0.2.100  5432  B        3 of 3\n",
+	"show": `Database "shop" is Online, at 192.0.2.100, port 5432.
+
+NODE  INSTANCE  STATE   DATABASE   SYNCHRONOUS  LAG
+A     shop-A    Online  streaming  yes          0 B
+B     shop-B    Online  primary    yes
+C     shop-C    Online  streaming  yes          0 B
+`,
 	"backup list": `Repository  /b
 Schedule    6h; full: 7d; full backups kept: 2
 
@@ -237,7 +248,10 @@ func TestPostgresOutputs(t *testing.T) {
 	}
 	host := d.server().start(t)
 	for command, want := range databaseOutputs {
-		if out, err := clusctl(t, host, strings.Fields("postgres "+command+" shop")...); err != nil || out != want {
+		if command != "list" {
+			command += " shop"
+		}
+		if out, err := clusctl(t, host, strings.Fields("postgres "+command)...); err != nil || out != want {
 			t.Errorf("%s: %v\n%s", command, err, out)
 		}
 	}

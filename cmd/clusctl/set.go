@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -21,9 +22,11 @@ import (
 const setHelp = `Set properties, all or none.
 
 Every existing property has a type, which --list shows. Write numbers in decimal or with 0x, lists
-with commas, bytes in hex, and times as 2006-01-02T15:04:05Z. Some numbers have names, such as
-Priority=high and AutoFailbackType=allow. "on" and "yes" mean 1, "off" and "no" mean 0, and
-"default" resets a number. To add a property, give its type: PROPERTY:dword=60.
+with commas, bytes in hex, and dates as 2006-01-02T15:04:05Z. Write a length of time with its unit:
+500ms, 90s, 5m, 2h or 7d. Without one it counts in the property's own unit, often milliseconds,
+which --list names. Some numbers have names, such as Priority=high and AutoFailbackType=allow.
+"on" and "yes" mean 1, "off" and "no" mean 0, and "default" resets a number.
+To add a property, give its type: PROPERTY:dword=60.
 Quote a list item that contains a comma: 'Environment=A=1,"NO_PROXY=a,b"'.
 Types: string, expand, list, dword, long, word, qword, binary.`
 
@@ -71,7 +74,7 @@ func (a *app) set(cmd *cobra.Command, class *client.Class, args []string) error 
 	var warnings []string
 	err := a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 		return ops.OnObject(c, class, args, func(o *client.Object, settings []string) error {
-			warnings = ops.ObjectWarnings(c, o, ops.AssignedByArguments(settings))
+			warnings = append(ops.ObjectWarnings(c, o, ops.AssignedByArguments(settings)), ops.BareTimeWarnings(settings)...)
 			return changeProperties(out, o, settings, dry)
 		})
 	})
@@ -90,7 +93,8 @@ func settable(o *client.Object) (*table, error) {
 	kind := ops.TypeName(o)
 	for _, p := range append(have, known...) {
 		if !p.ReadOnly {
-			t.add(p.Name, p.Kind(), p.Text(), p.Words(), proptable.Lookup(o.Class.Noun, kind, p.Name, p.Private).Meaning)
+			meaning := proptable.Lookup(o.Class.Noun, kind, p.Name, p.Private).Meaning
+			t.add(p.Name, p.Kind(), p.Text(), p.Words(), cmp.Or(meaning, proptable.UnitOf(p.Name, p.Private).Plural))
 		}
 	}
 	return t, err
@@ -109,10 +113,10 @@ func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) 
 		old := "not set"
 		for j := range have {
 			if naming.Equal(have[j].Name, list[i].Name) {
-				old = have[j].Text()
+				old = withUnit(&have[j])
 			}
 		}
-		fmt.Fprintf(out, "would set %s: %s -> %s\n", list[i].Name, printable.String(old), printable.String(list[i].Text()))
+		fmt.Fprintf(out, "would set %s: %s -> %s\n", list[i].Name, printable.String(old), printable.String(withUnit(&list[i])))
 	}
 	return nil
 }
@@ -179,7 +183,7 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, planned bulk.Objec
 		})
 	})
 	if failure == nil {
-		printWarnings(cmd, warnings)
+		printWarnings(cmd, append(warnings, ops.BareTimeWarnings(args[1:])...))
 	}
 	return failure
 }
@@ -247,7 +251,7 @@ func (a *app) createResourceCommand() *cobra.Command {
 
 func (a *app) createTypeCommand() *cobra.Command {
 	var library, display string
-	var looks, is uint32
+	looks, is := &propertyTime{"LooksAlivePollInterval", 5000}, &propertyTime{"IsAlivePollInterval", 60000}
 	cmd := &cobra.Command{
 		Use:   "create NAME --handler FILE",
 		Short: "Create a resource type; its handler must be installed on all nodes",
@@ -261,12 +265,14 @@ func (a *app) createTypeCommand() *cobra.Command {
 		if display == "" {
 			display = args[0]
 		}
-		return a.create(cmd, client.Types, bulk.Object{}, args, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
+		return a.create(cmd, client.Types, bulk.Object{}, args, nil, func(c *client.Client) error {
+			return c.CreateType(args[0], display, library, looks.number, is.number)
+		})
 	}
 	f := cmd.Flags()
 	f.StringVar(&library, "handler", "", "program or library that handles the resources (the type's DllName)")
 	f.StringVar(&display, "display", "", "display name (default: NAME)")
-	f.Uint32Var(&looks, "looks-alive", 5000, "milliseconds between two quick checks")
-	f.Uint32Var(&is, "is-alive", 60000, "milliseconds between two thorough checks")
+	f.Var(looks, "looks-alive", "time between two quick checks; a number without a unit is milliseconds")
+	f.Var(is, "is-alive", "time between two thorough checks; a number without a unit is milliseconds")
 	return cmd
 }

@@ -44,9 +44,9 @@ func (a *app) showCommand(n noun) *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show the state and all properties of one of the " + n.plain,
 		Long: "Show the state and all properties of one of the " + n.plain + `.
-Numbers that have a name are shown by that name, as set accepts it. -o wide shows the numbers and
-their types. JSON and YAML are a list of the properties, or with --object one object that also has
-the state.`,
+Numbers that have a name are shown by that name, as set accepts it. On a terminal, times have their
+unit. -o wide shows the numbers and their types. JSON and YAML are a list of the properties, or with
+--object one object that also has the state.`,
 		Args:              takes("NAME"),
 		ValidArgsFunction: a.complete(n.class),
 	}
@@ -192,7 +192,8 @@ type propertyList []client.Property
 func properties(o *client.Object) (propertyList, error) { return o.Properties() }
 
 // print writes the properties as a table. The default format shows a number by its name, if it has
-// one. The other formats show the number, and JSON and YAML add the name under the key "word".
+// one, and on a terminal a time with its unit. The other formats show the number, and JSON and YAML
+// add the name under the key "word".
 func (l propertyList) print(s *screen, format string) error {
 	t := &table{columns: []column{{"PROPERTY", "property", false}, {"VALUE", "value", false}, {"TYPE", "type", true}, {"NOTE", "note", true}}}
 	if format == "json" || format == "yaml" {
@@ -213,6 +214,9 @@ func (l propertyList) print(s *screen, format string) error {
 		}
 		if value == "" && p.Concealed != "" && (format == "table" || format == "wide") {
 			value = "(" + p.Concealed + ")"
+		}
+		if format == "table" && s.width > 0 && p.Concealed == "" { // scripts read the bare number
+			value = withUnit(p)
 		}
 		if format == "table" {
 			value = cmp.Or(p.Word(), value)

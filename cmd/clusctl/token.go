@@ -3,8 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,7 +21,8 @@ func (a *app) tokenCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{Use: "list", Short: "List the API tokens", Args: noArgs}
-	cmd.AddCommand(a.createTokenCommand(), a.shows(list, listTokens), a.revokeTokenCommand())
+	show := &cobra.Command{Use: "show NAME", Short: "Show an API token, without its secret", Args: takes("NAME")}
+	cmd.AddCommand(a.createTokenCommand(), a.shows(list, listTokens), a.shows(show, oneOf("API token", listTokens)), a.revokeTokenCommand())
 	return cmd
 }
 
@@ -62,15 +61,13 @@ It never has more access than its account.`,
 	dry := dryRun(cmd)
 	account := cmd.Flags().String("account", "", "the account of the cluster that the token acts as (default: your own)")
 	full := cmd.Flags().Bool("full", false, "let the token change the cluster")
-	lifetime := cmd.Flags().String("lifetime", fmt.Sprint(access.DefaultLifetime.Hours()/24, "d"), "time until the token expires, such as 90d or 12h")
+	lifetime := cmd.Flags().Duration("lifetime", access.DefaultLifetime, "time until the token expires, such as 90d or 12h")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		r := access.TokenRequest{NewToken: access.NewToken{Name: args[0], Account: *account, Access: access.Read}, DryRun: *dry}
 		if *full {
 			r.Access = access.All
 		}
-		if r.LifetimeSeconds, err = lifetimeSeconds(*lifetime); err != nil {
-			return exit.Usagef("--lifetime: %q is not allowed; allowed: a time such as 90d or 12h", *lifetime)
-		}
+		r.LifetimeSeconds = int64(*lifetime / time.Second)
 		if err = r.Check(); err != nil {
 			return exit.Usagef("%w", err)
 		}
@@ -97,18 +94,8 @@ It never has more access than its account.`,
 	return cmd
 }
 
-// lifetimeSeconds converts a duration, or a number of days such as 90d.
-func lifetimeSeconds(text string) (int64, error) {
-	if number, inDays := strings.CutSuffix(text, "d"); inDays {
-		days, err := strconv.ParseInt(number, 10, 32)
-		return days * 24 * 60 * 60, err
-	}
-	d, err := time.ParseDuration(text)
-	return int64(d / time.Second), err
-}
-
 func (a *app) revokeTokenCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "revoke NAME", Short: "End an API token at once, on all nodes", Args: takes("NAME")}
+	cmd := &cobra.Command{Use: "revoke NAME", Aliases: []string{"rm"}, Short: "End an API token at once, on all nodes", Args: takes("NAME")}
 	dry := dryRun(cmd)
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -104,7 +104,7 @@ func (a *app) updateCluster(cmd *cobra.Command, f *updateFlags) error {
 		Machine: machine,
 		Owner:   fmt.Sprintf("process %d on %s", os.Getpid(), host),
 		Progress: func(line string) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s  %s\n", time.Now().Format(time.TimeOnly), printable.String(strings.ReplaceAll(line, "\n", "; ")))
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s  %s\n", time.Now().Format(time.TimeOnly), printable.String(line))
 		},
 	})
 }

@@ -63,7 +63,7 @@ func groupVerbs() []verb {
 	remove.present = inGroup
 	return []verb{
 		renameVerb(), remove,
-		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), goal: health.GoalOnline},
+		{use: "online NAME", alias: "start", short: "Bring a group online, and reset its count of failovers", do: ops.Repeatable(win32.ErrInvalidState, method(49)), goal: health.GoalOnline},
 		waitVerb(),
 		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", goal: health.GoalOffline},
 		{

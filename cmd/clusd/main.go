@@ -17,6 +17,7 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
+	"clusd/internal/frontend/timeflag"
 	"clusd/internal/host/crmclient"
 )
 
@@ -64,6 +65,7 @@ func rootCommand() *cobra.Command {
 		backupCommand(), restoreCommand(), confirmMachineCommand(), releaseUnitsCommand(),
 		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
 		guardianCommand(), resourceHostCommand(), sweepCommand(), describeCommand(), replayCommand(), witnessStoreCommand())
+	timeflag.Extend(root)
 	return root
 }
 

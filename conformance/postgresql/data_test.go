@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -231,4 +232,23 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 			c.wantMarked(m, "~kept-*")
 		}
 	}
+}
+
+// One command removes a running database. Its directories then hold every commit.
+func TestRemoveAndAdopt(t *testing.T) {
+	c := start(t, options{})
+	primary, _ := c.roles()
+	if out := c.must("postgres", "list"); !strings.Contains(out, floating) {
+		t.Errorf("the list lacks the address:\n%s", out)
+	}
+	c.must("postgres", "rm", name, "--dry-run")
+	c.verify()
+	if out := c.must("postgres", "rm", name, "--yes"); !strings.Contains(out, postgres.DefaultDirectory(name)) {
+		t.Errorf("the command does not say where the data is:\n%s", out)
+	}
+	if left := c.must("group", "list", "-o", "name") + c.must("resource", "list", "-o", "name"); strings.Contains(left, name+"-") {
+		t.Errorf("objects are left:\n%s", left)
+	}
+	c.create("--adopt", primary.Name+":"+postgres.DefaultDirectory(name), "--yes")
+	c.verify()
 }

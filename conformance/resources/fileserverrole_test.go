@@ -106,6 +106,7 @@ func TestFileServerInOneCommand(t *testing.T) {
 	l.refuses(createFileServer("Other", spare, freeAddress(110)), "IP Address "+freeAddress(110))
 	l.onSpareDisk(spare, sparePoint)
 	l.inGroupOfDisk(joined, joinedPoint)
+	l.removeAndCreateAgain(create)
 	l.userFollowsServer()
 	l.recordsNoPassword()
 }
@@ -135,7 +136,22 @@ func (l fileServerLab) inGroupOfDisk(image, point string) {
 	l.WaitOnline(l.t, "Data", nil)
 	l.calls("POST /fileservers/Third/accounts", fmt.Sprintf(`{"verb":"add user","user":"bob","password":%q}`, firstPassword), `"bob"`)
 	l.calls("GET /fileservers/Data", "", `"bob"`)
-	l.prints("group offline Data --yes --wait", "")
+	l.prints("fileserver rm Third --yes", `Group "Data" stays, with "joined".`)
+	l.prints("disk show joined", "Online")
+	l.prints("disk rm joined --yes", `Deleted resource "joined".`)
+}
+
+// removeAndCreateAgain removes the running server Files. Its successor has its files and users.
+func (l fileServerLab) removeAndCreateAgain(create string) {
+	l.prints("fileserver user add Files nowhere", "added")
+	l.replaces(firstPassword, "", "before the removal")
+	l.prints("fileserver list", freeAddress(110))
+	l.prints("fileserver rm Files --dry-run", `resource "Files-disk", group "Files".`)
+	l.prints("fileserver show Files", "docs   Online")
+	l.prints("fileserver rm Files --yes", `resource "Files-disk", group "Files".`)
+	l.prints(create, "serves")
+	l.replaces(firstPassword, "before the removal", "after it")
+	l.prints("fileserver user rm Files nowhere", "removed")
 }
 
 func (l fileServerLab) userFollowsServer() {

@@ -154,6 +154,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 		}
 		change.Properties = append(change.Properties, assigned...)
 		shown = append(shown, key+"="+display(key, given, want, have.Concealed))
+		p.warnOfBareTime(spec.ref(), want, given)
 	}
 	p.warn(spec.ref(), proptable.Warnings(client.Resources.Noun, spec.Type, ops.Assigned(fromBulk(change.Properties)))...)
 	p.noteCloneStart(spec, have, change.Properties)

@@ -36,6 +36,7 @@ func planSteps(c *client.Client, m *Manifest, restores bool) ([]Step, error) {
 		c: c, now: now, groups: map[string]*groupSpec{}, resources: map[string]declared{}, objects: map[bulk.Ref]*object{},
 		types: map[string]*resourceType{}, needs: map[string][][]string{}, arrivals: map[string][]*bulk.Resource{}, along: map[string]string{},
 		leaves: map[*bulk.Resource]bool{}, expected: map[bulk.Ref]bool{}, isClusd: sync.OnceValue(func() bool { return ops.IsClusd(c) }),
+		restores: restores,
 	}
 	for _, g := range m.Groups {
 		p.groups[fold(g.Name)], p.objects[g.ref()] = g, &g.object
@@ -86,6 +87,7 @@ type planner struct {
 	now     *cluster
 
 	isClusd  func() bool // asks the server once
+	restores bool        // the values come from a backup, so none is a slip of the hand
 	warnings []string
 
 	groups    map[string]*groupSpec

@@ -77,6 +77,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 			continue
 		}
 		list, shown = append(list, *property), append(shown, key+"="+display(key, given, property, concealed))
+		p.warnOfBareTime(change.Ref, property, given)
 	}
 	p.warn(change.Ref, proptable.Warnings(class.Noun, kind, ops.Assigned(list))...)
 	if len(list) > 0 { // the changes could otherwise move a derived value away from the declared one
@@ -100,6 +101,16 @@ func (p *planner) warn(of bulk.Ref, warnings ...string) {
 		if p.isClusd() {
 			p.warnings = append(p.warnings, note{of: of, text: text}.String())
 		}
+	}
+}
+
+// warnOfBareTime warns of a time that lacks its unit, if that looks like a slip.
+func (p *planner) warnOfBareTime(of bulk.Ref, property *client.Property, given value) {
+	if p.restores || property.Syntax != proplist.SyntaxDWord {
+		return
+	}
+	if text := proptable.BareTimeWarning(property.Name, given.text); text != "" {
+		p.warnings = append(p.warnings, note{of: of, text: text}.String())
 	}
 }
 

@@ -49,6 +49,18 @@ func AssignedByArguments(args []string) (names []string) {
 	return names
 }
 
+// BareTimeWarnings says what the unlikely times without a unit mean, for NAME=VALUE arguments.
+func BareTimeWarnings(args []string) (warnings []string) {
+	for _, arg := range args {
+		name, value, _ := strings.Cut(arg, "=")
+		name, _, _ = CutType(name)
+		if warning := proptable.BareTimeWarning(name, value); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
+
 // PropertyWarnings returns a warning for each of the named properties that has no effect on this
 // server. resourceType is as for proptable.Lookup.
 func PropertyWarnings(c *client.Client, class *client.Class, resourceType string, names []string) []string {

@@ -15,6 +15,7 @@ import (
 
 	"clusd/internal/api/names"
 	"clusd/internal/host/controlsock"
+	"clusd/internal/text/duration"
 	"clusd/internal/text/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
@@ -130,7 +131,7 @@ func allKeys() []key {
 			return v == "none" || v == string(resmon.FenceReboot)
 		}},
 		{"fence.suspend_limit", "60s", false, "0 (never suspend) or a time up to 1h, such as 90s", func(c *Config, v string) bool {
-			limit, err := time.ParseDuration(v)
+			limit, err := duration.Parse(v)
 			c.SuspendLimit = cmp.Or(limit, -1)
 			return err == nil && limit >= 0 && limit <= time.Hour
 		}},
@@ -229,7 +230,7 @@ func backupKeys() []key {
 	return []key{
 		{"backup.every", "24h", false, "off, or a time from 1s to 8760h, such as 6h", func(c *Config, v string) bool {
 			var err error
-			c.BackupEvery, err = time.ParseDuration(v)
+			c.BackupEvery, err = duration.Parse(v)
 			return v == "off" || err == nil && c.BackupEvery >= time.Second && c.BackupEvery <= 8760*time.Hour
 		}},
 		{"backup.keep", "14", false, "1 to 10000", func(c *Config, v string) bool {
