@@ -24,7 +24,8 @@ import (
 
 const eximProgram = "/usr/sbin/exim4"
 
-// exim is Debian's Exim with testdata/exim.conf. The test starts it for each connection, as inetd does.
+// exim is Debian's Exim with testdata/exim.conf. The test starts it for each connection, as inetd
+// does.
 type exim struct {
 	t            *testing.T
 	dir, address string
@@ -95,7 +96,8 @@ func (x *exim) awaitLog(text string) {
 
 var arrival = regexp.MustCompile(`(?m) <= .* id=(\S+) T="\[\] : (\w+)" for (.*)$`)
 
-// expect compares the queued mails, as "TEXT: RECIPIENTS". Those with one text must have one Message-ID.
+// expect compares the queued mails, as "TEXT: RECIPIENTS". Those with one text must have one
+// Message-ID.
 func (x *exim) expect(want ...string) {
 	x.t.Helper()
 	var got []string

@@ -99,7 +99,8 @@ type (
 	}
 )
 
-// slackMessage uses plain text, which has no markup. Mentions and links need the escaped characters.
+// slackMessage uses plain text, which has no markup. Mentions and links need the escaped
+// characters.
 func slackMessage(paragraphs []string) slackBody {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
 	body := slackBody{Text: escape(paragraphs[0])}

@@ -232,7 +232,8 @@ func newMessage(to *alert.Mail, e *Event) (*mail.Msg, error) {
 	return m, nil
 }
 
-// messageID is the same on every node and in every attempt, so that a mailbox can drop a second copy.
+// messageID is the same on every node and in every attempt, so that a mailbox can drop a second
+// copy.
 func messageID(from string, e *Event) string {
 	domain := from[strings.LastIndex(from, "@")+1:]
 	if !fullName.MatchString(domain) {

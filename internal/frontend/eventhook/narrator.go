@@ -256,7 +256,8 @@ func (r *round) waited(key string, last, next map[string]int) int {
 	return r.checks - since
 }
 
-// ends returns the events for the outages that have ended, unless the end of a problem is to tell that.
+// ends returns the events for the outages that have ended, unless the end of a problem is to tell
+// that.
 func (r *round) ends() (events []Event) {
 	unsettled := map[string]bool{} // by application
 	keys := map[string]bool{}
@@ -330,7 +331,8 @@ func (r *round) beginnings() (events []Event) {
 	return events
 }
 
-// areDue reports whether some untold incidents have waited long enough. It notes their waits in began.
+// areDue reports whether some untold incidents have waited long enough. It notes their waits in
+// began.
 func (r *round) areDue(list []*application.Incident, began map[string]int) bool {
 	awaited, looping := r.awaitedIncidents(), r.loopingApplications()
 	var overdue, settled, unsettled, announcing bool

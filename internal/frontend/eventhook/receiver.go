@@ -33,7 +33,8 @@ const exitTempFail = 75
 var (
 	// errRejected means that another attempt would fail too.
 	errRejected = errors.New("the receiver has rejected the event")
-	// errScriptRan means that a script may have done a part of its work, so it is not repeated often.
+	// errScriptRan means that a script may have done a part of its work, so it is not repeated
+	// often.
 	errScriptRan = errors.New("the script has failed")
 )
 
@@ -45,8 +46,8 @@ type busyError struct {
 
 func (e busyError) Error() string { return fmt.Sprintf("HTTP status %d", e.status) }
 
-// send makes one attempt to deliver an event to a script or a webhook. It returns when ctx ends. Its
-// error has no secret.
+// send makes one attempt to deliver an event to a script or a webhook. It returns when ctx ends.
+// Its error has no secret.
 func send(ctx context.Context, to alert.Settings, e *Event, now time.Time) error {
 	if to.Script != "" {
 		return runScript(ctx, to.Script, e)

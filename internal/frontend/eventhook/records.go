@@ -112,8 +112,8 @@ func (s *sender) commit(ctx context.Context, change func(*registry.Tx) error) er
 }
 
 // resume drops the events that an earlier leader has dealt with, because follow may not have seen
-// its record yet. It queues that leader's backlog, and reports a loss if further events were waiting
-// that this node lacks.
+// its record yet. It queues that leader's backlog, and reports a loss if further events were
+// waiting that this node lacks.
 func (s *sender) resume(tx *registry.Tx) error {
 	data, err := tx.Volatile(s.positionRecord)
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {

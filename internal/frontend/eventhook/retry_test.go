@@ -24,7 +24,8 @@ func impatientConfig(t *testing.T) Config {
 	return Config{DB: testnode.OpenDB(t), Timeout: patience, Retries: []time.Duration{0}}
 }
 
-// A temporary refusal is repeated for an hour. An event that has waited behind it still gets its turn.
+// A temporary refusal is repeated for an hour. An event that has waited behind it still gets its
+// turn.
 func TestTemporaryRefusals(t *testing.T) {
 	attempts := map[string]int{}
 	s := newSender(impatientConfig(t), webhook(t, "ops", func(_ context.Context, e Event) int {

@@ -17,8 +17,8 @@ import (
 const (
 	maxQueued = 4096      // events for each receiver; the oldest is dropped
 	maxAge    = time.Hour // an older event is not repeated
-	// lastChance is how much older an event may get for its first attempt. It may have waited behind
-	// one that the receiver could not process.
+	// lastChance is how much older an event may get for its first attempt. It may have waited
+	// behind one that the receiver could not process.
 	lastChance = maxRetryAfter + 5*time.Minute
 	// scriptAttempts limits the runs of a script that fails without asking for another attempt.
 	scriptAttempts = 6

@@ -13,7 +13,8 @@ import (
 const certificateDirs = "/etc/ssl/certs:/etc/pki/tls/certs"
 
 // withTrust makes a connection with the certificate authorities that the process has read once,
-// which it passes as nil. If those do not know the server, it reads them again and repeats the call.
+// which it passes as nil. If those do not know the server, it reads them again and repeats the
+// call.
 func withTrust(connect func(roots *x509.CertPool) error) error {
 	err := connect(nil)
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); !untrusted {
