@@ -317,9 +317,11 @@ export async function createDatabaseRole(page: Page, name: string, address: stri
   await submit(page, "Create database");
   await writeFile(file, await dialog(page).locator("pre").innerText());
   await submit(page, "Close");
+  await shows(page.getByRole("main"), address);
 }
 
 export async function setUpBackups(page: Page, database: string, repository: string) {
+  await visit(page, `clones/${database}`);
   expectRefusal(400, /backups$/);
   expectRefusal(409, /backups$/);
   await button(card(page, database), "Set up backups").click();

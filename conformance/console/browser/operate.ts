@@ -203,6 +203,7 @@ export async function createDatabase(
 }
 
 export async function seeBackups(page: Page, database: string, ...texts: string[]) {
+  await visit(page, `clones/${database}`);
   const card = page.getByRole("region", { name: database, exact: true });
   await button(card, "Refresh backups").click();
   await shows(card, ...texts);

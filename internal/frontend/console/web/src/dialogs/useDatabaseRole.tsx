@@ -55,7 +55,7 @@ export function useDatabaseRole(name: string, address: Signal<string>): RoleForm
       durability: strict.value ? ("strict" as const) : undefined,
     };
     const database = await change(api.POST("/postgresql", { body }));
-    go(href("clones", database.name));
+    go(href("applications", database.name));
     openDialog(<Created database={database} />);
   }
 
