@@ -2,6 +2,9 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -104,4 +107,39 @@ func TestApplicationsDuringElection(t *testing.T) {
 	u.want(503, "GET /applications", "")
 	calls.Store(0)
 	u.want(200, "GET /applications", "", `"name":"Mail"`)
+}
+
+// BenchmarkApplications measures listing 1,000 applications that run and have a record. "cold" judges
+// the cluster for each request, as after a change.
+func BenchmarkApplications(b *testing.B) {
+	const groups = 1000
+	f := newFixture(b, func(c *fixtureConfig) { c.record = true })
+	u := f.browser("admin")
+	for i := range groups {
+		u.want(201, "POST /groups", fmt.Sprintf(`{"name":"G%d","online":true,"resources":[{"name":"r%[1]d","type":"Generic Application","private":{"CommandLine":"/bin/true"}}]}`, i))
+	}
+	u.await(fmt.Sprint("GET /applications/G", groups-1), `"ratio":1`)
+	list := func(b *testing.B) {
+		b.Helper()
+		response := u.open("GET /applications", "")
+		defer response.Body.Close()
+		size, err := io.Copy(io.Discard, response.Body)
+		if err != nil || response.StatusCode != http.StatusOK {
+			b.Fatal(response.Status, err)
+		}
+		b.ReportMetric(float64(size), "bytes")
+	}
+	b.Run("cold", func(b *testing.B) {
+		for b.Loop() {
+			f.server.overview.mu.Lock()
+			f.server.overview.of = nil
+			f.server.overview.mu.Unlock()
+			list(b)
+		}
+	})
+	b.Run("warm", func(b *testing.B) {
+		for b.Loop() {
+			list(b)
+		}
+	})
 }
