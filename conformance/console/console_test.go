@@ -41,6 +41,7 @@ func TestConsole(t *testing.T) {
 		{"lose quorum", s.loseQuorum},
 		{"timing", s.timing},
 		{"create a database", s.database},
+		{"users of a file server", s.fileServer},
 		{"delete and log out", s.finish},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -192,6 +193,14 @@ func (s *session) database(t *testing.T) {
 	repository := backUpDatabase(t, s.c, "orders")
 	s.b.do(t, "seeBackups", "orders", repository, "Backup ended", "MiB")
 	s.b.do(t, "seeApplication", "orders", "Database", nodes.Free(0, 109).Addr().String())
+	s.b.do(t, "see", "applications/orders/backups", repository, "Back up now")
+}
+
+// fileServer finds the users of a server that is offline on its application's page.
+func (s *session) fileServer(t *testing.T) {
+	s.c.Group(t, "Files", nodes.Resource{Name: "Files server", Type: "File Server"})
+	s.b.do(t, "seeApplication", "Files", "File server", "Offline")
+	s.b.do(t, "see", "applications/Files/users", "They are shown while it is online")
 }
 
 func (s *session) clone(t *testing.T) {

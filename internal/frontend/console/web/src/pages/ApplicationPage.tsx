@@ -5,7 +5,9 @@ import type { Application, Clone, Problem } from "../api/types";
 import { kindOf } from "../parts/applicationKinds";
 import { AvailabilityChart } from "../parts/AvailabilityChart";
 import { CloneCard } from "../parts/CloneCard";
+import { DatabaseBackups } from "../parts/DatabaseBackups";
 import { FailoverState } from "../parts/FailoverState";
+import { fileServersOf, FileServerUsers } from "../parts/FileServerUsers";
 import { GroupLinks } from "../parts/GroupLinks";
 import { GroupTags } from "../parts/GroupTags";
 import { IncidentList } from "../parts/IncidentList";
@@ -108,6 +110,23 @@ function partsOf({ application: a, clones }: Shown) {
   );
 }
 
+function tabsOf(shown: Shown) {
+  const { application: a, clones } = shown;
+  const database = clones.find((c) => c.type.toLowerCase() === "postgresql");
+  return {
+    Summary: summary(a),
+    ...(fileServersOf(a.id).length > 0 && { Users: <FileServerUsers group={a.id} /> }),
+    ...(database && {
+      Backups: (
+        <Card title="Backups" flush>
+          <DatabaseBackups name={database.name} />
+        </Card>
+      ),
+    }),
+    Parts: partsOf(shown),
+  };
+}
+
 function page(shown: Shown) {
   const { application: a, clones } = shown;
   const group = groups.get(a.id);
@@ -125,7 +144,7 @@ function page(shown: Shown) {
       subtitle={[kindOf(a).label, group?.description].filter(Boolean).join(" · ")}
       actions={<ActionBar actions={actions} />}
     >
-      <Tabs tabs={{ Summary: summary(a), Parts: partsOf(shown) }} />
+      <Tabs tabs={tabsOf(shown)} />
     </Page>
   );
 }
