@@ -21,6 +21,7 @@ export async function timeFirstPage(page: Page, groups: string) {
   const verdict = [".page:has(td) .verdict", "The cluster survives"] as const;
   const time = await page.evaluate(painted, verdict);
   await shows(page.locator(".page-head"), `${Number(groups).toLocaleString("en")} applications`);
+  await shows(page.getByRole("main"), "1 to 50 of");
   return time;
 }
 

@@ -1,3 +1,4 @@
+import { useEffect, useState } from "preact/hooks";
 import type { Application } from "../api/types";
 import { href } from "../state/route";
 import { Status } from "../ui/Status";
@@ -70,6 +71,18 @@ const columns: Column<Application>[] = [
   },
 ];
 
+const rowPx = 47;
+/** The least height of what the page has above the rows. */
+const headPx = 280;
+/** Rows that need scrolling are added this much later, so that they do not delay the first paint. */
+const restMs = 150;
+
 export function ApplicationTable({ applications }: { applications: Application[] }) {
-  return <Table label="Applications" columns={columns} rows={applications} rowKey={(a) => a.id} />;
+  const [limit, setLimit] = useState(() => Math.max(1, Math.ceil((innerHeight - headPx) / rowPx)));
+  useEffect(() => {
+    const timer = setTimeout(() => setLimit(Infinity), restMs);
+    return () => clearTimeout(timer);
+  }, []);
+  const rows = applications.slice(0, limit);
+  return <Table label="Applications" columns={columns} rows={rows} rowKey={(a) => a.id} />;
 }

@@ -1,12 +1,12 @@
 import {
   Box,
   CircleDashed,
-  Cog,
   Database,
   FolderOpen,
   HardDrive,
   Monitor,
   Network,
+  Settings,
   type LucideIcon,
 } from "lucide-preact";
 import type { Application } from "../api/types";
@@ -21,11 +21,12 @@ const kinds: Partial<Record<Application["kind"], Kind>> = {
   "virtual-machine": { label: "Virtual machine", icon: Monitor },
   "file-server": { label: "File server", icon: FolderOpen },
   container: { label: "Container", icon: Box },
-  service: { label: "Service", icon: Cog },
+  service: { label: "Service", icon: Settings },
   disk: { label: "Disk", icon: HardDrive },
   address: { label: "Address", icon: Network },
   empty: { label: "Empty", icon: CircleDashed },
 };
 
 /** Returns the name and icon of an application's kind. A newer node may know more kinds. */
-export const kindOf = ({ kind }: Application): Kind => kinds[kind] ?? { label: kind, icon: Cog };
+export const kindOf = ({ kind }: Application): Kind =>
+  kinds[kind] ?? { label: kind, icon: Settings };

@@ -4,17 +4,26 @@ import { api, call } from "../api/client";
 import type { Application } from "../api/types";
 import { useLoad, type Loaded } from "./useLoad";
 
-const load = () => call(api.GET("/applications"));
+const request = () => call(api.GET("/applications"));
 
-/** The list that was requested together with the event stream, until its page is left. */
+/** The request that was sent together with the event stream's, until the page takes it over. */
+let pending: Promise<Application[]> | undefined;
+/** Its answer, which the page can show in its first frame. */
 const early = signal<Application[]>();
 
-/** Requests the list before its page exists. If that fails, the page's own request says why. */
+/** Requests the list before its page exists. If that fails, the page says why. */
 export function preloadApplications() {
-  load().then(
+  pending = request();
+  pending.then(
     (list) => (early.value = list),
     () => {},
   );
+}
+
+function load() {
+  const answer = pending ?? request();
+  pending = undefined;
+  return answer;
 }
 
 /** Loads all applications, and keeps them current. */
