@@ -119,7 +119,7 @@ clusctl why web
 clusctl history Shop --limit 5
 clusctl application list
 clusctl application show Shop
-clusctl incidents Shop --since 168h
+clusctl incidents Shop --since 7d
 clusctl whatif down NODE1
 clusctl whatif set group Shop Priority=0
 `

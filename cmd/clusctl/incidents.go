@@ -21,14 +21,14 @@ Times are in this machine's time zone, and in UTC in JSON and YAML.`,
 		ValidArgsFunction: a.completeApplication,
 	}
 	var since time.Duration
-	cmd.Flags().DurationVar(&since, "since", 0, "leave out incidents that ended more than this time ago, such as 30m or 12h")
+	cmd.Flags().DurationVar(&since, "since", 0, "leave out incidents that ended more than this time ago, such as 12h or 7d")
 	limit := cmd.Flags().Int("limit", 50, "maximum number of incidents")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case *limit < 1 || *limit > application.MaxLimit:
 			return exit.Usagef("--limit: %d is not allowed; allowed: 1 to %d", *limit, application.MaxLimit)
 		case since <= 0 && cmd.Flags().Changed("since"):
-			return exit.Usagef("--since: %s is not allowed; allowed: a time such as 30m or 12h", since)
+			return exit.Usagef("--since: %s is not allowed; allowed: a time such as 12h or 7d", since)
 		case len(args) > 0 && args[0] == "":
 			return exit.Usagef("APPLICATION is empty: name one, or leave it out")
 		}
