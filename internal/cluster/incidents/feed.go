@@ -22,6 +22,10 @@ func Follow(tx *registry.Tx, from uint64, now time.Time) (Feed, error) {
 	if err := read(tx, headRecord, &h); err != nil {
 		return Feed{}, err
 	}
+	records, err := readRecords(tx)
+	if err != nil {
+		return Feed{}, err
+	}
 	oldest := h.Next - min(h.Next, Capacity)
 	feed := Feed{First: min(max(from, oldest), h.Next)}
 	for n := feed.First; n < h.Next; n++ {
@@ -29,14 +33,13 @@ func Follow(tx *registry.Tx, from uint64, now time.Time) (Feed, error) {
 		if err := read(tx, settledRecord(n), &i); err != nil {
 			return Feed{}, err
 		}
-		i.Text = i.Describe(time.UTC)
+		i.Text = records[i.Application].describe(&i)
 		feed.Settled = append(feed.Settled, i)
 	}
-	records, err := readRecords(tx)
 	for _, id := range slices.Sorted(maps.Keys(records)) {
 		if i := records[id].current(now); i != nil {
 			feed.Unsettled = append(feed.Unsettled, *i)
 		}
 	}
-	return feed, err
+	return feed, nil
 }

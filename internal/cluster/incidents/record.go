@@ -76,8 +76,17 @@ func (r *record) current(now time.Time) *application.Incident {
 	if i.Lasts() {
 		i.DownSeconds += max(0, now.Sub(r.Changed).Seconds())
 	}
-	i.Text = i.Describe(time.UTC)
+	i.Text = r.describe(&i)
 	return &i
+}
+
+// describe says that an application now runs on a node only if it still does. r is nil if the
+// application is gone.
+func (r *record) describe(i *application.Incident) string {
+	if r != nil && r.State == Serving && r.Node == i.To {
+		return i.Describe(time.UTC)
+	}
+	return i.DescribePast(time.UTC)
 }
 
 func later(a, b time.Time) time.Time {

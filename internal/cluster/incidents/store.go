@@ -110,6 +110,9 @@ func List(tx *registry.Tx, q application.Question, now time.Time) ([]application
 	if err != nil {
 		return nil, err
 	}
+	for n := range list {
+		list[n].Text = records[list[n].Application].describe(&list[n])
+	}
 	for _, r := range records {
 		if i := r.current(now); i != nil && selects(i) {
 			list = append(list, *i)
@@ -139,7 +142,6 @@ func listSettled(tx *registry.Tx, selects func(*application.Incident) bool, sinc
 			break
 		}
 		if selects(&i) {
-			i.Text = i.Describe(time.UTC)
 			list = append(list, i)
 		}
 	}

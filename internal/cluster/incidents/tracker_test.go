@@ -3,6 +3,7 @@ package incidents
 import (
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,6 +57,7 @@ func TestAvailabilityMatchesClient(t *testing.T) {
 func TestStartAfterVacancy(t *testing.T) {
 	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
 	lost := Observation{Cause: application.NodeLost, AfterLease: true, Unheard: true}
+	failed := Observation{Cause: application.ResourceFailed}
 	for _, test := range []struct {
 		name           string
 		term           Term
@@ -68,10 +70,7 @@ func TestStartAfterVacancy(t *testing.T) {
 		{"the power is cut", Term{Elected: at(900)}, Observation{FirstSight: true}, application.ClusterDown, at(100), at(135)},
 		{"this node was cut off long before", Term{Elected: at(900), LastGrant: at(10)}, lost, application.ClusterDown, at(100), at(135)},
 		{"a restore", Term{Elected: at(900), Epoch: 1}, Observation{FirstSight: true}, application.ClusterDown, at(100), at(900)},
-		{
-			"a failure just after the vacancy", Term{Elected: at(900), LastGrant: at(110)},
-			Observation{Cause: application.ResourceFailed}, application.ResourceFailed, at(905), time.Time{},
-		},
+		{"a failure just after the vacancy", Term{Elected: at(900), LastGrant: at(110)}, failed, application.ResourceFailed, at(905), time.Time{}},
 	} {
 		test.term.Lease, test.term.ClusterTimeLoss = lease, 30*time.Second
 		records := map[string]*record{"a": {State: Serving, Since: start, Changed: start}}
@@ -102,5 +101,9 @@ func TestPlannedTurnsFault(t *testing.T) {
 	const want = "Web was down from 2027-01-01 13:00:01 UTC to 2027-01-01 13:00:03 UTC (2s), because it was moved, and then web failed, and now runs on N3"
 	if i := tracker.records["a"].current(start); i == nil || i.Text != want || i.Cause != application.ResourceFailed {
 		t.Errorf("%+v", i)
+	}
+	tracker.Observe(Observation{ID: "a", Name: "Web", State: Serving, Node: "N2", At: start.Add(time.Hour + 4*time.Second)})
+	if i := tracker.records["a"].current(start); i == nil || !strings.HasSuffix(i.Text, "then ran on N3") {
+		t.Errorf("after a move: %+v", i)
 	}
 }
