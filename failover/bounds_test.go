@@ -23,7 +23,7 @@ var properties = map[string]string{
 
 // notProperties are the configuration fields that clients cannot set as properties.
 var notProperties = map[string]bool{
-	"stopBudget,omitempty": true, "stopSeen,omitempty": true, "stopSeenFor,omitempty": true,
+	"stopBudget,omitempty": true, "stopSeen,omitempty": true, "stopSeenFor,omitempty": true, "core,omitempty": true,
 	"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true, "ruleMoves": true, "role,omitempty": true,
 }
 

@@ -34,8 +34,7 @@ func listReceivers(c *client.Client, _ []string) (view, error) {
 	var list []alert.Summary
 	err := callAlerts(c, control.ListReceivers, control.None{}, &list)
 	t := &table{empty: "The cluster has no alert receivers. Those in clusd.yaml are not listed.", columns: []column{
-		{"NAME", "name", false}, {"KIND", "kind", false}, {"EVENTS", "events", false}, {"TARGET", "target", false},
-		{"FORMAT", "format", true},
+		{"NAME", "name", false}, {"KIND", "kind", false}, {"EVENTS", "events", false}, {"TARGET", "target", false}, {"FORMAT", "format", true},
 	}}
 	for _, r := range list {
 		events := "all"

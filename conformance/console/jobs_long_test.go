@@ -215,7 +215,7 @@ func (s *site) startWebhook(t *testing.T) (url, bodies string) {
 		_, _ = io.Copy(out, r.Body) // the test would miss the body
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
-	go server.Serve(l) //nolint:errcheck // it ends with Close
+	go server.Serve(l) // it ends with Close
 	t.Cleanup(func() { must(t, errors.Join(server.Close(), out.Close())) })
 	return "http://" + l.Addr().String() + "/secret-token", bodies
 }

@@ -28,7 +28,7 @@ import (
 const settled = 15 * time.Second
 
 // recording runs a test on a cluster with leases of 8 s, in which the group g has served on NODE1.
-func recording(t *testing.T, size int, test func(t *testing.T, w *world)) {
+func recording(t *testing.T, size int, test func(w *world)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,7 +39,7 @@ func recording(t *testing.T, size int, test func(t *testing.T, w *world)) {
 		w.list[0].do(online("g"))
 		w.list[0].until(failover.GroupOnline, 1)
 		time.Sleep(time.Minute)
-		test(t, w)
+		test(w)
 	})
 }
 
@@ -106,7 +106,7 @@ func (m *machine) moveTo(node uint32) {
 
 // What an administrator does to a healthy application is no incident, and a quiet cluster writes nothing.
 func TestRecorderSparesHealthyCluster(t *testing.T) {
-	recording(t, 2, func(t *testing.T, w *world) {
+	recording(t, 2, func(w *world) {
 		m := w.list[0]
 		m.moveTo(2)
 		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
@@ -127,13 +127,13 @@ func TestRecorderSparesHealthyCluster(t *testing.T) {
 		time.Sleep(settled)
 		s := m.summaries()
 		if list := m.incidents(); len(list) > 0 || len(s) != 1 || s["g"].State != incidents.Serving || s["g"].Availability.DownSeconds > 1 {
-			t.Fatalf("incidents %+v, summaries %+v", list, s)
+			w.t.Fatalf("incidents %+v, summaries %+v", list, s)
 		}
 
 		before := m.db.Applied()
 		time.Sleep(time.Minute)
 		if commits := m.db.Applied() - before; commits > 2 { // those of the cluster time
-			t.Errorf("%d commits in a quiet minute", commits)
+			w.t.Errorf("%d commits in a quiet minute", commits)
 		}
 	})
 }
@@ -141,7 +141,7 @@ func TestRecorderSparesHealthyCluster(t *testing.T) {
 func TestIncidentOfLostNode(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("leader ", leads), func(t *testing.T) {
-			recording(t, 3, func(t *testing.T, w *world) {
+			recording(t, 3, func(w *world) {
 				w.list[0].moveTo(2)
 				time.Sleep(time.Minute) // the leadership may leave the owner
 				owner := w.list[1]
@@ -160,10 +160,10 @@ func TestIncidentOfLostNode(t *testing.T) {
 				i := other.onlyIncident(application.NodeLost, fmt.Sprint("node NODE", owner.id, " was lost"))
 				w.wantNear("the start", i.Began, began)
 				if !i.BeganBy.IsZero() || i.From != fmt.Sprint("NODE", owner.id) || i.To == i.From || i.DownSeconds < 7 || i.DownSeconds > 12 || !i.Settled {
-					t.Errorf("%+v", i)
+					w.t.Errorf("%+v", i)
 				}
 				if a := other.summaries()["g"].Availability; a.DownSeconds < i.DownSeconds || a.Ratio > 0.97 || a.Ratio < 0.85 {
-					t.Errorf("%+v", a)
+					w.t.Errorf("%+v", a)
 				}
 			})
 		})
@@ -172,7 +172,7 @@ func TestIncidentOfLostNode(t *testing.T) {
 
 // Failures in quick succession are one incident. The output of the resource stays out of it.
 func TestIncidentOfFailures(t *testing.T) {
-	recording(t, 2, func(t *testing.T, w *world) {
+	recording(t, 2, func(w *world) {
 		m, began := w.list[0], time.Now()
 		m.mon.Fail("r2", "exit status 3")
 		time.Sleep(3 * time.Second)
@@ -181,7 +181,7 @@ func TestIncidentOfFailures(t *testing.T) {
 		<-slow
 		time.Sleep(20 * time.Second)
 		if i := m.summaries()["g"].Incident; i == nil || !strings.HasPrefix(i.Text, "g has been down since ") {
-			t.Fatalf("while it is down: %+v", i)
+			w.t.Fatalf("while it is down: %+v", i)
 		}
 		w.list[1].mon.Release()
 		ended := time.Now()
@@ -189,14 +189,14 @@ func TestIncidentOfFailures(t *testing.T) {
 		w.wantNear("the start", i.Began, began)
 		w.wantNear("the end", i.Ended, ended)
 		if i.Interruptions != 2 || i.DownSeconds < 20 || i.DownSeconds > 21 || !strings.HasSuffix(i.Text, "and now runs on NODE2") {
-			t.Errorf("%+v", i)
+			w.t.Errorf("%+v", i)
 		}
 	})
 }
 
 // An incident that lasts continues under the next leader, and ends when an administrator gives up.
 func TestIncidentOutlastsLeader(t *testing.T) {
-	recording(t, 3, func(t *testing.T, w *world) {
+	recording(t, 3, func(w *world) {
 		old := w.leader()
 		owner := w.list[old.id%3]
 		old.moveTo(owner.id)
@@ -215,21 +215,21 @@ func TestIncidentOutlastsLeader(t *testing.T) {
 }
 
 func TestSlowMoveIsPlannedIncident(t *testing.T) {
-	recording(t, 2, func(t *testing.T, w *world) {
+	recording(t, 2, func(w *world) {
 		slow := w.list[1].hold("r2")
 		w.list[0].do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
 		<-slow
 		time.Sleep(30 * time.Second)
 		w.list[1].mon.Release()
 		if i := w.list[0].onlyIncident(application.Planned, "move g to NODE2"); i.DownSeconds < 30 || i.DownSeconds > 31 {
-			t.Errorf("%+v", i)
+			w.t.Errorf("%+v", i)
 		}
 	})
 }
 
 // The incident and the history outlast a power cut of all nodes. The start is known within bounds.
 func TestIncidentOfPowerCut(t *testing.T) {
-	recording(t, 3, func(t *testing.T, w *world) {
+	recording(t, 3, func(w *world) {
 		m := w.list[0]
 		m.moveTo(2)
 		time.Sleep(50 * time.Second)
@@ -249,19 +249,19 @@ func TestIncidentOfPowerCut(t *testing.T) {
 		i := m.onlyIncident(application.ClusterDown, "all nodes were down")
 		if i.Began.After(began) || i.BeganBy.Before(began) || i.BeganBy.Sub(i.Began) > 40*time.Second || i.Ended.Sub(began) < time.Hour ||
 			!strings.Contains(i.Text, "a time between") {
-			t.Errorf("the power was cut at %v: %+v", began, i)
+			w.t.Errorf("the power was cut at %v: %+v", began, i)
 		}
 		after := m.answer(`{"kind":"history","limit":1000}`).History
 		same := func(a, b Entry) bool { return a.At == b.At && a.Action.Text == b.Action.Text }
 		if len(after) <= len(before) || !slices.EqualFunc(after[len(after)-len(before):], before, same) {
-			t.Errorf("the history was\n%+v\nand is\n%+v", before, after)
+			w.t.Errorf("the history was\n%+v\nand is\n%+v", before, after)
 		}
 	})
 }
 
 // The history outlasts an orderly stop, which clears the volatile records, and keeps its limit.
 func TestHistoryOutlastsStops(t *testing.T) {
-	recording(t, 1, func(t *testing.T, w *world) {
+	recording(t, 1, func(w *world) {
 		m := w.list[0]
 		for round := range 3 {
 			for range 250 {
@@ -279,14 +279,14 @@ func TestHistoryOutlastsStops(t *testing.T) {
 			list := m.answer(`{"kind":"history","limit":5000}`).History
 			ordered := slices.IsSortedFunc(list, func(a, b Entry) int { return b.Time.Compare(a.Time) })
 			if least := min(500*(round+1), historySlots); len(list) < least || len(list) > min(least+50, historySlots) || !ordered {
-				t.Fatalf("round %d: %d entries, ordered: %t", round, len(list), ordered)
+				w.t.Fatalf("round %d: %d entries, ordered: %t", round, len(list), ordered)
 			}
 		}
 	})
 }
 
 func TestIncidentOfSuspension(t *testing.T) {
-	recording(t, 1, func(t *testing.T, w *world) {
+	recording(t, 1, func(w *world) {
 		m, ended := w.list[0], time.Now()
 		m.mon.Suspend(8*time.Second, "r1", "r2")
 		i := m.onlyIncident(application.LeaseLost, "NODE1 had no lease")
@@ -297,7 +297,7 @@ func TestIncidentOfSuspension(t *testing.T) {
 
 // A resource that is online and cannot serve is down, unless that passes at once.
 func TestIncidentOfRefusal(t *testing.T) {
-	recording(t, 1, func(t *testing.T, w *world) {
+	recording(t, 1, func(w *world) {
 		m := w.list[0]
 		refuse := func(length time.Duration) {
 			paused := map[string]types.Trouble{"guest": {Kind: types.TroubleKind(health.CannotServe), Text: "the guest is paused"}}
@@ -317,30 +317,30 @@ func TestIncidentOfRefusal(t *testing.T) {
 
 // The removal of an application ends its incident, which stays in the list.
 func TestIncidentOfRemovedApplication(t *testing.T) {
-	recording(t, 1, func(t *testing.T, w *world) {
+	recording(t, 1, func(w *world) {
 		m := w.list[0]
 		w.rename(schema.KeyGroups, "g", "Shop")
 		m.mon.Fail("r2", "exit status 3")
 		time.Sleep(time.Second)
 		m.mon.Fail("r2", "exit status 3")
 		time.Sleep(settled)
-		w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		w.must(m.db.Update(w.t.Context(), w.who, func(tx *registry.Tx) error {
 			return errors.Join(tx.DeleteKey(registry.Root, schema.KeyResources+`\r1`), tx.DeleteKey(registry.Root, schema.KeyResources+`\r2`),
 				tx.DeleteKey(registry.Root, schema.KeyGroups+`\g`), schema.Touch(tx, schema.ClassGroup))
 		}))
 		if i := m.onlyIncident(application.ResourceFailed, "r2"); i.Name != "Shop" || i.Outcome != application.Removed || len(m.summaries()) != 0 {
-			t.Errorf("%+v, %+v", i, m.summaries())
+			w.t.Errorf("%+v, %+v", i, m.summaries())
 		}
 	})
 }
 
 // A database is one application, and the cluster's own groups are none.
 func TestApplications(t *testing.T) {
-	recording(t, 3, func(t *testing.T, base *world) {
+	recording(t, 3, func(base *world) {
 		w := addRecordClone(base, postgres.Type)
 		w.group("idle", "r9")
 		time.Sleep(time.Second)
-		s, err := w.list[0].e.Health(t.Context())
+		s, err := w.list[0].e.Health(w.t.Context())
 		w.must(err)
 		var got []string
 		for _, a := range health.Applications(s) {
@@ -348,11 +348,11 @@ func TestApplications(t *testing.T) {
 		}
 		want := []string{"Db database down not-running 3 [Db]", "g service healthy yes 1 []", "idle service offline not-running 1 []"}
 		if !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
+			w.t.Errorf("got %q, want %q", got, want)
 		}
-		present, err := w.list[0].e.PresentHealth(t.Context()) // the alerts use it
+		present, err := w.list[0].e.PresentHealth(w.t.Context()) // the alerts use it
 		if err != nil || len(present.Applications) != len(want) {
-			t.Errorf("the present health has %+v: %v", present.Applications, err)
+			w.t.Errorf("the present health has %+v: %v", present.Applications, err)
 		}
 	})
 }

@@ -13,6 +13,8 @@ import (
 
 // This file judges clones of the type PostgreSQL by the reports of their instances.
 
+const noCommits = Kind(postgres.NoCommits)
+
 // Database is a clone of the type PostgreSQL.
 type Database struct {
 	Name      string

@@ -1,10 +1,6 @@
 package health
 
-import (
-	"slices"
-
-	"clusd/internal/api/postgres"
-)
+import "slices"
 
 // Interruption says which outages a problem is about. It is zero for most problems.
 type Interruption struct {
@@ -15,7 +11,7 @@ type Interruption struct {
 // interrupts reports whether a finding of this kind can mean that an application does not serve.
 func (k Kind) interrupts() bool {
 	return k.refusesClients() || slices.Contains([]Kind{
-		GroupFailed, GroupOffline, GroupUnreachable, RepeatedFailures, CannotStop, MayRunElsewhere, Kind(postgres.NoCommits),
+		GroupFailed, GroupOffline, GroupUnreachable, RepeatedFailures, CannotStop, MayRunElsewhere, noCommits,
 	}, k)
 }
 

@@ -312,7 +312,7 @@ func (r *round) endEvent(key string, list []*application.Incident) Event {
 
 // beginnings returns the events for the incidents of which no problem tells, one for each cause.
 func (r *round) beginnings() (events []Event) {
-	byCause := map[application.Cause][]*application.Incident{}
+	byCause := make(map[application.Cause][]*application.Incident)
 	for _, i := range r.where(r.ledger.isNews) {
 		if i.Cause != application.Planned {
 			byCause[i.Cause] = append(byCause[i.Cause], i)

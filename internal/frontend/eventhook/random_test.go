@@ -157,7 +157,7 @@ func FuzzRandomFaults(f *testing.F) {
 		s := &randomScene{scene: newScene(t, 2), random: rand.New(rand.NewPCG(seed, 0)), truth: make([]appTruth, 2)}
 		for range 14 {
 			s.act()
-			s.wait([]time.Duration{0, 5, 10, 20, 45, 200}[s.random.IntN(6)] * time.Second)
+			s.wait(time.Duration([]int{0, 5, 10, 20, 45, 200}[s.random.IntN(6)]) * time.Second)
 			s.compare()
 		}
 		s.story = append(s.story, fmt.Sprint(s.checks, " all is well"))

@@ -80,7 +80,7 @@ func sharedReason(list []*application.Incident) string {
 
 // summary says which applications are down, and where the others run.
 func summary(list []*application.Incident) string {
-	byOutcome := map[application.Outcome][]*outage{}
+	byOutcome := make(map[application.Outcome][]*outage)
 	for _, o := range outagesOf(list) {
 		byOutcome[o.last.Outcome] = append(byOutcome[o.last.Outcome], o)
 	}
