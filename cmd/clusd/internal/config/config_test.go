@@ -189,7 +189,10 @@ func TestBackupKeys(t *testing.T) {
 	if c, err := parse("every: OFF, dir: /var/lib/clusd/dbs/"); err != nil || c.BackupEvery != 0 || c.ScheduledDir() != "/var/lib/clusd/dbs" {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	for _, wrong := range []string{"every: 0", "every: -1h", "every: 1d", "keep: 0", "keep: x", "dir: here", "dir: /var/lib/clusd/db", "dir: /var/lib/clusd/x/../db/b"} {
+	if c, err := parse("every: 2d"); err != nil || c.BackupEvery.Hours() != 48 {
+		t.Errorf("got %+v, %v", c, err)
+	}
+	for _, wrong := range []string{"every: 0", "every: -1h", "every: daily", "keep: 0", "keep: x", "dir: here", "dir: /var/lib/clusd/db", "dir: /var/lib/clusd/x/../db/b"} {
 		name, _, _ := strings.Cut(wrong, ":")
 		if _, err := parse(wrong); err == nil || !strings.Contains(err.Error(), "backup."+name+": ") {
 			t.Errorf("%s: %v", wrong, err)
