@@ -161,6 +161,55 @@ func TestSuspendedIsKilledFrozen(t *testing.T) {
 	}
 }
 
+// The node is declared down and joins again before all its groups are frozen.
+func TestNewIncarnationWhileFreezing(t *testing.T) {
+	t.Parallel()
+	// Freezing may take half of the budget, and the test acts within that time.
+	const budget = 4 * lapseBudget
+	n := newLapsingNode(t, func(o *Options) { o.StopBudget = budget })
+	n.writer("app", "a")
+	slow := n.script(`online) sleep 600 >/dev/null 2>&1 & echo $! >pid;;
+isalive) grep -q '^State:.[^Z]' /proc/$(cat pid)/status;;
+terminate) ;;`)
+	slow.Group = "b"
+	slow.IsAlive, slow.LooksAlive = time.Hour, time.Hour
+	slow.Properties["AllowSuspend"] = uint32(1)
+	host := n.run(Online, slow, Onlined).Host
+	signal := func(s unix.Signal) {
+		t.Helper()
+		if err := unix.Kill(host, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	signal(unix.SIGSTOP) // the guardian waits for the host to suspend the script
+	n.Lease(2, guard.Now()+int64(budget))
+	until(t, "the application is frozen", func() (string, bool) {
+		events, _ := os.ReadFile(filepath.Join(n.root(), "app", "cgroup.events"))
+		return string(events), strings.Contains(string(events), "frozen 1")
+	})
+	frozen := n.read("app")
+
+	n.renew(3)
+	n.mu.Lock()
+	guardian, lease := n.guardian, n.lease
+	n.mu.Unlock()
+	if err := guardian.link.Call(t.Context(), guard.OpLease, lease, nil); err != nil { // renew does not wait
+		t.Fatal(err)
+	}
+	signal(unix.SIGCONT)
+
+	n.event(Suspended, "")
+	e := n.wait("the end of the suspension", func(e Event) bool {
+		return e.Kind == Resumed || e.Kind == Halting && strings.Contains(e.Reason, "declared this node down")
+	})
+	if e.Kind == Resumed {
+		t.Fatalf("%v have resumed under the lease of a later incarnation", e.Resources)
+	}
+	if e = n.event(Failed, "app"); !e.Proved || n.read("app") != frozen {
+		t.Errorf("it ran again, or is not proved stopped: %+v", e)
+	}
+}
+
 func TestSuspensionOff(t *testing.T) {
 	t.Parallel()
 	n := newLapsingNode(t, func(o *Options) { o.SuspendLimit = -1 })

@@ -15,7 +15,7 @@ func (g *guardian) beginCleanStops(stops []guardrules.CleanStop, reason string) 
 		group, end := g.entriesOf(stop.IDs), stop.End
 		ctx, abort := context.WithCancel(context.Background())
 		for _, e := range group {
-			g.setHold(e, hold{state: guardrules.Stopping, end: end, abort: abort})
+			g.setHold(e, hold{state: guardrules.Stopping, end: end, abort: abort}, g.runLease())
 		}
 		if g.clusd != nil {
 			_ = g.clusd.Notify(OpCleanStop, Held{Reason: reason, IDs: idsOf(group), Within: int64(remaining(end))}) // a lost clusd is noticed elsewhere

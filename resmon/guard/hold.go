@@ -47,17 +47,18 @@ func (g *guardian) unspared() []Entry {
 	return slices.DeleteFunc(sorted(g.entries), func(e Entry) bool { return g.spared(e.ID) })
 }
 
-// setHold gives an entry a hold, unless it was stopped or replaced meanwhile. g.mu is held.
-func (g *guardian) setHold(e Entry, h hold) bool {
+// setHold gives an entry a hold, unless it was stopped or replaced meanwhile. ranUnder is the lease
+// at the time of the decision. g.mu is held.
+func (g *guardian) setHold(e Entry, h hold, ranUnder guardrules.Lease) bool {
 	if now := g.entries[e.ID]; now == nil || now.Number != e.Number || g.holds[e.ID] != nil {
 		return false
 	}
 	if g.holds == nil {
 		g.holds = map[string]*hold{}
 	}
-	h.incarnation = g.lease.Incarnation
+	h.incarnation = ranUnder.Incarnation
 	h.began = Now()
-	h.leaseEnd = g.lastUntil
+	h.leaseEnd = ranUnder.Last
 	g.holds[e.ID] = &h
 	return true
 }
@@ -157,7 +158,7 @@ func (g *guardian) leaseEnds() (again <-chan time.Time) {
 		groups[i] = g.entriesOf(ids)
 	}
 	g.turn++
-	turn := g.turn
+	turn, ranUnder := g.turn, g.runLease()
 	g.mu.Unlock()
 	if !plan.Ending {
 		g.handOver()
@@ -165,7 +166,7 @@ func (g *guardian) leaseEnds() (again <-chan time.Time) {
 		return nil
 	}
 	deadline := g.deadline()
-	g.suspend(groups, turn, deadline)
+	g.suspend(groups, ranUnder, turn, deadline)
 	g.mu.Lock()
 	running, reason := len(g.unspared()) > 0, g.doomReason()
 	g.mu.Unlock()

@@ -40,7 +40,7 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 	p.outside = maps.Clone(g.outside)
 	p.goesOn = map[string]bool{}
 	for _, e := range p.entries {
-		g.setHold(e, hold{state: guardrules.Killing})
+		g.setHold(e, hold{state: guardrules.Killing}, g.runLease())
 		g.holds[e.ID].reported = true
 		p.holds[e.ID] = *g.holds[e.ID]
 	}

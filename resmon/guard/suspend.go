@@ -21,7 +21,10 @@ const minStep = 50 * time.Millisecond
 // suspend freezes groups. It takes at most half of the time until the deadline. A group that is not
 // completely suspended by then is stopped by force. Those of its resources that are frozen have no
 // deadline for that.
-func (g *guardian) suspend(groups [][]Entry, turn uint64, deadline int64) {
+//
+// ranUnder is the lease that ends. A later incarnation's lease can arrive while the groups freeze,
+// and must not resume them.
+func (g *guardian) suspend(groups [][]Entry, ranUnder guardrules.Lease, turn uint64, deadline int64) {
 	if len(groups) == 0 {
 		return
 	}
@@ -38,7 +41,7 @@ func (g *guardian) suspend(groups [][]Entry, turn uint64, deadline int64) {
 			if errs[i] != nil || g.stopping {
 				h = hold{state: guardrules.Killing, frozen: frozen[e.ID]}
 			}
-			if g.setHold(e, h) && h.state == guardrules.Suspended {
+			if g.setHold(e, h, ranUnder) && h.state == guardrules.Suspended {
 				ids = append(ids, e.ID)
 			}
 		}
