@@ -157,7 +157,9 @@ func (r *remover) membersByID(tx *registry.Tx, ids ...string) (list []member, _ 
 
 // chooseClone chooses a clone with its roles, and the resource that was created to depend on one.
 func (r *remover) chooseClone(tx *registry.Tx, c *clonestore.Clone) error {
-	r.clone, r.plan.Name, r.plan.Clone = c, c.Name, c.Name
+	r.clone = c
+	r.plan.Name = c.Name
+	r.plan.Clone = c.Name
 	byClone, err := r.rolesByClone(tx)
 	if err != nil {
 		return err
