@@ -119,8 +119,9 @@ func (s *site) virtualMachine(t *testing.T, b *browser) {
 	need.Programs(t, "libvirtd", "virsh", "qemu-system-x86_64")
 	disk, serial := s.file("vm1.img"), s.file("vm1.serial")
 	must(t, os.WriteFile(disk, bootDisk("the guest has booted"), 0o644))
-	s.second.WriteFile(t, "/root/vm1.xml", fmt.Sprintf(guestXML, disk, serial))
-	s.second.Must(t, startLibvirt+"\nvirsh -c qemu:///system define /root/vm1.xml")
+	definition := s.file("vm1.xml")
+	s.second.WriteFile(t, definition, fmt.Sprintf(guestXML, disk, serial))
+	s.second.Must(t, startLibvirt+"\nvirsh -c qemu:///system define "+definition)
 	b.do(t, "createGuest", "Guest", "vm1", "NODE1")
 	s.awaitAnswer(t, "cat "+serial, "the guest has booted")
 }
