@@ -1,6 +1,10 @@
 package types
 
-import "time"
+import (
+	"time"
+
+	"clusd/internal/api/migration"
+)
 
 // Facts is what is known about a resource on the node that runs it. The host passes the facts to
 // clusd. A value is never modified once it has been passed on.
@@ -15,6 +19,8 @@ type Facts struct {
 	Lack string `json:"lack,omitempty"`
 	// Pending names the changed properties that take effect only at the next start.
 	Pending []string `json:"pending,omitempty"`
+	// Migration is nil unless the resource is a running guest.
+	Migration *migration.Facts `json:"migration,omitempty"`
 }
 
 // Trouble is a lasting fault of a resource that stays online. It is always a finding.

@@ -129,6 +129,9 @@ const (
 	TryPostgreSQLSettings    = 0x01000815 // likewise
 )
 
+// MigrateGuest carries a migration.Order to a guest. It lacks the user bits too.
+const MigrateGuest = 0x01001001
+
 // Codes of several classes. The sender adds the class in the top byte.
 const (
 	ExplainCommon  = 0x00a00409 // says why SET_COMMON_PROPERTIES would refuse a list
@@ -167,6 +170,7 @@ var Table = []Row{
 	{Code: TestPostgreSQLRestore, Access: Internal, Request: "postgres.RestoreTest", Reply: "postgres.RestoreTestAnswer"},
 	{Code: CallPostgreSQLReplace, Access: Internal, Request: "postgres.ReplaceRequest", Reply: "postgres.ReplaceFacts"},
 	{Code: TryPostgreSQLSettings, Access: Internal, Request: "postgres.SettingsTrial", Reply: "postgres.SettingsVerdict", Secret: true},
+	{Code: MigrateGuest, Access: Internal, Request: "migration.Order", Reply: "migration.Reply"},
 	{Code: CallFileServer, Access: Internal, Request: "fileserver.Request", Reply: "fileserver.Answer", Secret: true},
 	{Code: ExplainCommon, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},
 	{Code: ExplainPrivate, Classes: withProperties, Access: Read, Request: "properties", Reply: "text"},

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
 	"clusd/opnums/win32"
 )
@@ -33,6 +34,11 @@ type Group struct {
 
 	Outage    bool   `json:"outage"`              // it would be online without the change
 	NotOnline string `json:"notOnline,omitempty"` // why it would not be online
+
+	// If running guests would start again, Migration is the worst kind of their moves. Guests says
+	// what would happen to each, and why.
+	Migration migration.Kind `json:"migration,omitempty"`
+	Guests    string         `json:"guests,omitempty"`
 }
 
 // Unprotected is a group that would run, but would no longer survive a failure.
