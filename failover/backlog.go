@@ -40,11 +40,12 @@ func (s *State) deferOthers(e *Event) {
 	}
 }
 
-// standsAlone reports whether a resource's group is no part of a clone, and needs no other group on
-// its node.
+// standsAlone reports whether a resource's group is no part of a clone, needs no other group on its
+// node, and does not migrate.
 func (s *State) standsAlone(r string) bool {
 	c := s.Config.Resources[r]
-	return c != nil && s.Config.Groups[c.Group] != nil && !s.isBound(c.Group) && s.roleOf(c.Group) == "" && !s.hasNeeds(c.Group)
+	return c != nil && s.Config.Groups[c.Group] != nil && !s.isBound(c.Group) && s.roleOf(c.Group) == "" && !s.hasNeeds(c.Group) &&
+		s.Live.Groups[c.Group].Migration == nil && !s.resumes(c.Group)
 }
 
 func (s *State) visitsMany() bool {

@@ -51,6 +51,10 @@ func (s *State) describe(e Event) string {
 		return s.resourceName(e.Resource) + " handled a notification"
 	case EventFenced:
 		return "the device " + e.Text + " switched node " + node + " off"
+	case EventOffer:
+		return "node " + node + " checked how " + s.resourceName(e.Resource) + " could migrate"
+	case EventAdmission:
+		return "node " + node + " checked whether it can receive " + s.resourceName(e.Resource)
 	case EventTick:
 		return "a timer expired"
 	}
@@ -69,6 +73,7 @@ var outcomeTexts = map[Outcome]string{
 	OutcomeRecovered:  "reported that its application recovered",
 	OutcomeSigns:      "reported a change of readiness",
 	OutcomeStopTime:   "received its CleanStopTime",
+	OutcomeKept:       "kept running",
 }
 
 // requestTexts holds what a client asked to do, by kind of request.

@@ -17,6 +17,9 @@ func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[str
 		// A restart is counted and a clone's start is announced, so order them only when they can run.
 		return nil
 	}
+	if s.Live.Resources[r].Ticket != nil { // a start that is cancelled would void it
+		return nil
+	}
 	after := map[string]uint64{}
 	for _, set := range s.Config.Resources[r].Providers {
 		if slices.ContainsFunc(set, func(p string) bool { return s.online(p) && !stop[p] }) {
@@ -36,13 +39,13 @@ func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[str
 // of r can be chained. It returns nil if r must wait.
 func (s *State) stopsAfter(r string, keepers []string) map[string]uint64 {
 	l := s.Live.Resources[r]
-	if !s.Config.Cluster.Chains || l.Clone != nil || l.Op != nil || l.Force || s.anchors(r) ||
+	if !s.Config.Cluster.Chains || l.Clone != nil || l.Op != nil || l.Force || l.Ticket != nil || s.anchors(r) ||
 		l.State != ResourceOnline && l.State != ResourceOfflinePending {
 		return nil
 	}
 	after := map[string]uint64{}
 	for _, d := range keepers {
-		if !s.doing(d, ActionOffline, *l.At) {
+		if !s.doing(d, ActionOffline, *l.At) || s.Live.Resources[d].Ticket != nil {
 			return nil
 		}
 		after[d] = s.Live.Resources[d].Op.Number

@@ -99,6 +99,7 @@ const (
 // Win32 codes of replies.
 const (
 	CodeOK                   uint32 = 0
+	CodeNotSupported         uint32 = 0x32
 	CodeSharingPaused        uint32 = 0x46
 	CodeInvalidParameter     uint32 = 0x57
 	CodeInvalidTarget        uint32 = 0x72 // ERROR_INVALID_TARGET_HANDLE

@@ -58,11 +58,19 @@ var vacateTexts = map[MoveKind]struct{ rule, node string }{ //nolint:exhaustive 
 func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
+		if l.Owner != n && v.Kind == MoveDrain && l.Migration != nil && l.Migration.From == n {
+			moving++ // its guests may yet return
+			continue
+		}
 		if l.Owner != n || s.isBound(g) { // an instance keeps running on a drained node
 			continue
 		}
 		if s.full() {
 			moving++ // in the next step
+			continue
+		}
+		if s.resumes(g) {
+			moving++ // when its guests run
 			continue
 		}
 		if l.Move == nil && v.Kind != MoveEvict && s.pinned(g) {
@@ -151,12 +159,16 @@ func (s *State) cleared(n uint32, kind MoveKind) bool {
 func (s *State) drained(n uint32, staying int) {
 	l := s.editNode(n)
 	event, why := NodeDrained, s.reason("all groups have left the node", "")
+	failed := s.failedMigrationsOn(n, l.Vacate.Since)
 	l.Drain, l.Vacate = DrainCompleted, nil
 	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
 		event, l.Drain = NodeDrainFailed, DrainFailed
 		why.Rule, why.Considered = "groups that remain on the node: "+itoa(uint32(staying)), s.pinnedOn(n)
 		why.Considered = or(why.Considered, forecast.Some(s.stayingOn(n)))
+		if failed != nil {
+			why.Considered += "; " + forecast.Some(failed)
+		}
 		s.relocateWaiting(n)
 	}
 	if stopped := s.stoppedByDrain(n); stopped != nil {

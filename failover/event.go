@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
 )
 
@@ -49,6 +50,11 @@ type Event struct {
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 
 	Obstacle *health.Obstacle `json:"obstacle,omitempty"` // EventReadiness: nil if the node is ready
+
+	// Sent accompanies OutcomeStopped if the Offline of a ticket has handed the guest's memory over.
+	Sent   bool             `json:"sent,omitempty"`
+	Ticket string           `json:"ticket,omitempty"` // EventAdmission: the ticket's ID
+	Offer  *migration.Offer `json:"offer,omitempty"`  // EventOffer
 
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed, EventWork, EventStopTook
@@ -122,6 +128,12 @@ const (
 
 	EventAttributes EventKind = "attributes" // node attributes changed
 	EventNetworks   EventKind = "networks"   // network interfaces changed
+
+	// EventOffer is the owner's statement of how a guest could migrate. Number is that of its Online.
+	EventOffer EventKind = "offer"
+	// EventAdmission says with OK that the target of a ticket can receive the guest. Otherwise Text
+	// says why it cannot, or can no longer.
+	EventAdmission EventKind = "admission"
 )
 
 // Outcome is the result of an action, or the content of a health report.
@@ -139,6 +151,7 @@ const (
 	OutcomeRecovered  Outcome = "recovered"   // health: the application inside works again
 	OutcomeSigns      Outcome = "signs"       // health: the readiness signals changed
 	OutcomeStopTime   Outcome = "stop-time"   // health: the node uses a changed stop time
+	OutcomeKept       Outcome = "kept"        // Offline with a ticket: the guest was not sent, and runs on
 )
 
 // Retry says where another try to bring a resource online may succeed.
@@ -149,6 +162,7 @@ const (
 	RetryHere      Retry = ""          // on any node, including this one
 	RetryElsewhere Retry = "elsewhere" // on other nodes only
 	RetryNowhere   Retry = "nowhere"   // on no node with the current configuration
+	RetryUnspent   Retry = "unspent"   // on any node, with the same ticket: no code of the guest has run
 )
 
 // Request is a client's request.
@@ -165,6 +179,9 @@ type Request struct {
 	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked and maintenance: the mode
 	Forget bool        `json:"forget,omitempty"` // RequestHoldGroup: abandon the deletion instead
 	Cause  string      `json:"cause,omitempty"`  // RequestFailResource: why, if clusd itself asks
+
+	// Migration says how guests move. For an Offline, Quick saves them and None stops them.
+	Migration migration.Kind `json:"migration,omitempty"`
 
 	From uint64 `json:"from,omitempty"` // the incarnation that has submitted it; 0 if unknown
 }
@@ -229,6 +246,9 @@ type Action struct {
 	HandedOver bool `json:"handedOver,omitempty"`
 
 	Unmounted bool `json:"unmounted,omitempty"` // ActionOnline: ResourceLive.Unmounted
+
+	// Ticket makes an Offline send the memory of a guest, and an Online resume the guest from it.
+	Ticket *Ticket `json:"ticket,omitempty"`
 
 	// Notice describes the announced operation of a clone that an Online or Offline is part of.
 	Notice *Notice `json:"notice,omitempty"`

@@ -46,7 +46,7 @@ func newRun(s *State) *Forecaster {
 		if l.State == ResourceFailed && l.RestartAt > s.Now {
 			l.RestartAt += horizon
 		}
-		if l.Op != nil || l.Probe != nil {
+		if l.Op != nil || l.Probe != nil || l.Ticket != nil {
 			f.waiting[r] = true
 		}
 	}
@@ -84,6 +84,9 @@ func (f *Forecaster) Settle(wait func() bool) bool {
 			events = f.reports()
 		}
 		if len(events) == 0 {
+			events = f.admissions()
+		}
+		if len(events) == 0 {
 			at, ok := f.State.Next()
 			if !ok || at > f.end || !f.State.Live.Cluster.Unfinished && !wait() {
 				return true
@@ -110,7 +113,7 @@ func (f *Forecaster) ForgetObstacles(r string) { f.State.Live.Resources[r].Obsta
 func (f *Forecaster) results() (events []*Event) {
 	for r := range f.waiting {
 		switch l := f.State.Live.Resources[r]; {
-		case l == nil || l.Op == nil && l.Probe == nil:
+		case l == nil || l.Op == nil && l.Probe == nil && !l.Ticket.at(TicketAsked):
 			f.waiting = include(f.waiting, r, false)
 		case l.Op != nil && l.Blocked == "":
 			events = append(events, f.result(r, l.Op))
@@ -123,6 +126,11 @@ func (f *Forecaster) results() (events []*Event) {
 // result returns the expected result of an action.
 func (f *Forecaster) result(r string, op *Op) *Event {
 	e := success(r, op)
+	if t := f.State.Live.Resources[r].Ticket; t.at(TicketSending) && t.Cancelled {
+		e.Outcome = OutcomeKept
+	} else {
+		e.Sent = t.at(TicketSending)
+	}
 	if why := f.State.cannotStart(r, op.Place.Node); why != "" && op.Kind == ActionOnline {
 		e.Outcome = OutcomeFailed
 		e.Code = CodeResourceFailed

@@ -26,6 +26,7 @@ func (c *twoRuns) summarize(f *Forecast) *forecast.Forecast {
 			stopped[c.with.Config.Resources[a.Resource].Group] = true
 		}
 	}
+	guests := c.guestStarts(f.Actions)
 	for g := range c.with.Live.Groups {
 		effect, differs := f.Effects[g]
 		if !differs && !stopped[g] {
@@ -34,7 +35,9 @@ func (c *twoRuns) summarize(f *Forecast) *forecast.Forecast {
 		if !differs {
 			effect.Why = "resources of it would stop or restart"
 		}
-		out.Groups = append(out.Groups, c.describe(g, c.with.standing(g, c.broken), effect))
+		group := c.describe(g, c.with.standing(g, c.broken), effect)
+		group.Migration, group.Guests = c.describeGuests(g, guests)
+		out.Groups = append(out.Groups, group)
 	}
 	for g := range c.start {
 		if c.with.Live.Groups[g] == nil {

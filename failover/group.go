@@ -13,11 +13,12 @@ func (s *State) refresh(g string) {
 			m.Recovery, m.Limit = "", ""
 		}
 	}
+	s.endMigration(g)
 	l := s.Live.Groups[g]
 	state, online := s.groupState(s.members(g)), s.groupOnline(g)
 	shown := state
 	queued := l.Queued != nil && (l.Queued.Kind != MoveFailback || !s.maintained(g)) // maintenance may last for months
-	if (queued || l.prepares()) && state != GroupFailed {
+	if (queued || l.prepares() || l.Migration != nil) && state != GroupFailed {
 		shown = GroupPending // otherwise clients could not cancel the move
 	}
 	if l.State != shown {
@@ -171,7 +172,7 @@ func (s *State) settled(g string) (code uint32, ok bool) {
 	if s.satisfied(g) {
 		return CodeOK, true
 	}
-	if l.Move != nil || s.busy(g) || s.stopsElsewhere(g) || s.awaitsInstances(g) || l.Unmet.soon() {
+	if l.Move != nil || l.Migration != nil || s.busy(g) || s.stopsElsewhere(g) || s.awaitsInstances(g) || l.Unmet.soon() {
 		return 0, false
 	}
 	if l.Start != nil && l.Start.Status == StatusAntiAffinity && s.antiAffine(g, l.Owner, s.lasts) != "" {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusd/internal/api/migration"
 )
 
 // terminateTimeout limits how long a Terminate may go without a result or progress report. It is
@@ -26,6 +28,7 @@ func (s *State) planMembers(g string) {
 	s.dropUnusedProbes(g, want)
 	stop := s.mustStop(g, want)
 	s.stopMembers(g, want, stop)
+	s.sendGuests(g)
 	s.startMembers(g, want, stop)
 	s.endPermits(g, want, stop)
 	s.planRoleWaits(g, want)
@@ -60,7 +63,11 @@ func (s *State) expire(g string) {
 // wants returns the members of a group that should be online.
 func (s *State) wants(g string) map[string]bool {
 	want := map[string]bool{}
-	if s.holdsDown(g) && !s.Live.Groups[g].prepares() {
+	l := s.Live.Groups[g]
+	if l.migrates() && l.Migration.in(migration.Sending) {
+		return s.runsWhileSending(g)
+	}
+	if s.holdsDown(g) && !l.prepares() && !l.awaitsMigration() {
 		return want
 	}
 	members := s.members(g)
@@ -85,7 +92,7 @@ func (s *State) holdsDown(g string) bool {
 		return true
 	}
 	v := s.Live.Nodes[l.Owner].Vacate
-	return v != nil && v.Kind != MoveDrain
+	return v != nil && v.Kind != MoveDrain && !s.resumes(g)
 }
 
 // wanted reports whether a resource should be online in its own right, not just as a provider.
@@ -167,7 +174,7 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
 		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
-			s.demoteRule(r) != "" || s.anchorRule(r) != "" || s.remounts(r) || s.unmountedProvider(r) != "" ||
+			s.losesSupport(r) || s.remounts(r) || s.unmountedProvider(r) != "" ||
 			!s.provided(r, stop) && (!s.online(r) || !s.leftAlone(r)))
 	}
 	return stop
@@ -300,11 +307,15 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	if len(after) == 0 {
 		s.startClock(r)
 	}
+	ticket := s.ticketFor(r, l.Op)
+	if kind == ActionOnline && ticket == nil {
+		l.Offer = nil
+	}
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
 		StopTime: l.StopTime, Mount: l.Mount, Notice: s.noticeFor(r, kind), HandedOver: kind == ActionOnline && s.handedOver(l.Group),
-		Unmounted: kind == ActionOnline && l.Unmounted,
+		Unmounted: kind == ActionOnline && l.Unmounted, Ticket: ticket,
 	})
 }
 
@@ -435,10 +446,18 @@ func (s *State) mayStart(r string, node uint32) bool {
 		!s.confined(r, node) && s.unmountedProvider(r) == ""
 }
 
-// pausedFor reports whether a node's pause keeps a resource from starting there.
+// pausedFor reports whether a node's pause keeps a resource from starting there. It does not keep a
+// migration from ending on the group's owner.
 func (s *State) pausedFor(r string, node uint32) bool {
-	n := s.Config.Nodes[node]
-	return n != nil && n.Paused && r != s.Config.Cluster.QuorumResource
+	if n := s.Config.Nodes[node]; n == nil || !n.Paused || r == s.Config.Cluster.QuorumResource {
+		return false
+	}
+	l := s.Live.Resources[r]
+	if l == nil || s.Live.Groups[l.Group] == nil {
+		return true
+	}
+	group := s.Live.Groups[l.Group]
+	return group.Owner != node || !group.Migration.in(migration.Resuming, migration.Returning)
 }
 
 // possible reports whether a node is a possible owner of a resource, and has not reported it as

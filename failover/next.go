@@ -109,6 +109,9 @@ func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 	if l.prepares() {
 		add(l.Move.Preparation.Until)
 	}
+	if l.Migration != nil {
+		add(l.Migration.Until)
+	}
 	nextOfAttributes(l, add)
 	if l.Outage != nil {
 		add(l.Outage.Leaves)

@@ -4,6 +4,7 @@ import "slices"
 
 // planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
+	s.planMigration(g)
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}
@@ -18,7 +19,7 @@ func (s *State) planOwner(g string) {
 	s.planPreparation(g)
 	s.postpone(g)
 	l := s.Live.Groups[g]
-	if l.Move == nil && s.up(l.Owner) {
+	if l.Move == nil && l.Migration == nil && s.up(l.Owner) {
 		s.tryQueued(g)
 		s.tryFailback(g)
 		s.tryElection(g)
@@ -50,7 +51,7 @@ func (s *State) worthAwaiting(g string, n uint32) bool {
 // dropStaleMoves abandons moves whose named target went down, was paused or is being vacated.
 func (s *State) dropStaleMoves(g string) {
 	l := s.Live.Groups[g]
-	if m := l.Move; m != nil && m.Named && (!s.active(m.To) || !s.available(m.To)) {
+	if m := l.Move; m != nil && m.Named && s.liveTarget(g) == NodeNone && (!s.active(m.To) || !s.available(m.To)) {
 		s.stay(g, s.reason("the target of the move is not available", s.nodeName(m.To)))
 	}
 	switch m := l.Queued; {
@@ -75,22 +76,26 @@ func (s *State) startMove(g string, m *Move) {
 	m.From, m.Since = l.Owner, s.Now
 	l.Move = m
 	s.beginPreparation(g, m)
+	s.beginMigration(g, m)
 	s.permit(s.members(g)...)               // only clients move a group in maintenance mode
 	s.dropFailback(g, func(n uint32) bool { // other targets survive a drain or a rescue; they may be better still
 		return n == m.To || m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveReturn
 	})
-	if m.Input != nil {
-		for _, r := range s.members(g) {
-			if s.Live.Resources[r].State == ResourceOnline {
-				s.editResource(r).Input = m.Input
-			}
+	for _, r := range s.members(g) {
+		if input := s.Config.Resources[r].MoveInput; m.Input == nil && input != "" {
+			s.pass(r, []byte(input))
 		}
+		s.pass(r, m.Input)
 	}
 }
 
 // finishMove gives a group to its new owner. All members must be proved stopped.
 func (s *State) finishMove(g string) {
 	m := s.Live.Groups[g].Move
+	if to := s.migrationTarget(g); to != NodeNone {
+		s.transfer(g, to, m)
+		return
+	}
 	to := m.To
 	if to == NodeNone || !s.active(to) || !m.Named && s.excluded(s.choiceOf(g, m), to) != "" {
 		if to, m.Reason.Considered = s.choose(s.choiceOf(g, m)); m.To != NodeNone && to != m.To {
@@ -150,7 +155,7 @@ func (s *State) queue(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
 	m.Named = m.Named || m.Kind == MoveFailback
-	m.Preparation = nil
+	m.Preparation, m.Migrates = nil, false
 	l.Queued = m
 }
 
@@ -249,6 +254,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 		s.assign(r, m, to)
 	}
 	s.holdStart(g, m)
+	s.arriveWithGuests(g, m)
 	s.decide(g, s.moveText(from, to, m.Kind), m.Reason)
 	if from == to {
 		s.note(g, "stays on its owner", m.Reason)

@@ -73,8 +73,7 @@ func (s *State) followsPreparation(g string) bool {
 // wants one.
 func (s *State) beginPreparation(g string, m *Move) {
 	m.Preparation, m.Prepared = nil, false
-	planned := []MoveKind{MoveClient, MoveFailback, MoveDrain, MoveEvict, MoveLeave, MoveAffinity}
-	if !slices.Contains(planned, m.Kind) || s.answers(g) == nil || !s.targetFit(g, m) || !s.undisturbed(g, m) {
+	if !m.Kind.planned() || s.answers(g) == nil || !s.targetFit(g, m) || !s.undisturbed(g, m) {
 		return
 	}
 	s.prepare(g, m, Preparation{
@@ -119,10 +118,16 @@ func (s *State) disturbed(r string) bool {
 	case s.demoteRule(r) == "":
 		return false
 	}
-	// The instance on a node that leaves is about to stop, but it waits for its role.
+	return !s.instanceWaits(r)
+}
+
+// instanceWaits reports whether the instance of a running role is healthy, and stops only because
+// its node leaves. It waits for the role.
+func (s *State) instanceWaits(role string) bool {
+	l := s.Live.Resources[role]
 	v := s.Live.Nodes[l.At.Node].Vacate
 	leaves := v != nil && v.Kind != MoveDrain
-	return !leaves || !s.online(l.Clone.Instance) || s.score(l.Clone.Clone, l.At.Node) < 0
+	return leaves && s.online(l.Clone.Instance) && s.score(l.Clone.Clone, l.At.Node) >= 0
 }
 
 // planPreparation ends the preparation of a move when the primaries have answered, when its time is

@@ -1,5 +1,7 @@
 package failover
 
+import "clusd/internal/api/migration"
+
 // This file holds the properties that the planner reads. Each default is also in the table of
 // package proptable, and a test of package engine compares the two.
 
@@ -25,6 +27,9 @@ type ClusterConfig struct {
 	StopBudget uint32 `json:"stopBudget,omitempty"`
 
 	Maintenance bool `json:"maintenance"` // the whole cluster is in maintenance mode
+
+	Migrations    bool   `json:"migrations,omitempty"`    // every node supports tickets
+	MaxMigrations uint32 `json:"maxMigrations,omitempty"` // MaximumParallelMigrations, for each node; 0 acts like 1
 }
 
 // DefaultCluster returns a cluster configuration with every property at its default.
@@ -119,6 +124,11 @@ type ResourceConfig struct {
 	// Clone names, in lower case, the clone whose instance or role the resource is.
 	Clone string `json:"clone,omitempty"`
 	Role  bool   `json:"role,omitempty"`
+
+	Guest     bool           `json:"guest,omitempty"`     // it is a virtual machine
+	Saves     bool           `json:"saves,omitempty"`     // its OfflineAction saves it
+	Migration migration.Kind `json:"migration,omitempty"` // the kind that its DefaultMoveType prefers
+	MoveInput string         `json:"moveInput,omitempty"` // the input of its Offline in a move that has none
 }
 
 // DefaultResource returns a resource configuration with every property at its default. The resource

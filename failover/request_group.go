@@ -106,7 +106,7 @@ func (s *State) runsAnywhere(g string) bool {
 // pending reports whether a group is in a state in which it accepts no requests.
 func (s *State) pending(g string) bool {
 	l := s.Live.Groups[g]
-	return l.Deleting != "" || l.Move != nil || s.busy(g)
+	return l.Deleting != "" || l.Move != nil || l.Migration != nil || s.busy(g)
 }
 
 // requestOnline clears the failures of a resource, and stores the client's wish and buffer.
@@ -129,8 +129,12 @@ func (s *State) offlineGroup(g string, r *Request) answer {
 		check{s.Config.Groups[g].Special, plain(CodeSpecialGroup, "group %q holds shared volumes, which clients cannot take offline", s.groupName(g))},
 		check{s.pending(g), s.refusePending(g)},
 		check{s.locked(g) && r.Flags&OfflineGroupIgnoreLock == 0, s.refuseLocked(s.members(g)...)},
+		s.refuseSave(r.Migration, s.members(g)...),
 	); refused {
 		return a
+	}
+	for _, m := range s.members(g) {
+		s.planSave(m, r.Migration)
 	}
 	s.stopGroup(g, r.Input)
 	if s.stopped(g) {
@@ -177,13 +181,14 @@ func (s *State) moveGroup(g string, r *Request) answer {
 		check{named && s.Config.Nodes[r.Node] == nil, plain(CodeNodeNotFound, "there is no such node")},
 		check{named && r.Node == l.Owner && l.Move == nil, plain(CodeOK, "the group is already on that node")},
 		check{l.Deleting != "", s.refusePending(g)},
+		s.refuseMigration(g, r.Migration),
 	); refused {
 		if a.code == CodeOK && l.Queued != nil {
 			s.editGroup(g).Queued = nil // the client wants it to stay here
 		}
 		return a
 	}
-	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Reason: s.reason("the group moves as requested", "")}
+	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Migration: r.Migration, Reason: s.reason("the group moves as requested", "")}
 	blocked, refused := s.moveBlocked(g, r, m)
 	switch {
 	case s.isBound(g):
@@ -253,6 +258,9 @@ func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 // cancelGroup is ApiCancelClusterGroupOperation, [MS-CMRP] 3.1.4.2.133.
 func (s *State) cancelGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
+	if r.Flags == 0 && l.Queued == nil && l.Migration != nil {
+		return s.cancelMigration(g)
+	}
 	if r.Flags == 0 && l.Queued == nil && l.prepares() && l.Move.Kind == MoveClient {
 		s.stay(g, s.reason("the move was cancelled before any member had stopped", ""))
 		return plain(CodeOK, "the move is cancelled")

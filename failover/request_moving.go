@@ -5,9 +5,10 @@ package failover
 
 // takesDuringMove reports whether a moving group accepts a request with these flags. The flags that
 // are not in allowed apply only to the present owner. A prepared move accepts no request, because a
-// member that stopped would end the preparation before the primary could refuse the move.
+// member that stopped would end the preparation before the primary could refuse the move. Nor
+// does a migration.
 func (l *GroupLive) takesDuringMove(flags, allowed uint32) bool {
-	return flags&^allowed == 0 && !l.prepares()
+	return flags&^allowed == 0 && !l.prepares() && l.Migration == nil
 }
 
 // onlineAfterMove is onlineResource for a member of a moving group. It confirms no stop on a lost

@@ -167,9 +167,11 @@ func (s *State) offlineResource(id string, r *Request) answer {
 			s.refusePending(c.Group),
 		},
 		check{locked && r.Flags&OfflineResourceIgnoreLock == 0, s.refuseLocked(append([]string{id}, above...)...)},
+		s.refuseSave(r.Migration, append([]string{id}, above...)...),
 	); refused {
 		return a
 	}
+	s.planSave(id, r.Migration)
 	wish := max(l.Wish, WishOffline)
 	if r.Flags&OfflineResourceKeepPersistent == 0 {
 		s.persistResource(id, false)
@@ -180,6 +182,7 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	lasting := s.above(id, s.loses)
 	for _, d := range above {
 		if slices.Contains(lasting, d) {
+			s.planSave(d, r.Migration)
 			s.giveUp(d, max(s.Live.Resources[d].Wish, WishOffline)) // keeps WishStayOffline
 			if s.Live.Resources[d].State == ResourceFailed {
 				s.offlineWhenStopped(d)

@@ -16,6 +16,7 @@ func (s *State) onResult(e Event) {
 		if l.Op.Kind == ActionOnline {
 			first.Outcome = OutcomeOnline
 		}
+		first.Sent = false
 		first.RestartWish = s.Live.Resources[p] != nil && s.Live.Resources[p].RestartWish
 		s.onResult(first)
 	}
@@ -27,6 +28,9 @@ func (s *State) onResult(e Event) {
 		s.cancelFollowers(e.Resource, true)
 	}
 	s.recordResult(e.Resource, l.Op.Kind == ActionOffline && e.Outcome == OutcomeStopped)
+	if s.onTicketResult(e) {
+		return
+	}
 	switch e.Outcome {
 	case OutcomeProgress:
 		s.extendDeadline(e.Resource)
@@ -40,7 +44,7 @@ func (s *State) onResult(e Event) {
 		}
 		s.forgiveDependents(e.Resource)
 		s.markStopped(e.Resource)
-	case OutcomeFailed:
+	case OutcomeFailed, OutcomeKept: // the latter only if its ticket is void
 		s.opFailed(e)
 	case OutcomeHalted:
 		s.halted(e)
@@ -69,6 +73,7 @@ func (s *State) cameOnline(r string) {
 // markStopped records that a resource is proved stopped.
 func (s *State) markStopped(r string) {
 	s.endCloneRun(r)
+	s.endTicketOfRun(r)
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
 	l.StopTime, l.StopWait, l.StopVersion, l.Mount = 0, 0, 0, Mount{}
@@ -109,7 +114,7 @@ func (s *State) opFailed(e Event) {
 // this counts against neither RestartThreshold nor FailoverThreshold.
 func (s *State) halted(e Event) {
 	l := s.Live.Resources[e.Resource]
-	if l.Op != nil && l.Op.Kind != ActionOnline && l.Op.After == nil {
+	if l.Op != nil && l.Op.Kind != ActionOnline && l.Op.After == nil && !l.Ticket.at(TicketSending) {
 		// A chained stop that has not begun may still be cancelled.
 		return // it is being stopped anyway
 	}
@@ -175,7 +180,7 @@ func (s *State) onHealth(e Event) {
 		s.signs(e)
 	case OutcomeStopTime:
 		s.stopTimeConfirmed(e)
-	case OutcomeOnline, OutcomeNotStopped, OutcomeProgress: // results only
+	case OutcomeOnline, OutcomeNotStopped, OutcomeProgress, OutcomeKept: // results only
 	}
 }
 

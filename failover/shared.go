@@ -44,6 +44,7 @@ func (s *State) reconfigureGroupsOf(resources ...string) {
 func (c ClusterConfig) standing() ClusterConfig {
 	c.QuarantineThreshold, c.QuarantineDuration, c.GroupDependencyTimeout, c.GroupWaitDelay, c.ShutdownTimeout = 0, 0, 0, 0, 0
 	c.IgnorePersistentState, c.DrainOnShutdown, c.PreferredSite, c.QuorumResource = false, false, "", ""
+	c.MaxMigrations = 0
 	return c
 }
 

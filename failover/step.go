@@ -79,6 +79,10 @@ func (s *State) applyEvent(e Event) {
 		s.onNotified(e)
 	case EventFenced:
 		s.onFenced(Place{e.Node, e.Incarnation})
+	case EventOffer:
+		s.onOffer(e)
+	case EventAdmission:
+		s.onAdmission(e)
 	case EventTick: // begin has found the timers
 	}
 }

@@ -44,6 +44,9 @@ func (s *State) onStray(e Event) {
 		return
 	}
 	s.setStray(e.Resource, now)
+	if !now.Unconfirmed {
+		s.onCopyFound(e.Resource, e.Node)
+	}
 	if old.Incarnation != now.Incarnation {
 		s.note(l.Group, s.resourceName(e.Resource)+": not proved stopped on "+s.nodeName(e.Node),
 			s.reason("a copy may still run there, so the resource starts nowhere", ""))
@@ -55,6 +58,9 @@ func (s *State) onAbsent(e Event) {
 	l, at := s.Live.Resources[e.Resource], Place{e.Node, e.Incarnation}
 	if l == nil || !s.current(at) {
 		return
+	}
+	if e.Text != "" {
+		s.onCopyFound(e.Resource, e.Node)
 	}
 	if p := l.Probe; p != nil && p.Number == e.Number && slices.Contains(p.Pending, at) {
 		p = s.editResource(e.Resource).Probe

@@ -8,7 +8,11 @@
 // This package must not depend on the database, RPC or processes. DESIGN.md explains the rules.
 package failover
 
-import "time"
+import (
+	"time"
+
+	"clusd/internal/api/migration"
+)
 
 // State is the complete state of Step. It can be encoded as JSON and restored between any two
 // steps.
@@ -216,8 +220,11 @@ type GroupLive struct {
 	LeftNode uint32        `json:"leftNode,omitempty"`
 	LeftAt   time.Duration `json:"leftAt,omitempty"`
 
-	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move
+	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move, or a migration failed
 	HandedOver  time.Duration `json:"handedOver,omitempty"`  // when a prepared move gave it to its owner
+
+	Migration *Migration       `json:"migration,omitempty"`
+	Migrated  *MigrationResult `json:"migrated,omitempty"` // the last migration or save that has ended
 }
 
 // Waiter is a request that is answered when a group or node has settled.
@@ -275,6 +282,9 @@ type Move struct {
 	// version drops it, and goes on with the move.
 	Preparation *Preparation `json:"preparation,omitempty"`
 	Prepared    bool         `json:"prepared,omitempty"` // the primaries have answered
+
+	Migration migration.Kind `json:"migration,omitempty"` // the kind that a client has asked for
+	Migrates  bool           `json:"migrates,omitempty"`  // GroupLive.Migration belongs to this move
 }
 
 // ResourceLive is the volatile state of a resource.
@@ -366,6 +376,10 @@ type ResourceLive struct {
 
 	Attached      Attachment `json:"attached,omitzero"`       // set for an address
 	AwaitsNetwork bool       `json:"awaitsNetwork,omitempty"` // it is Failed until its interface returns
+
+	// Of a guest. A leader of an earlier version drops both, so the guest boots at its next start.
+	Offer  *migration.Offer `json:"offer,omitempty"` // since it last booted; replaced, never modified
+	Ticket *Ticket          `json:"ticket,omitempty"`
 }
 
 // Wish is a client's request that overrides the persistent state of a resource.
