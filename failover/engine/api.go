@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
 
 	"github.com/rs/zerolog"
@@ -72,6 +73,12 @@ type Config struct {
 	SharesMachine bool
 	// Record turns on the recording of incidents, and the archive of the history.
 	Record bool
+
+	// Relay carries the memory of guests to other nodes. Without one, no guest migrates live.
+	Relay migration.Relay
+	// RunDir is a directory that only root can enter, for the sockets and files of migrations. Its
+	// path has at most 64 bytes. Without one, no guest migrates.
+	RunDir string
 }
 
 // Engine is one node's part in failover. Its methods are safe for concurrent use while Run is
@@ -97,6 +104,8 @@ type Engine struct {
 
 	readiness     func(context.Context) (map[string]health.Obstacle, error) // see Config
 	sharesMachine bool
+	relay         migration.Relay
+	runDir        string
 
 	claims   *claimindex.Index // use Claims
 	indexing sync.Once         // creates claims
@@ -115,6 +124,7 @@ func New(c Config) (*Engine, error) {
 	}
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
 	e.readiness, e.sharesMachine = c.Readiness, c.SharesMachine
+	e.relay, e.runDir = c.Relay, c.RunDir
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
 	e.trace, e.mirrors = &trace{dir: c.Trace}, newMirrorPool()
 	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)
