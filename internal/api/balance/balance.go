@@ -1,6 +1,8 @@
 // Package balance defines the plan that evens out the running groups over the nodes.
 package balance
 
+import "clusd/internal/api/migration"
+
 // Plan lists the moves of a rebalance, in the order in which they must be made.
 type Plan struct {
 	Moves []Move `json:"moves"`
@@ -15,6 +17,10 @@ type Move struct {
 	From  string   `json:"from"`
 	To    string   `json:"to"`
 	With  []string `json:"with,omitempty"` // the groups that the cluster takes along
+
+	// As in forecast.Group, for the running guests of all these groups.
+	Migration migration.Kind `json:"migration,omitempty"`
+	Guests    string         `json:"guests,omitempty"`
 }
 
 // Groups returns all groups that the move interrupts.
