@@ -87,13 +87,16 @@ type Kind uint8
 const (
 	Open      Kind = iota + 1 // Opened, OpenFailed
 	Online                    // Onlined, OnlineFailed; immediate if already online
-	Offline                   // Stopped, NotStopped; terminates after PendingTimeout
+	Offline                   // Stopped, NotStopped, Kept; terminates after PendingTimeout
 	Terminate                 // Stopped, NotStopped; interrupts a running Online or Offline
 	Close                     // Closed; terminates the resource unless it is stopped
 	Check                     // Stopped, Active: a probe, which changes nothing
 	// Configured; the new Resource applies at once to polls and Maintenance, and otherwise at the
 	// next Online.
 	Configure
+	// Received; In is a migration.Order for a guest that runs on another node. After a live one the
+	// resource may run, whatever the result, until a Terminate or an Online.
+	Receive
 )
 
 // Command requests an operation on a resource. Commands for one resource run in sequence, except
@@ -104,7 +107,7 @@ type Command struct {
 	Number   uint64
 	Kind     Kind
 	Resource Resource
-	In       []byte // for Online and Offline: the client's input, passed to the type
+	In       []byte // for Online, Offline and Receive: the client's input or a migration.Order
 	// Routine marks a Check that nothing waits for. Any later command interrupts it, it ends after
 	// 30 s without harm to its host, and the monitor does not remember what it finds.
 	Routine bool
@@ -113,8 +116,8 @@ type Command struct {
 // EventKind says what happened.
 type EventKind uint8
 
-// The kinds of event. Each command ends with exactly one of the first nine, which carries its
-// number.
+// The kinds of event. Each command ends with exactly one of the first nine or the last two,
+// which carries its number.
 const (
 	Opened EventKind = iota + 1
 	OpenFailed
@@ -147,6 +150,9 @@ const (
 	Resumed   // they are running again, after Duration
 
 	StoppedLate // a stop by the guardian took Duration, outlasted the run lease, and ended Ago
+
+	Received // the type has answered with Out, unless there is a Reason
+	Kept     // a guest was not sent away, and stays online; see Reason
 )
 
 // Event reports the result of a command or a change in a resource.
@@ -159,6 +165,10 @@ type Event struct {
 	// For Progress, StatusText and Onlined, and for the result of a command that follows an
 	// interrupted one.
 	Text string
+
+	// For Stopped: the type's own Offline has succeeded. Only then has a guest been sent away.
+	Graceful bool
+	Out      []byte // for Received: a migration.Reply
 
 	Retry types.Retry // for OnlineFailed: where another attempt may succeed
 	// For OnlineFailed, Failing and Failed: the guardian stopped the resource or refused its start,

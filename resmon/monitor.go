@@ -378,7 +378,7 @@ const typesHost = "types" + hostGeneration
 
 // hostGeneration is part of the names of all shared hosts. Raise it when a type gets a property or
 // a duty that an earlier host would ignore. What starts after a reload then gets a new host.
-const hostGeneration = "3"
+const hostGeneration = "4"
 
 // typeHost returns the host that answers for a type, or nil if the type has no control codes.
 func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {

@@ -54,6 +54,8 @@ type slot struct {
 	progress     func(delay time.Duration) // restarts the running PendingTimeout after a delay
 	cleanStopEnd time.Time                 // latest end of the guardian's clean stop
 
+	received string // the ticket of the live migration whose copy may wait here; valid while dirty
+
 	text        string
 	facts       string     // as in pb.State
 	public      Properties // the last Published properties
@@ -166,6 +168,7 @@ func (s *slot) finish(c Command, e Event) {
 func (s *slot) failed(k Kind, err error) Event {
 	kinds := [...]EventKind{
 		Open: OpenFailed, Online: OnlineFailed, Offline: NotStopped, Terminate: NotStopped, Close: NotStopped, Check: Active, Configure: Configured,
+		Receive: Received,
 	}
 	e := Event{Kind: kinds[k], Reason: err.Error(), Proved: !s.dirty}
 	if e.Kind == NotStopped && !s.dirty {
@@ -248,6 +251,8 @@ func (s *slot) carryOut(ctx context.Context, c Command) Event {
 		return s.bringOnline(ctx, c)
 	case Offline:
 		return s.takeOffline(ctx, c)
+	case Receive:
+		return s.receive(ctx, c)
 	case Terminate:
 		s.noLongerOnline()
 		if err = s.stop(ctx, c.Number); err == nil {

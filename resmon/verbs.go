@@ -1,11 +1,13 @@
 package resmon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"clusd/internal/api/migration"
 	"clusd/resmon/guard"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
@@ -24,12 +26,14 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 	if already {
 		return Event{Kind: Onlined}
 	}
+	resumes, noCopy := s.claimCopy(c)
 	var err error
-	if s.mayRun() { // stop the remains of an earlier run, which may have had another configuration
-		err = s.stop(ctx, c.Number-1)
+	if !resumes { // stop the remains of an earlier run, which may have had another configuration
+		err = s.stopRemains(ctx, c)
 	}
 	// The earlier run must still be stopped with its own configuration.
 	unbegun, earlier := false, err != nil
+	err = cmp.Or(err, noCopy)
 	// Open starts nothing. It comes before the journal entry so that the host already exists by
 	// then. The end of this lease or of the guardian then kills that host too, and a late Online
 	// finds no host. A host that started later could run a resource that is in no journal.
@@ -61,7 +65,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		err = errHostGone
 	}
 	e := Event{Kind: OnlineFailed, Reason: err.Error(), Retry: types.RetryAfter(err), Proved: true}
-	if unbegun { // whatever prevented the start may make Terminate fail too
+	if unbegun && !resumes { // whatever prevented the start may make Terminate fail too
 		_ = s.forget(m.ctx) // on failure, it is stopped below
 	}
 	if s.mayRun() {
@@ -77,6 +81,14 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		}
 	}
 	return e
+}
+
+// stopRemains stops what may run of the resource before a command begins something new.
+func (s *slot) stopRemains(ctx context.Context, c Command) error {
+	if !s.mayRun() {
+		return nil
+	}
+	return s.stop(ctx, c.Number-1)
 }
 
 // pending runs Online or Offline until it returns or PendingTimeout passes without a progress
@@ -105,7 +117,15 @@ func (s *slot) pending(ctx context.Context, verb pb.Verb, c Command) (proved boo
 
 // takeOffline runs Offline, and then Terminate if that fails.
 func (s *slot) takeOffline(ctx context.Context, c Command) Event {
+	if migration.OrderFor(migration.Send, c.In) != nil {
+		return s.send(ctx, c)
+	}
 	s.noLongerOnline()
+	return s.offlineOrTerminate(ctx, c)
+}
+
+// offlineOrTerminate is takeOffline without a change of s.online.
+func (s *slot) offlineOrTerminate(ctx context.Context, c Command) Event {
 	s.awaitCleanStop(ctx)
 	if !s.mayRun() {
 		return Event{Kind: Stopped, Proved: true}
@@ -118,11 +138,14 @@ func (s *slot) takeOffline(ctx context.Context, c Command) Event {
 		if _, err = s.pending(ctx, pb.Verb_OFFLINE, c); err == nil {
 			err = s.forget(ctx)
 		}
+		if s.keeps(err) {
+			return Event{Kind: Kept, Reason: err.Error()}
+		}
 		if err == nil {
 			s.m.mu.Lock()
 			s.alone = s.alone && !s.suspect
 			s.m.mu.Unlock()
-			return Event{Kind: Stopped, Proved: true}
+			return Event{Kind: Stopped, Proved: true, Graceful: true}
 		}
 	}
 	if stop := s.stop(s.m.ctx, c.Number); stop != nil {
@@ -193,6 +216,7 @@ func (s *slot) stop(ctx context.Context, number uint64) (err error) {
 	m := s.m
 	m.mu.Lock()
 	limit := s.deadlock()
+	s.received = ""
 	m.mu.Unlock()
 	defer func() {
 		m.mu.Lock()

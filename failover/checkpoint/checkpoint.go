@@ -34,6 +34,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/internal/api/control"
+	"clusd/internal/api/migration"
 	"clusd/internal/host/condition"
 	"clusd/resmon"
 )
@@ -86,6 +87,7 @@ type follower struct {
 	ready   bool             // the files are restored and the Online was forwarded
 	queue   []resmon.Command // commands received before ready
 	stopped bool             // the resource has stopped, so the local files are not authoritative
+	arrival chan struct{}    // set while a guest resumes after a live migration, and closed when it runs
 
 	listed  uint64            // version of the path list that stamps refers to
 	stamps  map[string]stamp  // state of each path when it was last compared with the database
@@ -153,6 +155,7 @@ func (m *Monitor) take(ctx context.Context, e resmon.Event) {
 		m.held[e.Resource] = append(waits, e)
 		return
 	}
+	m.noteArrival(e)
 	f := m.stopped(e)
 	if f == nil {
 		m.pass(ctx, e)
@@ -257,11 +260,15 @@ func (m *Monitor) do(c resmon.Command) {
 		}
 		return
 	case f == nil && (c.Kind == resmon.Online || c.Kind == resmon.Configure) && m.names(c.Resource.ID):
-		if c.Kind == resmon.Online {
+		switch {
+		case c.Kind == resmon.Configure: // its first checkpoint was added while it is online
+			m.begin(c, true)
+		case resumeKind(c) == migration.Live:
+			m.beginArrival(c)
+		default:
 			m.begin(c, false)
 			return
 		}
-		m.begin(c, true) // its first checkpoint was added while it is online
 	}
 	m.Monitor.Do(c)
 }
@@ -514,7 +521,11 @@ func (m *Monitor) stopped(e resmon.Event) *follower {
 	if f == nil || !f.ready || f.stopped || e.Number < f.number {
 		return nil
 	}
-	f.stopped = true // keep the entry, because a Configure may still arrive
+	f.stopped = true      // keep the entry, because a Configure may still arrive
+	if f.arrival != nil { // the local files may never have got the guest's state
+		f.cancel()
+		return nil
+	}
 	return f
 }
 

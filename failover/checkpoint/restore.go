@@ -9,7 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/api/migration"
 	"clusd/resmon"
+	"clusd/resmon/types"
 )
 
 // bringOnline restores the files, then forwards the Online and the commands queued in the meantime.
@@ -17,7 +19,11 @@ import (
 func (m *Monitor) bringOnline(ctx context.Context, f *follower, c resmon.Command) bool {
 	err := m.tryRestore(ctx, f)
 	if err != nil {
-		m.tell(resmon.Event{Kind: resmon.OnlineFailed, Number: c.Number, Resource: f.id, Proved: true, Reason: "checkpoints: " + err.Error()})
+		e := resmon.Event{Kind: resmon.OnlineFailed, Number: c.Number, Resource: f.id, Proved: true, Reason: "checkpoints: " + err.Error()}
+		if resumeKind(c) == migration.Quick {
+			e.Retry = types.RetryUnspent
+		}
+		m.tell(e)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

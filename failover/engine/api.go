@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/control"
 	"clusd/internal/api/health"
 	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
@@ -211,7 +212,7 @@ func (e *Engine) DoExplained(
 func (e *Engine) Control(
 	ctx context.Context, node uint32, resource, typeName string, code uint32, in []byte,
 ) (out []byte, status uint32, err error) {
-	if code == types.ControlNotify { // only the plan sends notices
+	if code == types.ControlNotify || code == control.MigrateGuest { // only the plan causes these
 		return nil, 1, nil
 	}
 	out, status, err = e.control(ctx, controlCall{Node: node, Resource: resource, Type: typeName, Code: code, In: in})

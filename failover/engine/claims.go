@@ -40,7 +40,7 @@ func (x *executor) mayClaim(id string) (may bool) {
 
 // withClaims calls fn with the current claims, and with what this node knows of its resources.
 func (x *executor) withClaims(fn func(v *claimindex.View, at claimindex.Site) error) error {
-	at := claimindex.Site{Node: x.e.node, Started: &x.started, Runs: func(id string) bool { return x.runs[id] != nil }}
+	at := claimindex.Site{Node: x.e.node, Started: &x.started, Runs: func(id string) bool { return x.runs[id] != nil || x.holdsCopy(id) }}
 	return x.e.read(func(*registry.Tx) error { // it waits while a snapshot replaces the database
 		return x.e.Claims().View(func(v *claimindex.View) error { return fn(v, at) })
 	})

@@ -16,6 +16,7 @@ func (x *executor) event(ev resmon.Event) {
 	text := ""
 	x.halts(ev)
 	x.noteWork(ev)
+	x.noteOffer(ev)
 	switch ev.Kind { //nolint:exhaustive // the others end commands or are about resources
 	case resmon.Suspended: // the guardian logs it, and the planner cannot be reached now
 		return
@@ -42,6 +43,8 @@ func (x *executor) event(ev resmon.Event) {
 	switch {
 	case x.standby.probing[ev.Number] != "":
 		x.probeEnded(ev)
+	case x.receptionCommands[ev.Number]:
+		x.receptionEvent(ev)
 	case given:
 		x.result(a, ev)
 	case x.left[ev.Resource] != nil:
@@ -65,6 +68,7 @@ func (x *executor) halts(ev resmon.Event) {
 				r.halted = ev.Reason
 			}
 		}
+		x.haltReceptions(ev.Reason)
 	case resmon.Halted, resmon.Guardian: // the halt has ended, or a new guardian has started
 		x.halting = ""
 		x.retire()
@@ -103,8 +107,12 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 		}
 		markHalted(r, ev, &e)
 	case resmon.Stopped:
-		e.Outcome = failover.OutcomeStopped
+		e.Outcome, e.Sent = failover.OutcomeStopped, a.Ticket != nil && ev.Graceful
 		delete(x.runs, a.Resource)
+	case resmon.Kept:
+		if e.Outcome = failover.OutcomeKept; r != nil {
+			r.kept = a.Number
+		}
 	case resmon.NotStopped:
 		e.Outcome, e.Code = failover.OutcomeNotStopped, failover.CodeResourceFailed
 		if a.Kind == failover.ActionOffline {
@@ -125,6 +133,7 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 	if e.Outcome == failover.OutcomeOnline {
 		x.signs(ev, r)
 	}
+	x.endSend(a)
 	x.row.End(a, a.Kind.Succeeded(e.Outcome))
 	x.beginReady()
 	if len(x.runs) == 0 { // a guardian with nothing to stop sends no event at lease expiry

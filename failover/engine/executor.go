@@ -59,6 +59,8 @@ type executor struct {
 
 	late map[string]lateStop // by resource
 
+	migrations
+
 	halting string // why the guardian is stopping resources; "" if it is not
 	sweep
 	out    bool            // the node has not joined: no action begins until the sweep is done
@@ -96,6 +98,8 @@ type run struct {
 	stopVersion uint64          // of stopTime
 	configuring uint64          // the monitor's number of the Configure that has passed stopTime on
 	work        outsideWork
+	offer       guestOffer
+	kept        uint64 // the action number of the last Offline that has left its guest running
 }
 
 func newExecutor(e *Engine) *executor {
@@ -105,13 +109,14 @@ func newExecutor(e *Engine) *executor {
 		late: map[string]lateStop{}, failed: map[string]bool{}, dependents: map[string]map[string]bool{},
 		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
 		standby: newStandby(), edited: make(chan struct{}, 1), readiness: make(chan map[string]health.Obstacle),
-		notified: make(chan failover.Event), stopped: make(chan struct{}),
+		migrations: newMigrations(), notified: make(chan failover.Event), stopped: make(chan struct{}),
 	}
 }
 
 func (x *executor) run(ctx context.Context, in *inbox) {
 	defer x.calls.Wait()
 	defer close(x.stopped)
+	defer x.closeMigrations()
 	x.e.db.OnRunLease(x.lease)
 	if x.inc == 0 {
 		x.arrive()
@@ -147,11 +152,14 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			}
 		case e := <-x.notified:
 			x.reportNotified(e)
+		case d := <-x.described:
+			x.takeDescription(d)
 		case <-again.C:
 			x.retry()
 			x.tickStandby()
 			x.reportObstacles()
 			x.reportOutside()
+			x.tickMigrations(ctx)
 		case obstacles := <-x.readiness:
 			x.takeReadiness(obstacles)
 		case <-x.able:
@@ -327,6 +335,7 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 
 // forget closes a deleted resource and drops its state.
 func (x *executor) forget(id string) {
+	x.endReception(id)
 	x.command(resmon.Close, resmon.Resource{ID: id}, failover.Action{})
 	delete(x.last, id)
 	delete(x.row.Ended, id)
@@ -402,6 +411,7 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 		}
 		if err == nil {
 			x.resourceChanged(id, &l)
+			x.ticketChanged(ctx, id, l.Ticket)
 		}
 	case strings.HasPrefix(name, clonesAt):
 		var l failover.CloneLive
@@ -440,7 +450,7 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 		return
 	}
 	r.planned = l.Run == r.number && (l.State == failover.ResourceFailed || l.State == failover.ResourceOfflinePending)
-	r.work.planned = l.Outside
+	r.work.planned, r.offer.planned = l.Outside, l.Offer
 	if (l.Maintenance != 0) != r.maintenance {
 		r.maintenance = !r.maintenance
 		x.configure(id)
@@ -495,7 +505,7 @@ func (x *executor) held(a failover.Action) bool {
 			delete(x.failed, id)
 			continue
 		}
-		if r.group != a.Group || x.last[id] != r.number {
+		if r.group != a.Group || x.last[id] != max(r.number, r.kept) {
 			continue
 		}
 		if !r.planned || slices.ContainsFunc(x.resource(a.Resource).Providers, func(p types.Provider) bool { return p.ID == id }) {
@@ -535,12 +545,20 @@ func (x *executor) begin(a failover.Action) {
 		}
 	}
 	a.Input = x.fileServerInput(a, &r)
+	var err error
+	if a.Input, err = x.guestInput(a, &r); err != nil {
+		x.refuseOrder(a, err)
+		return
+	}
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action
 		x.setConfiguration(r)
 		x.clean[a.Resource] = identityOf(&r)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
+		if a.Ticket != nil { // a received guest resumes with the properties of its reception
+			x.configureIfChanged(a.Resource)
+		}
 	case failover.ActionOffline:
 		if run := x.runs[a.Resource]; run != nil {
 			run.work.stopped = x.e.wall()

@@ -418,6 +418,10 @@ func (p *planner) due() ([]input, error) {
 	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays || c.RuleMoves != rules { // the last node was upgraded
 		p.configStale, p.loader.stale = true, true
 	}
+	migrations := p.e.db.AllKnow(registry.RoutineVersion)
+	if p.state.Config.Cluster.Migrations != migrations {
+		p.configStale, p.loader.stale = true, true
+	}
 	budget := uint32(p.e.db.Constants().Stop.Milliseconds())
 	if p.state.Config.Cluster.StopBudget != budget {
 		p.configStale, p.loader.stale = true, true
@@ -439,7 +443,7 @@ func (p *planner) due() ([]input, error) {
 		}
 		if p.configStale = false; e.Config != nil {
 			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules
-			e.Config.Cluster.StopBudget = budget
+			e.Config.Cluster.StopBudget, e.Config.Cluster.Migrations = budget, migrations
 			p.noteClones(e, rules)
 			e.Who, p.membersBy = p.membersBy, ""
 			list = append(list, input{event: e})

@@ -47,6 +47,9 @@ func identity(typeName string, p resmon.Properties) string {
 	}
 	counted := resmon.Properties{"": registry.FoldName(typeName)}
 	for name, value := range p {
+		if isGuestPolicy(typeName, name) {
+			continue
+		}
 		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && !d.Immediate && strings.EqualFold(d.Name, name) }) {
 			counted[strings.ToLower(name)] = value
 		}
@@ -70,6 +73,7 @@ type private struct {
 	typeName string
 	identity string
 	mount    failover.Mount
+	guest    guestPolicy
 	promotes string           // the clone of a role
 	address  types.Properties // nil unless the resource is an address
 
@@ -105,6 +109,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 			}
 			p.typeName, p.identity, p.defaults = r.Type, identity(r.Type, properties), defaults
 			p.promotes, p.mount = cloneKey(properties.Text(types.PromotionOf)), mountOf(r.Type, properties)
+			p.guest = guestPolicyOf(r.Type, properties)
 			if p.address = nil; address.IsAddress(r.Type) {
 				p.address = properties
 			}
@@ -113,6 +118,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
 		r.Mount = p.mount
+		r.Guest, r.Saves, r.Migration, r.MoveInput = p.guest.is, p.guest.saves, p.guest.kind, p.guest.moveInput
 		if r.Role {
 			r.Clone = p.promotes
 		}

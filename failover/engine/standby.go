@@ -130,7 +130,7 @@ func (x *executor) probeDue() {
 // standbyResource returns the configuration of a resource, and reports whether a copy of it on
 // this node would be a second one that a probe can recognize.
 func (x *executor) standbyResource(id string) (r resmon.Resource, is bool) {
-	if x.e.sharesMachine || x.runs[id] != nil || x.left[id] != nil {
+	if x.e.sharesMachine || x.runs[id] != nil || x.left[id] != nil || x.holdsCopy(id) {
 		return r, false
 	}
 	err := x.e.read(func(tx *registry.Tx) (err error) {
@@ -142,6 +142,9 @@ func (x *executor) standbyResource(id string) (r resmon.Resource, is bool) {
 	}
 	r = x.resource(id)
 	own := identityOf(&r)
+	if x.holdsCopyOf(own) {
+		return r, false
+	}
 	for other := range x.ofType[registry.FoldName(r.Type)] {
 		if x.runs[other] != nil && x.clean[other] == own {
 			return r, false // the probe would find that resource
@@ -187,7 +190,7 @@ func (x *executor) probeEnded(ev resmon.Event) {
 	delete(s.probing, ev.Number)
 	defer x.probeDue()
 	switch {
-	case x.out || x.runs[id] != nil || x.left[id] != nil: // another command has taken over
+	case x.out || x.runs[id] != nil || x.left[id] != nil || x.receptions[id] != nil || x.holdsCopy(id): // another command has taken over
 	case ev.Kind == resmon.Active && ev.Reason != "":
 		x.probeFailed(id, ev.Reason)
 	case ev.Kind == resmon.Active:

@@ -107,6 +107,10 @@ func (x *executor) takeProbe(id string, p *failover.Probe) {
 		return
 	}
 	x.probes[id] = p.Number
+	if x.holdsCopy(id) { // the reception has removed all else, and a probe would find its copy
+		x.send(failover.Event{Kind: failover.EventAbsent, Resource: id, Number: p.Number})
+		return
+	}
 	if r := x.left[id]; r != nil { // the running probe may use old properties, so clear repeats it
 		r.probeAgain, r.wait = true, min(r.wait, 1)
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/failover"
+	"clusd/internal/api/migration"
 	"clusd/resmon"
 )
 
@@ -35,6 +36,7 @@ type Running struct {
 	Public      string // digest of the properties that its type last published
 	StopTime    uint32 // in milliseconds
 	StopVersion uint64
+	Offer       *migration.Offer // how its guest could migrate
 }
 
 // ErrBusy means that the node cannot be handed over now.
@@ -61,11 +63,14 @@ func (e *Engine) Yield(ctx context.Context) (*Succession, error) {
 	}
 }
 
-// succession returns the handover state, or nil while a command, a control code or a report is
-// pending.
+// succession returns the handover state, or nil while a command, a control code, a report or
+// the reception of a guest is pending.
 func (x *executor) succession() *Succession {
 	report, reported := x.reports.last()
 	if x.inc == 0 || x.busy > 0 || x.halting != "" || !reported || x.answering.Load() > 0 || len(x.given) > 0 || x.searchFailed {
+		return nil
+	}
+	if x.receiving() {
 		return nil
 	}
 	held := false
@@ -78,10 +83,11 @@ func (x *executor) succession() *Succession {
 		Incarnation: x.inc, Command: x.next, Report: report, Request: x.e.numbers.Load(), Actions: x.last, Ended: x.row.Ended,
 		Runs: map[string]Running{}, Left: slices.Sorted(maps.Keys(x.left)),
 	}
+	next.Left = append(next.Left, slices.Sorted(maps.Keys(x.discards))...)
 	for id, r := range x.runs {
 		next.Runs[id] = Running{
 			Command: r.local, Action: r.number, Told: r.told, Maintenance: r.maintenance, Group: r.group, Signs: r.signs, Public: r.public,
-			StopTime: r.stopTime, StopVersion: r.stopVersion,
+			StopTime: r.stopTime, StopVersion: r.stopVersion, Offer: r.offer.current,
 		}
 	}
 	return next
@@ -100,7 +106,7 @@ func (x *executor) succeed(f *Succession) {
 	for id, r := range f.Runs {
 		x.runs[id] = &run{
 			local: r.Command, number: r.Action, told: r.Told, maintenance: r.Maintenance, group: r.Group, signs: r.Signs, public: r.Public,
-			stopTime: r.StopTime, stopVersion: r.StopVersion,
+			stopTime: r.StopTime, stopVersion: r.StopVersion, offer: guestOffer{current: r.Offer},
 		}
 		if r.Told {
 			x.failed[id] = true

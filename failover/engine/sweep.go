@@ -220,6 +220,7 @@ func (x *executor) stopAll(inc uint64) {
 	x.inc, x.out, x.over = 0, true, inc
 	x.given, x.last = map[uint64]failover.Action{}, map[string]uint64{}
 	x.row = failover.NewRow()
+	x.abandonMigrations()
 	for _, r := range x.left {
 		r.wait = min(r.wait, 1)
 	}

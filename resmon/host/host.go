@@ -30,6 +30,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"clusd/internal/api/control"
+	"clusd/internal/api/migration"
 	"clusd/internal/host/grace"
 	"clusd/resmon/guard"
 	"clusd/resmon/internal/crm"
@@ -380,6 +382,9 @@ func (s *server) Control(ctx context.Context, in *pb.ControlRequest) (*pb.Contro
 	r := s.find(in.GetId())
 	if r == nil {
 		return &pb.ControlResult{Code: notSupported}, nil
+	}
+	if o := migration.OrderFor(migration.Receive, in.GetIn()); o != nil && in.GetCode() == control.MigrateGuest {
+		return r.receive(ctx, o.Kind, in.GetIn())
 	}
 	c, ok := r.answering(ctx).(types.Controller)
 	if !ok {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/migration"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
 	"clusd/resmon/types"
@@ -125,9 +126,12 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 	if r.phase == pb.Phase_ON { // an orderly stop, after which the service may be another
 		r.health.judge.Forget()
 	}
+	if migration.OrderFor(migration.Send, in) == nil { // a guest that is being sent may stay
+		r.reason = ""
+		r.bits &^= types.SignsOfLife
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	r.phase, r.cancel, r.reason, r.progress, r.progressText, r.input = pb.Phase_PENDING, cancel, "", 0, "", in
-	r.bits &^= types.SignsOfLife
+	r.phase, r.cancel, r.progress, r.progressText, r.input = pb.Phase_PENDING, cancel, 0, "", in
 	if r.cut {
 		r.text, r.cut = "", false
 	}
@@ -245,6 +249,10 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 		return err
 	}
 	defer r.turn.Unlock()
+	sends := migration.OrderFor(migration.Send, in) != nil
+	if sends && !r.isOn() {
+		return errNotRunning
+	}
 	ctx, end, err := r.begin(ctx, number, in)
 	if err != nil {
 		return err
@@ -257,6 +265,9 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 	r.explain(ctx, err)
 	r.mu.Lock()
 	r.cancel = nil
+	if types.RetryAfter(err) == types.RetryKept {
+		err = r.keep(ctx, sends, err)
+	}
 	r.mu.Unlock()
 	if err != nil {
 		return err
@@ -401,6 +412,7 @@ func (r *resource) setIdle() {
 	r.phase, r.reason, r.suspended = pb.Phase_IDLE, "", false
 	r.facts.Troubles = nil
 	r.facts.Pending = nil
+	r.facts.Migration = nil
 	r.changed()
 }
 

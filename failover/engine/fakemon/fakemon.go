@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/control"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -21,10 +22,11 @@ import (
 type Behaviour struct {
 	Fail     bool          // OnlineFailed, NotStopped or OpenFailed
 	Unproved bool          // with Fail: the resource may still run
-	Retry    types.Retry   // with Fail, of Online: where another try may succeed
+	Retry    types.Retry   // with Fail: where another Online may succeed, or RetryKept for an Offline
 	Delay    time.Duration // before anything happens
 	Hold     bool          // nothing happens until Release
 	Active   bool          // Check finds it running, although it was not started
+	Forced   bool          // an Offline ends only after a Terminate
 }
 
 // stopBudget is how long before the end of the lease a guardian begins to stop.
@@ -121,7 +123,8 @@ func (m *Monitor) Script(fn func(resmon.Command) Behaviour) {
 	m.script = fn
 }
 
-// Answer sets the handler for Control. With nil, Control returns ERROR_INVALID_FUNCTION.
+// Answer sets the handler for Control and for Receive commands. With nil, Control returns
+// ERROR_INVALID_FUNCTION.
 func (m *Monitor) Answer(fn func(resmon.ControlRequest) ([]byte, uint32)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -189,11 +192,20 @@ func (m *Monitor) end(c resmon.Command, b Behaviour) {
 			e.Kind, e.Proved, e.Retry = resmon.OnlineFailed, !b.Unproved, b.Retry
 		}
 	case resmon.Offline, resmon.Terminate:
-		e.Kind = resmon.Stopped
-		if b.Fail {
+		switch {
+		case b.Fail && b.Retry == types.RetryKept:
+			e.Kind, e.Proved = resmon.Kept, false
+		case b.Fail:
 			e.Kind, e.Proved = resmon.NotStopped, false
-		} else {
+		default:
+			_, ran := m.runs[id]
+			e.Kind, e.Graceful = resmon.Stopped, ran && c.Kind == resmon.Offline && !b.Forced
 			m.set(id, false, 0)
+		}
+	case resmon.Receive:
+		e.Kind, e.Proved = resmon.Received, false
+		if m.controls != nil {
+			e.Out, _ = m.controls(resmon.ControlRequest{Resource: c.Resource, Code: control.MigrateGuest, In: c.In})
 		}
 	case resmon.Close:
 		e.Kind = resmon.Closed

@@ -41,8 +41,6 @@ type Order struct {
 	Permit string `json:"permit,omitempty"`
 	// Socket is, for a live Send, a Unix socket whose connections reach the target's Reply.Socket.
 	Socket string `json:"socket,omitempty"`
-	// Bandwidth limits a live Send, in MiB per second.
-	Bandwidth uint32 `json:"bandwidth,omitempty"`
 }
 
 // Reply answers Describe and Receive.
@@ -71,6 +69,14 @@ func (o *Order) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode a migration order: %w", err)
 	}
 	return append([]byte(orderPrefix), text...), nil
+}
+
+// OrderFor returns the order in an input if it is valid and asks for a step, or else nil.
+func OrderFor(step Step, input []byte) *Order {
+	if o, err := ParseOrder(input); err == nil && o.Step == step {
+		return o
+	}
+	return nil
 }
 
 // ParseOrder reads what Encode has returned.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestOrder(t *testing.T) {
-	want := &Order{Step: Send, Kind: Live, Ticket: "1-2-3", Guest: []byte(`{"a":1}`), Bandwidth: 5}
+	want := &Order{Step: Send, Kind: Live, Ticket: "1-2-3", Guest: []byte(`{"a":1}`)}
 	input, err := want.Encode()
 	if err != nil {
 		t.Fatal(err)

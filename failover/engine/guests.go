@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strings"
+
+	"clusd/internal/api/migration"
+	"clusd/internal/api/restypes"
+	"clusd/resmon"
+)
+
+// This file reads the properties that say how a guest moves and stops.
+
+// The private properties of a guest that do not change what it runs.
+const (
+	propOfflineAction = "OfflineAction"
+	propMoveType      = "DefaultMoveType"
+)
+
+// Their values, as in [MS-CMRP] 3.1.4.2.131. 0 turns the guest off, and 4 migrates it live.
+const (
+	guestSave     = 1
+	guestShutDown = 2
+	guestForceOff = 3 // the highest value that stops a guest
+)
+
+// guestPolicy holds the fields of failover.ResourceConfig that concern a guest.
+type guestPolicy struct {
+	is, saves bool
+	kind      migration.Kind
+	moveInput string
+}
+
+// isGuest reports whether a type takes the orders of a migration. No agent does.
+func isGuest(typeName string) bool {
+	facts := restypes.Find(typeName)
+	return facts.Guest && facts.BuiltIn
+}
+
+// isGuestPolicy reports whether a property only says how a guest moves or stops.
+func isGuestPolicy(typeName, property string) bool {
+	return (strings.EqualFold(property, propOfflineAction) || strings.EqualFold(property, propMoveType)) && isGuest(typeName)
+}
+
+func guestPolicyOf(typeName string, p resmon.Properties) guestPolicy {
+	policy := guestPolicy{is: restypes.Find(typeName).Guest}
+	if !isGuest(typeName) {
+		return policy
+	}
+	policy.saves = p.Get(propOfflineAction) == uint32(guestSave)
+	switch moveType, set := p.Get(propMoveType).(uint32); {
+	case !set || moveType > guestForceOff:
+	case moveType == guestSave:
+		policy.kind = migration.Quick
+	default:
+		policy.kind, policy.moveInput = migration.None, string(stopInput(moveType))
+	}
+	return policy
+}
+
+// stopEntry begins the entry of a property list that says how a guest stops ([MS-CMRP] 2.2.3.10):
+// the name "Virtual Machine", and the header of a DWORD.
+const stopEntry = "\x03\x00\x04\x00\x20\x00\x00\x00V\x00i\x00r\x00t\x00u\x00a\x00l\x00 \x00M\x00a\x00c\x00h\x00i\x00n\x00e\x00\x00\x00" +
+	"\x02\x00\x01\x00\x04\x00\x00\x00"
+
+// stopInput returns the property list that selects a way of stopping. All its bytes are ASCII, so it
+// can be a JSON string.
+func stopInput(action uint32) []byte {
+	list := binary.LittleEndian.AppendUint32(nil, 1)
+	list = binary.LittleEndian.AppendUint32(append(list, stopEntry...), action)
+	return binary.LittleEndian.AppendUint32(list, 0)
+}
+
+// withOfflineAction returns the input of an ordinary Offline of a guest. Unless a client has chosen a
+// way of stopping, that is the present OfflineAction, which may have changed since the guest started.
+func withOfflineAction(input []byte, p resmon.Properties) []byte {
+	if _, value, _ := bytes.Cut(input, []byte(stopEntry)); len(value) >= 4 {
+		if asked := binary.LittleEndian.Uint32(value); asked != guestSave && asked <= guestForceOff {
+			return input
+		}
+	}
+	action, set := p.Get(propOfflineAction).(uint32)
+	if !set || action == guestSave || action > guestForceOff {
+		action = guestShutDown
+	}
+	return stopInput(action)
+}
