@@ -34,6 +34,7 @@ type link struct {
 	db        atomic.Pointer[DB] // nil while it is being opened
 	until     atomic.Int64       // expiry of the node's certificate, in Unix seconds
 	revision  atomic.Uint64      // counts the changes of the credentials
+	streams   atomic.Pointer[StreamHandler]
 	refusals  refusals
 	later     laterReplicas
 }
@@ -67,9 +68,10 @@ func openLinked(o Options, in internals) (*DB, error) {
 		CallHandler: func(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
 			return l.db.Load().handleCall(ctx, from, req)
 		},
-		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().Revoked(uint64(id)) },
-		Serving: func() bool { return l.db.Load().holding.isServing() },
-		Admit:   func(h peer.Hello) error { return l.db.Load().admitPeer(h) },
+		StreamHandler: l.receiveStream,
+		Revoked:       func(id peer.ID) bool { return l.db.Load().members.Load().Revoked(uint64(id)) },
+		Serving:       func() bool { return l.db.Load().holding.isServing() },
+		Admit:         func(h peer.Hello) error { return l.db.Load().admitPeer(h) },
 		OnReachable: func(id peer.ID, _ peer.Hello) {
 			l.refusals.forget(id)
 			l.db.Load().Reachable(uint64(id))

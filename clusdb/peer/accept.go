@@ -93,7 +93,7 @@ func (t *Transport) accept(nc net.Conn, host string, leave func()) {
 	switch cs := tc.ConnectionState(); cs.NegotiatedProtocol {
 	case protoJoin:
 		t.serveJoin(c, host)
-	case protoFrames, protoBulk, protoCall:
+	case protoFrames, protoBulk, protoCall, protoStream:
 		who, err := t.cred.Load().verify(cs.PeerCertificates, x509.ExtKeyUsageClientAuth, t.cfg.Now())
 		if err != nil {
 			t.sendRefusal(c, who.Copy, nil, err)
@@ -140,6 +140,9 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 	case pb.Lane_LANE_CALL:
 		t.receiveCall(ctx, c, who, reply)
 		return
+	case pb.Lane_LANE_STREAM:
+		t.receiveStream(c, hello, own, reply, admitted)
+		return
 	}
 	in := &inbound{c: c, run: h.GetRun(), attempt: h.GetAttempt(), addrs: h.GetAddresses(), done: make(chan struct{})}
 	key := inboundKey{from: who.Copy, lane: h.GetLane()}
@@ -183,6 +186,8 @@ func protoOf(lane pb.Lane) string {
 		return protoBulk
 	case pb.Lane_LANE_CALL:
 		return protoCall
+	case pb.Lane_LANE_STREAM:
+		return protoStream
 	case pb.Lane_LANE_UNSPECIFIED:
 	}
 	return ""

@@ -154,7 +154,7 @@ func (t *Transport) settle(ctx context.Context, l *local, c *conn, lane pb.Lane,
 	if err == nil {
 		c.way = min(c.way, time.Since(began)) // each sample may include other delays
 		silence := t.cfg.DeadAfter + c.way
-		if lane == pb.Lane_LANE_BULK {
+		if lane == pb.Lane_LANE_BULK || lane == pb.Lane_LANE_STREAM {
 			silence = t.cfg.BulkStall
 		}
 		if lane != pb.Lane_LANE_URGENT {

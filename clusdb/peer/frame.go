@@ -27,6 +27,9 @@ const (
 	frameBulkResult // pb.BulkResult
 	frameJoin
 	frameJoinReply
+	frameStreamHeader
+	frameStreamAck // total of bytes that the receiver has passed on
+	frameStreamEnd // no more data follows in this direction
 )
 
 const (

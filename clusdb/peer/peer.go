@@ -4,8 +4,8 @@
 // The owner (clusdb) passes frames to Send and receives them through Config.Handler. Frames may be
 // lost, but those of one peer and priority arrive in order. Each peer has two connections per
 // direction, one for urgent frames and one for the rest, so that neither waits for the other.
-// Snapshots use separate connections (SendBulk). A new node obtains a certificate with a token
-// (Join).
+// Snapshots use separate connections (SendBulk), and so do two-way byte streams (OpenStream). A new
+// node obtains a certificate with a token (Join).
 //
 // DESIGN.md describes the threats, the trade-offs and the goroutines. The package must stay
 // independent of raft, leases and the database, and makes no decision about a peer's health.
@@ -54,6 +54,11 @@ type Config struct {
 	JoinHandler func(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	// CallHandler answers a Call within HandshakeTimeout. If it is nil, calls are refused.
 	CallHandler func(ctx context.Context, from Identity, req []byte) (reply []byte, err error)
+	// StreamHandler serves what a peer opens with OpenStream. It either returns an error, which
+	// refuses the stream, or calls accept once, within HandshakeTimeout. The stream is closed when
+	// the handler returns. The handler must return once the stream is done. If it is nil, streams
+	// are refused.
+	StreamHandler func(from Hello, header []byte, accept func() *Stream) error
 
 	Revoked func(ID) bool     // whether a replica is permanently refused
 	Serving func() bool       // whether this node is part of a serving majority; sent to revoked peers
@@ -88,7 +93,7 @@ type Limits struct {
 	BackoffMin       time.Duration // first pause after a failed round of attempts; default 50 ms
 	BackoffMax       time.Duration // default 500 ms
 	HandshakeTimeout time.Duration // for an accepted connection to authenticate; default 3 s
-	BulkStall        time.Duration // silence that ends a bulk stream; default 10 s
+	BulkStall        time.Duration // silence that ends a bulk stream or a Stream; default 10 s
 	JoinTimeout      time.Duration // for the JoinHandler; default 30 s
 
 	MaxFrame       int // bytes of a frame given to Send; default 8 MiB
@@ -121,9 +126,10 @@ type Refusal struct {
 
 // Limits that do not change.
 const (
-	MaxIncarnation = 256
-	MaxBulkHeader  = 64 << 10
-	MaxJoinRequest = 16 << 10
-	MaxJoinAddrs   = 64
-	MaxJoinReply   = 1 << 20
+	MaxIncarnation  = 256
+	MaxBulkHeader   = 64 << 10
+	MaxStreamHeader = 256
+	MaxJoinRequest  = 16 << 10
+	MaxJoinAddrs    = 64
+	MaxJoinReply    = 1 << 20
 )

@@ -37,7 +37,7 @@ func (t *Transport) Reconnect(ctx context.Context) error {
 	return nil
 }
 
-// DropUntrusted closes the lanes and incoming streams whose peer has a certificate of a CA that this
+// DropUntrusted closes the lanes and streams whose peer has a certificate of a CA that this
 // node no longer trusts.
 func (t *Transport) DropUntrusted() {
 	var open []*conn

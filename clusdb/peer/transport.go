@@ -40,7 +40,7 @@ type Transport struct {
 	named   map[ID]Addrs    // set by SetPeers
 	former  map[ID]struct{} // removed by SetPeers
 	inbound map[inboundKey]*inbound
-	streams map[*conn]ID // bulk streams being received
+	streams map[*conn]ID // bulk streams being received, and each Stream
 }
 
 // target is the sending side for one peer.

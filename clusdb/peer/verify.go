@@ -15,6 +15,7 @@ const (
 	protoBulk   = "clusd-bulk/1"
 	protoJoin   = "clusd-join/1"
 	protoCall   = "clusd-call/1"
+	protoStream = "clusd-stream/1"
 )
 
 // verify checks a peer's certificate chain and returns its identity. The reason of a refusal may be
@@ -94,11 +95,12 @@ func (t *Transport) serverTLS() *tls.Config {
 	outer := base()
 	outer.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 		c := base()
+		ofNodes := []string{protoFrames, protoBulk, protoCall, protoStream}
 		switch {
 		case slices.Equal(h.SupportedProtos, []string{protoJoin}) && t.cfg.JoinHandler != nil:
 			c.NextProtos = []string{protoJoin}
-		case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return p == protoFrames || p == protoBulk || p == protoCall }):
-			c.NextProtos = []string{protoFrames, protoBulk, protoCall}
+		case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return slices.Contains(ofNodes, p) }):
+			c.NextProtos = ofNodes
 			c.ClientAuth = tls.RequireAnyClientCert
 		default:
 			return nil, fmt.Errorf("none of the protocols %.200q is served", h.SupportedProtos)

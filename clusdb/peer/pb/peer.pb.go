@@ -32,6 +32,7 @@ const (
 	Lane_LANE_URGENT      Lane = 2
 	Lane_LANE_BULK        Lane = 3
 	Lane_LANE_CALL        Lane = 4 // one request, one reply
+	Lane_LANE_STREAM      Lane = 5 // bytes in both directions
 )
 
 // Enum value maps for Lane.
@@ -42,6 +43,7 @@ var (
 		2: "LANE_URGENT",
 		3: "LANE_BULK",
 		4: "LANE_CALL",
+		5: "LANE_STREAM",
 	}
 	Lane_value = map[string]int32{
 		"LANE_UNSPECIFIED": 0,
@@ -49,6 +51,7 @@ var (
 		"LANE_URGENT":      2,
 		"LANE_BULK":        3,
 		"LANE_CALL":        4,
+		"LANE_STREAM":      5,
 	}
 )
 
@@ -814,13 +817,14 @@ const file_pb_peer_proto_rawDesc = "" +
 	"BulkResult\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.clusd.peer.CodeR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x1a\n" +
-	"\breceived\x18\x03 \x01(\x04R\breceived*\\\n" +
+	"\breceived\x18\x03 \x01(\x04R\breceived*m\n" +
 	"\x04Lane\x12\x14\n" +
 	"\x10LANE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vLANE_NORMAL\x10\x01\x12\x0f\n" +
 	"\vLANE_URGENT\x10\x02\x12\r\n" +
 	"\tLANE_BULK\x10\x03\x12\r\n" +
-	"\tLANE_CALL\x10\x04*\xb6\x03\n" +
+	"\tLANE_CALL\x10\x04\x12\x0f\n" +
+	"\vLANE_STREAM\x10\x05*\xb6\x03\n" +
 	"\x04Code\x12\v\n" +
 	"\aCODE_OK\x10\x00\x12\x11\n" +
 	"\rCODE_INTERNAL\x10\x01\x12\r\n" +
