@@ -21,6 +21,7 @@ import (
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
 	"clusd/internal/api/health"
+	"clusd/internal/cluster/relay"
 	"clusd/internal/cluster/validate/probe"
 	"clusd/internal/frontend/eventhook"
 	"clusd/resmon"
@@ -91,6 +92,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	n.engine, err = engine.New(engine.Config{
 		DB: db, Monitor: files, NodeID: db.NodeID(), Logger: n.log, Trace: c.Dir, Former: next,
 		SharesMachine: c.NodeAddress.IsLoopback(), Record: true,
+		Relay: relay.New(db, logs.For("failover"), logs.Audit), RunDir: options.Dir,
 		Readiness: func(ctx context.Context) (map[string]health.Obstacle, error) {
 			return probe.Readiness(ctx, db, n.monitor.FindType)
 		},
