@@ -3,9 +3,7 @@ package guest
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,22 +12,23 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
-	"clusd/internal/host/grace"
-	"clusd/internal/text/usertext"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
-// Values of OfflineAction, the same as on Windows. Here "save" shuts the guest down, because
-// libvirt stores saved memory on the node, where it is stale once the guest has run on another.
+// Values of OfflineAction, the same as on Windows. Only an order saves a guest. Without one, "save"
+// shuts it down.
 const (
 	turnOff  = 0
 	save     = 1
 	shutDown = 2
 	forceOff = 3 // shuts the guest down, and turns it off if that takes too long
+	migrate  = 4 // only for a move
 )
 
 // asked is the start of the property list entry by which a client overrides OfflineAction for one
@@ -87,10 +86,16 @@ func isUUID(name string) bool {
 type guest struct {
 	env         types.Env
 	marker      tool.Marker
-	properties  types.Properties
+	config      atomic.Pointer[types.Resource] // replaced by Reload
 	uri, domain string
 	node        string
-	forceAfter  time.Duration // see forceOffTimeout
+
+	// provedGone lets the proof that follows a stop do without libvirt.
+	provedGone atomic.Bool
+
+	turn    chan struct{} // held by a poll or a step of a migration; guards the next two
+	offered offered
+	probes  probes
 
 	halted tool.Symptom // the guest is paused
 
@@ -99,17 +104,17 @@ type guest struct {
 	paused bool       // the status shows that the guest is waiting for its disk
 }
 
-func machine(env types.Env, r types.Resource) *tool.Steps {
-	g := &guest{env: env, properties: r.Properties, uri: r.Properties.Text("URI"), domain: r.Properties.Text("Domain"), node: r.Node}
-	g.forceAfter = min(forceOffTimeout, cmp.Or(r.PendingTimeout, types.DefaultPendingTimeout)/2)
-	if g.uri == "" {
-		g.uri = "qemu:///system"
-	}
+func newGuest(env types.Env, r types.Resource) *guest {
+	g := &guest{env: env, uri: cmp.Or(r.Properties.Text("URI"), systemURI), domain: r.Properties.Text("Domain"), node: r.Node, turn: make(chan struct{}, 1)}
+	g.config.Store(&r)
 	g.marker = tool.Marker{Program: "virsh", Resource: r.ID, MayRun: g.mayRun}
-	return &tool.Steps{
-		Env: env, Marker: g.marker, Start: g.start, Stop: g.stop, Running: g.present, Healthy: g.healthy,
-		Kill: func() { grace.Kill(g.processes()) }, KillAfter: destroyTimeout,
-	}
+	return g
+}
+
+func (g *guest) property(name string) string { return g.config.Load().Properties.Text(name) }
+
+func (g *guest) pendingTimeout() time.Duration {
+	return cmp.Or(g.config.Load().PendingTimeout, types.DefaultPendingTimeout)
 }
 
 // processes returns the guest's QEMU. It finds nothing for other hypervisors.
@@ -136,6 +141,16 @@ func (g *guest) wasOnline() bool {
 
 func (g *guest) virsh(ctx context.Context, args ...string) (string, error) {
 	return tool.Run(ctx, g.env, "virsh", append([]string{"-q", "-c", g.uri}, args...)...)
+}
+
+// state returns the state of the guest with its reason, such as "paused (user)".
+func (g *guest) state(ctx context.Context) (string, error) {
+	return g.virsh(ctx, "domstate", "--reason", g.domain)
+}
+
+// command tells an administrator how to run a command of virsh for the guest.
+func (g *guest) command(verb string) string {
+	return fmt.Sprintf("on %s, run: virsh -c %s %s %s", g.node, reason.ShellQuote(g.uri), verb, reason.ShellQuote(g.domain))
 }
 
 // mayRun checks for the guest without libvirt. QEMU keeps running when libvirtd exits, and libvirtd
@@ -166,7 +181,7 @@ func (g *guest) healthy(ctx context.Context) error {
 	begun := time.Now()
 	ctx, cancel := tool.PollContext(ctx)
 	defer cancel()
-	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
+	state, err := g.state(ctx)
 	running := err == nil && !strings.HasPrefix(state, "shut off")
 	if err != nil { // the guest or libvirtd may be gone
 		running, err = g.active(ctx)
@@ -177,6 +192,9 @@ func (g *guest) healthy(ctx context.Context) error {
 	}
 	if running && strings.Contains(state, "crashed") {
 		return fmt.Errorf("the guest is %s", state)
+	}
+	if strings.HasPrefix(state, "running") {
+		_ = g.noteArrival(false) // otherwise the next poll tries again
 	}
 	if err == nil {
 		g.showPaused(state == pausedByDisk)
@@ -206,17 +224,14 @@ const pausedByDisk = "paused (I/O error)"
 
 // haltedBy returns the trouble of a guest in the given state, or the zero Trouble if it runs.
 func (g *guest) haltedBy(state string) types.Trouble {
-	command := func(verb string) string {
-		return fmt.Sprintf("on %s, run: virsh -c %s %s %s", g.node, reason.ShellQuote(g.uri), verb, reason.ShellQuote(g.domain))
-	}
 	t := types.Trouble{Kind: types.CannotServe, Text: "the guest is " + state}
 	switch {
 	case state == pausedByDisk:
-		t.Text, t.Advice = "the guest is paused, because its disk cannot be written", "make room; then, "+command("resume")
+		t.Text, t.Advice = "the guest is paused, because its disk cannot be written", "make room; then, "+g.command("resume")
 	case strings.HasPrefix(state, "paused"):
-		t.Advice = "unless a backup or a snapshot is being made, " + command("resume")
+		t.Advice = "unless a backup or a snapshot is being made, " + g.command("resume")
 	case strings.HasPrefix(state, "pmsuspended"):
-		t.Text, t.Advice = "the guest has gone to sleep", command("dompmwakeup")
+		t.Text, t.Advice = "the guest has gone to sleep", g.command("dompmwakeup")
 	default:
 		return types.Trouble{}
 	}
@@ -228,9 +243,12 @@ func (g *guest) haltedBy(state string) types.Trouble {
 // domain, or has lost the reason in a restart. A guest that ended while libvirtd was down also has
 // an unknown reason; it counts as migrated, because no instance is safer than two. If libvirt
 // accepted our request to end the guest (asked), an unknown reason is ignored, since some
-// hypervisors never give one.
+// hypervisors never give one. The cluster's own migration does not count, because its copy is paused.
 func (g *guest) left(ctx context.Context, asked bool) (bool, error) {
-	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
+	if g.departing() || !g.wasOnline() {
+		return false, nil
+	}
+	state, err := g.state(ctx)
 	migrated := state == "shut off (migrated)" || state == "shut off (unknown)" && !asked
 	if err != nil {
 		state, err = g.virsh(ctx, "list", "--all", "--name")
@@ -259,16 +277,19 @@ func (g *guest) showPaused(paused bool) {
 
 func (g *guest) start(ctx context.Context) error {
 	g.halted.Reset()
-	if err := g.discardLateStart(ctx); err != nil {
-		return err
+	if input := g.env.Input(); migration.IsOrder(input) {
+		return g.resume(ctx, input)
 	}
-	running, err := g.active(ctx)
-	if from := g.properties.Text(migratedFrom); err == nil && !running && from != "" {
+	running, err := g.discardLeftovers(ctx)
+	if from := g.property(migratedFrom); err == nil && !running && from != "" {
 		err = &types.Failure{Retry: types.RetryElsewhere, Err: fmt.Errorf("the guest was migrated from %s, not by the cluster, and does not run on this node: "+
 			"move its group to the node where it runs; if it runs nowhere, set the property %s to \"\"", from, migratedFrom)}
 	}
+	if err == nil && g.uri == systemURI {
+		err = onStorage(ctx, g.discardSaves)
+	}
 	if err == nil {
-		err = g.marker.Begin()
+		err = g.begin()
 	}
 	if err != nil {
 		return err
@@ -281,6 +302,14 @@ func (g *guest) start(ctx context.Context) error {
 		return err
 	}
 	return g.setOnline()
+}
+
+// begin creates the marker for a new run, and removes the records of earlier migrations.
+func (g *guest) begin() error {
+	if err := g.marker.Begin(); err != nil {
+		return err
+	}
+	return errors.Join(removeFile(g.receptionFile()), removeFile(g.departureFile()), removeFile(g.arrivalFile()))
 }
 
 // keep makes a transient guest persistent, such as one that arrived by migration, so that libvirt
@@ -298,10 +327,10 @@ func (g *guest) keep(ctx context.Context) {
 }
 
 func (g *guest) boot(ctx context.Context) error {
-	if file := g.properties.Text("ConfigFile"); file != "" {
+	if file := g.property("ConfigFile"); file != "" {
 		text, err := g.configured(ctx, file)
 		if err == nil {
-			err = g.define(ctx, text)
+			err = g.definePinned(ctx, text)
 		}
 		if err != nil {
 			return err
@@ -311,6 +340,7 @@ func (g *guest) boot(ctx context.Context) error {
 	if err := g.launch(ctx); err != nil {
 		return err
 	}
+	g.pinMachine()
 	g.env.Status(warning, 0)
 	return nil
 }
@@ -349,7 +379,11 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 	if force || action == uint32(turnOff) {
 		verb = "destroy"
 	}
+	if verb == "shutdown" { // a paused guest would ignore it
+		g.completeRecovery(ctx)
+	}
 	_, refused := g.virsh(ctx, verb, g.domain)
+	forceAfter := min(forceOffTimeout, g.pendingTimeout()/2)
 	again := time.NewTicker(shutdownInterval)
 	defer again.Stop()
 	for begun := time.Now(); ; {
@@ -357,7 +391,7 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		if err != nil || !running {
 			return refused == nil, err
 		}
-		if verb == "shutdown" && action == uint32(forceOff) && (refused != nil || time.Since(begun) > g.forceAfter) {
+		if verb == "shutdown" && action == uint32(forceOff) && (refused != nil || time.Since(begun) > forceAfter) {
 			return g.end(ctx, true)
 		}
 		if refused != nil {
@@ -367,21 +401,23 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		case <-ctx.Done():
 			return true, fmt.Errorf("the guest does not shut down: %w", context.Cause(ctx))
 		case <-again.C:
+			g.completeRecovery(ctx)
 			_, _ = g.virsh(ctx, verb, g.domain) // it fails if the guest has just ended
 		case <-time.After(guestPollInterval):
 		}
 	}
 }
 
-// offlineAction returns the action that the client requested, or else the OfflineAction property.
+// offlineAction returns the action that the client requested, or else the OfflineAction property. A
+// request to save or migrate counts as none, because the planner has found that impossible.
 func (g *guest) offlineAction() any {
 	_, value, _ := strings.Cut(string(g.env.Input()), asked)
 	if len(value) >= 4 {
-		if action := binary.LittleEndian.Uint32([]byte(value)); action <= forceOff {
+		if action := binary.LittleEndian.Uint32([]byte(value)); action <= forceOff && action != save {
 			return action
 		}
 	}
-	return g.properties.Get("OfflineAction")
+	return g.config.Load().Properties.Get("OfflineAction")
 }
 
 // retryLibvirt queries libvirt during a stop, retrying while libvirtd restarts.
@@ -397,73 +433,4 @@ func retryLibvirt(ctx context.Context, ask func(context.Context) (bool, error)) 
 		case <-time.After(guestPollInterval):
 		}
 	}
-}
-
-// configured reads the domain's XML from a file, and adds the MAC addresses and the UUID that
-// libvirt would otherwise generate at each start. The guest thus keeps its identity on every node.
-// For a domain that libvirt already knows, the UUID must stay the same.
-func (g *guest) configured(ctx context.Context, file string) (string, error) {
-	const maxConfigFile = 4 << 20
-	text, err := usertext.Load(nil, file, maxConfigFile)
-	if err != nil {
-		return "", fmt.Errorf("property ConfigFile: %w", err)
-	}
-	whole := withMACs(string(text), g.marker.Resource)
-	if strings.Contains(whole, "<uuid>") {
-		return whole, nil
-	}
-	uuid, unknown := g.virsh(ctx, "domuuid", g.domain)
-	if unknown != nil {
-		// The resource's previous domain may still be defined.
-		h := sha256.Sum256([]byte(g.marker.Resource + g.domain))
-		uuid = fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
-	}
-	return strings.Replace(whole, "</name>", "</name><uuid>"+uuid+"</uuid>", 1), nil
-}
-
-// withMACs gives each network interface without a MAC address one that is derived from the resource
-// ID and the interface's position.
-func withMACs(text, resource string) string {
-	var whole strings.Builder
-	done, has, number := 0, false, 0
-	for d := xml.NewDecoder(strings.NewReader(text)); ; {
-		at := int(d.InputOffset())
-		token, err := d.RawToken()
-		if err != nil { // end of input, or XML that libvirt will reject
-			return whole.String() + text[done:]
-		}
-		switch e := token.(type) {
-		case xml.StartElement:
-			has = has && e.Name.Local != "interface" || e.Name.Local == "mac"
-		case xml.EndElement:
-			if e.Name.Local != "interface" {
-				continue
-			}
-			number++
-			if has {
-				continue
-			}
-			h := sha256.Sum256(fmt.Append(nil, resource, number))
-			before, mac := text[done:at], fmt.Sprintf("<mac address='52:54:00:%02x:%02x:%02x'/>", h[0], h[1], h[2]) // QEMU's range
-			if d.InputOffset() == int64(at) {                                                                       // <interface/>
-				before, mac = strings.TrimSuffix(before, "/>"), ">"+mac+"</interface>"
-			}
-			whole.WriteString(before + mac)
-			done = at
-		}
-	}
-}
-
-// define defines a domain in libvirt.
-func (g *guest) define(ctx context.Context, text string) error {
-	f, err := os.CreateTemp("", "clusd-domain-*.xml")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) //nolint:errcheck // a temporary file
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Close()); err == nil {
-		_, err = g.virsh(ctx, "define", f.Name())
-	}
-	return err
 }

@@ -302,18 +302,18 @@ func TestMachineAsked(t *testing.T) {
 		{shutDown, list("Virtual Machine", turnOff), "destroyed"},
 		{turnOff, list("Virtual Machine", forceOff), "shutdown"},
 		{turnOff, list("Virtual Machine", shutDown), "shutdown"},
-		{turnOff, list("Virtual Machine", save), "shutdown"},
-		{turnOff, list("Virtual Machine", 4), "destroyed"}, // migration, which is not supported
+		{turnOff, list("Virtual Machine", save), "destroyed"}, // only an order saves or migrates
+		{turnOff, list("Virtual Machine", 4), "destroyed"},
 		{turnOff, list("Container", shutDown), "destroyed"},
 		{shutDown, []byte("Virtual Machine"), "shutdown"},
 	} {
 		r.Properties["OfflineAction"] = c.action
-		run(resmon.Configure, nil, resmon.Configured)
 		run(resmon.Online, nil, resmon.Onlined)
 		run(resmon.Offline, c.in, resmon.Stopped)
 		if got := tooltest.Shell(t, "virsh -q -c '%s' domstate --reason test", uri); got != "shut off ("+c.want+")" {
 			t.Errorf("OfflineAction=%d, asked with %x: %s", c.action, c.in, got)
 		}
+		run(resmon.Close, nil, resmon.Closed)
 	}
 }
 

@@ -9,12 +9,14 @@ import (
 
 // Kind returns the type Virtual Machine.
 func Kind() types.Kind {
-	return types.Kind{Code: machineType{machine}, Info: types.Info{
+	return types.Kind{Code: machineType{}, Info: types.Info{
 		Name: "Virtual Machine", Unavailable: tool.Unavailable("virsh"), Check: checkMachine,
 		LooksAlive: types.DefaultLooksAlive, IsAlive: types.DefaultIsAlive,
 		Properties: []types.Property{
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"),
-			{Name: "OfflineAction", Format: types.DWORD, Default: uint32(shutDown), Max: forceOff},
+			// clusd reads these two, and passes the present way of stopping to each Offline.
+			{Name: "OfflineAction", Format: types.DWORD, Default: uint32(shutDown), Max: forceOff, Immediate: true},
+			{Name: "DefaultMoveType", Format: types.DWORD, Default: uint32(migrate), Immediate: true},
 		},
 	}}
 }

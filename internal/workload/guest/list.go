@@ -10,7 +10,6 @@ import (
 
 	"clusd/internal/api/choices"
 	"clusd/internal/api/control"
-	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
 
@@ -18,11 +17,10 @@ import (
 const definitions = "/etc/libvirt/qemu"
 
 // machineType is the type Virtual Machine.
-type machineType struct{ tool.StepsType }
+type machineType struct{}
 
 // TypeControl implements control.ListChoices.
 func (machineType) TypeControl(_ context.Context, code uint32, _ []byte) ([]byte, uint32) {
-	const invalidFunction = 1
 	if code != control.ListChoices {
 		return nil, invalidFunction
 	}

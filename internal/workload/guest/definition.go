@@ -1,0 +1,92 @@
+package guest
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"clusd/internal/text/usertext"
+)
+
+// maxConfigFile limits the size of a domain's XML, in bytes.
+const maxConfigFile = 4 << 20
+
+// configured reads the domain's XML from a file, and adds the MAC addresses and the UUID that
+// libvirt would otherwise generate at each start. The guest thus keeps its identity on every node.
+// For a domain that libvirt already knows, the UUID must stay the same.
+func (g *guest) configured(ctx context.Context, file string) (string, error) {
+	text, err := usertext.Load(nil, file, maxConfigFile)
+	if err != nil {
+		return "", fmt.Errorf("property ConfigFile: %w", err)
+	}
+	whole := withMACs(string(text), g.marker.Resource)
+	if strings.Contains(whole, "<uuid>") {
+		return whole, nil
+	}
+	uuid, unknown := g.virsh(ctx, "domuuid", g.domain)
+	if unknown != nil {
+		// The resource's previous domain may still be defined.
+		h := sha256.Sum256([]byte(g.marker.Resource + g.domain))
+		uuid = fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
+	}
+	return strings.Replace(whole, "</name>", "</name><uuid>"+uuid+"</uuid>", 1), nil
+}
+
+// withMACs gives each network interface without a MAC address one that is derived from the resource
+// ID and the interface's position.
+func withMACs(text, resource string) string {
+	var whole strings.Builder
+	done, has, number := 0, false, 0
+	for d := xml.NewDecoder(strings.NewReader(text)); ; {
+		at := int(d.InputOffset())
+		token, err := d.RawToken()
+		if err != nil { // end of input, or XML that libvirt will reject
+			return whole.String() + text[done:]
+		}
+		switch e := token.(type) {
+		case xml.StartElement:
+			has = has && e.Name.Local != "interface" || e.Name.Local == "mac"
+		case xml.EndElement:
+			if e.Name.Local != "interface" {
+				continue
+			}
+			number++
+			if has {
+				continue
+			}
+			h := sha256.Sum256(fmt.Append(nil, resource, number))
+			before, mac := text[done:at], fmt.Sprintf("<mac address='52:54:00:%02x:%02x:%02x'/>", h[0], h[1], h[2]) // QEMU's range
+			if d.InputOffset() == int64(at) {                                                                       // <interface/>
+				before, mac = strings.TrimSuffix(before, "/>"), ">"+mac+"</interface>"
+			}
+			whole.WriteString(before + mac)
+			done = at
+		}
+	}
+}
+
+// define defines a domain in libvirt.
+func (g *guest) define(ctx context.Context, text string) error {
+	return withFile(text, func(file string) error {
+		_, err := g.virsh(ctx, "define", file)
+		return err
+	})
+}
+
+// withFile calls use with a temporary file that holds a text.
+func withFile(text string, use func(file string) error) error {
+	f, err := os.CreateTemp("", "clusd-domain-*.xml")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name()) //nolint:errcheck // a temporary file
+	_, err = f.WriteString(text)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return use(f.Name())
+}
