@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -269,11 +268,6 @@ func (a *app) switchoverCommand() *cobra.Command {
 		return a.awaitClone(cmd.Context(), args[0], f.limit, clones.SwitchedFrom(role.Node, target))
 	}
 	return cmd
-}
-
-func moveVerb() verb {
-	verbs := groupVerbs()
-	return verbs[slices.IndexFunc(verbs, func(v verb) bool { return strings.HasPrefix(v.use, "move ") })]
 }
 
 // switchableRole adds exit codes and advice to the refusals of Clone.SwitchableRole.

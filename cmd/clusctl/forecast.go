@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"clusd/internal/api/forecast"
+	"clusd/internal/api/migration"
 	"clusd/internal/text/printable"
 )
 
@@ -57,9 +58,20 @@ func (v forecastView) writeSentences(s *screen) {
 		if g.NotOnline != "" && (g.Outage || g.State == "Failed") {
 			s.sentence("Group %q would be %s: %s.", g.Name, g.State, printable.String(g.NotOnline))
 		}
+		writeGuestMove(s, g.Name, g.Migration, g.Guests)
 	}
 	for _, warning := range v.Warnings {
 		s.sentence("%s", printable.String(warning))
+	}
+}
+
+// writeGuestMove says how the running guests of a group would move, if it has any.
+func writeGuestMove(s *screen, group string, kind migration.Kind, guests string) {
+	switch {
+	case kind == migration.None:
+		s.sentence("WARNING: group %q: %s.", group, printable.String(guests))
+	case guests != "":
+		s.sentence("Group %q: %s.", group, printable.String(guests))
 	}
 }
 
@@ -77,6 +89,11 @@ func (v forecastRows) print(s *screen, format string) error {
 		return t.print(s, format)
 	}
 	rows := t.objects()
+	for i, g := range v.Groups {
+		if g.Guests != "" {
+			rows[i]["migration"], rows[i]["guests"] = string(g.Migration), g.Guests
+		}
+	}
 	if v.Refused != nil {
 		rows = append(rows, map[string]string{"refused": v.Refused.Text})
 	}

@@ -9,6 +9,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	naming "clusd/internal/api/names"
 	"clusd/internal/api/progress"
 	"clusd/internal/frontend/exit"
@@ -29,6 +30,7 @@ func nodeVerbs() []verb {
 		{
 			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", observe: observeDrain, present: presentDrain, warns: true,
 			do: drain(func(o *client.Object) error { return o.Pause(true) }), follow: ops.NoteDrained,
+			migrations: func(node string) migration.Query { return migration.Query{From: node} },
 			other: &other{
 				flag: "keep-running", help: "fail instead of stopping a group that no other node can run; implies --wait",
 				do: drain((*client.Object).DrainOrFail), waits: true,
@@ -37,6 +39,7 @@ func nodeVerbs() []verb {
 		{
 			use: "resume NAME", short: "Resume a paused node and move its groups back", observe: untilState("Up"),
 			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, onObject(resumeNode)), follow: noteResumed,
+			migrations: func(node string) migration.Query { return migration.Query{To: node} },
 		},
 		{
 			use: "evict NAME", short: "Remove a node from the cluster", do: onObject((*client.Object).Evict), ask: "Evict",

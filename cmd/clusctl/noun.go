@@ -10,6 +10,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	naming "clusd/internal/api/names"
 	"clusd/internal/api/progress"
 	"clusd/internal/frontend/ops"
@@ -41,6 +42,8 @@ type verb struct {
 	classes    []*client.Class                                // classes of args, for completion and --dry-run
 	warns      bool                                           // it names the groups that it stops, also with --yes
 
+	addFlags func(*cobra.Command) // if set, adds the flags that only the actions read
+
 	// present returns the output of --dry-run. f is nil if the server makes no forecast.
 	present func(c *client.Client, o *client.Object, f *forecast.Forecast) (view, error)
 
@@ -50,6 +53,8 @@ type verb struct {
 	observe observer
 	// follow, if set, notes the groups that a verb on a node is about to move. The wait includes them.
 	follow func(c *client.Client, node *client.Object, moves *progress.Moves) error
+	// migrations, if set, selects the migrations that a verb on a node causes.
+	migrations func(node string) migration.Query
 }
 
 // other is a flag that replaces verb.do with another action.

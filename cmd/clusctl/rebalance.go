@@ -14,6 +14,7 @@ import (
 	"clusd/internal/api/balance"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
@@ -26,7 +27,7 @@ func (a *app) rebalanceCommand() *cobra.Command {
 		Use:   "rebalance",
 		Short: "Even out the running groups over the nodes (clusd only)",
 		Long: "Even out the running groups over the nodes with as few moves as possible. No group goes to a node that suits it less " +
-			"by its owners, rules or site. Each move interrupts its group. Without --wait, all moves begin at once.",
+			"by its owners, rules or site. Each move interrupts its group, unless its guest migrates live. Without --wait, all moves begin at once.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.rebalance(cmd, &f) },
 	}
@@ -40,6 +41,7 @@ func (a *app) rebalanceCommand() *cobra.Command {
 func (a *app) rebalance(cmd *cobra.Command, f *verbFlags) error {
 	ctx := cmd.Context()
 	f.wait = f.wait || cmd.Flags().Changed("wait-timeout")
+	f.noteDefaultLimit(cmd)
 	plan := new(balance.Plan)
 	if err := callRebalance(ctx, a, control.PlanRebalance, control.None{}, &plan); err != nil {
 		return err
@@ -77,13 +79,23 @@ func callRebalance[Request, Reply any](ctx context.Context, a *app, code control
 
 // makeMove begins a move. With --wait, it returns when all its groups run on the target.
 func (a *app) makeMove(ctx context.Context, m *balance.Move, f *verbFlags) error {
-	if err := callRebalance(ctx, a, control.Rebalance, *m, new(int)); err != nil || !f.wait {
+	if !f.wait {
+		return callRebalance(ctx, a, control.Rebalance, *m, new(int))
+	}
+	waiters := map[string]*waiter{}
+	for _, name := range m.Groups() {
+		w := newWaiter(&verb{goal: health.GoalSettled}, f.limit)
+		w.Move.To, w.renewal, waiters[name] = m.To, f.renewal, w
+		if err := a.run(ctx, func(c *client.Client) error { return w.watchGuests(c, migration.Query{Group: name}) }); err != nil {
+			return err
+		}
+	}
+	if err := callRebalance(ctx, a, control.Rebalance, *m, new(int)); err != nil {
 		return err
 	}
 	for _, name := range m.Groups() {
-		w := newWaiter(&verb{goal: health.GoalSettled}, f.limit)
-		w.Move.To = m.To
-		if err := a.wait(ctx, client.Groups, name, w); err != nil {
+		waiters[name].Deadline = time.Now().Add(f.limit)
+		if err := a.wait(ctx, client.Groups, name, waiters[name]); err != nil {
 			return err
 		}
 	}
@@ -106,6 +118,9 @@ func (v rebalanceView) print(s *screen, format string) error {
 	}
 	if err := t.print(s, format); err != nil || format == "name" {
 		return err
+	}
+	for _, m := range v.Moves {
+		writeGuestMove(s, m.Group, m.Migration, m.Guests)
 	}
 	fmt.Fprintln(s, "\nRunning groups:")
 	for _, n := range v.Nodes {

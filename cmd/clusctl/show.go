@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/failover/query"
+	"clusd/internal/api/migration"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -28,8 +29,11 @@ type description struct {
 	Maintenance string         `json:"maintenance,omitempty"` // whose mode applies: resource, group or cluster
 	Resources   []member       `json:"resources,omitempty"`   // of a group
 	Stop        *query.Stop    `json:"stop,omitempty"`        // of a resource
+	Saved       bool           `json:"saved,omitempty"`       // of a resource
 	Common      map[string]any `json:"properties"`
 	Private     map[string]any `json:"privateProperties"`
+
+	migration.Status
 
 	class      *client.Class
 	why        *explanation // nil if the server gives none
@@ -87,7 +91,10 @@ func (d *description) readState(c *client.Client, o *client.Object) (err error) 
 		return err
 	}
 	if d.why != nil {
-		d.Waits, d.Maintenance = d.why.Waits, d.why.Maintenance
+		if err = d.why.addMigration(c); err != nil {
+			return err
+		}
+		d.Waits, d.Maintenance, d.Status = d.why.Waits, d.why.Maintenance, d.why.Status
 	}
 	if o.Class == client.Groups {
 		if d.why != nil {
@@ -97,7 +104,7 @@ func (d *description) readState(c *client.Client, o *client.Object) (err error) 
 	}
 	if d.why != nil && len(d.why.Members) > 0 {
 		d.LastFailure, d.Maintenance = d.why.Members[0].Failure, d.why.Members[0].Maintenance
-		d.Stop = d.why.Members[0].Stop
+		d.Stop, d.Saved = d.why.Members[0].Stop, d.why.Members[0].Saved
 	}
 	d.DependsOn, err = o.Dependencies()
 	return err
@@ -166,6 +173,7 @@ func (d *description) writeState(s *screen) {
 	}
 	field("Resources", strings.Join(members, ", "))
 	if d.why != nil {
+		d.why.writeGuests(s)
 		d.why.writeTrouble(s, true)
 	}
 }

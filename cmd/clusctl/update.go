@@ -41,7 +41,7 @@ func (a *app) updateCommand() *cobra.Command {
 	flags.StringSliceVar(&f.Nodes, "node", nil, "update only these nodes, in this order")
 	flags.BoolVar(&f.NoRestart, "no-restart", false, "do not require that the command restarts the machine or clusd")
 	flags.DurationVar(&f.Settle, "settle", 90*time.Second, "keep a node paused for at least this long after the command, in case a reboot follows")
-	flags.DurationVar(&f.Timeout, "wait-timeout", 30*time.Minute, "maximum time for each wait; the command has no limit")
+	flags.DurationVar(&f.Timeout, "wait-timeout", 30*time.Minute, "maximum time for each wait; the command has no limit, and the default does not run while guests migrate")
 	flags.BoolVar(&f.Continue, "continue", false, "continue the unfinished update, without repeating its finished nodes")
 	flags.BoolVar(&f.abandon, "abandon", false, "forget the unfinished update, and leave the nodes as they are")
 	flags.BoolVar(&f.Force, "force", false, "continue or abandon the update of a clusctl that was killed")
@@ -50,6 +50,7 @@ func (a *app) updateCommand() *cobra.Command {
 		if err := cmp.Or(checkFormat(a.format), f.check(flags.Changed("node"))); err != nil {
 			return err
 		}
+		f.AwaitGuests = !flags.Changed("wait-timeout")
 		// A closed terminal also ends the reader of a pipe, such as tee. The next line of progress
 		// would then end clusctl before it has cleaned up.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)

@@ -65,20 +65,14 @@ func groupVerbs() []verb {
 		renameVerb(), remove,
 		{use: "online NAME", alias: "start", short: "Bring a group online, and reset its count of failovers", do: ops.Repeatable(win32.ErrInvalidState, method(49)), goal: health.GoalOnline},
 		waitVerb(),
-		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", goal: health.GoalOffline},
+		offlineVerb("Take a group offline"),
 		{
 			use: "restart NAME", short: "Restart the running resources of a group", ask: "Restart",
 			do: restartGroup(), goal: health.GoalSettled,
 		},
+		moveVerb(),
 		{
-			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
-			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{flag: "queue", help: "if the move is not possible now, queue it until it is", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
-			anyway: &other{flag: "ignore-affinity", help: "move this group alone, even if that violates an affinity rule", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreAffinity))},
-			forced: &other{flag: "force", help: forceMoveHelp, do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreStatus))},
-			goal:   health.GoalSettled, moves: true,
-		},
-		{
-			use: "cancel NAME", short: "Cancel a waiting move, such as one queued with --queue",
+			use: "cancel NAME", short: "Cancel a migration, or a waiting move such as one queued with --queue",
 			do: ops.Repeatable(win32.ErrInvalidState, func(_ *client.Client, o *client.Object, _ []string) error { return o.CancelMove() }),
 		},
 	}
@@ -166,10 +160,7 @@ func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
 		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), goal: health.GoalOnline},
-		{
-			use: "offline NAME", alias: "stop", short: "Take a resource and its dependents offline", do: ops.Repeatable(win32.ErrInvalidState, offline),
-			ask: "Take offline", goal: health.GoalOffline,
-		},
+		offlineVerb("Take a resource and its dependents offline"),
 		{
 			use: "restart NAME", short: "Restart a resource and its dependents", ask: "Restart",
 			do:   ops.AtMostOnce((*client.Object).Restart),

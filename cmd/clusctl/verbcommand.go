@@ -24,6 +24,14 @@ type verbFlags struct {
 	forced                        bool
 	limit                         time.Duration
 	recovery                      time.Duration // no flag; see progress.Observer
+	renewal                       time.Duration // no flag; see waiter
+}
+
+// noteDefaultLimit keeps the default time limit from running while guests migrate.
+func (f *verbFlags) noteDefaultLimit(cmd *cobra.Command) {
+	if !cmd.Flags().Changed("wait-timeout") {
+		f.renewal = f.limit
+	}
 }
 
 func (a *app) verbCommand(n noun, v verb) *cobra.Command {
@@ -39,7 +47,10 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 			}
 			return takes(append([]string{"NAME"}, v.args...)...)(cmd, args)
 		},
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.doVerb(cmd, n, &v, f, args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.noteDefaultLimit(cmd)
+			return a.doVerb(cmd, n, &v, f, args)
+		},
 		ValidArgsFunction: a.complete(append([]*client.Class{n.class}, v.classes...)...),
 	}
 	canWait := v.goal != 0 || v.observe != nil
@@ -60,6 +71,9 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 	}
 	if v.forced != nil {
 		cmd.Flags().BoolVar(&f.forced, v.forced.flag, false, v.forced.help)
+	}
+	if v.addFlags != nil {
+		v.addFlags(cmd)
 	}
 	if !v.always || v.ask != "" {
 		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
@@ -89,14 +103,21 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		return exit.Usagef("--%s excludes --%s and --%s", v.forced.flag, v.other.flag, v.anyway.flag)
 	}
 	do, waits := f.action(cmd, v)
-	if waits && v.goal != 0 {
-		do = whenIdle(do, f.limit)
+	patient := func(do ops.Action) ops.Action {
+		if waits && v.goal != 0 {
+			return whenIdle(do, f.limit)
+		}
+		return do
 	}
-	if proceed, err := a.previewVerb(cmd, n.class, v, do, args); !proceed {
+	if proceed, err := a.previewVerb(cmd, n.class, v, patient(do), args); !proceed {
 		return err
 	}
 	w := newWaiter(v, f.limit)
 	w.Recovery, w.moves.Recovery = f.recovery, f.recovery
+	w.renewal = f.renewal
+	if waits {
+		do = patient(w.notingGuests(do))
+	}
 	if waits && v.moves {
 		do = w.notingMove(do)
 	}

@@ -33,6 +33,9 @@ type waiter struct {
 	verb  *verb
 	began time.Time
 
+	guests  *guestWatch   // nil if the verb or the server migrates none
+	renewal time.Duration // if set, the deadline stays this far away while a guest migrates
+
 	position   string // as last printed, such as "Online on NODE2"
 	waits      string // the last reason for waiting that was printed
 	confirming bool   // the goal is reached if the last observation lasts
@@ -70,7 +73,8 @@ func (w *waiter) notingGroups(request ops.Action) ops.Action {
 
 // wait polls an object until the verb has succeeded or failed.
 func (a *app) wait(ctx context.Context, class *client.Class, name string, w *waiter) error {
-	limited, cancel := context.WithDeadline(ctx, w.Deadline)
+	deadline := w.Deadline
+	limited, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var outcome error
 	done := false
@@ -78,10 +82,19 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, w *wai
 	err := a.repeat(limited, pollInterval, unreachable, func(c *client.Client) (bool, error) {
 		err := c.With(class, name, func(o *client.Object) error {
 			r, err := w.poll(c, o)
-			if done = err == nil && r.Result != health.Pending; done && r.Result == health.Failed {
+			if err != nil {
+				return err
+			}
+			switch failed, err := w.pollGuests(c, r); {
+			case err != nil:
+				return err
+			case failed != nil:
+				outcome = guestFailure(o, r, failed)
+			case r.Result == health.Failed:
 				outcome = w.failure(c, o, r)
 			}
-			return err
+			done = outcome != nil || r.Result != health.Pending
+			return nil
 		})
 		return done || err != nil && !client.Unready(err), err
 	})
@@ -92,6 +105,8 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, w *wai
 		return outcome
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
+	case w.Deadline.After(deadline):
+		return a.wait(ctx, class, name, w)
 	case w.confirming:
 		return nil // the limit is shorter than the confirmation
 	}

@@ -58,6 +58,9 @@ time zone.`,
 		if err != nil {
 			return nil, err
 		}
+		if err = x.addMigration(c); err != nil {
+			return nil, err
+		}
 		if of.resourceID != "" {
 			x = x.only(of.resourceID)
 		}
@@ -66,6 +69,7 @@ time zone.`,
 		result.Detail = nil // the explanation has it with names
 		return &document{result, args[0], func(s *screen, wide bool) {
 			x.writeState(s, of.resourceID != "")
+			x.writeGuests(s)
 			x.writeTrouble(s, true)
 			for _, sentence := range copies {
 				s.sentence("%s", sentence)

@@ -144,6 +144,9 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 	if l.State == failover.GroupPending {
 		g.Pending = m.now - l.Since
 	}
+	if err := m.addGuests(tx, &g); err != nil {
+		return g, err
+	}
 	if o := l.Outage; o != nil {
 		g.Outage = health.Outage{Cause: o.Reason, Outlook: o.Outlook(), Certain: o.State == failover.LinkDown}
 	}

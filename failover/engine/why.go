@@ -158,6 +158,7 @@ func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 	for id, l := range r.members {
 		m := query.Member{ID: id, Name: r.config.Resources[id].Name, State: l.State, Since: clock.at(l.Since), Blocked: l.Blocked}
 		m.Maintenance, m.Recovery, m.Limit = maintenanceScope(l.Maintenance), l.Recovery, l.Limit
+		m.Saved = Saved(l)
 		if l.Why != nil {
 			m.Decided = clock.at(l.Why.At)
 		}
@@ -196,7 +197,7 @@ func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	busy := r.group.Move != nil || r.group.Start != nil || r.group.Unmet != nil && r.group.Unmet.Soon || r.plan.Cluster.Unfinished ||
+	busy := r.group.Move != nil || r.group.Migration != nil || r.group.Start != nil || r.group.Unmet != nil && r.group.Unmet.Soon || r.plan.Cluster.Unfinished ||
 		owner != nil && owner.Up && (owner.Suspect || owner.Unchecked)
 	for id, l := range r.members {
 		if l.Blocked != "" {

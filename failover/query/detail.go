@@ -30,6 +30,7 @@ type Member struct {
 	Blocked string       `json:"blocked,omitempty"` // why it cannot be stopped
 	Failure *LastFailure `json:"failure,omitempty"`
 	Stop    *Stop        `json:"stop,omitempty"`
+	Saved   bool         `json:"saved,omitempty"` // a guest that continues from its memory at its next start
 
 	// Maintenance is InResource, InGroup or InCluster if the resource is in maintenance mode.
 	Maintenance string `json:"maintenance,omitempty"`

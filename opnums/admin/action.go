@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/migration"
 )
 
 // An action says what a caller has asked for, such as "group Web maintenance on". Each operation
@@ -142,11 +143,11 @@ func (s *Session) describeRequest(r *failover.Request) string {
 	case failover.RequestOnlineGroup:
 		return group() + " online"
 	case failover.RequestOfflineGroup:
-		return group() + " offline"
+		return group() + " offline" + describeSave(r)
 	case failover.RequestMoveGroup:
-		return "move " + group()
+		return "move " + group() + describeMigration(r)
 	case failover.RequestMoveGroupTo:
-		return "move " + group() + " to " + s.Label(nodeWithID(r.Node))
+		return "move " + group() + " to " + s.Label(nodeWithID(r.Node)) + describeMigration(r)
 	case failover.RequestCancelGroup:
 		return "cancel the move of " + group()
 	case failover.RequestHoldGroup:
@@ -159,7 +160,7 @@ func (s *Session) describeRequest(r *failover.Request) string {
 	case failover.RequestOnlineResource:
 		return resource() + " online"
 	case failover.RequestOfflineResource:
-		return resource() + " offline"
+		return resource() + " offline" + describeSave(r)
 	case failover.RequestFailResource:
 		return "fail " + resource()
 	case failover.RequestRestartResource:
@@ -176,6 +177,20 @@ func (s *Session) describeRequest(r *failover.Request) string {
 		return s.action // the operation has the names as they were typed
 	}
 	return describeNodeRequest(r, func(id uint32) string { return s.Label(nodeWithID(id)) })
+}
+
+func describeMigration(r *failover.Request) string {
+	if r.Migration == migration.Best {
+		return ""
+	}
+	return " (migration " + string(r.Migration) + ")"
+}
+
+func describeSave(r *failover.Request) string {
+	if r.Migration == migration.Best {
+		return ""
+	}
+	return " (save " + onOff(r.Migration == migration.Quick) + ")"
 }
 
 func describeNodeRequest(r *failover.Request, label func(node uint32) string) string {

@@ -62,6 +62,7 @@ func clusterControls() []controlRow {
 		serve(control.ReadForecast, readForecast, nil),
 		serve(control.EndDryRun, endRemoteDryRun, nil),
 		serveList(control.PlanRebalance, (*Session).PlanRebalance),
+		serve(control.ListMigrations, listMigrations, nil),
 		serve(control.Rebalance, rebalance, describeRebalance),
 		serveList(control.ListTokens, (*Session).APITokens),
 		serve(control.CreateToken, changeAPIToken((*Session).CreateAPIToken), describeNewToken),

@@ -39,26 +39,27 @@ func (s *Session) GroupState(group Object) (status GroupStatus, err error) {
 // OnlineGroup brings a group online. It returns ERROR_IO_PENDING if the request was accepted but
 // the group is not online within SettleTime.
 func (s *Session) OnlineGroup(group Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOnlineGroup, Flags: a.Flags, Input: a.Input}, group, health.GoalOnline)
+	return s.settle(a.request(failover.RequestOnlineGroup), group, health.GoalOnline)
 }
 
 // OfflineGroup takes a group offline. It returns ERROR_IO_PENDING if the request was accepted but
 // the group is not offline within SettleTime.
 func (s *Session) OfflineGroup(group Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOfflineGroup, Flags: a.Flags, Input: a.Input}, group, health.GoalOffline)
+	return s.settle(a.request(failover.RequestOfflineGroup), group, health.GoalOffline)
 }
 
 // MoveGroup moves a group to a node that the engine chooses.
 func (s *Session) MoveGroup(group Object, a Action) error {
-	return s.request(failover.Request{Kind: failover.RequestMoveGroup, Flags: a.Flags, Input: a.Input}, group)
+	return s.request(a.request(failover.RequestMoveGroup), group)
 }
 
 // MoveGroupTo moves a group to the given node.
 func (s *Session) MoveGroupTo(group, node Object, a Action) error {
-	return s.request(failover.Request{Kind: failover.RequestMoveGroupTo, Flags: a.Flags, Input: a.Input}, group, node)
+	return s.request(a.request(failover.RequestMoveGroupTo), group, node)
 }
 
-// CancelGroupOperation cancels the pending move of a group.
+// CancelGroupOperation cancels the queued move or the migration of a group. It returns
+// ERROR_IO_PENDING while the source has yet to stop sending.
 func (s *Session) CancelGroupOperation(group Object) error {
 	return s.request(failover.Request{Kind: failover.RequestCancelGroup}, group)
 }

@@ -16,6 +16,7 @@ import (
 	"clusd/failover/query"
 	"clusd/internal/api/control"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/output"
 	"clusd/internal/api/progress"
 	"clusd/internal/api/reason"
@@ -48,8 +49,20 @@ func (s *Session) Observe(w *Observer) (Progress, error) {
 	source := &observed{Session: s, object: o.Object}
 	w.judge.Goal, w.judge.Deadline, w.judge.Move = w.Goal, w.Deadline, w.Move
 	r, err := w.judge.Observe(source, time.Now())
+	if err == nil && r.Result == health.Failed && r.Cause != "" { // the group is not on its target
+		r.Cause, err = s.explainStay(source.group, r)
+	}
 	r.Cause = cmp.Or(r.Cause, source.trouble)
 	return newProgress(r, reason.Step{Action: reason.Why, Class: nouns[o.Class], Name: o.Name}), err
+}
+
+// explainStay returns the cause of a failed move, which may be the group's last migration.
+func (s *Session) explainStay(group string, r progress.Report) (string, error) {
+	list, err := s.Migrations(migration.Query{Group: group, From: r.Node})
+	if len(list) == 0 || !list[0].Last.Failed() {
+		return r.Cause, err
+	}
+	return "it " + list[0].Last.Verdict(), nil
 }
 
 // newProgress describes the object that next names.

@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/restypes"
 	"clusd/opnums/internal/computed"
 	"clusd/opnums/property"
 )
@@ -50,13 +51,24 @@ type inputs struct {
 
 func (in *inputs) value(name string) ([]byte, bool, error) {
 	for _, p := range computed.Of(in.object.Class) {
-		if p.Name != name || name == computed.MaintenanceMode && !storageType(in.session.types.of(in.entry.kind)) {
+		if p.Name != name || !in.has(name) {
 			continue
 		}
 		data, err := p.Value(in)
 		return data, data != nil, err
 	}
 	return nil, false, nil
+}
+
+// has reports whether the type of the object has a computed property.
+func (in *inputs) has(name string) bool {
+	switch name {
+	case computed.MaintenanceMode:
+		return storageType(in.session.types.of(in.entry.kind))
+	case computed.MigrationProgress:
+		return restypes.Find(in.entry.kind).Guest
+	}
+	return true
 }
 
 func (in *inputs) Stored(name string) (registry.Value, error) { return in.object.StoredValue(name) }

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/progress"
 	"clusd/opnums/win32"
 )
@@ -25,6 +26,13 @@ const SettleTime = 2 * time.Second
 type Action struct {
 	Flags uint32 // the CLUSAPI_* flags of the request
 	Input []byte // a property list for the resources
+
+	// Migration says how guests move, unless Input does. For a stop, Quick saves them and None does not.
+	Migration migration.Kind
+}
+
+func (a Action) request(kind failover.RequestKind) failover.Request {
+	return failover.Request{Kind: kind, Flags: a.Flags, Input: a.Input, Migration: a.Migration}
 }
 
 // request sends the engine a request about some objects. The engine commits the effects, such as

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,92 +10,130 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/restypes"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
 
-// guestProperty is the input property that says how virtual machines stop ([MS-CMRP] 3.1.4.2.131).
-// Its other values turn a guest off or shut it down, and the resource type carries them out.
+// The values of migration.ActionProperty that keep the memory of a guest. The lower ones turn a guest
+// off or shut it down, and the resource type carries them out.
 const (
-	guestProperty = "Virtual Machine"
-	saveGuest     = 1
-	migrateGuest  = 4
+	saveGuest    = 1
+	migrateGuest = 4
 )
 
-// checkInput refuses a request whose input asks for something that clusd cannot do to a guest. The
-// engine would stop the guest instead. Any other input is for the resource types to interpret.
+// checkInput sets the kind of migration that the input of a request asks for. It refuses a request
+// that the engine would answer by stopping a guest in another way. Any other input is for the
+// resource types to interpret.
 func (s *Session) checkInput(tx *registry.Tx, r *failover.Request, o Object) error {
-	if len(bytes.Trim(r.Input, "\x00")) == 0 {
+	if migration.IsOrder(r.Input) {
+		return refusef(win32.ErrInvalidParameter, "only the cluster orders the steps of a migration: send a property list as the input")
+	}
+	read, problem := s.readGuestInput(*r)
+	if problem == nil && read.Migration == migration.Best {
 		return nil
 	}
-	input, problem := s.readGuestInput(r.Input)
 	guests, err := s.guestsOf(tx, o)
 	if err != nil || len(guests) == 0 {
 		return err
 	}
-	if r.Input = input; problem == nil {
+	if problem = cmp.Or(problem, s.checkKind(&read)); problem == nil {
+		*r = read
 		return nil
 	}
-	starts := r.Kind == failover.RequestOnlineGroup || r.Kind == failover.RequestOnlineResource
+	r.Input, r.Migration = read.Input, migration.Best
 	for _, guest := range guests {
 		state, failed := s.resourceState(tx, guest)
 		if failed != nil {
 			return failed
 		}
-		if starts || state != failover.ResourceOffline {
+		if startsGuests(r) || state != failover.ResourceOffline {
 			return fmt.Errorf("resource %q was left as it is: %w", guest.name, problem)
 		}
 	}
-	if o.Class == schema.ClassGroup && r.Kind != failover.RequestOfflineGroup && r.Flags&failover.MoveIgnoreLock == 0 {
+	if movesGuests(r) && r.Flags&failover.MoveIgnoreLock == 0 {
 		r.Flags &^= failover.MoveQueue // move now or refuse, because a guest may run by the time that a queued move begins
 	}
 	return nil
 }
 
-// readGuestInput returns the input with guestProperty spelled as the resource type expects it, and
-// the reason why a running guest cannot be treated so.
-func (s *Session) readGuestInput(input []byte) (_ []byte, problem error) {
-	list, err := proplist.Parse(input)
-	if err != nil {
-		s.noteType("input", "that is no property list")
-		return input, refusef(win32.ErrInvalidParameter, "the input does not say how to treat a guest: %w", err)
-	}
-	var values []proplist.Value
-	for i, p := range list {
-		// The name of a property in WMI cannot have a space.
-		if !contains([]string{guestProperty, "VirtualMachine"}, strings.ReplaceAll(p.Name, "_", " ")) {
-			s.noteProperty("input", p.Name)
-			continue
-		}
-		list[i].Name, values = guestProperty, append(values, p.Values...)
-	}
-	if values == nil {
-		return input, nil
-	}
-	return proplist.Append(nil, list), s.checkGuestAction(values)
+func startsGuests(r *failover.Request) bool {
+	return r.Kind == failover.RequestOnlineGroup || r.Kind == failover.RequestOnlineResource
 }
 
-func (s *Session) checkGuestAction(values []proplist.Value) error {
+func movesGuests(r *failover.Request) bool {
+	return r.Kind == failover.RequestMoveGroup || r.Kind == failover.RequestMoveGroupTo
+}
+
+// checkKind returns why a request cannot have its kind of migration, whatever the guests allow.
+func (s *Session) checkKind(r *failover.Request) error {
+	switch {
+	case r.Migration == migration.None:
+		return nil
+	case startsGuests(r):
+		return refusef(win32.ErrNotSupported, "a start neither saves nor migrates a guest: leave out the input property %q", migration.ActionProperty)
+	case r.Migration == migration.Live && !movesGuests(r):
+		return refusef(win32.ErrNotSupported, "only a move can migrate a guest: ask for a save or a shutdown instead")
+	case !s.db.AllKnow(registry.RoutineVersion): // an older leader would drop the kind, and reboot the guest
+		return refusef(win32.ErrClusterUpgradeIncompatible, "saving or migrating a guest needs a newer version of clusd on every node: finish the upgrade first")
+	}
+	return nil
+}
+
+// readGuestInput returns a request with the kind of migration that its input asks for, and with
+// ActionProperty spelled as the resource type expects it. The error says why the input is invalid.
+func (s *Session) readGuestInput(r failover.Request) (_ failover.Request, problem error) {
+	if len(bytes.Trim(r.Input, "\x00")) == 0 {
+		return r, nil
+	}
+	list, err := proplist.Parse(r.Input)
+	if err != nil {
+		s.noteType("input", "that is no property list")
+		return r, refusef(win32.ErrInvalidParameter, "the input does not say how to treat a guest: %w", err)
+	}
+	var values []proplist.Value
+	ownAction := false
+	for i, p := range list {
+		switch {
+		case contains([]string{migration.ActionProperty, "VirtualMachine"}, strings.ReplaceAll(p.Name, "_", " ")): // a name in WMI has no space
+			list[i].Name, values = migration.ActionProperty, append(values, p.Values...)
+		case p.Name == migration.OwnActionProperty:
+			ownAction = true
+		default:
+			s.noteProperty("input", p.Name)
+		}
+	}
+	if values == nil {
+		return r, nil
+	}
+	r.Input = proplist.Append(nil, list)
+	if r.Migration, problem = s.readGuestAction(values); ownAction && r.Migration == migration.None {
+		r.Input = nil
+	}
+	return r, problem
+}
+
+func (s *Session) readGuestAction(values []proplist.Value) (migration.Kind, error) {
+	const name = migration.ActionProperty
 	if slices.ContainsFunc(values, func(v proplist.Value) bool {
 		return v.Syntax != proplist.SyntaxDWord || len(v.Data) == 0 || !bytes.Equal(v.Data, values[0].Data)
 	}) {
-		s.noteProperty("input", guestProperty+", which is not one DWORD")
-		return refusef(win32.ErrInvalidParameter, "the input property %q must be one DWORD", guestProperty)
+		s.noteProperty("input", name+", which is not one DWORD")
+		return migration.Best, refusef(win32.ErrInvalidParameter, "the input property %q must be one DWORD", name)
 	}
 	action := property.Number(values[0].Data)
-	if action != saveGuest && action < migrateGuest {
-		return nil
+	switch {
+	case action == saveGuest:
+		return migration.Quick, nil
+	case action == migrateGuest:
+		return migration.Live, nil
+	case action < migrateGuest:
+		return migration.None, nil
 	}
-	s.noteProperty("input", fmt.Sprintf("%s = %d", guestProperty, action))
-	switch action {
-	case saveGuest:
-		return refusef(win32.ErrNotSupported, "clusd cannot save a guest, as a quick migration does: ask for a shutdown instead")
-	case migrateGuest:
-		return refusef(win32.ErrNotSupported, "clusd has no live migration: an ordinary move shuts the guest down and boots it")
-	}
-	return refusef(win32.ErrInvalidParameter, "the input property %q has the unknown value %d", guestProperty, action)
+	s.noteProperty("input", fmt.Sprintf("%s = %d", name, action))
+	return migration.Best, refusef(win32.ErrInvalidParameter, "the input property %q has the unknown value %d", name, action)
 }
 
 // guestsOf returns the virtual machines in a group, or among a resource and all that depend on it.

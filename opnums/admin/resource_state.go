@@ -43,13 +43,13 @@ func (s *Session) ResourceState(resource Object) (status ResourceStatus, err err
 // OnlineResource brings a resource online. It returns ERROR_IO_PENDING if the request was accepted
 // but the resource is not online within SettleTime.
 func (s *Session) OnlineResource(resource Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOnlineResource, Flags: a.Flags, Input: a.Input}, resource, health.GoalOnline)
+	return s.settle(a.request(failover.RequestOnlineResource), resource, health.GoalOnline)
 }
 
 // OfflineResource takes a resource offline. It returns ERROR_IO_PENDING if the request was
 // accepted but the resource is not offline within SettleTime.
 func (s *Session) OfflineResource(resource Object, a Action) error {
-	return s.settle(failover.Request{Kind: failover.RequestOfflineResource, Flags: a.Flags, Input: a.Input}, resource, health.GoalOffline)
+	return s.settle(a.request(failover.RequestOfflineResource), resource, health.GoalOffline)
 }
 
 // FailResource makes the cluster treat a resource as failed. Version 2 refuses a resource that is

@@ -9,6 +9,7 @@ import (
 
 	"clusd/failover/query"
 	"clusd/internal/api/control"
+	"clusd/internal/api/forecast"
 )
 
 // The types of a question are shared with the server.
@@ -189,6 +190,8 @@ type Forecast struct {
 	Moves   map[string][2]uint32 `json:"moves"` // from, to
 	States  map[string]uint32    `json:"states"`
 	Effects map[string]Effect    `json:"effects"` // nil if the server is of an earlier version
+
+	Summary *forecast.Forecast `json:"summary,omitempty"` // what users are shown; likewise
 }
 
 // Effect explains the outcome for one group of a forecast.

@@ -32,14 +32,7 @@ func (o *Object) OnlineWith(options OnlineOptions) (err error) {
 }
 
 // OfflineLocked is Offline for a group or resource that may be in locked mode.
-func (o *Object) OfflineLocked() (err error) {
-	if o.Class == Groups {
-		_, err = call[wire.Result](o.c, 131, &wire.OfflineGroupExIn{Group: wire.HGroup(o.h), OfflineFlags: ignoreLocked})
-		return err
-	}
-	_, err = call[wire.Result](o.c, 136, &wire.OfflineResourceExIn{Resource: wire.HRes(o.h), OfflineFlags: ignoreLocked})
-	return exceptFailed(err)
-}
+func (o *Object) OfflineLocked() (err error) { return o.OfflineWith(true, nil) }
 
 // DrainTo pauses a node and moves its groups to target, or for nil to the best nodes. With
 // keepRunning, a group that cannot move stays, and the drain fails.

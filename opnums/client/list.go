@@ -421,7 +421,8 @@ func (c *Client) DeleteWhole(group *Object) error {
 	})
 }
 
-// CancelMove cancels the group's pending move.
+// CancelMove cancels the group's queued move or its migration. It returns Pending while a migration
+// is being aborted.
 func (o *Object) CancelMove() error {
 	_, err := call[wire.Result](o.c, 134, &wire.CancelClusterGroupOperationIn{Group: wire.HGroup(o.h)})
 	return err

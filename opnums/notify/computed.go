@@ -59,7 +59,7 @@ func (in inputs) BackupInProgress() (bool, error) {
 func (d *delta) storeInput(v registry.Value, set bool) bool {
 	list := computed.Of(d.class)
 	at := slices.IndexFunc(list, func(p computed.Property) bool { return registry.SameName(p.Name, v.Name) })
-	if at < 0 || list[at].Name == computed.MaintenanceMode {
+	if at < 0 || list[at].Private() {
 		return false
 	}
 	name := list[at].Name

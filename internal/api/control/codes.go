@@ -14,6 +14,7 @@ import (
 	"clusd/internal/api/drbd"
 	"clusd/internal/api/forecast"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/quorumsetup"
 	"clusd/internal/api/reason"
@@ -75,6 +76,8 @@ var (
 	GrowDisk        = JSON[drbd.GrowRequest, *drbd.GrowResult]{Code: 0x07600c0e, Access: All}
 	CompareDisk     = JSON[string, uint64]{Code: 0x07600c12, Access: All}          // takes the name of the clone; returns the number of the comparison
 	RepairDisk      = JSON[drbd.RepairRequest, int]{Code: 0x07600c16, Access: All} // returns 1
+
+	ListMigrations = JSON[migration.Query, migration.List]{Code: 0x07200d01, Access: Read}
 
 	// ListUnstored takes the path of a registry key, and names the values that it shows but does not store.
 	ListUnstored = JSON[string, []string]{Code: 0x07200705, Access: Read}

@@ -62,11 +62,22 @@ func (f *Forecast) NoteReply(code uint32, text string, next reason.Step) {
 	}
 }
 
-// Stops returns a line for each group that a change stops, for a change that is being made.
+// Stops returns a line for each group that a change stops or whose guests it reboots, for a change
+// that is being made.
 func (f *Forecast) Stops() (lines []string) {
 	for _, g := range f.Groups {
 		if g.Outage {
 			lines = append(lines, fmt.Sprintf("group %q stops: %s", g.Name, g.NotOnline))
+		}
+	}
+	return append(lines, f.Reboots()...)
+}
+
+// Reboots returns a line for each group with a running guest that would boot again.
+func (f *Forecast) Reboots() (lines []string) {
+	for _, g := range f.Groups {
+		if g.Migration == migration.None {
+			lines = append(lines, fmt.Sprintf("group %q: %s", g.Name, g.Guests))
 		}
 	}
 	return lines

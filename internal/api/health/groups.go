@@ -126,7 +126,7 @@ func (a *assessment) judgeGroup(g *Group) *Problem {
 	case g.RolePending > roleGrace && !a.diskInUse(g):
 		return a.add(NoPrimary, Object{Class: ClassClone, Name: g.Role}, fmt.Sprintf("clone %q lacks its primary", g.Role),
 			join(": ", fmt.Sprintf("group %q has been Pending for more than %v, now on %s", g.Name, roleGrace, g.Owner), g.Waits), "")
-	case g.Lacking && g.Instance == "" && g.Pending > pendingGrace:
+	case g.Lacking && g.Instance == "" && g.Pending > pendingGrace && g.Guests.Migration == nil:
 		return a.add(GroupOffline, g.object(), fmt.Sprintf("group %q has been Pending for more than a minute", g.Name),
 			join(": ", "it is now on "+g.Owner, g.Waits), "")
 	default:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusd/internal/api/location"
+	"clusd/internal/api/migration"
 )
 
 // Snapshot holds the facts about a cluster. It refers to nodes by name, and has states under the
@@ -114,6 +115,10 @@ type Group struct {
 	Startable bool     // a request to bring it online would be accepted, and could help
 
 	Outage Outage
+
+	Guests      migration.Status
+	MigratedAgo time.Duration // the age of Guests.Last
+	Saved       []string      // the names of its saved guests
 
 	Unsuspendable string     // a running resource that cannot be suspended
 	Resources     []Resource // those that are online and have no other fact may be missing

@@ -1,7 +1,6 @@
 package proptable
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -66,17 +65,14 @@ func MayLackEffect(name string) bool {
 // of such a property does what the values did in the versions that accepted them.
 type refusal struct {
 	values []uint32 // nil: all but 0
-	why    string   // if empty, Row.NoEffect
 }
 
 // refusals is keyed by class, type and name.
 var refusals = map[[3]string]refusal{
-	{"cluster", "", "S2DEnabled"}:                      {},
-	{"cluster", "", "FailoverMoveMigrationType"}:       {values: []uint32{1, 2, 3}}, // quick, live, either
-	{"resource", "File Share", "IsDfsRoot"}:            {},
-	{"resource", "Virtual Machine", "MigrationState"}:  {},
-	{"resource", "Virtual Machine", "DefaultMoveType"}: {values: []uint32{1, 4}}, // quick, live
-	{"resource", "Virtual Machine", "OfflineAction"}:   {[]uint32{1}, "guests are not saved; 2 shuts the guest down"},
+	{"cluster", "", "S2DEnabled"}:                     {},
+	{"cluster", "", "FailoverMoveMigrationType"}:      {values: []uint32{1, 2, 3}}, // quick, live, either
+	{"resource", "File Share", "IsDfsRoot"}:           {},
+	{"resource", "Virtual Machine", "MigrationState"}: {},
 }
 
 // Refusal returns why the property cannot be given a value, or "" if it can.
@@ -86,7 +82,7 @@ func (r *Row) Refusal(data []byte) string {
 		return ""
 	}
 	if n := binary.LittleEndian.Uint32(data); rule.values == nil && n != 0 || slices.Contains(rule.values, n) {
-		return cmp.Or(rule.why, r.NoEffect)
+		return r.NoEffect
 	}
 	return ""
 }

@@ -9,7 +9,7 @@ import (
 const (
 	setsAttribute = "it sets a node attribute, so run it as a clone"
 	needsInfo     = "it reads the node attributes of `ocf:heartbeat:openstack-info`"
-	noUtilization = "the utilization that it reports is discarded, and there is no live migration"
+	noUtilization = "the utilization that it reports is discarded, and a move reboots the guest; the type Virtual Machine migrates it"
 	reservations  = "its reservation key is the node's ID, which can differ from the ID in corosync"
 
 	needsDLM     = "it needs corosync and the distributed lock manager"

@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/progress"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -68,7 +69,7 @@ func (c *call) target(name string) (*admin.Named, error) {
 
 func moveGroup(c *call, group admin.Named) (any, error) {
 	var in struct {
-		Node                         string
+		Node, Migration              string
 		Queue, IgnoreAffinity, Force bool
 	}
 	if err := c.decode(&in); err != nil {
@@ -79,6 +80,9 @@ func moveGroup(c *call, group admin.Named) (any, error) {
 		return nil, err
 	}
 	var how admin.Action
+	if how.Migration, err = (guestChoice{Migration: in.Migration}).kind(true, false); err != nil {
+		return nil, err
+	}
 	if in.Queue {
 		how.Flags |= failover.MoveQueue
 	}
@@ -88,18 +92,22 @@ func moveGroup(c *call, group admin.Named) (any, error) {
 	if in.Force {
 		how.Flags |= failover.MoveIgnoreLock
 	}
-	var from admin.GroupStatus
-	err = c.whenIdle(group, func() (failed error) {
+	var probe func() (admin.Progress, error)
+	err = c.whenIdle(group, func() error {
+		from, failed := c.GroupState(group.Object)
+		if failed != nil {
+			return failed
+		}
+		move := progress.Move{From: from.Node, To: cmp.Or(to, &admin.Named{}).Name}
+		if probe, failed = c.withGuests(guestsOf(group), c.followTo(group, health.GoalSettled, move)); failed != nil {
+			return failed
+		}
 		if to != nil {
 			return c.MoveGroupTo(group.Object, to.Object, how)
 		}
-		if from, failed = c.GroupState(group.Object); failed != nil {
-			return failed
-		}
 		return c.MoveGroup(group.Object, how)
 	})
-	move := progress.Move{From: from.Node, To: cmp.Or(to, &admin.Named{}).Name}
-	return c.conclude(err, c.followTo(group, health.GoalSettled, move))
+	return c.conclude(err, probe)
 }
 
 func cancelMove(c *call, group admin.Named) (any, error) {
@@ -129,7 +137,7 @@ func awaitOutcome(c *call, o admin.Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.onlyAwait(c.followTo(o, goals[goal], progress.Move{To: cmp.Or(to, &admin.Named{}).Name}))
+	return c.onlyAwaitGuests(guestsOf(o), c.followTo(o, goals[goal], progress.Move{To: cmp.Or(to, &admin.Named{}).Name}))
 }
 
 func awaitDrain(c *call, node admin.Named) (any, error) {
@@ -137,7 +145,16 @@ func awaitDrain(c *call, node admin.Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.onlyAwait(observer.Observe)
+	return c.onlyAwaitGuests(migration.Query{From: node.ID}, observer.Observe)
+}
+
+// onlyAwaitGuests is onlyAwait for an outcome that migrations or saves are a part of.
+func (c *call) onlyAwaitGuests(q migration.Query, probe func() (admin.Progress, error)) (any, error) {
+	probe, err := c.withGuests(q, probe)
+	if err != nil {
+		return nil, err
+	}
+	return c.onlyAwait(probe)
 }
 
 // onlyAwait answers a request that only waits for an outcome.
@@ -180,10 +197,14 @@ func drainNode(c *call, node admin.Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	probe, err := c.withGuests(migration.Query{From: node.ID}, observer.Observe)
+	if err != nil {
+		return nil, err
+	}
 	if _, err = drain(c); err != nil {
 		return nil, err
 	}
-	return c.await(begun, observer.Observe)
+	return c.await(begun, probe)
 }
 
 func resumeNode(c *call, node admin.Named) (any, error) {

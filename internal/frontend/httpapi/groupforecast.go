@@ -13,6 +13,7 @@ import (
 type groupsSupposition struct {
 	Action, Node string
 	Groups       []string
+	guestChoice
 }
 
 // groupsForecast is the schema GroupsForecast.
@@ -36,6 +37,9 @@ func whatIfGroups(c *call) (any, error) {
 	}
 	r, err := c.supposeForGroups(in)
 	if err != nil {
+		return nil, err
+	}
+	if r.Migration, err = in.kind(in.Action == "move", in.Action == "offline"); err != nil {
 		return nil, err
 	}
 	ids, names := []string{}, map[string]string{}

@@ -41,7 +41,11 @@ func (c *call) explain(now *state.Snapshot, groupID, group string) (*wording.Exp
 	if err := c.Ask(query.Question{Kind: control.AskWhy, Group: groupID}, &answer); err != nil {
 		return nil, err
 	}
-	return wording.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil)), nil
+	x := wording.Explain(group, &answer, cmp.Or(answer.Detail, &query.Detail{}), nodeNamer(now, nil))
+	if g := now.Groups.Get(groupID); g != nil {
+		x.Status = g.Status
+	}
+	return x, nil
 }
 
 // explanation is the schema Explanation.

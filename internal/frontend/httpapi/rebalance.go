@@ -51,7 +51,11 @@ func (r *rebalancing) beginNext() error {
 		if err != nil {
 			return stopped(err)
 		}
-		awaited = append(awaited, r.c.follow(g, health.GoalSettled))
+		probe, err := r.c.withGuests(guestsOf(g), r.c.follow(g, health.GoalSettled))
+		if err != nil {
+			return stopped(err)
+		}
+		awaited = append(awaited, probe)
 	}
 	if err := r.c.Rebalance(m); err != nil {
 		return stopped(err)

@@ -12,6 +12,7 @@ import (
 	"clusd/failover/query"
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/forecast"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/reason"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -26,6 +27,7 @@ type supposition struct {
 	Event, Node, Group, Resource, Type string
 	Common                             values
 	Attributes                         map[string]string
+	guestChoice
 }
 
 // forecastBody is the schema Forecast.
@@ -46,7 +48,10 @@ func whatIf(c *call) (any, error) {
 	if err := c.decode(&in); err != nil {
 		return nil, err
 	}
+	kind, err := in.kind(in.Event == "move", in.Event == "group-offline" || in.Event == "resource-offline")
 	switch {
+	case err != nil:
+		return nil, err
 	case in.Event != "set" && (in.Common != nil || in.Type != ""), in.Event != "attribute" && in.Attributes != nil:
 		return nil, invalid("only the event set takes common and type, and only the event attribute takes attributes")
 	case in.Event == "set":
@@ -56,7 +61,7 @@ func whatIf(c *call) (any, error) {
 	case in.Event == "witness-down":
 		return c.predictWitnessDown()
 	}
-	event, err := c.suppose(in)
+	event, err := c.suppose(in, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +156,7 @@ func (c *call) predictWitnessDown() (*forecastBody, error) {
 }
 
 // suppose converts a supposition to an event of the planner.
-func (c *call) suppose(in supposition) (*failover.Event, error) {
+func (c *call) suppose(in supposition, kind migration.Kind) (*failover.Event, error) {
 	var err error
 	id := func(class schema.Class, name string) string {
 		if name == "" {
@@ -166,7 +171,7 @@ func (c *call) suppose(in supposition) (*failover.Event, error) {
 		n, _ := strconv.ParseUint(id(schema.ClassNode, in.Node), 10, 32) // 0 is no node
 		return uint32(n)
 	}
-	r := &failover.Request{ID: supposedRequest, Who: c.caller.Who.User}
+	r := &failover.Request{ID: supposedRequest, Who: c.caller.Who.User, Migration: kind}
 	event := &failover.Event{Kind: failover.EventRequest, Request: r}
 	switch in.Event {
 	case "node-down":

@@ -79,11 +79,14 @@ type Action func(c *client.Client, o *client.Object, args []string) error
 
 // MoveGroup returns an action that moves a group to the named node, or else away from its current
 // node. In the second case, a retry does nothing if the group has already left.
-func MoveGroup(flags uint32) Action {
+func MoveGroup(flags uint32) Action { return MoveGroupWith(flags, nil) }
+
+// MoveGroupWith is MoveGroup with an input for the resources, such as a GuestInput.
+func MoveGroupWith(flags uint32, input []byte) Action {
 	from := ""
 	return func(c *client.Client, o *client.Object, args []string) error {
 		if len(args) > 0 {
-			return c.With(client.Nodes, args[0], func(n *client.Object) error { return o.MoveGroup(n, flags) })
+			return c.With(client.Nodes, args[0], func(n *client.Object) error { return o.MoveGroupWith(n, flags, input) })
 		}
 		now, err := o.GroupState()
 		if err != nil || from != "" && !strings.EqualFold(from, now.NodeName) {
@@ -92,6 +95,6 @@ func MoveGroup(flags uint32) Action {
 		if !c.InDryRun() {
 			from = now.NodeName
 		}
-		return o.MoveGroup(nil, flags)
+		return o.MoveGroupWith(nil, flags, input)
 	}
 }

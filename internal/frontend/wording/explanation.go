@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/failover/query"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/output"
 	"clusd/opnums/client"
 )
@@ -30,6 +31,8 @@ type Explanation struct {
 
 	Cutoff string `json:"cutoff,omitempty"`
 
+	migration.Status // the caller of Explain sets it
+
 	Waits string `json:"-"` // why the group has not started
 }
 
@@ -43,7 +46,8 @@ type Member struct {
 	Maintenance string   `json:"maintenance,omitempty"` // whose mode applies: resource, group or cluster
 	Failure     *Failure `json:"lastFailure,omitempty"`
 
-	Stop *query.Stop `json:"stop,omitempty"`
+	Stop  *query.Stop `json:"stop,omitempty"`
+	Saved bool        `json:"saved,omitempty"`
 }
 
 // Failure is the last failure of a resource.
@@ -110,6 +114,7 @@ func Explain(group string, answer *client.Answer, detail *query.Detail, node fun
 func newMember(from *query.Member, answer *client.Answer, node func(uint32) string) Member {
 	m := Member{Name: from.Name, ID: from.ID, Since: MachineTime(from.Since), Blocked: from.Blocked, Maintenance: from.Maintenance}
 	m.Stop = from.Stop
+	m.Saved = from.Saved
 	if from.State != 0 {
 		m.State = client.Resources.StateName(from.State)
 	}

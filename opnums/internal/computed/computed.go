@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/failover/engine"
 	"clusd/opnums/property"
 )
 
@@ -33,8 +34,14 @@ type Property struct {
 	Value func(Source) ([]byte, error)
 }
 
-// MaintenanceMode is the only private property here. Only disks have it.
-const MaintenanceMode = "MaintenanceMode"
+// The private properties here.
+const (
+	MaintenanceMode   = "MaintenanceMode"   // only disks have it
+	MigrationProgress = "MigrationProgress" // only virtual machines have it
+)
+
+// Private reports whether the property is one of the private ones.
+func (p Property) Private() bool { return p.Name == MaintenanceMode || p.Name == MigrationProgress }
 
 // Of returns the computed properties of a class. Class 0 is the cluster. The caller must not modify
 // the list.
@@ -56,6 +63,7 @@ var byClass = [schema.ClassAffinityRule + 1][]Property{
 	schema.ClassResource: {
 		live("LastOperationStatusCode", func(l *Live) []byte { return property.EncodeUint64(uint64(l.code)) }),
 		live(MaintenanceMode, func(l *Live) []byte { return registry.EncodeDWord(min(l.maintenance, 1)) }),
+		live(MigrationProgress, func(l *Live) []byte { return registry.EncodeDWord(engine.PercentSent(l.ticket, &l.Status)) }),
 		live("StatusInformation", func(l *Live) []byte { return property.EncodeUint64(l.bits | l.host().Information) }),
 		live("MonitorProcessId", func(l *Live) []byte { return registry.EncodeDWord(uint32(l.host().Host)) }),
 		live("ResourceSpecificStatus", func(l *Live) []byte { return registry.EncodeSZ(l.host().Text) }),

@@ -31,6 +31,7 @@ type Live struct {
 	drain, drainTarget uint32
 	code, maintenance  uint32
 	at                 failover.Place
+	ticket             *failover.Ticket
 }
 
 // SetNode takes the facts from the record of a node. now is the cluster time.
@@ -47,6 +48,7 @@ func (l *Live) SetGroup(g *failover.GroupLive) { l.bits = uint64(g.Status) }
 func (l *Live) SetResource(r *failover.ResourceLive) {
 	l.bits = ResourceStatusBits(r)
 	l.code = r.Code
+	l.ticket = r.Ticket
 	l.maintenance = r.Maintenance
 	l.at = failover.Place{}
 	if r.At != nil {

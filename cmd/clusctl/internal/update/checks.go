@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/clones"
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/restypes"
 	"clusd/opnums/client"
 )
@@ -21,6 +22,8 @@ type Status struct {
 	Clones   []clones.Clone
 	Problems []health.Problem
 	Survives []health.Survival
+
+	Migrations []migration.Group // read after Groups
 }
 
 // isInstance reports whether a group holds an instance of a clone. Such a group never moves.
@@ -43,11 +46,15 @@ func (s *Status) harmless(p *health.Problem) bool {
 }
 
 // unrelated lists the problems that make no drain riskier. An update that edits clusd.yaml makes the
-// files differ until it has finished, and an upgraded node finds old flaws of a database.
-var unrelated = append([]health.Kind{health.AlertsDiffer}, health.DatabaseUpkeep...)
+// files differ until it has finished, and an upgraded node finds old flaws of a database. A guest
+// that has lost its memory runs like any other.
+var unrelated = append([]health.Kind{health.AlertsDiffer, health.MemoryLost}, health.DatabaseUpkeep...)
 
 // checkWell returns the first problem or unfinished work of the cluster.
 func (s *Status) checkWell() error {
+	if err := s.checkMigrating(); err != nil {
+		return err
+	}
 	for i := range s.Problems {
 		if p := &s.Problems[i]; !s.harmless(p) && !slices.Contains(unrelated, p.Kind) {
 			return errors.New(p.String())
@@ -121,6 +128,7 @@ func (u *Update) checkDrainable(ctx context.Context, s *Status, node string) err
 	if err != nil {
 		return err
 	}
+	u.warnOfReboots(f)
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		if !s.mustKeepRunning(g) {

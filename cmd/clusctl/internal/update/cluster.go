@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/rollout"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -82,6 +83,9 @@ func (r Remote) readStatus(s *Status) error {
 		s.Groups = append(s.Groups, health.Group{ID: g.ID, Name: g.Name, State: client.Groups.StateName(g.State), Owner: g.Owner})
 	}
 	if s.Clones, err = ops.Clones(r.Client); err != nil && !errors.Is(err, ops.ErrNoClones) {
+		return err
+	}
+	if s.Migrations, err = ops.Migrations(r.Client, migration.Query{}); err != nil {
 		return err
 	}
 	s.Problems, s.Survives, err = r.Judge(r.Client)

@@ -19,6 +19,9 @@ func (u *Update) updateNode(ctx context.Context, node string) error {
 	if err := u.save(ctx); err != nil {
 		return err
 	}
+	if err := u.watchGuests(ctx); err != nil {
+		return err
+	}
 	p := &u.record.Current
 	if p.Step == rollout.StepCheck || p.Step == rollout.StepDrain || p.Step == rollout.StepCommand {
 		if err := u.drain(ctx, node); err != nil {
@@ -46,7 +49,7 @@ func (u *Update) updateNode(ctx context.Context, node string) error {
 }
 
 // awaitWell waits until the cluster is well and check passes, and both have lasted. It fails at once
-// if another node is down, or if check returns a fatalError.
+// if another node is down, if a migration of the node has failed, or if check returns a fatalError.
 func (u *Update) awaitWell(ctx context.Context, node string, check func(*Status, Node) error) error {
 	judge := func() error {
 		n, err := u.Cluster.Node(ctx, node)
@@ -59,6 +62,9 @@ func (u *Update) awaitWell(ctx context.Context, node string, check func(*Status,
 		}
 		if err = s.checkOthersUp(node); err != nil {
 			return fatalError{exit.With(exit.Unhealthy, err)}
+		}
+		if err = u.checkGuests(s, node, n); err != nil {
+			return err
 		}
 		return errors.Join(s.checkWell(), check(s, n))
 	}

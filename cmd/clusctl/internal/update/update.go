@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/api/progress"
 	"clusd/internal/api/rollout"
 	"clusd/internal/frontend/exit"
 )
@@ -30,6 +31,8 @@ type Options struct {
 	NoRestart bool          // the command need not restart the node
 	Settle    time.Duration // minimum time from the end of the command until the node is resumed
 	Timeout   time.Duration // limit for each wait
+
+	AwaitGuests bool // Timeout does not run while a guest migrates
 }
 
 // Update is one run of an update. Call Plan and then Run, or call Abandon.
@@ -45,6 +48,9 @@ type Update struct {
 	loaded  []byte // the stored record that Plan found
 	token   string // identifies this run in the record
 	claimed bool   // the stored record has had the token
+
+	guests progress.Guests // since the current node began
+	warned []string        // the warnings about reboots that were printed
 }
 
 // Plan returns the nodes that are left to update. It changes nothing. It refuses a new update

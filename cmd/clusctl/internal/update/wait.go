@@ -32,6 +32,9 @@ func (u *Update) retry(ctx context.Context, task string, limit time.Duration, at
 		asked := time.Now()
 		err := attempt()
 		_, fatal := errors.AsType[fatalError](err)
+		if _, migrates := errors.AsType[migratingError](err); migrates && u.AwaitGuests {
+			began = time.Now()
+		}
 		switch {
 		case err == nil, fatal, client.Refused(err):
 			return err

@@ -272,6 +272,8 @@ paths:
       operationId: offlineGroup
       summary: Take a group offline
       parameters: [{$ref: '#/components/parameters/ifMatch'}, {$ref: '#/components/parameters/wait'}]
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Offline'}}}
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}
@@ -413,6 +415,8 @@ paths:
       operationId: offlineResource
       summary: Take a resource offline
       parameters: [{$ref: '#/components/parameters/ifMatch'}, {$ref: '#/components/parameters/wait'}]
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Offline'}}}
       responses:
         "200": {$ref: '#/components/responses/Done'}
         "202": {$ref: '#/components/responses/Pending'}

@@ -15,11 +15,12 @@ paths:
     parameters: [{$ref: '#/components/parameters/id'}]
     post:
       operationId: cancelMove
-      summary: Cancel the queued move of a group
+      summary: Cancel the queued move or the migration of a group
       parameters:
         - {$ref: '#/components/parameters/ifMatch'}
       responses:
         "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
         default: {$ref: '#/components/responses/Error'}
   /nodes/{id}/outcome:
     parameters: [{$ref: '#/components/parameters/id'}]

@@ -69,8 +69,12 @@ type stale struct {
 
 func (s *stale) has(id string) bool { return s.all || len(s.ids) > 0 && s.ids[registry.FoldName(id)] }
 
-// hasGroup is has for a group, which also holds the names of its providers and leaders.
+// hasGroup is has for a group, which also holds the names of its providers and leaders. While it
+// is pending, it holds the progress that its guests report.
 func (s *stale) hasGroup(g *Group) bool {
+	if g.State == "Pending" && slices.ContainsFunc(g.Resources, s.has) {
+		return true
+	}
 	return s.has(g.ID) || s.names && (len(g.DependsOn)+len(g.Follows) > 0 || g.DependsOnSet != "")
 }
 

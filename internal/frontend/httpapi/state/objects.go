@@ -1,5 +1,7 @@
 package state
 
+import "clusd/internal/api/migration"
+
 // The types below are the schemas of the same names in openapi.yaml.
 
 // Cluster is the cluster itself.
@@ -30,6 +32,8 @@ type Group struct {
 	PrefersAttributes []string `json:"prefersAttributes,omitempty"`
 	Resources         []string `json:"resources"`
 	Revision          uint64   `json:"revision"`
+
+	migration.Status
 }
 
 // Resource is a resource.
@@ -43,6 +47,7 @@ type Resource struct {
 	State          string     `json:"state"`
 	Wanted         bool       `json:"wanted"`
 	Status         string     `json:"status,omitempty"`
+	Saved          bool       `json:"saved,omitempty"`
 	Clone          string     `json:"clone,omitempty"`
 	Maintenance    bool       `json:"maintenance"`
 	Dependencies   [][]string `json:"dependencies"`

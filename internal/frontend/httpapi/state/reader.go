@@ -140,6 +140,8 @@ func (r *Reader) Group(o admin.Named) Group {
 	r.check(err)
 	providers, set, err := r.session.ProviderNames(o.Object)
 	r.check(err)
+	guests, err := r.session.Migration(o.Object)
+	r.check(err)
 	return Group{
 		ID: o.ID, Name: o.Name, Description: r.text(o.Key, schema.ValDescription),
 		State: client.Groups.StateName(now.State), Owner: now.Node,
@@ -156,6 +158,7 @@ func (r *Reader) Group(o admin.Named) Group {
 		PrefersAttributes: r.conditions(o.Key, attribute.PrefersProperty),
 		Resources:         r.texts(o.Key, schema.ValContains),
 		Revision:          r.revision(o.Key),
+		Status:            guests,
 	}
 }
 
@@ -181,6 +184,7 @@ func (r *Reader) member(o admin.Named, groupID, group string) Resource {
 		State:          client.Resources.StateName(live.State),
 		Wanted:         r.number(o.Key, schema.ValPersistentState, 0) == schema.PersistentOnline,
 		Maintenance:    r.number(o.Key, failover.ValueMaintenance, 0) != 0,
+		Saved:          engine.Saved(live),
 		Clone:          r.text(o.Key, clonestore.ValClone),
 		Dependencies:   append([][]string{}, expression...),
 		PossibleOwners: append([]string{}, owners...),

@@ -1,0 +1,21 @@
+package engine
+
+import (
+	"clusd/clusdb/registry"
+	"clusd/internal/api/health"
+)
+
+// addGuests adds the facts about the migrations and the saved guests of a group.
+func (m *mirror) addGuests(tx *registry.Tx, g *health.Group) (err error) {
+	l, members := m.live.Groups[g.ID], m.inspector.Members(g.ID)
+	if l.Migrated != nil {
+		g.MigratedAgo = m.now - l.Migrated.At
+	}
+	for _, id := range members {
+		if Saved(m.live.Resources[id]) {
+			g.Saved = append(g.Saved, m.inspector.Config().Resources[id].Name)
+		}
+	}
+	g.Guests, err = MigrationOf(tx, l, members)
+	return err
+}
