@@ -31,7 +31,8 @@ func (n *nodeEngine) leave() {
 	defer cancel()
 	wg.Go(func() {
 		defer cancel()
-		awaitStall(ctx, n.monitor.Busy, func() bool { _, left := n.db.RunLeaseLeft(); return left > 0 })
+		busy := func() bool { return n.monitor.Busy() || n.engine.Migrating() }
+		awaitStall(ctx, busy, func() bool { _, left := n.db.RunLeaseLeft(); return left > 0 })
 	})
 	if err := n.engine.Leave(ctx); err != nil {
 		n.log.Warn().Err(err).Msg("groups could not be moved off, they are stopped")
