@@ -3,8 +3,8 @@ package peer
 import "time"
 
 // TCP fills the queue of the slowest link, and lease renewals would wait in that queue. So a Stream
-// may have only as many bytes in flight as the receiver has acknowledged in the last round trip
-// plus queueTime. That is the amount which the link carries in this time, whatever its speed.
+// may have only as many bytes in flight as the receiver has lately acknowledged per period. A period
+// is the round-trip time plus queueTime, so the queue holds queueTime at any speed of the link.
 
 const (
 	queueTime    = 20 * time.Millisecond  // delay that a stream may add to a link
@@ -15,16 +15,20 @@ const (
 	minWindow = 16 << 10
 	maxWindow = 4 << 20 // limits the receiver's memory
 
+	// periods is how many periods are averaged. Streams take turns on a link, and in a single period
+	// each would measure the speed of the whole link.
+	periods = 4
+
 	framesPerWindow = 4 // keeps the link busy while an acknowledgement travels
 )
 
 // window limits the unacknowledged bytes of one direction of a Stream.
 type window struct {
-	period time.Duration // how long an acknowledgement counts
+	memory time.Duration // how long an acknowledgement counts
 	sent   uint64
 	acked  uint64
-	before uint64            // the value of acked when the period began
-	recent []acknowledgement // those of the period, oldest first
+	before uint64            // the value of acked before the recent ones
+	recent []acknowledgement // those that count, oldest first
 }
 
 type acknowledgement struct {
@@ -33,7 +37,7 @@ type acknowledgement struct {
 }
 
 func newWindow(roundTrip time.Duration) window {
-	return window{period: min(roundTrip, maxRoundTrip) + queueTime}
+	return window{memory: periods * (min(roundTrip, maxRoundTrip) + queueTime)}
 }
 
 // acknowledge records the receiver's total. It returns false if that total is impossible.
@@ -50,7 +54,7 @@ func (w *window) acknowledge(total uint64, now time.Time) bool {
 }
 
 func (w *window) expire(now time.Time) {
-	for len(w.recent) > 0 && now.Sub(w.recent[0].at) > w.period {
+	for len(w.recent) > 0 && now.Sub(w.recent[0].at) > w.memory {
 		w.before = w.recent[0].total
 		w.recent = w.recent[1:]
 	}
@@ -60,9 +64,10 @@ func (w *window) expire(now time.Time) {
 // returns 0 if the sender must wait for an acknowledgement.
 func (w *window) take(wanted int, now time.Time) int {
 	w.expire(now)
-	size := min(minWindow+w.acked-w.before, maxWindow)
-	n := min(uint64(wanted), size/framesPerWindow)
-	if w.sent-w.acked+n > size {
+	size := min(minWindow+(w.acked-w.before)/periods, maxWindow)
+	room := size - min(size, w.sent-w.acked)
+	n := min(uint64(wanted), size/framesPerWindow, room)
+	if n < min(uint64(wanted), minWindow/framesPerWindow) { // tiny frames would waste the link
 		return 0
 	}
 	w.sent += n

@@ -69,7 +69,7 @@ func (h *half) write(p []byte) (written int, err error) {
 			h.wait(h.writeBy)
 			continue
 		}
-		h.chunks = append(h.chunks, chunk{due: time.Now().Add(h.n.delay), data: append([]byte(nil), p[:room]...)})
+		h.chunks = append(h.chunks, chunk{due: h.n.arrival(h.from, h.to, room), data: append([]byte(nil), p[:room]...)})
 		h.buffered += room
 		written += room
 		p = p[room:]

@@ -1,6 +1,6 @@
 // Package memnet is an in-memory network for tests. Connections have a delay and bounded buffers,
-// and can be reset. Links can be cut in one or both directions. It has no goroutines and blocks
-// only on channels, so it runs on virtual time in a testing/synctest bubble.
+// and can be reset. Links can be throttled, and cut in one or both directions. It has no
+// goroutines and blocks only on channels, so it runs on virtual time in a testing/synctest bubble.
 package memnet
 
 import (
@@ -17,6 +17,8 @@ import (
 type Network struct {
 	delay  time.Duration
 	buffer int
+
+	bottlenecks sync.Map // *bottleneck, by source and destination
 
 	mu        sync.Mutex // protects what follows
 	listeners map[string]*listener
