@@ -159,7 +159,7 @@ func (d *DryRun) reload() error {
 func (d *DryRun) configure(e failover.Event) {
 	now := &d.planner.state.Config.Cluster
 	e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = now.Strays, now.RuleMoves
-	e.Config.Cluster.StopBudget = now.StopBudget
+	e.Config.Cluster.StopBudget, e.Config.Cluster.Migrations = now.StopBudget, now.Migrations
 	d.forecaster.Step(e)
 }
 
