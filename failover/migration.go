@@ -290,7 +290,7 @@ func (s *State) runsWhileSending(g string) map[string]bool {
 func (s *State) maySend(r string) bool {
 	g := s.Live.Resources[r].Group
 	l := s.Live.Groups[g]
-	if !l.migrates() || !l.Migration.in(migration.Sending) || !s.online(r) {
+	if !l.migrates() || !l.Migration.in(migration.Sending) {
 		return false
 	}
 	first := s.members(g)
@@ -303,7 +303,7 @@ func (s *State) maySend(r string) bool {
 // sendGuests orders the Offline of each guest that may be sent.
 func (s *State) sendGuests(g string) {
 	for _, r := range s.ticketHolders(g, TicketAdmitted) {
-		if s.maySend(r) {
+		if s.online(r) && s.maySend(r) {
 			s.halt(r, false, "the guest hands its memory over for the move")
 		}
 	}
