@@ -5,7 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rs/zerolog"
+
 	"clusd/failover"
+	"clusd/internal/testkit/guestcluster"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -48,7 +51,8 @@ func TestRefusedRequestLeavesGuestRunning(t *testing.T) {
 		in   []byte
 		want win32.Status
 	}{
-		"migrate":        {guestInput(kind, 4), win32.ErrNotSupported},
+		"migrate":        {guestInput(kind, 4), win32.ErrNotSupported}, // this guest offers neither
+		"an order":       {[]byte("clusd migration\n{}"), win32.ErrInvalidParameter},
 		"save":           {guestInput(kind, 1), win32.ErrNotSupported},
 		"upper case":     {guestInput("VIRTUAL MACHINE", 4), win32.ErrNotSupported},
 		"as a WMI name":  {guestInput("VirtualMachine", 4), win32.ErrNotSupported},
@@ -80,4 +84,64 @@ func TestRefusedRequestLeavesGuestRunning(t *testing.T) {
 	}
 	move(g, guestInput(kind, 4))
 	w.wait("the move of a guest that does not run", w.at(g, there))
+}
+
+// [MS-CMRP] 3.1.4.2.130 to 3.1.4.2.133, and 3.1.4.2.135.
+func TestInputKeepsMemory(t *testing.T) {
+	t.Parallel()
+	const kind, getReadOnlyPrivate = "Virtual Machine", 0x0100007d
+	guests := guestcluster.Start(t)
+	first := guests.Nodes[0]
+	interfaces, err := New(Config{DB: first.DB, Engine: first.Engine, NodeName: "N1", Logger: zerolog.Nop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := (&server{db: first.DB, iface: interfaces[0]}).client(administrator())
+	g := c.makeGroup(t, "Web")
+	guest := c.makeResource(t, g, "vm", kind)
+	start := func() {
+		must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
+		guests.AwaitOffer(t)
+	}
+	move := func(node string, action uint32) {
+		in, to := guestInput(kind, action), must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: node}).Node
+		request := wire.MoveGroupToNodeExIn{Group: g, Node: to, MoveFlags: 0xe, InBuffer: in, InBufferSize: uint32(len(in))}
+		wantStatus(t, "move", must[wire.MoveGroupToNodeExOut](t, c, 133, request).Status, win32.ErrIOPending)
+	}
+	want := func(node string, boots int) {
+		t.Helper()
+		guests.AwaitOffer(t)
+		if at := must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}).NodeName; at != node || guests.Boots() != boots {
+			t.Fatalf("the guest is on %s after %d boots, want %s and %d", at, guests.Boots(), node, boots)
+		}
+	}
+	cancel := func() uint32 {
+		return must[wire.CancelClusterGroupOperationOut](t, c, 134, wire.CancelClusterGroupOperationIn{Group: g}).Status
+	}
+	start()
+	guests.Set(guestcluster.Kept(true))
+	move("N2", 4)
+	guests.AwaitSend(t, first)
+	c.until(t, "a group that migrates", g, failover.GroupPending)
+	wantStatus(t, "cancel", cancel(), win32.ErrIOPending)
+	guests.Release()
+	want("N1", 1)
+	wantStatus(t, "cancel again", cancel(), win32.ErrInvalidState)
+
+	guests.Set(guestcluster.Outcomes{})
+	move("N2", 4)
+	want("N2", 1)
+	move("N3", 1)
+	want("N3", 1)
+	move("N1", 3)
+	want("N1", 2)
+
+	in := guestInput(kind, 1)
+	must[wire.OfflineResourceExOut](t, c, 136, wire.OfflineResourceExIn{Resource: guest, InBuffer: in, InBufferSize: uint32(len(in))})
+	c.until(t, "the saved guest", guest, failover.ResourceOffline)
+	if got := c.property(t, guest, getReadOnlyPrivate, "MigrationProgress"); !bytes.Equal(got, dword(100)) {
+		t.Errorf("MigrationProgress is %v", got)
+	}
+	start()
+	want("N1", 2)
 }

@@ -136,7 +136,7 @@ groups:
           summary: 'Cluster {{ $labels.job }} has a problem of the kind {{ $labels.kind }}.'
           description: clusctl status describes it, and says what to do.
       - alert: GroupPendingTooLong
-        expr: max by (job, group) (clusd_group_state{state="Pending"} and on (job, instance) clusd_quorum == 1) == 1
+        expr: max by (job, group) ((clusd_group_state{state="Pending"} unless on (job, instance, group) clusd_group_migrating) and on (job, instance) clusd_quorum == 1) == 1
         for: 10m
         labels: {severity: warning}
         annotations:

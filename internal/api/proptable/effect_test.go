@@ -40,7 +40,7 @@ var readers = map[string][]string{
 	"File Server":              {"internal/workload/fileserver/server.go", "internal/workload/fileserver/serverport.go"},
 	"File Share":               {"internal/workload/fileserver/share.go", "internal/workload/fileserver/permissions.go"},
 	"NFS Share":                {"internal/workload/fileserver/export.go"},
-	"Virtual Machine":          {"internal/workload/guest/guest.go"},
+	"Virtual Machine":          {"internal/workload/guest/*.go", "failover/engine/guests.go"},
 	"Container":                {"internal/workload/container/container.go", "resmon/types/healthcheck.go"},
 	"File Share Witness":       {"internal/api/location/*", "opnums/admin/witness*"},
 	"Cloud Witness":            {"internal/api/location/*", "opnums/admin/witness*"},

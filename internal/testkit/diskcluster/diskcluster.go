@@ -45,7 +45,13 @@ type Node struct {
 }
 
 // Start returns the nodes, whose names are prefix and their ID.
-func Start(tb testing.TB, prefix string) (nodes [3]*Node) {
+func Start(tb testing.TB, prefix string) [3]*Node {
+	tb.Helper()
+	return StartWith(tb, prefix, func(*Node, *engine.Config) {})
+}
+
+// StartWith is Start with a function that prepares each node before its engine runs.
+func StartWith(tb testing.TB, prefix string, prepare func(*Node, *engine.Config)) (nodes [3]*Node) {
 	tb.Helper()
 	var first string
 	for i := range nodes {
@@ -66,7 +72,7 @@ func Start(tb testing.TB, prefix string) (nodes [3]*Node) {
 			_, err = clusdb.Join(tb.Context(), dir, join)
 		}
 		must(tb, errors.Join(err, l.Close()))
-		n.run(tb, clusdb.Options{Dir: dir, Listen: addresses, Reserve: 1, Logger: zerolog.Nop()})
+		n.run(tb, clusdb.Options{Dir: dir, Listen: addresses, Reserve: 1, Logger: zerolog.Nop()}, prepare)
 		if i == 0 {
 			must(tb, n.DB.WaitReady(tb.Context()))
 			n.update(tb, configure)
@@ -88,14 +94,16 @@ func configure(tx *registry.Tx) error {
 		schema.Touch(tx, schema.ClassResourceType))
 }
 
-func (n *Node) run(tb testing.TB, o clusdb.Options) {
+func (n *Node) run(tb testing.TB, o clusdb.Options, prepare func(*Node, *engine.Config)) {
 	tb.Helper()
 	var err error
 	n.DB, err = clusdb.Open(o)
 	must(tb, err)
 	n.Monitor = fakemon.New(nil, nil)
 	n.SetSurvey(drbd.Survey{Size: Size})
-	n.Engine, err = engine.New(engine.Config{DB: n.DB, Monitor: monitor{n.Monitor}, NodeID: n.DB.NodeID(), Logger: zerolog.Nop()})
+	config := engine.Config{DB: n.DB, Monitor: monitor{n.Monitor}, NodeID: n.DB.NodeID(), Logger: zerolog.Nop()}
+	prepare(n, &config)
+	n.Engine, err = engine.New(config)
 	must(tb, err)
 	ctx, cancel := context.WithCancel(tb.Context())
 	var wg sync.WaitGroup

@@ -98,6 +98,7 @@ var (
 	metricNode          = metric{"clusd_node_state", "1 for the current state of a node: Up, Down or Paused.", []string{"node", "state"}}
 	metricVote          = metric{"clusd_node_vote", "1 if a node or the witness currently has a vote.", []string{"node"}}
 	metricGroup         = metric{"clusd_group_state", "1 for the current state of a group.", []string{"group", "state"}}
+	metricMigrating     = metric{"clusd_group_migrating", "1 while a guest of a group migrates or is being saved. Other groups have no series.", []string{"group"}}
 	metricOwner         = metric{"clusd_group_owner", "1 for the node that owns a group. Other nodes have no series.", []string{"group", "node"}}
 	metricResource      = metric{"clusd_resource_state", "1 for the current state of a resource.", []string{"resource", "group", "state"}}
 	metricInterface     = metric{"clusd_interface_state", "1 for the current state of a network interface, as determined by heartbeats.", []string{"interface", "state"}}
@@ -120,7 +121,7 @@ func metricFamilies() []metric {
 	return slices.Concat([]metric{
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricWitnessExpiry, metricFull, metricDamaged, metricRepairs,
-		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
+		metricNode, metricVote, metricGroup, metricMigrating, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
 	}, workloadMetrics(), []metric{
 		metricApplicationUp, metricAvailability, metricDowntime,
@@ -287,6 +288,11 @@ func (m *clusterMetrics) objects(tx *registry.Tx, g gauges, now *health.Snapshot
 	}
 	if err = errors.Join(m.groups(tx, g, names), cloneMetrics(tx, g, names)); err != nil {
 		return err
+	}
+	for i := range now.Groups {
+		if group := &now.Groups[i]; group.Guests.Migration.Advances() {
+			g.set(metricMigrating, 1, group.Name)
+		}
 	}
 	return networks(tx, g, up, now)
 }

@@ -192,6 +192,8 @@ tests:
     input_series:
       - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
       - {series: 'clusd_group_state{job="c",instance="a",group="Shop",state="Pending"}', values: 0x15}
+      - {series: 'clusd_group_state{job="c",instance="a",group="Guest",state="Pending"}', values: 1x15}
+      - {series: 'clusd_group_migrating{job="c",instance="a",group="Guest"}', values: 1x15}
       - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
       - {series: 'clusd_group_state{job="c",instance="b",group="Shop",state="Pending"}', values: 1x15}
     alert_rule_test:
