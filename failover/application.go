@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusd/internal/api/application"
+	"clusd/internal/api/migration"
 	"clusd/internal/api/restypes"
 )
 
@@ -128,7 +129,7 @@ func (s *State) Service(g string) (v Service) {
 		switch {
 		case live == nil || !s.Config.Resources[r].Online && live.Wish != WishOnline:
 			continue
-		case live.State == ResourceOnline:
+		case live.State == ResourceOnline, live.Ticket != nil && live.Ticket.Kind == migration.Live: // it only pauses briefly
 			v.Running = append(v.Running, r)
 		case s.spared(r):
 			continue

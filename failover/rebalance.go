@@ -32,6 +32,7 @@ func Rebalance(s *State, cancelled func() bool) *balance.Plan {
 		for _, g := range m.groups[1:] {
 			move.With = append(move.With, s.groupName(g))
 		}
+		move.Migration, move.Guests = b.s.guestsOfConvoy(m.groups)
 		plan.Moves = append(plan.Moves, move)
 	}
 	for i, n := range b.nodes {
