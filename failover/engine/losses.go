@@ -30,6 +30,7 @@ func (e *Engine) preparePrediction(tx *registry.Tx, m *mirror) error {
 	}
 	c := &m.inspector.Config().Cluster
 	c.Strays, c.RuleMoves = e.db.AllKnow(registry.RideThroughVersion), e.db.AllKnow(registry.AffinityVersion)
+	c.Migrations = e.db.AllKnow(registry.RoutineVersion)
 	p := &planner{e: e, loader: m.loader, state: &failover.State{Config: *m.inspector.Config(), Live: m.live}}
 	writes, err := p.unfencedWrites(tx)
 	m.prediction = prediction{index: tx.Index(), around: failover.Surroundings{Writes: writes, LacksType: p.lacksType}}
