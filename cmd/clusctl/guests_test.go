@@ -18,6 +18,7 @@ import (
 	"clusd/internal/testkit/guestcluster"
 	"clusd/opnums"
 	"clusd/opnums/client"
+	"clusd/opnums/proplist"
 )
 
 // guestSite is a real server whose group Web has the simulated guest vm, on N1.
@@ -83,8 +84,9 @@ func TestMoveGuest(t *testing.T) {
 	s.want("resource set vm OfflineAction=0", 0)
 	s.want("group move Web N1 -y --wait --migration none", 0)
 	s.wantBoots(2)
-	if !bytes.Equal(s.StopInput(), client.GuestInput(client.GuestTurnOff)) {
-		t.Errorf("the guest was not stopped by its OfflineAction, but with %q", s.StopInput())
+	input, err := proplist.Parse(s.StopInput())
+	if err != nil || !bytes.Equal(proplist.Append(nil, input), client.GuestInput(client.GuestTurnOff)) {
+		t.Errorf("the guest was not stopped by its OfflineAction, but with %q: %v", s.StopInput(), err)
 	}
 }
 
