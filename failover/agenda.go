@@ -17,6 +17,8 @@ type agenda struct {
 	where  map[string]uint32 // whereabouts, by group
 	load   map[uint32]int    // number of groups, by whereabouts
 
+	migrations map[string]bool // at least the groups whose migration has its turn, also within a step
+
 	edited  []string // groups whose entry in where may be outdated
 	filings int      // how often where was updated; a test limits that
 
@@ -31,6 +33,7 @@ func (s *State) derive() {
 	if s.agenda == nil {
 		s.agenda = &agenda{groups: map[string]bool{}, timers: map[string]bool{}, where: map[string]uint32{}, load: map[uint32]int{}}
 		s.agenda.clones, s.agenda.disks = map[string]bool{}, map[string]bool{}
+		s.agenda.migrations = map[string]bool{}
 		for name := range s.Live.Clones {
 			s.fileClone(name)
 		}
@@ -69,6 +72,7 @@ func (s *State) fileGroup(g string) {
 	a, l := s.agenda, s.Live.Groups[g]
 	s.fileLoad(g)
 	a.disks = include(a.disks, g, l != nil && l.Waits)
+	a.migrations = include(a.migrations, g, l.hasTurn())
 	a.groups = include(a.groups, g, l != nil && (l.unsettled() || l.Waits || len(l.Waiters) > 0 || l.Deleting != ""))
 }
 

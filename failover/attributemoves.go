@@ -3,6 +3,8 @@ package failover
 import (
 	"slices"
 	"time"
+
+	"clusd/internal/api/migration"
 )
 
 // A need that fails stops a group like a missing anchor (needs.go). This file adds the moves for
@@ -171,7 +173,7 @@ func (s *State) planCutoff(g string) {
 	}
 	if now.due(s.Now) && !s.isBound(g) && !s.busy(g) {
 		s.depart(g, true)
-		s.startMove(g, &Move{Kind: MoveRescue, To: to, Named: true, Reason: s.reason(
+		s.startMove(g, &Move{Kind: MoveRescue, To: to, Named: true, Migration: migration.None, Reason: s.reason(
 			"the owner is cut off ("+s.nodeName(l.Owner)+": "+why+") and another node is not, so the group moves", considered)})
 	}
 }

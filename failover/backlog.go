@@ -41,11 +41,11 @@ func (s *State) deferOthers(e *Event) {
 }
 
 // standsAlone reports whether a resource's group is no part of a clone, needs no other group on its
-// node, and does not migrate.
+// node, and has no guest that could lose its memory.
 func (s *State) standsAlone(r string) bool {
 	c := s.Config.Resources[r]
 	return c != nil && s.Config.Groups[c.Group] != nil && !s.isBound(c.Group) && s.roleOf(c.Group) == "" && !s.hasNeeds(c.Group) &&
-		s.Live.Groups[c.Group].Migration == nil && !s.resumes(c.Group)
+		!s.migrating(c.Group) && s.runningGuests(c.Group) == nil
 }
 
 func (s *State) visitsMany() bool {

@@ -209,6 +209,7 @@ func (s *State) adopt(r, g string) {
 		if from != nil && from.Parked && l.At == nil && c.Online { // it still waits for a node that can run it
 			s.editGroup(g).Parked = true
 		}
+		s.detachTicket(r)
 		l.Group = g
 		s.editResource(r).Sequence++
 		ran := l.At != nil || from != nil && from.Started != 0 && !from.idle() // includes a pending restart

@@ -30,6 +30,7 @@ func (s *State) planNodes() {
 			continue
 		}
 		moving, staying := s.vacate(n, l.Vacate)
+		s.holdInstances(n)
 		if moving > 0 {
 			continue
 		}
@@ -58,8 +59,8 @@ var vacateTexts = map[MoveKind]struct{ rule, node string }{ //nolint:exhaustive 
 func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
-		if l.Owner != n && v.Kind == MoveDrain && l.Migration != nil && l.Migration.From == n {
-			moving++ // its guests may yet return
+		if l.Owner != n && s.mayReturnTo(g, n) {
+			moving++
 			continue
 		}
 		if l.Owner != n || s.isBound(g) { // an instance keeps running on a drained node
@@ -69,15 +70,15 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 			moving++ // in the next step
 			continue
 		}
-		if s.resumes(g) {
-			moving++ // when its guests run
+		if s.migrating(g) {
+			moving++ // now, or when its guests have settled
 			continue
 		}
 		if l.Move == nil && v.Kind != MoveEvict && s.pinned(g) {
 			staying++
 			continue
 		}
-		if l.Move == nil && v.Kind == MoveDrain && l.MoveRefused > v.Since {
+		if l.Move == nil && v.Kind == MoveDrain && (l.MoveRefused > v.Since || l.StaysOn == n) {
 			staying++
 			continue
 		}
@@ -159,14 +160,13 @@ func (s *State) cleared(n uint32, kind MoveKind) bool {
 func (s *State) drained(n uint32, staying int) {
 	l := s.editNode(n)
 	event, why := NodeDrained, s.reason("all groups have left the node", "")
-	failed := s.failedMigrationsOn(n, l.Vacate.Since)
 	l.Drain, l.Vacate = DrainCompleted, nil
 	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
 		event, l.Drain = NodeDrainFailed, DrainFailed
 		why.Rule, why.Considered = "groups that remain on the node: "+itoa(uint32(staying)), s.pinnedOn(n)
 		why.Considered = or(why.Considered, forecast.Some(s.stayingOn(n)))
-		if failed != nil {
+		if failed := s.failedMigrationsOn(n); failed != nil {
 			why.Considered += "; " + forecast.Some(failed)
 		}
 		s.relocateWaiting(n)
@@ -213,7 +213,7 @@ func (s *State) endDrain(n uint32) {
 // endMoves abandons the unfinished moves of one kind off a node.
 func (s *State) endMoves(n uint32, kind MoveKind, rule string) {
 	for _, g := range s.index.groups {
-		if group := s.Live.Groups[g]; group.Owner == n && group.Move != nil && group.Move.Kind == kind {
+		if group := s.Live.Groups[g]; group.Owner == n && group.Move != nil && group.Move.Kind == kind && s.liveTarget(g) == NodeNone {
 			s.stay(g, s.reason(rule, ""))
 		}
 	}

@@ -140,7 +140,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		case rule == "":
 		case kind == FailbackPolicy && (s.locked(g) || c.LockedFromMoving):
 			s.noteFailback(g, n) // it moves once it is unlocked
-		case s.busy(g) || s.stuck(g) != "" || s.pinned(g) || kind == FailbackPolicy && s.maintained(g):
+		case s.busy(g) || s.migrating(g) || s.stuck(g) != "" || s.pinned(g) || kind == FailbackPolicy && s.maintained(g):
 			if l.Queued == nil || l.Queued.Kind == MoveFailback { // never replace a client's queued move
 				s.queue(g, &Move{Kind: MoveFailback, To: n, Reason: s.reason(rule, "")})
 			}

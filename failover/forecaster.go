@@ -125,17 +125,23 @@ func (f *Forecaster) results() (events []*Event) {
 
 // result returns the expected result of an action.
 func (f *Forecaster) result(r string, op *Op) *Event {
-	e := success(r, op)
-	if t := f.State.Live.Resources[r].Ticket; t.at(TicketSending) && t.Cancelled {
-		e.Outcome = OutcomeKept
-	} else {
-		e.Sent = t.at(TicketSending)
-	}
+	e := f.State.goodEnd(r, op)
 	if why := f.State.cannotStart(r, op.Place.Node); why != "" && op.Kind == ActionOnline {
 		e.Outcome = OutcomeFailed
 		e.Code = CodeResourceFailed
 		e.Text = why
 		e.Retry = RetryElsewhere
+	}
+	return e
+}
+
+// goodEnd returns the result of an action that goes as ordered. A send that was cancelled keeps its guest.
+func (s *State) goodEnd(r string, op *Op) *Event {
+	e := success(r, op)
+	if t := s.Live.Resources[r].Ticket; t.at(TicketSending) && t.Cancelled {
+		e.Outcome = OutcomeKept
+	} else {
+		e.Sent = t.at(TicketSending)
 	}
 	return e
 }

@@ -9,12 +9,16 @@ import (
 
 // This file adds the kind of each guest's move to a forecast.
 
-// admissions returns the verdicts that the plan waits for, from targets that admit every guest.
+// admissions returns the verdicts that the plan waits for, from targets that admit every guest for
+// which they are ready.
 func (f *Forecaster) admissions() (events []*Event) {
 	for _, r := range sortedKeys(f.waiting) {
 		if l := f.State.Live.Resources[r]; l != nil && l.Ticket.at(TicketAsked) {
 			to := l.Ticket.To
-			events = append(events, &Event{Kind: EventAdmission, Node: to.Node, Incarnation: to.Incarnation, Resource: r, Ticket: l.Ticket.ID, OK: true})
+			why := f.State.cannotStart(r, to.Node)
+			events = append(events, &Event{
+				Kind: EventAdmission, Node: to.Node, Incarnation: to.Incarnation, Resource: r, Ticket: l.Ticket.ID, OK: why == "", Text: why,
+			})
 		}
 	}
 	return events

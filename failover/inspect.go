@@ -78,7 +78,7 @@ type Standing struct {
 // Standing returns the standing of a group.
 func (x *Inspector) Standing(g string) (st Standing) {
 	s, l := &x.s, x.s.Live.Groups[g]
-	if l.State == GroupOnline || l.Deleting != "" || s.Live.Cluster.Shutdown != nil ||
+	if l.State == GroupOnline || l.Deleting != "" || s.Live.Cluster.Shutdown != nil || l.Migration != nil && l.State != GroupFailed ||
 		l.State == GroupOffline && l.Unmet != nil && l.Unmet.Excluded {
 		return st
 	}

@@ -128,7 +128,7 @@ func (s *State) serving(g string) (list []string) {
 	l := s.Live.Groups[g]
 	runs := func(r string) bool {
 		state := s.Live.Resources[r].State
-		return (state == ResourceOnline || state == ResourceOnlinePending || l.Move != nil) && s.wanted(r)
+		return (state == ResourceOnline || state == ResourceOnlinePending || l.Move != nil || l.Migration != nil) && s.wanted(r)
 	}
 	for _, r := range s.members(g) {
 		if l.Deleting == "" && !slices.ContainsFunc(s.index.dependents[r], runs) && runs(r) {

@@ -129,7 +129,7 @@ func (s *State) applyMaintenance(r string, own uint32) {
 func (s *State) enterMaintenance(r string) {
 	l := s.editResource(r)
 	g := s.Live.Groups[l.Group]
-	l.Requested = l.Requested || g.Move != nil || g.Start != nil && g.Start.Status != StatusAntiAffinity || s.unsettled(r)
+	l.Requested = l.Requested || g.Move != nil || g.Migration != nil || g.Start != nil && g.Start.Status != StatusAntiAffinity || s.unsettled(r)
 	if l.State == ResourceFailed && l.RestartAt != 0 && !l.Requested {
 		s.decideRecovery(r, RetryHere)
 	}

@@ -52,7 +52,9 @@ func (s *State) expire(g string) {
 			// An order that has failed expires too, and its reason still holds.
 			s.block(r, or(l.Blocked, "the node did not answer the order to terminate it"))
 		case ActionOffline:
-			s.stopFailed(r, CodeTimeout, "it did not stop within PendingTimeout")
+			if !s.cancelOverdueSend(r) {
+				s.stopFailed(r, CodeTimeout, "it did not stop within PendingTimeout")
+			}
 		case ActionOnline:
 			s.fail(r, CodeTimeout, "it did not come online within PendingTimeout")
 		case ActionClose, ActionFence, ActionPersist, ActionReply, ActionMoved, ActionNote: // have no result
@@ -66,6 +68,9 @@ func (s *State) wants(g string) map[string]bool {
 	l := s.Live.Groups[g]
 	if l.migrates() && l.Migration.in(migration.Sending) {
 		return s.runsWhileSending(g)
+	}
+	if l.awaitsEarlierMigration() {
+		return s.runningWithGuests(g)
 	}
 	if s.holdsDown(g) && !l.prepares() && !l.awaitsMigration() {
 		return want
@@ -92,7 +97,7 @@ func (s *State) holdsDown(g string) bool {
 		return true
 	}
 	v := s.Live.Nodes[l.Owner].Vacate
-	return v != nil && v.Kind != MoveDrain && !s.resumes(g)
+	return v != nil && v.Kind != MoveDrain && !s.migrating(g) && (!v.Guests || !s.isBound(g))
 }
 
 // wanted reports whether a resource should be online in its own right, not just as a provider.
@@ -174,7 +179,7 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
 		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
-			s.losesSupport(r) || s.remounts(r) || s.unmountedProvider(r) != "" ||
+			s.demoteRule(r) != "" || s.anchorRule(r) != "" || s.remounts(r) || s.unmountedProvider(r) != "" ||
 			!s.provided(r, stop) && (!s.online(r) || !s.leftAlone(r)))
 	}
 	return stop
@@ -375,7 +380,7 @@ func (s *State) block(r, text string) {
 
 func (s *State) startMembers(g string, want, stop map[string]bool) {
 	place, ok := s.place(g)
-	held := !ok || s.holdsDown(g) || s.held(g, want) || s.leaves(g) || s.stopsElsewhere(g)
+	held := !ok || s.holdsDown(g) || s.held(g, want) || s.leaves(g) || s.stopsElsewhere(g) || s.Live.Groups[g].Migration.in(migration.Aborting)
 	probing := !held && s.probing(g, place.Node, want)
 	coming := map[string]bool{}
 	for _, r := range s.members(g) {
@@ -391,8 +396,8 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 			s.refuse(r)
 		case held || !want[r] || !s.mayStart(r, place.Node):
 			s.giveUpWaiting(r, CodeOK)
-		case s.givenUp(r):
-		case !probing && s.provided(r, stop) && !s.startWaits(r):
+		case s.givenUp(r), s.awaitsOtherGuests(r):
+		case (!probing || l.Ticket.received()) && s.provided(r, stop) && !s.startWaits(r):
 			s.launch(g, r, place, nil)
 			coming[r] = true
 		case s.providersComing(r, coming):
@@ -452,12 +457,7 @@ func (s *State) pausedFor(r string, node uint32) bool {
 	if n := s.Config.Nodes[node]; n == nil || !n.Paused || r == s.Config.Cluster.QuorumResource {
 		return false
 	}
-	l := s.Live.Resources[r]
-	if l == nil || s.Live.Groups[l.Group] == nil {
-		return true
-	}
-	group := s.Live.Groups[l.Group]
-	return group.Owner != node || !group.Migration.in(migration.Resuming, migration.Returning)
+	return !s.migrationOf(r).in(migration.Resuming, migration.Returning) || s.Live.Groups[s.Live.Resources[r].Group].Owner != node
 }
 
 // possible reports whether a node is a possible owner of a resource, and has not reported it as
@@ -483,7 +483,7 @@ func (s *State) fits(r string, node uint32) bool {
 
 func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 	l, c := s.editResource(r), s.Config.Resources[r]
-	why := s.reason(s.startRule(r), s.providersText(c, after))
+	why := s.reason(s.startRule(r, place), s.providersText(c, after))
 	if l.RestartAt != 0 {
 		l.RestartAt, why.Cause = 0, s.failureCause(r)
 		used := recent(l.Restarts, s.Now, millis(c.RestartPeriod), c.RestartPeriod == Infinite)
@@ -513,8 +513,10 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 	}
 }
 
-func (s *State) startRule(r string) string {
+func (s *State) startRule(r string, place Place) string {
 	switch l := s.Live.Resources[r]; {
+	case l.Ticket.validAt(place):
+		return "the guest continues from its memory"
 	case l.RestartAt != 0 && l.RestartAt == l.Attempt.At:
 		return "the pause has passed, so the resource is tried again"
 	case l.Retried && l.RestartAt != 0:

@@ -29,7 +29,9 @@ type Migration struct {
 	Until time.Duration   `json:"until,omitempty"` // the end of the phase, if it has one
 
 	Refused []uint32 `json:"refused,omitempty"` // the targets that have not admitted a guest
-	Refusal string   `json:"refusal,omitempty"` // the reason of the first
+	// Refusal says why the first target was given up. While Resuming, it says why a restore has failed.
+	Refusal string `json:"refusal,omitempty"`
+	Lost    bool   `json:"lost,omitempty"` // a guest has lost its memory
 }
 
 // in reports whether a migration is in one of the phases. m may be nil.
@@ -45,19 +47,48 @@ func (l *GroupLive) awaitsMigration() bool {
 // migrates reports whether the present move of a group is its migration.
 func (l *GroupLive) migrates() bool { return l.Move != nil && l.Move.Migrates && l.Migration != nil }
 
-// setPhase replaces the migration of a group with a copy in a phase, and returns that for
-// modification.
+// awaitsEarlierMigration reports whether the move of a group waits until an earlier migration has
+// settled. That move is a recovery, or the fallback of a node's shutdown.
+func (l *GroupLive) awaitsEarlierMigration() bool {
+	return l.Migration != nil && l.Move != nil && !l.Move.Migrates
+}
+
+// setPhase is editMigration for a new phase.
 func (s *State) setPhase(g string, phase migration.Phase) *Migration {
-	l := s.editGroup(g)
-	l.Migration = clonePointer(l.Migration)
-	l.Migration.Phase, l.Migration.Until = phase, 0
+	m := s.editMigration(g)
+	m.Phase, m.Until = phase, 0
 	if phase == migration.Checking {
-		l.Migration.Until = s.Now + checkTime
+		m.Until = s.Now + checkTime
 	}
 	if phase == migration.Resuming || phase == migration.Returning {
-		l.Migration.Until = s.Now + resumeTime
+		m.Until = s.Now + resumeTime
 	}
+	s.agenda.migrations[g] = true
+	return m
+}
+
+// editMigration replaces the migration of a group with a copy, and returns that for modification.
+func (s *State) editMigration(g string) *Migration {
+	l := s.editGroup(g)
+	l.Migration = clonePointer(l.Migration)
 	return l.Migration
+}
+
+// migrationOf returns the migration of a resource's group, or nil.
+func (s *State) migrationOf(r string) *Migration {
+	if l := s.Live.Resources[r]; l != nil && s.Live.Groups[l.Group] != nil {
+		return s.Live.Groups[l.Group].Migration
+	}
+	return nil
+}
+
+// migrating reports whether a group has a migration, or a guest that is being saved or restored. No
+// planned move begins meanwhile, because it would cost the guest its memory.
+func (s *State) migrating(g string) bool {
+	return s.Live.Groups[g].Migration != nil || slices.ContainsFunc(s.members(g), func(r string) bool {
+		t := s.Live.Resources[r].Ticket
+		return t != nil && !t.at(TicketSent) && s.stuck(g) == ""
+	})
 }
 
 // ticketHolders returns the members of a group whose ticket belongs to a move, and is in one of the
@@ -71,34 +102,45 @@ func (s *State) ticketHolders(g string, stages ...TicketStage) (list []string) {
 	return list
 }
 
-// beginMigration makes a move that has just begun a migration, if it should be one. A migration that
-// has begun to send is settled first.
+// beginMigration makes the move of a group a migration, if it should be one. planMigration calls it
+// again if an earlier migration must be settled first.
 func (s *State) beginMigration(g string, m *Move) {
 	l := s.Live.Groups[g]
 	m.Migrates = false
-	if l.Migration != nil && (s.ticketHolders(g, TicketSending) != nil || s.liveTarget(g) != NodeNone) {
+	if l.Migration != nil && s.ticketHolders(g, TicketSending, TicketSent, TicketResuming) != nil {
 		return
-	}
-	if l.Migration.in(migration.Resuming) && !m.Kind.planned() && s.ticketHolders(g, TicketSent) != nil {
-		return // planResuming returns the guests
 	}
 	s.dropMigration(g)
 	if s.shouldMigrate(g, m) {
 		m.Migrates = true
-		l.Migration = &Migration{Phase: migration.Waiting, From: l.Owner, To: m.To, Cause: m.Kind, Since: s.Now}
+		s.editGroup(g).Migration = &Migration{Phase: migration.Waiting, From: l.Owner, To: m.To, Cause: m.Kind, Since: s.Now}
 	}
 }
 
-// dropMigration ends the migration of a group. Saved memory stays valid.
+// dropMigration ends the migration of a group, if it has one. Saved memory stays valid.
 func (s *State) dropMigration(g string) {
-	if s.Live.Groups[g].Migration == nil {
+	l := s.Live.Groups[g]
+	if l.Migration == nil {
 		return
 	}
-	for _, r := range s.ticketHolders(g, TicketAsked, TicketAdmitted) {
-		s.voidTicket(r)
+	for _, r := range s.members(g) {
+		if s.Live.Resources[r].Ticket.received() {
+			s.detachTicket(r)
+		}
 	}
-	l := s.editGroup(g)
-	l.Migration = nil
+	result := MigrationResult{Kind: l.Migration.Kind, From: l.Migration.From, To: l.Migration.To}
+	switch waiting := s.ticketHolders(g, TicketSent, TicketResuming); {
+	case !l.Migration.in(migration.Resuming) || l.Migration.Lost:
+	case waiting == nil:
+		s.recordMigration(g, result, "the guest has kept its memory")
+	default:
+		result.Failure = s.resourceName(waiting[0]) + ": it has not started on " + s.nodeName(result.To)
+		s.recordMigration(g, result, "the guest stays saved until it can start")
+	}
+	for _, r := range s.members(g) {
+		s.detachTicket(r)
+	}
+	s.editGroup(g).Migration = nil
 	if l.Move != nil {
 		l.Move.Migrates = false
 	}
@@ -121,12 +163,20 @@ func (s *State) planMigration(g string) {
 		s.planChecking(g)
 	case migration.Sending:
 		s.planSending(g)
-	case migration.Moving: // finishMove follows
+	case migration.Moving:
+		s.planMoving(g)
 	case migration.Resuming:
 		s.planResuming(g)
 	case migration.Aborting:
 		s.planAborting(g)
-	case migration.Returning: // endMigration follows
+	case migration.Returning:
+		if l.migrates() && s.stuck(g) != "" { // the way back could take for ever
+			s.dropMigration(g)
+		}
+	}
+	if l.awaitsEarlierMigration() && l.Migration.in(migration.Resuming, migration.Returning) && s.ticketHolders(g, TicketResuming) == nil {
+		s.dropMigration(g)
+		s.beginMigration(g, l.Move)
 	}
 }
 
@@ -140,96 +190,19 @@ func (s *State) planWaiting(g string) {
 		s.abortMigration(g, why)
 	case kind == migration.None:
 		s.dropMigration(g)
-	case s.unfitTarget(g, l.Move.To) != "":
-		s.tryOtherTarget(g, s.unfitTarget(g, l.Move.To))
-	case s.migrationsOn(l.Owner) < s.maxMigrations() && s.migrationsOn(l.Move.To) < s.maxMigrations():
+	case s.active(l.Move.To) && s.available(l.Move.To) && (!s.hasSlot(l.Owner) || !s.hasSlot(l.Move.To)):
+	case s.cannotLeave(g) != "":
+		s.abortMigration(g, s.cannotLeave(g))
+	case s.lostTarget(g) != "":
+		s.tryOtherTarget(g, s.lostTarget(g))
+	default:
 		m := s.setPhase(g, migration.Checking)
 		m.Kind, m.To = kind, l.Move.To
 		target := Place{m.To, s.Live.Nodes[m.To].Incarnation}
 		for _, r := range guests {
 			s.issueTicket(r, Ticket{Kind: kind, Stage: TicketAsked, To: target})
 		}
-		s.decide(g, string(kind)+" migration to "+s.nodeName(m.To), s.reason("the move is planned, so the guest keeps its memory", why))
-	}
-}
-
-// maxMigrations returns how many migrations may involve one node at a time.
-func (s *State) maxMigrations() uint32 { return max(s.Config.Cluster.MaxMigrations, 1) }
-
-// migrationsOn counts the migrations from or to a node that have had their turn.
-func (s *State) migrationsOn(n uint32) (count uint32) {
-	for _, g := range s.candidates() {
-		if m := s.Live.Groups[g].Migration; m != nil && m.Phase != migration.Waiting && (m.From == n || m.To == n) {
-			count++
-		}
-	}
-	return count
-}
-
-// unfitTarget returns why a node cannot receive the guests of a group now, or "".
-func (s *State) unfitTarget(g string, n uint32) string {
-	if s.Config.Nodes[n] == nil {
-		return "the target has left the cluster"
-	}
-	if why := s.excluded(choice{group: g, not: s.Live.Groups[g].Owner, run: true, crowded: true}, n); why != "" {
-		return s.nodeName(n) + " cannot take the group (" + why + ")"
-	}
-	if s.Live.Nodes[n].Suspect {
-		return s.nodeName(n) + " is not renewing its lease"
-	}
-	return ""
-}
-
-// lostTarget returns why the target of the tickets that were not sent yet is unusable, or "".
-func (s *State) lostTarget(g string) string {
-	for _, r := range s.ticketHolders(g, TicketAsked, TicketAdmitted, TicketSending) {
-		if to := s.Live.Resources[r].Ticket.To; !s.current(to) {
-			return s.nodeName(to.Node) + " went down"
-		}
-	}
-	return s.unfitTarget(g, s.Live.Groups[g].Migration.To)
-}
-
-// tryOtherTarget handles a target that cannot take the guests, before any member has stopped.
-func (s *State) tryOtherTarget(g, why string) {
-	l := s.Live.Groups[g]
-	for _, r := range s.ticketHolders(g, TicketAsked, TicketAdmitted) {
-		s.voidTicket(r)
-	}
-	m := s.setPhase(g, migration.Waiting)
-	m.Refused, m.Refusal = append(slices.Clip(m.Refused), l.Move.To), or(m.Refusal, why)
-	c := s.choiceOf(g, l.Move)
-	c.run = true
-	c.against = func(n uint32) string {
-		if slices.Contains(m.Refused, n) {
-			return "cannot receive the guest"
-		}
-		return ""
-	}
-	to, considered := s.choose(c)
-	if to == NodeNone || l.Move.Named || l.Move.Kind == MoveFailback {
-		s.abortMigration(g, m.Refusal)
-		return
-	}
-	s.note(g, "migration to "+s.nodeName(l.Move.To)+" is not possible", Reason{Cause: why, Rule: "the group tries " + s.nodeName(to)})
-	l.Move.To, l.Move.Reason.Considered, m.To = to, considered, to
-}
-
-// onAdmission applies a target's verdict on a ticket. It may withdraw an earlier admission.
-func (s *State) onAdmission(e Event) {
-	l := s.Live.Resources[e.Resource]
-	if l == nil || l.Ticket == nil || l.Ticket.ID != e.Ticket || l.Ticket.To != (Place{e.Node, e.Incarnation}) {
-		return
-	}
-	group, why := s.Live.Groups[l.Group], s.resourceName(e.Resource)+": "+e.Text
-	switch {
-	case e.OK && l.Ticket.at(TicketAsked):
-		s.editTicket(e.Resource).Stage = TicketAdmitted
-	case e.OK || group == nil || !group.migrates():
-	case group.Migration.in(migration.Checking):
-		s.tryOtherTarget(l.Group, why)
-	case group.Migration.in(migration.Sending):
-		s.abortMigration(l.Group, why)
+		s.decide(g, string(kind)+" migration to "+s.nodeName(m.To), s.reason("the guest can keep its memory in this move", why))
 	}
 }
 
@@ -239,20 +212,28 @@ func (s *State) planChecking(g string) {
 	switch {
 	case s.ticketHolders(g, TicketAsked, TicketAdmitted) == nil: // the guests have stopped by themselves
 		s.dropMigration(g)
+	case s.cannotLeave(g) != "":
+		s.abortMigration(g, s.cannotLeave(g))
 	case s.lostTarget(g) != "":
 		s.tryOtherTarget(g, s.lostTarget(g))
-	case s.ticketHolders(g, TicketAsked) == nil:
+	case s.ticketHolders(g, TicketAsked) == nil && s.unfitTarget(g, m.To) == "":
 		s.setPhase(g, migration.Sending)
 	case s.Now >= m.Until:
-		s.tryOtherTarget(g, s.nodeName(m.To)+" has not answered in time")
+		s.refuseTarget(g, or(s.unfitTarget(g, m.To), s.nodeName(m.To)+" has not answered in time"))
 	}
 }
 
-// planSending lets the rest of the group stop when no guest is left to send.
+// planSending lets the rest of the group stop when no guest is left to send. A save needs no target
+// yet, so only a live migration ends for a target that may recover.
 func (s *State) planSending(g string) {
+	m := s.Live.Groups[g].Migration
 	switch {
 	case s.ticketHolders(g, TicketAsked, TicketAdmitted, TicketSending) != nil:
-		if why := s.lostTarget(g); why != "" { // this includes a member that cannot be stopped
+		why := or(s.cannotLeave(g), s.lostTarget(g))
+		if m.Kind == migration.Live {
+			why = or(why, s.unfitTarget(g, m.To))
+		}
+		if why != "" {
 			s.abortMigration(g, why)
 		}
 	case s.ticketHolders(g, TicketSent) != nil:
@@ -260,6 +241,30 @@ func (s *State) planSending(g string) {
 	default:
 		s.dropMigration(g)
 	}
+}
+
+// planMoving gives a move up that cannot finish. Otherwise finishMove follows.
+func (s *State) planMoving(g string) {
+	m := s.Live.Groups[g].Move
+	switch {
+	case s.stuck(g) != "":
+		s.abortMigration(g, s.cannotLeave(g))
+	case m.Named && s.liveTarget(g) == NodeNone && (!s.active(m.To) || !s.available(m.To)):
+		s.abortMigration(g, s.unfitTarget(g, m.To))
+	}
+}
+
+// runningWithGuests returns the guests of a group that may be running, and their providers.
+func (s *State) runningWithGuests(g string) map[string]bool {
+	runs := map[string]bool{}
+	for _, r := range s.members(g) {
+		if s.Config.Resources[r].Guest && s.Live.Resources[r].At != nil {
+			for _, p := range append(s.allProviders(r), r) {
+				runs[p] = s.Live.Resources[p].At != nil && !s.Live.Resources[p].Bounce
+			}
+		}
+	}
+	return runs
 }
 
 // runsWhileSending returns the members that go on running while guests are sent. These are the
@@ -312,7 +317,7 @@ func (s *State) sendGuests(g string) {
 // liveTarget returns the node that holds the sent memory of a group's guest, or NodeNone.
 func (s *State) liveTarget(g string) uint32 {
 	for _, r := range s.ticketHolders(g, TicketSent) {
-		if t := s.Live.Resources[r].Ticket; t.Kind == migration.Live && s.current(t.To) && s.up(t.To.Node) {
+		if t := s.Live.Resources[r].Ticket; t.received() && s.current(t.To) && s.up(t.To.Node) {
 			return t.To.Node
 		}
 	}
@@ -340,7 +345,8 @@ func (s *State) arriveWithGuests(g string, m *Move) {
 	if l.Migration.in(migration.Returning) {
 		s.setPhase(g, migration.Returning)
 	} else {
-		s.setPhase(g, migration.Resuming).To = l.Owner
+		resuming := s.setPhase(g, migration.Resuming)
+		resuming.To, resuming.Refusal = l.Owner, ""
 	}
 	l.Start = nil
 	for _, r := range guests {
@@ -350,31 +356,40 @@ func (s *State) arriveWithGuests(g string, m *Move) {
 	}
 }
 
-// resumes reports whether a guest of a group is being resumed, or must be resumed before the group
-// can move again. A stop would lose its memory.
-func (s *State) resumes(g string) bool {
-	return slices.ContainsFunc(s.members(g), func(r string) bool {
-		t := s.Live.Resources[r].Ticket
-		return t.at(TicketResuming) || t.at(TicketSent) && t.Kind == migration.Live
-	})
-}
-
 // endMigration ends a migration whose group has settled on its owner.
 func (s *State) endMigration(g string) {
 	l := s.Live.Groups[g]
 	m := l.Migration
-	if !m.in(migration.Resuming, migration.Returning) || l.Move != nil || s.busy(g) || s.rest {
+	if !m.in(migration.Resuming, migration.Returning) || l.Move != nil || s.rest {
 		return
 	}
-	waits := s.up(l.Owner) && (s.Live.Nodes[l.Owner].Suspect || slices.ContainsFunc(s.ticketHolders(g, TicketSent), s.wantedInGroup))
-	if waits && s.Now < m.Until {
+	if s.busy(g) && s.stuck(g) == "" || s.ticketHolders(g, TicketResuming) != nil {
 		return
 	}
-	arrived := m.in(migration.Resuming) && s.ticketHolders(g, TicketSent) == nil
-	if arrived && (l.Migrated == nil || l.Migrated.At < m.Since || !l.Migrated.Reboots) {
-		s.recordMigration(g, MigrationResult{Kind: m.Kind, From: m.From, To: m.To}, "the guest has kept its memory")
+	if waits := s.up(l.Owner) && (s.Live.Nodes[l.Owner].Suspect || s.awaitsResume(g)); !waits || s.Now >= m.Until {
+		s.dropMigration(g)
 	}
-	s.dropMigration(g)
 }
 
-func (s *State) wantedInGroup(r string) bool { return s.wants(s.Live.Resources[r].Group)[r] }
+// awaitsResume reports whether a group has a guest that was sent, and should run.
+func (s *State) awaitsResume(g string) bool {
+	return slices.ContainsFunc(s.ticketHolders(g, TicketSent), func(r string) bool { return s.wants(g)[r] })
+}
+
+// holdInstances keeps the instances of clones running on a node that leaves, while a guest that may
+// need them migrates.
+func (s *State) holdInstances(n uint32) {
+	v := s.Live.Nodes[n].Vacate
+	if v.Kind == MoveDrain || len(s.index.cloned) == 0 || s.full() {
+		return
+	}
+	needed := slices.ContainsFunc(s.index.groups, func(g string) bool {
+		l := s.Live.Groups[g]
+		here := l.Owner == n || l.Migration != nil && l.Migration.To == n || s.mayReturnTo(g, n)
+		return here && s.migrating(g) && (s.hasNeeds(g) || s.roleOf(g) != "")
+	})
+	if v.Guests != needed {
+		s.editNode(n).Vacate.Guests = needed
+		s.all = true
+	}
+}

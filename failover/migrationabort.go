@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -62,7 +61,7 @@ func (s *State) stopMigration(g string, result MigrationResult) {
 	}
 	own := l.migrates()
 	m := s.setPhase(g, migration.Aborting)
-	result.Kind, result.From, result.To = m.Kind, m.From, m.To
+	result.Kind, result.From, result.To, result.Reboots = m.Kind, m.From, m.To, m.Lost
 	if own && l.Move.Kind == MoveLeave {
 		l.Move.Migrates, l.Move.Migration, result.Reboots = false, migration.None, true
 		s.recordMigration(g, result, "the node is shutting down, so the guest stops and boots")
@@ -72,13 +71,37 @@ func (s *State) stopMigration(g string, result MigrationResult) {
 	if !own {
 		return
 	}
-	l.MoveRefused = max(s.Now, 1)
-	if l.Move.Kind == MoveEvict {
-		s.abandonEviction(m.From, g, result.Failure)
-	}
+	s.keepOnSource(g, result.Failure)
 	if l.Move != nil {
 		s.stay(g, Reason{Cause: result.Failure, Rule: "a failed migration never becomes a reboot", Considered: s.rebootAdvice(g)})
 	}
+}
+
+// keepOnSource keeps the cause of a failed migration from moving the group again.
+func (s *State) keepOnSource(g, cause string) {
+	l := s.editGroup(g)
+	l.ReturnTo = NodeNone
+	if m := l.Migration; m.Cause == MoveDrain {
+		l.StaysOn = m.From
+	} else if m.Cause == MoveEvict {
+		s.abandonEviction(m.From, g, cause)
+	}
+}
+
+// retryMigrations lets a new drain of a node move the groups that an earlier one has left there.
+func (s *State) retryMigrations(n uint32) {
+	for _, g := range s.index.groups {
+		if s.Live.Groups[g].StaysOn == n {
+			s.editGroup(g).StaysOn = NodeNone
+		}
+	}
+}
+
+// failedLately reports whether a guest runs whose migration has failed within refusalTime. A rescue
+// or an affinity rule would otherwise repeat it without a pause.
+func (s *State) failedLately(g string) bool {
+	m := s.Live.Groups[g].Migrated
+	return m != nil && m.Failure != "" && s.Now < m.At+refusalTime && s.runningGuests(g) != nil
 }
 
 // rebootAdvice says how a group can move although its guests cannot migrate.
@@ -88,6 +111,9 @@ func (s *State) rebootAdvice(g string) string {
 
 // abandonEviction keeps a node in the cluster, because a guest could not leave it.
 func (s *State) abandonEviction(n uint32, g, cause string) {
+	if !s.up(n) {
+		return
+	}
 	v := s.Live.Nodes[n].Vacate
 	if v == nil || v.Kind != MoveEvict {
 		return
@@ -101,25 +127,13 @@ func (s *State) abandonEviction(n uint32, g, cause string) {
 
 // planAborting cancels the sends of a group, and decides what follows when all have ended.
 func (s *State) planAborting(g string) {
-	for _, r := range s.ticketHolders(g, TicketAsked, TicketAdmitted) {
-		s.voidTicket(r)
+	for _, r := range s.ticketHolders(g, TicketAsked, TicketAdmitted, TicketSending) {
+		s.detachTicket(r)
 	}
-	sending := s.ticketHolders(g, TicketSending)
-	for _, r := range sending {
-		if !s.Live.Resources[r].Ticket.Cancelled {
-			s.editTicket(r).Cancelled = true
-		}
-	}
-	l := s.Live.Groups[g]
 	switch {
-	case sending != nil:
-	case s.liveTarget(g) != NodeNone && s.stuck(g) == "" && l.Deleting == "" && s.Live.Cluster.Shutdown == nil:
+	case s.ticketHolders(g, TicketSending) != nil:
+	case s.liveTarget(g) != NodeNone && s.stuck(g) == "" && s.Live.Groups[g].Deleting == "" && s.Live.Cluster.Shutdown == nil:
 		s.followGuest(g)
-	case s.liveTarget(g) != NodeNone:
-		s.dropMigration(g)
-	case l.Move != nil:
-		s.dropMigration(g)
-		s.beginMigration(g, l.Move)
 	default:
 		s.setPhase(g, migration.Returning)
 	}
@@ -131,52 +145,79 @@ func (s *State) followGuest(g string) {
 	m := s.setPhase(g, migration.Moving)
 	l := s.editGroup(g)
 	l.Migrated = nil
+	s.permit(s.members(g)...)
 	why := s.reason("the guest was handed over before the migration could be aborted, so the group follows it", "")
 	l.Move = &Move{Kind: m.Cause, From: l.Owner, To: s.liveTarget(g), Keep: true, Since: s.Now, Reason: why, Migrates: true}
 }
 
 // planResuming returns a group whose saved guests cannot start on the target.
 func (s *State) planResuming(g string) {
+	if cause := s.cannotResume(g); cause != "" && s.canReturn(g) {
+		s.returnToSource(g, cause)
+	}
+}
+
+// cannotResume returns why a sent guest will not start on its new owner, or "".
+func (s *State) cannotResume(g string) string {
 	l := s.Live.Groups[g]
 	guests := s.ticketHolders(g, TicketSent)
 	for _, r := range guests {
 		for _, p := range s.allProviders(r) {
 			if s.Live.Resources[p].State == ResourceFailed && s.hopeless(r) {
-				s.returnToSource(g, s.failureCause(p))
+				return s.failureCause(p)
 			}
 		}
 	}
 	switch {
-	case !l.Migration.in(migration.Resuming):
+	case guests == nil:
+		return ""
+	case l.Migration.Refusal != "":
+		return l.Migration.Refusal
+	case !s.up(l.Owner):
+		return s.nodeName(l.Owner) + " went down"
 	case l.Move != nil:
-		s.returnToSource(g, l.Move.Reason.Cause)
-	case s.Now >= l.Migration.Until && !s.busy(g) && slices.ContainsFunc(guests, s.wantedInGroup):
-		s.returnToSource(g, "the guest has not started in time")
+		return l.Move.Reason.Cause
+	case s.Now >= l.Migration.Until && !s.busy(g) && s.awaitsResume(g):
+		return "the guest has not started in time"
 	}
-	if l.Migration.in(migration.Resuming) && l.Move != nil {
-		s.dropMigration(g)
-	}
+	return ""
 }
 
-// returnToSource moves a group with saved guests back, if their source can still run them. It does
-// not interrupt a guest that already runs on the target.
+// mayReturnTo reports whether a group has left a node by a migration that has not ended. A node that
+// shuts down takes no group back.
+func (s *State) mayReturnTo(g string, n uint32) bool {
+	m := s.Live.Groups[g].Migration
+	if m == nil || m.From != n || !s.up(n) {
+		return false
+	}
+	v := s.Live.Nodes[n].Vacate
+	return v == nil || v.Kind != MoveLeave && !v.emptied()
+}
+
+// canReturn reports whether a group with saved guests can go back to its source. It does not interrupt
+// a guest that runs on the target.
+func (s *State) canReturn(g string) bool {
+	l := s.Live.Groups[g]
+	m := l.Migration
+	return m.Kind == migration.Quick && s.mayReturnTo(g, m.From) && s.hostable(g, m.From) && s.stuck(g) == "" &&
+		l.Deleting == "" && s.Live.Cluster.Shutdown == nil && s.ticketHolders(g, TicketResuming) == nil && s.runningGuests(g) == nil
+}
+
+// awaitsOtherGuests reports whether a guest whose restore has failed keeps its last attempt until it is
+// known whether the group returns.
+func (s *State) awaitsOtherGuests(r string) bool {
+	l := s.Live.Resources[r]
+	return l.Ticket.at(TicketSent) && l.Ticket.Retried && s.migrationOf(r).in(migration.Resuming) && s.ticketHolders(l.Group, TicketResuming) != nil
+}
+
+// returnToSource moves a group with saved guests back. That replaces any other move.
 func (s *State) returnToSource(g, cause string) {
 	l := s.Live.Groups[g]
-	if l == nil || !l.Migration.in(migration.Resuming) || l.Migration.Kind != migration.Quick || !s.up(l.Migration.From) {
-		return
-	}
-	from := l.Migration.From
-	if v := s.Live.Nodes[from].Vacate; v != nil && v.Kind != MoveDrain || !s.hostable(g, from) || s.resumes(g) || s.runningGuests(g) != nil {
-		return
-	}
-	if l.Move != nil {
-		s.stay(g, Reason{Cause: cause, Rule: "the saved guest returns to its source instead"})
-	}
 	m := s.setPhase(g, migration.Returning)
 	const rule = "the saved guest cannot start on the target, so it returns to its source"
-	s.recordMigration(g, MigrationResult{Kind: m.Kind, From: from, To: m.To, Failure: cause}, rule)
-	l.MoveRefused = max(s.Now, 1)
-	l.Move = &Move{Kind: MoveReturn, From: l.Owner, To: from, Since: s.Now, Reason: Reason{Cause: cause, Rule: rule}, Migrates: true}
+	s.recordMigration(g, MigrationResult{Kind: m.Kind, From: m.From, To: m.To, Failure: cause, Reboots: m.Lost}, rule)
+	s.keepOnSource(g, cause)
+	l.Move = &Move{Kind: MoveReturn, From: l.Owner, To: m.From, Since: s.Now, Reason: Reason{Cause: cause, Rule: rule}, Migrates: true}
 	s.permit(s.members(g)...)
 }
 
@@ -203,12 +244,12 @@ func (s *State) cancelMigration(g string) answer {
 	return plain(CodeOK, "the migration is cancelled")
 }
 
-// failedMigrationsOn names the groups that stay on a node because their migration has failed since a
-// time, with the causes.
-func (s *State) failedMigrationsOn(n uint32, since time.Duration) (list []string) {
+// failedMigrationsOn names the groups that a drain leaves on a node because their migration has failed,
+// with the causes.
+func (s *State) failedMigrationsOn(n uint32) (list []string) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
-		if m := l.Migrated; l.Owner == n && m != nil && m.At >= since && m.Failure != "" {
+		if m := l.Migrated; l.Owner == n && l.StaysOn == n && m != nil && m.Failure != "" {
 			list = append(list, s.groupName(g)+" did not migrate: "+m.Failure)
 		}
 	}

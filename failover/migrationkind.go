@@ -13,6 +13,10 @@ func (k MoveKind) planned() bool {
 	return slices.Contains([]MoveKind{MoveClient, MoveFailback, MoveDrain, MoveEvict, MoveLeave, MoveAffinity}, k)
 }
 
+// sparesGuests reports whether a move of this kind can wait for healthy guests to migrate. A failover
+// cannot, and neither can a move for a network fault.
+func (k MoveKind) sparesGuests() bool { return k.planned() || k == MoveReturn || k == MoveRescue }
+
 // onOffer records how a guest could migrate.
 func (s *State) onOffer(e Event) {
 	l := s.Live.Resources[e.Resource]
@@ -39,7 +43,12 @@ func (s *State) runningGuests(g string) (list []string) {
 func (t *Ticket) allowsMove() bool { return t == nil || t.moves() }
 
 // cannotSave returns why a running guest cannot be saved, or "".
-func (s *State) cannotSave(r string) string { return s.cannotOffer(r, migration.Quick) }
+func (s *State) cannotSave(r string) string {
+	if s.unmanaged(r) {
+		return "it is in maintenance mode"
+	}
+	return s.cannotOffer(r, migration.Quick)
+}
 
 // cannotOffer returns why a running guest cannot hand its memory over in this way, or "".
 func (s *State) cannotOffer(r string, kind migration.Kind) string {
@@ -122,7 +131,7 @@ func (s *State) bestKind(r string, asked migration.Kind) (kind migration.Kind, o
 // shouldMigrate reports whether a move that begins now is a migration. It is not if a vacated node
 // gives the group to one that cannot run it.
 func (s *State) shouldMigrate(g string, m *Move) bool {
-	if !m.Kind.planned() || !s.up(m.To) || !s.up(s.Live.Groups[g].Owner) {
+	if !m.Kind.sparesGuests() || !s.up(m.To) || !s.up(s.Live.Groups[g].Owner) {
 		return false
 	}
 	kind, _, why := s.migrationKind(g, m.Migration)
@@ -180,15 +189,4 @@ func (s *State) notSaved(r string, t *Ticket, cause string) {
 		}
 	}
 	s.recordMigration(l.Group, result, "the guest keeps running")
-}
-
-// losesSupport reports whether a running member must stop for its instance or its anchors. On a node
-// that is being emptied, those are about to stop, but they wait until the group has migrated.
-func (s *State) losesSupport(r string) bool {
-	l := s.Live.Resources[r]
-	group := s.Live.Groups[l.Group]
-	if v := s.Live.Nodes[l.At.Node]; group == nil || !group.migrates() || v == nil || v.Vacate == nil || v.Vacate.Kind == MoveDrain {
-		return s.demoteRule(r) != "" || s.anchorRule(r) != ""
-	}
-	return s.demoteRule(r) != "" && !s.instanceWaits(r)
 }

@@ -112,6 +112,9 @@ func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 	if l.Migration != nil {
 		add(l.Migration.Until)
 	}
+	if l.Parked && s.failedLately(g) {
+		add(l.Migrated.At + refusalTime)
+	}
 	nextOfAttributes(l, add)
 	if l.Outage != nil {
 		add(l.Outage.Leaves)

@@ -1,6 +1,10 @@
 package failover
 
-import "slices"
+import (
+	"slices"
+
+	"clusd/internal/api/migration"
+)
 
 // planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
@@ -117,6 +121,11 @@ func (s *State) stay(g string, why Reason) {
 		l.Failovers = l.Failovers[:len(l.Failovers)-1] // no failover took place
 	}
 	l.Move = nil
+	for _, r := range s.members(g) {
+		if s.online(r) && !s.takenOffline(r) && s.Live.Resources[r].Input != nil {
+			s.editResource(r).Input = nil // a later stop must not use the input of the move
+		}
+	}
 	s.note(g, "move abandoned", why)
 	s.resumeGroup(g)
 }
@@ -368,7 +377,7 @@ func (s *State) queuedTarget(g string) (to uint32, considered string) {
 // then not start here. Otherwise one slow stop and one slow start could keep the group pending
 // forever.
 func (s *State) leaves(g string) bool {
-	if !s.busy(g) {
+	if !s.busy(g) || s.Live.Groups[g].Migration != nil {
 		return false
 	}
 	to, _ := s.queuedTarget(g)
@@ -390,7 +399,13 @@ func (s *State) tryRescue(g string) {
 	if to == NodeNone {
 		return
 	}
-	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason(s.rescueRule(g), considered)})
+	m := &Move{Kind: MoveRescue, To: to, Reason: s.reason(s.rescueRule(g), considered)}
+	if s.unanchored(g, l.Owner) != "" { // its guests must stop at once
+		m.Migration = migration.None
+	} else if s.failedLately(g) {
+		return
+	}
+	s.startMove(g, m)
 }
 
 // wantsOnline reports whether a member is persistently Online and the group starts automatically.

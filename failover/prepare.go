@@ -118,16 +118,10 @@ func (s *State) disturbed(r string) bool {
 	case s.demoteRule(r) == "":
 		return false
 	}
-	return !s.instanceWaits(r)
-}
-
-// instanceWaits reports whether the instance of a running role is healthy, and stops only because
-// its node leaves. It waits for the role.
-func (s *State) instanceWaits(role string) bool {
-	l := s.Live.Resources[role]
+	// The instance on a node that leaves is about to stop, but it waits for its role.
 	v := s.Live.Nodes[l.At.Node].Vacate
 	leaves := v != nil && v.Kind != MoveDrain
-	return leaves && s.online(l.Clone.Instance) && s.score(l.Clone.Clone, l.At.Node) >= 0
+	return !leaves || !s.online(l.Clone.Instance) || s.score(l.Clone.Clone, l.At.Node) < 0
 }
 
 // planPreparation ends the preparation of a move when the primaries have answered, when its time is

@@ -35,7 +35,7 @@ func (s *State) probing(g string, owner uint32, want map[string]bool) bool {
 	wait := false
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
-		if l.At != nil || !want[r] || s.givenUp(r) || !s.mayStart(r, owner) {
+		if l.At != nil || !want[r] || s.givenUp(r) || !s.mayStart(r, owner) || l.Ticket.received() {
 			continue
 		}
 		if s.awaitsReport() {

@@ -33,6 +33,9 @@ func (s *State) onReadiness(e Event) {
 	if e.Obstacle != nil && e.Obstacle.Running && l.At == nil && l.Probed != "" {
 		s.editResource(e.Resource).Probed = "" // the probe before the next start stops the copy
 	}
+	if e.Obstacle != nil && e.Obstacle.Running {
+		s.onCopyFound(e.Resource, e.Node)
+	}
 	if len(list) == 0 {
 		list = nil
 	}

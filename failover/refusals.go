@@ -30,6 +30,8 @@ func (s *State) refusePending(g string) answer {
 	switch l := s.Live.Groups[g]; {
 	case l.Deleting != "":
 		return plain(CodeInvalidState, "group %q is being deleted", name)
+	case l.Migration != nil:
+		doing = "migrating"
 	case l.Move != nil:
 		doing = "moving"
 	}

@@ -77,6 +77,7 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 		return a
 	}
 	s.setPaused(n, true)
+	s.retryMigrations(n)
 	s.noteNode(n, NodeDrainStarted, "its groups move to other nodes")
 	l = s.editNode(n)
 	l.Drain, l.DrainTarget = DrainInProgress, r.Target

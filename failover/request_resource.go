@@ -41,7 +41,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	}
 	ignoreAffinity := r.Flags&OnlineResourceIgnoreAffinity != 0
 	best, considered := NodeNone, ""
-	if r.Flags&OnlineResourceBestNode != 0 && s.stopped(c.Group) {
+	if r.Flags&OnlineResourceBestNode != 0 && s.stopped(c.Group) && group.Migration == nil {
 		best, considered = s.choose(choice{group: c.Group, run: true, ignoreAffinity: ignoreAffinity, fallback: group.Owner})
 	}
 	moves, at := best != NodeNone && best != group.Owner, group.Owner

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"clusd/internal/api/migration"
 )
 
 // A role is a resource whose Online promotes the instance of a clone on its node, and whose Offline
@@ -202,7 +204,7 @@ func (s *State) tryElection(g string) {
 		if unfit != "" || s.pausedFor(r, l.Owner) {
 			rule = "the owner cannot be the primary (" + or(unfit, "paused") + "), so the primary role moves to the best instance"
 		}
-		s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason(rule, considered)})
+		s.startMove(g, &Move{Kind: MoveRescue, To: to, Migration: migration.None, Reason: s.reason(rule, considered)})
 	}
 }
 

@@ -71,7 +71,7 @@ func (s *State) followTarget(g string, r rule, to uint32) (n uint32, considered 
 func (s *State) movable(g string) bool {
 	l := s.Live.Groups[g]
 	return s.Config.Cluster.RuleMoves && s.Live.Cluster.Shutdown == nil && l.Move == nil && l.Deleting == "" && !l.Anywhere && !l.Waits &&
-		!s.locked(g) && !s.Config.Groups[g].LockedFromMoving && !s.maintained(g) && s.stuck(g) == "" &&
+		!s.locked(g) && !s.Config.Groups[g].LockedFromMoving && !s.maintained(g) && s.stuck(g) == "" && !s.migrating(g) &&
 		!slices.ContainsFunc(s.members(g), func(r string) bool {
 			return s.Live.Resources[r].At != nil && !s.Config.Resources[r].Online && len(s.index.dependents[r]) == 0
 		})
@@ -163,7 +163,7 @@ func (s *State) planRules() {
 // its followers could break other rules.
 func (s *State) mayRepair(g string) bool {
 	l := s.Live.Groups[g]
-	if len(s.followers(g)) > 0 || l.MoveRefused != 0 && s.Now < l.MoveRefused+refusalTime {
+	if len(s.followers(g)) > 0 || l.MoveRefused != 0 && s.Now < l.MoveRefused+refusalTime || s.failedLately(g) {
 		return false
 	}
 	if !s.movable(g) || !s.available(l.Owner) || l.Queued != nil || s.busy(g) || l.Start != nil && l.Start.Awaits != NodeNone ||

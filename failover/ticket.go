@@ -44,6 +44,9 @@ func (t *Ticket) unsent() bool { return t.at(TicketAsked) || t.at(TicketAdmitted
 // moves reports whether a ticket belongs to a move, and not to a save. t may be nil.
 func (t *Ticket) moves() bool { return t != nil && t.To.Node != NodeNone }
 
+// received reports whether a paused copy of the guest waits on the target. t may be nil.
+func (t *Ticket) received() bool { return t.at(TicketSent) && t.Kind == migration.Live }
+
 // validAt reports whether an Online at a place may use the ticket. Saved memory is on the guest's
 // disk, and a live copy only in the target's incarnation. t may be nil.
 func (t *Ticket) validAt(place Place) bool {
@@ -126,29 +129,54 @@ func (s *State) keptRunning(r, cause string) {
 	s.setState(r, ResourceOnline)
 	l.Input = nil
 	if t.moves() {
-		s.abortMigration(l.Group, s.resourceName(r)+": "+cause)
+		s.abortMigration(l.Group, s.resourceName(r)+": "+or(cause, "it was not sent"))
 	} else {
-		s.notSaved(r, t, cause)
+		s.notSaved(r, t, or(cause, "it was not saved"))
 	}
 }
 
-// notResumed handles an Online that has failed with a ticket. Memory that is proved unused gets one
-// more attempt. Otherwise the guest boots, and no failure is counted.
+// notResumed handles an Online that has failed with a ticket. Saved memory that is proved unused gets
+// one more attempt. Otherwise the guest boots, and no failure is counted.
 func (s *State) notResumed(e Event) bool {
 	r := e.Resource
-	t := s.Live.Resources[r].Ticket
-	if e.Outcome == OutcomeFailed && e.Retry == RetryUnspent && t.Kind == migration.Quick && !t.Retried {
+	l := s.Live.Resources[r]
+	if t := l.Ticket; e.Outcome == OutcomeFailed && e.Retry == RetryUnspent && t.Kind == migration.Quick && !t.Retried {
 		t = s.editTicket(r)
 		t.Stage, t.Retried = TicketSent, true
-		s.returnToSource(s.Live.Resources[r].Group, s.resourceName(r)+": "+e.Text)
+		if s.migrationOf(r).in(migration.Resuming) {
+			s.editMigration(l.Group).Refusal = s.resourceName(r) + ": " + or(e.Text, "it could not be restored")
+		}
 	} else {
 		s.lostMemory(r, "it could not be resumed"+suffix(0, e.Text))
 	}
 	if e.Outcome != OutcomeFailed {
 		return false
 	}
-	l := s.dropOp(r)
+	l = s.dropOp(r)
 	l.Bounce, l.Force = true, true
+	return true
+}
+
+// cancelSend tells the source of a guest to stop sending, and gives it a whole PendingTimeout for
+// that. It reports false if the guest is not being sent, or if the source was told before.
+func (s *State) cancelSend(r string) bool {
+	if l := s.Live.Resources[r]; !l.Ticket.at(TicketSending) || l.Ticket.Cancelled || l.Op == nil {
+		return false
+	}
+	s.editTicket(r).Cancelled = true
+	s.extendDeadline(r)
+	return true
+}
+
+// cancelOverdueSend cancels a send that has reported nothing for PendingTimeout, because a Terminate
+// would destroy the guest. It reports whether it did.
+func (s *State) cancelOverdueSend(r string) bool {
+	if !s.cancelSend(r) {
+		return false
+	}
+	if l := s.Live.Resources[r]; l.Ticket.moves() {
+		s.abortMigration(l.Group, s.resourceName(r)+": it has made no progress within PendingTimeout")
+	}
 	return true
 }
 
@@ -157,6 +185,9 @@ func (s *State) lostMemory(r, cause string) {
 	l := s.Live.Resources[r]
 	t := l.Ticket
 	s.voidTicket(r)
+	if t.moves() && s.migrationOf(r) != nil {
+		s.editMigration(l.Group).Lost = true
+	}
 	result := MigrationResult{Kind: t.Kind, From: t.From.Node, To: t.To.Node, Failure: s.resourceName(r) + ": " + cause, Reboots: true}
 	s.recordMigration(l.Group, result, "its memory is lost, so the guest boots at its next start")
 }
@@ -167,17 +198,48 @@ func (s *State) reviewTickets(g string) {
 		l := s.Live.Resources[r]
 		switch t := l.Ticket; {
 		case t == nil:
-		case t.unsent() && (!s.online(r) || t.moves() && s.Live.Groups[g].Migration == nil):
-			s.voidTicket(r)
-		case t.unsent() && !t.moves() && s.wants(g)[r]: // its stop was called off
-			s.voidTicket(r)
 		case t.at(TicketSending) && (l.Op == nil || l.Op.Number != t.Action), t.at(TicketResuming) && l.Op == nil:
 			s.lostMemory(r, "it was interrupted")
-		case t.at(TicketSent) && t.Kind == migration.Live && !s.current(t.To):
-			s.lostMemory(r, s.nodeName(t.To.Node)+" went down after it had received the guest")
-		case t.at(TicketSent) && t.Kind == migration.Live && s.Live.Groups[g].Migration == nil:
-			s.lostMemory(r, "it did not start on "+s.nodeName(t.To.Node))
+		case t.at(TicketSent) && s.spoiled(r) != "":
+			s.lostMemory(r, s.spoiled(r))
+		case t.unsent() && (!s.online(r) || !t.moves() && s.wants(g)[r]): // the stop of a save was called off
+			s.voidTicket(r)
+		case t.moves() && s.Live.Groups[g].Migration == nil: // a leader of an earlier release has dropped it
+			s.detachTicket(r)
 		}
+	}
+}
+
+// spoiled returns why the memory that a guest has handed over is gone or may be outdated, or "".
+func (s *State) spoiled(r string) string {
+	l := s.Live.Resources[r]
+	for _, x := range l.Strays {
+		if !x.Unconfirmed {
+			return "a copy of it may have run on " + s.nodeName(x.Node)
+		}
+	}
+	switch t := l.Ticket; {
+	case s.leftAlone(r):
+		return "it is in maintenance mode, in which an administrator may start it by hand"
+	case t.Kind == migration.Live && !s.current(t.To):
+		return s.nodeName(t.To.Node) + " went down after it had received the guest"
+	}
+	return ""
+}
+
+// detachTicket handles a ticket that no migration will complete. Saved memory stays valid, as after a
+// save without a move.
+func (s *State) detachTicket(r string) {
+	switch t := s.Live.Resources[r].Ticket; {
+	case !t.moves():
+	case t.unsent():
+		s.voidTicket(r)
+	case t.at(TicketSending):
+		s.cancelSend(r)
+	case t.Kind == migration.Quick:
+		s.editTicket(r).To = Place{}
+	case t.at(TicketSent):
+		s.lostMemory(r, "it did not start on "+s.nodeName(t.To.Node))
 	}
 }
 

@@ -172,6 +172,8 @@ type Vacate struct {
 	Remain  bool          `json:"remain,omitempty"`  // a group that no node may take stays
 	Request string        `json:"request,omitempty"` // answered when the node is empty
 	Since   time.Duration `json:"since"`
+
+	Guests bool `json:"guests,omitempty"` // the instances of clones keep running for a migration
 }
 
 // GroupLive is the volatile state of a group.
@@ -220,11 +222,12 @@ type GroupLive struct {
 	LeftNode uint32        `json:"leftNode,omitempty"`
 	LeftAt   time.Duration `json:"leftAt,omitempty"`
 
-	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move, or a migration failed
+	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move
 	HandedOver  time.Duration `json:"handedOver,omitempty"`  // when a prepared move gave it to its owner
 
 	Migration *Migration       `json:"migration,omitempty"`
 	Migrated  *MigrationResult `json:"migrated,omitempty"` // the last migration or save that has ended
+	StaysOn   uint32           `json:"staysOn,omitempty"`  // the node in whose last drain its migration has failed
 }
 
 // Waiter is a request that is answered when a group or node has settled.
