@@ -18,13 +18,14 @@ var properties = map[string]string{
 	"enforcedAntiAffinity": "ClusterEnforcedAntiAffinity", "groupWaitDelay": "ClusterGroupWaitDelay", "shutdownTimeout": "ShutdownTimeoutInMinutes",
 	"ignorePersistentStateOnStart": "IgnorePersistentStateOnStartup", "autoFailback": "AutoFailbackType", "startDelay": "GroupStartDelay",
 	"coldStart": "ColdStartSetting", "online": "PersistentState", "global": "IsGlobal", "stopTime": ValueCleanStopTime,
-	"repeatRetry": ValueRepeatRetry,
+	"repeatRetry": ValueRepeatRetry, "maxMigrations,omitempty": "MaximumParallelMigrations",
 }
 
 // notProperties are the configuration fields that clients cannot set as properties.
 var notProperties = map[string]bool{
 	"stopBudget,omitempty": true, "stopSeen,omitempty": true, "stopSeenFor,omitempty": true, "core,omitempty": true,
 	"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true, "ruleMoves": true, "role,omitempty": true,
+	"guest,omitempty": true, "saves,omitempty": true, "migrations,omitempty": true,
 }
 
 // TestBounds requires a case for the minimum and the maximum of each failover property. The first

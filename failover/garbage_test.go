@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"clusd/internal/api/migration"
 )
 
 // TestGarbage gives Step arbitrary events, and invalid configurations that a registry can hold.
@@ -46,6 +48,9 @@ func garbageEvent(r *rand.Rand, s *State, i int) Event {
 	if l := s.Live.Resources[e.Resource]; l != nil && l.Op != nil && r.IntN(2) == 0 {
 		e.Kind, e.Number, e.Node, e.Incarnation = EventResult, l.Op.Number, l.Op.Place.Node, l.Op.Place.Incarnation
 	}
+	if l := s.Live.Resources[e.Resource]; l != nil && l.At != nil && r.IntN(2) == 0 {
+		garbageMigration(r, l, &e)
+	}
 	switch e.Kind { //nolint:exhaustive // only the cases under test
 	case EventConfig:
 		e.Config = garbageConfig(r)
@@ -53,7 +58,7 @@ func garbageEvent(r *rand.Rand, s *State, i int) Event {
 		e.Request = &Request{
 			ID: fmt.Sprint(i), Object: pick(r, garbageName(r, "r"), garbageName(r, "G")), Node: uint32(r.IntN(5)), Flags: uint32(r.IntN(64)),
 			Value: uint32(r.IntN(4)), Drain: r.IntN(2) == 0, Target: uint32(r.IntN(5)), Forget: r.IntN(2) == 0,
-			Kind: pick(r, (&State{}).requests()...).kind,
+			Kind: pick(r, (&State{}).requests()...).kind, Migration: pick(r, migration.Best, migration.Best, migration.Quick, migration.Live, "nonsense"),
 		}
 	case EventNodeDown:
 		e.Incarnation = uint64(r.IntN(i + 1))
@@ -62,6 +67,19 @@ func garbageEvent(r *rand.Rand, s *State, i int) Event {
 	case EventResult, EventHealth, EventNodeUp, EventLease, EventTick:
 	}
 	return e
+}
+
+// garbageMigration turns an event into one about the memory of a resource that may run.
+func garbageMigration(r *rand.Rand, l *ResourceLive, e *Event) {
+	switch {
+	case l.Offer == nil:
+		e.Kind, e.Node, e.Incarnation, e.Number = EventOffer, l.At.Node, l.At.Incarnation, l.Run
+		e.Offer = &migration.Offer{Live: e.OK, Quick: true}
+	case l.Ticket != nil && l.Op == nil:
+		e.Kind, e.Node, e.Incarnation, e.Ticket = EventAdmission, l.Ticket.To.Node, l.Ticket.To.Incarnation, l.Ticket.ID
+	default:
+		e.Outcome, e.Sent, e.Retry = pick(r, OutcomeKept, OutcomeStopped, OutcomeOnline, OutcomeFailed), e.OK, RetryUnspent
+	}
 }
 
 func garbageConfig(r *rand.Rand) *Config {
@@ -75,6 +93,7 @@ func garbageConfig(r *rand.Rand) *Config {
 	c.Cluster.QuorumResource, c.Cluster.EnforcedAntiAffinity = garbageName(r, "r"), r.IntN(2) == 0
 	c.Cluster.Strays = r.IntN(2) == 0
 	c.Cluster.RuleMoves = c.Cluster.Strays
+	c.Cluster.Migrations, c.Cluster.MaxMigrations = r.IntN(4) != 0, number()
 	for range r.IntN(5) {
 		c.Nodes[uint32(r.IntN(5))] = &NodeConfig{Paused: r.IntN(4) == 0}
 	}
@@ -90,6 +109,7 @@ func garbageConfig(r *rand.Rand) *Config {
 	for range r.IntN(6) {
 		d := DefaultResource()
 		d.Group, d.Online = garbageName(r, "G"), r.IntN(2) == 0
+		d.Guest, d.Saves = r.IntN(2) == 0, r.IntN(2) == 0
 		for range r.IntN(3) {
 			d.Providers = append(d.Providers, []string{garbageName(r, "r"), garbageName(r, "r")}[:r.IntN(3)])
 		}

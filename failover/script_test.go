@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
+
+	"clusd/internal/api/migration"
 )
 
 // script runs the small language of testdata. Ids are the names; node n3 has the id 3.
@@ -29,7 +31,7 @@ import (
 // "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed]", "absent r n1" and
 // "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
 // "ready r n1", "unready r n1", "doubt r n1" and "by-hand r n1" are its answers as a standby.
-// "why" prints reasons too.
+// "why" prints reasons too. scriptguests_test.go has the lines for guests.
 type script struct {
 	s       *State
 	request int
@@ -171,6 +173,8 @@ func (x *script) event(w []string) (Event, error) {
 		return x.strayEvent(w)
 	case "ready", "unready", "doubt", "by-hand":
 		return x.readinessEvent(w)
+	case "offer", "admit", "refuse", "sent", "kept", "unspent":
+		return x.guestEvent(w)
 	case "outside", "inside", "took", "late":
 		return x.workEvent(w)
 	case "suspect", "renewed":
@@ -299,6 +303,8 @@ func (x *script) requestEvent(w []string) (Event, error) {
 			r.Forget = true
 		case key == "target":
 			r.Target, err = nodeID(value)
+		case key == "migration":
+			r.Migration = migration.Kind(value)
 		case key == "input":
 			r.Input = []byte(value)
 		case isPair:
@@ -345,6 +351,9 @@ func (x *script) format(a Action) string {
 		if a.Input != nil {
 			text += fmt.Sprintf(" input=%s", a.Input)
 		}
+		if a.Ticket != nil {
+			text += " ticket=" + string(a.Ticket.Kind)
+		}
 		if a.Unmounted {
 			text += " unmounted"
 		}
@@ -387,6 +396,7 @@ func (s *State) summary() string {
 			if m.Maintenance&maintenanceAny != 0 {
 				b.WriteString("(maintenance)")
 			}
+			b.WriteString(ticketText(m.Ticket))
 			if m.Limit != "" {
 				fmt.Fprintf(&b, "(%s)", m.Limit)
 			}
@@ -406,6 +416,9 @@ func (s *State) summary() string {
 			if m.Writer != NodeNone {
 				fmt.Fprintf(&b, "(n%d may write)", m.Writer)
 			}
+		}
+		if m := l.Migration; m != nil {
+			fmt.Fprintf(&b, " [%s to n%d]", m.Phase, m.To)
 		}
 		if l.Start != nil && l.Start.Reason != "" {
 			fmt.Fprintf(&b, " [%s]", l.Start.Reason)

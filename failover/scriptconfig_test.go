@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusd/internal/api/migration"
 )
 
 // configure applies one line of a config block.
@@ -131,7 +133,7 @@ func setField(f reflect.Value, key, value string) error {
 	switch f.Interface().(type) {
 	case bool:
 		f.SetBool(value == "" || value == "1")
-	case string:
+	case string, migration.Kind:
 		f.SetString(value)
 	case uint32:
 		n, err := number(value, key)

@@ -48,18 +48,18 @@ func goodResult(s *State) (Event, bool) {
 	if first == nil {
 		return goodReport(s)
 	}
-	return *success(id, first), true
+	return *s.goodEnd(id, first), true
 }
 
 // goodReport returns the next report that the plan waits for.
 func goodReport(s *State) (Event, bool) {
 	f := &Forecaster{State: s, waiting: map[string]bool{}}
 	for r, l := range s.Live.Resources {
-		if l.Probe != nil {
+		if l.Probe != nil || l.Ticket != nil {
 			f.waiting[r] = true
 		}
 	}
-	if reports := f.reports(); len(reports) > 0 {
+	if reports := append(f.reports(), f.admissions()...); len(reports) > 0 {
 		return *reports[0], true
 	}
 	return Event{}, false

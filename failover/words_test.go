@@ -127,6 +127,11 @@ func (f *Forecast) words(s *State) string {
 			fmt.Fprintf(&b, "  outage=%v: %s\n", f.Effects[g].Outage, f.Effects[g].NotOnline)
 		}
 	}
+	for _, g := range f.Summary.Groups {
+		if g.Guests != "" {
+			fmt.Fprintf(&b, "guests of %s (%s): %s\n", g.Name, g.Migration, g.Guests)
+		}
+	}
 	if len(changed) == 0 {
 		b.WriteString("no group would change\n")
 	}
