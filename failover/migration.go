@@ -386,7 +386,8 @@ func (s *State) holdInstances(n uint32) {
 	needed := slices.ContainsFunc(s.index.groups, func(g string) bool {
 		l := s.Live.Groups[g]
 		here := l.Owner == n || l.Migration != nil && l.Migration.To == n || s.mayReturnTo(g, n)
-		return here && s.migrating(g) && (s.hasNeeds(g) || s.roleOf(g) != "")
+		isRole := func(r string) bool { return s.Config.Resources[r].Role }
+		return here && s.migrating(g) && (s.hasNeeds(g) || slices.ContainsFunc(s.members(g), isRole))
 	})
 	if v.Guests != needed {
 		s.editNode(n).Vacate.Guests = needed

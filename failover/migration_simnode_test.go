@@ -280,7 +280,7 @@ func (w *guestWorld) resume(a Action) Event {
 func (w *guestWorld) checkProvider(a Action) {
 	for _, r := range sortedKeys(w.guests) {
 		g, c := w.guests[r], w.s.Config.Resources[r]
-		if g.on != a.Place.Node || g.excused || c == nil {
+		if g.on != a.Place.Node || g.excused || c == nil || w.s.leftAlone(r) {
 			continue
 		}
 		needs := slices.Contains(w.s.allProviders(r), a.Resource) || slices.Contains(w.s.needersOf(a.Resource), c.Group)

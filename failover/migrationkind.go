@@ -184,8 +184,9 @@ func (s *State) notSaved(r string, t *Ticket, cause string) {
 	l.Wish = WishOnline
 	s.persistResource(r, true)
 	for _, p := range s.allProviders(r) {
-		if s.takenOffline(p) && s.Live.Resources[p].At != nil {
+		if s.Live.Resources[p].At != nil && !s.wanted(p) {
 			s.editResource(p).Wish = WishOnline
+			s.persistResource(p, true)
 		}
 	}
 	s.recordMigration(l.Group, result, "the guest keeps running")

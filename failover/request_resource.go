@@ -160,10 +160,11 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	locked := l.Locked || slices.ContainsFunc(above, func(d string) bool { return s.Live.Resources[d].Locked })
 	group := s.Live.Groups[c.Group]
 	mustWait := group.Move != nil && !group.takesDuringMove(r.Flags, OfflineResourceIgnoreLock|OfflineResourceTerminate)
+	resumes := slices.ContainsFunc(above, func(d string) bool { return s.Live.Resources[d].Ticket.at(TicketResuming) })
 	if a, refused := refusal(
 		check{r.Flags&^known != 0, unknownFlags},
 		check{
-			s.unsettled(id) || l.State == ResourceInitializing || group.Deleting != "" || mustWait,
+			s.unsettled(id) || l.State == ResourceInitializing || group.Deleting != "" || mustWait || resumes,
 			s.refusePending(c.Group),
 		},
 		check{locked && r.Flags&OfflineResourceIgnoreLock == 0, s.refuseLocked(append([]string{id}, above...)...)},
