@@ -117,6 +117,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 	defer x.calls.Wait()
 	defer close(x.stopped)
 	defer x.closeMigrations()
+	x.removeOldPermits()
 	x.e.db.OnRunLease(x.lease)
 	if x.inc == 0 {
 		x.arrive()

@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
-	"strings"
 
 	"clusd/internal/api/migration"
 	"clusd/internal/api/restypes"
@@ -36,11 +35,6 @@ type guestPolicy struct {
 func isGuest(typeName string) bool {
 	facts := restypes.Find(typeName)
 	return facts.Guest && facts.BuiltIn
-}
-
-// isGuestPolicy reports whether a property only says how a guest moves or stops.
-func isGuestPolicy(typeName, property string) bool {
-	return (strings.EqualFold(property, propOfflineAction) || strings.EqualFold(property, propMoveType)) && isGuest(typeName)
 }
 
 func guestPolicyOf(typeName string, p resmon.Properties) guestPolicy {

@@ -210,7 +210,7 @@ func readCluster(b valueMap) failover.ClusterConfig {
 	c.DrainOnShutdown = b.dword("DrainOnShutdown", 1) != 0
 	c.UnfencedDiskTakeover = b.dword("UnfencedDiskTakeover", 0) != 0
 	c.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
-	c.MaxMigrations = b.dword("MaximumParallelMigrations", c.MaxMigrations)
+	c.MaxMigrations = b.dword("MaximumParallelMigrations", 1)
 	return c
 }
 

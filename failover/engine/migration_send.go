@@ -113,6 +113,16 @@ func (x *executor) removePermit(s *send) {
 	}
 }
 
+// removeOldPermits removes the permits and sockets that a crashed process has left.
+func (x *executor) removeOldPermits() {
+	if x.e.runDir == "" {
+		return
+	}
+	if err := os.RemoveAll(filepath.Join(x.e.runDir, sendsDir)); err != nil {
+		x.e.log.Warn().Err(err).Msg("failed to remove the files of earlier migrations")
+	}
+}
+
 // cut closes the relay of a send.
 func (s *send) cut() {
 	if s.relay != nil {

@@ -47,9 +47,6 @@ func identity(typeName string, p resmon.Properties) string {
 	}
 	counted := resmon.Properties{"": registry.FoldName(typeName)}
 	for name, value := range p {
-		if isGuestPolicy(typeName, name) {
-			continue
-		}
 		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && !d.Immediate && strings.EqualFold(d.Name, name) }) {
 			counted[strings.ToLower(name)] = value
 		}

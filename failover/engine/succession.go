@@ -40,7 +40,7 @@ type Running struct {
 }
 
 // ErrBusy means that the node cannot be handed over now.
-var ErrBusy = errors.New("a resource is coming online or going offline")
+var ErrBusy = errors.New("a resource is coming online, going offline or migrating")
 
 // yieldPause is the interval at which Yield checks for pending work.
 const yieldPause = 5 * time.Millisecond

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/migration"
+	"clusd/internal/api/restypes"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
 )
@@ -29,6 +31,14 @@ func (r *resource) SetMigration(f migration.Facts) {
 	}
 	r.facts.Migration = &f
 	r.changed()
+}
+
+// guestChanged reports whether the instance of a guest must reload a configuration, where others need
+// not. It takes the time limit of a migration from PendingTimeout, and reads OfflineAction itself when
+// the guardian stops it.
+func guestChanged(was, now *types.Resource) bool {
+	facts := restypes.Find(now.Type)
+	return facts.Guest && facts.BuiltIn && (was.PendingTimeout != now.PendingTimeout || !reflect.DeepEqual(was.Properties, now.Properties))
 }
 
 // keep handles an Offline that has failed with RetryKept, and returns the error for clusd. That still
@@ -55,8 +65,8 @@ func (r *resource) receive(ctx context.Context, kind migration.Kind, in []byte) 
 		return nil, err
 	}
 	defer r.turn.Unlock()
-	if !r.idle() {
-		return nil, errors.New("the guest is not stopped on this node")
+	if r.isOn() {
+		return nil, errors.New("the guest is online on this node")
 	}
 	if err := r.reopen(); err != nil {
 		return nil, r.hide.removeFrom(err)
@@ -90,7 +100,7 @@ func (r *resource) beginReception(ctx context.Context, kind migration.Kind, canc
 	switch {
 	case stopping:
 		return errStopping
-	case r.phase != pb.Phase_IDLE || ctx.Err() != nil:
+	case ctx.Err() != nil:
 		return errTerminated
 	}
 	r.cancel = cancel

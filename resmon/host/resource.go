@@ -501,6 +501,7 @@ func (r *resource) respecify(spec types.Resource) bool {
 		r.info, spec.Properties = kind.Info, kind.Adapt(spec.Properties)
 	}
 	changed := !reflect.DeepEqual(r.info.WithoutImmediate(spec.Properties), r.info.WithoutImmediate(r.spec.Properties))
+	changed = changed || guestChanged(&r.spec, &spec)
 	r.renew = r.renew || spec.Type != r.spec.Type || changed || spec.NetworkName != r.spec.NetworkName ||
 		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks) ||
 		!reflect.DeepEqual(spec.Clone, r.spec.Clone)
