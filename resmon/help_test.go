@@ -174,7 +174,7 @@ func (n *node) wait(what string, fits func(Event) bool) Event {
 }
 
 // ends reports whether an event ends a command.
-func (k EventKind) ends() bool { return k >= Opened && k <= Configured }
+func (k EventKind) ends() bool { return k >= Opened && k <= Configured || k == Received || k == Kept }
 
 // run issues a command and returns the event that ends it, which must be of kind want.
 func (n *node) run(k Kind, r Resource, want EventKind) Event {

@@ -62,6 +62,8 @@ type machine struct {
 	hook func(point) error
 
 	obstacles map[string]health.Obstacle // guarded by w.mu
+	steps     []string                   // of migrations; guarded by w.mu
+	noRelay   bool
 
 	db   *clusdb.DB
 	mon  *fakemon.Monitor
@@ -197,7 +199,10 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	} else if !db.Succeed(true) {
 		m.w.t.Fatalf("node %d: not the successor", m.id)
 	}
-	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness, Record: m.w.record})
+	m.e, err = New(Config{
+		DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness, Record: m.w.record,
+		Relay: m.relay(), RunDir: m.home(),
+	})
 	m.w.must(err)
 	m.e.executor.reports.directReportTimeout = cmp.Or(m.w.directReportTimeout, directReportTimeout)
 	m.e.executor.reports.chainReportDelay = cmp.Or(m.w.directReportTimeout, chainReportDelay)
