@@ -21,6 +21,7 @@ type Check string
 const (
 	NeverTwice    Check = "a resource runs on one node"
 	OnePrimary    Check = "a clone has one primary"
+	FreshMemory   Check = "a guest resumes only from its last memory"
 	OneMachine    Check = "a copied node gets no vote"
 	Linearizable  Check = "clients see one history"
 	NothingLost   Check = "every acknowledged write is kept"
@@ -44,9 +45,10 @@ type Violation struct {
 
 // Result is the outcome of a run.
 type Result struct {
-	Violations []Violation // the first of each check
-	Evidence   string      // after a violation: the directory with the log and the engine's traces
-	Actions    []string    // the steps as they ran, with their times
+	Violations     []Violation // the first of each check
+	Evidence       string      // after a violation: the directory with the log and the engine's traces
+	Actions        []string    // the steps as they ran, with their times
+	Boots, Resumes int         // of guests, after the cluster was formed
 	Counts
 }
 
@@ -78,6 +80,8 @@ const (
 	LostKey       Mutant = "a crash loses the key of the database"
 	BlindToCopies Mutant = "the database does not check its machine"
 	StuckWitness  Mutant = "the witness machine stops writing"
+	AlwaysResumes Mutant = "every start of a guest uses the memory that it finds"
+	SentTooEarly  Mutant = "a send whose last reply is lost counts as a success"
 
 	AlwaysWell    Mutant = "the judge says that all is well"
 	NeverWell     Mutant = "the judge never says that all is well"
@@ -89,13 +93,20 @@ const (
 // Run forms the cluster of a sequence, carries the sequence out, and waits for the cluster to heal.
 // The text of the sequence seeds all delays. It does not fix the order in which Go runs goroutines,
 // or raft's election timeouts, so two runs can differ.
-func Run(t *testing.T, s sequence.Sequence, mutant Mutant) (r Result) {
+func Run(t *testing.T, s sequence.Sequence, mutant Mutant) Result {
+	t.Helper()
+	return runWith(t, s, mutant, nil)
+}
+
+// runWith is Run with guests in two of the groups, unless g is nil.
+func runWith(t *testing.T, s sequence.Sequence, mutant Mutant, g *guests) (r Result) {
 	t.Helper()
 	if !sequence.Simulation.CanRun(s) {
 		t.Fatalf("only real nodes can run %s", s)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, s)
+		w.guests = g
 		defer func() { r = w.end() }()
 		if err := w.form(); err != nil {
 			w.fail(Heals, "form the cluster: %v", err)

@@ -33,14 +33,18 @@ func parse(t *testing.T, text string) sequence.Sequence {
 func mustHold(t *testing.T, s sequence.Sequence) Counts {
 	t.Helper()
 	t.Logf("SEQUENCE='%s'", s) // first, in case clusd panics
-	r := Run(t, s, NoMutant)
+	return wantNoViolation(t, Run(t, s, NoMutant)).Counts
+}
+
+func wantNoViolation(t *testing.T, r Result) Result {
+	t.Helper()
 	for _, v := range r.Violations {
 		t.Errorf("at %.3f s it is not true that %s: %s", v.At.Seconds(), v.Check, v.Text)
 	}
 	if len(r.Violations) > 0 {
 		t.Logf("the steps were\n%s\nthe log and the traces are in %s", strings.Join(r.Actions, "\n"), r.Evidence)
 	}
-	return r.Counts
+	return r
 }
 
 func fromEnvironment(t *testing.T, name string, fallback uint64) uint64 {

@@ -35,8 +35,12 @@ func roleName() string           { return clones.RoleName(cloneName) }
 func resourceName(group, index int) string { return fmt.Sprintf("g%d-%c", group, 'a'+index) }
 
 // resourceTypes returns the types in a group. Each resource depends on the one before it. At the
-// end of a lease, group 1 is suspended, group 2 is killed, and group 3 stops cleanly.
-func resourceTypes(group int) []string {
+// end of a lease, group 1 is suspended, group 2 is killed, and group 3 stops cleanly. With
+// guests, group 1 migrates live and is killed too, and group 2 migrates by a save.
+func (w *world) resourceTypes(group int) []string {
+	if w.guests != nil {
+		return map[int][]string{1: {typeGuest, typeApplication}, 2: {typeDisk, typeGuest}, 3: {typeApplication}}[group]
+	}
 	return map[int][]string{1: {typeApplication, typeApplication}, 2: {typeDisk, typeApplication}, 3: {typeApplication}}[group]
 }
 
@@ -83,10 +87,16 @@ func dword(name string, value uint32) proplist.Property {
 	return proplist.One(name, proplist.SyntaxDWord, binary.LittleEndian.AppendUint32(nil, value))
 }
 
-// setPolicy turns quarantine off, which would keep a node out for two hours.
+// setPolicy turns quarantine off, which would keep a node out for two hours. Guests may fail
+// over from a silent node, because the simulated guardians stop in time.
 func (w *world) setPolicy() error {
 	return w.asAdministrator(func(s *admin.Session, _ *process) error {
 		return s.Update(func(tx *registry.Tx) error {
+			if w.guests != nil {
+				if err := tx.SetDWord(registry.Root, "UnfencedDiskTakeover", 1); err != nil {
+					return err
+				}
+			}
 			return tx.SetDWord(registry.Root, "QuarantineThreshold", math.MaxUint32)
 		})
 	})
@@ -135,7 +145,7 @@ func (w *world) createGroup(s *admin.Session, group int) error {
 		return err
 	}
 	var provider admin.Object
-	for i, kind := range resourceTypes(group) {
+	for i, kind := range w.resourceTypes(group) {
 		r, failed := s.CreateResource(g, resourceName(group, i), kind, 0)
 		if failed == nil && i > 0 {
 			failed = s.AddDependency(r, provider)

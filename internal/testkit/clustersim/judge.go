@@ -129,7 +129,7 @@ func (w *world) informed() []*process {
 func (w *world) services() (running, missing []string) {
 	groups := map[string]int{roleName(): 0}
 	for group := 1; group <= sequence.Groups; group++ {
-		for i := range resourceTypes(group) {
+		for i := range w.resourceTypes(group) {
 			groups[resourceName(group, i)] = group
 		}
 	}
@@ -230,7 +230,8 @@ func follow(s *admin.Session, a health.Advice) error {
 }
 
 // checkJudgedWell checks that each node calls a whole cluster well, and knows what its loss would do.
-// Repeated elections and crashes of resources are a problem for some time after the last one.
+// Repeated elections, crashes of resources and the lost memory of a guest are a problem for some time
+// after the last one.
 func (w *world) checkJudgedWell() {
 	var err error
 	for limit := time.Now().Add(w.healTime()); time.Now().Before(limit); time.Sleep(w.Lease() / 2) {
@@ -238,7 +239,7 @@ func (w *world) checkJudgedWell() {
 		for _, p := range w.serving() {
 			r, failed := w.report(p)
 			past := len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(x health.Problem) bool {
-				return x.Kind != health.Elections && (x.Kind != health.RepeatedFailures || w.restartPolicy() == nil)
+				return x.Kind != health.Elections && x.Kind != health.MemoryLost && (x.Kind != health.RepeatedFailures || w.restartPolicy() == nil)
 			})
 			if failed == nil && (!r.Well && !past || slices.ContainsFunc(r.Survives, func(s health.Survival) bool { return !s.Known })) {
 				failed = fmt.Errorf("%s reports %q, and %q", p.m.name, health.Lines(r.Problems), r.NextFailure)

@@ -22,15 +22,17 @@ type machine struct {
 	noCarrier atomic.Bool // the database reads it without the lock
 
 	off      bool
-	enabled  bool                // its service should run
-	token    string              // of a join that has not succeeded yet
-	process  *process            // nil while clusd does not run
-	guardian *guardian           // nil while none runs
-	programs map[string]*program // by resource ID
+	enabled  bool                  // its service should run
+	token    string                // of a join that has not succeeded yet
+	process  *process              // nil while clusd does not run
+	guardian *guardian             // nil while none runs
+	programs map[string]*program   // by resource ID
+	copies   map[string]*guestCopy // likewise
 }
 
 func newMachine(w *world, number int, name string) *machine {
 	m := &machine{w: w, number: number, name: name, changed: sync.NewCond(&w.mu), programs: map[string]*program{}}
+	m.copies = map[string]*guestCopy{}
 	m.clock.boot(w.upTo(time.Hour))
 	m.skewClock()
 	return m
@@ -49,6 +51,7 @@ func (m *machine) stateDir() string {
 
 func (m *machine) databaseDir() string { return filepath.Join(m.stateDir(), "db") }
 func (m *machine) traceDir() string    { return filepath.Join(m.w.dir, m.name, "trace") }
+func (m *machine) runDir() string      { return filepath.Join(m.w.dir, m.name, "run") }
 
 func (m *machine) logf(format string, args ...any) { m.w.log.printf(m.name, format, args...) }
 

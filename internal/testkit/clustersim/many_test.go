@@ -3,8 +3,9 @@
 package clustersim
 
 const (
-	defaultSeeds  = 500
-	judgeNodes    = 7
-	judgeSeeds    = 200
-	voteFaultRuns = 160
+	defaultSeeds   = 500
+	judgeNodes     = 7
+	judgeSeeds     = 200
+	voteFaultRuns  = 160
+	guestFaultRuns = 120
 )

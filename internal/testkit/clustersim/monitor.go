@@ -24,13 +24,14 @@ type monitor struct {
 	slots    map[string]*slot
 	leaving  bool // no more commands are run
 	frozenAt time.Time
+	relays   map[relayEnd]bool // the open ones
 }
 
 // guardianStartTime limits how long a new guardian needs until it answers.
 const guardianStartTime = 60 * time.Millisecond
 
 func newMonitor(p *process) *monitor {
-	mon := &monitor{p: p, m: p.m, events: make(chan resmon.Event), slots: map[string]*slot{}}
+	mon := &monitor{p: p, m: p.m, events: make(chan resmon.Event), slots: map[string]*slot{}, relays: map[relayEnd]bool{}}
 	mon.lease.Budget = int64(p.db.Constants().Stop)
 	p.monitor = mon
 	p.m.w.spawn(mon.deliverEvents)
@@ -274,10 +275,10 @@ func (mon *monitor) Do(c resmon.Command) { mon.m.w.locked(func() { mon.slot(c.Re
 // Events implements engine.Monitor.
 func (mon *monitor) Events() <-chan resmon.Event { return mon.events }
 
-// Control implements engine.Monitor. The only control codes are the notices of the clone.
+// Control implements engine.Monitor. It answers the notices of the clone, and describes a guest.
 func (*monitor) Control(context.Context, resmon.ControlRequest) ([]byte, uint32, error) {
 	time.Sleep(5 * time.Millisecond)
-	return nil, 0, nil
+	return []byte("{}"), 0, nil
 }
 
 // Status implements engine.Monitor.

@@ -167,7 +167,9 @@ func (p *process) run(dir string, previous *handover) (next *handover, err error
 func (p *process) runNode(previous *handover) (*handover, error) {
 	w, db, log := p.m.w, p.db, p.m.w.log.logger(p)
 	mon, former := p.startMonitor(previous)
-	e, err := engine.New(engine.Config{DB: db, Monitor: mon, NodeID: db.NodeID(), Logger: log, Trace: p.m.traceDir(), Former: former})
+	e, err := engine.New(engine.Config{
+		DB: db, Monitor: mon, NodeID: db.NodeID(), Logger: log, Trace: p.m.traceDir(), Former: former, Relay: mon, RunDir: p.m.runDir(),
+	})
 	if err = errors.Join(err, os.MkdirAll(p.m.traceDir(), 0o700)); err != nil {
 		return nil, err
 	}

@@ -49,6 +49,7 @@ func (m *machine) freeze(id string, frozen bool) {
 
 // endProgram ends a resource, if it runs. A role that is still promoted takes its instance along.
 func (m *machine) endProgram(id, why string) {
+	delete(m.copies, id)
 	p := m.programs[id]
 	if p == nil {
 		return
@@ -76,6 +77,7 @@ func (m *machine) endPrograms(why string) {
 	for _, p := range m.programs {
 		p.promoted = false
 	}
+	clear(m.copies)
 	for _, id := range m.programIDs() {
 		m.endProgram(id, why)
 	}

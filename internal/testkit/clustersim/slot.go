@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"clusd/internal/api/migration"
 	"clusd/internal/host/guardrules"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -69,6 +70,8 @@ func (s *slot) interruptedResult(kind resmon.Kind) resmon.Event {
 		e.Kind = resmon.Active
 	case kind == resmon.Configure:
 		e.Kind = resmon.Configured
+	case kind == resmon.Receive:
+		e.Kind = resmon.Received
 	case !e.Proved:
 		e.Kind = resmon.NotStopped
 	}
@@ -134,8 +137,13 @@ func (s *slot) carryOut(c resmon.Command) resmon.Event {
 		if c.Resource.Type == typeBulk {
 			return resmon.Event{Kind: resmon.Onlined, Host: 1}
 		}
-		return resmon.Event{Kind: resmon.Onlined}
+		return resmon.Event{Kind: resmon.Onlined, Facts: factsOf(c.Resource)}
+	case resmon.Receive:
+		return s.receive(ctx, c)
 	case resmon.Offline:
+		if order := migration.OrderFor(migration.Send, c.In); order != nil {
+			return s.send(ctx, order)
+		}
 		s.takeOffline(ctx)
 	case resmon.Terminate:
 		s.terminate()
@@ -143,7 +151,7 @@ func (s *slot) carryOut(c resmon.Command) resmon.Event {
 		s.terminate()
 		return resmon.Event{Kind: resmon.Closed, Proved: true}
 	case resmon.Check:
-		if s.m.programs[s.id] != nil || s.online && s.adopted {
+		if s.m.programs[s.id] != nil || s.m.copies[s.id] != nil || s.online && s.adopted {
 			return resmon.Event{Kind: resmon.Active}
 		}
 	case resmon.Configure:
@@ -192,9 +200,15 @@ func (s *slot) bringOnline(ctx context.Context, c resmon.Command) error {
 	if s.online {
 		return nil
 	}
-	s.terminate()
+	order := migration.OrderFor(migration.Resume, c.In)
+	if order == nil || order.Kind != migration.Live {
+		s.terminate()
+	}
 	s.blameless = false
 	if err := s.journal(c.Resource, c.Number); err != nil {
+		return err
+	}
+	if err := s.loadMemory(c.Resource, order); err != nil {
 		return err
 	}
 	instance, err := s.instanceToPromote(c.Resource)

@@ -12,6 +12,7 @@ import (
 const (
 	typeApplication = "Simulated Application" // it can be suspended
 	typeDisk        = "Simulated Disk"        // it cannot
+	typeGuest       = "Virtual Machine"
 	typeAgent       = "ocf:simulated:Database"
 	typeBulk        = "Generic Application" // of large estates; it has a status, and needs no first probe
 )
@@ -23,6 +24,7 @@ func (mon *monitor) Types(context.Context) ([]resmon.TypeInfo, error) {
 		{Name: typeApplication, File: "application", Suspendable: true},
 		{Name: typeBulk, Suspendable: true},
 		{Name: typeDisk, File: "disk"},
+		{Name: typeGuest},
 		{Name: typeAgent, File: "agent", Suspendable: mon.m.w.suspendableAgent, Promotable: true, Notifies: true},
 		{Name: types.PromotionType, File: "agents", Suspendable: true, Properties: []types.Property{{Name: types.PromotionOf, Format: types.SZ, Default: ""}}},
 	}, nil

@@ -85,6 +85,9 @@ func (w *world) whole(s *admin.Session, _ *process) error {
 func (w *world) reallyRun(places map[string]string) error {
 	runs := map[string]bool{}
 	for _, m := range w.nodes() {
+		if len(m.copies) > 0 {
+			return fmt.Errorf("the copy of a guest is left on %s", m.name)
+		}
 		for _, p := range m.programs {
 			if places[p.Name] != m.name || p.instance != nil && m.programs[p.instance.ID] != p.instance {
 				return fmt.Errorf("%s is left on %s", p.Name, m.name)

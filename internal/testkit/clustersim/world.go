@@ -26,9 +26,10 @@ type world struct {
 	wg       sync.WaitGroup // all goroutines of the model
 
 	// Variants of the estate that the vocabulary does not name.
-	diskWitness      bool // the store has room for a copy of the database
-	suspendableAgent bool // the clone's agent has AllowSuspend
-	instances        int  // the clone is limited to so many nodes; 0: it runs on all
+	diskWitness      bool    // the store has room for a copy of the database
+	suspendableAgent bool    // the clone's agent has AllowSuspend
+	instances        int     // the clone is limited to so many nodes; 0: it runs on all
+	guests           *guests // nil unless groups 1 and 2 have one
 
 	mu        sync.Mutex
 	random    *rand.Rand
