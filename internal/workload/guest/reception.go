@@ -168,12 +168,14 @@ func (g *guest) proceed(ctx context.Context, paused bool) error {
 	return nil
 }
 
+// announcement is the command for QEMU's monitor, with the values that a migration uses.
+const announcement = `{"execute":"announce-self","arguments":{"initial":50,"max":550,"rounds":5,"step":100}}`
+
 // announce tells the switches where the guest is now. QEMU has done that when the memory arrived, but
 // libvirt keeps a macvtap interface down until the guest runs.
 func (g *guest) announce(ctx context.Context) {
-	const command = `{"execute":"announce-self","arguments":{"initial":50,"max":550,"rounds":5,"step":100}}`
 	if slices.ContainsFunc(g.status().Domain.Devices.Interfaces, nic.isMacvtap) {
-		_, _ = g.virsh(ctx, "qemu-monitor-command", g.domain, command) // the guest's first packet does it too
+		_, _ = g.virsh(ctx, "qemu-monitor-command", g.domain, announcement) // the guest's first packet does it too
 	}
 }
 
