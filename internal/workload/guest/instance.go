@@ -120,6 +120,8 @@ func (g *guest) answer(ctx context.Context, order *migration.Order) (reply migra
 		reply.Guest, err = g.describe(ctx, order)
 	case migration.Receive:
 		reply.Socket, err = g.receive(ctx, order)
+	case migration.Send, migration.Resume:
+		fallthrough
 	default:
 		err = fmt.Errorf("the step %.20q is no control code", order.Step)
 	}
