@@ -4,12 +4,15 @@ package vm
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"clusd/conformance/nodes"
 )
 
 const (
@@ -55,8 +58,12 @@ type cluster struct {
 	logs                string
 }
 
+func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }
+
 func TestGuests(t *testing.T) {
 	t.Run("Tutorial", testTutorial)
+	t.Run("Connection", testConnection)
+	t.Run("Migration", testMigration)
 	t.Run("Cluster", testCluster)
 	t.Run("Replicated", testReplicated)
 }

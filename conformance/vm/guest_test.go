@@ -77,12 +77,19 @@ type hardware struct {
 	created  time.Time
 }
 
-func newHardware(t *testing.T, disk string, slowdown float64) hardware {
+// imageDir returns the directory that build-image has filled.
+func imageDir(t *testing.T) string {
 	t.Helper()
 	image := os.Getenv("VM_IMAGE")
 	if image == "" {
 		t.Fatal("needs the image of the guests: run make test-vm, which builds it and sets VM_IMAGE")
 	}
+	return image
+}
+
+func newHardware(t *testing.T, disk string, slowdown float64) hardware {
+	t.Helper()
+	image := imageDir(t)
 	h := hardware{
 		image: image, dir: t.TempDir(), logs: filepath.Join(image, "logs", filepath.Base(t.Name())),
 		network: &network{ports: map[[6]byte]*port{}}, disk: disk, slowdown: slowdown, created: time.Now(),

@@ -38,15 +38,16 @@ type tutorial struct {
 	workstation *guest
 }
 
-func bootFreshGuests(t *testing.T) *tutorial {
+// bootTutorial boots the machines that the tutorial asks for.
+func bootTutorial(t *testing.T, h hardware) *tutorial {
 	t.Helper()
-	h, begun := newHardware(t, "fresh.img", tutorialSlowdown), time.Now()
+	begun := time.Now()
 	r := &tutorial{workstation: h.boot(t, "workstation", 20)}
 	var each []reader.Shell
 	for i := range byte(3) {
 		name := fmt.Sprint("node", i+1)
 		spare := filepath.Join(h.dir, name+".spare")
-		host(t, "truncate", "-s", "256M", spare)
+		host(t, "truncate", "-s", "512M", spare)
 		// The guides need a second disk, and a CPU and memory for a guest inside the guest.
 		g := h.boot(t, name, 11+i, "-drive", "if=virtio,format=raw,cache=unsafe,file="+spare, "-cpu", "qemu64,+npt", "-m", "2048")
 		r.nodes, each = append(r.nodes, g), append(each, readerShell(g))
@@ -61,7 +62,6 @@ func bootFreshGuests(t *testing.T) *tutorial {
 	parallel(t, all, func(*guest) string { return "useradd --create-home --shell /bin/bash --password '*' reader" })
 	key := r.Run(t, "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub")
 	parallel(t, all, func(*guest) string { return fmt.Sprintf(provision, key) })
-	r.workstation.run(t, "dpkg -i /opt/test/clusd_*.deb")
 	return r
 }
 
@@ -74,7 +74,8 @@ func readerShell(g *guest) reader.Shell {
 
 // The tutorial works as it is displayed, with the package, apt and systemd.
 func testTutorial(t *testing.T) {
-	r := bootFreshGuests(t)
+	r := bootTutorial(t, newHardware(t, "fresh.img", tutorialSlowdown))
+	r.workstation.run(t, "dpkg -i /opt/test/clusd_*.deb")
 	defer func() {
 		if t.Failed() {
 			time.Sleep(*holdFlag * tutorialSlowdown)
