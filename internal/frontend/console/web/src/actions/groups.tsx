@@ -1,7 +1,16 @@
-import { ArrowRightLeft, ListOrdered, Pencil, Play, Plus, Square, Trash2 } from "lucide-preact";
+import {
+  ArrowRightLeft,
+  ListOrdered,
+  Pencil,
+  Play,
+  Plus,
+  Save,
+  Square,
+  Trash2,
+} from "lucide-preact";
 import { api, byId, call, callTagged, ifMatch } from "../api/client";
 import { checkAndWrite, stillAs } from "../api/edit";
-import type { Group } from "../api/types";
+import type { Group, MigrationKind } from "../api/types";
 import { AddResourceDialog } from "../dialogs/AddResourceDialog";
 import { CreateRoleDialog } from "../dialogs/CreateRoleDialog";
 import { DeleteDialog } from "../dialogs/DeleteDialog";
@@ -9,7 +18,9 @@ import { ForecastDialog } from "../dialogs/ForecastDialog";
 import { MoveDialog } from "../dialogs/MoveDialog";
 import { OwnersDialog } from "../dialogs/OwnersDialog";
 import { RenameDialog } from "../dialogs/RenameDialog";
+import { SaveDialog } from "../dialogs/SaveDialog";
 import { Dependents } from "../parts/Dependents";
+import { runsGuest } from "../parts/guests";
 import { nodes, resources } from "../state/cluster";
 import { openDialog } from "../state/dialog";
 import { href } from "../state/route";
@@ -17,6 +28,7 @@ import { runTask } from "../state/tasks";
 import { count } from "../ui/text";
 import { allowed, type Action } from "./action";
 import { maintenanceAction } from "./maintenance";
+import { cancelMigration } from "./migration";
 import { groupReaches } from "./progress";
 
 const createRoleOf = (label: string, type: string): Action => ({
@@ -47,12 +59,12 @@ export const onlineGroup = (g: Group): Action => ({
     }),
 });
 
-/** Moves a group. Without a node the cluster chooses one. */
-export const moveGroup = ({ id, name }: Group, node?: string) =>
+/** Moves a group. Without a node or a kind of migration, the cluster chooses one. */
+export const moveGroup = ({ id, name }: Group, node?: string, migration?: MigrationKind) =>
   runTask({
     title: node ? `Move ${name} to ${node}` : `Move ${name}`,
     link: href("groups", id),
-    request: () => call(api.POST("/groups/{id}/move", { ...byId(id), body: { node } })),
+    request: () => call(api.POST("/groups/{id}/move", { ...byId(id), body: { node, migration } })),
     check: groupReaches(id, { node }),
   });
 
@@ -79,6 +91,22 @@ function confirmOffline(g: Group) {
       {g.core && <p>This console may become unreachable at the cluster's address.</p>}
       <Dependents of={[g]} />
     </ForecastDialog>,
+  );
+}
+
+function confirmSave(g: Group) {
+  const title = `Save ${g.name}`;
+  const request = () =>
+    call(api.POST("/groups/{id}/offline", { ...byId(g.id), body: { save: true } }));
+  const check = groupReaches(g.id, { goal: "offline" });
+  openDialog(
+    <SaveDialog
+      title={title}
+      event={{ event: "group-offline", group: g.id }}
+      onConfirm={() => runTask({ title, link: href("groups", g.id), request, check })}
+    >
+      <Dependents of={[g]} />
+    </SaveDialog>,
   );
 }
 
@@ -134,7 +162,8 @@ export function groupActions(g: Group) {
       label: "Move",
       icon: ArrowRightLeft,
       main: true,
-      run: () => openDialog(<MoveDialog group={g} onMove={(node) => moveGroup(g, node)} />),
+      run: () =>
+        openDialog(<MoveDialog group={g} onMove={(node, kind) => moveGroup(g, node, kind)} />),
     },
     (running || g.state !== "Offline") && {
       label: "Take offline",
@@ -142,6 +171,9 @@ export function groupActions(g: Group) {
       main: true,
       run: () => confirmOffline(g),
     },
+    cancelMigration(g),
+    runsGuest(g) &&
+      !g.migration && { label: "Save virtual machine", icon: Save, run: () => confirmSave(g) },
     maintenanceAction({ class: "groups", id: g.id }, g.name, g.maintenance),
     addResource(g),
     !ofClone && { label: "Preferred owners", icon: ListOrdered, run: editOwners },

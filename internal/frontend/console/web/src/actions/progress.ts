@@ -2,10 +2,12 @@
 // the API too, because the event stream may not yet have delivered the effect of the request.
 
 import { api, byId, call, RequestError } from "../api/client";
+import type { Group } from "../api/types";
+import { isRunningGuest, migrationProgress } from "../parts/guests";
 import { groupsOn, resources } from "../state/cluster";
 import type { Progress } from "../state/tasks";
 import { stateLabel } from "../ui/Status";
-import { count } from "../ui/text";
+import { capitalize, count } from "../ui/text";
 import { sleep } from "../ui/time";
 
 type Status = Progress["status"];
@@ -15,21 +17,28 @@ type Goal = "online" | "offline";
 const wait = 300;
 const verdictMs = 100;
 
-/** Returns a check that keeps one request for the outcome open, and describes the object meanwhile. */
+/**
+ * Returns a check that keeps one request for the outcome open, and describes the object meanwhile.
+ * After a failure, describe gets the server's message.
+ */
 function judged(
   outcome: () => Promise<unknown>,
-  describe: (status: Status) => Promise<Omit<Progress, "status">>,
+  describe: (status: Status, failure?: string) => Promise<Omit<Progress, "status">>,
 ) {
   let verdict: Promise<Status> | undefined;
+  let failure: string | undefined;
   function ofError(error: unknown): Status {
-    if (error instanceof RequestError && error.body?.wait === "failed") return "failed";
+    if (error instanceof RequestError && error.body?.wait === "failed") {
+      failure = error.message;
+      return "failed";
+    }
     verdict = undefined;
     throw error;
   }
   return async (): Promise<Progress> => {
     verdict ??= outcome().then((): Status => "done", ofError);
     const status = await Promise.race([verdict, sleep(verdictMs).then((): Status => "running")]);
-    return { status, ...(await describe(status)) };
+    return { status, ...(await describe(status, failure)) };
   };
 }
 
@@ -37,14 +46,18 @@ const waiting = <Query>(id: string, query: Query) => ({
   params: { path: { id }, query: { ...query, wait } },
 });
 
+const position = (g: Group) => stateLabel(g.state) + (g.owner && ` on ${g.owner}`);
+
 /** Waits until a group has reached a goal, or has moved to a node. */
 export const groupReaches = (id: string, query: { goal?: Goal; node?: string }) =>
   judged(
     () => call(api.GET("/groups/{id}/outcome", waiting(id, query))),
-    async () => {
+    async (_, failure) => {
       const g = await call(api.GET("/groups/{id}", byId(id)));
-      if (g.state !== "Pending")
-        return { text: stateLabel(g.state) + (g.owner && ` on ${g.owner}`) };
+      // A guest that did not migrate is online, so its state does not explain the failure.
+      if (failure && g.lastMigration?.failure) return { text: failure };
+      if (g.migration) return migrationProgress(g.migration);
+      if (g.state !== "Pending") return { text: position(g) };
       const online = resources.each(g.resources).filter((r) => r.state === "Online").length;
       const share = online / (g.resources.length || 1);
       const text = `${online} of ${count(g.resources.length, "resource")} online on ${g.owner}`;
@@ -53,23 +66,34 @@ export const groupReaches = (id: string, query: { goal?: Goal; node?: string }) 
     },
   );
 
+/** Waits until a cancelled migration has ended. The guest may have been handed over before. */
+export const migrationEnds = (id: string, source: string) => async (): Promise<Progress> => {
+  const g = await call(api.GET("/groups/{id}", byId(id)));
+  if (g.migration) return { status: "running", ...migrationProgress(g.migration) };
+  if (g.owner === source) return { status: "done", text: position(g) };
+  return { status: "failed", text: `The group has moved all the same. ${position(g)}` };
+};
+
 export const resourceReaches = (id: string, goal: Goal | "settled") =>
   judged(
     () => call(api.GET("/resources/{id}/outcome", waiting(id, { goal }))),
-    async () => ({ text: stateLabel((await call(api.GET("/resources/{id}", byId(id)))).state) }),
+    async (_, failure) => {
+      const r = await call(api.GET("/resources/{id}", byId(id)));
+      // A guest that could not be saved is still online.
+      return { text: failure && isRunningGuest(r) ? failure : stateLabel(r.state) };
+    },
   );
 
 export function nodeDrains(id: string, name: string) {
   const total = groupsOn(name).length;
   return judged(
     () => call(api.GET("/nodes/{id}/outcome", waiting(id, {}))),
-    async (status) => {
+    async (status, failure) => {
       if (status === "done") return { text: "The node is paused and empty" };
       const left = groupsOn(name).length;
       const text = `${count(left, "group")} left on the node`;
-      return status === "failed"
-        ? { text }
-        : { text, fraction: 1 - left / Math.max(total, left, 1) };
+      if (failure) return { text: `${text}. ${capitalize(failure)}` };
+      return { text, fraction: 1 - left / Math.max(total, left, 1) };
     },
   );
 }

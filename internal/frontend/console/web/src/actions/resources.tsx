@@ -1,4 +1,4 @@
-import { Pencil, Play, RotateCw, Server, Square, Trash2, Workflow } from "lucide-preact";
+import { Pencil, Play, RotateCw, Save, Server, Square, Trash2, Workflow } from "lucide-preact";
 import { api, byId, call, callTagged } from "../api/client";
 import { checkAndWrite, stillAs } from "../api/edit";
 import type { Resource } from "../api/types";
@@ -7,7 +7,9 @@ import { DependenciesDialog } from "../dialogs/DependenciesDialog";
 import { ForecastDialog } from "../dialogs/ForecastDialog";
 import { OwnersDialog } from "../dialogs/OwnersDialog";
 import { RenameDialog } from "../dialogs/RenameDialog";
+import { SaveDialog } from "../dialogs/SaveDialog";
 import { dependentsOf } from "../parts/dependencies";
+import { isRunningGuest } from "../parts/guests";
 import { openDialog } from "../state/dialog";
 import { href } from "../state/route";
 import { runTask } from "../state/tasks";
@@ -50,6 +52,20 @@ function confirmStop(r: Resource, verb: "offline" | "restart") {
       </p>
     </ForecastDialog>,
   );
+}
+
+function confirmSave(r: Resource) {
+  const title = `Save ${r.name}`;
+  const save = () =>
+    runTask({
+      title,
+      link: href("groups", r.groupId),
+      request: () =>
+        call(api.POST("/resources/{id}/offline", { ...byId(r.id), body: { save: true } })),
+      check: resourceReaches(r.id, "offline"),
+    });
+  const event = { event: "resource-offline", resource: r.id } as const;
+  openDialog(<SaveDialog title={title} event={event} onConfirm={save} />);
 }
 
 function confirmDelete(r: Resource) {
@@ -106,6 +122,7 @@ export function resourceActions(r: Resource) {
       main: true,
       run: () => confirmStop(r, "offline"),
     },
+    isRunningGuest(r) && { label: "Save virtual machine", icon: Save, run: () => confirmSave(r) },
     maintenanceAction({ class: "resources", id: r.id }, r.name, r.maintenance),
     { label: "Dependencies", icon: Workflow, run: editDependencies },
     !r.clone && { label: "Possible owners", icon: Server, run: editOwners },

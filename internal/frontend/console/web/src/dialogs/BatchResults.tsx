@@ -41,13 +41,19 @@ function resultOf(verb: Verb, job: Job, sent: boolean, now?: Group): Result {
   return job.answer === "lost" ? "Unknown" : "Not completed";
 }
 
+/** Returns the cause of a migration or save that has failed since the batch began. */
+const migrationFailure = (before: Group, now?: Group) =>
+  now?.lastMigration?.id === before.lastMigration?.id ? undefined : now?.lastMigration?.failure;
+
 const columns: Column<Job & { now?: Group; result: Result }>[] = [
   {
     title: "Group",
-    cell: ({ group, error, result }) => (
+    cell: ({ group, now, error, result }) => (
       <>
         <strong>{group.name}</strong>
-        {result !== "Done" && <small class="sentence">{error}</small>}
+        {result !== "Done" && (
+          <small class="sentence">{error ?? migrationFailure(group, now)}</small>
+        )}
         {result === "Not completed" && (
           <small>
             <a href={href("groups", group.id)}>See why</a>

@@ -11,6 +11,7 @@ import { fileServersOf, FileServerUsers } from "../parts/FileServerUsers";
 import { GroupLinks } from "../parts/GroupLinks";
 import { GroupTags } from "../parts/GroupTags";
 import { IncidentList } from "../parts/IncidentList";
+import { MigrationStatus } from "../parts/MigrationStatus";
 import { NodeLinks } from "../parts/NodeLinks";
 import { ProblemList } from "../parts/ProblemList";
 import { ResourceTable } from "../parts/ResourceTable";
@@ -144,6 +145,7 @@ function page(shown: Shown) {
       subtitle={[kindOf(a).label, group?.description].filter(Boolean).join(" · ")}
       actions={<ActionBar actions={actions} />}
     >
+      {group && <MigrationStatus group={group} />}
       <Tabs tabs={tabsOf(shown)} />
     </Page>
   );

@@ -6,6 +6,7 @@ import { DependencyGraph } from "../parts/DependencyGraph";
 import { fileServersOf, FileServerUsers } from "../parts/FileServerUsers";
 import { priorityOf } from "../parts/GroupTable";
 import { GroupTags } from "../parts/GroupTags";
+import { MigrationStatus } from "../parts/MigrationStatus";
 import { NodeLink } from "../parts/NodeLink";
 import { Obstacles } from "../parts/Obstacles";
 import { Properties } from "../parts/Properties";
@@ -97,6 +98,7 @@ export function GroupPage({ group }: { group: Group }) {
       }
       actions={<ActionBar actions={groupActions(group)} />}
     >
+      <MigrationStatus group={group} />
       <Tabs
         tabs={{
           Resources: (

@@ -47,6 +47,7 @@ export function ResourcePage({ resource: r }: { resource: Resource }) {
         <>
           <Status state={r.state} />
           {r.maintenance && <Tag tone="warn">Maintenance</Tag>}
+          {r.saved && <Tag>Saved</Tag>}
         </>
       }
       subtitle={

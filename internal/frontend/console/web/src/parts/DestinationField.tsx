@@ -16,7 +16,10 @@ export function DestinationField({ except, ...choice }: Props) {
     .filter((n) => n.state === "Up" && n.name !== except)
     .map((n) => [n.name, `${n.name} (${count(groupsOn(n.name).length, "group")})`] as const);
   return (
-    <Field label="Destination" help="A group is stopped first, so its clients are interrupted.">
+    <Field
+      label="Destination"
+      help="A group is stopped first, so its clients are interrupted. A virtual machine migrates if it can."
+    >
       {(control) => (
         <Select {...control} {...choice} options={[["", "Best available node"], ...options]} />
       )}

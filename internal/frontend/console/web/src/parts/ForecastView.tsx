@@ -4,16 +4,32 @@ import { Await } from "../ui/Await";
 import { Notice } from "../ui/Notice";
 import { Status } from "../ui/Status";
 import { Table, type Column } from "../ui/Table";
-import { count } from "../ui/text";
+import { Tag } from "../ui/Tag";
+import { count, listNames } from "../ui/text";
 import { urgency } from "../ui/tone";
 import { Hop } from "./Hop";
 
-const columns: Column<Forecast["groups"][number]>[] = [
+type Effect = Forecast["groups"][number];
+
+const reboots = (e: Effect) => e.migration === "none";
+
+function guestTag(e: Effect) {
+  if (!e.migration) return null;
+  if (reboots(e)) return <Tag tone="bad">Reboot</Tag>;
+  return <Tag>{e.migration === "live" ? "Live migration" : "Quick migration"}</Tag>;
+}
+
+/** Orders the effects so that outages come first, and then reboots. */
+const byHarm = (a: Effect, b: Effect) =>
+  urgency(a.state) - urgency(b.state) || Number(reboots(b)) - Number(reboots(a));
+
+const columns: Column<Effect>[] = [
   {
     title: "Group",
     cell: (e) => (
       <>
-        <strong>{e.group}</strong>
+        <strong>{e.group}</strong> {guestTag(e)}
+        {e.guests && <small>{e.guests}</small>}
         {e.why && <small>{e.why}</small>}
       </>
     ),
@@ -30,9 +46,13 @@ function describe({ groups, keepsQuorum, refused, warnings }: Forecast) {
   if (groups.length === 0) return <p class="muted">No group would move or change its state.</p>;
   const down = groups.filter((e) => e.outage).length;
   const online = groups.filter((e) => e.state === "Online").length;
+  const rebooted = groups.filter(reboots).map((e) => e.group);
   return (
     <>
-      <Notice tone={down > 0 || warnings ? "warn" : "good"}>
+      {rebooted.length > 0 && (
+        <Notice tone="bad">Virtual machines would reboot in {listNames(rebooted)}.</Notice>
+      )}
+      <Notice tone={down > 0 || rebooted.length > 0 || warnings ? "warn" : "good"}>
         {down > 0
           ? `${count(down, "group")} would not be online afterwards.`
           : online > 0
@@ -43,7 +63,7 @@ function describe({ groups, keepsQuorum, refused, warnings }: Forecast) {
         <Table
           label="Affected groups"
           columns={columns}
-          rows={groups.toSorted((a, b) => urgency(a.state) - urgency(b.state))}
+          rows={groups.toSorted(byHarm)}
           rowKey={(e) => e.id}
         />
       </div>

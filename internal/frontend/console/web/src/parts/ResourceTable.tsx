@@ -20,6 +20,7 @@ const first: Column<Resource>[] = [
           {r.name}
         </a>{" "}
         {r.maintenance && <Tag tone="warn">Maintenance</Tag>}
+        {r.saved && <Tag>Saved</Tag>}
         {r.status && <small class="brief">{r.status}</small>}
       </>
     ),

@@ -14,7 +14,12 @@ export interface Section {
 const layouts: Partial<Record<Subject["class"], Record<string, string[]>>> = {
   cluster: {
     General: ["Description", "ClusterLogLevel", "DefaultNetworkRole"],
-    Placement: ["PreferredSite", "ClusterEnforcedAntiaffinity", "GroupDependencyTimeout"],
+    Placement: [
+      "PreferredSite",
+      "ClusterEnforcedAntiaffinity",
+      "GroupDependencyTimeout",
+      "MaximumParallelMigrations",
+    ],
     "Start and shutdown": [
       "DrainOnShutdown",
       "ShutdownTimeoutInMinutes",

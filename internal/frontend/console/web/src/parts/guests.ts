@@ -1,0 +1,36 @@
+// Finds the virtual machines of a group, and puts their migrations into words.
+
+import type { Group, Migration, Resource } from "../api/types";
+import { resources } from "../state/cluster";
+
+export const isRunningGuest = (r: Resource) =>
+  r.type.toLowerCase() === "virtual machine" && r.state === "Online";
+
+export const runsGuest = (g: Group) => resources.each(g.resources).some(isRunningGuest);
+
+const phases: Record<Migration["phase"], string> = {
+  waiting: "Waiting for its turn",
+  checking: "Checking the destination",
+  sending: "Copying the memory",
+  moving: "Stopping the rest of the group",
+  resuming: "Resuming on the destination",
+  aborting: "Stopping the migration",
+  returning: "Returning to the source",
+};
+
+/** Returns a heading such as "Live migration to NODE2". A result without a target is a save. */
+export function migrationTitle({ kind, to }: { kind?: string; to?: string }) {
+  if (!to) return "Saving";
+  const name = { live: "Live migration", quick: "Quick migration" }[kind ?? ""];
+  return `${name ?? "Migration"} to ${to}`;
+}
+
+/** Returns how far a migration has come. Only the memory has a measure. */
+export function migrationProgress({ kind, phase, percent }: Migration): {
+  text: string;
+  fraction?: number;
+} {
+  const text = phase === "sending" && kind === "quick" ? "Saving the memory" : phases[phase];
+  if (phase !== "sending" || !percent) return { text };
+  return { text: `${text}, ${percent}%`, fraction: percent / 100 };
+}
