@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rs/zerolog"
@@ -41,14 +42,24 @@ type scriptedEngine struct {
 	states    sync.Map // uint32 by resource ID
 	diskInfo  []byte
 	readError func(*registry.Tx) error // if set, its error fails the reading of a resource
+
+	group     atomic.Pointer[failover.GroupLive] // if set, the state of every group
+	onRequest func()                             // if set, the effect of each request
 }
 
 func (e *scriptedEngine) Do(_ context.Context, _ registry.Who, r failover.Request) (uint32, error) {
 	e.requests <- r
-	if r.Kind == failover.RequestPauseNode && !r.Drain || r.Kind == failover.RequestCancelGroup {
+	if e.onRequest != nil {
+		e.onRequest()
+	}
+	if r.Kind == failover.RequestPauseNode && !r.Drain {
 		return 0, nil
 	}
 	return uint32(win32.ErrIOPending), nil
+}
+
+func (e *scriptedEngine) ViewGroup(*registry.Tx, string) (*failover.GroupLive, error) {
+	return e.group.Load(), nil
 }
 
 func (e *scriptedEngine) ViewResource(tx *registry.Tx, id string) (live *failover.ResourceLive, err error) {

@@ -27,12 +27,12 @@ func groupTables() []*table {
 		}),
 	)
 	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineGroup(m.self.Object, a) }, reaches(health.GoalOnline))
-	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineGroup(m.self.Object, a) }, reaches(health.GoalOffline))
-	move := transition(moveGroup, groupMoved)
+	offline := guestTransition(func(m *invocation, a admin.Action) error { return m.OfflineGroup(m.self.Object, a) }, reaches(health.GoalOffline))
+	move := guestTransition(moveGroup, groupMoved)
 	groups.methods = map[string]method{
 		"BringOnline": online, "TakeOffline": offline, "TakeOfflineParams": offline,
 		"MoveToNewNode": move, "MoveToNewNodeEx": move, "MoveToNewNodeParams": move,
-		"CancelOperation":     onSelf((*admin.Session).CancelGroupOperation),
+		"CancelOperation":     changes(cancelOperation),
 		"Rename":              changes(rename),
 		"CreateGroup":         changes(createGroup),
 		"DeleteGroup":         changes(func(m *invocation) error { return m.DeleteGroup(m.self.Object, false) }),

@@ -41,6 +41,8 @@ type invocation struct {
 	*call
 	self    row           // the instance; only table is set for a static method
 	in, out *cim.Instance // nil if the method has no such parameters
+
+	guests *admin.GuestObserver // set by guestTransition
 }
 
 // arg returns an argument, or the zero value if it is null.

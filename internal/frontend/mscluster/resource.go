@@ -56,7 +56,7 @@ func resourceTable() *table {
 		stringsColumn("CryptoCheckpoints", getCryptoCheckpoints),
 	}
 	online := transition(func(m *invocation, a admin.Action) error { return m.OnlineResource(m.self.Object, a) }, reaches(health.GoalOnline))
-	offline := transition(func(m *invocation, a admin.Action) error { return m.OfflineResource(m.self.Object, a) }, reaches(health.GoalOffline))
+	offline := guestTransition(func(m *invocation, a admin.Action) error { return m.OfflineResource(m.self.Object, a) }, reaches(health.GoalOffline))
 	t.methods = map[string]method{
 		"BringOnline": online, "TakeOffline": offline, "TakeOfflineParams": offline,
 		"CreateResource":   changes(createResource),

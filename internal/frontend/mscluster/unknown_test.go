@@ -17,18 +17,13 @@ func TestArgumentsAreRefusedAndReported(t *testing.T) {
 	f.addShop()
 	f.invoke("MSCluster_GroupSet", "CreateSet", "Name", "S")
 	f.engine.states.Store(f.find(schema.ClassResource, awkward).ID, failover.ResourceOnline)
-	guest := func(action uint32) []any {
-		class := &cim.Class{Name: "MSCluster_Property", Properties: []cim.Property{{Name: "VirtualMachine", Type: cim.Uint32}}}
-		return []any{"Parameters", &cim.Instance{Class: class, Values: []cim.Value{action}}}
-	}
 	for _, c := range []struct {
 		path, method string
 		args         []any
 		want         cim.Status
 		note         string
 	}{
-		{shop, "MoveToNewNodeEx", guest(4), cim.NotSupported, "input property Virtual Machine = 4"},
-		{shop, "TakeOffline", guest(1), cim.NotSupported, "input property Virtual Machine = 1"},
+		{shop, "MoveToNewNodeEx", guestAction(5), cim.InvalidParameter, "input property Virtual Machine = 5"},
 		{shop, "CancelOperation", []any{"Flags", 1}, cim.InvalidParameter, "flags 0x1"},
 		{shop, "DestroyGroup", []any{"Options", 3}, cim.InvalidParameter, "flags 0x2"},
 		{set, "AddGroupToSetEx", []any{"Group", "Shop", "FaultDomain", 1}, cim.NotSupported, "input property FaultDomain"},
