@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"clusd/cmd/clusctl/internal/module"
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/health"
+	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -27,6 +29,16 @@ type verbRequest struct {
 	Node     string // the target of a move or a drain
 	Force    bool   // a drain may stop groups
 	Failback uint32
+
+	GuestAction *uint32 // how a move treats virtual machines; see client.GuestInput
+}
+
+// limit returns how long the verb waits for its outcome.
+func (r *verbRequest) limit() time.Duration {
+	if r.Wait == nil {
+		return math.MaxInt32 * time.Second
+	}
+	return time.Duration(*r.Wait) * time.Second
 }
 
 func (a *app) verbOperations() map[string]moduleOperation {
@@ -39,7 +51,7 @@ func (a *app) verbOperations() map[string]moduleOperation {
 		"create-group": answering(a, func(c *client.Client, group *bulk.Object) (any, error) {
 			return nil, c.CreateGroup(group.Name, group.GroupType)
 		}),
-		"drain": decoded(a.drainForModule),
+		"drain": decoded(a.drainForModule), "cancel": decoded(a.cancelForModule),
 	}
 }
 
@@ -48,10 +60,8 @@ func (a *app) doModuleVerb(cmd *cobra.Command, r *verbRequest, v verb) error {
 	if err != nil {
 		return err
 	}
-	f := &verbFlags{limit: math.MaxInt32 * time.Second}
-	if r.Wait != nil {
-		f.limit = time.Duration(*r.Wait) * time.Second
-	} else if v.goal != health.GoalOffline {
+	f := &verbFlags{limit: r.limit()}
+	if r.Wait == nil && v.goal != health.GoalOffline {
 		f.recovery = recoveryWait
 	}
 	f.wait = f.limit > 0 && (v.goal != 0 || v.observe != nil)
@@ -89,7 +99,45 @@ func moduleMove(r *verbRequest) verb {
 	if r.IgnoreAffinity {
 		flags |= ops.MoveIgnoreAffinity
 	}
-	return verb{use: "move", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(flags)), goal: health.GoalSettled, moves: true}
+	var input []byte
+	if r.GuestAction != nil {
+		input = client.GuestInput(*r.GuestAction)
+	}
+	return verb{use: "move", do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroupWith(flags, input)), goal: health.GoalSettled, moves: true}
+}
+
+// cancelForModule cancels a migration, and waits until the group has settled on its source. The wait
+// of a verb would take the cancelled migration for a failure.
+func (a *app) cancelForModule(cmd *cobra.Command, r *verbRequest) error {
+	var source string
+	cancel := onObject(func(o *client.Object) error {
+		now, err := o.GroupState()
+		if err != nil {
+			return err
+		}
+		source = cmp.Or(source, now.NodeName)
+		return o.CancelMove()
+	})
+	v := verb{use: "cancel", do: ops.Repeatable(win32.ErrInvalidState, cancel)}
+	if err := a.doModuleVerb(cmd, r, v); err != nil || isSet(cmd, "dry-run") || r.limit() == 0 {
+		return err
+	}
+	v.goal = health.GoalSettled
+	if err := a.wait(cmd.Context(), client.Groups, r.Name, newWaiter(&v, r.limit())); err != nil {
+		return err
+	}
+	return a.run(cmd.Context(), func(c *client.Client) error { return checkStayed(c, r.Name, source) })
+}
+
+// checkStayed returns an error if a guest was handed over before its migration could be cancelled.
+func checkStayed(c *client.Client, group, source string) error {
+	return c.With(client.Groups, group, func(o *client.Object) error {
+		now, err := o.GroupState()
+		if err == nil && now.NodeName != source {
+			return exit.Errorf(exit.Failure, "the migration was cancelled too late: group %q is on %s", group, now.NodeName)
+		}
+		return err
+	})
 }
 
 // moduleResume accepts a node that is up, because scripts resume all nodes.

@@ -62,6 +62,7 @@
         'Move-ClusterGroup'
         'Move-ClusterResource'
         'Move-ClusterSharedVolume'
+        'Move-ClusterVirtualMachineRole'
         'New-Cluster'
         'New-ClusterAffinityRule'
         'New-ClusterFaultDomain'

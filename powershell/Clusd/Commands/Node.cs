@@ -26,7 +26,7 @@ public sealed class SuspendClusterNodeCommand : NodeCommand
     [Parameter(Position = 1, HelpMessage = "With -Drain, the node that gets the groups."), ValidateNotNullOrEmpty]
     public string? TargetNode { get; set; }
 
-    [Parameter(HelpMessage = "Also moves the groups of the node away. A group that no other node can run stays, and the drain fails.")]
+    [Parameter(HelpMessage = "Also moves the groups of the node away. A group stays if no other node can run it or its migration fails, and the drain then fails.")]
     public SwitchParameter Drain { get; set; }
 
     [Parameter(HelpMessage = "Drains the node, and stops the groups that no other node can run.")]

@@ -3,15 +3,13 @@ namespace Microsoft.FailoverClusters.PowerShell;
 /// A cmdlet that starts, stops or moves groups or resources, and waits for the outcome.
 public abstract class OperationCommand<T> : ObjectCommand where T : ClusterObject
 {
-    internal const string AffinityHelp = "Acts even if that violates an affinity rule.";
-
     [Parameter(Position = 0, HelpMessage = "The name of the object."), ValidateNotNullOrEmpty]
     public string? Name { get; set; }
 
     [Parameter(HelpMessage = WaitHelp), ValidateRange(0, int.MaxValue)]
     public int Wait { get; set; }
 
-    [Parameter(HelpMessage = "Acts even if a resource is in locked mode. A group's LockedFromMoving still applies.")]
+    [Parameter(HelpMessage = LockedHelp)]
     public SwitchParameter IgnoreLocked { get; set; }
 
     [Parameter(HelpMessage = ReasonHelp)]
@@ -50,7 +48,7 @@ public sealed class StartClusterGroupCommand : StartCommand<ClusterGroup>;
 public sealed class StartClusterResourceCommand : StartCommand<ClusterResource>;
 
 [Cmdlet(VerbsLifecycle.Stop, "ClusterGroup", SupportsShouldProcess = true), OutputType(typeof(ClusterGroup))]
-[Help("Takes a group offline.", "Stop-ClusterGroup Shop")]
+[Help("Takes a group offline.", "Stop-ClusterGroup Shop", Description = "A virtual machine whose OfflineAction is 1 is saved.")]
 public sealed class StopClusterGroupCommand : OperationCommand<ClusterGroup>
 {
     private protected override void Run() => Operate("Stop");
@@ -64,7 +62,8 @@ public sealed class StopClusterResourceCommand : OperationCommand<ClusterResourc
 }
 
 [Cmdlet(VerbsCommon.Move, "ClusterGroup", SupportsShouldProcess = true), OutputType(typeof(ClusterGroup))]
-[Help("Moves a group to another node.", "Move-ClusterGroup Shop NODE2")]
+[Help("Moves a group to another node.", "Move-ClusterGroup Shop NODE2",
+    Description = "A virtual machine migrates in the best possible way, and reboots if there is none. Move-ClusterVirtualMachineRole chooses the way.")]
 public sealed class MoveClusterGroupCommand : OperationCommand<ClusterGroup>
 {
     [Parameter(Position = 1, HelpMessage = "The new owner. The default is the best other node."), ValidateNotNullOrEmpty]

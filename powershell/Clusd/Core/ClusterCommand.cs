@@ -19,8 +19,10 @@ internal sealed record Change(Connection At, string[] Args, string Input = "")
 /// What all cmdlets share: how they connect, ask and fail.
 public abstract class ClusterCommand : PSCmdlet
 {
+    internal const string AffinityHelp = "Acts even if that violates an affinity rule.";
     internal const string ClusterHelp = "The name or address of the cluster or of a node. The default is that of clusctl.";
     internal const string ForceHelp = "Does not ask for confirmation.";
+    internal const string LockedHelp = "Acts even if a resource is in locked mode. A group's LockedFromMoving still applies.";
     internal const string NoHyperV = "There are no Hyper-V machines. Use -Name.";
     internal const string ReasonHelp = "Has no effect: the history records the account and the request, but no reason.";
     internal const string WaitHelp = "The longest time to wait, in seconds. 0 returns at once. The default is no limit.";
