@@ -30,6 +30,7 @@ func (s *session) fillForms(t *testing.T) {
 	s.b.do(t, "sendDirectly", "POST", "resources", `{"name":"Indexer","group":"Web","type":"Generic Application"}`)
 	s.b.do(t, "dependOnBoth", "Indexer", "Web address", "Web service")
 	s.b.do(t, "seeDisks")
+	s.b.do(t, "seeForecastOfReboot", "Web")
 }
 
 func (s *session) actOnSeveral(t *testing.T) {

@@ -1,0 +1,57 @@
+//go:build long
+
+package powershell
+
+import (
+	"testing"
+
+	"clusd/conformance/internal/guestlab"
+	"clusd/conformance/nodes"
+)
+
+// TestMigration moves a guest between two libvirtd, with each kind of migration.
+func TestMigration(t *testing.T) {
+	lab := guestlab.Start(t, nodes.Options{Nodes: 2, Threshold: 80})
+	first, second := lab.Nodes[0], lab.Nodes[1]
+	guest := lab.AddGuest(t, guestlab.GuestOptions{Name: "Mail", MemoryMiB: 96, FilledMiB: 64, Properties: []string{"OfflineAction=0"}})
+	client := clientOf(t, lab.Cluster)
+	// run runs a script, after which the guest must count on a node.
+	run := func(on *nodes.Node, boots int, script string) {
+		t.Helper()
+		mustOutput(t, pwsh(t, client, "Import-Module FailoverClusters\n"+script))
+		guest.WaitOn(t, on)
+		guest.WantBoots(t, boots)
+	}
+
+	run(first, 1, `
+		Assert-Same (Move-ClusterVirtualMachineRole Mail NODE2 | ForEach-Object { $_.State, $_.OwnerNode }) 'Online NODE2'
+		Assert-Like (clusctl why Mail) '*live migration to NODE2*'
+		Assert-Same (Get-ClusterGroup Mail | Move-ClusterVirtualMachineRole -MigrationType Quick).OwnerNode NODE1
+		Assert-Like (clusctl why Mail) '*quick migration to NODE1*'`)
+
+	slow := lab.On(second).Intercept(t)
+	slow.Limit(1)
+	run(first, 1, `
+		Assert-Same (Move-ClusterVirtualMachineRole Mail NODE2 -Wait 0).State Pending
+		Wait-Until { (Get-ClusterResource 'Mail VM' | Get-ClusterParameter MigrationProgress).Value -gt 0 }
+		Assert-Same (Move-ClusterVirtualMachineRole Mail -Cancel | ForEach-Object { $_.State, $_.OwnerNode }) 'Online NODE1'`)
+	slow.Close()
+
+	// Each cmdlet fails, although the group is online.
+	must(t, lab.On(second).KillLibvirt())
+	run(first, 1, `
+		Assert-Failure { Move-ClusterVirtualMachineRole Mail NODE2 } '*did not migrate: Mail VM: *'
+		Assert-Same $Error[0].FullyQualifiedErrorId.Split(',')[0] Move-ClusterVirtualMachineRole
+		Assert-Failure { Move-ClusterGroup Mail } '*did not migrate: Mail VM: *'
+		Assert-Failure { Suspend-ClusterNode NODE1 -Drain -Wait } '*did not migrate: Mail VM: *'
+		$null = Resume-ClusterNode NODE1`)
+	must(t, lab.On(second).StartLibvirt())
+
+	run(second, 2, `Move-ClusterVirtualMachineRole Mail -MigrationType TurnOff`)
+
+	run(second, 2, `
+		Get-ClusterResource 'Mail VM' | Set-ClusterParameter OfflineAction 1
+		Assert-Same (Stop-ClusterGroup Mail).State Offline
+		Assert-Same (Start-ClusterGroup Mail).State Online
+		Get-ClusterResource 'Mail VM' | Set-ClusterParameter OfflineAction 0`)
+}
