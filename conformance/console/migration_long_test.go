@@ -44,11 +44,12 @@ func TestMigration(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b.do(t, "saveAndStart", "groups", "Mail")
-	runs(first, 1)
-	b.do(t, "saveAndStart", "resources", guest.Resource)
-	runs(first, 1)
-
+	// The failed migration must not count against this move.
 	b.do(t, "moveGuest", "Mail", second.Name, "none", "Reboot")
+	runs(second, 2)
+
+	b.do(t, "saveAndStart", "groups", "Mail")
+	runs(second, 2)
+	b.do(t, "saveAndStart", "resources", guest.Resource)
 	runs(second, 2)
 }

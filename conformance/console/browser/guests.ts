@@ -68,7 +68,7 @@ export async function failToMigrate(
   const notice = page.locator("main .notice", { hasText: `migration to ${to} failed` });
   await shows(notice, `Cause: ${guest}: `, `stayed on ${from}`);
   await inspect(page, "migration-failed");
-  await taskFails(page, `Move ${group} to ${to}`, `did not migrate: ${guest}: `);
+  await taskFails(page, `Move ${group} to ${to}`, `failed: ${guest}: `);
 }
 
 /** Saves a guest on the page of its group or its resource, and brings it online again. */

@@ -2,9 +2,9 @@
 // the API too, because the event stream may not yet have delivered the effect of the request.
 
 import { api, byId, call, RequestError } from "../api/client";
-import type { Group } from "../api/types";
-import { isRunningGuest, migrationProgress } from "../parts/guests";
-import { groupsOn, resources } from "../state/cluster";
+import type { Group, Resource } from "../api/types";
+import { failureTitle, migrationProgress } from "../parts/guests";
+import { groups, groupsOn, resources } from "../state/cluster";
 import type { Progress } from "../state/tasks";
 import { stateLabel } from "../ui/Status";
 import { capitalize, count } from "../ui/text";
@@ -19,11 +19,11 @@ const verdictMs = 100;
 
 /**
  * Returns a check that keeps one request for the outcome open, and describes the object meanwhile.
- * After a failure, describe gets the server's message.
+ * After a failure, describe gets the server's message. It may replace the status.
  */
 function judged(
   outcome: () => Promise<unknown>,
-  describe: (status: Status, failure?: string) => Promise<Omit<Progress, "status">>,
+  describe: (status: Status, failure?: string) => Promise<Partial<Progress> & { text: string }>,
 ) {
   let verdict: Promise<Status> | undefined;
   let failure: string | undefined;
@@ -48,23 +48,39 @@ const waiting = <Query>(id: string, query: Query) => ({
 
 const position = (g: Group) => stateLabel(g.state) + (g.owner && ` on ${g.owner}`);
 
-/** Waits until a group has reached a goal, or has moved to a node. */
-export const groupReaches = (id: string, query: { goal?: Goal; node?: string }) =>
-  judged(
+/**
+ * Returns a function that finds a migration or save which has failed from now on. It may fail before
+ * the wait for the outcome begins, and the state of its group does not show that.
+ */
+function guestFailures(group: string) {
+  const before = groups.get(group)?.lastMigration?.id;
+  return ({ state, migration, lastMigration: last }: Group): Progress | undefined => {
+    if (state === "Pending" || migration || !last?.failure || last.id === before) return;
+    return { status: "failed", text: `${failureTitle(last)}: ${last.failure}` };
+  };
+}
+
+function describeGroup(g: Group, query: { goal?: Goal; node?: string }) {
+  if (g.migration) return migrationProgress(g.migration);
+  if (g.state !== "Pending") return { text: position(g) };
+  const online = resources.each(g.resources).filter((r) => r.state === "Online").length;
+  const share = online / (g.resources.length || 1);
+  const text = `${online} of ${count(g.resources.length, "resource")} online on ${g.owner}`;
+  if (query.goal) return { text, fraction: query.goal === "offline" ? 1 - share : share };
+  return { text, fraction: (g.owner === query.node ? 1 + share : 1 - share) / 2 };
+}
+
+/** Waits until a group has reached a goal, or has moved to a node. Call it before the request. */
+export function groupReaches(id: string, query: { goal?: Goal; node?: string }) {
+  const guestFailure = guestFailures(id);
+  return judged(
     () => call(api.GET("/groups/{id}/outcome", waiting(id, query))),
-    async (_, failure) => {
+    async () => {
       const g = await call(api.GET("/groups/{id}", byId(id)));
-      // A guest that did not migrate is online, so its state does not explain the failure.
-      if (failure && g.lastMigration?.failure) return { text: failure };
-      if (g.migration) return migrationProgress(g.migration);
-      if (g.state !== "Pending") return { text: position(g) };
-      const online = resources.each(g.resources).filter((r) => r.state === "Online").length;
-      const share = online / (g.resources.length || 1);
-      const text = `${online} of ${count(g.resources.length, "resource")} online on ${g.owner}`;
-      if (query.goal) return { text, fraction: query.goal === "offline" ? 1 - share : share };
-      return { text, fraction: (g.owner === query.node ? 1 + share : 1 - share) / 2 };
+      return guestFailure(g) ?? describeGroup(g, query);
     },
   );
+}
 
 /** Waits until a cancelled migration has ended. The guest may have been handed over before. */
 export const migrationEnds = (id: string, source: string) => async (): Promise<Progress> => {
@@ -77,12 +93,17 @@ export const migrationEnds = (id: string, source: string) => async (): Promise<P
 export const resourceReaches = (id: string, goal: Goal | "settled") =>
   judged(
     () => call(api.GET("/resources/{id}/outcome", waiting(id, { goal }))),
-    async (_, failure) => {
-      const r = await call(api.GET("/resources/{id}", byId(id)));
-      // A guest that could not be saved is still online.
-      return { text: failure && isRunningGuest(r) ? failure : stateLabel(r.state) };
-    },
+    async () => ({ text: stateLabel((await call(api.GET("/resources/{id}", byId(id)))).state) }),
   );
+
+/** Waits until a guest is saved. Call it before the request. */
+export function guestIsSaved({ id, groupId }: Resource) {
+  const [stopped, guestFailure] = [resourceReaches(id, "offline"), guestFailures(groupId)];
+  return async () => {
+    const progress = await stopped();
+    return guestFailure(await call(api.GET("/groups/{id}", byId(groupId)))) ?? progress;
+  };
+}
 
 export function nodeDrains(id: string, name: string) {
   const total = groupsOn(name).length;

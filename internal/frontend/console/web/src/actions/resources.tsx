@@ -15,7 +15,7 @@ import { href } from "../state/route";
 import { runTask } from "../state/tasks";
 import { allowed, type Action } from "./action";
 import { maintenanceAction } from "./maintenance";
-import { resourceReaches } from "./progress";
+import { guestIsSaved, resourceReaches } from "./progress";
 
 const request = (r: Resource, title: string, verb: "online" | "offline" | "restart") =>
   runTask({
@@ -62,7 +62,7 @@ function confirmSave(r: Resource) {
       link: href("groups", r.groupId),
       request: () =>
         call(api.POST("/resources/{id}/offline", { ...byId(r.id), body: { save: true } })),
-      check: resourceReaches(r.id, "offline"),
+      check: guestIsSaved(r),
     });
   const event = { event: "resource-offline", resource: r.id } as const;
   openDialog(<SaveDialog title={title} event={event} onConfirm={save} />);

@@ -5,7 +5,7 @@ import { ActionButton } from "../ui/ActionButton";
 import { Age } from "../ui/Age";
 import { Card } from "../ui/Card";
 import { Notice } from "../ui/Notice";
-import { migrationProgress, migrationTitle } from "./guests";
+import { failureTitle, migrationProgress, migrationTitle } from "./guests";
 
 function inProgress(group: Group, migration: Migration) {
   const { text, fraction } = migrationProgress(migration);
@@ -19,11 +19,10 @@ function inProgress(group: Group, migration: Migration) {
 }
 
 function notCompleted(last: MigrationResult) {
-  const cancelled = last.cancelled && !last.reboots;
   return (
-    <Notice tone={cancelled ? "idle" : last.reboots ? "bad" : "warn"}>
+    <Notice tone={last.reboots ? "bad" : last.cancelled ? "idle" : "warn"}>
       <strong>
-        {migrationTitle(last)} {cancelled ? "was cancelled" : "failed"}
+        {failureTitle(last)}
       </strong>
       {last.time && (
         <span class="muted">

@@ -1,6 +1,6 @@
 // Finds the virtual machines of a group, and puts their migrations into words.
 
-import type { Group, Migration, Resource } from "../api/types";
+import type { Group, Migration, MigrationResult, Resource } from "../api/types";
 import { resources } from "../state/cluster";
 
 export const isRunningGuest = (r: Resource) =>
@@ -24,6 +24,10 @@ export function migrationTitle({ kind, to }: { kind?: string; to?: string }) {
   const name = { live: "Live migration", quick: "Quick migration" }[kind ?? ""];
   return `${name ?? "Migration"} to ${to}`;
 }
+
+/** Returns a heading for a migration or a save that has not succeeded. */
+export const failureTitle = (last: MigrationResult) =>
+  `${migrationTitle(last)} ${last.cancelled ? "was cancelled" : "failed"}`;
 
 /** Returns how far a migration has come. Only the memory has a measure. */
 export function migrationProgress({ kind, phase, percent }: Migration): {
