@@ -18,7 +18,7 @@ func TestMigration(t *testing.T) {
 	// run runs a script, after which the guest must count on a node.
 	run := func(on *nodes.Node, boots int, script string) {
 		t.Helper()
-		mustOutput(t, pwsh(t, client, "Import-Module FailoverClusters\n"+script))
+		mustOutput(t, pwsh(t, client, "Import-Module FailoverClusters\n"+script, "CLUSCTL_HOST="+first.Address()))
 		guest.WaitOn(t, on)
 		guest.WantBoots(t, boots)
 	}

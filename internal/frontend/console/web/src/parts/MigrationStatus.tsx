@@ -21,9 +21,7 @@ function inProgress(group: Group, migration: Migration) {
 function notCompleted(last: MigrationResult) {
   return (
     <Notice tone={last.reboots ? "bad" : last.cancelled ? "idle" : "warn"}>
-      <strong>
-        {failureTitle(last)}
-      </strong>
+      <strong>{failureTitle(last)}</strong>
       {last.time && (
         <span class="muted">
           {" · "}
