@@ -80,7 +80,7 @@ func againstDisk(k *clone) string {
 	case !k.out.Promotable:
 		return needsPromotable
 	case !oneOf(k.meta.peek("promoted-max"), "", "1"), !oneOf(k.meta.peek("master-max"), "", "1"):
-		return "a Replicated Disk has exactly one primary: two need a cluster file system or live migration, which clusd lacks"
+		return "a Replicated Disk has exactly one primary: clusd has no cluster file system, and migrates a guest on such a disk by save and restore"
 	case !oneOf(k.meta.take("clone-max"), "", fmt.Sprint(diskCopies)):
 		return "its clone-max is not 2, and a Replicated Disk has two copies, both in this cluster"
 	}
