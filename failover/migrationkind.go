@@ -47,7 +47,10 @@ func (s *State) cannotSave(r string) string {
 	if s.unmanaged(r) {
 		return "it is in maintenance mode"
 	}
-	return s.cannotOffer(r, migration.Quick)
+	if why := s.cannotOffer(r, migration.Quick); why != "" {
+		return why
+	}
+	return s.Live.Resources[r].Offer.NoSave
 }
 
 // cannotOffer returns why a running guest cannot hand its memory over in this way, or "".

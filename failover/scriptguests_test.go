@@ -9,7 +9,7 @@ import (
 
 // guestEvent reads a line of a script that concerns a guest:
 //
-//	offer vm live,quick   its node says how it could migrate; "none" for no way
+//	offer vm live,quick   its node says how it could migrate; "none" for no way, "nosave" forbids a save
 //	admit vm, refuse vm   the verdict of the target
 //	sent vm, kept vm      the end of its send; "ok vm" is a stop without a handover
 //	unspent vm            a restore that fails before the guest runs
@@ -25,6 +25,9 @@ func (x *script) guestEvent(w []string) (Event, error) {
 		}
 		if !offer.Quick {
 			offer.NoQuick = "it has no disk to save to"
+		}
+		if strings.Contains(w[2], "nosave") {
+			offer.NoSave = "its disk is no file"
 		}
 		return Event{Kind: EventOffer, Node: l.At.Node, Incarnation: l.At.Incarnation, Resource: w[1], Number: l.Run, Offer: offer}, nil
 	case l.Ticket == nil:

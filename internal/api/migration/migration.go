@@ -38,6 +38,8 @@ type Offer struct {
 	// Why a kind is impossible, as a clause such as "it has a passed-through device".
 	NoLive  string `json:"noLive,omitempty"`
 	NoQuick string `json:"noQuick,omitempty"`
+	// NoSave says why a guest that can migrate quick may not stay saved, or is "".
+	NoSave string `json:"noSave,omitempty"`
 
 	MemoryMiB uint64 `json:"memoryMiB,omitempty"`
 }

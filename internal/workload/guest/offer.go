@@ -74,7 +74,8 @@ func (g *guest) refreshOffer(ctx context.Context) {
 	}
 	noLive := g.liveObstacle(o.layout)
 	offer := migration.Offer{
-		Live: noLive == "", NoLive: noLive, Quick: o.layout.noQuick == "", NoQuick: o.layout.noQuick, MemoryMiB: o.domain.Memory >> 10,
+		Live: noLive == "", NoLive: noLive, Quick: o.layout.noQuick == "", NoQuick: o.layout.noQuick,
+		NoSave: o.layout.noSave, MemoryMiB: o.domain.Memory >> 10,
 	}
 	if offer != o.Offer {
 		o.Offer = offer

@@ -15,7 +15,7 @@ import (
 
 // layout says where the disks of a guest are, and which migrations that allows.
 type layout struct {
-	noLive, noQuick string // clauses
+	noLive, noQuick, noSave string // clauses
 
 	shared  []string          // the writable files that another node must see too
 	luns    map[string]string // the WWID of each writable device that another node must see too
@@ -87,6 +87,8 @@ func (s nodeStorage) addDisk(l *layout, k *disk) {
 	name, path := k.Target.Name, k.path()
 	if k.Type == "file" {
 		l.images = append(l.images, path)
+	} else { // a seal cannot cover it
+		l.noSave = fmt.Sprintf("its disk %s is no file, so nothing would show that the disk has changed since the save", name)
 	}
 	switch provider := s.providerOf(path); {
 	case k.Transient != nil:

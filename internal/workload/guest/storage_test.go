@@ -66,6 +66,9 @@ func TestLayout(t *testing.T) {
 		if !fits(l.noLive, c.noLive) || !fits(l.noQuick, c.noQuick) || l.noQuick == "" && l.saveIn != c.saveIn || l.unsafe != c.unsafe {
 			t.Errorf("%s: %+v", c.devices, l)
 		}
+		if raw := strings.Contains(c.devices, "<source dev") || strings.Contains(c.devices, "'rbd'"); l.noQuick == "" && raw != (l.noSave != "") {
+			t.Errorf("%s: the reason against a save is %q", c.devices, l.noSave)
+		}
 	}
 }
 
