@@ -52,7 +52,7 @@ PART = $${PART_RUN:+-run "$$PART_RUN"} -skip "^TestGuests\$$$${PART_SKIP:+|$$PAR
 # The packages of PKG outside conformance.
 PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PKG)))
 # The directories of conformance that have a target of their own.
-SUITES := backup clients compat databases faults management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
+SUITES := backup clients compat databases faults guests management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
 SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
@@ -168,7 +168,7 @@ smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and N
 conformance: build deps ## list the methods, run the conformance suite and regenerate docs/reference/conformance.md
 	bin/clusd coverage
 	UPDATE=1 $(SUITE_TEST) -run '^TestSuite$$' ./conformance/resources
-mutants fuzz-rpc soak twin test-vm bench bench-failover bench-postgresql bench-console: TAGS := long
+mutants fuzz-rpc soak twin test-vm bench bench-failover bench-migration bench-postgresql bench-console: TAGS := long
 mutants: build deps ## inject bugs into the server, and list the conformance case that detects each
 	MUTANTS=all $(SUITE_TEST) -v -run '^TestMutants$$' ./conformance/resources
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m)
@@ -178,7 +178,7 @@ soak: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
 twin: build deps ## compare clustered services with their twins under random chores, for FOR=1h (SEED=1, or SEQUENCE='restart; reboot nginx')
 	SOAK=$(or $(FOR),$(SOAK),1h) $(SUITE_TEST) -v -timeout 24h -run '^Test$(if $(SEQUENCE),Round,Random)$$' ./conformance/twin
-test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial and the guides in QEMU guests (CASE=Tutorial, CASE=Cluster/regexp, CASE=Replicated/regexp)
+test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial and the guides in QEMU guests (CASE=Tutorial, CASE=Connection, CASE=Migration, CASE=Cluster/regexp, CASE=Replicated/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
 	$(MAKE) package ARCH=amd64 FORMATS=deb
 	conformance/vm/build-image .cache/vm dist/clusd_$(DEB_VERSION)_amd64.deb
@@ -199,6 +199,8 @@ bench-failover: build ## measure how long a group is down when its node is kille
 	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x ./conformance/bench
 bench-postgresql: build deps ## measure the type PostgreSQL beside Patroni (ROUNDS=3)
 	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkBesidePatroni$$' -benchtime 1x ./conformance/postgresql
+bench-migration: build deps ## measure the pause of a guest's move beside plain virsh
+	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkPause$$' -benchtime 10x ./conformance/guests
 bench-console: build console-deps ## measure the console's first page and updates with 1,000 groups (Node.js)
 	$(SUITE_TEST) -run '^$$' -bench . -benchtime 20x ./conformance/console
 
@@ -249,6 +251,6 @@ help: ## print this list
 	awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
-.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
+.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-migration bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
 	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-pgbackrest newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
 	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm twin unit vet vuln witness-tools

@@ -20,6 +20,8 @@
 - {name: resources-documents, run: make long-part, packages: [./conformance/resources], tests: Document}
 - {name: mutants, run: make long-part, packages: [./conformance/resources], tests: ^TestMutants$}
 - {name: resources, run: make long-part, packages: [./conformance/resources/...]}
+- {name: guests-random, run: make long-part, packages: [./conformance/guests], tests: ^TestRandom$}
+- {name: guests, run: make long-part, packages: [./conformance/guests]}
 - {name: setup, run: make long-part, packages: [./conformance/setup]}
 - {name: systemd, run: make long-part, packages: [./conformance/systemd]}
 - {name: twin-random, run: make long-part, packages: [./conformance/twin], tests: ^TestRandom$}

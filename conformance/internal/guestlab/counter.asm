@@ -1,6 +1,7 @@
 # The counting guest, a boot sector for GNU as. At each tick of the timer it raises a counter, writes
 # it to the second sector of its disk, and then sends it to the serial port as a line of 8 hex digits.
-# A boot sends the line "B", and continues after the number on the disk. The power button turns it off.
+# A boot sends the line "B", and continues after the number on the disk. The power button turns it off,
+# and so does input on the serial port.
 #
 # The assembler's command line defines HZ, and the numbers of pages FILLED and BUSY.
 
@@ -59,11 +60,15 @@ send:	out	%al, %dx
 	out	%al, %dx
 	mov	$BUSY, %ecx
 	call	touch
+	mov	$SERIAL+5, %dx		# bit 0 of the line status means input
+	in	%dx, %al
+	test	$1, %al
+	jnz	off
 	mov	$PM_STATUS, %dx
 	in	%dx, %ax
 	test	$POWER_BUTTON, %ax
 	jz	tick
-	mov	$0x2000, %ax		# power off
+off:	mov	$0x2000, %ax
 	mov	$PM_CONTROL, %dx
 	out	%ax, %dx
 stop:	cli

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -143,7 +144,7 @@ func (g *Guest) Check() error {
 		g.record.add(b)
 	}
 	if err = cmp.Or(err, g.record.err); err != nil {
-		return fmt.Errorf("guest %s: %w; its copies: %v", g.Name, err, g.record.runs)
+		return fmt.Errorf("guest %s: %w; %s", g.Name, err, g.record.history())
 	}
 	return nil
 }
@@ -153,7 +154,7 @@ func (g *Guest) Check() error {
 func (g *Guest) Runs(tb testing.TB) []Run {
 	tb.Helper()
 	must(tb, g.Check())
-	return append([]Run(nil), g.record.runs...)
+	return slices.Clone(g.record.runs)
 }
 
 // Boots returns how often the guest has booted.
@@ -170,6 +171,19 @@ func (g *Guest) Counts(tb testing.TB) int {
 	return g.record.numbers
 }
 
+// AwaitCount waits until the guest sends another number, and returns how often it has booted.
+func (g *Guest) AwaitCount() (boots int, err error) {
+	err = g.Check()
+	before := g.record.numbers
+	silent := await(func() error {
+		if err = cmp.Or(err, g.Check()); err == nil && g.record.numbers == before {
+			return fmt.Errorf("guest %s does not count; %s", g.Name, g.record.history())
+		}
+		return nil
+	})
+	return g.record.boots, cmp.Or(err, silent)
+}
+
 // LastPause returns the time between the last output of the previous copy and the first of the
 // present one. It includes up to one tick.
 func (g *Guest) LastPause(tb testing.TB) time.Duration {
@@ -184,35 +198,46 @@ func (g *Guest) LastPause(tb testing.TB) time.Duration {
 // WaitCounting waits until the guest sends further numbers from a hypervisor.
 func (g *Guest) WaitCounting(tb testing.TB, h *Hypervisor) {
 	tb.Helper()
-	before := g.Counts(tb)
-	nodes.Wait(tb, func() error {
-		if g.Counts(tb) < before+2 || g.record.runs[len(g.record.runs)-1].Node != h.Name {
-			return fmt.Errorf("guest %s does not count on %s; its copies: %v", g.Name, h.Name, g.record.runs)
-		}
-		return nil
-	})
+	began := time.Now()
+	nodes.Wait(tb, func() error { return g.countsOn(tb, h, began) })
+}
+
+// countsOn returns an error unless the present copy is on a hypervisor, and has counted after a time.
+func (g *Guest) countsOn(tb testing.TB, h *Hypervisor, after time.Time) error {
+	tb.Helper()
+	runs := g.Runs(tb)
+	if last := len(runs) - 1; last < 0 || runs[last].Node != h.Name || runs[last].Last == 0 || !runs[last].Ended.After(after) {
+		return fmt.Errorf("guest %s does not count on %s; %s", g.Name, h.Name, g.record.history())
+	}
+	return nil
 }
 
 // WaitOn waits until the group is online on a node, the guest counts there, and no other node has a
 // copy. If on is nil, any node will do. It returns the node.
-func (g *Guest) WaitOn(tb testing.TB, on *nodes.Node) *nodes.Node {
+func (g *Guest) WaitOn(tb testing.TB, on *nodes.Node) (owner *nodes.Node) {
 	tb.Helper()
-	on = g.lab.WaitOnline(tb, g.Name, on)
-	g.WaitCounting(tb, g.lab.On(on))
+	began := time.Now()
 	nodes.Wait(tb, func() error {
-		if copies := g.Copies(); len(copies) != 1 {
-			return fmt.Errorf("guest %s has a QEMU on %v, want only %s", g.Name, copies, on)
+		state, node, err := g.lab.Owner(g.Name)
+		if err != nil {
+			return err
 		}
-		return nil
+		if owner = node; state != "Online" || owner == nil || on != nil && owner != on {
+			return fmt.Errorf("group %s is %s on %s; %s", g.Name, state, owner, g.lab.Why(g.Resource))
+		}
+		if copies := g.Copies(); !slices.Equal(copies, []string{owner.Name}) {
+			return fmt.Errorf("guest %s has a QEMU on %v, want one on %s", g.Name, copies, owner)
+		}
+		return g.countsOn(tb, g.lab.On(owner), began)
 	})
-	return on
+	return owner
 }
 
 // WantBoots fails the test unless the guest has booted so often.
 func (g *Guest) WantBoots(tb testing.TB, want int) {
 	tb.Helper()
 	if got := g.Boots(tb); got != want {
-		tb.Fatalf("guest %s has booted %d times, want %d; its copies: %v; %s", g.Name, got, want, g.record.runs, g.lab.Why(g.Resource))
+		tb.Fatalf("guest %s has booted %d times, want %d; %s; %s", g.Name, got, want, g.record.history(), g.lab.Why(g.Resource))
 	}
 }
 
@@ -241,10 +266,13 @@ func (g *Guest) Kill(h *Hypervisor) (bool, error) {
 	return count > 0, err
 }
 
+// PowerOff makes the guest turn itself off, without a call to libvirt.
+func (g *Guest) PowerOff() error { return g.serial.answer('x') }
+
 // Remove turns the guest off, deletes its group, and checks its record.
 func (g *Guest) Remove(tb testing.TB) {
 	tb.Helper()
-	g.lab.MustClusctl(tb, g.lab.Nodes[0], "group", "rm", "--resources", "--yes", g.Name)
+	g.lab.MustClusctl(tb, g.lab.Nodes[0], "group", "rm", "--resources", g.Name)
 	nodes.Wait(tb, func() error {
 		if copies := g.Copies(); copies != nil {
 			return fmt.Errorf("the deleted guest %s has a QEMU on %s", g.Name, strings.Join(copies, ", "))

@@ -25,7 +25,6 @@ type Hypervisor struct {
 	dir    string
 	host   *nodes.Host
 	holder *exec.Cmd // keeps the mount and UTS namespaces
-	daemon *exec.Cmd
 }
 
 const qemuConfig = `user = "root"
@@ -108,8 +107,9 @@ func (h *Hypervisor) enter(command ...string) []string {
 
 // StartLibvirt starts libvirtd, and waits until it answers.
 func (h *Hypervisor) StartLibvirt() error {
-	h.daemon = exec.Command("nsenter", h.enter("libvirtd")...)
-	if err := h.spawn(h.daemon); err != nil {
+	// libvirt waits until an exited QEMU has been reaped, for which a container's init may take seconds.
+	// tini does it at once, as systemd would, also after libvirtd has been killed.
+	if err := h.spawn(exec.Command("nsenter", h.enter("tini", "-s", "--", "sh", "-c", "libvirtd; exec sleep infinity")...)); err != nil {
 		return err
 	}
 	err := await(func() error {
@@ -127,14 +127,12 @@ func (h *Hypervisor) StartLibvirt() error {
 
 // KillLibvirt kills libvirtd, and waits for its exit. Its guests run on.
 func (h *Hypervisor) KillLibvirt() error {
-	if err := h.daemon.Process.Kill(); err != nil {
-		return err
-	}
 	return await(func() error {
-		if h.daemon.Process.Signal(syscall.Signal(0)) == nil {
-			return fmt.Errorf("the libvirtd of %s has not exited", h.Name)
+		count, err := h.host.Signal("libvirtd", syscall.SIGKILL)
+		if err == nil && count > 0 {
+			err = fmt.Errorf("the libvirtd of %s has not exited", h.Name)
 		}
-		return nil
+		return err
 	})
 }
 

@@ -61,7 +61,7 @@ exec nsenter --mount --target "$(cat "%s/$(basename "$(dirname "$config")")/pid"
 // StartHypervisors returns a lab without a cluster.
 func StartHypervisors(tb testing.TB, count int) *Lab {
 	tb.Helper()
-	need.Programs(tb, "libvirtd", "virsh", emulator, "as", "objcopy")
+	need.Programs(tb, "libvirtd", "virsh", emulator, "tini", "as", "objcopy")
 	// Sweep looks below nodes.Dir, and the paths of sockets must be short.
 	dir, err := os.MkdirTemp(nodes.Dir(), "g") //nolint:usetesting // see above
 	must(tb, err)
@@ -92,10 +92,10 @@ func (l *Lab) Restart(n *nodes.Node) error {
 	return n.Restart()
 }
 
-// ClusctlCommand returns a command that runs clusctl against a node, on the host of the clients.
+// ClusctlCommand returns a command that runs clusctl --yes against a node, on the clients' host.
 func (l *Lab) ClusctlCommand(ctx context.Context, n *nodes.Node, args ...string) *exec.Cmd {
 	program, err := nodes.Clusctl()
-	cmd := exec.CommandContext(ctx, "nsenter", append([]string{"--net=/run/netns/" + l.Network.Clients, program}, args...)...)
+	cmd := exec.CommandContext(ctx, "nsenter", append([]string{"--net=/run/netns/" + l.Network.Clients, program, "--yes"}, args...)...)
 	cmd.Err = errors.Join(cmd.Err, err)
 	cmd.Env = []string{
 		"CLUSCTL_HOST=" + n.Address(), "CLUSCTL_USER=" + nodes.User, "CLUSCTL_PASSWORD=" + nodes.Password,

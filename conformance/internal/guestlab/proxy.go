@@ -41,6 +41,8 @@ type Proxy struct {
 	received atomic.Int64
 	drop     atomic.Bool
 	dropped  atomic.Int32
+	hold     atomic.Bool
+	holding  atomic.Bool
 }
 
 // Intercept puts a proxy in the place of libvirtd's socket, until Close or the end of the test. A
@@ -87,6 +89,7 @@ func (p *Proxy) hidden() string { return p.socket + ".own" }
 func (p *Proxy) Close() {
 	p.Limit(0)
 	p.drop.Store(false)
+	p.Release()
 	p.stop()
 }
 
@@ -102,6 +105,16 @@ func (p *Proxy) DropLastReply() { p.drop.Store(true) }
 
 // Dropped returns how many replies the proxy has dropped.
 func (p *Proxy) Dropped() int { return int(p.dropped.Load()) }
+
+// HoldLastReply delays the last reply of a migration until Release or Close. Until then the
+// target has a complete copy, but the guest cannot be handed over.
+func (p *Proxy) HoldLastReply() { p.hold.Store(true) }
+
+// Release undoes HoldLastReply.
+func (p *Proxy) Release() { p.hold.Store(false) }
+
+// Holding reports whether HoldLastReply has delayed a reply.
+func (p *Proxy) Holding() bool { return p.holding.Load() }
 
 func (p *Proxy) serve(ctx context.Context, client net.Conn) {
 	server, err := net.Dial("unix", p.hidden())
@@ -134,6 +147,10 @@ func (p *Proxy) copy(ctx context.Context, from, to net.Conn) {
 		field := func(offset int) int64 { return int64(binary.BigEndian.Uint32(header[offset:])) }
 		size, procedure, kind := field(0), field(procedureOffset), field(typeOffset)
 		last := kind == typeReply && (procedure == procedureFinish3Params || procedure == procedureFinish3)
+		for last && p.hold.Load() && ctx.Err() == nil {
+			p.holding.Store(true)
+			nodes.Sleep(ctx, 5*time.Millisecond)
+		}
 		if last && p.drop.CompareAndSwap(true, false) {
 			p.dropped.Add(1)
 			return

@@ -46,6 +46,11 @@ type record struct {
 	booted bool // no number has followed the last boot
 }
 
+// history describes the last runs.
+func (r *record) history() string {
+	return fmt.Sprint("its last runs: ", r.runs[max(0, len(r.runs)-4):])
+}
+
 func (r *record) add(o output) {
 	if r.err != nil {
 		return

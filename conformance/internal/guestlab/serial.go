@@ -23,6 +23,7 @@ type output struct {
 // a slow test loses none, and their order is exact.
 type serial struct {
 	sockets map[string]int // by node
+	last    output         // the newest byte that read has returned
 	early   []output       // received, but newer than the last read
 }
 
@@ -62,6 +63,9 @@ func (s *serial) read() ([]output, error) {
 	slices.SortStableFunc(s.early, func(a, b output) int { return a.at.Compare(b.at) })
 	count, _ := slices.BinarySearchFunc(s.early, limit, func(o output, t time.Time) int { return o.at.Compare(t) })
 	list := s.early[:count]
+	if count > 0 {
+		s.last = list[count-1]
+	}
 	s.early = slices.Clone(s.early[count:])
 	return list, nil
 }
@@ -85,4 +89,9 @@ func (s *serial) drain(node string, fd int) error {
 			s.early = append(s.early, output{at, node, from.(*unix.SockaddrInet4).Port, value})
 		}
 	}
+}
+
+// answer sends a byte to the copy that has sent the last one.
+func (s *serial) answer(value byte) error {
+	return unix.Sendto(s.sockets[s.last.node], []byte{value}, 0, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: s.last.port})
 }
