@@ -1,8 +1,10 @@
 package mutants
 
 import (
+	"encoding/binary"
 	"strings"
 
+	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
 
@@ -21,6 +23,15 @@ func placementMutants() []Mutant {
 		codes[wire.MoveGroupToNodeIn](997, 0).seen("^MoveGroupToNode: a failure at the target"),
 		codes[wire.MoveGroupToNodeExIn](997, 50).seen("^MoveGroupToNodeEx: guest: turn off"),
 		ignores[wire.CancelClusterGroupOperationIn]().seen("^CancelClusterGroupOperation: the queued move"),
+		onRequest("loses the input", func(in *wire.OfflineGroupExIn) { in.InBuffer, in.InBufferSize = nil, 0 }).
+			seen("^OfflineGroupEx: guest: saving"),
+		onRequest("loses the input", func(in *wire.OfflineResourceExIn) { in.InBuffer, in.InBufferSize = nil, 0 }).
+			seen("^OfflineResourceEx: guest: saving"),
+		onRequest("turns a guest off", func(in *wire.MoveGroupExIn) { in.InBuffer, in.InBufferSize = guestInput(0) }).
+			seen("^MoveGroupEx: guest: saving"),
+		onRequest("saves a guest", func(in *wire.MoveGroupToNodeExIn) { in.InBuffer, in.InBufferSize = guestInput(1) }).
+			seen("^MoveGroupToNodeEx: guest: (live|an impossible)"),
+		codes[wire.CancelClusterGroupOperationIn](997, 5023).seen("^CancelClusterGroupOperation: guest"),
 		ignores[wire.ResumeNodeExIn]().seen("^ResumeNodeEx: groups start"),
 		onRequest("ignores the domains", func(in *wire.AddGroupToGroupSetExIn) { in.UseDomains = 0 }).
 			seen("^AddGroupToGroupSetEx: with domains"),
@@ -38,4 +49,12 @@ func placementMutants() []Mutant {
 			}
 		}).seen("^GetGroupState: follows"),
 	}
+}
+
+// guestInput returns an input that tells how to stop a virtual machine, and its size.
+func guestInput(action uint32) ([]byte, uint32) {
+	input := proplist.Append(nil, []proplist.Property{
+		proplist.One("Virtual Machine", proplist.SyntaxDWord, binary.LittleEndian.AppendUint32(nil, action)),
+	})
+	return input, uint32(len(input))
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"clusd/conformance/internal/guestlab"
 	"clusd/conformance/nodes"
 )
 
@@ -51,6 +52,7 @@ type suiteLab struct {
 	*nodes.Cluster
 	dir           string
 	target, spare *nodes.Node
+	guest         *suiteGuest
 	callBack      string // a command that runs control
 }
 
@@ -73,12 +75,13 @@ func startSuiteLab(t *testing.T, clusd string) *suiteLab {
 			disks.show(name+node, "wwn-"+name, node)
 		}
 	}
-	lab.Cluster = nodes.Start(t, nodes.Options{
-		OwnMounts: true, Furnish: furnishVirsh(t, lab.dir) + disks.furnish(), Form: []string{"--ip", nodes.Free(0, 100).String()},
+	hypervisors := guestlab.Start(t, nodes.Options{
+		OwnMounts: true, Furnish: disks.furnish(), Form: []string{"--ip", nodes.Free(0, 100).String()},
 		Config: fmt.Sprintf("rpc: {version2: true}\nwindows: {management: true, smb: off, udp_networks: %s}\nresources: {ocf_dir: '', types_dir: %s/types}\n",
 			nodes.Free(0, 100).Masked(), lab.dir) + fmt.Sprintf("auth: {domain_controllers: %s}\n", nodes.ClientAddress(0)),
 		Before: func(n *nodes.Node) error { n.Program = clusd; return nil },
 	})
+	lab.Cluster = hypervisors.Cluster
 	t.Cleanup(disks.detach) // before the nodes are checked for leftovers
 	lab.target, lab.spare = lab.Nodes[1], lab.Nodes[2]
 	// Authenticated Users have no rights, and Backup Operators may read.
@@ -89,7 +92,7 @@ func startSuiteLab(t *testing.T, clusd string) *suiteLab {
 	}
 	everyNodeHas(t, lab.Cluster, beaconType)
 	lab.addResources(t)
-	lab.addGuest(t)
+	lab.guest = addSuiteGuest(t, hypervisors)
 	lab.callBack = lab.serveControl(t)
 	return lab
 }
@@ -121,7 +124,7 @@ func (lab *suiteLab) addResources(t *testing.T) {
 	}
 }
 
-// control does what the suite asks of its commands for the spare node and the quorum.
+// control does what the suite asks of its commands for the spare node, the quorum and the guest.
 func (lab *suiteLab) control(verb string) error {
 	switch verb {
 	case "stop":
@@ -137,7 +140,7 @@ func (lab *suiteLab) control(verb string) error {
 	case "regain":
 		return lab.Network.Heal()
 	}
-	return errors.New("unknown verb " + verb)
+	return lab.guest.control(verb)
 }
 
 // serveControl writes the suite's scripts. It returns a command that hands its argument to control.
@@ -162,9 +165,12 @@ func (lab *suiteLab) serveControl(t *testing.T) string {
 	verbs, statuses := bufio.NewScanner(pipe(script+".verb")), pipe(script+".status")
 	go func() {
 		for verbs.Scan() {
-			status := 0
+			status, report := 0, t.Error
+			if verb := verbs.Text(); verb == "kept" || verb == "booted" { // a mutant may cause either answer
+				report = t.Log
+			}
 			if err := lab.control(verbs.Text()); err != nil {
-				t.Error(err)
+				report(err)
 				status = 1
 			}
 			fmt.Fprintln(statuses, status)
@@ -179,7 +185,7 @@ func (lab *suiteLab) allOptions() []string {
 		"--address", nodes.Free(0, 102).String(), "--disk", spareDisk, "--script", lab.dir + "/stubborn", "--witness", lab.dir + "/witness",
 		"--spare", lab.spare.Name, "--spare-command", lab.callBack, "--quorum-command", lab.callBack,
 		"--adapter-command", "ip netns exec " + lab.target.Host.Namespace + " sh " + lab.dir + "/adapter",
-		"--guest", spareGuest, "--upgrade", beaconType + "=" + lab.dir + "/types/beacon",
+		"--guest", lab.guest.Resource, "--guest-command", lab.callBack, "--upgrade", beaconType + "=" + lab.dir + "/types/beacon",
 	}
 }
 

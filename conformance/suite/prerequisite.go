@@ -26,6 +26,8 @@ var prerequisiteFlags = map[string]string{
 	"a virtual machine":                       "--guest",
 	"a virtual machine whose group is online": "--guest",
 
+	"a command that watches the virtual machine": "--guest-command",
+
 	"a spare node":        "--spare and --spare-command",
 	"a node that is down": "--spare and --spare-command",
 

@@ -22,7 +22,7 @@ type Target struct {
 	Script  string   // Generic Script on every node that hangs as docs/guides/conformance.md says; optional
 
 	// Disruptive allows the cases that pause nodes or change settings for a moment. Without it, a
-	// run changes only objects that it has created. Spare, Adapter and Quorum imply it.
+	// run changes only objects that it has created. Spare and the functions below imply it.
 	Disruptive bool
 	// Address is an unused address on a network of the cluster, for IP Address and Network Name
 	// resources. It is optional.
@@ -32,6 +32,11 @@ type Target struct {
 	// Guest names an online Virtual Machine resource that may be turned off and moved. It is
 	// optional.
 	Guest string
+	// GuestControl looks into the Guest, which ClusAPI cannot. After "mark", the verb "kept" fails
+	// unless the guest runs and has not booted since, and "booted" fails unless it has. "slow" makes a
+	// live migration last until "fast". "tie" makes one impossible until "untie". "fast" may be
+	// repeated. It is optional.
+	GuestControl func(ctx context.Context, verb string) error
 	// Witness is the SharePath for a File Share Witness, which the run uses for a while. It is
 	// optional.
 	Witness string
@@ -58,7 +63,7 @@ type Target struct {
 
 // expendable reports whether a run may disrupt the cluster.
 func (t *Target) expendable() bool {
-	return t.Disruptive || t.Spare != nil || t.Adapter != nil || t.Quorum != nil
+	return t.Disruptive || t.Spare != nil || t.Adapter != nil || t.Quorum != nil || t.GuestControl != nil
 }
 
 // Info is what a target reports about itself.

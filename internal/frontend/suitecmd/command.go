@@ -30,6 +30,7 @@ type conformance struct {
 	format, out    string
 	spare, command string
 	adapter        string
+	guest          string
 	upgrade        string
 	quorum         string
 	address        string
@@ -88,6 +89,7 @@ The exit code is 1 if a case fails, unless the file of deviations excuses it.`,
 	f.BoolVar(&c.target.Disruptive, "disruptive", false, "also run the cases that pause nodes and change settings; each --*-command implies it")
 	f.StringVar(&c.address, "address", "", "unused IPv4 address on a network of the cluster, such as 192.0.2.50/24")
 	f.StringVar(&c.target.Guest, "guest", "", "online Virtual Machine resource that the tests may turn off and move")
+	f.StringVar(&c.guest, "guest-command", "", "shell command that watches the guest; it gets one more argument: mark, kept, booted, slow, fast, tie or untie")
 	f.StringVar(&c.target.Disk, "disk", "", "Physical Disk resource that the tests may stop and move")
 	f.StringVar(&c.target.Witness, "witness", "", "unused share for a File Share Witness; needs --disruptive")
 	f.StringVar(&c.quorum, "quorum-command", "", "shell command that controls the target's quorum; it gets one more argument: lose, restart or regain")

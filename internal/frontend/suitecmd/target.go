@@ -52,6 +52,7 @@ func (c *conformance) parse(cmd *cobra.Command) (err error) {
 		c.target.Spare = &suite.Spare{Node: c.spare, Do: shell(c.command, c.spare, say)}
 	}
 	c.target.Adapter, c.target.Quorum = shell(c.adapter, "an adapter", say), shell(c.quorum, "(quorum of the target)", say)
+	c.target.GuestControl = shell(c.guest, "(guest)", say)
 	c.target.Upgrade.Type, c.target.Upgrade.Program, _ = strings.Cut(c.upgrade, "=")
 	return c.readDeviations(cmd.InOrStdin())
 }
