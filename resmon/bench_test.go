@@ -50,7 +50,8 @@ func BenchmarkThousandApplications(b *testing.B) {
 			on++
 			host = e.Host
 		case StatusText, Progress, Opened, Published, Halting, Halted, Suspended, Resumed: // it rehearses stopping
-		case OpenFailed, OnlineFailed, Stopped, NotStopped, Closed, Active, Configured, Failed, Failing, HostLost, FoundLeft, Guardian, StoppedLate:
+		case OpenFailed, OnlineFailed, Stopped, NotStopped, Closed, Active, Configured, Failed, Failing, HostLost, FoundLeft, Guardian, StoppedLate,
+			Received, Kept:
 			b.Fatalf("%+v", e)
 		}
 	}

@@ -95,6 +95,7 @@ func (c *chaos) take(e Event) {
 		}
 	case Stopped, Closed:
 		c.on[e.Resource], c.tries = false, 0
+	case Received, Kept: // no guest takes part
 	case Halting:
 		c.halts = true
 	case Halted, Guardian:

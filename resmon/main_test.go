@@ -77,7 +77,8 @@ func exit(err error) {
 // testTypes returns the types that all test processes use.
 func testTypes() *types.Registry {
 	r, err := types.NewRegistry(slices.Concat(types.Generic(), address.Kinds(), []types.Kind{
-		{Info: types.Info{Name: "Faulty"}, Code: faulty{}}, {Info: types.Info{Name: "Talker"}, Code: talker{}},
+		{Info: types.Info{Name: "Faulty"}, Code: faulty{}},
+		{Info: types.Info{Name: "Talker"}, Code: talker{}},
 		{Info: types.Info{Name: "Virtual Machine"}, Code: fileGuests{}},
 	}))
 	if err != nil {

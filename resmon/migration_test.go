@@ -152,6 +152,7 @@ func (n *guestNode) order(step migration.Step, kind migration.Kind, ticket strin
 		n.t.Fatal(err)
 	}
 	n.number++
+	//nolint:exhaustive // Describe is no command
 	command := map[migration.Step]Kind{migration.Receive: Receive, migration.Send: Offline, migration.Resume: Online}[step]
 	n.Do(Command{Number: n.number, Kind: command, Resource: n.r, In: in})
 	return n.number

@@ -67,7 +67,7 @@ func (s *Stream) Send(r io.Reader) (sent int64, err error) {
 	if err := s.await(s.acked, func() bool { return s.window.acked == s.window.sent }); err != nil {
 		return sent, err
 	}
-	if readErr != io.EOF { //nolint:errorlint // a reader's end is this very value
+	if readErr != io.EOF {
 		return sent, readErr
 	}
 	return sent, s.write(frameStreamEnd, buf[:frameHeader])

@@ -180,8 +180,13 @@ func TestProgressLines(t *testing.T) {
 	watch := &guestWatch{shown: map[string]migration.Progress{}}
 	var lines []string
 	for _, p := range []migration.Progress{
-		{Phase: migration.Waiting}, {Phase: migration.Waiting}, {Phase: migration.Sending}, {Phase: migration.Sending, Percent: 9},
-		{Phase: migration.Sending, Percent: 12}, {Phase: migration.Sending, Percent: 5}, {Phase: migration.Resuming},
+		{Phase: migration.Waiting},
+		{Phase: migration.Waiting},
+		{Phase: migration.Sending},
+		{Phase: migration.Sending, Percent: 9},
+		{Phase: migration.Sending, Percent: 12},
+		{Phase: migration.Sending, Percent: 5},
+		{Phase: migration.Resuming},
 	} {
 		if p.To = "N2"; watch.isNews("g", p) {
 			lines = append(lines, strings.TrimPrefix(p.String(), "migration to N2: "))

@@ -188,9 +188,10 @@ func TestRefusedMigration(t *testing.T) {
 			}
 			w.wantSteps("", target)
 		}
-		for step, target := range map[migration.Step]string{migration.Describe: "", migration.Receive: "receive, terminate"} {
+		for step, target := range map[migration.Step]string{migration.Describe: "", migration.Receive: "receive, terminate"} { //nolint:exhaustive // the others cannot refuse
 			w.mu.Lock()
-			w.refusals = map[migration.Step]string{step: "refused at " + string(step)}
+			clear(w.refusals)
+			w.refusals[step] = "refused at " + string(step)
 			w.mu.Unlock()
 			refused("refused at "+string(step), target)
 		}
@@ -219,7 +220,8 @@ func TestClientsGiveNoOrders(t *testing.T) {
 	withGuest(t, func(w *guestWorld) {
 		order, err := (&migration.Order{Step: migration.Send, Kind: migration.Quick, Ticket: "1"}).Encode()
 		w.must(err)
-		if _, status, err := w.source.e.Control(w.t.Context(), 0, "vm", "", control.MigrateGuest, order); status != 1 || err != nil {
+		_, status, err := w.source.e.Control(w.t.Context(), 0, "vm", "", control.MigrateGuest, order)
+		if status != 1 || err != nil {
 			w.t.Errorf("the control code gives %d, %v", status, err)
 		}
 		w.setProperty(propOfflineAction, guestForceOff)

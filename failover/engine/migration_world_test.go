@@ -34,7 +34,8 @@ type guestWorld struct {
 func newGuestWorld(t *testing.T) *guestWorld {
 	t.Helper()
 	w := &guestWorld{
-		world: newWorld(t, 2), faults: map[string]fakemon.Behaviour{}, refusals: map[migration.Step]string{}, orders: map[migration.Step]*migration.Order{},
+		world: newWorld(t, 2), faults: map[string]fakemon.Behaviour{},
+		refusals: make(map[migration.Step]string), orders: make(map[migration.Step]*migration.Order),
 	}
 	w.source, w.target = w.list[0], w.list[1]
 	for _, m := range w.list {
@@ -77,6 +78,7 @@ func (w *guestWorld) offer() {
 }
 
 func (w *guestWorld) behaviour(m *machine, c resmon.Command) fakemon.Behaviour {
+	//nolint:exhaustive // the other commands are named by their order, or not noted
 	step := map[resmon.Kind]string{resmon.Online: "boot", resmon.Offline: "stop", resmon.Terminate: "terminate", resmon.Check: "probe"}[c.Kind]
 	order, _ := migration.ParseOrder(c.In)
 	if order != nil {

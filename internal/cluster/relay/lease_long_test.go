@@ -36,7 +36,7 @@ func onOwnThread(f func() error) error {
 func newNamespace(t *testing.T) (ns namespace) {
 	t.Helper()
 	need.Kernel(t, "network namespaces", onOwnThread(func() (err error) {
-		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		if err = unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return err
 		}
 		ns.File, err = os.Open("/proc/thread-self/ns/net")

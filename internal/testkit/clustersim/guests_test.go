@@ -49,7 +49,7 @@ func TestFaultWhileGuestsMigrate(t *testing.T) {
 // The check of the memory can fail.
 func TestGuestMutants(t *testing.T) {
 	t.Parallel()
-	for mutant, steps := range map[Mutant]string{
+	for mutant, steps := range map[Mutant]string{ //nolint:exhaustive // the others concern no guest
 		AlwaysResumes: "move g2 1; wait 4s; move g2 2; wait 4s; fail g2; wait 2s",
 		SentTooEarly:  "move g1 1; wait 4s; move g1 2; wait 4s",
 	} {

@@ -48,7 +48,7 @@ func (g *guest) receive(ctx context.Context, order *migration.Order) (socket str
 		func() error { return g.checkNetworks(ctx, d) },
 		func() error { return onStorage(ctx, func() error { return g.checkStorage(d, order.Ticket) }) },
 	} {
-		if err := check(); err != nil {
+		if err = check(); err != nil {
 			return "", err
 		}
 	}

@@ -111,11 +111,11 @@ func (g *guest) answer(ctx context.Context, order *migration.Order) (reply migra
 	if g.uri != systemURI {
 		return reply, fmt.Errorf("only guests of %s migrate, and the property URI is %s", systemURI, g.uri)
 	}
-	if err := g.takeTurn(ctx); err != nil {
+	if err = g.takeTurn(ctx); err != nil {
 		return reply, err
 	}
 	defer g.endTurn()
-	switch order.Step {
+	switch order.Step { //nolint:exhaustive // the others are inputs of Offline and Online
 	case migration.Describe:
 		reply.Guest, err = g.describe(ctx, order)
 	case migration.Receive:

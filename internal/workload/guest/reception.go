@@ -90,12 +90,12 @@ func (g *guest) endReception(ctx context.Context) error {
 // start. It reports whether another guest is running.
 func (g *guest) discardLeftovers(ctx context.Context) (running bool, err error) {
 	if g.holdsCopy() {
-		if err := g.endReception(ctx); err != nil {
+		if err = g.endReception(ctx); err != nil {
 			return false, err
 		}
 		g.provedGone.Store(false)
 	}
-	if err := g.discardLateStart(ctx); err != nil {
+	if err = g.discardLateStart(ctx); err != nil {
 		return false, err
 	}
 	running, err = g.active(ctx)

@@ -57,7 +57,7 @@ func (g *guest) settle(ctx context.Context) (state string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, restartTime+time.Second)
 	defer cancel()
 	_, err = retryLibvirt(ctx, func(ctx context.Context) (bool, error) {
-		if _, err := g.capabilities(ctx); err != nil { // the job may still be in the queue
+		if _, err = g.capabilities(ctx); err != nil { // the job may still be in the queue
 			return false, err
 		}
 		state, err = g.endJob(ctx)

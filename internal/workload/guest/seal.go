@@ -124,7 +124,7 @@ func stampOf(path string, flush bool) (stamp, error) {
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
 	if flush {
-		if err := f.Sync(); err != nil {
+		if err = f.Sync(); err != nil {
 			return stamp{}, err
 		}
 	}
