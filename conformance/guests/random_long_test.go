@@ -22,11 +22,11 @@ import (
 type moment string
 
 const (
-	atRequest  moment = "after the request"
-	atSending  moment = "while it is sent"     // live: the target has a QEMU; quick: the guest has paused
-	atLastWord moment = "at the last reply"    // live: the target has all memory, and the source does not know
-	atHandover moment = "after the handover"   // the source's QEMU is gone
-	atRestore  moment = "while it is restored" // quick: the target has a QEMU
+	atRequest   moment = "after the request"
+	atSending   moment = "while it is sent"     // live: the target has a QEMU; quick: the guest has paused
+	atLastReply moment = "at the last reply"    // live: the target has all memory, and the source does not know
+	atHandover  moment = "after the handover"   // the source's QEMU is gone
+	atRestore   moment = "while it is restored" // quick: the target has a QEMU
 )
 
 // round is one migration with one fault.
@@ -39,6 +39,8 @@ type round struct {
 	from, to *nodes.Node
 	moment   moment
 	proxy    *guestlab.Proxy // of the target; nil for a quick migration
+
+	sourceGone bool // the source had no QEMU when a killed libvirtd came back
 }
 
 // fault is something that goes wrong during a migration.
@@ -57,6 +59,10 @@ func always(*round) bool { return true }
 // prevents that until the fault is in place.
 func onceHandedOver(r *round) bool { return r.moment == atHandover || r.kind == migration.Quick }
 
+// onceUnproved reports whether the source's libvirtd may have died between the end of its QEMU and its
+// answer. Nothing then proves that the memory has arrived, so the rule demands a boot.
+func onceUnproved(r *round) bool { return r.sourceGone && r.moment != atRestore }
+
 func source(r *round) *nodes.Node { return r.from }
 func target(r *round) *nodes.Node { return r.to }
 
@@ -64,7 +70,7 @@ func faults() []fault {
 	return []fault{
 		{name: "kill the source's clusd", inject: killClusd(source), mayReboot: always},
 		{name: "kill the target's clusd", inject: killClusd(target), mayReboot: onceHandedOver},
-		{name: "kill the source's libvirtd", inject: killLibvirt(source), mayReboot: never},
+		{name: "kill the source's libvirtd", inject: killLibvirt(source), mayReboot: onceUnproved},
 		{name: "kill the target's libvirtd", inject: killLibvirt(target), mayReboot: never},
 		{name: "kill the source's QEMU", inject: killQEMU(source), mayReboot: always},
 		// The proxy holds a reply that already says that the copy has arrived.
@@ -89,7 +95,10 @@ func killClusd(side func(*round) *nodes.Node) func(*round) func() {
 func killLibvirt(side func(*round) *nodes.Node) func(*round) func() {
 	return func(r *round) func() {
 		check(r.t, r.On(side(r)).KillLibvirt())
-		return func() { check(r.t, r.On(side(r)).StartLibvirt()) }
+		return func() {
+			r.sourceGone = !r.guest.HasCopy(r.On(r.from))
+			check(r.t, r.On(side(r)).StartLibvirt())
+		}
 	}
 }
 
@@ -168,7 +177,7 @@ func (r *round) awaitMoment() {
 	jitter := 300 * time.Millisecond
 	switch {
 	case r.moment == atRequest:
-	case r.moment == atLastWord:
+	case r.moment == atLastReply:
 		r.await(r.proxy.Holding)
 	case r.moment == atHandover:
 		jitter = 100 * time.Millisecond
@@ -193,9 +202,9 @@ func (l lab) play(t *testing.T, seed uint64, shared, onDisk *guestlab.Guest) (ou
 	t.Helper()
 	r := &round{lab: l, t: t, random: rand.New(rand.NewPCG(seed, 0)), guest: shared, kind: migration.Live}
 	f := pick(r.random, faults()...)
-	r.moment = pick(r.random, atRequest, atSending, atSending, atLastWord, atLastWord, atHandover, atHandover)
+	r.moment = pick(r.random, atRequest, atSending, atSending, atLastReply, atLastReply, atHandover, atHandover)
 	if f.liveOnly {
-		r.moment = atLastWord
+		r.moment = atLastReply
 	} else if r.random.IntN(5) < 2 {
 		r.guest, r.kind = pick(r.random, shared, onDisk, onDisk), migration.Quick
 		r.moment = pick(r.random, atRequest, atSending, atSending, atHandover, atRestore, atRestore)
