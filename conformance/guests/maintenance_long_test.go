@@ -78,7 +78,7 @@ func TestNodeShutdown(t *testing.T) {
 	web.Remove(t)
 }
 
-// A reload of either clusd during a live migration leaves the guest running, and able to migrate.
+// Both nodes of a live migration refuse a reload, which would break it.
 func TestReloadDuringMigration(t *testing.T) {
 	l := startLab(t)
 	g := l.AddGuest(t, guestlab.GuestOptions{Name: "Web", FilledMiB: slowMiB})
@@ -86,18 +86,14 @@ func TestReloadDuringMigration(t *testing.T) {
 	for side := range 2 {
 		to := l.Next(from)
 		proxy := l.beginSlowly(t, g, to)
-		reloaded := []*nodes.Node{from, to}[side]
-		out, err := reloaded.Clusd("", "reload")
-		t.Logf("reload of %s: %s, error: %v", reloaded, out, err)
+		out, err := []*nodes.Node{from, to}[side].Clusd("", "reload")
+		if wantText(t, out, "reload refused"); err == nil {
+			t.Error("the reload has succeeded")
+		}
 		proxy.Close()
-		l.WaitActive(t)
-		t.Log(l.ended(t, g))
-		from = g.WaitOn(t, nil)
-		g.WantBoots(t, 1)
+		l.wantMigrated(t, g, migration.Live, to)
+		from = to
 	}
-	to := l.Next(from)
-	l.ctl(t, "group", "move", g.Name, to.Name, "--wait")
-	l.wantMigrated(t, g, migration.Live, to)
 	g.Remove(t)
 }
 
