@@ -70,6 +70,9 @@ func offlineVerb(short string) verb {
 	}
 }
 
+// migrationsFrom selects the migrations that the drain of a node causes.
+func migrationsFrom(node string) migration.Query { return migration.Query{From: node} }
+
 // guestWatch is the part of a wait that follows migrations and saves.
 type guestWatch struct {
 	progress.Guests

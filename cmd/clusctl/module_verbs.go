@@ -163,6 +163,7 @@ func (a *app) drainForModule(cmd *cobra.Command, r *verbRequest) error {
 		return c.With(client.Nodes, args[0], func(target *client.Object) error { return o.DrainTo(target, !r.Force) })
 	}
 	v := verb{use: "drain", do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, drain), observe: observeDrain, follow: ops.NoteDrained, warns: true}
+	v.migrations = migrationsFrom
 	if err := a.doModuleVerb(cmd, r, v); err != nil || isSet(cmd, "dry-run") || r.Wait == nil {
 		return err
 	}

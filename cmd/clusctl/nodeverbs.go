@@ -30,7 +30,7 @@ func nodeVerbs() []verb {
 		{
 			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", observe: observeDrain, present: presentDrain, warns: true,
 			do: drain(func(o *client.Object) error { return o.Pause(true) }), follow: ops.NoteDrained,
-			migrations: func(node string) migration.Query { return migration.Query{From: node} },
+			migrations: migrationsFrom,
 			other: &other{
 				flag: "keep-running", help: "fail instead of stopping a group that no other node can run; implies --wait",
 				do: drain((*client.Object).DrainOrFail), waits: true,
