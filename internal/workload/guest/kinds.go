@@ -16,7 +16,6 @@ func Kind() types.Kind {
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"),
 			// clusd reads these two, and passes the present way of stopping to each Offline.
 			{Name: "OfflineAction", Format: types.DWORD, Default: uint32(shutDown), Max: forceOff, Immediate: true},
-			// The server bounds new values. A guest must start with any that an earlier release has stored.
 			{Name: "DefaultMoveType", Format: types.DWORD, Default: uint32(migrate), Max: 1<<32 - 1, Immediate: true},
 		},
 	}}
