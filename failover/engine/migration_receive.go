@@ -212,6 +212,8 @@ func (x *executor) receptionObstacle(id string) (waits bool, err error) {
 	const remains = "an earlier copy is not proved stopped on the target: "
 	stray, old := x.left[id], x.discards[id]
 	switch {
+	case x.e.sharesMachine && x.receptions[id].ticket.Kind == migration.Live: // removing the copy would stop the guest
+		return false, errors.New("the nodes share one machine, and so one hypervisor")
 	case x.runs[id] != nil:
 		return false, errors.New("the guest already runs on the target")
 	case stray != nil && stray.stuck():

@@ -195,6 +195,10 @@ func TestRefusedMigration(t *testing.T) {
 			w.mu.Unlock()
 			refused("refused at "+string(step), target)
 		}
+		w.target.shares = true
+		w.target.replace()
+		w.forgetSteps()
+		refused("share one machine", "")
 		w.target.noRelay = true
 		w.target.replace()
 		w.forgetSteps()

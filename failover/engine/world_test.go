@@ -64,6 +64,7 @@ type machine struct {
 	obstacles map[string]health.Obstacle // guarded by w.mu
 	steps     []string                   // of migrations; guarded by w.mu
 	noRelay   bool
+	shares    bool // Config.SharesMachine
 
 	db   *clusdb.DB
 	mon  *fakemon.Monitor
@@ -201,7 +202,7 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	}
 	m.e, err = New(Config{
 		DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next, Readiness: m.readiness, Record: m.w.record,
-		Relay: m.relay(), RunDir: m.home(),
+		Relay: m.relay(), RunDir: m.home(), SharesMachine: m.shares,
 	})
 	m.w.must(err)
 	m.e.executor.reports.directReportTimeout = cmp.Or(m.w.directReportTimeout, directReportTimeout)
