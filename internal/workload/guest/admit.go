@@ -61,8 +61,8 @@ func (g *guest) receive(ctx context.Context, order *migration.Order) (socket str
 	return socket, g.beginReception(ctx, order.Ticket)
 }
 
-// checkVacant removes what earlier attempts have left on this node. It refuses to touch any other
-// guest of the name.
+// checkVacant removes what earlier attempts have left on this node. It refuses the migration if
+// another guest of the name runs here.
 func (g *guest) checkVacant(ctx context.Context) error {
 	running, err := g.discardLeftovers(ctx)
 	if err == nil && (running || len(g.processes()) > 0) {

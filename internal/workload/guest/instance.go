@@ -3,7 +3,9 @@ package guest
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"time"
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/migration"
@@ -106,11 +108,21 @@ func (i *instance) Control(ctx context.Context, code uint32, in []byte) ([]byte,
 	return out, 0
 }
 
-// answer carries out Describe or Receive. An error is a refusal.
+// checkTimeout limits Describe and Receive. The planner waits a little longer.
+const checkTimeout = 100 * time.Second
+
+var errSlowCheck = errors.New("libvirt or the guest's storage has not answered in time")
+
+// answer carries out Describe or Receive. An error is a refusal. It returns before the deadline of
+// ctx, because a call that misses it gets the host killed, with all its resources.
 func (g *guest) answer(ctx context.Context, order *migration.Order) (reply migration.Reply, err error) {
 	if g.uri != systemURI {
 		return reply, fmt.Errorf("only guests of %s migrate, and the property URI is %s", systemURI, g.uri)
 	}
+	ctx, endSooner := types.Sooner(ctx, errSlowCheck)
+	defer endSooner()
+	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errSlowCheck)
+	defer cancel()
 	if err = g.takeTurn(ctx); err != nil {
 		return reply, err
 	}

@@ -63,6 +63,22 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// A check of a hung libvirt ends before the caller's deadline, which would cost the host.
+func TestHungCheckIsRefused(t *testing.T) {
+	s := newStandIn(t)
+	hang := func(ctx context.Context, _ []string) (string, error) {
+		<-ctx.Done()
+		return "", context.Cause(ctx)
+	}
+	g := newGuest(&testEnv{virsh: hang}, types.Resource{ID: testID, Properties: s.opening.Properties})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := g.answer(ctx, &migration.Order{Step: migration.Describe, Kind: migration.Live, Ticket: "1"})
+	if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), errSlowCheck.Error()) {
+		t.Errorf("the check ends with %v, and the caller's context with %v", err, ctx.Err())
+	}
+}
+
 func receiving(t *testing.T) (*standIn, migration.Order) {
 	t.Helper()
 	s := newStandIn(t)
