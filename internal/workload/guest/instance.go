@@ -127,16 +127,14 @@ func (g *guest) answer(ctx context.Context, order *migration.Order) (reply migra
 		return reply, err
 	}
 	defer g.endTurn()
-	switch order.Step { //nolint:exhaustive // the others are inputs of Offline and Online
-	case migration.Describe:
+	if order.Step == migration.Describe {
 		reply.Guest, err = g.describe(ctx, order)
-	case migration.Receive:
-		reply.Socket, err = g.receive(ctx, order)
-	case migration.Send, migration.Resume:
-		fallthrough
-	default:
-		err = fmt.Errorf("the step %.20q is no control code", order.Step)
+		return reply, err
 	}
+	if order.Step != migration.Receive {
+		return reply, fmt.Errorf("the step %.20q is no control code", order.Step)
+	}
+	reply.Socket, err = g.receive(ctx, order)
 	return reply, err
 }
 

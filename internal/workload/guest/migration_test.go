@@ -70,7 +70,7 @@ func TestHungCheckIsRefused(t *testing.T) {
 		<-ctx.Done()
 		return "", context.Cause(ctx)
 	}
-	g := newGuest(&testEnv{virsh: hang}, types.Resource{ID: testID, Properties: s.opening.Properties})
+	g := newGuest(&testEnv{virsh: hang}, types.Resource{ID: testID, Properties: s.Properties})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	_, err := g.answer(ctx, &migration.Order{Step: migration.Describe, Kind: migration.Live, Ticket: "1"})
@@ -91,7 +91,7 @@ func receiving(t *testing.T) (*standIn, migration.Order) {
 // A copy runs after one call of virsh, and its ticket works once.
 func TestResumeCopy(t *testing.T) {
 	s, o := receiving(t)
-	s.arrive(o.Ticket, false, "paused (user)")
+	s.arrive(o.Ticket, "paused (user)")
 	s.must("control", step(o, migration.Receive)) // a repeated order spares the copy
 	s.takeCalls()
 	s.on("resume", func(context.Context) (string, error) {
@@ -112,9 +112,9 @@ func TestResumeCopy(t *testing.T) {
 func TestResumeRefusesOtherCopies(t *testing.T) {
 	for want, arrive := range map[string]func(*standIn){
 		"has ended":            func(*standIn) {},
-		"incomplete":           func(s *standIn) { s.arrive("1-2-3", false, "paused (migrating)") },
-		"not the paused copy":  func(s *standIn) { s.arrive("1-2-2", false, "paused (user)") },
-		"does not expect the ": func(s *standIn) { s.must("terminate", nil); s.arrive("1-2-3", false, "paused (user)") },
+		"incomplete":           func(s *standIn) { s.arrive("1-2-3", "paused (migrating)") },
+		"not the paused copy":  func(s *standIn) { s.arrive("1-2-2", "paused (user)") },
+		"does not expect the ": func(s *standIn) { s.must("terminate", nil); s.arrive("1-2-3", "paused (user)") },
 	} {
 		t.Run(want, func(t *testing.T) {
 			s, o := receiving(t)
@@ -131,7 +131,7 @@ func TestResumeRefusesOtherCopies(t *testing.T) {
 // A reception ends without libvirt. A copy that comes later is reported, and never adopted.
 func TestEndOfReception(t *testing.T) {
 	s, o := receiving(t)
-	s.arrive(o.Ticket, false, "paused (user)")
+	s.arrive(o.Ticket, "paused (user)")
 	s.on("*", refuse)
 	if r := s.must("terminate", nil); s.hasQEMU() || r.Published[migratedFrom] != "" {
 		t.Fatalf("%+v", r)
@@ -141,7 +141,7 @@ func TestEndOfReception(t *testing.T) {
 	if s.must("probe", nil).Active {
 		t.Error("the reception goes on")
 	}
-	s.arrive(o.Ticket, false, "paused (user)")
+	s.arrive(o.Ticket, "paused (user)")
 	if !s.must("probe", nil).Active {
 		t.Error("a late copy is not reported")
 	}
@@ -156,7 +156,7 @@ func TestEndOfReception(t *testing.T) {
 func TestEndedReceptionSparesOtherGuest(t *testing.T) {
 	s, _ := receiving(t)
 	s.must("terminate", nil)
-	s.arrive("", false, "paused (user)")
+	s.arrive("", "paused (user)")
 	s.must("online", nil)
 	s.wantState("paused (user)")
 }

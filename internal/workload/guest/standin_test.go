@@ -98,7 +98,7 @@ func (s *standIn) set(state string) {
 	}
 	why = strings.Replace(why, "migrating", "migration", 1)
 	text := fmt.Sprintf("<domstatus state='%s' reason='%s'>"+standInDomain+"</domstatus>", name, why, s.label, "pc-i440fx-7.2", s.dir)
-	if err := errors.Join(err, os.WriteFile("/run/libvirt/qemu/g.xml", []byte(text), 0o600)); err != nil {
+	if err = errors.Join(err, os.WriteFile("/run/libvirt/qemu/g.xml", []byte(text), 0o600)); err != nil {
 		s.t.Error(err)
 	}
 }
@@ -193,9 +193,9 @@ func (s *standIn) becomeTarget(kind migration.Kind) migration.Order {
 }
 
 // arrive makes a copy of a ticket appear.
-func (s *standIn) arrive(ticket string, paused bool, state string) {
+func (s *standIn) arrive(ticket, state string) {
 	s.mu.Lock()
-	s.label = fmt.Sprintf("<c:sent xmlns:c='urn:c' ticket='%s' paused='%t'/>", ticket, paused)
+	s.label = fmt.Sprintf("<c:sent xmlns:c='urn:c' ticket='%s' paused='false'/>", ticket)
 	s.mu.Unlock()
 	s.set(state)
 }
