@@ -147,7 +147,8 @@ func guestFunction(action uint32) string {
 
 // treatGuest moves the guest, or stops and starts it.
 func (t *T) treatGuest(g *guest, m guestMethod, action uint32) {
-	if t.askForGuest(g, m, action); m.moves {
+	t.askForGuest(g, m, action)
+	if m.moves {
 		t.groupLeaves(g.group, groupOnline, g.from)
 		return
 	}

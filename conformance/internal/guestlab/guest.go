@@ -129,7 +129,8 @@ func (l *Lab) AddGuest(tb testing.TB, o GuestOptions) *Guest {
 	l.Group(tb, g.Name, append(members, machine)...)
 	on := cmp.Or(o.On, l.Nodes[0])
 	_, owner, err := l.Owner(g.Name)
-	if must(tb, err); owner != on {
+	must(tb, err)
+	if owner != on {
 		l.MustClusctl(tb, on, "group", "move", g.Name, on.Name)
 	}
 	l.OnlineGroup(tb, g.Name)
@@ -176,7 +177,10 @@ func (g *Guest) AwaitCount() (boots int, err error) {
 	err = g.Check()
 	before := g.record.numbers
 	silent := await(func() error {
-		if err = cmp.Or(err, g.Check()); err == nil && g.record.numbers == before {
+		if err == nil {
+			err = g.Check()
+		}
+		if err == nil && g.record.numbers == before {
 			return fmt.Errorf("guest %s does not count; %s", g.Name, g.record.history())
 		}
 		return nil

@@ -59,7 +59,8 @@ func (g *guest) checkSource(ctx context.Context, kind migration.Kind) (*candidat
 	if !g.wasOnline() {
 		return nil, fmt.Errorf("the guest is not online on %s", g.node)
 	}
-	if g.completeRecovery(ctx); g.departure() != nil {
+	g.completeRecovery(ctx)
+	if g.departure() != nil {
 		return nil, errors.New("the guest has not recovered from its last migration: try again when it runs")
 	}
 	paused, err := g.checkState(ctx)
