@@ -199,6 +199,11 @@ truncate -s 128M /dev/disk/by-id/wwn-0x5000c500a1b2c3d{1..4}`)
 	node := all["NODE1"]
 	node.must(t, `tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'CMD ["/bin/sleep","7777"]' - docker.io/library/nginx`)
 	followPage(t, all, "reference/types-storage.md")
+	followPage(t, all, "reference/types-shares.md")
+	followPage(t, all, "reference/witnesses.md")
+	followPage(t, all, "reference/types-virtual-machine.md")
+	followPage(t, all, "reference/types-container.md")
+	followPage(t, all, "reference/checkpoints.md")
 	t.Run("LVM", func(t *testing.T) {
 		_, err := os.Stat("/dev/mapper/control")
 		need.Kernel(t, "the device mapper", err)
