@@ -70,7 +70,9 @@ run: ## start three nodes with a service, and show how to fail it over (ARGS="--
 	exec bin/clusd demo $(ARGS)
 install: generated ## install the programs, the systemd unit, the PowerShell module, documentation and shell completion (PREFIX, DESTDIR)
 	packaging/install '$(DESTDIR)' '$(PREFIX)'
-package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb rpm", SIGNING_KEY=FILE signs the rpm)
+manual: ## build the manual as a site with a search, in dist/manual (MkDocs); make install then installs it too
+	packaging/manual/build dist/manual
+package: manual generated ## build packages in dist/ (MkDocs; ARCH="amd64 arm64", FORMATS="deb rpm", SIGNING_KEY=FILE signs the rpm)
 	mkdir -p dist
 	sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
 	for arch in $(ARCH); do \
@@ -252,5 +254,5 @@ help: ## print this list
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
 .PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-migration bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
-	fix fuzz fuzz-rpc generated help install lint long-part mutants newest-pgbackrest newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
+	fix fuzz fuzz-rpc generated help install lint long-part manual mutants newest-pgbackrest newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
 	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm twin unit vet vuln witness-tools

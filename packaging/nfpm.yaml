@@ -33,6 +33,7 @@ contents:
   - {src: packaging/build/completion/fish, dst: /usr/share/fish/vendor_completions.d/clusctl.fish, file_info: {mode: 0644}}
   - {dst: /usr/share/doc/clusd, type: dir, file_info: {mode: 0755}}
   - {src: docs/, dst: /usr/share/doc/clusd/docs/, type: tree}
+  - {src: dist/manual/, dst: /usr/share/doc/clusd/manual/, type: tree}
   - {src: README.md, dst: /usr/share/doc/clusd/README.md, file_info: {mode: 0644}}
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/clusd/CONTRIBUTING.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/clusd/copyright, file_info: {mode: 0644}}

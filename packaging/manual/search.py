@@ -1,0 +1,18 @@
+"""Turns the search index of MkDocs into a script, because a page from a file cannot fetch JSON."""
+
+import json
+from pathlib import Path
+
+
+def on_post_build(config):
+    index = Path(config.site_dir, "search", "search_index.json")
+    entries = json.loads(index.read_text(encoding="utf-8"))["docs"]
+    pages = {entry["location"]: entry["title"] for entry in entries}
+    # The entry of a whole page only repeats the text of its sections.
+    sections = [
+        {**entry, "page": pages[entry["location"].partition("#")[0]]}
+        for entry in entries
+        if "#" in entry["location"]
+    ]
+    index.with_name("sections.js").write_text(f"var sections = {json.dumps(sections)};\n")
+    index.unlink()
