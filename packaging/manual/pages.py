@@ -51,6 +51,18 @@ def on_env(env, **_):
     return env
 
 
+def on_post_page(output, **_):
+    """Lets the long names in tables wrap. Any earlier, the search index would get their parts."""
+
+    def wrap(name):
+        return re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=\w[_/.=,])(?=\w)", "<wbr>", name[0])
+
+    def cell(html):
+        return re.sub(r"[^\s<>]{25,}(?![^<]*>)", wrap, html[0])
+
+    return re.sub(r"<td.*?</td>", cell, output)
+
+
 def colour(code, language, _):
     """Returns the HTML of a code block, or "" to leave it plain."""
     if language == "console":

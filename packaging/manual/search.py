@@ -1,6 +1,7 @@
 """Turns the search index of MkDocs into a script, because a page from a file cannot fetch JSON."""
 
 import json
+import re
 from pathlib import Path
 
 
@@ -8,6 +9,9 @@ def on_post_build(config):
     index = Path(config.site_dir, "search", "search_index.json")
     entries = json.loads(index.read_text(encoding="utf-8"))["docs"]
     pages = {entry["location"]: entry["title"] for entry in entries}
+    for entry in entries:
+        # MkDocs puts a space after each link and piece of code.
+        entry["text"] = re.sub(r" ([.,;:)]+|'s)(?= |$)", r"\1", entry["text"])
     # The entry of a whole page only repeats the text of its sections.
     sections = [
         {**entry, "page": pages[entry["location"].partition("#")[0]]}

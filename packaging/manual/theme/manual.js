@@ -54,8 +54,10 @@ function rank(sections, patterns) {
     if (scores.includes(0)) continue;
     let score = scores.reduce((a, b) => a + b);
     if (phrase.test(`${section.title} ${section.text}`)) score += 1;
-    // Most readers want to use clusd as it is.
-    if (/^(contributing\/|changelog)/.test(section.location)) score /= 2;
+    // The beginning of a page comes before its details.
+    if (section.title === section.page && phrase.test(section.title)) score += 0.5;
+    // Most readers want to know how to use clusd.
+    if (/^(contributing\/|changelog|performance)/.test(section.location)) score /= 2;
     found.push({ section, score });
   }
   return found.sort((a, b) => b.score - a.score).map(({ section }) => section);
@@ -73,8 +75,9 @@ function resultOf(section, patterns) {
   const marked = (text) => text.split(any).map((part, i) => (i % 2 ? element("mark", part) : part));
   const { location, page, title, text } = section;
   const start = text.lastIndexOf(" ", text.search(any) - excerptLength / 4) + 1;
-  const end = start + excerptLength;
-  const excerpt = (start > 0 ? "… " : "") + text.slice(start, end) + (end < text.length ? "…" : "");
+  const end = text.indexOf(" ", start + excerptLength);
+  const shown = end < 0 ? text.slice(start) : `${text.slice(start, end)} …`;
+  const excerpt = start > 0 ? `… ${shown}` : shown;
   const link = element(
     "a",
     element("small", location.includes("/") ? location.split("/")[0] : ""),
