@@ -32,9 +32,26 @@ func anchors(t *testing.T, page string) (names []string) {
 	return names
 }
 
+// topFolders returns a pattern for the directories at the top of the source tree, except those that
+// builds and git create.
+func topFolders(t *testing.T) string {
+	t.Helper()
+	entries, err := os.ReadDir(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, entry := range entries {
+		if entry.IsDir() && !slices.Contains([]string{".cache", ".git", "bin", "dist"}, entry.Name()) {
+			names = append(names, regexp.QuoteMeta(entry.Name()))
+		}
+	}
+	return strings.Join(names, "|")
+}
+
 // Every file and heading that a page links to or names exists.
 func TestLinks(t *testing.T) {
-	named := regexp.MustCompile("`((?:msrpc|opnums|clusdb|cmd|conformance|docs)/[a-z0-9_/.-]+)`")
+	named := regexp.MustCompile("`((?:" + topFolders(t) + `)/[\w/.-]+)` + "`")
 	for _, page := range append(pages(t), root+"/CONTRIBUTING.md", root+"/CHANGELOG.md") {
 		for _, m := range named.FindAllStringSubmatch(prose(t, page), -1) {
 			if _, err := os.Stat(filepath.Join(root, m[1])); err != nil && filepath.Base(page) != "CHANGELOG.md" {
