@@ -55,6 +55,8 @@ PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PK
 SUITES := backup clients compat databases faults guests management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
 # `make safety` runs the suites faults and sequences, and these tests of resources and witness.
 SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
+# This test of databases needs more than one core. Beside another suite, its agents can starve.
+ALONE := ^TestThreeClonesFailOver$$
 OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
 # The race detector runs these packages on one CPU. In Go 1.26 the timers of a synctest bubble share
 # one context of the detector, which crashes when two threads run timers at once.
@@ -127,9 +129,13 @@ safety: build deps ## test on real nodes that no resource runs twice and no ackn
 	$(MAKE) -k -j2 --output-sync faults sequences safety-cases
 safety-cases: build deps
 	$(SUITE_TEST) -p 1 -run '$(SAFETY)' ./conformance/resources ./conformance/witness
+# The suite resources comes first, because it is the slowest.
 test-system: build deps witness-tools pwsh console-deps releases ## the system tier of conformance, except the tests of make safety
 	$(COMPILE) ./conformance/...
-	$(SUITE_TEST) -p 2 -skip '$(SAFETY)' ./conformance/resources $(OTHER_SUITES) # the slowest first
+	status=0; \
+	$(SUITE_TEST) -run '$(ALONE)' ./conformance/databases || status=1; \
+	$(SUITE_TEST) -p 2 -skip '$(SAFETY)|$(ALONE)' ./conformance/resources $(OTHER_SUITES) || status=1; \
+	exit $$status
 test-long: ## all three tiers, race, cross builds, vuln and fuzz in recorded parts (PARTS=names); or the tiers of PKG
 ifeq ($(PKG)$(TESTFLAGS),./...)
 	$(GO) build -o .cache/bin/steps ./internal/testkit/steps

@@ -295,7 +295,8 @@ func serve(tb testing.TB, c *cluster, services ...service) (all []*subject) {
 }
 
 // Three clones share the nodes. Each fault hits all their primaries at once, under writing clients.
-func TestFailover(t *testing.T) {
+// The agents and the clients need more than one core, so the Makefile runs this test alone.
+func TestThreeClonesFailOver(t *testing.T) {
 	c := start(t, nodes.Options{})
 	all := serve(t, c, postgres{c, readGuide(t, "guides/postgresql-pgsql.md")}, redis{c, readGuide(t, "guides/redis.md")}, stateful{c})
 	pg := all[0]
