@@ -133,6 +133,7 @@ def name_source(tokens, start, path):
     """Replaces the link that begins at tokens[start] with its text and a path in the source tree."""
     end = next(i for i in range(start, len(tokens)) if tokens[i].type == "link_close")
     text = "".join(token.content for token in tokens[start:end])
-    note = "in the source" if text == path else f"<code>{escape(path)}</code> in the source"
+    note = "in the source" if text == path else f"<code>{escape(path)}</code>"
+    html = f' <span class="source" title="a file of the source tree">({note})</span>'
     tokens[start] = Token("text", "", 0)
-    tokens[end] = Token("html_inline", "", 0, content=f' <span class="source">({note})</span>')
+    tokens[end] = Token("html_inline", "", 0, content=html)
