@@ -15,7 +15,7 @@ import (
 // buildSite builds the manual of a source tree. It returns the site's path and the build's output.
 func buildSite(t *testing.T, tree string) (site, output string, err error) {
 	t.Helper()
-	need.Programs(t, "mkdocs")
+	need.Programs(t, "mkdocs", "esbuild")
 	site = filepath.Join(t.TempDir(), "manual")
 	out, err := exec.CommandContext(t.Context(), tree+"/packaging/manual/build", site).CombinedOutput()
 	return site, string(out), err

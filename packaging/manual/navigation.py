@@ -2,10 +2,12 @@
 
 import logging
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
 from markdown_it import MarkdownIt
-from mkdocs.structure.files import File
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import File, Files
 
 log = logging.getLogger("mkdocs.clusd")
 
@@ -19,7 +21,7 @@ OUTSIDE = {
 TITLES = {"README.md": "Start", "about.md": "About clusd"}
 
 
-def on_files(files, config):
+def on_files(files: Files, config: MkDocsConfig) -> Files:
     docs = Path(config.docs_dir)
     for source, name in OUTSIDE.items():
         file = File(name, config.docs_dir, config.site_dir, config.use_directory_urls)
@@ -33,10 +35,10 @@ def on_files(files, config):
     return files
 
 
-def section(index, unlisted):
+def section(index: Path, unlisted: dict[Path, str]) -> list[dict]:
     """Returns the navigation of the directory of an index, and removes its pages from unlisted."""
     entries = [{TITLES.get(unlisted[index], "Overview"): unlisted.pop(index)}]
-    groups = {}
+    groups: dict[str, list[dict]] = {}
     for group, path in links(index):
         if path not in unlisted:
             continue
@@ -51,7 +53,7 @@ def section(index, unlisted):
     return entries
 
 
-def links(index):
+def links(index: Path) -> Iterator[tuple[str, Path]]:
     """Yields the group and the target of each link of an index.
 
     The group is the first cell of the link's row if that is plain text, or else the last heading.
@@ -72,6 +74,6 @@ def links(index):
                 yield group[:1].upper() + group[1:], Path(os.path.normpath(index.parent / target))
 
 
-def title(path):
+def title(path: Path) -> str:
     """Returns the heading in the first line of a page."""
     return path.read_text(encoding="utf-8").partition("\n")[0].lstrip("# ").replace("`", "")

@@ -9,8 +9,12 @@ import re
 from html import escape
 from urllib.parse import unquote, urlsplit
 
+from jinja2 import Environment
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import File, Files
+from mkdocs.structure.pages import Page
 from mkdocs.structure.toc import get_toc
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
@@ -19,16 +23,16 @@ from pygments.util import ClassNotFound
 
 log = logging.getLogger("mkdocs.clusd")
 
-anchors = {}  # the set of anchors of each page, by the path of its source
-references = []  # the source, the target and the anchor of each link to a heading
+anchors: dict[str, set[str]] = {}  # the anchors of each page, by the path of its source
+references: list[tuple[str, str, str]] = []  # the source, target and anchor of each link to a heading
 
 
-def on_page_markdown(markdown, page, **_):
+def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
     page.meta["source"] = markdown
     return ""
 
 
-def on_page_content(_, page, config, files):
+def on_page_content(_: str, page: Page, config: MkDocsConfig, files: Files) -> str:
     parser = MarkdownIt("commonmark", {"highlight": colour}).enable(["table", "strikethrough"])
     parser.add_render_rule("table_open", lambda *_: '<div class="table" tabindex="0"><table>\n')
     parser.add_render_rule("table_close", lambda *_: "</table></div>\n")
@@ -43,7 +47,7 @@ def on_page_content(_, page, config, files):
     return parser.renderer.render(tokens, parser.options, {})
 
 
-def on_env(env, **_):
+def on_env(env: Environment, **_: object) -> Environment:
     """Checks the links to headings. MkDocs calls it when all pages are rendered."""
     for source, target, anchor in references:
         if anchor not in anchors.get(target, ()):
@@ -51,19 +55,19 @@ def on_env(env, **_):
     return env
 
 
-def on_post_page(output, **_):
+def on_post_page(output: str, **_: object) -> str:
     """Lets the long names in tables wrap. Any earlier, the search index would get their parts."""
 
-    def wrap(name):
+    def wrap(name: re.Match[str]) -> str:
         return re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=\w[_/.=,])(?=\w)", "<wbr>", name[0])
 
-    def cell(html):
+    def cell(html: re.Match[str]) -> str:
         return re.sub(r"[^\s<>]{25,}(?![^<]*>)", wrap, html[0])
 
     return re.sub(r"<td.*?</td>", cell, output)
 
 
-def colour(code, language, _):
+def colour(code: str, language: str, _: str) -> str:
     """Returns the HTML of a code block, or "" to leave it plain."""
     if language == "console":
         # Pygments would take a comment for a command of root.
@@ -74,7 +78,7 @@ def colour(code, language, _):
         return ""
 
 
-def console_line(line):
+def console_line(line: str) -> str:
     if line.startswith("$ "):
         return f'<span class="prompt">$ </span><b>{escape(line[2:])}</b>'
     if line.startswith("# "):
@@ -82,7 +86,7 @@ def console_line(line):
     return escape(line)
 
 
-def name_headings(tokens, path):
+def name_headings(tokens: list[Token], path: str) -> list[dict]:
     """Gives each heading the anchor that GitHub gives it, and returns the table of contents."""
     used = anchors[path] = set()
     contents = []
@@ -101,7 +105,7 @@ def name_headings(tokens, path):
     return contents
 
 
-def rewrite_links(tokens, file, site, root):
+def rewrite_links(tokens: list[Token], file: File, site: dict[str, File], root: str) -> None:
     """Points the links and images among tokens at the files of the site.
 
     The site lacks the source code, so a link to that becomes text with the file's path.
@@ -129,7 +133,7 @@ def rewrite_links(tokens, file, site, root):
             log.warning("%s: the site has no file %s", file.src_uri, url.path)
 
 
-def name_source(tokens, start, path):
+def name_source(tokens: list[Token], start: int, path: str) -> None:
     """Replaces the link that begins at tokens[start] with its text and a path in the source tree."""
     end = next(i for i in range(start, len(tokens)) if tokens[i].type == "link_close")
     text = "".join(token.content for token in tokens[start:end])

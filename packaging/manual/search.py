@@ -1,11 +1,18 @@
-"""Turns the search index of MkDocs into a script, because a page from a file cannot fetch JSON."""
+"""Turns the search index of MkDocs into a script, because a page from a file cannot fetch JSON.
+
+It also copies Lunr, which MkDocs leaves out for a theme with its own search.
+"""
 
 import json
 import re
+import shutil
 from pathlib import Path
 
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.contrib import search
 
-def on_post_build(config):
+
+def on_post_build(config: MkDocsConfig) -> None:
     index = Path(config.site_dir, "search", "search_index.json")
     entries = json.loads(index.read_text(encoding="utf-8"))["docs"]
     pages = {entry["location"]: entry["title"] for entry in entries}
@@ -20,3 +27,5 @@ def on_post_build(config):
     ]
     index.with_name("sections.js").write_text(f"var sections = {json.dumps(sections)};\n")
     index.unlink()
+    lunr = Path(search.__file__).with_name("templates") / "search" / "lunr.js"
+    shutil.copyfile(lunr, index.with_name("lunr.js"))

@@ -36,6 +36,10 @@ async function main(executablePath, directory) {
   const widths = await page.locator("main img").evaluateAll((all) => all.map((i) => i.naturalWidth));
   assert.ok(widths.length > 0 && !widths.includes(0), `diagrams have the widths ${widths}`);
 
+  // The last word may be incomplete, and each match is marked.
+  await page.getByRole("searchbox").fill("FailoverThre");
+  await page.locator("#results mark", { hasText: /^FailoverThreshold$/ }).first().waitFor();
+
   await page.getByRole("searchbox").fill("quorum (xyzzy");
   await page.getByText("Sections with all of these words: 0").waitFor();
   await page.keyboard.press("Escape");
