@@ -86,9 +86,6 @@ func (s *State) startMove(g string, m *Move) {
 		return n == m.To || m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveReturn
 	})
 	for _, r := range s.members(g) {
-		if input := s.Config.Resources[r].MoveInput; m.Input == nil && input != "" {
-			s.pass(r, []byte(input))
-		}
 		s.pass(r, m.Input)
 	}
 }

@@ -128,7 +128,6 @@ type ResourceConfig struct {
 	Guest     bool           `json:"guest,omitempty"`     // it is a virtual machine
 	Saves     bool           `json:"saves,omitempty"`     // its OfflineAction saves it
 	Migration migration.Kind `json:"migration,omitempty"` // the kind that its DefaultMoveType prefers
-	MoveInput string         `json:"moveInput,omitempty"` // the input of its Offline in a move that has none
 }
 
 // DefaultResource returns a resource configuration with every property at its default. The resource

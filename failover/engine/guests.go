@@ -28,7 +28,6 @@ const (
 type guestPolicy struct {
 	is, saves bool
 	kind      migration.Kind
-	moveInput string
 }
 
 // isGuest reports whether a type takes the orders of a migration. No agent does.
@@ -47,8 +46,8 @@ func guestPolicyOf(typeName string, p resmon.Properties) guestPolicy {
 	case !set || moveType > guestForceOff:
 	case moveType == guestSave:
 		policy.kind = migration.Quick
-	default:
-		policy.kind, policy.moveInput = migration.None, string(stopInput(moveType))
+	default: // OfflineAction says how it stops, because releases before 0.5.0 ignored a stored value
+		policy.kind = migration.None
 	}
 	return policy
 }

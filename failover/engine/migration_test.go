@@ -272,17 +272,13 @@ func TestGuestConfig(t *testing.T) {
 			return c
 		}
 		first := *read().Resources["vm"]
-		if !first.Guest || first.Saves || first.Migration != migration.Best || first.MoveInput != "" {
+		if !first.Guest || first.Saves || first.Migration != migration.Best {
 			w.t.Errorf("%+v", first)
 		}
 		for value, kind := range []migration.Kind{migration.None, migration.Quick, migration.None, migration.None, migration.Best} {
 			w.setProperty(propMoveType, uint32(value))
 			w.setProperty(propOfflineAction, uint32(value))
-			input := ""
-			if kind == migration.None {
-				input = string(stopInput(uint32(value)))
-			}
-			if r := read().Resources["vm"]; r.Migration != kind || r.Saves != (value == 1) || r.MoveInput != input || r.Identity != first.Identity {
+			if r := read().Resources["vm"]; r.Migration != kind || r.Saves != (value == 1) || r.Identity != first.Identity {
 				w.t.Errorf("with %d: %+v", value, r)
 			}
 		}
@@ -291,6 +287,21 @@ func TestGuestConfig(t *testing.T) {
 		}))
 		if c := read().Cluster; c.MaxMigrations != 3 {
 			w.t.Errorf("%+v", c)
+		}
+	})
+}
+
+// Release 0.4.0 has stored a DefaultMoveType of 0 without an effect. It must not turn the guest off.
+func TestMoveTypeLeavesOfflineAction(t *testing.T) {
+	withGuest(t, func(w *guestWorld) {
+		w.setProperty(propMoveType, 0)
+		w.forgetSteps()
+		w.move(migration.Best)
+		w.source.until(failover.GroupOnline, w.target.id)
+		done := w.source.mon.Done()
+		at := slices.IndexFunc(done, func(c resmon.Command) bool { return c.Kind == resmon.Offline })
+		if at < 0 || !bytes.Equal(done[at].In, stopInput(guestShutDown)) {
+			w.t.Errorf("the guest was not shut down: %+v", done)
 		}
 	})
 }
