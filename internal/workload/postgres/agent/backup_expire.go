@@ -36,7 +36,8 @@ func (c catalog) expiry(self tenancy, keep uint32) map[string]int {
 	// A forced promotion may have lost the list of epochs. A stanza with later backups is in use.
 	plan := map[string]int{}
 	for stanza, system := range c.systems {
-		if stanza == current || (self.hasWritten(stanza) || system == self.System) && c.last(stanza, "").Began.Before(own[0].Began) {
+		earlier := (self.hasWritten(stanza) || system == self.System) && c.last(stanza, "").Began.Before(own[0].Began)
+		if stanza == current || earlier && !c.keptForGood(stanza) {
 			plan[stanza] = 0
 		}
 	}
@@ -60,6 +61,15 @@ func (c catalog) expiry(self tenancy, keep uint32) map[string]int {
 		}
 	}
 	return nil
+}
+
+// keptForGood reports whether an earlier stanza has ended under release 0.4.0, which promised that it
+// never expires. It may hold the commits that a forced promotion has lost. Later releases note the
+// properties of the clone on a backup of the current stanza.
+func (c catalog) keptForGood(stanza string) bool {
+	list := c.of(stanza)
+	noted := func(b postgres.Backup) bool { return c.details[b.Label].notes[noteProperties] != "" }
+	return len(list) > 0 && !slices.ContainsFunc(list, noted)
 }
 
 func countFull(list []postgres.Backup) (count int) {

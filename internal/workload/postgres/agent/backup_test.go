@@ -17,7 +17,8 @@ import (
 )
 
 // catalogOf expands words such as aF. Each has an epoch and a kind, and may end with ! for damaged
-// files or ? for missing WAL after the backup. The epoch f belongs to another system.
+// files or ? for missing WAL after the backup. The epoch f belongs to another system, and
+// release 0.4.0 has written the epoch o.
 func catalogOf(text string) catalog {
 	c := catalog{systems: map[string]string{}, details: map[string]backupDetails{}}
 	var full string
@@ -32,6 +33,9 @@ func catalogOf(text string) catalog {
 		if word[1] == 'F' {
 			b.Kind, full = "full", b.Label
 			d.references = nil
+		}
+		if word[1] == 'F' && word[0] != 'o' {
+			d.notes[noteProperties] = "saved"
 		}
 		switch word[2:] {
 		case "!":
@@ -64,6 +68,8 @@ func TestExpiry(t *testing.T) {
 		{"a bF cF", 2, nil, "a:0"},
 		{"aF bF cF cF", 3, nil, "a:0"},
 		{"cF aF cF cF", 1, nil, "c:1"},
+		{"oF oF cF cF", 1, []string{"o"}, "c:1"},
+		{"oF oI aF cF cF", 2, nil, "a:0"},
 		{"fF cF cF", 2, nil, ""},
 		{"fF cF cF", 2, []string{"f"}, "f:0"},
 	} {
