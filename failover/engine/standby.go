@@ -35,6 +35,10 @@ const (
 	maxSkippedRounds = 8
 )
 
+// absentRounds is how many probes must miss a script that another node runs, before this node stops
+// another copy of it. One miss proves little: the last stop may have ended the owner's copy.
+const absentRounds = 2
+
 // standby is the state of the routine probes. It is owned by the executor's goroutine.
 type standby struct {
 	ticks     int
@@ -44,6 +48,9 @@ type standby struct {
 
 	probing map[uint64]string // the resources whose probe runs, by command number
 	failing map[string]*failingProbe
+	// distrust has the scripts of which this node has found a copy, each with the number of probes
+	// that have yet to miss it. Their isalive may see the owner's copy, and their offline may stop it.
+	distrust map[string]int
 
 	probed map[string]health.Obstacle // what the probes have shown
 	// checked holds the last result of Config.Readiness. It is nil until there is one.
@@ -62,7 +69,7 @@ type failingProbe struct{ times, skip int }
 func newStandby() *standby {
 	return &standby{
 		exists: map[string]bool{}, probing: map[uint64]string{}, failing: map[string]*failingProbe{},
-		probed: map[string]health.Obstacle{},
+		distrust: map[string]int{}, probed: map[string]health.Obstacle{},
 	}
 }
 
@@ -76,6 +83,7 @@ func (s *standby) add(id string) {
 
 // remove ends the probes of a deleted resource.
 func (s *standby) remove(id string) {
+	delete(s.distrust, id)
 	if s.exists[id] {
 		s.exists[id] = false
 	}
@@ -200,7 +208,7 @@ func (x *executor) probeEnded(ev resmon.Event) {
 	case ev.Reason != "" && !x.lacksType(id):
 		x.noteProbe(id, x.lack(id, ev.Reason))
 	default:
-		x.noteProbe(id, health.Obstacle{})
+		x.foundNoCopy(id)
 	}
 }
 
@@ -213,24 +221,57 @@ func (x *executor) noteLateLack(ev resmon.Event) {
 
 // foundCopy has a second copy stopped. A copy of a resource that the cluster runs nowhere is only
 // reported: an administrator may be repairing it, or a newer resource may manage the same service.
+// So is the copy of a script that has come back, because it may be the owner's.
 func (x *executor) foundCopy(id string) {
 	if _, isStandby := x.standbyResource(id); !isStandby {
 		return
 	}
-	var l *failover.ResourceLive
-	err := x.e.read(func(tx *registry.Tx) (err error) {
-		l, err = peek[failover.ResourceLive](tx, resourceRecord(id))
-		return err
-	})
-	switch {
-	case err != nil || l == nil: // the next round tries again
+	switch l := x.liveResource(id); {
+	case l == nil: // the next round tries again
 	case l.At == nil:
 		x.noteProbe(id, health.Obstacle{Problem: "the cluster stops that copy before it next starts the resource", Doubt: true, Running: true})
+	case x.standby.distrust[id] > 0:
+		x.distrustScript(id)
+		x.noteProbe(id, health.Obstacle{
+			Problem: "its isalive succeeds there again after a stop, so it is not stopped again",
+			Advice:  "stop that copy; if isalive sees the owner's copy instead, correct the script or set WorkOutside=0",
+			Doubt:   true, Recurs: true,
+		})
 	default:
 		x.left[id] = &stray{routine: true}
 		x.queue = append(x.queue, id)
 		x.ask()
 	}
+}
+
+// distrustScript records that a probe has found a copy of a resource, if that is a script.
+func (x *executor) distrustScript(id string) {
+	if registry.SameName(x.resource(id).Type, typeScript) {
+		x.standby.distrust[id] = absentRounds
+	}
+}
+
+// foundNoCopy records a probe that has found nothing.
+func (x *executor) foundNoCopy(id string) {
+	x.noteProbe(id, health.Obstacle{})
+	if x.standby.distrust[id] == 0 {
+		return
+	}
+	if l := x.liveResource(id); l != nil && l.State == failover.ResourceOnline {
+		x.standby.distrust[id]--
+	}
+}
+
+// liveResource returns the planner's record of a resource, or nil if that cannot be read.
+func (x *executor) liveResource(id string) (l *failover.ResourceLive) {
+	err := x.e.read(func(tx *registry.Tx) (err error) {
+		l, err = peek[failover.ResourceLive](tx, resourceRecord(id))
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return l
 }
 
 // lacksType reports whether this node lacks the type of a resource. The planner knows that anyway.
@@ -263,7 +304,7 @@ func (x *executor) probeFailed(id, reason string) {
 		return
 	}
 	f.skip = min(2*(f.times-doubtRounds), maxSkippedRounds)
-	if o := x.standby.probed[id]; o.Doubt && !o.Running { // the first reason stays, because the texts may differ each time
+	if o := x.standby.probed[id]; o.Doubt && !o.Running && !o.Recurs { // the first reason stays, because the texts may differ each time
 		return
 	}
 	x.standby.probed[id] = health.Obstacle{

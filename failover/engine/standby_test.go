@@ -119,6 +119,54 @@ func TestSecondCopyIsStopped(t *testing.T) {
 	})
 }
 
+// A script whose isalive sees the owner's copy is stopped once, and then reported. The standby stops
+// copies again when the script has proved that it can tell the nodes apart.
+func TestScriptSeesTheOwner(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		owner, standby := w.list[0], w.list[1]
+		w.group("g", "r1")
+		w.must(owner.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+			return errors.Join(err, tx.SetString(key, schema.ValType, typeScript))
+		}))
+		var alive atomic.Bool
+		var stops atomic.Int32
+		standby.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+			if c.Resource.ID == "r1" && (c.Kind == resmon.Offline || c.Kind == resmon.Terminate) {
+				stops.Add(1)
+				alive.Store(false)
+			}
+			return fakemon.Behaviour{Active: c.Resource.ID == "r1" && alive.Load()}
+		})
+		owner.do(online("g"))
+		owner.until(failover.GroupOnline, 1)
+		for i, step := range []struct {
+			alive    bool
+			stops    int32
+			reported bool
+		}{
+			{false, 0, false},
+			{true, 1, false},
+			{false, 1, false}, // the owner has yet to notice the stop
+			{true, 1, true},
+			{true, 1, true},
+			{false, 1, false},
+			{false, 1, false},
+			{true, 2, false},
+		} {
+			alive.Store(step.alive)
+			time.Sleep(round)
+			_, lines := owner.report()
+			reported := strings.HasPrefix(lines, "in-danger: ") && strings.Contains(lines, "also seems to run on")
+			if stops.Load() != step.stops || reported != step.reported || !reported && lines != "" {
+				t.Fatalf("step %d: %d stops, and the findings %q", i, stops.Load(), lines)
+			}
+		}
+	})
+}
+
 // The probes of a new resource begin after a minute, whenever the resource was created.
 func TestSecondCopyOfNewResource(t *testing.T) {
 	t.Parallel()

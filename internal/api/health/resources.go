@@ -17,6 +17,8 @@ type Obstacle struct {
 	Doubt bool `json:"doubt,omitempty"`
 	// Running means that the node has a copy of a resource that the cluster runs nowhere.
 	Running bool `json:"running,omitempty"`
+	// Recurs means that the node has stopped a copy of a script, and finds one again.
+	Recurs bool `json:"recurs,omitempty"`
 }
 
 // NodeObstacle is the Obstacle of a possible owner.
@@ -82,9 +84,12 @@ func (a *assessment) judgeObstacles(r *ResourceReport, object Object) {
 	}
 	for _, o := range distinct {
 		kind, format := CannotStart, "resource %q could not start on %s"
-		if o.Running {
+		switch {
+		case o.Recurs:
+			kind, format = InDanger, "resource %q also seems to run on %s"
+		case o.Running:
 			kind, format = StartedByHand, "resource %q runs outside of the cluster on %s"
-		} else if o.Doubt {
+		case o.Doubt:
 			kind, format = MayNotStart, "resource %q may not start on %s"
 		}
 		p := a.add(kind, object, fmt.Sprintf(format, r.Name, some(nodes[o], strings.Clone)), o.Problem, o.Advice)
