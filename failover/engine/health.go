@@ -69,6 +69,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 	whole.Agents = s.Agents
 	whole.Applications = s.Applications
 	whole.Update = s.Update
+	whole.Upgrading = !e.db.AllKnow(registry.RoutineVersion)
 	whole.Reports = s.Reports
 	whole.Unpromoted = m.unpromoted()
 	whole.Maintenance, whole.Groups, whole.Clones, whole.Losses = s.Maintenance, s.Groups, s.Clones, s.Losses

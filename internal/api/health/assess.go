@@ -72,6 +72,7 @@ func assess(s Snapshot) *assessment {
 		a.judgeAgents()
 		a.judgeDNS()
 	}
+	a.deferRevealed()
 	a.addNotes()
 	a.noteFailovers()
 	a.noteUnpromoted()

@@ -23,6 +23,7 @@ type Snapshot struct {
 	Maintenance bool     // of the whole cluster
 	NoRecipient bool     // backups lack the cluster's key
 	Update      []byte   // the rollout.Record of an unfinished update, or nil
+	Upgrading   bool     // a node runs a release before 0.5.0
 
 	Nodes      []Node
 	Witness    Witness

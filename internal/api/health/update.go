@@ -3,6 +3,7 @@ package health
 import (
 	"slices"
 
+	"clusd/internal/api/postgres"
 	"clusd/internal/api/rollout"
 	"clusd/internal/text/printable"
 )
@@ -30,6 +31,23 @@ func (a *assessment) judgeUpdate() {
 	}
 	a.update = a.add(UpdateStopped, o, "cluster update has stopped", r.String(),
 		"repeat it with --continue, or give it up with clusctl cluster update --abandon")
+}
+
+// Revealed lists the warnings about old faults that releases before 0.5.0 did not report. The outlook
+// counts those that could keep a group down.
+var Revealed = []Kind{InDanger, CannotStart, WitnessFailed, Kind(postgres.ArchiveSlow), Kind(postgres.SlotLost)}
+
+// deferRevealed makes those warnings notes while an update upgrades such a release. Any release of
+// clusctl would otherwise stop half way. A witness on storage has always been reported.
+func (a *assessment) deferRevealed() {
+	if a.update == nil || !a.Upgrading {
+		return
+	}
+	for _, p := range a.found {
+		if p.Severity == Warning && slices.Contains(Revealed, p.Kind) && p != a.witness {
+			p.Severity = Note
+		}
+	}
 }
 
 // paused returns the problem of a paused node. It does not advise resuming a node that may be half

@@ -62,9 +62,6 @@ func (u *Update) warnOfReboots(f *client.Forecast) {
 		return
 	}
 	for _, line := range f.Summary.Reboots() {
-		if !slices.Contains(u.warned, line) {
-			u.warned = append(u.warned, line)
-			u.Progress("warning: " + line)
-		}
+		u.warn(line)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"clusd/internal/api/health"
@@ -66,6 +67,9 @@ func (u *Update) awaitWell(ctx context.Context, node string, check func(*Status,
 		if err = u.checkGuests(s, node, n); err != nil {
 			return err
 		}
+		if len(u.record.Left) == 1 && u.record.Current.Step == rollout.StepVerify {
+			u.excuseRevealed(s)
+		}
 		return errors.Join(s.checkWell(), check(s, n))
 	}
 	var since time.Time
@@ -82,6 +86,28 @@ func (u *Update) awaitWell(ctx context.Context, node string, check func(*Status,
 		}
 		return nil
 	})
+}
+
+// excuseRevealed removes the problems that the upgrade of the last node brings to light, and prints
+// them as warnings. No drain follows that they could endanger.
+func (u *Update) excuseRevealed(s *Status) {
+	var others []health.Problem
+	for _, p := range s.Problems {
+		if p.Severity == health.Warning && slices.Contains(health.Revealed, p.Kind) {
+			u.warn(p.String())
+		} else {
+			others = append(others, p)
+		}
+	}
+	s.Problems = others
+}
+
+// warn prints a warning, unless it has been printed before.
+func (u *Update) warn(line string) {
+	if !slices.Contains(u.warned, line) {
+		u.warned = append(u.warned, line)
+		u.Progress("warning: " + line)
+	}
 }
 
 // drain empties a node. It checks before and afterwards that the cluster can spare the node.

@@ -50,7 +50,7 @@ type Update struct {
 	claimed bool   // the stored record has had the token
 
 	guests progress.Guests // since the current node began
-	warned []string        // the warnings about reboots that were printed
+	warned []string        // the warnings that were printed
 }
 
 // Plan returns the nodes that are left to update. It changes nothing. It refuses a new update

@@ -204,3 +204,31 @@ func TestFindingsOfDatabases(t *testing.T) {
 		}
 	}
 }
+
+// A standby that could not start a resource stops the update, unless no node is left to drain.
+func TestProblemAfterNode(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind         health.Kind
+		ran, message string
+		warnings     int
+	}{
+		"unready after the first": {health.CannotStart, "A", "a fault", 0},
+		"unready after the last":  {health.CannotStart, "ABC", "", 1},
+		"broken after the last":   {health.InstanceBroken, "ABC", "a fault", 0},
+	} {
+		scenario(t, name, func(f *fake) {
+			f.edit = func(s *Status) {
+				if f.ran == c.ran {
+					s.Problems = append(s.Problems, health.Problem{Kind: c.kind, Severity: health.Warning, Text: "a fault"})
+				}
+			}
+			var printed string
+			u := f.planned(Options{})
+			u.Progress = func(line string) { printed += line + "\n" }
+			f.want(u.Run(f.t.Context()), c.message, c.ran, "")
+			if strings.Count(printed, "warning: a fault") != c.warnings {
+				f.t.Errorf("it has printed:\n%s", printed)
+			}
+		})
+	}
+}
