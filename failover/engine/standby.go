@@ -48,8 +48,9 @@ type standby struct {
 
 	probing map[uint64]string // the resources whose probe runs, by command number
 	failing map[string]*failingProbe
-	// distrust has the scripts of which this node has found a copy, each with the number of probes
-	// that have yet to miss it. Their isalive may see the owner's copy, and their offline may stop it.
+	// distrust has the number of probes that have yet to miss a resource, after a copy was found or a
+	// reload. It matters for a script, whose isalive may see the owner's copy, and whose offline may
+	// stop that.
 	distrust map[string]int
 
 	probed map[string]health.Obstacle // what the probes have shown
@@ -86,6 +87,13 @@ func (s *standby) remove(id string) {
 	delete(s.distrust, id)
 	if s.exists[id] {
 		s.exists[id] = false
+	}
+}
+
+// distrustAll makes up for what a reload has forgotten, or an earlier release has never probed.
+func (s *standby) distrustAll() {
+	for id := range s.exists {
+		s.distrust[id] = absentRounds
 	}
 }
 
@@ -221,7 +229,7 @@ func (x *executor) noteLateLack(ev resmon.Event) {
 
 // foundCopy has a second copy stopped. A copy of a resource that the cluster runs nowhere is only
 // reported: an administrator may be repairing it, or a newer resource may manage the same service.
-// So is the copy of a script that has come back, because it may be the owner's.
+// So is the copy of a distrusted script, because it may be the owner's.
 func (x *executor) foundCopy(id string) {
 	if _, isStandby := x.standbyResource(id); !isStandby {
 		return
@@ -230,24 +238,17 @@ func (x *executor) foundCopy(id string) {
 	case l == nil: // the next round tries again
 	case l.At == nil:
 		x.noteProbe(id, health.Obstacle{Problem: "the cluster stops that copy before it next starts the resource", Doubt: true, Running: true})
-	case x.standby.distrust[id] > 0:
-		x.distrustScript(id)
+	case x.standby.distrust[id] > 0 && registry.SameName(x.resource(id).Type, typeScript):
+		x.standby.distrust[id] = absentRounds
 		x.noteProbe(id, health.Obstacle{
-			Problem: "its isalive succeeds there again after a stop, so it is not stopped again",
+			Problem: "its isalive succeeds there, but a stop might end the owner's copy",
 			Advice:  "stop that copy; if isalive sees the owner's copy instead, correct the script or set WorkOutside=0",
-			Doubt:   true, Recurs: true,
+			Doubt:   true, Spared: true,
 		})
 	default:
 		x.left[id] = &stray{routine: true}
 		x.queue = append(x.queue, id)
 		x.ask()
-	}
-}
-
-// distrustScript records that a probe has found a copy of a resource, if that is a script.
-func (x *executor) distrustScript(id string) {
-	if registry.SameName(x.resource(id).Type, typeScript) {
-		x.standby.distrust[id] = absentRounds
 	}
 }
 
@@ -304,7 +305,7 @@ func (x *executor) probeFailed(id, reason string) {
 		return
 	}
 	f.skip = min(2*(f.times-doubtRounds), maxSkippedRounds)
-	if o := x.standby.probed[id]; o.Doubt && !o.Running && !o.Recurs { // the first reason stays, because the texts may differ each time
+	if o := x.standby.probed[id]; o.Doubt && !o.Running && !o.Spared { // the first reason stays, because the texts may differ each time
 		return
 	}
 	x.standby.probed[id] = health.Obstacle{

@@ -133,29 +133,38 @@ func TestScriptSeesTheOwner(t *testing.T) {
 		}))
 		var alive atomic.Bool
 		var stops atomic.Int32
-		standby.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+		script := func(c resmon.Command) fakemon.Behaviour {
 			if c.Resource.ID == "r1" && (c.Kind == resmon.Offline || c.Kind == resmon.Terminate) {
 				stops.Add(1)
 				alive.Store(false)
 			}
 			return fakemon.Behaviour{Active: c.Resource.ID == "r1" && alive.Load()}
-		})
+		}
+		standby.mon.Script(script)
 		owner.do(online("g"))
 		owner.until(failover.GroupOnline, 1)
 		for i, step := range []struct {
+			reload   bool
 			alive    bool
 			stops    int32
 			reported bool
 		}{
-			{false, 0, false},
-			{true, 1, false},
-			{false, 1, false}, // the owner has yet to notice the stop
-			{true, 1, true},
-			{true, 1, true},
-			{false, 1, false},
-			{false, 1, false},
-			{true, 2, false},
+			{},
+			{alive: true, stops: 1},
+			{stops: 1}, // the owner has yet to notice the stop
+			{alive: true, stops: 1, reported: true},
+			{alive: true, stops: 1, reported: true},
+			{stops: 1},
+			{stops: 1},
+			{reload: true, alive: true, stops: 1, reported: true},
+			{stops: 1},
+			{stops: 1},
+			{alive: true, stops: 2},
 		} {
+			if step.reload {
+				standby.replace()
+				standby.mon.Script(script)
+			}
 			alive.Store(step.alive)
 			time.Sleep(round)
 			_, lines := owner.report()

@@ -130,6 +130,7 @@ func (x *executor) resume(ctx context.Context) {
 	}
 	x.ask()
 	x.rescan(ctx)
+	x.standby.distrustAll()
 }
 
 // found handles the result of a Check sent by resume. A resource that stopped during the reload has

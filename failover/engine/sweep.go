@@ -262,7 +262,7 @@ func (x *executor) clear(ev resmon.Event) {
 	case resmon.Active:
 		x.e.log.Warn().Str("resource", ev.Resource).Str("reason", ev.Reason).Msg("stopping a resource that runs outside of the plan")
 		r.runs, r.doubt = true, ev.Reason
-		x.distrustScript(ev.Resource)
+		x.standby.distrust[ev.Resource] = absentRounds
 		x.inquire(ev.Resource)
 		return
 	case resmon.Stopped:

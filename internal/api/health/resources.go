@@ -17,8 +17,8 @@ type Obstacle struct {
 	Doubt bool `json:"doubt,omitempty"`
 	// Running means that the node has a copy of a resource that the cluster runs nowhere.
 	Running bool `json:"running,omitempty"`
-	// Recurs means that the node has stopped a copy of a script, and finds one again.
-	Recurs bool `json:"recurs,omitempty"`
+	// Spared means that the node finds a copy of a script, but leaves it, as it may be the owner's.
+	Spared bool `json:"spared,omitempty"`
 }
 
 // NodeObstacle is the Obstacle of a possible owner.
@@ -85,7 +85,7 @@ func (a *assessment) judgeObstacles(r *ResourceReport, object Object) {
 	for _, o := range distinct {
 		kind, format := CannotStart, "resource %q could not start on %s"
 		switch {
-		case o.Recurs:
+		case o.Spared:
 			kind, format = InDanger, "resource %q also seems to run on %s"
 		case o.Running:
 			kind, format = StartedByHand, "resource %q runs outside of the cluster on %s"
