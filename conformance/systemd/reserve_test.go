@@ -29,7 +29,8 @@ func wantRestart(t *testing.T, m *nodes.Machine, want string) {
 	}
 }
 
-// Only its owner can start a clustered unit, and every way out of the cluster gives it back.
+// Only its owner can start a clustered unit, and every way out of the cluster gives it back. An
+// evicted machine needs a command for that.
 func TestOnlyOwnerStartsUnit(t *testing.T) {
 	c := start(t, 3)
 	owner, other, standby := c.Hosts[0], c.Hosts[1], c.Hosts[2]
@@ -66,7 +67,20 @@ func TestOnlyOwnerStartsUnit(t *testing.T) {
 	owner.Must(t, "clusctl resource owners web NODE1 NODE3")
 	awaitReserved(t, other, false)
 	owner.Must(t, "clusd evict NODE3")
-	awaitReserved(t, standby, false)
+	standby.Await(t, "journalctl -u clusd", "can join a cluster again")
+	wantRestart(t, standby, "inactive")
+	standby.Must(t, "journalctl -u clusd | grep web.service | grep 'clusd release-units'")
+	if out, err := c.Command("clusctl", "cluster", "create", "OTHER", "--node", standby.Name).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	c.addGroup(t, standby, "own", "Generic Service", "ServiceName=own")
+	standby.Await(t, "ls /etc/systemd/system", "own.service.d")
+	standby.Must(t, "systemctl stop clusd")
+	standby.Must(t, "clusd release-units --keep-evicted | grep 'kept.*/web.service.d/'") // as the package's removal does
+	wantRestart(t, standby, "inactive")
+	standby.Must(t, "clusd release-units")
+	wantRestart(t, standby, "active")
+	standby.Must(t, "systemctl stop web")
 	owner.Must(t, "clusctl group offline web --wait --yes; clusctl resource set web ServiceName=next")
 	owner.Await(t, "systemctl start web; systemctl is-active web", `(?m)^active`)
 	owner.Must(t, "test -e /etc/systemd/system/next.service.d/zzz-clusd-owner.conf; clusctl resource delete web --yes")

@@ -36,7 +36,8 @@ const (
 
 	preamble = "# A cluster runs this unit. A start does nothing while this node does not own it.\n" +
 		"# To take the unit back in an emergency: clusd release-units\n" +
-		"[Unit]\nConditionPathExists=" + permitDir + "/"
+		condition
+	condition = "[Unit]\nConditionPathExists=" + permitDir + "/"
 )
 
 // DropIn returns the file that reserves a unit.
@@ -65,7 +66,8 @@ type gates map[string]string
 
 // Reserve makes the given units the reserved ones, and gives all others back. The sockets, timers
 // and paths that start a service share its permit, and so does the service of a timer. systemd is
-// reloaded once if anything has changed. Running units are not affected.
+// reloaded once if anything has changed. Running units are not affected. A unit that an eviction has
+// kept reserved is not given back.
 func Reserve(ctx context.Context, units []string) error {
 	want := gates{}
 	for _, unit := range units {
@@ -73,27 +75,43 @@ func Reserve(ctx context.Context, units []string) error {
 			want[unit] = unit
 		}
 	}
-	have, err := readGates()
+	have, err := readGates(preamble)
 	if err != nil {
 		return err
 	}
+	evicted, err := readEvicted()
+	if err != nil {
+		return err
+	}
+	known := maps.Clone(have)
+	maps.Copy(known, evicted)
 	starts, unknown := readTriggers(ctx, want) // the units themselves are reserved even without systemd
-	return errors.Join(unknown, writeGates(have, want.withCompanions(starts, have)), reloadIfDue(ctx))
+	want = want.withCompanions(starts, known)
+	maps.DeleteFunc(have, func(unit, _ string) bool { return evicted[unit] != "" })
+	return errors.Join(unknown, writeGates(have, want), reloadIfDue(ctx))
 }
 
 // Release gives all units back, with their own Restart=, and returns their names.
-func Release(ctx context.Context) ([]string, error) {
-	have, err := readGates()
+func Release(ctx context.Context) ([]string, error) { return releaseExcept(ctx, nil) }
+
+func releaseExcept(ctx context.Context, kept gates) ([]string, error) {
+	have, err := readGates(preamble)
 	if err != nil {
 		return nil, err
 	}
+	maps.DeleteFunc(have, func(unit, _ string) bool { return kept[unit] != "" })
 	err = writeGates(have, nil)
 	for unit := range have {
-		for _, name := range []string{SettingsDropIn, NoRestartDropIn} {
-			err = errors.Join(err, removeDropIn(filepath.Join(RuntimeDir, unit+".d", name)))
-		}
+		err = errors.Join(err, removeRuntimeDropIns(unit))
 	}
 	return slices.Sorted(maps.Keys(have)), errors.Join(err, reloadIfDue(ctx))
+}
+
+func removeRuntimeDropIns(unit string) (err error) {
+	for _, name := range []string{SettingsDropIn, NoRestartDropIn} {
+		err = errors.Join(err, removeDropIn(filepath.Join(RuntimeDir, unit+".d", name)))
+	}
+	return err
 }
 
 // withCompanions adds the units that share a permit. starts maps triggers to their services.
@@ -151,8 +169,9 @@ func readTriggers(ctx context.Context, reserved gates) (map[string]string, error
 	return starts, nil
 }
 
-// readGates reads the present drop-ins. One that was edited needs the permit "".
-func readGates() (gates, error) {
+// readGates reads the present drop-ins. One that was edited, or does not begin with head, needs the
+// permit "".
+func readGates(head string) (gates, error) {
 	files, _ := filepath.Glob(DropIn("*")) // the pattern is valid
 	have := gates{}
 	for _, file := range files {
@@ -160,14 +179,14 @@ func readGates() (gates, error) {
 		if err != nil {
 			return nil, err
 		}
-		have[strings.TrimSuffix(filepath.Base(filepath.Dir(file)), ".d")] = ownerIn(string(text))
+		have[strings.TrimSuffix(filepath.Base(filepath.Dir(file)), ".d")] = ownerIn(string(text), head)
 	}
 	return have, nil
 }
 
 // ownerIn returns the unit whose permit a drop-in asks for, or "" if clusd has not written it so.
-func ownerIn(text string) string {
-	rest, begins := strings.CutPrefix(text, preamble)
+func ownerIn(text, head string) string {
+	rest, begins := strings.CutPrefix(text, head)
 	owner, ends := strings.CutSuffix(rest, "\n")
 	if !begins || !ends || !valid(owner) {
 		return ""
@@ -179,9 +198,7 @@ func writeGates(have, want gates) (err error) {
 	if maps.Equal(have, want) {
 		return nil
 	}
-	if Booted() {
-		err = errors.Join(os.MkdirAll(permitDir, 0o755), os.WriteFile(reloadDue, nil, 0o644))
-	}
+	err = markReloadDue()
 	var first error // a read-only /etc fails for every unit
 	keep := func(failed error) {
 		if first == nil {
@@ -220,6 +237,13 @@ func removeDropIn(file string) error {
 	err = atomicfile.SyncDir(filepath.Dir(file)) // a gate that came back would block the unit
 	_ = os.Remove(filepath.Dir(file))            // only if it is empty
 	return err
+}
+
+func markReloadDue() error {
+	if !Booted() {
+		return nil
+	}
+	return errors.Join(os.MkdirAll(permitDir, 0o755), os.WriteFile(reloadDue, nil, 0o644))
 }
 
 func reloadIfDue(ctx context.Context) error {

@@ -27,7 +27,7 @@ func FuzzDropIn(f *testing.F) {
 		f.Add(preamble + name + "\n")
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		owner := ownerIn(text)
+		owner := ownerIn(text, preamble)
 		if owner != "" && (filepath.Dir(permit(owner)) != permitDir || permit(owner) == loanDir || strings.ContainsAny(owner, "\n% ")) {
 			t.Errorf("%q is accepted", owner)
 		}

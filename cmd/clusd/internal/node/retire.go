@@ -21,12 +21,9 @@ import (
 	"clusd/internal/host/controlsock"
 )
 
-// setAside gives back the units of a stopped node that is no longer part of its cluster, and
-// renames its database. why becomes part of the new name.
+// setAside renames the database of a stopped node that is no longer part of its cluster. why becomes
+// part of the new name.
 func setAside(c *config.Config, why string, log zerolog.Logger) error {
-	if err := releaseUnits(c); err != nil {
-		log.Error().Err(err).Msg("the clustered units may still be unable to start here: run clusd release-units")
-	}
 	aside, err := clusdb.SetAside(c.DatabaseDir(), why)
 	if err == nil { // move the key too: the next cluster's key uses the same path
 		err = os.Rename(registry.SecretsFile(c.DatabaseDir()), registry.SecretsFile(aside))
@@ -46,6 +43,7 @@ func (s *Service) cleanUp(c *config.Config, log zerolog.Logger) error {
 	if err := s.control.cleanup.vetoStopped(c); err != nil {
 		return err
 	}
+	releaseUnits(c, log)
 	return setAside(c, "removed", log)
 }
 

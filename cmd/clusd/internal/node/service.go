@@ -199,6 +199,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 		err := run()
 		switch {
 		case errors.Is(err, clusdb.ErrEvicted):
+			keepUnits(c, log)
 			if e := setAside(c, "evicted", log); e != nil {
 				return e
 			}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -39,15 +41,31 @@ func ownsUnits(c *config.Config) bool {
 	return os.Geteuid() == 0 && unitgate.Booted() && (isService || c.Dir == controlsock.DefaultDir)
 }
 
-// releaseUnits gives the units back when a node has left its cluster.
-func releaseUnits(c *config.Config) error {
+// releaseUnits gives the units back when the cluster is removed. Those of a cluster that has
+// evicted this machine earlier stay reserved.
+func releaseUnits(c *config.Config, log zerolog.Logger) {
 	if !ownsUnits(c) {
-		return nil
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), reserveTimeout)
 	defer cancel()
-	_, err := unitgate.Release(ctx)
-	return err
+	if _, _, err := unitgate.ReleaseUnlessEvicted(ctx); err != nil {
+		log.Error().Err(err).Msg("the clustered units may still be unable to start here: run clusd release-units")
+	}
+}
+
+// keepUnits keeps the units of an evicted node reserved, and logs how to take them back.
+func keepUnits(c *config.Config, log zerolog.Logger) {
+	if !ownsUnits(c) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), reserveTimeout)
+	defer cancel()
+	units, err := unitgate.KeepAfterEviction(ctx)
+	if len(units) > 0 || err != nil {
+		log.Warn().Err(err).Strs("units", units).Msg("these units cannot start here, because the cluster may still run them; " +
+			"to take them back, disable those that it runs, and run clusd release-units")
+	}
 }
 
 // clusteredUnit is a Generic Service of which this node is a possible owner.
@@ -95,7 +113,7 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 			return
 		}
 		names, err := n.unitNames()
-		if errors.Is(err, clusdb.ErrNotReady) {
+		if errors.Is(err, clusdb.ErrNotReady) || errors.Is(err, clusdb.ErrEvicted) {
 			return
 		}
 		stale = false
@@ -115,8 +133,14 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 	})
 }
 
+// unitNames returns the units to reserve, or ErrEvicted. An eviction removes the node from the
+// possible owners while it still runs, and that must give no unit back.
 func (n *nodeEngine) unitNames() (names []string, err error) {
+	self := schema.KeyNodes + `\` + strconv.FormatUint(uint64(n.db.NodeID()), 10)
 	err = n.db.Local(func(tx *registry.Tx) error {
+		if _, missing := tx.OpenKey(registry.Root, self); errors.Is(missing, registry.ErrNotFound) {
+			return clusdb.ErrEvicted
+		}
 		units, failed := readUnits(tx, n.db.NodeID())
 		for _, u := range units {
 			names = append(names, u.name)
