@@ -110,6 +110,9 @@ func (code) CheckNew(p types.Properties) error {
 	if ignored := Ignored(p); ignored != nil {
 		return fmt.Errorf("%s: remove it", ignored[0])
 	}
+	if err := checkSeparators(p); err != nil {
+		return err
+	}
 	d := Device{Properties: p}
 	if delay := d.seconds("delay"); d.Timeout() <= delay {
 		return fmt.Errorf("property delay: the agent would be killed during its delay of %v: shorten it, or raise %s", delay, FenceTimeout)

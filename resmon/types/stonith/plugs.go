@@ -3,6 +3,7 @@ package stonith
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"clusd/resmon/types"
@@ -59,6 +60,20 @@ func plugParameter(info types.Info) string {
 		}
 	}
 	return ""
+}
+
+// severalEntries matches an entry with white space in its node, or with a second NODE= in its plug.
+// Other plugs may contain spaces, as the names of guests do.
+var severalEntries = regexp.MustCompile(`^[^=]*\s|\s\S+\s*=`)
+
+// checkSeparators rejects entries that are separated by spaces, and so count as one.
+func checkSeparators(p types.Properties) error {
+	for _, e := range entries(p) {
+		if text := strings.TrimSuffix(e.node+"="+e.plug, "="); severalEntries.MatchString(text) {
+			return fmt.Errorf("property %s: %q is one entry: separate the nodes by commas", Plugs, text)
+		}
+	}
+	return nil
 }
 
 // checkPlugs rejects lists with which the device would switch off one machine and confirm it for

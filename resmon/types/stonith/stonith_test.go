@@ -171,6 +171,22 @@ func TestProxy(t *testing.T) {
 	}
 }
 
+// A new device cannot have such an entry. A stored one still fences the nodes of its other entries.
+func TestPlugsSeparatedBySpaces(t *testing.T) {
+	for text, refused := range map[string]bool{
+		"n1=1 n2=2": true, "n1 n2": true, "n1\tn2=2": true, "n1=1 n2 = 2": true,
+		"n1 = 1": false, "n1=My Guest": false, "n1=name=guest": false,
+	} {
+		p := types.Properties{Plugs: []string{text, "n3=3"}}
+		if err := (code{}).CheckNew(p); (err != nil) != refused {
+			t.Errorf("%q in a new device: got %v", text, err)
+		}
+		if err := checkPlugs(types.Info{Properties: []types.Property{{Name: "plug"}}}, p); err != nil {
+			t.Errorf("%q in a stored device: got %v", text, err)
+		}
+	}
+}
+
 func TestInvalidPropertiesRunNoAgent(t *testing.T) {
 	for want, p := range map[string]types.Properties{
 		"line break":      {Plugs: []string{"n1"}, "password": "s3cret\naction=on"},
