@@ -166,13 +166,15 @@ type Standby struct {
 }
 
 // Standbys returns the instances that are meant to take over the role of a group.
-func (x *Inspector) Standbys(g string) (list []Standby) {
-	s, role := &x.s, x.s.roleOf(g)
+func (x *Inspector) Standbys(g string) []Standby { return x.StandbysOfRole(x.s.roleOf(g)) }
+
+// StandbysOfRole is Standbys for one of the roles of a group. The role "" has none.
+func (x *Inspector) StandbysOfRole(role string) (list []Standby) {
 	if role == "" {
 		return nil
 	}
-	s = s.withLateScores()
-	clone := s.Config.Resources[role].Clone
+	s := x.s.withLateScores()
+	g, clone := s.Config.Resources[role].Group, s.Config.Resources[role].Clone
 	for _, n := range s.index.nodes {
 		instance := s.instanceOn(clone, n)
 		if s.couldHost(g, n) && !s.online(s.roleOn(clone, instance)) {

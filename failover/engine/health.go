@@ -128,12 +128,39 @@ func (e *Engine) addGroups(tx *registry.Tx, m *mirror, s *health.Snapshot) error
 			continue
 		}
 		clone := health.Clone{Name: g.Role}
-		for _, standby := range m.inspector.Standbys(id) {
+		for _, standby := range m.inspector.StandbysOfRole(m.judgedRole(id)) {
 			clone.Replicas = append(clone.Replicas, health.Replica{Node: nodeName(c, standby.Node), Group: standby.Group, Unfit: standby.Unfit})
 		}
 		s.Clones = append(s.Clones, clone)
 	}
 	return nil
+}
+
+// judgedRole returns the primary role by which a group is judged, or "". Of several expected roles,
+// that is one that has failed, else one that is not online, else the last.
+func (m *mirror) judgedRole(group string) (role string) {
+	c, worst := m.inspector.Config(), 0
+	for _, member := range m.inspector.Members(group) {
+		if r := c.Resources[member]; !r.Role || c.Clones[r.Clone] == nil || !m.inspector.Expected(member) {
+			continue
+		}
+		if lack := lackOf(m.live.Resources[member].State); lack >= worst {
+			role, worst = member, lack
+		}
+	}
+	return role
+}
+
+// lackOf ranks the states of a role for judgedRole.
+func lackOf(state uint32) int {
+	switch state {
+	case failover.ResourceOnline:
+		return 0
+	case failover.ResourceFailed:
+		return 2
+	default:
+		return 1
+	}
 }
 
 func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Group, error) {
@@ -157,11 +184,12 @@ func (e *Engine) groupHealth(tx *registry.Tx, m *mirror, id string) (health.Grou
 	if g.Lacking {
 		g.Waits = cmp.Or(standing.Obstacle, l.WaitsFor())
 	}
+	role := m.judgedRole(id)
 	for _, member := range m.inspector.Members(id) {
 		config, live := c.Resources[member], m.live.Resources[member]
 		if clone := c.Clones[config.Clone]; clone != nil && !config.Role {
 			g.Instance = clone.Name
-		} else if clone != nil && m.inspector.Expected(member) {
+		} else if member == role {
 			g.Role = clone.Name
 			if live.State != failover.ResourceOnline {
 				g.RolePending = g.Pending

@@ -66,6 +66,44 @@ func TestHealthOfClone(t *testing.T) {
 	})
 }
 
+// A group with the primary roles of two clones is judged by the role that it lacks.
+func TestHealthOfTwoRoles(t *testing.T) {
+	t.Parallel()
+	for _, lacking := range []string{"A", "B"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 2)
+			one := w.list[0]
+			w.must(one.db.Update(t.Context(), w.who, addRolesInOneGroup))
+			one.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+				return fakemon.Behaviour{Fail: c.Kind == resmon.Online && c.Resource.Name == lacking+"-primary"}
+			})
+			for _, name := range []string{"master-A", "master-B"} {
+				w.must(agentView{one.e}.SetAttribute(t.Context(), "", types.Attribute{Lifetime: types.Reboot, Node: "NODE1", Name: name}, new("10")))
+			}
+			time.Sleep(time.Second) // both roles are lacking at first
+			one.untilJudged(`clone "` + lacking + `" lacks its primary`)
+		})
+	}
+}
+
+// addRolesInOneGroup adds the clones A and B, and puts both primary roles into one group.
+func addRolesInOneGroup(tx *registry.Tx) (err error) {
+	for _, name := range []string{"A", "B"} {
+		c := &clonestore.Clone{Name: name, Type: "Generic Application", PromotedMax: 1, Online: true}
+		err = errors.Join(err, c.AddSet(tx), c.AddRole(tx), c.Write(tx))
+	}
+	groups, unread := schema.Objects(tx, schema.ClassGroup)
+	groups = slices.DeleteFunc(groups, func(g schema.Object) bool { return !strings.HasSuffix(g.Name, "-primary") })
+	if err = errors.Join(err, unread); err != nil {
+		return err
+	}
+	first, errFirst := tx.Strings(groups[0].Key, schema.ValContains)
+	second, errSecond := tx.Strings(groups[1].Key, schema.ValContains)
+	return errors.Join(errFirst, errSecond,
+		tx.SetStrings(groups[1].Key, schema.ValContains, nil),
+		tx.SetStrings(groups[0].Key, schema.ValContains, slices.Concat(first, second)))
+}
+
 func TestHealthOfFailedStarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
