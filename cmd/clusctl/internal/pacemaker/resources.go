@@ -15,7 +15,7 @@ const serviceType = "Generic Service"
 
 // refusedService matches the units that the server refuses as a Generic Service.
 var refusedService = regexp.MustCompile(`^(docker|containerd|libvirtd|virtqemud|virtlxcd)(\.service)?$|^[-.]|[/ \t]|` +
-	`\.(socket|target|timer|mount|automount|slice|scope|path|swap|device)$`)
+	`\.(socket|target|mount|automount|slice|scope|path|swap|device)$`)
 
 func (c *converter) resources(section *element) {
 	for _, e := range section.children {
@@ -215,7 +215,7 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 		}
 		return true
 	case oneOf(class, "systemd", "lsb", "service") && refusedService.MatchString(name):
-		c.leaveOut(r.from, "a Generic Service must be a service unit whose workloads end with it; start %s outside the cluster", name)
+		c.leaveOut(r.from, "a Generic Service must be a timer, or a service unit whose workloads end with it; start %s outside the cluster", name)
 	case oneOf(class, "systemd", "lsb", "service"):
 		r.Type, r.Properties["ServiceName"] = serviceType, name
 		return true
