@@ -186,7 +186,7 @@ soak: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
 twin: build deps ## compare clustered services with their twins under random chores, for FOR=1h (SEED=1, or SEQUENCE='restart; reboot nginx')
 	SOAK=$(or $(FOR),$(SOAK),1h) $(SUITE_TEST) -v -timeout 24h -run '^Test$(if $(SEQUENCE),Round,Random)$$' ./conformance/twin
-test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial and the guides in QEMU guests (CASE=Tutorial, CASE=Connection, CASE=Migration, CASE=Cluster/regexp, CASE=Replicated/regexp)
+test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial, the guides and an upgrade in QEMU guests (CASE=Tutorial, CASE=Connection, CASE=Migration, CASE=Upgrade, CASE=Cluster/regexp, CASE=Replicated/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
 	$(MAKE) package ARCH=amd64 FORMATS=deb
 	conformance/vm/build-image .cache/vm dist/clusd_$(DEB_VERSION)_amd64.deb

@@ -66,6 +66,7 @@ func TestGuests(t *testing.T) {
 	t.Run("Migration", testMigration)
 	t.Run("Cluster", testCluster)
 	t.Run("Replicated", testReplicated)
+	t.Run("Upgrade", testUpgrade)
 }
 
 // testCluster boots the cluster once and runs all cases on it.

@@ -68,7 +68,7 @@ type hardware struct {
 	logs    string
 	network *network
 
-	disk string // root.img or fresh.img
+	disk string // one of the images that build-image writes
 	// slowdown is how many times slower than the host's clock the clocks of all guests run, their
 	// watchdogs included. To itself an emulated guest then looks that many times faster, so it meets
 	// the fixed timeouts of clusd and systemd on a busy host too.

@@ -1,6 +1,6 @@
 // Package vm tests the clusd package on Debian's kernel, in QEMU guests that run systemd. The tests
-// cover watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD and the tutorial. `make test-vm`
-// runs them, and docs/contributing/testing-vm.md describes them.
+// cover watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the guides and an upgrade.
+// `make test-vm` runs them, and docs/contributing/testing-vm.md describes them.
 //
 // This file defines the messages between the tests and the agent in each guest. They travel as
 // lines of JSON over a virtio serial port, so they do not depend on the guest's network.
@@ -27,9 +27,9 @@ type Result struct {
 	Error  string // empty if the script succeeded
 }
 
-// Write is the outcome of one synchronous write by the test application.
+// Write is the outcome of one synchronous write by the test application, or of a client's request.
 type Write struct {
-	File   string
+	File   string // for a request, the server's address
 	Record string // the line that the application appended to File
 	Error  string // empty if the kernel acknowledged the write
 }

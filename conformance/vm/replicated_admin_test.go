@@ -43,17 +43,17 @@ func guideCommand(t *testing.T, page, words string) string {
 }
 
 // attempt runs a command that may wait for the cluster, and logs it with its output.
-func (m *machine) attempt(t *testing.T, format string, args ...any) (string, error) {
+func (g *guest) attempt(t *testing.T, format string, args ...any) (string, error) {
 	t.Helper()
-	out, err := m.tryFor(guestTime(*patienceFlag), format, args...)
-	t.Logf("%s$ %s\n%s", m.name, fmt.Sprintf(format, args...), out)
+	out, err := g.tryFor(guestTime(*patienceFlag), format, args...)
+	t.Logf("%s$ %s\n%s", g.name, fmt.Sprintf(format, args...), out)
 	return out, err
 }
 
 // administer is attempt for a command that must succeed.
-func (m *machine) administer(t *testing.T, format string, args ...any) {
+func (g *guest) administer(t *testing.T, format string, args ...any) {
 	t.Helper()
-	if _, err := m.attempt(t, format, args...); err != nil {
+	if _, err := g.attempt(t, format, args...); err != nil {
 		t.Fatal(err)
 	}
 }

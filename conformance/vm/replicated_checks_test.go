@@ -55,12 +55,15 @@ func (s *site) awaitWrites(t *testing.T) {
 	eventually(t, func() error { return s.wroteSince(now) })
 }
 
-// wroteSince asks for two writes of each client, because the first may have been under way.
+// wroteSince returns an error unless both clients have written since a time.
 func (s *site) wroteSince(since time.Time) error {
-	for file := range ledgers {
-		if len(s.store.writes(file, acknowledged, since)) < 2 {
-			return fmt.Errorf("the client cannot write to %s", file)
-		}
+	return errors.Join(s.wroteToSince(smbLedger, since), s.wroteToSince(nfsLedger, since))
+}
+
+// wroteToSince asks for two writes to a file, because the first may have been under way.
+func (s *site) wroteToSince(file string, since time.Time) error {
+	if len(s.store.writes(file, acknowledged, since)) < 2 {
+		return fmt.Errorf("the client cannot write to %s", file)
 	}
 	return nil
 }
@@ -73,14 +76,19 @@ func (s *site) checkNoErrors(t *testing.T, since time.Time, files ...string) {
 		if failed := s.store.writes(file, refused, since); len(failed) > 0 {
 			t.Errorf("%d writes have failed, the first with: %s", len(failed), failed[0].Error)
 		}
-		var pause time.Duration
-		last := since
-		for _, w := range s.store.writes(file, acknowledged, since) {
-			pause = max(pause, w.at.Sub(last))
-			last = w.at
-		}
-		t.Logf("the longest pause of %s was %v", file, onGuestClock(pause))
+		t.Logf("the longest pause of %s was %v", file, s.longestPause(file, since))
 	}
+}
+
+// longestPause returns the longest wait of a client for an acknowledged write since a time.
+func (s *site) longestPause(file string, since time.Time) time.Duration {
+	var pause time.Duration
+	last := since
+	for _, w := range s.store.writes(file, acknowledged, since) {
+		pause = max(pause, w.at.Sub(last))
+		last = w.at
+	}
+	return onGuestClock(pause)
 }
 
 // checkUndisturbed checks that no client has had an error since a time, and that nothing was mounted.

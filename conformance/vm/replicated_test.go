@@ -25,13 +25,14 @@ const (
 	mountPoint = "/srv/files"
 	smbAddress = "192.0.2.80"
 	nfsAddress = smbAddress // the guide gives both servers one address
+	smbLedger  = "/mnt/smb/ledger"
 	nfsLedger  = "/mnt/nfs/ledger"
 
 	commandLimit = 40 * time.Second // for a command that waits for nothing
 )
 
 // ledgers maps each file that the client writes to its path in the replicated file system.
-var ledgers = map[string]string{"/mnt/smb/ledger": "/docs/ledger", nfsLedger: "/export/ledger"}
+var ledgers = map[string]string{smbLedger: "/docs/ledger", nfsLedger: "/export/ledger"}
 
 // unusedUnits would only slow down each boot.
 var unusedUnits = strings.Fields(`open-iscsi.service iscsid.service blk-availability.service rpc-statd.service rpc-statd-notify.service
@@ -97,7 +98,7 @@ var replicatedCases = []struct {
 }
 
 func testReplicated(t *testing.T) {
-	s := bootSite(t)
+	s := bootSite(t, "root.img", *leaseFlag)
 	defer func() {
 		if s.last == nil {
 			s.diagnose(t)
@@ -157,9 +158,9 @@ func (s *site) recovers(t *testing.T) bool {
 	return false
 }
 
-func bootSite(t *testing.T) *site {
+func bootSite(t *testing.T, disk string, lease time.Duration) *site {
 	t.Helper()
-	h, begun := newHardware(t, "root.img", *slowdownFlag), time.Now()
+	h, begun := newHardware(t, disk, *slowdownFlag), time.Now()
 	h.kernel = "nompath audit=0 init_on_alloc=0 systemd.wants=test-disks.service systemd.mask=" + strings.Join(unusedUnits, " systemd.mask=")
 	a, b := h.bootMachine(t, "node1", 11), h.bootMachine(t, "node2", 12)
 	a.peer, b.peer = b, a
@@ -175,7 +176,7 @@ func bootSite(t *testing.T) *site {
 	// The console keeps DRBD's messages, which a reset would take from the journal.
 	s.onBoth(t, `echo kernel.printk=7 >/etc/sysctl.d/console.conf; dmesg -n 7
 		printf '[nfsd]\ngrace-time=10\nlease-time=10\nvers3=n\n' >/etc/nfs.conf; systemctl enable --no-reload --now nfs-server`)
-	s.form(t, unfenced, *leaseFlag)
+	s.form(t, unfenced, lease)
 	s.awaitNodes(t)
 	t.Logf("formed the cluster after %v", time.Since(begun).Round(time.Second))
 	return s

@@ -3,6 +3,9 @@
 //	agent serve            runs the scripts that the tests send, and reports mounts and writes
 //	agent write FILE       appends numbered records to FILE and reports each write
 //	agent fill FILE        does the same as the client of a share
+//	agent answer FILE      runs a TCP service, and writes to FILE meanwhile
+//	agent ask ADDRESS      calls that service again and again, and reports each answer
+//	agent insert ADDRESS   inserts numbered rows into PostgreSQL, and reports each commit
 //	agent time FILE OTHER  prints the mean time of synced writes, of which a few go to OTHER
 //	agent pair FILE OTHER  writes to both files by turns, and prints the mean time for each
 package main
@@ -39,12 +42,18 @@ func main() {
 		log.Fatal(write(args[1]))
 	case len(args) == 2 && args[0] == "fill":
 		log.Fatal(fill(args[1]))
+	case len(args) == 2 && args[0] == "answer":
+		log.Fatal(answer(args[1]))
+	case len(args) == 2 && args[0] == "ask":
+		log.Fatal(ask(args[1]))
+	case len(args) == 2 && args[0] == "insert":
+		log.Fatal(insert(args[1]))
 	case len(args) == 3 && args[0] == "time":
 		fmt.Println(timeTurn(openTimed(args[1]), openTimed(args[2])))
 	case len(args) == 3 && args[0] == "pair":
 		fmt.Println(timePairs(openTimed(args[1]), openTimed(args[2])))
 	default:
-		log.Fatal("usage: agent serve | agent write|fill FILE | agent time|pair FILE OTHER")
+		log.Fatal("usage: agent serve | agent write|fill|answer FILE | agent ask|insert ADDRESS | agent time|pair FILE OTHER")
 	}
 }
 
