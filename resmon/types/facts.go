@@ -38,6 +38,7 @@ const (
 	CannotServe TroubleKind = "cannot-serve" // clients get no service
 	InDanger    TroubleKind = "in-danger"    // it serves, but may stop or could not start again
 	CannotCheck TroubleKind = "cannot-check" // its health is unknown, which is no failure
+	Restricted  TroubleKind = "restricted"   // a default denies clients something; only a note
 )
 
 // Work says whether the work of a resource can outlive its processes.

@@ -184,6 +184,7 @@ const (
 	CannotServe      Kind = "cannot-serve"
 	InDanger         Kind = "in-danger"
 	CannotCheck      Kind = "cannot-check"
+	Restricted       Kind = "restricted"
 	CannotStart      Kind = "cannot-start"
 	MayNotStart      Kind = "may-not-start"
 	StartedByHand    Kind = "started-by-hand"
@@ -220,7 +221,7 @@ var kinds = map[Kind]struct {
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
 	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},
-	CannotServe: {Critical, false}, InDanger: {Warning, false}, CannotCheck: {Warning, false},
+	CannotServe: {Critical, false}, InDanger: {Warning, false}, CannotCheck: {Warning, false}, Restricted: {Note, false},
 	CannotStart: {Warning, false}, MayNotStart: {Note, false}, StartedByHand: {Note, false},
 	Migrating: {Note, false}, MigrationFailed: {Note, false}, MemoryLost: {Warning, false}, GuestSaved: {Note, false},
 

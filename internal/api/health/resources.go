@@ -29,7 +29,7 @@ type NodeObstacle struct {
 
 // Trouble is a lasting fault that a type reports for a resource that stays online.
 type Trouble struct {
-	Kind    Kind // CannotServe, InDanger or CannotCheck
+	Kind    Kind // CannotServe, InDanger, CannotCheck or Restricted
 	Subject string
 	Text    string
 	Advice  string
@@ -49,6 +49,7 @@ var troubleTexts = map[Kind]string{ //nolint:exhaustive // the other kinds are n
 	CannotServe: "resource %q is online on %s, but cannot serve",
 	InDanger:    "resource %q is in danger on %s",
 	CannotCheck: "resource %q cannot be checked on %s",
+	Restricted:  "resource %q restricts its clients on %s",
 }
 
 func (a *assessment) judgeResourceReports() {

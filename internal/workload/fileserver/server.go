@@ -313,6 +313,7 @@ func (s *server) poll(check func() error) error {
 		return nil
 	}
 	defer s.restarting.RUnlock()
+	s.noteGuests()
 	var err error
 	if !s.awaited().exists() {
 		err = check()

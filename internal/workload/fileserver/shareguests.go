@@ -5,11 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/atomicfile"
 	"clusd/internal/workload/tool"
+	"clusd/resmon/types"
 )
 
 // guestsFile is included by a server's smb.conf. It has withGuests while a share admits guests.
@@ -61,4 +63,19 @@ func (s *share) updateGuests(ctx context.Context) error {
 	}
 	_, _ = tool.Run(ctx, s.env, "smbcontrol", "-s", s.config(), "smbd", "reload-config") // it fails if no server runs
 	return nil
+}
+
+// noteGuests reports a server whose guests cannot list its shares, unless its Options decide that.
+func (s *server) noteGuests() {
+	guests, _ := os.ReadFile(filepath.Join(serverDir(s.resource.ID), guestsFile)) // it may be missing
+	decided := slices.ContainsFunc(s.options(), func(o string) bool { return optionName(o) == "restrictanonymous" })
+	var t types.Trouble
+	if len(guests) > 0 && !decided {
+		t = types.Trouble{
+			Kind: types.Restricted, Text: "guests cannot list its shares",
+			Advice: `add "restrict anonymous = 0" to its Options to let them browse, ` +
+				`or "restrict anonymous = 2" to keep that closed and end this note, and restart it`,
+		}
+	}
+	types.SetTrouble(s.env, "guests", t)
 }

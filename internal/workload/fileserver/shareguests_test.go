@@ -8,6 +8,7 @@ import (
 
 	"clusd/internal/testkit/tooltest"
 	"clusd/resmon"
+	"clusd/resmon/types"
 )
 
 // Strangers never learn the users. A wrong name is a failed logon, unless a share admits guests.
@@ -47,4 +48,45 @@ func TestStrangers(t *testing.T) {
 	l.Run(resmon.Configure, private, resmon.Configured)
 	l.Run(resmon.Online, private, resmon.Onlined)
 	check("blocks available")
+}
+
+// troubleRecorder keeps the last trouble that a resource sets.
+type troubleRecorder struct {
+	types.Env
+	types.FactKeeper
+
+	last types.Trouble
+}
+
+func (r *troubleRecorder) SetTrouble(_ string, t types.Trouble) { r.last = t }
+
+// A server has the note only while it admits guests, and its Options lack "restrict anonymous".
+func TestGuestsNote(t *testing.T) {
+	l := newSambaLab(t)
+	noted := func(options ...string) bool {
+		env := &troubleRecorder{}
+		s := &server{env: env, resource: types.Resource{ID: l.server.ID, Properties: types.Properties{"Options": options}}}
+		s.noteGuests()
+		return env.last != types.Trouble{}
+	}
+	private, public := l.share(2), l.share(3)
+	delete(private.Properties, "GuestAccess")
+	l.Run(resmon.Online, l.server, resmon.Onlined)
+	l.Run(resmon.Online, private, resmon.Onlined)
+	if noted() {
+		t.Error("a server without guests has the note")
+	}
+	l.Run(resmon.Online, public, resmon.Onlined)
+	if e, note := l.AwaitTrouble(types.Restricted, "guests"); e.Resource != l.server.ID || !strings.Contains(note.Advice, "restrict anonymous = 0") {
+		t.Errorf("%s has the note %+v", e.Resource, note)
+	}
+	for option, want := range map[string]bool{"restrict anonymous = 0": false, "Restrict  Anonymous=2": false, "log level = 1": true} {
+		if got := noted(option); got != want {
+			t.Errorf("with %q, the note is %v, want %v", option, got, want)
+		}
+	}
+	l.Run(resmon.Offline, public, resmon.Stopped)
+	l.Wait("the end of the note", func(e resmon.Event) bool {
+		return e.Kind == resmon.StatusText && e.Resource == l.server.ID && (e.Facts == nil || len(e.Facts.Troubles) == 0)
+	})
 }
