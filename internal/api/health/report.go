@@ -241,6 +241,10 @@ var kinds = map[Kind]struct {
 	Kind(postgres.NeedsRestore): {Critical, false}, Kind(postgres.SlotLost): {Warning, false}, Kind(postgres.CatalogLocked): {Warning, false},
 }
 
+// Revealed lists the warnings about old faults that releases before 0.5.0 did not report. The outlook
+// counts those that could keep a group down.
+var Revealed = []Kind{InDanger, CannotStart, WitnessFailed, Kind(postgres.ArchiveSlow), Kind(postgres.SlotLost)}
+
 // Kinds returns all kinds, sorted.
 func Kinds() []Kind { return slices.Sorted(maps.Keys(kinds)) }
 

@@ -3,7 +3,6 @@ package health
 import (
 	"slices"
 
-	"clusd/internal/api/postgres"
 	"clusd/internal/api/rollout"
 	"clusd/internal/text/printable"
 )
@@ -33,12 +32,8 @@ func (a *assessment) judgeUpdate() {
 		"repeat it with --continue, or give it up with clusctl cluster update --abandon")
 }
 
-// Revealed lists the warnings about old faults that releases before 0.5.0 did not report. The outlook
-// counts those that could keep a group down.
-var Revealed = []Kind{InDanger, CannotStart, WitnessFailed, Kind(postgres.ArchiveSlow), Kind(postgres.SlotLost)}
-
-// deferRevealed makes those warnings notes while an update upgrades such a release. Any release of
-// clusctl would otherwise stop half way. A witness on storage has always been reported.
+// deferRevealed makes the Revealed warnings notes while an update upgrades a release before 0.5.0.
+// Any clusctl would otherwise stop half way. A witness on storage has always been reported.
 func (a *assessment) deferRevealed() {
 	if a.update == nil || !a.Upgrading {
 		return
