@@ -188,13 +188,18 @@ func TestRefusedMigration(t *testing.T) {
 			}
 			w.wantSteps("", target)
 		}
-		for step, target := range map[migration.Step]string{migration.Describe: "", migration.Receive: "receive, terminate"} { //nolint:exhaustive // the others cannot refuse
+		refusedAt := func(step migration.Step, target string) {
+			w.t.Helper()
 			w.mu.Lock()
-			clear(w.refusals)
 			w.refusals[step] = "refused at " + string(step)
 			w.mu.Unlock()
 			refused("refused at "+string(step), target)
+			w.mu.Lock()
+			clear(w.refusals)
+			w.mu.Unlock()
 		}
+		refusedAt(migration.Describe, "")
+		refusedAt(migration.Receive, "receive, terminate")
 		w.target.shares = true
 		w.target.replace()
 		w.forgetSteps()
