@@ -327,6 +327,7 @@ func repairPause(repairs uint64) time.Duration {
 // backUp takes a backup. It expires none, because the new one is not verified yet.
 func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, c catalog, kind string) (catalog, error) {
 	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + markerFile, "--no-expire-auto"}
+	args = append(args, annotation(noteExpires, "yes"))
 	last := c.last(b.stanza, "")
 	if last.Fault() != "" {
 		k.s.log("replacing the backup %s: %s", last.Label, last.Fault())

@@ -63,12 +63,11 @@ func (c catalog) expiry(self tenancy, keep uint32) map[string]int {
 	return nil
 }
 
-// keptForGood reports whether an earlier stanza has ended under release 0.4.0, which promised that it
-// never expires. It may hold the commits that a forced promotion has lost. Later releases note the
-// properties of the clone on a backup of the current stanza.
+// keptForGood reports whether an earlier stanza has only backups of release 0.4.0, which promised
+// that it never expires. It may hold the commits that a forced promotion has lost.
 func (c catalog) keptForGood(stanza string) bool {
 	list := c.of(stanza)
-	noted := func(b postgres.Backup) bool { return c.details[b.Label].notes[noteProperties] != "" }
+	noted := func(b postgres.Backup) bool { return c.details[b.Label].notes[noteExpires] != "" }
 	return len(list) > 0 && !slices.ContainsFunc(list, noted)
 }
 

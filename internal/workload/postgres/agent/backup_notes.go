@@ -22,6 +22,7 @@ const (
 	noteMissingWAL = "clusd-missing-wal" // the first file that the archive lacks
 	noteFailed     = "clusd-failed"      // the kind of the next backup, which has failed
 	noteRepairs    = "clusd-repairs"     // how many damaged backups in a row this one replaces
+	noteExpires    = "clusd-expires"     // "yes" on each backup, except those of release 0.4.0
 )
 
 // note identifies an annotation.

@@ -35,7 +35,7 @@ func catalogOf(text string) catalog {
 			d.references = nil
 		}
 		if word[1] == 'F' && word[0] != 'o' {
-			d.notes[noteProperties] = "saved"
+			d.notes[noteExpires] = "yes"
 		}
 		switch word[2:] {
 		case "!":
