@@ -115,7 +115,9 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
 		r.Mount = p.mount
-		r.Guest, r.Saves, r.Migration = p.guest.is, p.guest.saves, p.guest.kind
+		r.Guest = p.guest.is
+		r.Saves = p.guest.saves
+		r.Migration = p.guest.kind
 		if r.Role {
 			r.Clone = p.promotes
 		}
