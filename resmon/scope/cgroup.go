@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/cgroups"
 	"clusd/internal/host/mounts"
 )
 
@@ -49,7 +50,7 @@ func (r Root) Cgroups() (ids []string, err error) {
 		return nil, nil
 	}
 	entries, err := os.ReadDir(r.Cgroup)
-	if gone(err) {
+	if cgroups.Gone(err) {
 		return nil, nil
 	}
 	for _, e := range entries {
@@ -100,21 +101,14 @@ func (s *Scope) openDir() (*os.File, error) {
 	return os.OpenFile(s.dir(), unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 }
 
-// gone reports whether err means that a cgroup is missing or being removed.
-func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) }
+func cgroupEmpty(dir string) (bool, error) { return emptyUnless(cgroups.Populated(dir)) }
 
-func cgroupEmpty(dir string) (bool, error) {
-	b, err := os.ReadFile(filepath.Join(dir, "cgroup.events"))
-	if gone(err) {
+// emptyUnless negates whether a cgroup is populated. A missing cgroup is empty.
+func emptyUnless(populated bool, err error) (bool, error) {
+	if cgroups.Gone(err) {
 		return true, nil
 	}
-	if err != nil {
-		return false, err
-	}
-	if !bytes.Contains(b, []byte("populated ")) {
-		return false, fmt.Errorf("%s/cgroup.events does not say whether it is populated", dir)
-	}
-	return bytes.Contains(b, []byte("populated 0")), nil
+	return !populated && err == nil, err
 }
 
 // killCgroup kills all processes below dir and removes the cgroups.
@@ -132,7 +126,7 @@ func cgroupKilled(dir string) func() (bool, error) {
 			return true, ignoreBusy(removeTree(dir))
 		}
 		err = os.WriteFile(filepath.Join(dir, "cgroup.kill"), []byte("1"), 0)
-		if gone(err) { // Linux before 5.14, or the cgroup is gone
+		if cgroups.Gone(err) { // Linux before 5.14, or the cgroup is gone
 			err = killEach(dir)
 		}
 		return false, err
@@ -172,7 +166,7 @@ func collect(dir string, descend func(path string) bool) (pids []int, err error)
 	for todo := []string{dir}; len(todo) > 0; todo = todo[1:] {
 		// A threaded cgroup refuses the read. One of its ancestors lists its processes.
 		list, err := r.read(todo[0] + "/cgroup.procs")
-		if err != nil && !gone(err) && !errors.Is(err, unix.EOPNOTSUPP) {
+		if err != nil && !cgroups.Gone(err) && !errors.Is(err, unix.EOPNOTSUPP) {
 			return nil, err
 		}
 		for line := range bytes.FieldsSeq(list) {
@@ -184,7 +178,7 @@ func collect(dir string, descend func(path string) bool) (pids []int, err error)
 			continue
 		}
 		below, err := children(todo[0])
-		if err != nil && !gone(err) {
+		if err != nil && !cgroups.Gone(err) {
 			return nil, err
 		}
 		todo = append(todo, below...)
@@ -219,7 +213,7 @@ func (r Root) left(pid int) bool {
 // removeTree removes the cgroups at and below dir, deepest first.
 func removeTree(dir string) error {
 	entries, err := os.ReadDir(dir)
-	if gone(err) {
+	if cgroups.Gone(err) {
 		return nil
 	}
 	if err != nil {
@@ -234,7 +228,7 @@ func removeTree(dir string) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	if err := unix.Rmdir(dir); err != nil && !gone(err) {
+	if err := unix.Rmdir(dir); err != nil && !cgroups.Gone(err) {
 		return fmt.Errorf("remove control group %s: %w", dir, err)
 	}
 	return nil

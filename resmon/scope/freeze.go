@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"clusd/internal/host/cgroups"
 )
 
 var errNoFreezer = errors.New("processes cannot be frozen without cgroup v2")
@@ -36,7 +38,7 @@ func (s *Scope) setFrozen(value string) error {
 		_, err = f.WriteString(value)
 		err = errors.Join(err, f.Close())
 	}
-	if gone(err) {
+	if cgroups.Gone(err) {
 		return nil
 	}
 	return err
@@ -47,7 +49,7 @@ func (s *Scope) setFrozen(value string) error {
 func (s *Scope) AwaitFrozen(ctx context.Context) (populated bool, err error) {
 	err = until(ctx, func() (bool, error) {
 		events, failed := os.ReadFile(filepath.Join(s.dir(), "cgroup.events"))
-		if gone(failed) {
+		if cgroups.Gone(failed) {
 			populated = false
 			return true, nil
 		}

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/cgroups"
 	"clusd/resmon/types"
 )
 
@@ -104,7 +105,8 @@ func (s *Scope) Empty() (bool, error) {
 
 func (s *Scope) hasNoProcess() (bool, error) {
 	if s.root.Cgroup != "" {
-		if empty, err := cgroupEmpty(s.dir()); err != nil || !empty || !s.whole {
+		empty, err := emptyUnless(cgroups.PopulatedAfterExits(s.dir(), s.contained))
+		if err != nil || !empty || !s.whole {
 			return empty, err
 		}
 	}
@@ -248,7 +250,7 @@ func (r Root) KillRest(ctx context.Context, running ...string) error {
 		}))
 	}
 	groups, err := os.ReadDir(r.Cgroup)
-	if gone(err) {
+	if cgroups.Gone(err) {
 		return nil
 	}
 	for _, d := range groups {

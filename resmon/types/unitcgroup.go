@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
-	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/cgroups"
 )
 
 // cgroup is the directory of a unit's control group, or "" if it has none.
@@ -52,11 +53,11 @@ func (c cgroup) populated() (bool, error) {
 	if c == "" {
 		return false, nil
 	}
-	events, err := os.ReadFile(filepath.Join(string(c), "cgroup.events"))
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) { // removed, or cgroup v1
+	populated, err := cgroups.PopulatedAfterExits(string(c), func() ([]int, error) { return c.processes(), nil })
+	if cgroups.Gone(err) { // removed, or cgroup v1
 		return len(c.processes()) > 0, nil
 	}
-	return strings.Contains(string(events), "populated 1"), err
+	return populated, err
 }
 
 func (c cgroup) has(file, text string) bool {
