@@ -71,7 +71,11 @@ func (g *guardian) terminatePatiently(try context.Context, e Entry) (goesOn bool
 	}
 	go func() {
 		defer abort()
-		g.endPatientStop(h, <-result)
+		failure := <-result
+		if failure != nil {
+			g.log("warn", "a slow stop has failed, so it is repeated", map[string]string{"resource": e.ID, "error": failure.Error()})
+		}
+		g.endPatientStop(h, failure)
 	}()
 	return true, nil
 }
