@@ -45,10 +45,10 @@ func TestAdministration(t *testing.T) {
 			c := &cluster{shared.Cluster, t}
 			s.run(c)
 			c.must("quorum", "witness", "--remove")
-			c.wait(func() error { return c.Nodes[0].CheckStatus("1 of 1 votes needed") })
-			if out := c.must("resource", "list") + c.must("quorum"); strings.Contains(strings.ToLower(out), "witness") {
+			if out := c.must("quorum") + c.must("resource", "list"); strings.Contains(strings.ToLower(out), "witness") {
 				t.Errorf("the witness has left traces:\n%s", out)
 			}
+			c.wait(func() error { return c.Nodes[0].CheckStatus("1 of 1 votes needed") })
 		}) {
 			return
 		}
@@ -235,6 +235,9 @@ func setClusterQuorum(c *cluster) {
 			c.tb.Fatalf("after setting the size %d: %+v", size, got)
 		}
 		if size == 0 {
+			if out := c.must("quorum"); strings.Contains(out, "witness") {
+				c.tb.Errorf("the call has returned while the witness votes:\n%s", out)
+			}
 			c.wait(func() error { return n.CheckStatus("1 of 1 votes needed") })
 		} else {
 			c.awaitRedundant()

@@ -130,7 +130,7 @@ func (s *Session) setNodeMajority(resource Object) error {
 	if err := s.checkDescriptor(LevelAll); err != nil {
 		return err
 	}
-	return s.Update(func(tx *registry.Tx) error {
+	return s.dropWitness(nil, func(tx *registry.Tx) error {
 		r, err := s.entryOf(tx, resource, schema.ClassResource)
 		if err != nil {
 			return err

@@ -330,9 +330,14 @@ func (s *Session) removeWitness(former *entry, dry bool) (result quorumsetup.Res
 }
 
 // dropWitness commits the update that removes the witness. Then it deletes former, unless that is nil.
+// It waits a short time for the vote to end, because the caller may turn the witness off next.
 func (s *Session) dropWitness(former *entry, update func(*registry.Tx) error) error {
-	if err := s.Update(update); err != nil || former == nil {
+	if err := s.Update(update); err != nil {
 		return err
+	}
+	defer s.await(s.removedVoteEnded)
+	if former == nil {
+		return nil
 	}
 	s.condition = nil // the update has changed what it checks
 	if err := s.discard(former); err != nil {

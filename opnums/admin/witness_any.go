@@ -6,6 +6,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/api/location"
 	"clusd/internal/api/quorumsetup"
 )
@@ -78,11 +79,23 @@ func (s *Session) RemoveWitness(keepResource bool) error {
 	if keepResource {
 		former = nil
 	}
-	if err = s.dropWitness(former, clearAnyWitness); err != nil {
-		return err
-	}
-	s.await(func() bool { return !s.MayStillVote(quorum.WitnessNode) })
-	return nil
+	return s.dropWitness(former, clearAnyWitness)
+}
+
+// removedVoteEnded reports whether a removed witness has lost its vote, also in the properties that
+// clients read. A witness machine that was not removed keeps its vote.
+func (s *Session) removedVoteEnded() bool {
+	votes := s.MayStillVote(quorum.WitnessNode)
+	var machine uint64
+	var weight uint32
+	err := s.View(func(tx *registry.Tx) (failed error) {
+		if machine, failed = WitnessMachine(tx); failed != nil {
+			return failed
+		}
+		weight, failed = tx.DWord(registry.Root, schema.ValWitnessDynamicWeight, 0)
+		return failed
+	})
+	return err == nil && (machine != 0 || !votes && weight == 0)
 }
 
 func clearAnyWitness(tx *registry.Tx) error {
