@@ -97,7 +97,7 @@ func actOnNode(s *admin.Session, a sequence.Action, name string) error {
 	case sequence.Drain:
 		return begun(s.DrainNode(node, 0))
 	case sequence.Undrain:
-		return ignore(s.ResumeNode(node), win32.ErrClusterNodeNotPaused)
+		return undrain(s, node)
 	case sequence.Move:
 		moved = groupName(a.Group)
 	}
@@ -106,6 +106,15 @@ func actOnNode(s *admin.Session, a sequence.Action, name string) error {
 		return err
 	}
 	return begun(s.MoveGroupTo(group, node, admin.Action{}))
+}
+
+// undrain resumes a node if it is paused. ResumeNode refuses after a mere read, which can overtake a
+// drain whose outcome was unknown. The second call asks the planner, so it comes after that drain.
+func undrain(s *admin.Session, node admin.Object) error {
+	if err := s.ResumeNode(node); !errors.Is(err, win32.ErrClusterNodeNotPaused) {
+		return err
+	}
+	return ignore(s.ResumeNodeWithFailback(node, failover.FailbackNone), win32.ErrClusterNodeNotPaused)
 }
 
 func actOnGroup(s *admin.Session, a sequence.Action) error {
