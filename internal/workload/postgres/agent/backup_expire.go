@@ -16,8 +16,12 @@ import (
 // expireTime limits one expiry.
 const expireTime = time.Hour
 
-// noRoom matches the errors of a full repository. pgBackRest reports a short write without a cause.
-var noRoom = regexp.MustCompile(`(?i)no space left|quota ?exceeded|insufficient storage|StorageFull|unable to write '[^']*'($|[^:])`)
+// shortWrite matches how pgBackRest reports a write of which only a part fits. It gives no cause, or
+// the errno that an earlier call has left: ENOENT, EINTR, EAGAIN or EEXIST.
+const shortWrite = `unable to write '[^']*'($|[^:]|: \[(2|4|11|17)\])`
+
+// noRoom matches the errors of a full repository.
+var noRoom = regexp.MustCompile(`(?i)no space left|quota ?exceeded|insufficient storage|StorageFull|` + shortWrite)
 
 var backupLabel = regexp.MustCompile(`^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$`)
 

@@ -151,3 +151,18 @@ func FuzzVerdict(f *testing.F) {
 		}
 	})
 }
+
+func TestErrorsOfFullRepository(t *testing.T) {
+	for message, want := range map[string]bool{
+		"unable to write '/r/backup.info': [28] No space left on device":                      true,
+		"raised from local-1 protocol: unable to write '/r/1'":                                true,
+		"raised from local-1 protocol: unable to write '/r/1': [2] No such file or directory": true,
+		"unable to write '/r/1': [5] Input/output error":                                      false,
+		"unable to write '/r/1': [116] Stale file handle":                                     false,
+		"unable to open file '/r/1' for write: [2] No such file or directory":                 false,
+	} {
+		if got := noRoom.MatchString(message); got != want {
+			t.Errorf("%s: got %t", message, got)
+		}
+	}
+}
