@@ -42,6 +42,8 @@
 - {name: powershell, run: make long-part, packages: [./conformance/powershell]}
 - {name: console, run: make long-part, packages: [./conformance/console]}
 - {name: other-suites, run: make long-part, packages: [./conformance/...]}
+- {name: postgresql-mutants, run: make long-part, packages: [./internal/workload/postgres/agent], tests: ^TestMutants$}
+- {name: postgresql-agent, run: make long-part, packages: [./internal/workload/postgres/...]}
 - {name: resmon, run: make long-part, packages: [./resmon/..., ./internal/workload/...]}
 - {name: other-packages, run: make long-part, packages: [./...]}
 
