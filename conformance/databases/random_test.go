@@ -49,7 +49,8 @@ func TestRegressions(t *testing.T) {
 func TestChecksFail(t *testing.T) {
 	for agent, split := range map[string]func(*arena) error{
 		"redis": func(a *arena) error {
-			return errors.Join(a.s.c.run(a.s.primary, redisCLI+"SPOP numbers"), a.s.c.run(a.s.standbys[0], redisCLI+"REPLICAOF NO ONE"))
+			remove := fmt.Sprint("SREM numbers ", a.s.acknowledged.Since(time.Time{})[0].Value)
+			return errors.Join(a.s.c.run(a.s.primary, redisCLI+remove), a.s.c.run(a.s.standbys[0], redisCLI+"REPLICAOF NO ONE"))
 		},
 		"galera": func(a *arena) error {
 			n := a.s.c.Nodes[2]
