@@ -46,12 +46,12 @@ func TestMutants(t *testing.T) {
 	run := func(mutant, cases, timeout string) (string, error) {
 		return lab.runSuite(mutant, append(lab.allOptions(), "--spare=", "--spare-command=", "--force", "--run", cases, "--timeout", timeout)...)
 	}
-	if _, err := run("", strings.Join(cases, "|"), "30s"); err != nil {
+	if _, err := run("", strings.Join(cases, "|"), fullTimeout); err != nil {
 		t.Fatalf("without a mutant: %v", err)
 	}
 	failure := regexp.MustCompile(`(?m)^failed: (.{1,200})`)
 	for _, m := range list {
-		out, _ := run(m.Name, m.Cases, "5s") // the timeout is for events that never come
+		out, _ := run(m.Name, m.Cases, timeoutOf(m.Cases))
 		if found := failure.FindStringSubmatch(out); found != nil {
 			fmt.Printf("%-60s %s\n", m.Name, found[1])
 		} else {
@@ -59,6 +59,19 @@ func TestMutants(t *testing.T) {
 		}
 	}
 	fmt.Printf("%d mutants\n", len(list))
+}
+
+// fullTimeout limits each wait of the cases in the run without a mutant.
+const fullTimeout = "30s"
+
+// timeoutOf returns the limit of each wait under a mutant. It is short, because many mutants show in
+// an event that never comes. But a guest's move can outlast the short limit. Its case would then fail
+// without the mutant's help, and leave the guest moving during the next case.
+func timeoutOf(cases string) string {
+	if strings.Contains(cases, ": guest") {
+		return fullTimeout
+	}
+	return "5s"
 }
 
 // keepWriting writes values from another client until the test ends. A case that waits for an event
