@@ -32,7 +32,8 @@ systemctl start clusd`)
 	node.await(t, "clusctl status -o json", `resource \\"shop-address\\" failed .*set property Address to an address in one of`)
 	node.await(t, "clusctl status -o json", `rejects clients from 198.51.100.0/24 .*clusctl clone set shop Allow=`)
 	followPage(t, map[string]*machine{"MOVED": node}, "guides/operations.md")
-	node.must(t, "ip address show eth0 | grep -F 198.51.100.10/24")
+	node.must(t, "ip address show eth0 | grep -F 198.51.100.10/32") // beside the node's own /24
+	node.must(t, "clusctl status --host 198.51.100.10")
 	node.await(t, strings.ReplaceAll(connect, "192.0.2.", "198.51.100.")+" -Atc 'SELECT 6 * 7'", `(?m)^42$`)
 }
 
