@@ -25,6 +25,10 @@ type Hypervisor struct {
 	dir    string
 	host   *nodes.Host
 	holder *exec.Cmd // keeps the mount and UTS namespaces
+
+	// serialSockets must outlast QEMU. If a datagram is refused, QEMU can block forever in a read of
+	// its own socket.
+	serialSockets []int
 }
 
 const qemuConfig = `user = "root"
@@ -162,6 +166,9 @@ func (h *Hypervisor) log() string {
 func (h *Hypervisor) end(tb testing.TB) {
 	tb.Helper()
 	err := h.host.KillAll()
+	for _, fd := range h.serialSockets {
+		err = errors.Join(err, syscall.Close(fd))
+	}
 	if tb.Failed() {
 		kept := filepath.Join(nodes.Kept(tb), h.Name+"-libvirt")
 		err = errors.Join(err, os.MkdirAll(kept, 0o755), nodes.Command("", "cp", "-r", h.dir+"/log", h.dir+"/var/log/libvirt/.", kept))

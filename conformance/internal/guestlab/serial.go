@@ -40,7 +40,7 @@ func listen(tb testing.TB, hypervisors []*Hypervisor, port int) *serial {
 				return err
 			}
 			s.sockets[h.Name] = fd
-			tb.Cleanup(func() { _ = unix.Close(fd) }) // nothing is written
+			h.serialSockets = append(h.serialSockets, fd)
 			return errors.Join(
 				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, queueBytes),
 				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS_NEW, 1),
