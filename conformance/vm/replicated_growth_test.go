@@ -144,4 +144,10 @@ func testResizeByHand(t *testing.T, s *site) {
 		m.administer(t, "clusctl disk repair data %s --yes", m.name)
 	}
 	awaitGrowth()
+
+	// The data now takes the room of the stamp, so no blank disk of this size could replace a copy.
+	// A growth returns that room.
+	awaitGrowth = s.enlarge(t)
+	m.administer(t, "clusctl disk grow data")
+	awaitGrowth()
 }
