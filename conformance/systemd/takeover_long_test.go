@@ -39,7 +39,9 @@ func BenchmarkTakeover(b *testing.B) {
 		m.WriteFile(b, "/usr/lib/ocf/resource.d/tests/quick", fmt.Sprintf(quickScript, 8024))
 		m.Must(b, "chmod +x /etc/quick /usr/lib/ocf/resource.d/tests/quick")
 	}
-	lost.Await(b, "clusctl type list", "ocf:tests:quick")
+	for _, m := range c.Hosts { // each node finds the agent at its own next scan
+		lost.Await(b, "clusctl type owners ocf:tests:quick", "(?i)"+m.Name)
+	}
 	c.addGroup(b, lost, "program", "Generic Application", "'CommandLine=/bin/busybox httpd -f -p 8021'")
 	c.addGroup(b, lost, "service", "Generic Service", "ServiceName=plain")
 	c.addGroup(b, lost, "script", "Generic Script", "ScriptFilepath=/etc/quick")
@@ -49,6 +51,13 @@ func BenchmarkTakeover(b *testing.B) {
 		lost.Must(b, fmt.Sprintf("for verb in online 'offline --yes' online; do clusctl group $verb %s --wait; done", group))
 	}
 	c.awaitWell(b)
+	for group, port := range ports {
+		for _, m := range c.Hosts {
+			if serves := c.serves(m, service{port: port, request: httpRequest}); serves != (m == lost) {
+				b.Fatalf("the %s must answer only on %s; on %s: %t\n%s", group, lost.Name, m.Name, serves, lost.Must(b, "clusctl status; clusctl history"))
+			}
+		}
+	}
 
 	must(b, lost.CutPower())
 	cut := time.Now()
