@@ -78,7 +78,8 @@ func BenchmarkBackup(b *testing.B) {
 	})
 	b.Run("etcd", func(b *testing.B) {
 		timeBackups(b, size, file, func() *exec.Cmd {
-			return exec.Command("etcdctl", "--endpoints", e.members[0].client, "snapshot", "save", file)
+			return exec.Command("etcdctl", "--endpoints", "https://"+e.members[0].client, "--cacert", filepath.Join(e.dir, certificateFile),
+				"snapshot", "save", file)
 		}, func() error { return e.members[1].put(b.Context(), nodes.Patience, benchName(), value) })
 	})
 }
