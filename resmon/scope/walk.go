@@ -200,7 +200,8 @@ func (r *procReader) marksOf(p proc) []string {
 func (r *procReader) environment(p proc) ([]byte, error) {
 	dir := "/proc/" + strconv.Itoa(p.pid)
 	env, err := r.read(dir + "/environ")
-	if len(env) == 0 && p.threads > 1 && !errors.Is(err, fs.ErrPermission) {
+	// The file of a main thread that has exited belongs to root, whoever owns the other threads.
+	if len(env) == 0 && p.threads > 1 && (p.exiting || !errors.Is(err, fs.ErrPermission)) {
 		threads, _ := os.ReadDir(dir + "/task")
 		for i := 0; i < len(threads) && len(env) == 0; i++ {
 			env, _ = r.read(dir + "/task/" + threads[i].Name() + "/environ")
