@@ -38,7 +38,7 @@ func TestMarkIsGone(t *testing.T) {
 	if s.FoundNone() {
 		t.Error("nobody has looked")
 	}
-	program := exec.Command("/bin/sh", "-c", "echo; read line; exec env -i /bin/sh -c 'echo; read line; :'")
+	program := exec.Command("/bin/sh", "-c", "read line; exec env -i /bin/sh -c 'echo; read line; :'")
 	program.Env = []string{"PATH=" + os.Getenv("PATH"), s.mark()}
 	in, err := program.StdinPipe()
 	if err != nil {
@@ -52,9 +52,6 @@ func TestMarkIsGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, has := range []bool{true, false} {
-		if _, err = out.Read(make([]byte, 1)); err != nil { // its exec has ended
-			t.Fatal(err)
-		}
 		if empty, failed := s.Empty(); empty || failed != nil || s.FoundNone() {
 			t.Fatalf("it has its mark: %t; empty: %t, %v", has, empty, failed)
 		}
@@ -62,6 +59,9 @@ func TestMarkIsGone(t *testing.T) {
 			break
 		}
 		if _, err = in.Write([]byte("\n")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err = out.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
 	}
