@@ -85,6 +85,22 @@ func TestScanSeesThroughExec(t *testing.T) {
 	}
 }
 
+// The guardian has no launcher, and takes one empty scan as the proof of a stop.
+func TestFullScanSeesThroughExec(t *testing.T) {
+	t.Parallel()
+	const again = `exec /bin/sh -c "$0" "$0"`
+	mark := withoutCgroup(t, nil).mark()
+	cmd := startProgram(t, []string{mark}, "/bin/sh", "-c", again, again)
+	for i := range 200 {
+		begun := time.Now()
+		found, err := marked(mark)
+		mayHaveGivenUp := time.Since(begun) >= maxExecPauses*execPause
+		if err != nil || !slices.Contains(found, cmd.Process.Pid) && !mayHaveGivenUp {
+			t.Fatalf("scan %d misses the process: %v", i, err)
+		}
+	}
+}
+
 // A remembered process belongs to a scope through its parent, and stays there until it exits.
 func TestRememberedChild(t *testing.T) {
 	t.Parallel()

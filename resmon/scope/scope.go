@@ -299,11 +299,12 @@ func (r Root) orphans(hosts func() []int, ids []string) ([]int, error) {
 	known := hosts() // after the scan, which may have seen a newly started host
 	pids := family(all, func(p proc) bool { return p.parent == os.Getpid() })
 	pids = slices.DeleteFunc(pids, func(pid int) bool { return slices.Contains(known, pid) || !r.left(pid) })
+	var tags tagReader
 	spared := family(all, func(p proc) bool {
 		if !slices.Contains(pids, p.pid) {
 			return false
 		}
-		p.marks = new(procReader).marksOf(p)
+		p, _, _ = tags.process(p.pid) // a process that cannot be read is not spared
 		return p.in(r.mark()) && !r.of(p, ids)
 	})
 	return slices.DeleteFunc(pids, func(pid int) bool { return slices.Contains(spared, pid) }), err

@@ -36,17 +36,8 @@ func (p proc) in(mark string) bool {
 	})
 }
 
-// scan reads /proc and returns all processes with their tags.
-func scan() ([]proc, error) {
-	all, err := processes()
-	var r procReader
-	for i, p := range all {
-		if !p.zombie {
-			all[i].marks = r.marksOf(p)
-		}
-	}
-	return all, err
-}
+// scan returns all processes of the machine with their tags. It remembers nothing.
+func scan() ([]proc, error) { return new(scanner).scan(Root{}) }
 
 // procReader reads files of /proc into one buffer. A scan reads two files of every process.
 // os.ReadFile would add several system calls and allocations for each.
@@ -177,7 +168,8 @@ func killFound(find func() ([]int, error)) (none bool, err error) {
 }
 
 // noneLeft returns a step for until that kills the processes that find returns. It is done after
-// four empty scans in a row, because a process briefly has no environment during exec.
+// four empty scans in a row, because one scan follows only a few generations of processes that fork
+// and exit.
 func noneLeft(find func() ([]int, error)) func() (bool, error) {
 	times := 0
 	return func() (bool, error) {
@@ -187,12 +179,6 @@ func noneLeft(find func() ([]int, error)) func() (bool, error) {
 		}
 		return times > 3, err
 	}
-}
-
-// marksOf returns the scope tags of a process.
-func (r *procReader) marksOf(p proc) []string {
-	env, _ := r.environment(p) // empty for an exited process
-	return marksIn(env)
 }
 
 // environment returns the environment of a process, which is valid until the next read. Once the
