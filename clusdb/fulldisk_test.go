@@ -10,10 +10,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/internal/store"
 	"clusd/clusdb/registry"
 )
@@ -82,6 +84,24 @@ func TestSpaceReserve(t *testing.T) {
 	}
 }
 
+// awaitBackgroundFiles waits until the database creates no file in the background, which no full disk
+// allows. Badger has then written each full memtable to a table, and the log has its next segment.
+func awaitBackgroundFiles(t *testing.T, dir string) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		memTables, _ := filepath.Glob(filepath.Join(dir, "tree", "*.mem"))
+		spare, _ := filepath.Glob(filepath.Join(dir, "log", "*.tmp"))
+		if len(memTables) == 1 && len(spare) == 1 {
+			if s, err := os.Stat(spare[0]); err == nil && s.Size() == raftlog.SegmentBytes {
+				return
+			}
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the memtables are %v, and the spare segments %v", memTables, spare)
+		}
+	}
+}
+
 // Another program takes the last free byte. The cluster's own writes go on, also in a later memtable.
 func TestNoFreeByte(t *testing.T) {
 	t.Parallel()
@@ -111,6 +131,7 @@ func TestNoFreeByte(t *testing.T) {
 	}
 	for range 2 {
 		write(1)
+		awaitBackgroundFiles(t, dir)
 		ballast := fill(t, disk, 0)
 		write(8)
 		if err = os.Remove(ballast); err != nil {
