@@ -33,13 +33,15 @@ func TestComposeGuide(t *testing.T) {
 	const ask = "curl --silent --max-time 1 http://192.0.2.83:8080/"
 	owner := ms.Hosts[1]
 	time.Sleep(6 * time.Second) // only a check that has passed restarts anything, and it runs every 5 s
-	owner.Must(t, "docker kill wiki_web_1")
+	// Compose 1 names it wiki_web_1, and Compose 2 wiki-web-1.
+	container := strings.TrimSpace(owner.Must(t, "docker ps --format '{{.Names}}'"))
+	owner.Must(t, "docker kill "+container)
 	r.Await(t, ask, "node2")
 
 	t.Log("validate warns of a restart policy")
 	owner.Await(t, "systemctl is-active wiki", "^active")
-	owner.Must(t, "docker update --restart=always wiki_web_1")
-	r.Await(t, "clusctl validate", "…wiki_web_1…"+warning+"…")
+	owner.Must(t, "docker update --restart=always "+container)
+	r.Await(t, "clusctl validate", "…"+container+"…"+warning+"…")
 	r.Run(t, "clusctl resource restart wiki-stack --yes --wait") // its Compose file follows the advice
 	wantNoWarning()
 
