@@ -27,6 +27,10 @@ import (
 // three times as fast.
 func TestMain(m *testing.M) {
 	if os.Getenv("CLUSD_BIN") == "" {
+		// The race detector would delay the exit of each command by a second.
+		if err := os.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE")); err != nil {
+			panic(err)
+		}
 		testscript.Main(m, map[string]func(){"clusctl": main, "cluster": main}) // it exits
 	}
 	dir, err := os.MkdirTemp("", "clusctl-test-")
