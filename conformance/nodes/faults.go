@@ -97,6 +97,9 @@ func (c *Cluster) formForFaults(ctx context.Context, o FaultOptions) error {
 	if !o.Quarantine { // most tests lose nodes repeatedly, and expect groups to return to them
 		err = first.Try(ctx, func(s *rawrpc.Session) error { return s.SetNumber(s.Root, "QuarantineThreshold", math.MaxUint32) })
 	}
+	if err == nil && c.Witness == nil && len(c.Nodes) == 3 && o.Program == "" {
+		return c.ThreeVotes(ctx) // a node serves a moment before it gets its vote
+	}
 	if err != nil || c.Witness == nil {
 		return err
 	}
