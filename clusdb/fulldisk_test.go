@@ -84,8 +84,8 @@ func TestSpaceReserve(t *testing.T) {
 	}
 }
 
-// awaitBackgroundFiles waits until the database creates no file in the background, which no full disk
-// allows. Badger has then written each full memtable to a table, and the log has its next segment.
+// awaitBackgroundFiles waits until Badger has written each full memtable to a table, and the log
+// has allocated its next segment. Both happen in the background, and fail on a full disk.
 func awaitBackgroundFiles(t *testing.T, dir string) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
