@@ -112,7 +112,7 @@ func (op *operation) confirm(realm, name string, next *password, guid string) er
 		a.promote(tx.Time())
 		controller := ""
 		if a.GUID != guid {
-			controller = `\\` + op.conn.Controller
+			controller = `\\` + op.controller
 		}
 		a.GUID = guid
 		return errors.Join(a.show(tx, guid, controller), tx.Asked(registry.Root))

@@ -144,12 +144,33 @@ func logonError(user string, err error) error {
 	return reason.Errorf(statusLogon, "log on to the domain as %s: %w", user, err)
 }
 
+// directoryConn is a *directory.Conn, or a stand-in in tests.
+type directoryConn interface {
+	Domain() (directory.Domain, error)
+	Container(dn string) (string, error)
+	MayCreate(container string) (bool, error)
+	Computer(name string) (*directory.Computer, error)
+	ServiceOwner(service string) (string, error)
+
+	Create(container string, s directory.Settings) error
+	Reset(a *directory.Computer, s directory.Settings) error
+	SetPassword(a *directory.Computer, password string) error
+	Delete(a *directory.Computer) error
+	Vacate(a *directory.Computer) error
+	AddService(a *directory.Computer, service string) error
+	RemoveService(a *directory.Computer, service string) error
+	GrantControl(a, to *directory.Computer) error
+	GrantCreation(container string, to *directory.Computer) error
+	Close()
+}
+
 // operation is a change or a question with its connection to a controller.
 type operation struct {
 	*Service
-	ctx  context.Context
-	who  registry.Who
-	conn *directory.Conn
+	ctx        context.Context
+	who        registry.Who
+	conn       directoryConn
+	controller string // the name in DNS of the controller behind conn
 
 	loaded *record   // the record at the beginning
 	used   *password // with which the cluster's account has logged on
@@ -177,8 +198,11 @@ func (s *Service) begin(ctx context.Context, who registry.Who, t *turns) (op *op
 func (op *operation) connect(realm, user string, login loginFunc) error {
 	ctx, cancel := context.WithTimeout(op.ctx, connectTimeout)
 	defer cancel()
-	return logonError(user, op.eachController(ctx, realm, user, login, func(host string, as *kdc.Session) (err error) {
-		op.conn, err = directory.Dial(op.ctx, host, as)
+	return logonError(user, op.eachController(ctx, realm, user, login, func(host string, as *kdc.Session) error {
+		conn, err := directory.Dial(op.ctx, host, as)
+		if err == nil {
+			op.conn, op.controller = conn, conn.Controller
+		}
 		return err
 	}))
 }
