@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -13,6 +14,8 @@ import (
 var start = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 
 const lease = 5 * time.Second
+
+func at(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
 
 func firstTracker() *Tracker {
 	return newTracker(head{}, map[string]*record{}, Term{Elected: start, Lease: lease}, Clock{Wall: start})
@@ -55,7 +58,6 @@ func TestAvailabilityMatchesClient(t *testing.T) {
 
 // The last leader stored both clocks at start, and the cluster time had advanced by 100 s when it ended.
 func TestStartAfterVacancy(t *testing.T) {
-	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
 	lost := Observation{Cause: application.NodeLost, AfterLease: true, Unheard: true}
 	failed := Observation{Cause: application.ResourceFailed}
 	for _, test := range []struct {
@@ -105,5 +107,83 @@ func TestPlannedTurnsFault(t *testing.T) {
 	tracker.Observe(Observation{ID: "a", Name: "Web", State: Serving, Node: "N2", At: start.Add(time.Hour + 4*time.Second)})
 	if i := tracker.records["a"].current(start); i == nil || !strings.HasSuffix(i.Text, "then ran on N3") {
 		t.Errorf("after a move: %+v", i)
+	}
+}
+
+// outages returns a tracker whose application goes down and returns in turn, at the given seconds.
+func outages(cause application.Cause, seconds ...int) *Tracker {
+	tracker := firstTracker()
+	tracker.Observe(Observation{ID: "a", State: Serving, At: start})
+	for n, second := range seconds {
+		tracker.Observe(Observation{ID: "a", State: []State{Down, Serving}[n%2], At: at(second), Cause: cause})
+	}
+	return tracker
+}
+
+// An incident sums up its interruptions. Time that runs backwards, as under a new leader whose clock
+// is behind, adds nothing to a sum and takes nothing away.
+func TestSumsOfIncidents(t *testing.T) {
+	const failed, planned = application.ResourceFailed, application.Planned
+	for _, test := range []struct {
+		name    string
+		cause   application.Cause
+		seconds []int
+		want    string  // the start, end, interruptions and seconds of each incident
+		down    float64 // the seconds that count against availability
+	}{
+		{"a crash loop", failed, []int{100, 103, 105, 109, 118, 120}, "100-120 3x 9s;", 9},
+		{"a failure after 10 s", failed, []int{100, 103, 113, 114}, "100-103 1x 3s;113-114 1x 1s;", 4},
+		{"moves of 4, 5 and 6 s", planned, []int{100, 104, 105, 110, 111, 117}, "105-110 1x 5s;111-117 1x 6s;", 15},
+		{"an end before the start", failed, []int{100, 70}, "100-100 1x 0s;", 0},
+		{"an earlier end of the second interruption", failed, []int{100, 103, 105, 70}, "100-105 2x 3s;", 3},
+		{"a start before the last end", failed, []int{100, 110, 80, 112}, "100-112 2x 12s;", 12},
+		{"both before the last end", failed, []int{100, 110, 80, 70, 75, 112}, "100-112 3x 12s;", 12},
+	} {
+		tracker, got := outages(test.cause, test.seconds...), ""
+		tracker.Settle(at(1000))
+		for _, i := range tracker.settled {
+			got += fmt.Sprintf("%v-%v %dx %vs;", i.Began.Sub(start).Seconds(), i.Ended.Sub(start).Seconds(), i.Interruptions, i.DownSeconds)
+		}
+		if down := tracker.records["a"].availability(at(1000)).DownSeconds; got != test.want || down != test.down {
+			t.Errorf("%s: %q and %v s, want %q and %v s", test.name, got, down, test.want, test.down)
+		}
+	}
+}
+
+// A reader adds the interruption that lasts to the earlier ones, unless its own clock is behind.
+func TestSumOfLastingIncident(t *testing.T) {
+	r := outages(application.ResourceFailed, 100, 103, 105).records["a"]
+	for now, want := range map[int]float64{110: 8, 104: 3, 2: 3, 0: 3} {
+		i, a := r.current(at(now)), r.availability(at(now))
+		if !i.Lasts() || i.DownSeconds != want || a.DownSeconds != want || a.Ratio < 0 || a.Ratio > 1 {
+			t.Errorf("at %d s: %+v and %+v, want %v s", now, i, a, want)
+		}
+	}
+}
+
+// A new leader settles an incident 10 s after its end, and does not wait for a clock that is behind.
+func TestSettlingUnderNewLeader(t *testing.T) {
+	for now, waits := range map[int]bool{119: true, 120: false, 101: true, 100: false} {
+		records := outages(application.ResourceFailed, 105, 110).records
+		tracker := newTracker(head{}, records, Term{Elected: at(now), Lease: lease}, Clock{Wall: at(now)})
+		if tracker.Settle(at(now)) != waits || (len(tracker.settled) == 0) != waits {
+			t.Errorf("at %d s: settled %+v", now, tracker.settled)
+		}
+	}
+}
+
+// Whatever two leaders' clocks say, a vacancy begins between the last stored time and the election.
+func TestVacancyWithUnlikeClocks(t *testing.T) {
+	for _, test := range []struct{ elected, clusterTime, earliest, latest int }{
+		{elected: -50, clusterTime: 100, earliest: -50, latest: -50},
+		{elected: 80, clusterTime: 100, earliest: 80, latest: 80},
+		{elected: 110, clusterTime: 100, earliest: 100, latest: 110},
+		{elected: 900, clusterTime: -20, earliest: 0, latest: 30},
+	} {
+		term := Term{Elected: at(test.elected), Lease: lease, ClusterTimeLoss: 30 * time.Second}
+		v := findVacancy(head{Wall: start}, term, Clock{term.Elected, at(test.clusterTime).Sub(start)})
+		if !v.earliest.Equal(at(test.earliest)) || !v.latest.Equal(at(test.latest)) {
+			t.Errorf("%+v: %+v", test, v)
+		}
 	}
 }
