@@ -3,18 +3,23 @@ package healthcheck
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
 
 var validChecks = map[string]Target{
 	"8080":                            {Address: "127.0.0.1:8080"},
+	"1":                               {Address: "127.0.0.1:1"},
+	"65535":                           {Address: "127.0.0.1:65535"},
+	strings.Repeat("/", 4096):         {Command: strings.Repeat("/", 4096)},
 	" db.example:5432 ":               {Address: "db.example:5432"},
 	"[::1]:80":                        {Address: "[::1]:80"},
 	"TCP://192.0.2.1:25/":             {Address: "192.0.2.1:25"},
@@ -40,7 +45,7 @@ var invalidChecks = map[string]string{
 	"http://a:hunter2@x:99999/":   "from 1 to 65535",
 	"http://a:hunter2@x:y/":       "not valid",
 	"http://x/ --hunter2":         "%20",
-	strings.Repeat("/", 5000):     "longer than",
+	strings.Repeat("/", 4097):     "longer than",
 }
 
 func TestParse(t *testing.T) {
@@ -137,6 +142,17 @@ func TestGet(t *testing.T) {
 	}
 }
 
+func TestStatusBounds(t *testing.T) {
+	for status, passes := range map[int]bool{101: false, 200: true, 204: true, 399: true, 400: false, 404: false, 499: false, 500: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		err := Get(t.Context(), server.URL)
+		server.Close()
+		if passes != (err == nil) || !passes && err.Error() != fmt.Sprint("HTTP status ", status) {
+			t.Errorf("status %d: %v", status, err)
+		}
+	}
+}
+
 // The kernel accepts connections for a server that hangs.
 func TestConnect(t *testing.T) {
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -168,7 +184,12 @@ func TestConnect(t *testing.T) {
 
 // A fault of the name servers or of the host says nothing about the service.
 func TestUnknown(t *testing.T) {
-	if err := explain(t.Context(), &net.OpError{Err: &net.DNSError{}}); !errors.Is(err, ErrUnknown) {
-		t.Error(err)
+	for cause, unknown := range map[error]bool{
+		&net.DNSError{}: true, syscall.EMFILE: true, syscall.ENFILE: true, syscall.ENOMEM: true, syscall.ENOBUFS: true,
+		syscall.EADDRNOTAVAIL: true, syscall.ECONNRESET: false, syscall.EHOSTUNREACH: false, io.EOF: false,
+	} {
+		if err := explain(t.Context(), &net.OpError{Err: cause}); err == nil || errors.Is(err, ErrUnknown) != unknown {
+			t.Errorf("%v: %v", cause, err)
+		}
 	}
 }
