@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"clusd/internal/api/migration"
@@ -24,6 +25,55 @@ func TestMigrationIsNoOutage(t *testing.T) {
 		inspector.Look(x.s.Live, x.s.Now)
 		if lacking := inspector.Standing("G").Lacking; lacking != want {
 			t.Errorf("%s: Lacking is %t", text, lacking)
+		}
+	}
+}
+
+// A report changes nothing unless it is about the present ticket or run, and from the right
+// incarnation.
+func TestStaleGuestReports(t *testing.T) {
+	const again = "move-group G; cancel-group G; settle; move-group G"
+	first, _ := tale(t, guestOnN1+"move-group G")
+	earlierTicket := func(e *Event) { e.Ticket = first.s.Live.Resources["vm"].Ticket.ID }
+	earlierNumber := func(e *Event) { e.Number-- }
+	for _, test := range []struct {
+		text, report string
+		earlier      func(*Event)
+	}{
+		{again, "admit vm", earlierTicket},
+		{again, "refuse vm", earlierTicket},
+		{again + "; admit vm", "refuse vm", earlierTicket},
+		{again + "; admit vm", "sent vm", earlierNumber},
+		{again + "; admit vm", "kept vm", earlierNumber},
+		{again, "offer vm none", earlierNumber},
+	} {
+		for name, change := range map[string]func(*Event){
+			"nothing":         func(*Event) {},
+			"the subject":     test.earlier,
+			"the node":        func(e *Event) { e.Node = 3 - e.Node },
+			"the incarnation": func(e *Event) { e.Incarnation-- },
+		} {
+			x, _ := tale(t, guestOnN1+test.text)
+			before, e := x.s.Clone().Live.Resources["vm"], x.mustEvent(t, test.report)
+			change(&e)
+			Step(x.s, e)
+			if after := x.s.Live.Resources["vm"]; reflect.DeepEqual(before, after) == (name == "nothing") {
+				t.Errorf("%s; %s, with %s changed: from %+v to %+v", test.text, test.report, name, before.Ticket, after.Ticket)
+			}
+		}
+	}
+}
+
+// A late verdict on the present ticket neither takes it back a stage, nor undoes a handover.
+func TestLateVerdict(t *testing.T) {
+	for text, want := range map[string]TicketStage{
+		"admit vm; admit vm":           TicketSending,
+		"admit vm; sent vm; admit vm":  TicketResuming,
+		"admit vm; sent vm; refuse vm": TicketResuming,
+	} {
+		x, _ := tale(t, guestOnN1+"move-group G;"+text)
+		if ticket := x.s.Live.Resources["vm"].Ticket; !ticket.at(want) || ticket.Cancelled || x.s.Live.Groups["G"].Migrated != nil {
+			t.Errorf("%s: %+v, and the result %+v", text, ticket, x.s.Live.Groups["G"].Migrated)
 		}
 	}
 }
