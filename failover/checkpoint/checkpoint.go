@@ -50,6 +50,7 @@ type Monitor struct {
 	local   func(func(tx *registry.Tx) error) error                    // db.Local
 	sync    func(ctx context.Context, at string, was, is []file) error // syncFiles
 	allKnow func(version uint32) bool                                  // db.AllKnow
+	lookups lookups                                                    // hostLookups
 	log     zerolog.Logger
 	storing context.Context // cancelled when nothing more may be stored
 	tooLate context.CancelFunc
@@ -99,7 +100,7 @@ type follower struct {
 // call Run.
 func New(m engine.Monitor, db *clusdb.DB, log zerolog.Logger) *Monitor {
 	f := &Monitor{
-		Monitor: m, db: db, local: db.Local, sync: syncFiles, allKnow: db.AllKnow, log: log,
+		Monitor: m, db: db, local: db.Local, sync: syncFiles, allKnow: db.AllKnow, lookups: hostLookups(), log: log,
 		at: map[string]*follower{}, restoring: map[string]bool{}, lastStatus: map[string]status{},
 		held: map[string][]resmon.Event{}, settled: make(chan string), out: make(chan resmon.Event), own: make(chan resmon.Event), done: make(chan struct{}),
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/user"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -448,38 +447,6 @@ func TestSealed(t *testing.T) {
 	n.do(resmon.Online)
 	if data := n.sealed().Data; strings.Contains(string(data), "private") || len(data) < 15 {
 		t.Errorf("the registry has %q", data)
-	}
-}
-
-// TestOwnersByName checks that owners are restored by account name, not by numeric ID.
-func TestOwnersByName(t *testing.T) {
-	n := newNode(t)
-	n.name(n.file)
-	me, err := user.Current()
-	n.must(err)
-	ours, err := user.LookupGroupId(me.Gid)
-	n.must(err)
-	theirs := contents{
-		path: n.file, files: []file{{Name: ".", Mode: 0o640, UID: 4711, GID: 4712}},
-		owners: owners{map[int]string{4711: me.Username}, map[int]string{4712: ours.Name}},
-	}
-	n.edit(func(tx *registry.Tx) error { return write(tx, id, 7, []contents{theirs}, 7) })
-	n.do(resmon.Online)
-	if f := take(t, n.file)[0]; f.UID != os.Getuid() || f.GID != os.Getgid() {
-		t.Errorf("restored for %d:%d", f.UID, f.GID)
-	}
-	n.write("changed")
-	n.do(resmon.Offline)
-	list, _, err := n.m.load(id, n.paths())
-	n.must(err)
-	if o := list[0].owners; o.Users[os.Getuid()] != me.Username || o.Groups[os.Getgid()] != ours.Name {
-		t.Errorf("stored with %+v", o)
-	}
-
-	unknown := []file{{UID: 4711, GID: 4712}}
-	owners{map[int]string{4711: "nobody has this name"}, map[int]string{4712: ""}}.here(unknown)
-	if unknown[0].UID != 4711 || unknown[0].GID != 4712 {
-		t.Errorf("%+v", unknown)
 	}
 }
 

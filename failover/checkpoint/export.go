@@ -38,7 +38,7 @@ func Export(ctx context.Context, tx *registry.Tx, resource, dir string) (written
 	for _, c := range list {
 		below := path.Clean("/" + c.path) // Clean removes ".." from an absolute path
 		to := path.Join(dir, below)
-		c.owners.here(c.files)
+		c.owners.here(c.files, hostLookups())
 		if err = root.MkdirAll(path.Join(".", path.Dir(below)), 0o700); err == nil {
 			err = restore(ctx, to, c.files)
 		}

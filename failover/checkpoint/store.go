@@ -79,7 +79,7 @@ func (m *Monitor) paths(id string) (list []string, changed uint64, err error) {
 func (m *Monitor) load(id string, paths []string) (list []contents, holder uint32, err error) {
 	err = m.read(func(tx *registry.Tx) (err error) { list, holder, err = m.contents(tx, id, paths); return err })
 	for _, c := range list {
-		c.owners.here(c.files)
+		c.owners.here(c.files, m.lookups)
 	}
 	return list, holder, err
 }
@@ -150,7 +150,7 @@ func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32
 	}
 	list := c.list
 	for i := range list {
-		list[i].owners = ownersOf(list[i].files)
+		list[i].owners = ownersOf(list[i].files, m.lookups)
 	}
 	for len(list) > pathsPerCommand {
 		if err := m.commit(ctx, update, func(tx *registry.Tx) error {
