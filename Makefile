@@ -39,28 +39,16 @@ VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.1.4
 # detect hangs with their own timeouts, so -timeout is generous.
 TIER = $(or $(TAGS),system)
 TEST = test -vet=off -timeout 40m $(if $(filter true,$(CI)),-count=1) $(TESTFLAGS)
-RACE_TEST = CGO_ENABLED=1 $(GO) $(TEST) -tags $(TIER) -race -short
-# A node that gets no CPU loses its lease. So a suite runs one test at a time, at most two suites
-# run at once, and COMPILE compiles their tests before the first one starts.
+# A node that gets no CPU loses its lease, so a suite runs one test at a time. Only the queue of .ci/run
+# knows how many fit on the machine.
 SUITE_TEST = CLUSD_BIN=$(CURDIR)/bin/clusd go $(TEST) -tags $(TIER) -count=1 -parallel 1
-LONG_TEST = MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -p 1 -parallel 2 -timeout 3h
-COMPILE = $(GO) list -tags $(TIER) -test -deps -export > /dev/null
-
-# The tests of one part of .ci/long.yaml. TestGuests belongs to make test-vm.
-PART = $${PART_RUN:+-run "$$PART_RUN"} -skip "^TestGuests\$$$${PART_SKIP:+|$$PART_SKIP}" $(PKG)
+# JOBS are patterns for the names of jobs. Each is one word for the shell.
+QUEUE = exec .ci/run $(1) $(foreach job,$(JOBS),'$(job)')
 
 # The packages of PKG outside conformance.
 PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PKG)))
 # The directories of conformance that have a target of their own.
 SUITES := backup clients compat databases faults guests management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
-# `make safety` runs the suites faults and sequences, and these tests of resources and witness.
-SAFETY := ^Test(NeverTwice|NetworkOutage|CutOffAlone|FrozenNode|CleanStopWhenCutOff|PowerFencing|DirectoryWitness|DiskWitness|DiskBehindCaches)$$
-# This test of databases needs more than one core. Beside another suite, its agents can starve.
-ALONE := ^TestThreeClonesFailOver$$
-OTHER_SUITES = $(filter-out $(addprefix clusd/conformance/,faults sequences resources),$(shell go list -tags $(TIER) ./conformance/...))
-# The race detector runs these packages on one CPU. In Go 1.26 the timers of a synctest bubble share
-# one context of the detector, which crashes when two threads run timers at once.
-ONE_CPU := clusd/internal/testkit/clustersim clusd/failover/engine clusd/failover/detect
 
 ##@ Build and install
 
@@ -101,14 +89,13 @@ cross: ## put clusctl, clusd-conformance and the PowerShell module for Windows a
 
 test: $(if $(TAGS),build deps witness-tools newest-postgresql) $(if $(filter long,$(TAGS)),newest-pgbackrest) ## the tests without a tag; with TAGS=system or long, that tier outside conformance (root)
 ifneq ($(TAGS),)
-	$(COMPILE) ./cmd/... $(PRODUCT)
 	CLUSD_BIN=$(CURDIR)/bin/clusd $(GO) $(TEST) -tags $(TAGS) -p 2 $(PRODUCT)
 else ifneq ($(TESTFLAGS),)
 	$(GO) $(TEST) $(PKG)
 else
 	echo 'Compiling and running the tests. The first time, the first result takes some minutes.' >&2
-	$(GO) build -o .cache/bin/steps ./internal/testkit/steps
-	$(GO) $(TEST) -json $(PKG) | .cache/bin/steps -follow $$(go list $(PKG) | wc -l)
+	$(GO) build -o .cache/bin/queue ./internal/testkit/queue
+	$(GO) $(TEST) -json $(PKG) | .cache/bin/queue -follow $$(go list $(PKG) | wc -l)
 endif
 unit: ## the same with fewer rounds
 	$(GO) $(TEST) -short $(PKG)
@@ -124,30 +111,19 @@ other-systems: ## check that clusctl and clusd-conformance compile for Windows a
 
 ##@ Test as root, on a machine that you can discard
 
-safety: build deps ## test on real nodes that no resource runs twice and no acknowledged write is lost
-	$(COMPILE) $(addprefix ./conformance/,faults/... sequences/... resources/... witness internal/...) ./resmon/sdk/example
-	$(MAKE) -k -j2 --output-sync faults sequences safety-cases
-safety-cases: build deps
-	$(SUITE_TEST) -p 1 -run '$(SAFETY)' ./conformance/resources ./conformance/witness
-# The suite resources comes first, because it is the slowest.
-test-system: build deps witness-tools pwsh console-deps releases ## the system tier of conformance, except the tests of make safety
-	$(COMPILE) ./conformance/...
-	status=0; \
-	$(SUITE_TEST) -run '$(ALONE)' ./conformance/databases || status=1; \
-	$(SUITE_TEST) -p 2 -skip '$(SAFETY)|$(ALONE)' ./conformance/resources $(OTHER_SUITES) || status=1; \
-	exit $$status
-test-long: ## all three tiers, race, cross builds, vuln and fuzz in recorded parts (PARTS=names); or the tiers of PKG
+test-long: ## the long tier in the queue: what has not passed, JOBS=patterns, or a slice of FOR=20m; with PKG or TESTFLAGS, one go test
 ifeq ($(PKG)$(TESTFLAGS),./...)
-	$(GO) build -o .cache/bin/steps ./internal/testkit/steps
-	TESTFLAGS='-json -count=1' exec .cache/bin/steps -skips .ci/skips.txt -records .cache/results/long $(PARTS) < .ci/long.yaml
+	$(call QUEUE,-tier long $(if $(FOR),-for $(FOR)))
 else
-	$(MAKE) -k -j1 long-part $(if $(filter ./...,$(PKG)),race-packages race-clients other-systems vuln fuzz)
+	$(MAKE) build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-deps releases
+	MUTANTS=all SMBTORTURE=all $(SUITE_TEST) -tags long -p 1 -parallel 2 -timeout 3h -skip '^TestGuests$$' $(PKG)
 endif
-long-part debian13-part: TIER := long
-long-part: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-deps releases
-	$(LONG_TEST) $(PART)
-debian13-part: build
-	.ci/debian13 env $(LONG_TEST) $(PART)
+pending: ## list the jobs of the long tier that have not passed on today's programs
+	$(call QUEUE,-tier long -pending)
+repeat: ## run JOBS=patterns N=10 times side by side, and count their failures (TAGS=long for the long tier)
+	$(call QUEUE,$(if $(filter long,$(TAGS)),-tier long) -repeat $(or $(N),10))
+costs: ## record in .ci/costs.tsv what the new jobs, and JOBS=patterns, took in their last pass (TAGS=long)
+	$(call QUEUE,$(if $(filter long,$(TAGS)),-tier long) -costs)
 $(SUITES): %: build deps
 	$(SUITE_TEST) ./conformance/$*/...
 compat: releases
@@ -157,18 +133,6 @@ management witness: witness-tools
 postgresql: $(if $(filter long,$(TAGS)),newest-postgresql newest-pgbackrest releases)
 console-test: build deps console-deps ## drive the web console with headless Chromium on three nodes (Node.js)
 	$(SUITE_TEST) ./conformance/console
-race: race-core race-simulation ## the race detector on the most concurrent packages and on the simulation
-race-core: deps
-	$(RACE_TEST) ./clusdb/peer ./resmon/guard ./msrpc
-race-simulation: deps
-	$(RACE_TEST) -cpu 1 ./internal/testkit/clustersim ./failover/engine
-race-packages: deps witness-tools ## the race detector on the packages of PKG outside conformance
-	status=0; \
-	$(if $(filter-out $(ONE_CPU),$(PRODUCT)),$(RACE_TEST) -timeout 2h $(filter-out $(ONE_CPU),$(PRODUCT)) || status=1;) \
-	$(if $(filter $(ONE_CPU),$(PRODUCT)),$(RACE_TEST) -cpu 1 $(filter $(ONE_CPU),$(PRODUCT)) || status=1;) \
-	exit $$status
-race-clients: race-compile ## real clients against a node that has the race detector
-	CLUSD_BIN=$(CURDIR)/.cache/race/clusd go $(TEST) -tags $(TIER) -count=1 ./conformance/clients
 race-compile: deps
 	CGO_ENABLED=1 $(GO) build -race -o .cache/race/clusd ./cmd/clusd
 smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and NDR64, and count the passes
@@ -186,11 +150,12 @@ soak: build deps witness-tools newest-postgresql newest-pgbackrest pwsh console-
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'
 twin: build deps ## compare clustered services with their twins under random chores, for FOR=1h (SEED=1, or SEQUENCE='restart; reboot nginx')
 	SOAK=$(or $(FOR),$(SOAK),1h) $(SUITE_TEST) -v -timeout 24h -run '^Test$(if $(SEQUENCE),Round,Random)$$' ./conformance/twin
+# The guests are slow without KVM, so they take the queue's lock and get the machine alone.
 test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM, NFS, DRBD, the tutorial, the guides and an upgrade in QEMU guests (CASE=Tutorial, CASE=Connection, CASE=Migration, CASE=Upgrade, CASE=Cluster/regexp, CASE=Replicated/regexp)
 	.ci/install-packages $$(cat .ci/packages-vm.txt)
 	$(MAKE) package ARCH=amd64 FORMATS=deb
 	conformance/vm/build-image .cache/vm dist/clusd_$(DEB_VERSION)_amd64.deb
-	VM_IMAGE=$(CURDIR)/.cache/vm $(SUITE_TEST) -v -timeout 4h -run 'TestGuests/$(CASE)' ./conformance/vm $(VM_FLAGS)
+	VM_IMAGE=$(CURDIR)/.cache/vm flock /run/lock/clusd-tests env $(SUITE_TEST) -v -timeout 4h -run 'TestGuests/$(CASE)' ./conformance/vm $(VM_FLAGS)
 package-test: ## install, start, upgrade and purge the package in a fresh Debian root (debootstrap)
 	for version in 0.1.0 0.2.0; do $(MAKE) package ARCH=$$(go env GOARCH) FORMATS=deb DEB_VERSION=$$version; done
 	packaging/test dist/clusd_0.{1,2}.0_$$(go env GOARCH).deb
@@ -259,6 +224,6 @@ help: ## print this list
 	awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
 	printf '\nRun one suite of conformance (root; TAGS=long for all its tests)\n  make %s\n' '$(SUITES)'
 
-.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-migration bench-postgresql build conformance console console-check console-deps console-test counts cover cross debian13-part deps \
-	fix fuzz fuzz-rpc generated help install lint long-part manual mutants newest-pgbackrest newest-postgresql other-systems package package-test portable pwsh race race-clients race-compile race-core \
-	race-packages race-simulation releases run safety safety-cases session smbtorture soak test test-long test-system test-vm twin unit vet vuln witness-tools
+.PHONY: $(SUITES) apidiff bench bench-console bench-failover bench-migration bench-postgresql build conformance console console-check console-deps console-test costs counts cover cross deps \
+	fix fuzz fuzz-rpc generated help install lint manual mutants newest-pgbackrest newest-postgresql other-systems package package-test pending portable pwsh race-compile \
+	releases repeat run session smbtorture soak test test-long test-vm twin unit vet vuln witness-tools

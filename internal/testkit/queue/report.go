@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -24,19 +25,27 @@ type event struct {
 	Elapsed float64 // seconds
 }
 
-// report collects the results of the tests of one step.
+// tally counts tests and their subtests.
+type tally struct {
+	Passed, Skipped int
+	Failures        []string
+	Messages        []string // what the failed tests said first
+}
+
+// report collects the results of tests from their events.
 type report struct {
-	result
+	tally
 	out     io.Writer
 	allowed skipList
 	anySkip bool // every test may skip
 
+	ended          map[string]bool     // the names of the top-level tests that have a result
 	output         map[testID][]string // of the tests and packages that have not ended
 	failedPackages map[string]bool     // running packages in which a test has failed
 }
 
 func newReport(out io.Writer, allowed skipList) *report {
-	return &report{out: out, allowed: allowed, output: map[testID][]string{}, failedPackages: map[string]bool{}}
+	return &report{out: out, allowed: allowed, ended: map[string]bool{}, output: map[testID][]string{}, failedPackages: map[string]bool{}}
 }
 
 // addLine records an event, and prints any other line.
@@ -46,6 +55,27 @@ func (r *report) addLine(line []byte) {
 		fmt.Fprintf(r.out, "%s\n", line)
 		return
 	}
+	r.add(e)
+}
+
+// addProgram records the events of one test program. Its exit decides the result of the package,
+// because TestMain can fail after the program has printed PASS.
+func (r *report) addProgram(pkg string, events []byte, exit error) {
+	for line := range bytes.Lines(events) {
+		var e event
+		if json.Unmarshal(line, &e) == nil && (e.Test != "" || e.Action == "output") {
+			r.add(e)
+		}
+	}
+	end := event{testID: testID{Package: pkg}, Action: "pass"}
+	if exit != nil {
+		r.add(event{testID: end.testID, Action: "output", Output: exit.Error() + "\n"})
+		end.Action = "fail"
+	}
+	r.add(end)
+}
+
+func (r *report) add(e event) {
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
@@ -63,7 +93,7 @@ func (r *report) addLine(line []byte) {
 
 func (r *report) endTest(e event) {
 	if !strings.Contains(e.Test, "/") {
-		r.Slowest = slowest(append(r.Slowest, testTime{e.String(), e.Elapsed}))
+		r.ended[e.Test] = true
 	}
 	switch {
 	case e.Action == "pass":
@@ -78,8 +108,8 @@ func (r *report) endTest(e event) {
 	}
 }
 
-// endPackage prints the result of a package. After a crash or a timeout, some of its tests have not
-// ended. They count as failed.
+// endPackage prints the output of a failed package. After a crash or a timeout, some of its tests have
+// not ended. They count as failed.
 func (r *report) endPackage(e event) {
 	for _, t := range slices.SortedFunc(maps.Keys(r.output), func(a, b testID) int { return cmp.Compare(a.Test, b.Test) }) {
 		if t.Package == e.Package && t.Test != "" {
@@ -91,9 +121,7 @@ func (r *report) endPackage(e event) {
 		}
 	}
 	switch {
-	case e.Action == "pass":
-		fmt.Fprintf(r.out, "ok    %s %.1fs\n", e.Package, e.Elapsed)
-	case e.Action == "skip": // it has no test files
+	case e.Action != "fail": // a package skips if it has no test files
 	case r.failedPackages[e.Package]:
 		r.printOutput(e.testID)
 	default:

@@ -1,0 +1,116 @@
+# The jobs of .ci/run (tier ci) and of `make test-long` (tier long). A new test or package needs no
+# line here. docs/contributing/testing-queue.md describes the queue.
+#
+# A package is DIRECTORY, DIRECTORY/... or "..." for all. A leading ! takes packages away again.
+# `tests` is a regular expression for the names of top-level tests.
+
+# The limit on the CPU seconds of CI's tests in costs.tsv. Raise it only in a commit that says why.
+budget: 100000
+
+# A preparation runs whenever a job needs it. One that installs mostly waits for the network, so it
+# runs beside the compiler.
+preparations:
+  - {name: deps, run: make deps, installs: true}
+  - {name: console-deps, run: make console-deps, installs: true}
+  - {name: tools, run: make -k witness-tools newest-postgresql pwsh, installs: true}
+  - {name: newest-pgbackrest, run: make newest-pgbackrest, installs: true, needs: [deps]}
+  - {name: debian13-system, run: .ci/debian13 true, installs: true, needs: [deps]}
+  - {name: build, run: make build}
+  - {name: releases, run: make releases}
+  - {name: race-build, run: make race-compile, needs: [deps]}
+
+# The failure of a gate ends the run. A check that is not isolated needs no root, and depends on the
+# whole source tree.
+checks:
+  - {name: lint, tier: ci, gate: true, run: make lint}
+  - {name: vet, tier: ci, gate: true, run: make vet}
+  - {name: apidiff, tier: ci, gate: true, run: make apidiff}
+  - {name: console-check, tier: ci, gate: true, run: make console-check, needs: [console-deps]}
+  # The set system has all tests of the README's command. This proves the command itself.
+  - {name: make-test, tier: ci, run: make test PKG=./internal/text/...}
+  - {name: session, tier: ci, isolated: true, run: go run ./conformance/session -bin bin -out /dev/null, needs: [deps, build]}
+  - {name: other-systems, tier: long, run: make other-systems}
+  - {name: vuln, tier: long, run: make vuln}
+
+# A set compiles packages with its tags, and has a job for each. The tests detect hangs with their own
+# timeouts, so -test.timeout is generous.
+sets:
+  - name: system
+    tier: ci
+    tags: system
+    packages: ["..."]
+    needs: [deps, console-deps, tools, build, releases]
+    env: [CLUSD_BIN=$ROOT/bin/clusd]
+    flags:
+      - {packages: ["..."], flags: [-test.timeout=40m]}
+      - {packages: [conformance/...], flags: [-test.parallel=1]}
+  - name: race
+    tier: ci
+    tags: system
+    race: true
+    packages: [clusdb/peer, resmon/guard, msrpc, internal/testkit/clustersim, failover/engine]
+    needs: [deps]
+    flags:
+      - {packages: ["..."], flags: [-test.timeout=40m, -test.short]}
+      # In Go 1.26 the timers of a synctest bubble share one context of the race detector, which crashes
+      # when two threads run timers at once.
+      - &one-cpu {packages: [internal/testkit/clustersim, failover/engine, failover/detect], flags: [-test.cpu=1]}
+
+  - name: long
+    tier: long
+    tags: long
+    packages: ["..."]
+    needs: [deps, console-deps, tools, newest-pgbackrest, build, releases]
+    env: &long-env [CLUSD_BIN=$ROOT/bin/clusd, MUTANTS=all, SMBTORTURE=all]
+    flags: &long-flags [{packages: ["..."], flags: [-test.timeout=3h, -test.parallel=2]}]
+  # These two run tests a second time, with the systemd and Samba of Debian 13.
+  - &debian13
+    name: debian13
+    tier: long
+    tags: long
+    packages: [conformance/setup, conformance/systemd]
+    wrapper: .ci/debian13
+    needs: [debian13-system, build]
+    env: *long-env
+    flags: *long-flags
+  - <<: *debian13
+    name: debian13-smb
+    packages: [cmd/clusd/internal/smb, internal/workload/fileserver, internal/witness/store, conformance/management, conformance/realms, conformance/resources]
+    tests: ^Test(SMB|Samba|FileServer|FileShare|Permissions|OwnSamba|ShareDisconnects|ServerWithout|ReasonWithout)
+  - name: race-all
+    tier: long
+    tags: system
+    race: true
+    packages: ["...", "!conformance/..."]
+    needs: [deps, tools]
+    flags: [{packages: ["..."], flags: [-test.timeout=2h, -test.short]}, *one-cpu]
+  - name: race-clients # real clients against a node that has the race detector
+    tier: long
+    tags: system
+    packages: [conformance/clients]
+    needs: [deps, race-build]
+    env: [CLUSD_BIN=$ROOT/.cache/race/clusd]
+    flags: [{packages: ["..."], flags: [-test.timeout=40m]}]
+  - name: fuzz
+    tier: long
+    tags: long
+    packages: ["..."]
+    tests: ^Fuzz
+    needs: [deps]
+    run: TAGS=long .ci/fuzz "$TESTS" 10s "$PKG"
+
+# Each of these tests is a job of its own. The tests of conformance/clients share one cluster.
+split:
+  - packages:
+      [conformance/backup, conformance/bench, conformance/compat, conformance/console, conformance/databases, conformance/faults,
+       conformance/guests, conformance/management, conformance/postgresql, conformance/powershell, conformance/realms,
+       conformance/resources, conformance/sequences, conformance/setup, conformance/systemd, conformance/twin, conformance/witness]
+  - {packages: [internal/testkit/clustersim], tests: ^Test(Seeds|NetworkSeeds$|Judge)}
+  - {packages: [internal/workload/postgres/agent], tests: ^TestMutants$}
+
+# These packages test in virtual time, so they can run on the CPU time that other tests leave.
+virtual: [internal/testkit/clustersim]
+
+# These tests are in no job. The guests of `make test-vm` need the machine alone.
+elsewhere:
+  - {packages: [conformance/vm], tests: ^TestGuests$}

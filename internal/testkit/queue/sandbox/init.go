@@ -1,0 +1,122 @@
+package sandbox
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Init is the first process of a sandbox. It builds the sandbox that the directory own describes, runs
+// the job, and returns the job's exit status. When the process exits, the kernel kills all others.
+func Init(own string) int {
+	status, err := initialize(own)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "sandbox:", err)
+		return 1
+	}
+	return status
+}
+
+func initialize(own string) (int, error) {
+	if os.Getpid() != 1 {
+		return 0, errors.New("this is not the first process of a PID namespace")
+	}
+	runtime.LockOSThread() // only this thread enters the cgroup namespace, and the job inherits it
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
+
+	var s settings
+	text, err := os.ReadFile(filepath.Join(own, settingsFile))
+	if err != nil {
+		return 0, err
+	}
+	if err = json.Unmarshal(text, &s); err != nil {
+		return 0, err
+	}
+	outerPID, err := os.Readlink("/proc/self") // /proc is still the machine's
+	if err != nil {
+		return 0, err
+	}
+	if err = s.Group.enter(); err != nil {
+		return 0, err
+	}
+	if err = s.mountAll(own); err != nil {
+		return 0, err
+	}
+	if err = startLoopback(); err != nil {
+		return 0, fmt.Errorf("start the loopback interface: %w", err)
+	}
+	// Tests put their process ID into names that no namespace covers, such as the labels of disks.
+	// The IDs of two jobs differ if each counts on from its ID on the machine.
+	if err = os.WriteFile("/proc/sys/kernel/ns_last_pid", []byte(outerPID), 0); err != nil {
+		return 0, err
+	}
+	w, err := watch(s.Source, s.Watched)
+	if err != nil {
+		return 0, fmt.Errorf("watch the source tree: %w", err)
+	}
+	defer func() {
+		thawBelow(s.Temp)
+		_ = detachLoopDevices(s.Temp) // Run does it again, unless its process was killed
+	}()
+	status, err := s.runJob(signals)
+	if err != nil {
+		return 0, err
+	}
+	if text, err = json.Marshal(w.stop()); err != nil {
+		return 0, err
+	}
+	return status, os.WriteFile(filepath.Join(own, openedFile), text, 0o600)
+}
+
+// runJob starts the job's program, and returns its exit status. A signal ends the wait.
+func (s settings) runJob(signals <-chan os.Signal) (int, error) {
+	cmd := exec.Command(s.Args[0], s.Args[1:]...)
+	cmd.Dir, cmd.Env = s.Dir, append(s.Env, "TMPDIR="+s.Temp, "PWD="+s.Dir)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return 0, err
+	}
+	ended := make(chan unix.WaitStatus, 1)
+	go func() { ended <- reapUntil(cmd.Process.Pid) }()
+	select {
+	case <-signals:
+		return 0, errors.New("the job was cancelled")
+	case status := <-ended:
+		if status.Signaled() {
+			fmt.Fprintln(os.Stderr, "signal:", status.Signal())
+			return 1, nil
+		}
+		return status.ExitStatus(), nil
+	}
+}
+
+// reapUntil reaps the orphans of the namespace until the process pid has ended.
+func reapUntil(pid int) (status unix.WaitStatus) {
+	for {
+		if ended, _ := unix.Wait4(-1, &status, 0, nil); ended == pid { // a signal may interrupt the call
+			return status
+		}
+	}
+}
+
+func startLoopback() error {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	request, err := unix.NewIfreq("lo")
+	if err == nil {
+		request.SetUint16(unix.IFF_UP | unix.IFF_LOOPBACK)
+		err = unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, request)
+	}
+	return errors.Join(err, unix.Close(fd))
+}
