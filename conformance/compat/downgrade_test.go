@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,16 +17,27 @@ import (
 // exitDatabase is the exit code of clusd for a database that it cannot use.
 const exitDatabase = 5
 
-// A node that goes back to any release is refused, says why, and returns when it is upgraded again.
-// Up to the third release the cluster refuses it, and says so too. A later one exits by itself.
+// commandVersion returns the command version of a release, or 0 if that of the source tree is known
+// to be newer.
+func (r release) commandVersion() uint32 { return map[string]uint32{"79e0e0cc": 12}[string(r)] }
+
+// A node that goes back to an older command version is refused, says why, and returns when it is
+// upgraded again. Up to the third release the cluster refuses it, and says so too. A later one
+// exits by itself. A release that knows the cluster's command version takes part as before.
 func TestDowngradeIsRefused(t *testing.T) {
 	check(t, nodes.Command("", "./build-releases"))
 	c := nodes.StartForFaults(t, nodes.FaultOptions{Timing: "standard", Program: nodes.Clusd()})
-	n := c.Nodes[2]
+	n, version := c.Nodes[2], commandVersionOf(t, c.Nodes[0])
 	check(t, n.Stop())
 	for i, r := range releases() {
 		check(t, errors.Join(os.Truncate(n.LogFile(), 0), n.Install(r.program()), n.Start()))
 		t.Log("release", r)
+		if r.commandVersion() == version {
+			check(t, n.Ready(t.Context()))
+			r.wantRunning(t, n, true)
+			check(t, n.Stop())
+			continue
+		}
 		awaitLog(t, n, "too old for the cluster's data")
 		if i > slices.Index(releases(), thirdRelease) {
 			check(t, n.AwaitExit())
@@ -42,6 +54,17 @@ func TestDowngradeIsRefused(t *testing.T) {
 		check(t, n.Stop())
 	}
 	check(t, errors.Join(n.Install(nodes.Clusd()), n.Start(), n.Ready(t.Context())))
+}
+
+// commandVersionOf returns the command version of a node's cluster, which only a backup shows.
+func commandVersionOf(t *testing.T, n *nodes.Node) (version uint32) {
+	t.Helper()
+	out, err := n.Clusctl(t.Context(), "backup", "create", filepath.Join(t.TempDir(), "backup"), "-o", "json")
+	_, rest, _ := strings.Cut(out, `"command_version":`) // the output also has a warning
+	if _, failed := fmt.Sscanf(rest, "%d", &version); err != nil || failed != nil || version == 0 {
+		t.Fatalf("the backup shows no command version: %v\n%s", err, out)
+	}
+	return version
 }
 
 func awaitLog(t *testing.T, n *nodes.Node, text string) {
