@@ -48,8 +48,8 @@ func TestReplacedTicket(t *testing.T) {
 	})
 }
 
-// receiver returns an executor without a database. Its live reception of "vm" is in a stage, with the
-// ticket "present" and the command 7.
+// receiver returns an executor without a database. Its live reception of "vm" is in a stage, with
+// the ticket "present" and the command 7.
 func receiver(t *testing.T, stage receptionStage) (*executor, *fakemon.Monitor) {
 	t.Helper()
 	mon := fakemon.New(nil, nil)

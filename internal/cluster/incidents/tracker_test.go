@@ -120,8 +120,8 @@ func outages(cause application.Cause, seconds ...int) *Tracker {
 	return tracker
 }
 
-// An incident sums up its interruptions. Time that runs backwards, as under a new leader whose clock
-// is behind, adds nothing to a sum and takes nothing away.
+// An incident sums up its interruptions. Time that runs backwards, as under a new leader whose
+// clock is behind, adds nothing to a sum and takes nothing away.
 func TestSumsOfIncidents(t *testing.T) {
 	const failed, planned = application.ResourceFailed, application.Planned
 	for _, test := range []struct {
@@ -161,7 +161,7 @@ func TestSumOfLastingIncident(t *testing.T) {
 	}
 }
 
-// A new leader settles an incident 10 s after its end, and does not wait for a clock that is behind.
+// A new leader settles an incident 10 s after its end, or at once if its clock is 10 s behind that.
 func TestSettlingUnderNewLeader(t *testing.T) {
 	for now, waits := range map[int]bool{119: true, 120: false, 101: true, 100: false} {
 		records := outages(application.ResourceFailed, 105, 110).records
