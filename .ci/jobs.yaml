@@ -111,6 +111,12 @@ split:
 # These packages test in virtual time, so they can run on the CPU time that other tests leave.
 virtual: [internal/testkit/clustersim]
 
+# These tests stay in the machine's PID and cgroup namespaces. In any others, clusd searches for a
+# resource's processes as it does in a container.
+see-machine:
+  - {packages: [resmon, resmon/guard, resmon/scope]}
+  - {packages: [conformance/resources], tests: ^TestNeverTwice$}
+
 # These tests are in no job. The guests of `make test-vm` need the machine alone.
 elsewhere:
   - {packages: [conformance/vm], tests: ^TestGuests$}

@@ -87,7 +87,8 @@ func (m *machine) execute(ctx context.Context, j *job) (output []byte, ended san
 	env := slices.Concat(os.Environ(), []string{"MAKEFLAGS="}, m.withRoot(j.env))
 	if j.isolated {
 		ended, err = sandbox.Run(ctx, sandbox.Command{
-			Args: m.withRoot(j.args), Env: env, Dir: filepath.Join(m.root, j.dir), Source: m.root, Watched: m.watched, Idle: j.lane != byCost,
+			Args: m.withRoot(j.args), Env: env, Dir: filepath.Join(m.root, j.dir), Source: m.root, Watched: m.watched,
+			Idle: j.lane != byCost, SeesMachine: j.tests != nil && j.tests.seesMachine,
 		}, log)
 	} else {
 		ended.Usage, err = runOnHost(ctx, j.args, env, log)

@@ -42,6 +42,8 @@ type testRun struct {
 	names   []string // each of them must report a result
 	program string   // the compiled tests, or "" if the set has its own command
 	single  bool     // the job is for one test, and not for its package
+
+	seesMachine bool // see sandbox.Command
 }
 
 // allJobs returns the checks and tests of both tiers. Their needs are the preparations. It fails if
@@ -132,12 +134,14 @@ func (p *plan) jobsOfPackage(run testRun, needs []*job) (jobs []*job) {
 	}
 	var rest []string
 	for _, test := range run.pkg.tests {
+		single := run
+		single.seesMachine = matchesTest(p.SeeMachine, run.pkg.dir, test)
 		switch {
 		case !run.set.Tests.match(test) || matchesTest(p.Elsewhere, run.pkg.dir, test):
 		case matchesTest(p.Split, run.pkg.dir, test):
-			jobs = append(jobs, template.withTest(run, test))
+			jobs = append(jobs, template.withTest(single, test))
 		default:
-			rest = append(rest, test)
+			rest, run.seesMachine = append(rest, test), run.seesMachine || single.seesMachine
 		}
 	}
 	if len(rest) > 0 {

@@ -35,6 +35,7 @@ type plan struct {
 	Sets         []testSet
 	Split        []testPattern
 	Virtual      packagePatterns
+	SeeMachine   []testPattern `yaml:"see-machine"`
 	Elsewhere    []testPattern
 }
 

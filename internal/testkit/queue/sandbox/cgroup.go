@@ -95,14 +95,14 @@ func (g Group) Wrap(args []string) []string {
 	return slices.Concat([]string{"sh", "-ec", script, "sh"}, g.directories(), []string{"--"}, args)
 }
 
-// enter moves this process into the group, and makes that the root of the thread's cgroup namespace.
+// enter moves this process into the group.
 func (g Group) enter() error {
 	for _, dir := range g.directories() {
 		if err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), []byte("0"), 0); err != nil {
 			return err
 		}
 	}
-	return os.NewSyscallError("unshare", unix.Unshare(unix.CLONE_NEWCGROUP))
+	return nil
 }
 
 // Usage returns what the group has used so far. A figure that the kernel does not keep is zero.
@@ -127,7 +127,7 @@ func (g Group) Remove() error {
 	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
 	for {
-		_ = os.WriteFile(filepath.Join(g.Unified, "cgroup.kill"), []byte("1"), 0) // it may be gone
+		g.kill()
 		var err error
 		for _, dir := range g.directories() {
 			err = errors.Join(err, removeTree(dir))
@@ -136,6 +136,19 @@ func (g Group) Remove() error {
 			return err
 		}
 		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// kill kills the processes of the group. One that has left it in cgroup v2 is still in it in v1.
+func (g Group) kill() {
+	_ = os.WriteFile(filepath.Join(g.Unified, "cgroup.kill"), []byte("1"), 0) // the group may be gone
+	for _, dir := range g.Legacy {
+		list, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs")) // likewise
+		for field := range strings.FieldsSeq(string(list)) {
+			if pid, err := strconv.Atoi(field); err == nil && pid > 0 {
+				_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
+			}
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // Init is the first process of a sandbox. It builds the sandbox that the directory own describes, runs
-// the job, and returns the job's exit status. When the process exits, the kernel kills all others.
+// the job, and returns the job's exit status.
 func Init(own string) int {
 	status, err := initialize(own)
 	if err != nil {
@@ -26,9 +26,6 @@ func Init(own string) int {
 }
 
 func initialize(own string) (int, error) {
-	if os.Getpid() != 1 {
-		return 0, errors.New("this is not the first process of a PID namespace")
-	}
 	runtime.LockOSThread() // only this thread enters the cgroup namespace, and the job inherits it
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
@@ -41,23 +38,19 @@ func initialize(own string) (int, error) {
 	if err = json.Unmarshal(text, &s); err != nil {
 		return 0, err
 	}
-	outerPID, err := os.Readlink("/proc/self") // /proc is still the machine's
-	if err != nil {
-		return 0, err
-	}
 	if err = s.Group.enter(); err != nil {
 		return 0, err
+	}
+	if !s.SeesMachine {
+		if err = hideMachine(); err != nil {
+			return 0, err
+		}
 	}
 	if err = s.mountAll(own); err != nil {
 		return 0, err
 	}
 	if err = startLoopback(); err != nil {
 		return 0, fmt.Errorf("start the loopback interface: %w", err)
-	}
-	// Tests put their process ID into names that no namespace covers, such as the labels of disks.
-	// The IDs of two jobs differ if each counts on from its ID on the machine.
-	if err = os.WriteFile("/proc/sys/kernel/ns_last_pid", []byte(outerPID), 0); err != nil {
-		return 0, err
 	}
 	w, err := watch(s.Source, s.Watched)
 	if err != nil {
@@ -75,6 +68,20 @@ func initialize(own string) (int, error) {
 		return 0, err
 	}
 	return status, os.WriteFile(filepath.Join(own, openedFile), text, 0o600)
+}
+
+// hideMachine makes the thread's cgroups the root of a namespace, and sets up the new PID namespace.
+func hideMachine() error {
+	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
+		return os.NewSyscallError("unshare", err)
+	}
+	// Tests put their process ID into names that no namespace covers, such as the labels of disks.
+	// The IDs of two jobs differ if each counts on from its ID on the machine.
+	outerPID, err := os.Readlink("/proc/self") // /proc is still the machine's
+	if err != nil {
+		return err
+	}
+	return os.WriteFile("/proc/sys/kernel/ns_last_pid", []byte(outerPID), 0)
 }
 
 // runJob starts the job's program, and returns its exit status. A signal ends the wait.

@@ -33,6 +33,9 @@ type Command struct {
 	Source  string   // the absolute path of the source tree
 	Watched []string // directories, relative to Source, in which opened files are recorded
 	Idle    bool     // the job gets only the CPU time that other jobs leave
+
+	// SeesMachine leaves the job in the machine's PID and cgroup namespaces.
+	SeesMachine bool
 }
 
 // Result describes a job that has ended.
@@ -72,8 +75,9 @@ func Run(ctx context.Context, c Command, log *os.File) (result Result, err error
 	if s.Group, err = NewGroup(c.Idle); err != nil {
 		return result, errors.Join(err, os.Remove(s.Temp))
 	}
-	err = s.run(ctx, own, log)
+	reaped, err := s.run(ctx, own, log)
 	result.Usage = s.Group.Usage()
+	result.CPU = max(result.CPU, reaped) // a job that sees the machine can leave its cgroup
 	err = errors.Join(err, s.Group.Remove(), detachLoopDevices(s.Temp))
 	if text, missing := os.ReadFile(filepath.Join(own, openedFile)); missing == nil {
 		err = errors.Join(err, json.Unmarshal(text, &result.Opened))
@@ -98,23 +102,30 @@ func newTemp() (string, error) {
 	}
 }
 
-func (s settings) run(ctx context.Context, own string, log *os.File) error {
+// run runs the first process, and returns the CPU time of all processes that it has reaped.
+func (s settings) run(ctx context.Context, own string, log *os.File) (time.Duration, error) {
 	text, err := json.Marshal(s)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if err = os.WriteFile(filepath.Join(own, settingsFile), text, 0o600); err != nil {
-		return err
+		return 0, err
 	}
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", InitArgument, own)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Pdeathsig: syscall.SIGTERM, Setsid: true,
-		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWPID | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
+		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
+	}
+	if !s.SeesMachine {
+		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWPID
 	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = stopTimeout
-	return cmd.Run()
+	if err = cmd.Run(); cmd.ProcessState == nil {
+		return 0, err
+	}
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
 }
 
 // detachLoopDevices detaches the loop devices of the files below dir. No namespace covers them.

@@ -95,6 +95,15 @@ func TestJobsHaveDifferentProcessIDs(t *testing.T) {
 	}
 }
 
+func TestSeesMachine(t *testing.T) {
+	s := newScript(t, fmt.Sprintf("test /proc/%d/ns/cgroup -ef /proc/self/ns/cgroup; sleep 1000 & echo $!", os.Getpid()))
+	s.SeesMachine = true
+	s.mustRun(t)
+	if line, _ := os.ReadFile("/proc/" + strings.TrimSpace(s.output()) + "/cmdline"); len(line) > 0 {
+		t.Errorf("the job has left the process %q", line)
+	}
+}
+
 func TestOpenedFiles(t *testing.T) {
 	s := newScript(t, `cat a; unshare --mount sh -c 'mkdir /run/source; mount --bind . /run/source; cat /run/source/dir/c'
 		touch "$READY"; while [ -e "$READY" ]; do sleep 0.01; done`)
