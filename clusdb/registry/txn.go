@@ -84,6 +84,16 @@ func (tx *Tx) Command(who Who) *pb.Command {
 	return &pb.Command{Version: tx.version, Time: tx.now, Who: who.WithAction(tx.action).Encode(), Guards: tx.guards, Ops: tx.ops}
 }
 
+// WritesValue reports whether the transaction sets or deletes a value of this name, in any key.
+func (tx *Tx) WritesValue(name string) bool {
+	for _, op := range tx.ops {
+		if (op.Kind == pb.OpKind_OP_SET_VALUE || op.Kind == pb.OpKind_OP_DELETE_VALUE) && SameName(string(op.Name), name) {
+			return true
+		}
+	}
+	return false
+}
+
 // Discard releases the transaction. It is for the creator of the transaction only.
 func (tx *Tx) Discard() {
 	if tx.snap.txn != nil {
