@@ -19,7 +19,9 @@ func TestWitnessByCIM(t *testing.T) {
 	w := winrm{c: c, URL: "http://" + c.Nodes[0].Address() + ":5985/wsman"}
 	votes := func(want string) {
 		t.Helper()
-		nodes.Wait(t, func() error { return c.Nodes[0].CheckStatus(want) })
+		if err := c.Nodes[0].CheckStatus(want); err != nil {
+			t.Error(err)
+		}
 	}
 	update := func(key string) wsRequest {
 		return wsCall("UpdateCloudWitnessKey", "ClusterService", "", wsObject{"AccountKey": {key}})

@@ -48,7 +48,9 @@ func TestAdministration(t *testing.T) {
 			if out := c.must("quorum") + c.must("resource", "list"); strings.Contains(strings.ToLower(out), "witness") {
 				t.Errorf("the witness has left traces:\n%s", out)
 			}
-			c.wait(func() error { return c.Nodes[0].CheckStatus("1 of 1 votes needed") })
+			if err := c.Nodes[0].CheckStatus("1 of 1 votes needed"); err != nil {
+				t.Error(err)
+			}
 		}) {
 			return
 		}
@@ -238,7 +240,9 @@ func setClusterQuorum(c *cluster) {
 			if out := c.must("quorum"); strings.Contains(out, "witness") {
 				c.tb.Errorf("the call has returned while the witness votes:\n%s", out)
 			}
-			c.wait(func() error { return n.CheckStatus("1 of 1 votes needed") })
+			if err := n.CheckStatus("1 of 1 votes needed"); err != nil {
+				c.tb.Error(err)
+			}
 		} else {
 			c.awaitRedundant()
 		}

@@ -172,7 +172,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		AttributesOf Checkpoints DescribeGroupSet DescribeGroupSets Disks FindClone GroupLinks ObserveClone ProviderNames SupposeClone
 		DatabaseBackups Domain DomainMembership ObserveDatabase ObserveSettings
 		Ask DryRun FollowDrain Forecast ForecastEviction Observe ObserveDrain Secrets Suppose
-		AccessList AddressOf ClusterLog Fencing Applications ApplicationsOf Incidents ForecastGroups FollowGuests Migration Migrations PlanRebalance Processes Votes VotesWithout VotesWithWeight Witness`)
+		AccessList AddressOf ClusterLog Fencing Applications ApplicationsOf Incidents ForecastGroups FollowGuests Migration Migrations PendingVotes PlanRebalance Processes Votes VotesWithout VotesWithWeight Witness`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
 		name := method.Name
 		if _, promoted := reflect.TypeFor[*Cluster]().MethodByName(name); promoted || slices.Contains(unchecked, name) {

@@ -285,6 +285,7 @@ func (s *Session) evictNode(node Object, force bool) error {
 	if verr := s.db.Voteless(ctx, id); verr != nil { // the administrator may destroy the machine once this returns
 		s.log.Warn().Err(verr).Uint32("node", id).Msg("node was evicted but still has a vote: keep its machine running until clusd status no longer lists it")
 	}
+	s.awaitVotes()
 	return nil
 }
 

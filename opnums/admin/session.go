@@ -130,12 +130,23 @@ func (s *Session) local(fn func(tx *registry.Tx) error) error {
 const maxStaleRetries = 64
 
 // Update commits the writes of fn as one change and records the caller in the history. fn may run
-// several times. Update does not check access.
+// several times. If the change decides who votes, Update waits for the votes. It does not check
+// access.
 func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	if s.joined != nil {
 		return fn(s.joined)
 	}
-	return s.afterCleanups(func() error { return s.updateWithCatalogs(fn) })
+	movesVotes := false
+	noting := func(tx *registry.Tx) error {
+		err := fn(tx)
+		movesVotes = writesVoteSetting(tx)
+		return err
+	}
+	err := s.afterCleanups(func() error { return s.updateWithCatalogs(noting) })
+	if err == nil && movesVotes {
+		s.awaitVotes()
+	}
+	return err
 }
 
 // updateWithCatalogs runs an update, and again after it has reloaded a catalog that was stale.

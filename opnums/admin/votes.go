@@ -6,12 +6,13 @@ import (
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/api/quorumsetup"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
 
-// SetVote allows or forbids a node to have a vote. The leader moves the votes later, and only in
-// steps that keep the majority.
+// SetVote allows or forbids a node to have a vote, and waits until the leader has moved the votes.
+// The leader takes only steps that keep the majority, so the wait may end with a warning.
 func (s *Session) SetVote(node Object, on bool) error {
 	weight := uint32(0)
 	if on {
@@ -28,6 +29,32 @@ func (s *Session) Votes() (quorum.Quorum, error) {
 		return quorum.Quorum{}, err
 	}
 	return s.db.Quorum()
+}
+
+// PendingVotes describes the changes of votes that the leader has yet to make, or returns "".
+func (s *Session) PendingVotes() (string, error) {
+	if err := s.requireRead(); err != nil {
+		return "", err
+	}
+	return s.db.PendingVotes(s.ctx)
+}
+
+// writesVoteSetting reports whether an update changes a value that decides who votes.
+func writesVoteSetting(tx *registry.Tx) bool {
+	return tx.WritesValue(schema.ValNodeWeight) || tx.WritesValue(schema.ValDynamicQuorum)
+}
+
+// awaitVotes waits until the votes have followed a change, because the caller may turn a machine or
+// a store off next. The change is committed, so a timeout is only a warning.
+func (s *Session) awaitVotes() {
+	if s.InDryRun() {
+		return
+	}
+	if err := s.db.AwaitVotes(s.ctx); err != nil && s.ctx.Err() == nil {
+		warning := err.Error() + "; " + quorumsetup.PendingAdvice
+		s.warnings = append(s.warnings, warning)
+		s.log.Warn().Msg(warning)
+	}
 }
 
 // VotesWithout predicts the votes after the removal of a node, or of quorum.WitnessNode.

@@ -21,7 +21,7 @@ import (
 // Limits of SetWitness.
 const (
 	maxWitnessTests = 3               // measurements of a store that seems too slow
-	witnessSettles  = 5 * time.Second // the wait for the vote, and for a former resource to stop
+	witnessSettles  = 5 * time.Second // the wait for a former resource to stop
 )
 
 // SetWitness tests a store from all nodes that are up, creates a resource for it in the core group,
@@ -86,7 +86,7 @@ func (s *Session) SetWitness(req quorumsetup.Request) (result quorumsetup.Result
 			result.Flaws = flaws
 		}
 	}
-	result.Votes = len(result.Nodes)%2 == 0 && s.await(func() bool { return s.db.WitnessStatus().Votes })
+	result.Votes = s.db.WitnessStatus().Votes
 	return result, nil
 }
 
@@ -201,7 +201,7 @@ func witnessStore(l location.Location, budget time.Duration) clusdb.WitnessStore
 }
 
 // commitWitness formats the store, and makes r the quorum resource in the update that gives the store
-// its place in the cluster. prepare runs first in that update.
+// its place in the cluster. prepare runs first in that update. It then waits for the votes.
 func (s *Session) commitWitness(r *entry, l location.Location, budget time.Duration, prepare func(*registry.Tx) error) error {
 	if s.rehearsing {
 		return errRehearsed
@@ -224,6 +224,9 @@ func (s *Session) commitWitness(r *entry, l location.Location, budget time.Durat
 		// A failure of the store must not move or restart the group that shows it.
 		return errors.Join(writeQuorum(tx, q), tx.SetDWord(r.key, "RestartAction", 0))
 	})
+	if err == nil {
+		s.awaitVotes()
+	}
 	return witnessError(l, probes, err)
 }
 
@@ -330,12 +333,12 @@ func (s *Session) removeWitness(former *entry, dry bool) (result quorumsetup.Res
 }
 
 // dropWitness commits the update that removes the witness. Then it deletes former, unless that is nil.
-// It waits a short time for the vote to end, because the caller may turn the witness off next.
+// It waits for the votes.
 func (s *Session) dropWitness(former *entry, update func(*registry.Tx) error) error {
 	if err := s.Update(update); err != nil {
 		return err
 	}
-	defer s.await(s.removedVoteEnded)
+	defer s.awaitVotes()
 	if former == nil {
 		return nil
 	}
@@ -376,6 +379,7 @@ func (s *Session) await(holds func() bool) bool {
 func clusterWitnessControls() []controlRow {
 	return []controlRow{
 		serveList(control.ReadWitness, witnessState),
+		serveList(control.ReadPendingVotes, (*Session).PendingVotes),
 		serve(control.SetWitness, setWitness, describeWitness),
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
-	"clusd/clusdb/schema"
 	"clusd/internal/api/location"
 	"clusd/internal/api/quorumsetup"
 )
@@ -66,7 +65,7 @@ func WitnessMachine(tx *registry.Tx) (uint64, error) {
 }
 
 // RemoveWitness evicts a witness machine, or removes a witness on storage. It deletes the resource of
-// the latter unless keepResource is set. Then it waits a short time for the vote to end.
+// the latter unless keepResource is set. Then it waits for the votes.
 func (s *Session) RemoveWitness(keepResource bool) error {
 	s.ask("remove the witness")
 	if err := s.requireAll(); err != nil {
@@ -80,22 +79,6 @@ func (s *Session) RemoveWitness(keepResource bool) error {
 		former = nil
 	}
 	return s.dropWitness(former, clearAnyWitness)
-}
-
-// removedVoteEnded reports whether a removed witness has lost its vote, also in the properties that
-// clients read. A witness machine that was not removed keeps its vote.
-func (s *Session) removedVoteEnded() bool {
-	votes := s.MayStillVote(quorum.WitnessNode)
-	var machine uint64
-	var weight uint32
-	err := s.View(func(tx *registry.Tx) (failed error) {
-		if machine, failed = WitnessMachine(tx); failed != nil {
-			return failed
-		}
-		weight, failed = tx.DWord(registry.Root, schema.ValWitnessDynamicWeight, 0)
-		return failed
-	})
-	return err == nil && (machine != 0 || !votes && weight == 0)
 }
 
 func clearAnyWitness(tx *registry.Tx) error {

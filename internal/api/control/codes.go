@@ -33,6 +33,7 @@ var (
 	AddDisk           = JSON[disks.AddRequest, disks.AddResult]{Code: 0x0760050a, Access: All}
 	ReadWitness       = JSON[None, quorumsetup.State]{Code: 0x07200521, Access: Read}
 	SetWitness        = JSON[quorumsetup.Request, quorumsetup.Result]{Code: 0x07600526, Access: All, Action: "set witness"}
+	ReadPendingVotes  = JSON[None, string]{Code: 0x07200529, Access: Read} // "" once the votes have settled
 	ReadTopology      = JSON[None, *topology.Config]{Code: 0x07200541, Access: Read}
 	ChangeTopology    = JSON[topology.Change, None]{Code: 0x07600546, Access: All}
 	Validate          = JSON[None, *report.Report]{Code: 0x07200581, Access: All, Action: "validate the cluster"}

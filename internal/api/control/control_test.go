@@ -62,6 +62,7 @@ func TestReleasedJSONCodesKeepNumberAndAccess(t *testing.T) {
 		0x0760050a: {Row(AddDisk), All},
 		0x07200521: {Row(ReadWitness), Read},
 		0x07600526: {Row(SetWitness), All},
+		0x07200529: {Row(ReadPendingVotes), Read},
 		0x07200541: {Row(ReadTopology), Read},
 		0x07600546: {Row(ChangeTopology), All},
 		0x07200581: {Row(Validate), All},

@@ -30,6 +30,14 @@ type Result struct {
 	Flaws []location.Flaw `json:"flaws,omitempty"` // those that have caused no refusal
 }
 
+// PendingAdvice follows a warning that the votes have not settled.
+const PendingAdvice = "keep the nodes and the witness running until clusctl quorum shows the new votes"
+
+// PendingWarning returns the warning for changes of votes that a command has waited for in vain.
+func PendingWarning(pending string) string {
+	return "the votes have not settled: " + pending + "; " + PendingAdvice
+}
+
 // Probe is the result of one node's access to the store.
 type Probe struct {
 	Node    string        `json:"node"`

@@ -122,6 +122,7 @@ func evictNode(c *call, node admin.Named) (any, error) {
 
 // removal returns the answer to the removal of a voter.
 func (c *call) removal(node uint32, err error) (any, error) {
+	c.warnings = append(c.warnings, c.Warnings()...)
 	if err != nil || !c.MayStillVote(node) {
 		return nil, err
 	}

@@ -99,7 +99,9 @@ func setVote(c *call, node admin.Named) (any, error) {
 	}
 	set := func() error { return c.SetVote(node.Object, *in.Enabled) }
 	if !c.rehearsal {
-		return nil, set()
+		err := set()
+		c.warnings = append(c.warnings, c.Warnings()...)
+		return nil, err
 	}
 	votes, err := c.VotesWithWeight(numberOf(node), *in.Enabled)
 	if err != nil {

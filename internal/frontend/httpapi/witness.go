@@ -128,6 +128,7 @@ func setWitness(c *call) (any, error) {
 	if result.TooSlow {
 		return nil, invalid("%s: repeat the request with adjustTiming to set that", result.Timing)
 	}
+	c.warnings = append(c.warnings, c.Warnings()...)
 	return newWitnessResult(result), err
 }
 
@@ -146,6 +147,7 @@ func (c *call) setWitnessResource(in newWitness) (any, error) {
 	if err = set(); err != nil {
 		return nil, err
 	}
+	c.warnings = append(c.warnings, c.Warnings()...)
 	w, _ := c.Witness() // the change is made, even if it cannot be read back
 	return newWitnessInfo(&w).witnessResult, nil
 }

@@ -115,7 +115,7 @@ paths:
         content: {application/json: {schema: {$ref: '#/components/schemas/VoteChange'}}}
       responses:
         "200": {$ref: '#/components/responses/Foreseen'}
-        "204": {description: The setting is stored}
+        "204": {description: 'The setting is stored, and the votes have followed unless the header Clusd-Warning says otherwise'}
         default: {$ref: '#/components/responses/Error'}
   /nodes/{id}/evict:
     parameters: [{$ref: '#/components/parameters/id'}]
