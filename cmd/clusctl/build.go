@@ -216,7 +216,11 @@ func (a *app) progress(cmd *cobra.Command) io.Writer {
 }
 
 func (a *app) runPlan(cmd *cobra.Command, plan *assemble.Plan) error {
-	return plan.Run(cmd.Context(), func(step string) { fmt.Fprintln(a.progress(cmd), "+", printable.String(step)) })
+	err := plan.Run(cmd.Context(), func(step string) { fmt.Fprintln(a.progress(cmd), "+", printable.String(step)) })
+	if err == nil {
+		warnOfVotes(cmd, plan.PendingVotes)
+	}
+	return err
 }
 
 func printPlanWarnings(cmd *cobra.Command, plan *assemble.Plan) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/lifecycle"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
@@ -58,9 +59,12 @@ func (a *app) shutdownCommand() *cobra.Command {
 	dryRun(cmd)
 	yesFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		name := ""
+		var name string
+		var running []string
 		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
-			name, _, err = c.ClusterName()
+			if name, _, err = c.ClusterName(); err == nil {
+				running = runningNodes(c)
+			}
 			return err
 		})
 		if err != nil {
@@ -71,11 +75,30 @@ func (a *app) shutdownCommand() *cobra.Command {
 			return err
 		}
 		down := ops.Repeatable(win32.ErrShutdownCluster, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
+		access, err := a.serviceAccess(cmd)
+		if err != nil {
+			return err
+		}
+		awaitStops := lifecycle.WatchShutdown(cmd.Context(), *access, running)
 		// The cluster's address goes offline before the response arrives, so the client must know
 		// the nodes.
-		return a.connected(cmd.Context(), true, func(c *client.Client) error { return down(c, nil, nil) })
+		if err = a.connected(cmd.Context(), true, func(c *client.Client) error { return down(c, nil, nil) }); err == nil {
+			awaitStops()
+		}
+		return err
 	}
 	return cmd
+}
+
+// runningNodes returns the names of the nodes that are not down.
+func runningNodes(c *client.Client) (names []string) {
+	rows, _ := ops.Rows(c, client.Nodes) // an error must not prevent a shutdown
+	for _, row := range rows {
+		if name, state := row[0], row[1]; state != "Down" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // depCommand shows and changes the dependencies of resources.

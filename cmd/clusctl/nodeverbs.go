@@ -44,7 +44,7 @@ func nodeVerbs() []verb {
 		{
 			use: "evict NAME", short: "Remove a node from the cluster", do: onObject((*client.Object).Evict), ask: "Evict",
 			anyway: &other{flag: "force", help: "evict it even if it has the only current copy of a clone's data", do: onObject((*client.Object).ForceEvict)},
-			note:   control.AfterEviction, removes: true, warns: true, present: survival(client.CheckVoterEvict),
+			note:   control.AfterEviction, removes: true, movesVotes: true, warns: true, present: survival(client.CheckVoterEvict),
 		},
 		fenceVerb(),
 		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: sendControl(control.CancelDrain)},

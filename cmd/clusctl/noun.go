@@ -36,6 +36,7 @@ type verb struct {
 	forced     *other                                         // likewise; it overrides the objection of a resource
 	always     bool                                           // waits even without --wait
 	removes    bool                                           // the name no longer exists afterwards
+	movesVotes bool                                           // it warns if the votes have not settled
 	check      func(class *client.Class, args []string) error // validates args for --dry-run
 	ask        string                                         // confirmation prompt, for verbs that interrupt service
 	note       string                                         // advice after a success

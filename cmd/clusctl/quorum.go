@@ -138,11 +138,33 @@ func (a *app) voteCommand() *cobra.Command {
 		if args[1] != "on" && args[1] != "off" {
 			return exit.Usagef("a vote is on or off, not %q", args[1])
 		}
-		return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
+		return a.changeVotes(cmd, func(c *client.Client, out io.Writer, dry bool) error {
 			return c.With(client.Nodes, args[0], func(o *client.Object) error {
 				return changeProperties(out, o, []string{"NodeWeight=" + args[1]}, dry)
 			})
 		})
 	}
 	return cmd
+}
+
+// changeVotes is change for a command that moves votes. The server waits for those, but ClusAPI has
+// no way to say that the wait has timed out.
+func (a *app) changeVotes(cmd *cobra.Command, do changer) error {
+	if proceed, err := a.preview(cmd, "", do, nil); !proceed {
+		return err
+	}
+	return a.run(cmd.Context(), func(c *client.Client) error {
+		err := do(c, cmd.OutOrStdout(), false)
+		if err == nil {
+			warnOfVotes(cmd, ops.PendingVotes(c))
+		}
+		return err
+	})
+}
+
+// warnOfVotes prints a warning unless pending, the result of ops.PendingVotes, is empty.
+func warnOfVotes(cmd *cobra.Command, pending string) {
+	if pending != "" {
+		printWarnings(cmd, []string{quorumsetup.PendingWarning(pending)})
+	}
 }

@@ -184,7 +184,6 @@ func (b *bench) reset(t *testing.T) {
 	if regexp.MustCompile("db-NODE. +Offline").MatchString(now) {
 		b.must(t, "clone online db --wait")
 	}
-	b.await(t, "quorum", `(NODE. +Up +yes +yes +yes\n){3}`)
 }
 
 // api returns a function that sends a request to the HTTP API. A dry run fails if it is refused.
@@ -243,9 +242,6 @@ func (b *bench) play(t *testing.T, s *scenario, request string, send func(string
 	}
 	if s.given != "" {
 		b.must(t, s.given)
-	}
-	if strings.HasPrefix(s.given, "quorum vote") {
-		b.await(t, "quorum", `(NODE. +Up +no +no +yes\n){2}`)
 	}
 	want := s.ends
 	if want == "" {

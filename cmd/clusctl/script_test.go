@@ -75,6 +75,8 @@ func TestScripts(t *testing.T) {
 			env.Vars = append(env.Vars, c.environment(env.WorkDir)...)
 			env.Setenv("METRICS", "http://"+c.Nodes[1].Address+":3345")
 			env.Setenv("DEV", c.Dir)
+			env.Setenv("HOST1", c.Nodes[0].Host())
+			env.Setenv("HOST3", c.Nodes[2].Host())
 			env.Values[testKey{}] = script
 			return c.addReader()
 		},

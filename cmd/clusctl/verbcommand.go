@@ -130,6 +130,9 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		if errors.Is(err, client.Pending) || v.removes && tries.Done(n.class, err) {
 			return nil
 		}
+		if err == nil && v.movesVotes {
+			warnOfVotes(cmd, ops.PendingVotes(c))
+		}
 		return err
 	})
 	if err == nil && v.note != "" {

@@ -48,7 +48,7 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 		case (req.Remove || len(args) > 0) && (store.Account != "" || store.SecretFile != "" || req.AdjustTiming):
 			return exit.Usagef("--account, --secret-file and --adjust-timing require --share, --disk or --cloud")
 		case len(args) > 0:
-			return a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error { return setQuorumResource(c, out, args[0], dry) })
+			return a.changeVotes(cmd, func(c *client.Client, out io.Writer, dry bool) error { return setQuorumResource(c, out, args[0], dry) })
 		}
 		name := ""
 		if !req.Remove {
@@ -70,10 +70,10 @@ nodes have votes, and the resource stays. A witness machine is not a resource: s
 			}
 			return err
 		}
-		if req.Remove {
-			return a.change(cmd, "", set)
+		if req.Remove || !*dry {
+			return a.changeVotes(cmd, set)
 		}
-		return a.run(cmd.Context(), func(c *client.Client) error { return set(c, cmd.OutOrStdout(), *dry) })
+		return a.run(cmd.Context(), func(c *client.Client) error { return set(c, cmd.OutOrStdout(), true) })
 	}
 	return cmd
 }

@@ -110,5 +110,8 @@ func describeNode(ctx context.Context, path string, m *report.Machine) error {
 			m.Members = append(m.Members, report.Member{Name: s.Copies[i].Name, Addresses: s.Copies[i].Addresses})
 		}
 	}
+	if m.Active {
+		_ = node.Call(ctx, c, http.MethodGet, "/pending-votes", nil, &m.PendingVotes) // a process of an earlier release does not tell
+	}
 	return nil
 }

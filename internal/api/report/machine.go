@@ -36,6 +36,8 @@ type Machine struct {
 	Cluster string   `json:"cluster"`
 	Active  bool     `json:"active"`
 	Members []Member `json:"members"`
+
+	PendingVotes string `json:"pendingVotes,omitempty"` // the changes of votes that are still due
 }
 
 // Member is a node or the witness of a running cluster.

@@ -21,6 +21,9 @@ const ConsolePort = 3347
 // startTimeout is how long a node may take to become active.
 const startTimeout = 2 * time.Minute
 
+// votesTimeout is how long the votes may take to follow the start of a node.
+const votesTimeout = 10 * time.Second
+
 // Cluster describes the cluster to create.
 type Cluster struct {
 	Name        string
@@ -43,6 +46,8 @@ type Plan struct {
 	Warnings []string
 	Existed  bool   // an earlier run has formed the cluster
 	Password string // of the account; the caller sets it before Run
+
+	PendingVotes string // after Run: the changes of votes that did not come in time
 }
 
 func (p *Plan) add(do func(ctx context.Context) error, format string, args ...any) {
@@ -148,7 +153,12 @@ func (p *Plan) start(machines ...*Machine) {
 		}, "enable and start clusd on %s", m.Name)
 	}
 	for _, m := range machines {
-		p.add(m.await, "wait until %s is active", m.Name)
+		p.add(func(ctx context.Context) error {
+			if err := m.await(ctx); err != nil {
+				return err
+			}
+			return p.awaitVotes(ctx, m)
+		}, "wait until %s is active", m.Name)
 	}
 }
 
@@ -181,6 +191,21 @@ func (m *Machine) await(ctx context.Context) error {
 			return false, err
 		}
 		return true, errInactive
+	})
+}
+
+// awaitVotes waits until an active node reports that the votes have settled.
+func (p *Plan) awaitVotes(ctx context.Context, m *Machine) error {
+	p.PendingVotes = m.Facts.PendingVotes
+	if p.PendingVotes == "" {
+		return nil
+	}
+	return repeat(ctx, votesTimeout, func() (bool, error) {
+		err := m.describe(ctx)
+		if m.Facts.Active { // it tells nothing while it has no lease
+			p.PendingVotes = m.Facts.PendingVotes
+		}
+		return err == nil && p.PendingVotes != "", err
 	})
 }
 

@@ -97,6 +97,9 @@ func (c *Cluster) StartNode(ctx context.Context, n *Node, options service.Option
 		}
 		return still([]*Node{n}, "joining"), nil
 	})
+	if err == nil && joined(row) && c.awaitVotes(ctx) {
+		row = c.describe(ctx, n, fmt.Sprint(row["State"]))
+	}
 	return row, err
 }
 
@@ -134,6 +137,7 @@ func (c *Cluster) Start(ctx context.Context, w Wait) (module.Row, error) {
 	if err = c.awaitJoined(ctx, started, (w.or(usualLimit) - time.Since(began)).Round(time.Second)); err != nil {
 		c.Warn("the cluster runs, but %v", err)
 	}
+	c.awaitVotes(ctx)
 	rows, err := c.read(ctx, client.Clusters, "")
 	if err != nil {
 		return nil, err

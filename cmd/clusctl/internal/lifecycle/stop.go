@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"clusd/cmd/clusctl/internal/module"
+	naming "clusd/internal/api/names"
 	"clusd/internal/api/service"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
@@ -55,6 +57,7 @@ func (c *Cluster) StopNode(ctx context.Context, n *Node, w Wait) (module.Row, er
 	if err := c.awaitDown(ctx, n, w.or(noLimit)); err != nil {
 		return nil, err
 	}
+	c.awaitVotes(ctx)
 	before["State"] = "Down"
 	return before, nil
 }
@@ -128,6 +131,26 @@ func (c *Cluster) Stop(ctx context.Context, w Wait) error {
 	}
 	left := min(limit-time.Since(began), usualLimit).Round(time.Second)
 	return c.awaitStopped(ctx, running, left, service.Running, service.Starting, service.Stopping)
+}
+
+// WatchShutdown looks up the named nodes of a cluster that is about to be shut down. The returned
+// function waits until they have stopped, or warns. It skips the nodes whose service does not
+// answer, as on Windows.
+func WatchShutdown(ctx context.Context, a Access, names []string) (await func()) {
+	const callLimit, stopLimit = 2 * time.Second, 30 * time.Second
+	a.Timeout, a.Nodes = callLimit, a.Nodes[:1] // the lookup must not hold up the shutdown
+	c, err := Find(ctx, &a)
+	if err != nil {
+		return func() {}
+	}
+	nodes := slices.DeleteFunc(slices.Clone(c.All), func(n *Node) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return naming.Equal(name, n.Name) })
+	})
+	return func() {
+		if failed := c.awaitStopped(ctx, nodes, stopLimit, service.Running, service.Starting, service.Stopping); failed != nil {
+			c.Warn("the groups are offline, but %v", failed)
+		}
+	}
 }
 
 // shutDown reports whether the groups have stopped within limit. It never returns before the cluster

@@ -80,6 +80,13 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		s.Sockets = ownSockets()
 		reply(w, s, err)
 	})
+	mux.HandleFunc("GET /pending-votes", func(w http.ResponseWriter, r *http.Request) {
+		pending, err := db.PendingVotes(r.Context())
+		if err != nil {
+			pending = err.Error()
+		}
+		reply(w, pending, nil)
+	})
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
 		var req tokenRequest
 		err := json.NewDecoder(r.Body).Decode(&req)
