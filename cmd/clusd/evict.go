@@ -36,6 +36,9 @@ The machine's disk keeps the cluster's keys. Replace them with clusctl keys rota
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is no longer part of cluster %s\n", e.Node, e.Cluster)
+		if e.Warning != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", e.Warning)
+		}
 		fmt.Fprintln(cmd.ErrOrStderr(), control.AfterEviction)
 		return nil
 	}

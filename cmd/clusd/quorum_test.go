@@ -236,7 +236,6 @@ func TestForceQuorum(t *testing.T) {
 	for i := range nodes {
 		nodes[i] = &machine{t: t, dir: filepath.Join(dir, fmt.Sprint("node", i+1)), config: filepath.Join(dir, fmt.Sprint("node", i+1), "clusd.yaml")}
 	}
-	nodes[0].until(`quorum: 2 of 3 votes`)
 	wantFailure(t, exit.InUse, `the database in .* is open in process \d+: stop that first`, "run", "--force-quorum", "--confirm", "NODE3", "--config", nodes[2].config)
 	if err := d.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)

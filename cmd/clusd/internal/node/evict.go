@@ -25,6 +25,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/api/quorumsetup"
 )
 
 // awaitStopped waits until the evicted node has stopped, which may take the rest of its lease, and
@@ -53,6 +54,7 @@ type EvictionProgress struct {
 	Out     bool          // the node is evicted; cancelling cannot undo that
 	More    bool          // another line follows; older versions send a single line
 	Error   string        `json:",omitempty"`
+	Warning string        `json:",omitempty"`
 	Lease   time.Duration `json:",omitempty"` // set if the answering node is evicted: how long it may still run
 }
 
@@ -126,6 +128,7 @@ type eviction struct {
 	self    bool
 	force   bool
 	out     atomic.Bool
+	warning string // valid once run has returned
 }
 
 // evictor returns the user that the history records for an eviction.
@@ -160,6 +163,7 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 				if errors.Is(err, clusdb.ErrLastNode) {
 					err = fmt.Errorf("%w; to dissolve the cluster: systemctl disable --now clusd, run clusd release-units, and remove %s", err, dir)
 				}
+				line.Warning = e.warning
 				if line.More, line.Out, line.Waits = false, e.out.Load(), ""; err != nil {
 					line.Error = err.Error()
 					log.Warn().Err(err).Str("of", line.Node).Msg("eviction failed")
@@ -252,12 +256,19 @@ func (e *eviction) cancelDrain(ctx context.Context, why error) error {
 	return why
 }
 
-// awaitVoteTransfer waits until the evicted node has no vote.
+// awaitVoteTransfer waits until the evicted node has no vote, and the other votes have followed. A
+// node that evicts itself answers at once, and its client waits until it has stopped.
 func (e *eviction) awaitVoteTransfer(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
+	if e.self {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, voteTimeout)
 	defer cancel()
-	if err := e.db.Voteless(ctx, e.replica.Node); err != nil && !e.self {
+	if err := e.db.Voteless(limited, e.replica.Node); err != nil {
 		return fmt.Errorf("%s is evicted, but still has a vote after %s: keep its machine running until clusd status shows that it has none", e.replica.Name, voteTimeout)
+	}
+	if err := e.db.AwaitVotes(ctx); err != nil {
+		e.warning = err.Error() + "; " + quorumsetup.PendingAdvice
 	}
 	return nil
 }

@@ -2,10 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"strings"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
 )
 
 // Variables that a node sends with READY=1, in the protocol of sd_notify(3). systemd ignores them,
@@ -28,6 +33,19 @@ func notifyReady(vars map[string]string) error {
 		fmt.Fprintf(&msg, "%s=%s\n", k, v)
 	}
 	return notify(msg.String())
+}
+
+// notifyReadyAfterVotes is notifyReady once the votes have followed the start of this replica,
+// because the administrator may stop another one next. It also notifies after a timeout or the end
+// of ctx: the process may stay, and its unit would be starting for ever.
+func notifyReadyAfterVotes(ctx context.Context, db *clusdb.DB, log zerolog.Logger, vars map[string]string) error {
+	if os.Getenv(NotifySocket) == "" {
+		return nil
+	}
+	if err := db.AwaitVotes(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, clusdb.ErrClosed) {
+		log.Warn().Err(err).Msg("started, but the cluster may survive fewer failures than it should: see clusd status")
+	}
+	return notifyReady(vars)
 }
 
 // notifyStop sends STOPPING=1 when ctx is done, unless done was called first. done waits for a

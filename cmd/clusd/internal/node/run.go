@@ -170,16 +170,22 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 
 	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
 		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")
+	var announcing sync.WaitGroup
+	defer announcing.Wait()
+	starting, started := context.WithCancel(ctx)
+	defer started()
 	return supervise(ctx, node, epm, rpc, log, func() {
-		err := notifyReady(map[string]string{
+		vars := map[string]string{
 			NotifyCluster: cluster,
 			NotifyEPM:     strconv.Itoa(int(epm.port)),
 			NotifyRPC:     strconv.Itoa(int(rpc.port)),
 			NotifyHTTP:    api.ready(ctx),
-		})
-		if err != nil {
-			log.Warn().Err(err).Msg("failed to send readiness notification")
 		}
+		announcing.Go(func() {
+			if err := notifyReadyAfterVotes(starting, db, log, vars); err != nil {
+				log.Warn().Err(err).Msg("failed to send readiness notification")
+			}
+		})
 		svc.ready(ctx, node.engine, self, log)
 	})
 }

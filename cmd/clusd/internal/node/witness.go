@@ -31,7 +31,7 @@ func runWitness(ctx context.Context, c *config.Config, prevent bool) (err error)
 	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
 	log := logs.For("clusdb")
 	log.Info().Str("version", buildinfo.Version).Msg("witness")
-	if err := notifyReady(nil); err != nil {
+	if err := notifyReadyAfterVotes(ctx, db, log, nil); err != nil {
 		return err
 	}
 	select {
