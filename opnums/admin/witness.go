@@ -21,7 +21,7 @@ import (
 // Limits of SetWitness.
 const (
 	maxWitnessTests = 3               // measurements of a store that seems too slow
-	witnessSettles  = 5 * time.Second // the wait for a former resource to stop
+	witnessSettles  = 5 * time.Second // the wait for a resource to change its state
 )
 
 // SetWitness tests a store from all nodes that are up, creates a resource for it in the core group,
@@ -362,18 +362,17 @@ func (s *Session) discard(r *entry) (err error) {
 	return err
 }
 
-// await polls a condition for at most witnessSettles, and reports whether it holds.
-func (s *Session) await(holds func() bool) bool {
+// await polls a condition until it holds, for at most witnessSettles.
+func (s *Session) await(holds func() bool) {
 	ctx, cancel := context.WithTimeout(s.ctx, witnessSettles)
 	defer cancel()
 	for !holds() {
 		select {
 		case <-ctx.Done():
-			return false
+			return
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
-	return true
 }
 
 func clusterWitnessControls() []controlRow {
