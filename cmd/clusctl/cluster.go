@@ -71,7 +71,8 @@ func (a *app) shutdownCommand() *cobra.Command {
 			return err
 		}
 		question := fmt.Sprintf("Shut down cluster %s and stop all its groups?", name)
-		if proceed, err := a.preview(cmd, question, described("would shut down cluster "+name, (*client.Client).Shutdown), nil); !proceed {
+		proceed, err := a.preview(cmd, question, described("would shut down cluster "+name, (*client.Client).Shutdown), nil)
+		if !proceed {
 			return err
 		}
 		down := ops.Repeatable(win32.ErrShutdownCluster, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
