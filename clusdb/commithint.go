@@ -26,9 +26,8 @@ func (n *raftNode) committedOf(m *raftpb.Message) *pb.EntryID {
 	if t := m.GetType(); t != raftpb.MessageType_MsgPreVote && t != raftpb.MessageType_MsgVote {
 		return nil
 	}
-	last := n.log.Last()
-	if term, err := n.log.Term(last); err != nil || m.GetLogTerm() > term || m.GetLogTerm() == term && m.GetIndex() >= last {
-		return nil // the candidate's log is up to date
+	if !n.isAheadOf(m) {
+		return nil
 	}
 	// Entries that raft has just committed may still replace some in the log, so only the saved
 	// commit index counts.

@@ -46,6 +46,7 @@ type raftNode struct {
 	leaderHeardAt     int            // tick of the last message from the leader
 	leaderKnownAt     int            // last tick at which a leader was known
 	timed             time.Duration  // cluster time that was proposed last
+	rivalAsked        time.Time      // when a voter with a lower ID last asked for a pre-vote
 	hadLeader         bool           // a leader was known at some time in this run
 	heard             map[uint64]int // on the leader: tick of each replica's last response
 	commitHint        *pb.EntryID    // an entry that another replica reports as committed
@@ -293,9 +294,10 @@ func (n *raftNode) stepLocal(m *raftpb.Message) {
 	}
 }
 
-// stepRaft passes a message to raft, unless it belongs to the poll before a transfer.
+// stepRaft passes a message to raft, unless it belongs to the poll before a transfer, or to a
+// campaign that gives way.
 func (n *raftNode) stepRaft(m *raftpb.Message) error {
-	if m = n.awaitPoll(m); m == nil {
+	if m = n.awaitPoll(m); m == nil || n.givesWay(m) {
 		return nil
 	}
 	if err := n.rn.Step(m); !errors.Is(err, raft.ErrStepPeerNotFound) {
