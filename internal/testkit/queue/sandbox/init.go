@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -49,8 +50,8 @@ func initialize(own string) (int, error) {
 	if err = s.mountAll(own); err != nil {
 		return 0, err
 	}
-	if err = startLoopback(); err != nil {
-		return 0, fmt.Errorf("start the loopback interface: %w", err)
+	if err = setUpNetwork(); err != nil {
+		return 0, fmt.Errorf("set up the network: %w", err)
 	}
 	w, err := watch(s.Source, s.Watched)
 	if err != nil {
@@ -115,15 +116,18 @@ func reapUntil(pid int) (status unix.WaitStatus) {
 	}
 }
 
-func startLoopback() error {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+// setUpNetwork starts the loopback interface, and one that leads nowhere. Samba's clients complain
+// on a machine that has no other.
+func setUpNetwork() error {
+	address, err := netlink.ParseAddr("198.18.0.1/24") // RFC 2544 reserves it for tests
 	if err != nil {
 		return err
 	}
-	request, err := unix.NewIfreq("lo")
-	if err == nil {
-		request.SetUint16(unix.IFF_UP | unix.IFF_LOOPBACK)
-		err = unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, request)
+	loopback, err := netlink.LinkByName("lo")
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, unix.Close(fd))
+	other := &netlink.Bridge{LinkAttrs: netlink.NewLinkAttrs()}
+	other.Name = "eth0"
+	return errors.Join(netlink.LinkSetUp(loopback), netlink.LinkAdd(other), netlink.AddrAdd(other, address), netlink.LinkSetUp(other))
 }

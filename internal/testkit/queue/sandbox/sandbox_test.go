@@ -66,7 +66,7 @@ func (s script) mustRun(t *testing.T) Result {
 func TestJobLeavesNothing(t *testing.T) {
 	name := fmt.Sprint("sandbox-test-", os.Getpid())
 	s := newScript(t, `for dir in /etc /var/lib /run /dev/shm . "$TMPDIR"; do mkdir "$dir/`+name+`"; done
-		hostname `+name+`; ip link add br0 type bridge; test "$(ls /sys/class/net | grep -v -e tun -e sit -e bond | xargs)" = "br0 lo"
+		hostname `+name+`; ip link add br0 type bridge; test "$(ls /sys/class/net | grep -v -e tun -e sit -e bond | xargs)" = "br0 eth0 lo"
 		ip address show lo | grep -q 127.0.0.1; grep -qx 0::/ /proc/self/cgroup
 		mkdir "$(findmnt -nft cgroup2 -o TARGET)/`+name+`"
 		setsid sleep 1000 &
