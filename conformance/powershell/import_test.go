@@ -56,10 +56,17 @@ func TestCache(t *testing.T) {
 	equal(t, load(), "")
 }
 
+// The other types come from a file, as Microsoft's do. The first import compiles, and the second does not.
 func TestOtherTypesLoaded(t *testing.T) {
-	mustOutput(t, pwsh(t, exec.Command, `
-		Add-Type 'namespace Microsoft.FailoverClusters.PowerShell { public class Cluster { } }'
-		Assert-Like (Import-Module Clusd 3>&1) "Microsoft's cluster types are already loaded*"`))
+	env := []string{"OTHER=" + filepath.Join(t.TempDir(), "Other.dll"), "XDG_CACHE_HOME=" + t.TempDir()}
+	mustOutput(t, pwsh(t, exec.Command,
+		`Add-Type 'namespace Microsoft.FailoverClusters.PowerShell { public class Cluster { } }' -OutputAssembly $env:OTHER`, env...))
+	for range 2 {
+		mustOutput(t, pwsh(t, exec.Command, `
+			Add-Type -LiteralPath $env:OTHER
+			Assert-Like (Import-Module Clusd 3>&1) "Microsoft's cluster types are already loaded*"
+			$null = Get-Command Get-Cluster -Module Clusd`, env...))
+	}
 }
 
 func TestBrokenClusctl(t *testing.T) {
