@@ -43,8 +43,15 @@ func startMembers(t *testing.T) []*member {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.stop() })
 	var members []*member
+	t.Cleanup(func() {
+		for _, m := range members {
+			if log, _ := os.ReadFile(filepath.Join(m.dir, "clusd.log")); t.Failed() {
+				t.Logf("end of the log of node %d:\n%s", m.number, log[max(0, len(log)-4000):])
+			}
+		}
+		_ = c.stop()
+	})
 	for i, n := range c.dev.Nodes {
 		members = append(members, &member{number: i + 1, address: n.Address, rpc: n.RPC, dir: n.Dir})
 	}

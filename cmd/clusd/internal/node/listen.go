@@ -111,6 +111,15 @@ func writePID(path string) error {
 	return nil
 }
 
+// removePID removes the file if it names this process. Call it after the database is closed, because
+// a script may start the node again as soon as the file is gone.
+func removePID(path string) error {
+	if text, _ := os.ReadFile(path); strings.TrimSpace(string(text)) != strconv.Itoa(os.Getpid()) { // the start may have failed before writePID
+		return nil
+	}
+	return os.Remove(path)
+}
+
 // readPID describes the process in the PID file for a message, such as "process 4711".
 func readPID(path string) string {
 	text, err := os.ReadFile(path)

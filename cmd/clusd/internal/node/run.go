@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,7 +62,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	defer func() { err = errors.Join(err, closeDatabase(db), removePID(c.PIDFile())) }()
 	defer svc.member.Attach(db)()
 	info, err := backup.Info(c)
 	if err != nil {
@@ -114,7 +113,6 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	if err = writePID(c.PIDFile()); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
 	if err = svc.open(c, logs); err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
@@ -19,7 +18,7 @@ func runWitness(ctx context.Context, c *config.Config, prevent bool) (err error)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	defer func() { err = errors.Join(err, closeDatabase(db), removePID(c.PIDFile())) }()
 	ctl, err := startControl(c, db, nil, logs)
 	if err != nil {
 		return err
@@ -28,7 +27,6 @@ func runWitness(ctx context.Context, c *config.Config, prevent bool) (err error)
 	if err = writePID(c.PIDFile()); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
 	log := logs.For("clusdb")
 	log.Info().Str("version", buildinfo.Version).Msg("witness")
 	if err := notifyReadyAfterVotes(ctx, db, log, nil); err != nil {
