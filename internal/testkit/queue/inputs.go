@@ -22,7 +22,7 @@ var settings = strings.Fields(`UPDATE CASES CONSOLE_TIMEOUT_MS DISK FAILOVER_ROU
 var programDirs = []string{"bin", ".cache/bin", ".cache/race"}
 
 // inputs tells whether anything has changed on which the result of a job depends: its command, the
-// settings, Go's version and flags, and the files that the job has opened.
+// settings, Go's version and flags, this program, and the files that the job has opened.
 type inputs struct {
 	settings string
 
@@ -46,7 +46,11 @@ func newInputs() (*inputs, error) {
 	for _, name := range settings {
 		words = append(words, name+"="+os.Getenv(name))
 	}
-	return &inputs{settings: fmt.Sprintf("%q", words), hashes: map[fileVersion][]byte{}}, nil
+	queue, err := os.ReadFile("/proc/self/exe") // it builds the sandbox, and judges the result
+	if err != nil {
+		return nil, err
+	}
+	return &inputs{settings: fmt.Sprintf("%q %x", words, sha256.Sum256(queue)), hashes: map[fileVersion][]byte{}}, nil
 }
 
 // watchedDirectories returns the directories in which a job's inputs can be.
