@@ -32,6 +32,9 @@ type vacancy struct {
 
 // findVacancy uses the fact that cluster time stands still without a leader.
 func findVacancy(stored head, term Term, now Clock) vacancy {
+	if stored.Wall.IsZero() { // no earlier term has kept records
+		return vacancy{earliest: term.Elected, latest: term.Elected}
+	}
 	lost := now.Wall.Sub(stored.Wall) - (now.ClusterTime - stored.ClusterTime)
 	v := vacancy{why: "all nodes were down, or too many for quorum"}
 	v.earliest = earlier(later(term.Elected.Add(-lost), stored.Wall), term.Elected)
@@ -64,7 +67,7 @@ func (t *Tracker) reasonOf(o Observation) reason {
 	recent := o.At.Before(t.firstSeen.Add(3 * t.term.Lease))
 	v := t.vacancy
 	switch {
-	case v.lapsed && (o.FirstSight || recent && o.AfterLease):
+	case v.lapsed && !t.started[o.ID] && (o.FirstSight || recent && o.AfterLease):
 		// A node that had power ran its applications until its lease ended.
 		return reason{application.ClusterDown, v.why, v.earliest, earlier(v.latest.Add(t.term.Lease), t.term.Elected)}
 	case o.Unheard && recent:

@@ -56,6 +56,8 @@ type Tracker struct {
 	vacancy   vacancy
 	firstSeen time.Time // when the planner of this term began
 
+	started map[string]bool // the applications that have begun to serve in this term, after its vacancy
+
 	head    head
 	records map[string]*record // by the ID of the application
 
@@ -81,7 +83,7 @@ func Load(tx *registry.Tx, term Term, now Clock) (*Tracker, error) {
 func newTracker(stored head, records map[string]*record, term Term, now Clock) *Tracker {
 	t := &Tracker{
 		term: term, vacancy: findVacancy(stored, term, now), firstSeen: now.Wall, head: stored, records: records,
-		changed: map[string]bool{}, unsettled: map[string]bool{}, headStale: len(records) > 0,
+		started: map[string]bool{}, changed: map[string]bool{}, unsettled: map[string]bool{}, headStale: len(records) > 0,
 	}
 	for id, r := range records {
 		if r.Current != nil && !r.Current.Lasts() {
@@ -120,10 +122,14 @@ func (t *Tracker) Observe(o Observation) {
 		t.endInterruption(r, o, application.Removed)
 		t.settle(o.ID)
 		delete(t.records, o.ID)
+		delete(t.started, o.ID)
 	}
 }
 
 func (t *Tracker) serve(r *record, o Observation) {
+	if r.State != Serving && !o.FirstSight {
+		t.started[o.ID] = true
+	}
 	if r.Node != o.Node {
 		r.Node = o.Node
 		t.changed[o.ID] = true

@@ -187,3 +187,26 @@ func TestVacancyWithUnlikeClocks(t *testing.T) {
 		}
 	}
 }
+
+// A node that is lost early in a term is the cause, unless a vacancy can have ended its lease.
+func TestLossEarlyInTerm(t *testing.T) {
+	beforeOutage := head{Wall: at(-1000), Epoch: 1}
+	for _, test := range []struct {
+		name       string
+		stored     head
+		firstSight bool // the application served when the planner was loaded
+		want       application.Cause
+	}{
+		{"a new cluster", head{}, false, application.NodeLost},
+		{"the first term with records", head{}, true, application.NodeLost},
+		{"started after an outage", beforeOutage, false, application.NodeLost},
+		{"started before an outage", beforeOutage, true, application.ClusterDown},
+	} {
+		tracker := newTracker(test.stored, map[string]*record{}, Term{Epoch: 1, Elected: start, Lease: lease}, Clock{Wall: start})
+		tracker.Observe(Observation{ID: "a", State: Serving, At: start, FirstSight: test.firstSight})
+		tracker.Observe(Observation{ID: "a", State: Down, At: at(8), Cause: application.NodeLost, AfterLease: true})
+		if i := tracker.records["a"].Current; i.Cause != test.want || i.Began.Equal(at(8)) != (test.want == application.NodeLost) {
+			t.Errorf("%s: %+v", test.name, i)
+		}
+	}
+}
