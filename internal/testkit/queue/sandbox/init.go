@@ -119,7 +119,7 @@ func reapUntil(pid int) (status unix.WaitStatus) {
 // setUpNetwork starts the loopback interface, and one that leads nowhere. Samba's clients complain
 // on a machine that has no other.
 func setUpNetwork() error {
-	address, err := netlink.ParseAddr("198.18.0.1/24") // RFC 2544 reserves it for tests
+	address, err := netlink.ParseAddr("198.19.255.1/24") // RFC 2544 reserves it for tests
 	if err != nil {
 		return err
 	}
