@@ -141,7 +141,8 @@ func (p *plan) jobsOfPackage(run testRun, needs []*job) (jobs []*job) {
 		case matchesTest(p.Split, run.pkg.dir, test):
 			jobs = append(jobs, template.withTest(single, test))
 		default:
-			rest, run.seesMachine = append(rest, test), run.seesMachine || single.seesMachine
+			rest = append(rest, test)
+			run.seesMachine = run.seesMachine || single.seesMachine
 		}
 	}
 	if len(rest) > 0 {
@@ -159,7 +160,9 @@ func (j job) withTest(run testRun, test string) *job {
 
 // with returns a job like j that runs the given tests.
 func (j job) with(run testRun) *job {
-	j.name, j.tests, j.env = run.set.Name+":"+run.pkg.dir, &run, run.set.environment()
+	j.tests = &run
+	j.env = run.set.environment()
+	j.name = run.set.Name + ":" + run.pkg.dir
 	if run.single {
 		j.name += ":" + run.names[0]
 	}
@@ -194,7 +197,7 @@ func (p *plan) checkCoverage(c *catalog, jobs []*job) error {
 	for _, tier := range []struct{ name, tags string }{{tierCI, "system"}, {tierLong, "long"}} {
 		covered := map[testID]bool{}
 		for _, j := range jobs {
-			if j.tier == tier.name && j.tests != nil && j.tests.set.Tags == tier.tags && j.tests.set.isPlain() {
+			if j.tests != nil && j.tests.set.covers(tier.name, tier.tags) {
 				for _, test := range j.tests.names {
 					covered[testID{j.tests.pkg.dir, test}] = true
 				}
@@ -216,5 +219,8 @@ func (p *plan) checkCoverage(c *catalog, jobs []*job) error {
 	return errors.Join(errs...)
 }
 
-// isPlain reports whether the set runs its tests as go test does.
-func (s *testSet) isPlain() bool { return !s.Race && s.Run == "" && s.Wrapper == "" }
+// covers reports whether the set runs its tests in a tier as go test does with the given tags.
+func (s *testSet) covers(tier, tags string) bool {
+	plain := !s.Race && s.Run == "" && s.Wrapper == ""
+	return plain && s.Tier == tier && s.Tags == tags
+}

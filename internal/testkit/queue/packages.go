@@ -72,7 +72,8 @@ func (c *catalog) everyFile() (list []testPackage, err error) {
 			return err
 		}
 		name := entry.Name()
-		if entry.IsDir() && path != "." && (name[0] == '.' || name == "testdata" || name == "node_modules") {
+		hasNoPackages := name[0] == '.' || name == "testdata" || name == "node_modules"
+		if entry.IsDir() && path != "." && hasNoPackages {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(name, "_test.go") && name[0] != '.' {
@@ -100,6 +101,11 @@ func (c *catalog) testsIn(dir string, files []string) (tests []string, err error
 
 var testFunction = regexp.MustCompile(`^(Test|Fuzz)($|\P{Ll})`)
 
+// isTest reports whether a function is a test or a fuzz target.
+func isTest(f *ast.FuncDecl) bool {
+	return f.Recv == nil && f.Name.Name != "TestMain" && testFunction.MatchString(f.Name.Name)
+}
+
 // testsInFile returns the names of the functions that go test runs.
 func testsInFile(path string) (tests []string, err error) {
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
@@ -107,7 +113,7 @@ func testsInFile(path string) (tests []string, err error) {
 		return nil, err
 	}
 	for _, declaration := range file.Decls {
-		if f, ok := declaration.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name != "TestMain" && testFunction.MatchString(f.Name.Name) {
+		if f, ok := declaration.(*ast.FuncDecl); ok && isTest(f) {
 			tests = append(tests, f.Name.Name)
 		}
 	}

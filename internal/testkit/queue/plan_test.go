@@ -42,7 +42,7 @@ func TestProjectPlan(t *testing.T) {
 
 const samplePlan = `
 preparations: [{name: build, run: mkdir -p bin && cp program bin/program}]
-checks: [{name: lint, tier: ci, gate: true, run: "! grep -r TODO docs"}]
+checks: [{name: lint, tier: ci, gate: true, run: "! grep -r forbidden docs"}]
 sets:
   - {name: system, tier: ci, tags: system, packages: ["..."], needs: [build]}
   - {name: long, tier: long, tags: long, packages: ["..."], needs: [build]}

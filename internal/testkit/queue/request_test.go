@@ -88,7 +88,7 @@ func TestSecondRunRepeatsWhatAnEditAffects(t *testing.T) {
 
 func TestEditDuringAJob(t *testing.T) {
 	enterSample(t)
-	writeFile(t, planFile, strings.Replace(samplePlan, "! grep -r TODO docs", "sleep 0.1; echo more >docs/new.md", 1))
+	writeFile(t, planFile, strings.Replace(samplePlan, "! grep -r forbidden docs", "sleep 0.1; echo more >docs/new.md", 1))
 	wantRun(t, request{patterns: []string{"lint"}}, "lint")
 	wantText(t, wantRun(t, request{pending: true, patterns: []string{"lint"}}), "1 jobs have not passed")
 }

@@ -81,7 +81,8 @@ func (s *scheduler) run(ctx context.Context, jobs []*job) []*outcome {
 		case !o.failed():
 			o.state = passed
 		case ctx.Err() != nil: // the interruption itself makes tests fail
-			o.state, o.result, o.output = interrupted, result{Took: o.Took, Usage: o.Usage}, ""
+			o.state = interrupted
+			o.tally, o.output = tally{}, ""
 		default:
 			o.state = failed
 		}
