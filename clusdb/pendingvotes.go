@@ -98,7 +98,9 @@ func (db *DB) pendingVotes(tx *registry.Tx, conf *raftpb.ConfState, since uint64
 		return changes, nil
 	}
 	unrecorded, err := voteValues(tx, m, conf)
-	if len(unrecorded) > 0 || len(conf.GetVotersOutgoing()) > 0 || tx.Index() < since || db.conf.Load() != conf || m.Find(db.copyID()) == nil {
+	changing := len(conf.GetVotersOutgoing()) > 0 || db.conf.Load() != conf
+	behind := tx.Index() < since || m.Find(db.copyID()) == nil // this replica has yet to apply the change
+	if len(unrecorded) > 0 || changing || behind {
 		return "the last change of votes has not reached all nodes", err
 	}
 	return "", err
@@ -111,7 +113,7 @@ func (db *DB) expectWitness(q quorum.Quorum, m *registry.Members) quorum.Quorum 
 		switch v := &q.Votes[i]; {
 		case v.Store && v.Copy != m.Store().GetCopy():
 			v.Leaving = true
-		case v.Store && !db.witness.reportedBad(q, v.Copy), v.Witness && !v.Store && !db.cannotReach(v.Copy):
+		case db.witnessMayWork(q, *v):
 			v.Up, v.Live = true, true
 		}
 	}
@@ -121,6 +123,14 @@ func (db *DB) expectWitness(q quorum.Quorum, m *registry.Members) quorum.Quorum 
 		})
 	}
 	return q
+}
+
+// witnessMayWork reports whether v is a store or a witness machine that is not known to fail.
+func (db *DB) witnessMayWork(q quorum.Quorum, v quorum.Vote) bool {
+	if v.Store {
+		return !db.witness.reportedBad(q, v.Copy)
+	}
+	return v.Witness && !db.cannotReach(v.Copy)
 }
 
 // reportedBad reports whether a node that counts for the vote of a store cannot use it.

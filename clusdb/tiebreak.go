@@ -36,5 +36,6 @@ func (n *raftNode) givesWay(m *raftpb.Message) bool {
 func (n *raftNode) isAheadOf(m *raftpb.Message) bool {
 	last := n.log.Last()
 	term, err := n.log.Term(last)
-	return err == nil && (term > m.GetLogTerm() || term == m.GetLogTerm() && last > m.GetIndex())
+	longerInSameTerm := term == m.GetLogTerm() && last > m.GetIndex()
+	return err == nil && (term > m.GetLogTerm() || longerInSameTerm)
 }

@@ -66,8 +66,9 @@ func (t *Tracker) reasonOf(o Observation) reason {
 	r := reason{cause: o.Cause, why: o.Why, earliest: o.At, latest: o.At}
 	recent := o.At.Before(t.firstSeen.Add(3 * t.term.Lease))
 	v := t.vacancy
+	mayFollowVacancy := o.FirstSight || recent && o.AfterLease
 	switch {
-	case v.lapsed && !t.started[o.ID] && (o.FirstSight || recent && o.AfterLease):
+	case v.lapsed && mayFollowVacancy && !t.started[o.ID]:
 		// A node that had power ran its applications until its lease ended.
 		return reason{application.ClusterDown, v.why, v.earliest, earlier(v.latest.Add(t.term.Lease), t.term.Elected)}
 	case o.Unheard && recent:
