@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusd/internal/host/unittree"
 )
 
 // A permit is a symbolic link to its holder's directory in /proc, so it ends with that process. A
@@ -26,7 +28,7 @@ const (
 
 // Name returns the unit that a ServiceName stands for.
 func Name(service string) string {
-	if IsTimer(service) || strings.HasSuffix(service, ".service") {
+	if unittree.IsService(service) || unittree.IsTrigger(service) || unittree.IsTarget(service) {
 		return service
 	}
 	return service + ".service"

@@ -1,0 +1,144 @@
+package unittree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	godbus "github.com/godbus/dbus/v5"
+)
+
+// unit is what systemd says of a unit and its relations; see systemd.unit(5).
+type unit struct {
+	name        string
+	loadState   string
+	activeState string
+	file        string // "" if it has none
+	fileState   string
+	outdated    bool // systemd has not read its present files
+	unneeded    bool // StopWhenUnneeded=
+
+	pulls, pulledBy       []string // a start of the one starts the other
+	partOf, consistsOf    []string
+	takesDown             []string // its stop stops them
+	triggers, triggeredBy []string
+	after                 []string
+}
+
+func (u *unit) up() bool {
+	return slices.Contains([]string{"active", "reloading", "refreshing"}, u.activeState)
+}
+
+func (u *unit) idle() bool { return u.activeState == "inactive" || u.activeState == "failed" }
+
+func (u *unit) loaded() bool { return u.loadState == "loaded" }
+
+func (u *unit) enabled() bool { return strings.HasPrefix(u.fileState, "enabled") }
+
+// packaged reports whether the unit's file belongs to a package.
+func (u *unit) packaged() bool {
+	return strings.HasPrefix(u.file, "/lib/") || strings.HasPrefix(u.file, "/usr/lib/")
+}
+
+// graph reads each unit from systemd once.
+type graph struct {
+	conn  *dbus.Conn
+	taken map[string]bool // the units that are resources themselves
+	units map[string]*unit
+}
+
+func newGraph(conn *dbus.Conn, taken map[string]bool) *graph {
+	return &graph{conn: conn, taken: taken, units: map[string]*unit{}}
+}
+
+// invalidNameErrors are systemd's answers to a name that no unit can have, as that of a template.
+var invalidNameErrors = []string{"org.freedesktop.DBus.Error.InvalidArgs", "org.freedesktop.DBus.Error.UnknownObject"}
+
+func (g *graph) unit(ctx context.Context, name string) (*unit, error) {
+	if u := g.units[name]; u != nil {
+		return u, nil
+	}
+	p, err := g.conn.GetUnitPropertiesContext(ctx, name)
+	if refusal, ok := errors.AsType[godbus.Error](err); ok && slices.Contains(invalidNameErrors, refusal.Name) {
+		return &unit{name: name, activeState: "inactive"}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the relations of %s: %w", name, err)
+	}
+	text := func(property string) string {
+		value, _ := p[property].(string)
+		return value
+	}
+	names := func(properties ...string) (all []string) {
+		for _, property := range properties {
+			list, _ := p[property].([]string) // an older systemd lacks some
+			all = append(all, list...)
+		}
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+	u := &unit{
+		name:        text("Id"),
+		loadState:   text("LoadState"),
+		activeState: text("ActiveState"),
+		file:        text("FragmentPath"),
+		fileState:   text("UnitFileState"),
+		outdated:    p["NeedDaemonReload"] == true,
+		unneeded:    p["StopWhenUnneeded"] == true,
+		pulls:       names("Wants", "Requires", "BindsTo", "Upholds"),
+		pulledBy:    names("WantedBy", "RequiredBy", "BoundBy", "UpheldBy"),
+		partOf:      names("PartOf"),
+		consistsOf:  names("ConsistsOf"),
+		takesDown:   names("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"),
+		triggers:    names("Triggers"),
+		triggeredBy: names("TriggeredBy"),
+		after:       names("After"),
+	}
+	g.units[name] = u
+	g.units[u.name] = u
+	return u, nil
+}
+
+// resolve returns the unit that a name stands for. If systemd cannot load it, resolve also returns
+// the units that it had before. `systemctl disable` removes an alias while its unit runs.
+func (g *graph) resolve(ctx context.Context, name string) (main *unit, earlier []string, err error) {
+	if main, err = g.unit(ctx, name); err != nil || main.loaded() {
+		return main, nil, err
+	}
+	if earlier = recall(name); len(earlier) == 0 {
+		return main, nil, nil
+	}
+	if main, err = g.unit(ctx, earlier[0]); err != nil || main.loaded() {
+		return main, nil, err
+	}
+	return main, earlier[1:], nil
+}
+
+// dependents returns the running units that systemd stops with the given ones.
+func (g *graph) dependents(ctx context.Context, members map[string]*unit) (found []string, err error) {
+	var queue []string
+	for _, member := range members {
+		queue = append(queue, member.takesDown...)
+	}
+	seen := map[string]bool{}
+	for ; len(queue) > 0; queue = queue[1:] {
+		name := queue[0]
+		if seen[name] || members[name] != nil || Needed(name) != "" {
+			continue
+		}
+		seen[name] = true
+		u, err := g.unit(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		queue = append(queue, u.takesDown...)
+		if u.up() {
+			found = append(found, name)
+		}
+	}
+	slices.Sort(found)
+	return found, nil
+}
