@@ -11,6 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"clusd/internal/api/output"
 )
 
 // systemd skips ExecStop after a failure of the main process and during a start, and never repeats
@@ -19,6 +21,19 @@ import (
 
 func cleanupUnit(p unitProperties) string {
 	return "clusd-stop-" + strings.ReplaceAll(property[string](p, "Id"), "@", `\x40`)
+}
+
+// finishStop ends what is left of a unit that systemd has stopped. The record is nil if no stop
+// command is due.
+func (u *unit) finishStop(ctx context.Context, conn *dbus.Conn, p unitProperties, record *stopRecord) error {
+	if record != nil {
+		return u.completeStop(ctx, conn, record)
+	}
+	_, err := u.stopContainers(ctx, p) // somebody may have started them without the unit
+	if err == nil {
+		p.forgetStack()
+	}
+	return err
 }
 
 // completeStop runs the stop commands that are still due after systemd has stopped the unit. It
@@ -37,13 +52,16 @@ func (u *unit) completeStop(ctx context.Context, conn *dbus.Conn, record *stopRe
 	if err != nil {
 		return err
 	}
+	if !record.MustSucceed && u.work(p).Outside && p.stopFailedBeforeStart(ctx) {
+		record.MustSucceed = true // the failure of that start proves nothing
+	}
 	if p.is("Result", "success") {
 		record.Done = append(record.Done, record.LeftToSystemd...)
 	}
 	record.LeftToSystemd = nil
 	record.note(p, p.stopCommands())
 	record.save()
-	err = runDueCommands(ctx, conn, p, record)
+	err = u.stopWork(ctx, conn, p, record)
 	if errors.Is(err, errLeftRunning) {
 		err = nil
 	}
@@ -53,7 +71,33 @@ func (u *unit) completeStop(ctx context.Context, conn *dbus.Conn, record *stopRe
 	if err != nil {
 		return fmt.Errorf("%s may have left work running: %w; if you have stopped that by hand, remove %s", u.name, err, record.file)
 	}
+	p.forgetStack()
 	return os.RemoveAll(record.file)
+}
+
+// stopWork runs the due commands, and then stops the containers that those have left. A command that
+// only ends containers may fail if none is left then.
+func (u *unit) stopWork(ctx context.Context, conn *dbus.Conn, p unitProperties, record *stopRecord) error {
+	failed := runDueCommands(ctx, conn, p, record)
+	proved, err := u.stopContainers(ctx, p)
+	if err != nil {
+		return errors.Join(err, failed)
+	}
+	if !proved || failed == nil {
+		return failed
+	}
+	commands, due := p.engineCommands(), record.due(p)
+	for _, c := range due {
+		if commands.OnlyStops(c.args) {
+			record.Done = append(record.Done, c.String())
+		}
+	}
+	record.save()
+	if len(due) == 0 || !commands.OnlyStops(due[0].args) {
+		return failed
+	}
+	u.keepUnquoted(output.Notice, "clusd has stopped the containers itself, because "+failed.Error())
+	return runDueCommands(ctx, conn, p, record) // systemd skips those after a failed one
 }
 
 // errLeftRunning ends the wait for a cleanup unit whose outcome does not matter. The next start

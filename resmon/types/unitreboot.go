@@ -18,7 +18,11 @@ import (
 // those daemons have started. They often fail because nothing runs, which must not block a group.
 
 // restarters are the units that start containers and guests at boot.
-var restarters = []string{"docker.service", "containerd.service", "podman-restart.service", "libvirtd.service", "libvirt-guests.service"}
+var restarters = append([]string{
+	"containerd.service", "podman-restart.service",
+	"libvirtd.service", "virtqemud.service", "virtlxcd.service", "virtxend.service", "libvirt-guests.service",
+	"lxc.service", "lxd.service", "snap.lxd.activate.service", "snap.lxd.daemon.service", "incus.service", "incus-startup.service",
+}, docker.Units...)
 
 // diedWithWork reports whether the machine went down while the unit had outside work. A queued
 // start changes nothing: an enabled unit has one during the boot, while it waits for Docker.
@@ -32,15 +36,19 @@ func owesStop(ctx context.Context, conn *dbus.Conn, p unitProperties) (bool, err
 	if !p.diedWithWork() || !p.usesDocker() {
 		return p.diedWithWork(), nil
 	}
-	daemon, err := readUnit(ctx, conn, "docker.service")
-	if err != nil {
-		return false, err
+	installed := false
+	for _, name := range docker.Units {
+		daemon, err := readUnit(ctx, conn, name)
+		if err != nil || !daemon.idle() {
+			return err == nil, err
+		}
+		installed = installed || !daemon.is("LoadState", "not-found")
 	}
-	return !daemon.idle() || daemon.is("LoadState", "not-found"), nil
+	return !installed, nil // it may run under another name
 }
 
 func (p unitProperties) usesDocker() bool {
-	return slices.ContainsFunc(p.stopCommands(), func(c unitCommand) bool {
+	return p.engineCommands().Engine == docker.Docker || slices.ContainsFunc(p.stopCommands(), func(c unitCommand) bool {
 		return c.usesContainer() && strings.Contains(c.String(), "docker")
 	})
 }
@@ -53,10 +61,6 @@ func (u *unit) stopAfterReboot(ctx context.Context, conn *dbus.Conn, p unitPrope
 	}
 	if err := u.completeStop(ctx, conn, &stopRecord{file: stopRecordFile(p)}); err != nil {
 		return err
-	}
-	if name := p.dockerContainer(ctx); name != "" {
-		return fmt.Errorf("the stop commands of %s have left the container %s running, see journalctl -u '%s': run docker rm --force %[2]s",
-			u.name, name, cleanupUnit(p))
 	}
 	forgetWork(p)
 	return nil
@@ -80,19 +84,15 @@ func awaitRestarters(ctx context.Context, conn *dbus.Conn, p unitProperties) err
 	}
 }
 
-// dockerContainer returns a running container of the unit, or "". A stop command fails and leaves
-// one if its Compose file is on a disk that has moved to another node.
+// dockerContainer returns a running container of the unit, or "".
 func (p unitProperties) dockerContainer(ctx context.Context) string {
-	if !p.usesDocker() {
+	stack := p.engineCommands().Stack()
+	if stack.Engine == "" {
 		return ""
 	}
-	var commands []string
-	for _, c := range p.stopCommands() {
-		commands = append(commands, c.String())
-	}
-	// The stop commands need no help to tell a missing client.
-	for _, c := range docker.Containers(ctx) {
-		if c.Running && c.BelongsTo(property[string](p, "WorkingDirectory"), commands) {
+	all, _ := stack.Engine.List(ctx)
+	for _, c := range stack.Select(all) {
+		if c.Running {
 			return c.Name
 		}
 	}

@@ -1,8 +1,10 @@
 package types
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/host/atomicfile"
+	"clusd/internal/host/grace"
 )
 
 // stopRecordDir has a file for each unit whose stop commands are due. A resource host may be killed
@@ -80,6 +83,24 @@ func (p unitProperties) workHasEnded() bool {
 		(!property[bool](p, "RemainAfterExit") || property[int32](p, "ExecMainStatus") != 0)
 	killed := p.is("Result", "signal", "core-dump", "timeout", "watchdog", "oom-kill")
 	return !p.starting() && !p.up() && (neverUp || mainEndedFirst) && !killed
+}
+
+// stopFailedBeforeStart reports whether a stop command has failed between the cluster's run of the
+// unit and a later start. systemd forgets that at the start, so only the journal tells.
+func (p unitProperties) stopFailedBeforeStart(ctx context.Context) bool {
+	verdict, err := os.Stat(verdictFile(p)) // written before the cluster's start
+	stopped := p.wallTime("ActiveExit")
+	if err != nil || stopped.Before(verdict.ModTime()) || p.time("InactiveExit") < p.time("ActiveExit") {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, grace.Period(ctx, journalWait))
+	defer cancel()
+	// systemd logs a success, and a failure that is allowed, as debug.
+	lines, _ := journalctl(ctx, []string{
+		"--quiet", "--boot", "--priority=notice", "--lines=1", fmt.Sprintf("--since=@%d.%06d", stopped.Unix(), stopped.Nanosecond()/1000),
+		"_PID=1", "MESSAGE_ID=" + processExitMessage, "UNIT=" + property[string](p, "Id"), "COMMAND=ExecStop",
+	})
+	return len(lines) > 0
 }
 
 // note records those of the commands that have run well enough. p is the unit that ran them.

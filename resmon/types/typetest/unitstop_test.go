@@ -61,6 +61,7 @@ var stopCases = map[string]struct {
 	"harmless":    {"Type=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=false", stopCase.declaredInside},
 	"rebooted":    {oneshot + "ExecStop=" + needGo + removeWork, stopCase.rebooted},
 	"compose":     {oneshot + "ExecStop=/run/bin/docker compose -f /srv/shop/compose.yaml down", stopCase.rebootedWithDocker},
+	"guest":       {oneshot + removeWork, stopCase.rebootedWithGuest},
 	"by-hand":     {oneshot + "ExecStop=false", stopCase.stoppedByHand},
 	"typo":        {"Type=oneshot\nExecStart=false\nExecStop=false", stopCase.failedStart},
 	"no-file":     {"EnvironmentFile=/nothing\nExecStart=sleep 1000\nExecStop=true", stopCase.failedStart},
@@ -90,7 +91,8 @@ func TestUnitStop(t *testing.T) {
 		"gate":      "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo,
 		"dependent": "ExecStart=sleep 1000\nExecStop=sleep 1000\nTimeoutStopSec=infinity\n[Unit]\nRequires=required.service\nAfter=required.service",
 	}
-	services["docker"] = "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo + "ExecStart=touch /run/compose.work"
+	services["virtqemud"] = services["gate"]
+	services["snap.docker.dockerd"] = "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo + "ExecStart=touch /run/compose.work"
 	for name, c := range stopCases {
 		services[name] = c.lines
 	}

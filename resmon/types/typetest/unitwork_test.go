@@ -5,8 +5,6 @@ package typetest_test
 import (
 	"context"
 	"os"
-	"os/exec"
-	"strings"
 	"time"
 
 	"clusd/internal/host/grace"
@@ -73,42 +71,33 @@ func (c stopCase) rebooted() {
 	c.forcedStop() // which leaves no record
 }
 
-// mockDocker has one container, and cannot stop it while /run/compose.moved exists.
-const mockDocker = `#!/bin/sh
-case $1 in
-ps) echo 1 2 ;;
-inspect) printf '/other\ttrue\tno\t/srv/other\n/shop-web-1\t%s\talways\t/srv/shop\n' "$(test -e /run/compose.work && echo true)" ;;
-rm) test "$3" = shop-web-1 && rm /run/compose.work ;;
-*) test ! -e /run/compose.moved && rm -f /run/compose.work ;;
-esac
-`
-
 // rebootedWithDocker checks that the stop waits for a daemon that restarts the container.
+// TestUnitCompose has the real one, under its usual name.
 func (c stopCase) rebootedWithDocker() {
-	write(c.T, "/run/bin/docker", mockDocker)
+	write(c.T, "/run/bin/docker", "#!/bin/sh\nrm -f /run/compose.work\n")
 	c.must(os.Chmod("/run/bin/docker", 0o755))
-	c.Setenv("PATH", "/run/bin:"+os.Getenv("PATH"))
 	c.powerCut()
 	c.must(os.Remove("/run/compose.work"))
 	c.wantActive(false) // Docker is off
 	c.terminate()
-	systemctl(c.T, "start", "--no-block", "docker")
+	systemctl(c.T, "start", "--no-block", "snap.docker.dockerd")
 	c.wantActive(true)
 	brief, cancel := context.WithTimeout(c.Context(), 300*time.Millisecond)
 	defer cancel()
 	if c.fresh().Terminate(brief) == nil {
 		c.Fatal("it counts as stopped while Docker starts")
 	}
-	write(c.T, "/run/docker.go", "")
+	write(c.T, "/run/snap.docker.dockerd.go", "")
 	c.terminate()
+}
 
+// rebootedWithGuest checks that the stop waits for a daemon of libvirt that restarts the guest.
+func (c stopCase) rebootedWithGuest() {
 	c.powerCut()
-	write(c.T, "/run/compose.moved", "")
-	err := c.fresh().Terminate(c.Context())
-	if err == nil {
-		c.Fatal("it counts as stopped while its container runs")
+	systemctl(c.T, "start", "--no-block", "virtqemud")
+	if c.fresh().Terminate(c.within(300*time.Millisecond)) == nil {
+		c.Fatal("it counts as stopped while libvirt starts")
 	}
-	_, advice, _ := strings.Cut(err.Error(), ": run ")
-	c.must(exec.Command("sh", "-c", advice).Run())
+	write(c.T, "/run/virtqemud.go", "")
 	c.terminate()
 }
