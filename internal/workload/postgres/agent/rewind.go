@@ -21,6 +21,23 @@ const readSourceFiles = `with recursive files(path) as (
 // notConnected matches the errors of a pg_rewind that has not begun. It connects only once.
 var notConnected = regexp.MustCompile(`^pg_rewind: (connection to server (at|on) |could not connect)`)
 
+// awaitsRewind reports whether the server has failed to start because it has got beyond a fork in
+// the newest history that it has received. Further starts would fail too, and the cleanup after
+// each would kill the programs with which the member archives.
+func (s *supervisor) awaitsRewind() bool {
+	failed := s.server == nil && s.failedStarts > 0
+	outside := s.record != nil && !s.isRecordedPrimary() && !s.isRecordedStandby()
+	if !failed || !outside || s.dir.has("backup_label") {
+		return false
+	}
+	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	if err != nil {
+		return false
+	}
+	h, err := newestHistory(s.dir.below(walLink), control.checkpoint().timeline)
+	return err == nil && h.excludes(control.reached())
+}
+
 // rewind takes the directory back to where the primary's history left it. If that fails halfway,
 // the directory is no member, and the next step copies it.
 func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {

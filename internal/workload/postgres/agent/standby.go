@@ -30,6 +30,9 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	}
 	_, led := s.primaryPeer()
 	s.makeRoom(ctx, !led)
+	if !led && s.awaitsRewind() {
+		return statement{}, errors.New("it must be rewound, so it waits for the last primary, " + s.peer(s.record.Primary.Node).Name)
+	}
 	var p probe
 	failed := s.ensureServer()
 	if failed == nil {
