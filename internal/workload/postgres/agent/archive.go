@@ -42,7 +42,7 @@ type archivist struct {
 	forks     string    // the run of the server whose forks have been restored
 	searching time.Time // since when this primary has missed a segment
 	askAt     time.Time // when this standby may ask the others again
-	rescued   hole      // the last that this standby has looked into
+	rescued   hole      // the last that this member has looked into
 	watch     archiveWatch
 	relief    relief
 }
@@ -67,6 +67,7 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 			limit = quickTick // the same wake-up may have been for a change
 		case !runsMember(now):
 			a.watch = archiveWatch{}
+			a.fillHoleWithoutServer(ctx, now)
 			a.relieve(ctx, now)
 			s.findings.set(postgres.ArchiveFailing, a.relief.fault, repairArchive)
 			s.findings.set(postgres.ArchiveSlow, "", "")
@@ -139,6 +140,7 @@ func (a *archivist) step(ctx context.Context, now *situation) (*walListing, erro
 		return w, a.lead(now, w)
 	}
 	a.mergeLedgers(now)
+	a.fillHole(ctx, now, w) // before the server may remove those segments
 	if runsPrimary(now) {
 		return nil, a.open(ctx, now, w)
 	}
@@ -217,10 +219,6 @@ func (a *archivist) lead(now *situation, w *walListing) error {
 // follow is the step of a standby.
 func (a *archivist) follow(ctx context.Context, now *situation, w *walListing) error {
 	a.searching = time.Time{}
-	if h := a.ledger.Hole; h != a.rescued { // before the server may remove those segments
-		a.s.setAside(ctx, w, a.ledger.Epoch, h.has)
-		a.rescued = h
-	}
 	a.plan(now, w)
 	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.backup.Repository.Location != "")
 	if now.report.State != postgres.Streaming || time.Now().Before(a.askAt) || standbysArchive(a.own.parameters) {

@@ -50,9 +50,9 @@ func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
 	return ctx.Err()
 }
 
-// setAside copies the complete segments of the history that are wanted. It only logs a failure,
-// because the primary reports the hole.
-func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, wanted func(name string) bool) {
+// setAside copies the complete segments of the history that are wanted, and returns those for which
+// that fails. It only logs the cause, because the primary reports the hole.
+func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, wanted func(name string) bool) (left []string) {
 	s.backups.settingAside.Lock()
 	defer s.backups.settingAside.Unlock()
 	aside, newest := s.asideDirectory(epoch), w.newest()
@@ -62,8 +62,28 @@ func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, 
 		}
 		if err := storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) }); err != nil {
 			s.log("failed to keep the unarchived WAL %s: %v", name, err)
+			left = append(left, name)
 		}
 	}
+	return left
+}
+
+// moveAside takes a segment out of the WAL. Within one file system, that needs no room.
+func (s *supervisor) moveAside(w *walListing, epoch, name string) error {
+	s.backups.settingAside.Lock()
+	defer s.backups.settingAside.Unlock()
+	aside := s.asideDirectory(epoch)
+	if err := ensureDirectories(s.dir.beside(archiveEnding), aside); err != nil {
+		return err
+	}
+	err := w.dir.move(name, aside)
+	if errors.Is(err, syscall.EXDEV) { // the original is deleted like any old segment
+		return storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) })
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(w.statuses().remove(name+".ready"), w.statuses().remove(name+".done"))
 }
 
 func copySegment(to io.Writer, from directory, name string, length uint64) error {

@@ -38,7 +38,7 @@ type ledger struct {
 	Backup   backupAge `json:"backup,omitzero"`    // the last one
 }
 
-// hole is a range of segments that a new primary could not find, or that a primary has given up.
+// hole is a range of segments that the member who archives could not find, or has given up.
 type hole struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
@@ -76,9 +76,16 @@ func (l ledger) merged(other ledger) ledger {
 	if other.Epoch != l.Epoch {
 		return l
 	}
-	if other.Term == l.Term { // a receipt does not change the serial
+	// Neither a receipt nor a standby that archives changes the serial. The hole goes with the
+	// bound, which may have passed it.
+	if other.Term == l.Term {
 		l.Archived = max(l.Archived, other.Archived)
 		other.Archived = l.Archived
+		if other.Hole.Last > l.Hole.Last {
+			l.Hole, l.Unbroken = other.Hole, max(l.Unbroken, other.Unbroken)
+		} else if l.Hole.Last > other.Hole.Last {
+			other.Hole, other.Unbroken = l.Hole, max(l.Unbroken, other.Unbroken)
+		}
 	}
 	if cmp.Or(cmp.Compare(other.Term, l.Term), cmp.Compare(other.Serial, l.Serial)) <= 0 {
 		return l

@@ -16,14 +16,9 @@ func (a *archivist) limitBacklog(now *situation, waiting []string, size uint64) 
 	if limit == 0 || len(waiting) <= minBacklog || uint64(len(waiting))*size <= limit {
 		return false
 	}
-	l := &a.ledger
 	h := hole{First: waiting[0], Last: waiting[len(waiting)-1], Found: time.Now().Unix(), GivenUp: true}
 	a.s.log("the backlog of the archive exceeds %d MiB, so the WAL from %s to %s is given up", limit>>20, h.First, h.Last)
-	if a.holeIsOpen() {
-		h.First = min(h.First, l.Hole.First)
-	}
-	l.Hole, a.rescued = h, h
-	l.Archived, l.Unbroken = boundAfter(h.Last), boundAfter(h.Last)
+	a.passHole(h)
 	return true
 }
 

@@ -23,10 +23,11 @@ import (
 
 // relief is the state of archiving without a primary.
 type relief struct {
-	short  time.Time // when the disk was last short
-	next   time.Time // when it may go on
-	fault  string    // why the archive has refused a file, or ""
-	logged string    // the last failure of another kind
+	short   time.Time // when the disk was last short
+	next    time.Time // when it may go on
+	lacking time.Time // since when it has lacked a segment of the backlog
+	fault   string    // why the archive has not got the next file, or ""
+	logged  string    // the last failure of another kind
 }
 
 // relieve does nothing unless the disk of the WAL is short, or has been so lately.
@@ -63,13 +64,14 @@ func (a *archivist) freeWAL(ctx context.Context, now *situation, wal disk) error
 		return err
 	}
 	a.mergeLedgers(now)
+	a.fillHole(ctx, now, w)
 	goal := wal.ample() + 2*wal.unit
 	if !wal.short() {
 		goal = wal.comfortable()
 	}
 	switch {
 	case !a.active || !wal.full() || !archivesWithoutPrimary(now):
-		a.relief.fault = ""
+		a.relief.fault, a.relief.lacking = "", time.Time{}
 	case time.Now().After(a.relief.next):
 		err = a.archiveBacklog(ctx, now, w, int(goal/w.size)+1)
 		_ = a.shareLedger(ctx, now) // the disk may have no room for its file
@@ -110,32 +112,53 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *situation, w *walLi
 		l.Serial++
 		return nil
 	}
-	if a.own.library != "" || standbysArchive(a.own.parameters) { // the script is bypassed
+	if a.bypassesScript() {
 		return nil
 	}
-	if err := ensureDirectories(a.work); err != nil {
+	if err := a.prepareScript(now, w); err != nil {
 		return err
 	}
-	if err := a.writeScript(now, w, l.Place != "" && now.config.backup.Repository.Location != ""); err != nil {
-		return err
+	ctx, stop := while(ctx, func() bool { return a.mayGoOn(now) }) // an archive that hangs must not delay another cure
+	defer stop()
+	var passed gap
+	for _, name := range pending {
+		if count == 0 || !a.mayGoOn(now) {
+			return nil
+		}
+		if !inSorted(w.files, name) || !a.archiveWithHistory(ctx, now, w, name) {
+			if !a.passOver(now, w, name, &passed) {
+				return nil
+			}
+			continue
+		}
+		if err := a.settleGap(ctx, now, w, passed); err != nil {
+			return err
+		}
+		l.Archived, a.relief.fault = boundAfter(name), ""
+		if passed.lacked != nil { // the others can fill the hole in the pause, before a primary has them rewound
+			return nil
+		}
+		passed = gap{}
+		count--
 	}
+	return nil
+}
+
+// while returns a context that ends soon after a condition has become false. The condition runs on
+// another goroutine, which stop ends.
+func while(ctx context.Context, holds func() bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	wg.Go(func() { // an archive that hangs must not delay another cure
-		for ctx.Err() == nil && a.mayGoOn(now) {
+	wg.Go(func() {
+		for ctx.Err() == nil && holds() {
 			pause(ctx, slowTick)
 		}
 		cancel()
 	})
-	for _, name := range pending[:min(len(pending), count)] {
-		if !a.mayGoOn(now) || !a.archiveWithHistory(ctx, now, w, name) {
-			return nil
-		}
-		l.Archived = boundAfter(name)
+	return ctx, func() {
+		cancel()
+		wg.Wait()
 	}
-	return nil
 }
 
 // mayGoOn reports whether archiving without a primary is still this member's task, with the same
@@ -157,7 +180,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *w
 		if a.s.archiveFile(ctx, w.dir, name) != nil {
 			said, _ := a.work.read("kept") // the script may not have started
 			cause := cmp.Or(backRestCause(said, now.config.backup.Repository), "the archive has not taken it")
-			a.relief.fault = fmt.Sprintf("archiving fails at %s: %s", name, cause)
+			a.relief.fault = cmp.Or(a.relief.fault, fmt.Sprintf("archiving fails at %s: %s", name, cause))
 			return false
 		}
 		if name != segment {
@@ -191,10 +214,25 @@ func (a *archivist) deleteOldWAL(now *situation, w *walListing, bytes uint64) er
 	return nil
 }
 
-// firstNeeded returns the number of the oldest segment that must stay. The member needs all from the
-// start of its last checkpoint, for its recovery and its position. The archive, the slots of users
-// and the synchronous standbys may need more.
+// firstNeeded returns the number of the oldest segment that must stay, for a server or for the
+// archive.
 func (a *archivist) firstNeeded(now *situation, w *walListing) (uint64, error) {
+	used, err := a.firstUsed(now, w)
+	switch {
+	case err != nil:
+		return 0, err
+	case standbysArchive(a.own.parameters):
+		return min(used, w.index(w.archived())), nil
+	case a.active:
+		return min(used, w.first(a.ledger.Archived)), nil
+	}
+	return used, nil
+}
+
+// firstUsed returns the number of the oldest segment that a server may read. The member needs all
+// from the start of its last checkpoint, for its recovery and its position. The slots of users and
+// the synchronous standbys may need more.
+func (a *archivist) firstUsed(now *situation, w *walListing) (uint64, error) {
 	d := a.s.dir
 	if d.has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
@@ -214,14 +252,7 @@ func (a *archivist) firstNeeded(now *situation, w *walListing) (uint64, error) {
 			positions = append(positions, at.LSN)
 		}
 	}
-	needed := uint64(slices.Min(positions)) / w.size
-	if standbysArchive(a.own.parameters) {
-		return min(needed, w.index(w.archived())), nil
-	}
-	if a.active {
-		return min(needed, w.first(a.ledger.Archived)), nil
-	}
-	return needed, nil
+	return uint64(slices.Min(positions)) / w.size, nil
 }
 
 var ownSlot = regexp.MustCompile(`^clusd_[0-9]+$`)

@@ -27,6 +27,19 @@ func ownCommandLine(command string) string {
 	return "/bin/sh -c " + strings.NewReplacer("%%", "%", "%p", `'"$1"'`, "%f", `'"$2"'`).Replace(shellWords(command))
 }
 
+// bypassesScript reports whether the servers archive in a way that clusd cannot.
+func (a *archivist) bypassesScript() bool {
+	return a.own.library != "" || standbysArchive(a.own.parameters)
+}
+
+// prepareScript lets clusd call the script itself. It needs no room on the disk of the data.
+func (a *archivist) prepareScript(now *situation, w *walListing) error {
+	if err := ensureDirectories(a.work); err != nil {
+		return err
+	}
+	return a.writeScript(now, w, a.ledger.Place != "" && now.config.backup.Repository.Location != "")
+}
+
 // writeScript brings the archive_command up to date. A database's first repository gets WAL only
 // once it has been set up, so that a mistake in its name fills no disk.
 func (a *archivist) writeScript(now *situation, w *walListing, toRepository bool) error {

@@ -51,6 +51,21 @@ func TestLedgersMerge(t *testing.T) {
 	}
 }
 
+// No member learns of a bound beyond a hole without the hole, whatever the serials are.
+func TestLedgersMergeTheLaterHole(t *testing.T) {
+	passed := ledger{Epoch: "e", Term: 2, Serial: 5, Archived: "d+", Hole: hole{First: "c", Last: "c"}, Unbroken: "c+"}
+	for _, serial := range []uint64{4, 5, 6} {
+		stale := ledger{Epoch: "e", Term: 2, Serial: serial, Archived: "c", Hole: hole{First: "a", Last: "a"}, Unbroken: "a+"}
+		want := passed
+		want.Serial = max(serial, passed.Serial)
+		for _, got := range []ledger{stale.merged(passed), passed.merged(stale)} {
+			if got != want {
+				t.Errorf("serial %d: got %+v", serial, got)
+			}
+		}
+	}
+}
+
 func TestOwnArchiveCommandKeepsItsMeaning(t *testing.T) {
 	line := ownCommandLine(`echo '%p' "%f" 100%% %%p %x '$1' # }`)
 	out, err := exec.Command("sh", "-c", "f() { "+line+"; }; f pg_wal/A A").CombinedOutput()

@@ -134,6 +134,33 @@ func (d directory) stream(name, temporary string, fill func(*os.File) error) err
 	})
 }
 
+// move puts a file into another directory of the same file system, atomically and durably.
+func (d directory) move(name string, to directory) error {
+	source, err := d.openAsFile()
+	if err != nil {
+		return err
+	}
+	defer source.Close() //nolint:errcheck // a directory
+	target, err := to.openAsFile()
+	if err != nil {
+		return err
+	}
+	defer target.Close() //nolint:errcheck // a directory
+	if err = syscall.Renameat(int(source.Fd()), name, int(target.Fd()), name); err != nil {
+		return fmt.Errorf("move %s to %s: %w", name, to.path, err)
+	}
+	return errors.Join(target.Sync(), source.Sync())
+}
+
+func (d directory) openAsFile() (*os.File, error) {
+	root, err := d.open()
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close() //nolint:errcheck // a directory
+	return root.Open(".")
+}
+
 // edit rewrites a file. A missing file counts as empty.
 func (d directory) edit(name string, change func(string) string) error {
 	text, err := d.read(name)

@@ -3,6 +3,8 @@
 package agent_test
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -83,6 +85,24 @@ func (c *cluster) breakArchive() (repair func()) {
 	archive := filepath.Join(c.dir, "archive")
 	c.must(os.Chmod(archive, 0))
 	return func() { c.must(os.Chmod(archive, 0o755)) }
+}
+
+// startWithBacklog returns two nodes whose archive has never worked, and the cure. Only the first
+// node has the segment that it returns: the second was copied later, and has no room to fetch it.
+func startWithBacklog(t *testing.T) (c *cluster, segment string, repair func()) {
+	t.Helper()
+	c = startOnSmallDisks(t, 2, false, func(c *cluster) {
+		useOwnArchive(c)
+		repair = c.breakArchive()
+	})
+	a, b := c.nodes[0], c.nodes[1]
+	a.writeOldWAL()
+	c.awaitLedgers(a)
+	segment = a.oldestUnarchived()
+	if _, err := os.Stat(filepath.Join(b.dir, "pg_wal", segment)); err == nil {
+		t.Fatalf("the standby has %s", segment)
+	}
+	return c, segment, repair
 }
 
 // completeBackups returns the labels of the complete backups in the repository, the oldest first.
@@ -204,7 +224,9 @@ func (c *cluster) fillUntilReadOnly(sql string) *node {
 	})
 }
 
-// fillUntilNoPrimary uses the reserves up too, so that no node can be promoted.
+// fillUntilNoPrimary uses the reserves up too, so that no node can be promoted. A node that the
+// record does not name may have room left: the primary may have stopped before that node was
+// rewound, during its rewind, or before it had caught up.
 func (c *cluster) fillUntilNoPrimary() {
 	c.t.Helper()
 	c.wait(func() error {
@@ -212,13 +234,73 @@ func (c *cluster) fillUntilNoPrimary() {
 			return primary.writeUntilError(override, bulk)
 		}
 		for _, n := range c.nodes {
-			// The primary may have stopped during a rewind, which leaves that node without data.
-			if r := n.report(); n.instance != nil && r.State != postgres.Empty && (!r.AwaitsRoom() || !strings.Contains(n.objection(), "is full")) {
-				return fmt.Errorf("%s does not wait for room: %s", n.name, r.Encode())
+			r, objection := n.report(), n.objection()
+			awaitsRoom := r.AwaitsRoom() && strings.Contains(objection, "is full")
+			awaitsPrimary := r.State == postgres.Empty || strings.Contains(objection, "waits for the last primary")
+			if n.instance != nil && !awaitsRoom && !awaitsPrimary {
+				return fmt.Errorf("%s waits neither for room nor for the primary: %s", n.name, r.Encode())
 			}
 		}
 		return nil
 	})
+}
+
+// writeOldWAL writes as much WAL as a node must delete to heal, and then a checkpoint.
+func (n *node) writeOldWAL() {
+	n.c.t.Helper()
+	for range 80 {
+		n.c.must(n.write("", bulk))
+	}
+	n.exec("checkpoint")
+}
+
+// useRoomUp leaves a node that is down as clients would who have filled its disk and its reserve.
+func (n *node) useRoomUp() {
+	n.c.t.Helper()
+	n.c.must(os.Truncate(n.dir+"~reserve", 0))
+	var disk unix.Statfs_t
+	n.c.must(unix.Statfs(n.dir, &disk))
+	used := (disk.Blocks - disk.Bfree) * uint64(disk.Bsize)
+	n.c.resize(n.name, strconv.FormatUint(used+1<<19, 10))
+}
+
+// oldestUnarchived returns the first segment that waits for the archiver of a primary.
+func (n *node) oldestUnarchived() string {
+	n.c.t.Helper()
+	return n.exec("select min(left(name, 24)) from pg_ls_archive_statusdir() where name ~ '^[0-9A-F]{24}[.]ready$'")
+}
+
+// awaitLedgers waits until every node knows that the archive has all segments that the primary has
+// completed, or all before the first one that waits.
+func (c *cluster) awaitLedgers(primary *node) {
+	c.t.Helper()
+	c.wait(func() error {
+		next := cmp.Or(primary.oldestUnarchived(), primary.exec("select pg_walfile_name(pg_current_wal_lsn() + 1)"))
+		for _, n := range c.nodes {
+			var ledger struct{ Archived string }
+			if err := json.Unmarshal([]byte(n.attribute("wal-archive-"+cloneName)), &ledger); err != nil {
+				return fmt.Errorf("%s has no ledger: %w", n.name, err)
+			}
+			name, after := strings.CutSuffix(ledger.Archived, "+")
+			if name != next && (!after || segmentNumber(name)+1 != segmentNumber(next)) {
+				return fmt.Errorf("%s knows the archive up to %q, but the next segment is %s", n.name, ledger.Archived, next)
+			}
+		}
+		return nil
+	})
+}
+
+// awaitNoBacklog waits until a new cluster has archived the WAL from before the copies of its
+// standbys. They have no room to fetch that, so a failover would leave a hole.
+func (c *cluster) awaitNoBacklog() {
+	c.t.Helper()
+	c.nodes[0].checkArchive()
+	c.awaitLedgers(c.nodes[0])
+}
+
+func segmentNumber(name string) uint64 {
+	number, _ := strconv.ParseUint(name[8:], 16, 64) // it is a segment
+	return number
 }
 
 // awaitHealed waits until an ordinary client can commit, and all nodes have all rows and their
@@ -231,9 +313,17 @@ func (c *cluster) awaitHealed() *node {
 	return primary
 }
 
-// checkArchive waits until the archive has every segment that the primary has written, and every
-// history file. It checks that no file was set aside.
+// checkArchive is awaitWholeArchive. It also checks that no file was set aside, and that no hole is
+// reported.
 func (n *node) checkArchive() {
+	n.c.t.Helper()
+	n.awaitWholeArchive()
+	n.await("a sound archive", func(postgres.Report) bool { return n.finding(postgres.ArchiveFailing) == "" })
+}
+
+// awaitWholeArchive waits until the archive has every segment that the primary has written, and
+// every history file.
+func (n *node) awaitWholeArchive() {
 	c := n.c
 	c.t.Helper()
 	n.commit()
@@ -243,8 +333,7 @@ func (n *node) checkArchive() {
 		numbers := map[uint64]bool{}
 		for name := range strings.FieldsSeq(found) {
 			if name, _, _ = strings.Cut(name, "-"); len(name) == 24 {
-				number, _ := strconv.ParseUint(name[8:], 16, 64) // it is a segment
-				numbers[number] = true
+				numbers[segmentNumber(name)] = true
 			}
 		}
 		sorted := slices.Sorted(maps.Keys(numbers))
@@ -254,5 +343,4 @@ func (n *node) checkArchive() {
 		}
 		return nil
 	})
-	n.await("a sound archive", func(postgres.Report) bool { return n.finding(postgres.ArchiveFailing) == "" })
 }

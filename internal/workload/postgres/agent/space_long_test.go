@@ -48,6 +48,7 @@ func TestFullDisksHealWithTheRepository(t *testing.T) {
 // The standbys archive the backlog if the last primary is lost too.
 func TestFullDisksHealWithoutTheLastPrimary(t *testing.T) {
 	db := startOnSmallDisks(t, 3, false, useOwnArchive)
+	db.awaitNoBacklog()
 	repair := db.breakArchive()
 	primary := db.fillUntilReadOnly(bulk)
 	db.settle()
@@ -62,6 +63,21 @@ func TestFullDisksHealWithoutTheLastPrimary(t *testing.T) {
 	primary.crash()
 	repair()
 	db.awaitHealed().checkArchive()
+}
+
+// The standby lacks the oldest segment of the backlog, and the primary is lost. The standby heals
+// alone, and reports the hole.
+func TestFullStandbyHealsPastLostSegment(t *testing.T) {
+	db, segment, repair := startWithBacklog(t)
+	a, b := db.nodes[0], db.nodes[1]
+	db.settle()
+	b.exec("checkpoint")
+	a.crash()
+	b.crash()
+	b.useRoomUp()
+	b.start()
+	repair()
+	db.awaitHealed().awaitFinding(postgres.ArchiveFailing, "a hole in the archive, from "+segment)
 }
 
 // A slot fills the disk. The finding names it, and its removal is the cure.

@@ -16,11 +16,62 @@ import (
 func TestFullDisksHealWithTheArchive(t *testing.T) {
 	t.Parallel()
 	db := startOnSmallDisks(t, 2, false, useOwnArchive)
+	db.awaitNoBacklog()
 	repair := db.breakArchive()
 	db.fillUntilReadOnly(bulk)
 	db.fillUntilNoPrimary()
 	repair()
 	db.awaitHealed().checkArchive()
+}
+
+// The last primary lacks the oldest segment of the backlog. Only the former one has it, which has
+// diverged and cannot start. The database heals, and the archive gets that segment too.
+func TestFullDiskHealsPastMissingSegment(t *testing.T) {
+	t.Parallel()
+	db, segment, repair := startWithBacklog(t)
+	a, b := db.nodes[0], db.nodes[1]
+	db.diverge(a, b)
+	b.exec("checkpoint")
+	const history = "pg_wal/00000003.history"
+	forks := b.exec("select pg_read_file('" + history + "')")
+	b.crash()
+	b.useRoomUp()
+	a.start()
+	a.awaitValue("select pg_is_in_recovery()", "t") // it has replayed beyond the fork
+	a.stop()
+	a.writeFile(history, forks)
+	a.start()
+	b.start()
+	db.fillUntilNoPrimary()
+	repair()
+	primary := db.awaitHealed()
+	primary.awaitFinding(postgres.ArchiveFailing, "a hole in the archive, from "+segment)
+	primary.awaitWholeArchive()
+	_, err := os.Stat(filepath.Join(db.dir, "archive", segment))
+	db.must(err)
+}
+
+// The primary has stopped while it archived a segment, so the archive refuses that from then on.
+// The database heals, and keeps the segment until the archive takes it.
+func TestFullDiskHealsPastRefusedSegment(t *testing.T) {
+	t.Parallel()
+	db := startOnSmallDisks(t, 1, false, useOwnArchive)
+	a := db.nodes[0]
+	a.checkArchive()
+	repair := db.breakArchive()
+	a.writeOldWAL()
+	db.awaitLedgers(a)
+	segment := a.oldestUnarchived()
+	a.crash()
+	a.useRoomUp()
+	torn := filepath.Join(db.dir, "archive", segment)
+	db.must(os.WriteFile(torn, nil, 0o644))
+	repair()
+	a.start()
+	db.awaitHealed()
+	a.awaitFinding(postgres.ArchiveFailing, segment)
+	db.must(os.Remove(torn))
+	a.checkArchive()
 }
 
 // A standby follows an idle primary, although its own WAL ends with the first part of a record that
