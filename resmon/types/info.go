@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
+
+	"clusd/internal/api/units"
 )
 
 // Get returns the value of a property, or nil.
@@ -88,25 +89,10 @@ func checkApplication(p Properties) error {
 	return nil
 }
 
-// runOutside maps services to the resource type to use instead. Their workloads run outside their
-// own processes and survive when those are killed.
-var runOutside = map[string]string{
-	"docker": "Container", "containerd": "Container", "libvirtd": "Virtual Machine", "virtqemud": "Virtual Machine", "virtlxcd": "Virtual Machine",
-}
-
+// checkService also runs before each start, so it accepts most of the units that units.CheckNew refuses.
 func checkService(p Properties) error {
-	name := p.Text("ServiceName")
-	if strings.ContainsAny(name, "/ \t") || strings.HasPrefix(name, "-") || strings.HasPrefix(name, ".") || len(name) > 255 {
-		return fmt.Errorf("property ServiceName: %q is not the name of a systemd unit or of a script in /etc/init.d", name)
-	}
-	if suffix := path.Ext(name); suffix != "" && slices.Contains([]string{
-		".socket", ".target", ".mount", ".automount", ".slice", ".scope", ".path", ".swap", ".device",
-	}, suffix) {
-		return fmt.Errorf("property ServiceName: %q is not a service unit or a timer", name)
-	}
-	if instead := runOutside[strings.TrimSuffix(name, ".service")]; instead != "" {
-		return fmt.Errorf("property ServiceName: the workloads of %s survive when it is killed, and could run on two nodes: run it on every node, and use resources of type %s",
-			name, instead)
+	if err := units.Check(p.Text(units.PropertyName)); err != nil {
+		return fmt.Errorf("property %s: %w", units.PropertyName, err)
 	}
 	return nil
 }

@@ -39,7 +39,9 @@ func TestValidate(t *testing.T) {
 		{"Generic Service", Properties{"ServiceName": "nginx"}, ""},
 		{"Generic Service", Properties{"ServiceName": "getty@tty1.service"}, ""},
 		{"Generic Service", Properties{"ServiceName": "../x"}, "not the name"},
-		{"Generic Service", Properties{"ServiceName": "x.socket"}, "not a service unit"},
+		{"Generic Service", Properties{"ServiceName": "x.socket"}, ""},
+		{"Generic Service", Properties{"ServiceName": "x.mount"}, "not a service unit"},
+		{"Generic Service", Properties{"ServiceName": "ssh"}, ""}, // a stored resource still starts
 		{"Generic Service", Properties{"ServiceName": "report.timer"}, ""},
 		{"Generic Service", Properties{"ServiceName": "docker"}, "of type Container"},
 		{"Generic Service", Properties{"ServiceName": "libvirtd.service"}, "of type Virtual Machine"},

@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,16 +13,23 @@ import (
 
 	"clusd/internal/api/choices"
 	"clusd/internal/api/control"
+	"clusd/internal/api/units"
 	"clusd/internal/host/unitgate"
+	"clusd/internal/host/unitsurvey"
 )
 
 // listTimeout limits the wait for systemd's list of units.
 const listTimeout = 10 * time.Second
 
-// TypeControl implements control.ListChoices.
-func (service) TypeControl(ctx context.Context, code uint32, _ []byte) ([]byte, uint32) {
+// surveyTimeout ends a survey of units while its forecast still waits for the answer.
+const surveyTimeout = 3 * time.Second
+
+// TypeControl implements control.ListChoices and control.SurveyUnits.
+func (service) TypeControl(ctx context.Context, code uint32, in []byte) ([]byte, uint32) {
 	const invalidFunction = 1
 	switch {
+	case code == control.SurveyUnits:
+		return surveyUnits(ctx, in)
 	case code != control.ListChoices:
 		return nil, invalidFunction
 	case unitgate.Booted():
@@ -30,7 +38,19 @@ func (service) TypeControl(ctx context.Context, code uint32, _ []byte) ([]byte, 
 	return choices.Encode(listInitScripts()), 0
 }
 
-// listUnits returns the services and timers that have a file, and that a resource could name.
+func surveyUnits(ctx context.Context, in []byte) ([]byte, uint32) {
+	const invalidParameter = 87
+	var request units.SurveyRequest
+	if json.Unmarshal(in, &request) != nil || len(request.Names) > units.MaxSurveyed {
+		return nil, invalidParameter
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	out, _ := json.Marshal(unitsurvey.Read(ctx, request.Names...)) //nolint:errchkjson // all fields can be encoded
+	return out, 0
+}
+
+// listUnits returns the units that have a file, and that a resource could name.
 func listUnits(ctx context.Context) ([]choices.Entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -39,7 +59,7 @@ func listUnits(ctx context.Context) ([]choices.Entry, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	files, err := conn.ListUnitFilesByPatternsContext(ctx, nil, []string{"*.service", "*.timer"})
+	files, err := conn.ListUnitFilesByPatternsContext(ctx, nil, []string{"*.service", "*.timer", "*.socket", "*.path", "*.target"})
 	if err != nil {
 		return nil, fmt.Errorf("list the units of systemd: %w", err)
 	}
@@ -59,10 +79,8 @@ func isOffered(name, state string) bool {
 		return false
 	case strings.Contains(name, "@."): // a template
 		return false
-	case strings.HasPrefix(name, "systemd-"), strings.HasPrefix(name, "clusd-"), name == ownUnit:
-		return false
 	}
-	return checkService(Properties{"ServiceName": name}) == nil
+	return units.CheckNew(name) == nil
 }
 
 func listInitScripts() ([]choices.Entry, error) {

@@ -14,6 +14,11 @@ func TestOfferedUnits(t *testing.T) {
 		{"sshd.service", "alias", false},
 		{"old.service", "masked-runtime", false},
 		{"docker.service", "enabled", false},
+		{"ssh.service", "enabled", false},
+		{"multi-user.target", "static", false},
+		{"shop.target", "static", true},
+		{"shop.socket", "enabled", true},
+		{"systemd-nspawn@web.service", "enabled", true},
 		{"clusd.service", "enabled", false},
 		{"systemd-journald.service", "static", false},
 	} {

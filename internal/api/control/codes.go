@@ -121,6 +121,7 @@ const (
 	SurveyPostgreSQL = 0x02000801 // asks the type PostgreSQL whether one node can run a new database
 
 	SurveyReplicatedDisk = 0x02000c01 // asks the type Replicated Disk whether one node can keep a copy
+	SurveyUnits          = 0x02000f45 // asks the type Generic Service what runs of some units on one node
 )
 
 // Codes that ask one node about the backups, the data or the settings of a database. They lack the
@@ -167,6 +168,7 @@ var Table = []Row{
 	{Code: SurveyFileServer, Access: Internal, Request: "fileserver.SurveyRequest", Reply: "fileserver.Survey"},
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
 	{Code: ListChoices, Access: Internal, Request: "disks.ScanRequest", Reply: "choices.Answer"},
+	{Code: SurveyUnits, Access: Internal, Request: "units.SurveyRequest", Reply: "units.Survey"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},

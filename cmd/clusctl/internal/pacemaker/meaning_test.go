@@ -164,6 +164,8 @@ func cases() []meaningCase {
 		{"without its storage", drbd + abc, list{with("a", "D", atPrimary), before("a", "b", "")}, "a(a) " + held + "; b(b) after=a " + held + "; c(c) | lost:1 lost:2 changed:2 changed:3"},
 		{"without an earlier member", wrap("group", "g", ofType("x", "heartbeat::drbddisk")+ab), nil, "g(a b>a) " + held + " | lost:1 changed:1"},
 		{"a refused service", wrap("group", "g", ofType("x", "systemd::libvirtd")+dummies("a")), nil, "g(a) " + held + " | lost:1 changed:1"},
+		{"a needed unit", wrap("group", "g", ofType("x", "systemd::sshd")+dummies("a")), nil, "g(a) " + held + " | lost:1 changed:1"},
+		{"a socket", wrap("group", "g", ofType("x", "systemd::shop.socket")+dummies("a")), nil, "g(x a>x) |"},
 		{"a timer", wrap("group", "g", ofType("x", "systemd::report.timer")+dummies("a")), nil, "g(x a>x) |"},
 		{"a ticket", ab, list{`<rsc_ticket rsc="a" ticket="t"/>`}, "a(a) " + held + "; b(b) | lost:2 changed:2"},
 		{"one address twice", ofType("a", "ocf:heartbeat:IPaddr2", "ip=192.0.2.1") + ofType("b", "ocf:heartbeat:IPaddr", "ip=192.0.2.1"), nil, "a(a) | lost:1"},

@@ -2,20 +2,16 @@ package pacemaker
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"clusd/internal/api/attribute"
 	"clusd/internal/api/names"
 	"clusd/internal/api/restypes"
+	"clusd/internal/api/units"
 )
 
 const serviceType = "Generic Service"
-
-// refusedService matches the units that the server refuses as a Generic Service.
-var refusedService = regexp.MustCompile(`^(docker|containerd|libvirtd|virtqemud|virtlxcd)(\.service)?$|^[-.]|[/ \t]|` +
-	`\.(socket|target|mount|automount|slice|scope|path|swap|device)$`)
 
 func (c *converter) resources(section *element) {
 	for _, e := range section.children {
@@ -214,15 +210,29 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 			c.note(Advice, r.from, "%s", warning)
 		}
 		return true
-	case oneOf(class, "systemd", "lsb", "service") && refusedService.MatchString(name):
-		c.leaveOut(r.from, "a Generic Service must be a timer, or a service unit whose workloads end with it; start %s outside the cluster", name)
 	case oneOf(class, "systemd", "lsb", "service"):
-		r.Type, r.Properties["ServiceName"] = serviceType, name
-		return true
+		return c.setServiceType(r, name, cloned)
 	default:
 		c.leaveOut(r.from, "clusd cannot run %s", r.Type)
 	}
 	return false
+}
+
+// setServiceType makes a primitive a Generic Service. It reports false if the server would refuse that.
+func (c *converter) setServiceType(r *resource, name string, cloned bool) bool {
+	if err := units.CheckNew(name); err != nil {
+		c.leaveOut(r.from, "%v", err)
+		return false
+	}
+	r.Type = serviceType
+	r.Properties[units.PropertyName] = name
+	if cloned {
+		return true
+	}
+	for _, warning := range units.Warnings(r.Type, units.PropertyName, name) {
+		c.note(Advice, r.from, "%s", warning)
+	}
+	return true
 }
 
 func (c *converter) metaAttributes(r *resource, meta settings) {
