@@ -64,6 +64,7 @@ func offlineVerb(short string) verb {
 	}
 	return verb{
 		use: "offline NAME", alias: "stop", short: short, do: ops.Repeatable(win32.ErrInvalidState, stop), ask: "Take offline", goal: health.GoalOffline,
+		ends: true,
 		addFlags: func(cmd *cobra.Command) {
 			cmd.Flags().BoolFunc("save", "save virtual machines, so that they continue at their next start; --save=false stops them, and discards saved memory", setSave)
 		},

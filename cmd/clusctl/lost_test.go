@@ -20,6 +20,7 @@ import (
 // After a lost response, the retry finds the object gone or the operation in progress.
 func TestLostRemoval(t *testing.T) {
 	const shuttingDown, noNode, noGroup = 5008, 5042, 5013
+	const unsupported = 1
 	for command, method := range map[string]string{"cluster shutdown": "ApiClusterControl", "node evict NODE2": "ApiEvictNode", "group rm Shop": "ApiDeleteGroup"} {
 		s := &server{}
 		then := func(method string, status uint32) uint32 { // once the method was heard
@@ -30,6 +31,9 @@ func TestLostRemoval(t *testing.T) {
 		}
 		s.answers = []any{
 			func() wire.ClusterControlOut {
+				if method != "ApiClusterControl" { // only the removal loses its response
+					return wire.ClusterControlOut{Status: unsupported}
+				}
 				if s.count("ApiClusterControl") > 1 {
 					return wire.ClusterControlOut{Status: shuttingDown}
 				}

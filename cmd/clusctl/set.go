@@ -76,6 +76,7 @@ func (a *app) set(cmd *cobra.Command, class *client.Class, args []string) error 
 		return ops.OnObject(c, class, args, func(o *client.Object, settings []string) error {
 			warnings = append(ops.ObjectWarnings(c, o, ops.AssignedByArguments(settings)), ops.BareTimeWarnings(settings)...)
 			warnings = append(warnings, ops.TimingWarningsOfArguments(c, o, settings)...)
+			warnings = append(warnings, ops.UnitWarningsOfArguments(o, settings)...)
 			return changeProperties(out, o, settings, dry)
 		})
 	})
@@ -151,6 +152,7 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, planned bulk.Objec
 	var warnings []string
 	failure := a.change(cmd, "", func(c *client.Client, out io.Writer, dry bool) error {
 		warnings = ops.PropertyWarnings(c, class, planned.Type, ops.AssignedByArguments(args[1:]))
+		warnings = append(warnings, ops.NewUnitWarnings(planned.Type, args[1:])...)
 		if dry {
 			return wouldCreate(c, out, class, args[0], check)
 		}

@@ -41,7 +41,7 @@ func sendControl(function uint32) ops.Action {
 
 func deleteVerb(short string) verb {
 	return verb{
-		use: "rm NAME", alias: "delete", short: short, ask: "Delete", removes: true,
+		use: "rm NAME", alias: "delete", short: short, ask: "Delete", removes: true, ends: true,
 		do: func(_ *client.Client, o *client.Object, _ []string) error { return o.Delete() },
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -124,6 +125,9 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if waits && v.follow != nil {
 		do = w.notingGroups(do)
 	}
+	if v.ends && isSet(cmd, "yes") { // otherwise the question has shown the forecast
+		do = warningOfUnits(cmd, do)
+	}
 	var tries ops.Removal
 	err := a.run(cmd.Context(), func(c *client.Client) error {
 		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.Note(do(c, o, args[1:])) })
@@ -142,6 +146,15 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		return err
 	}
 	return a.wait(cmd.Context(), n.class, args[0], w)
+}
+
+// warningOfUnits makes an action first name the units that every node needs, and that it stops.
+func warningOfUnits(cmd *cobra.Command, do ops.Action) ops.Action {
+	var once sync.Once
+	return func(c *client.Client, o *client.Object, args []string) error {
+		once.Do(func() { printWarnings(cmd, ops.NeededUnitWarnings(c, o)) })
+		return do(c, o, args)
+	}
 }
 
 // whenIdle makes an action wait while its group or resource is too busy to accept it.

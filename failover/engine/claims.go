@@ -7,6 +7,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/internal/api/claims"
+	"clusd/internal/api/health"
 	"clusd/internal/cluster/claimindex"
 	"clusd/resmon"
 )
@@ -22,6 +23,15 @@ func (e *Engine) Claims() *claimindex.Index {
 		e.claims.Fallbacks = e.db.Fallbacks()
 	})
 	return e.claims
+}
+
+// serviceFaults returns the Generic Services whose units the cluster would refuse now.
+func (e *Engine) serviceFaults() (list []health.ServiceFault, err error) {
+	err = e.Claims().View(func(v *claimindex.View) error {
+		list = v.ServiceFaults()
+		return nil
+	})
+	return list, err
 }
 
 // mayClaim reports whether a resource is of a type that has claims. Other resources need no index.

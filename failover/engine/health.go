@@ -56,6 +56,9 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 	if err == nil && predict {
 		s.Losses, err = m.predictLosses(ctx)
 	}
+	if err == nil {
+		s.Services, err = e.serviceFaults()
+	}
 	if err != nil {
 		m = nil // it may be half updated
 		return health.Snapshot{}, err
@@ -67,6 +70,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 	}
 	whole, err := nodeHealth(e.db, e)
 	whole.Agents = s.Agents
+	whole.Services = s.Services
 	whole.Applications = s.Applications
 	whole.Update = s.Update
 	whole.Upgrading = !e.db.AllKnow(registry.RoutineVersion)

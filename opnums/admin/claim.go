@@ -216,7 +216,7 @@ func (c *checker) claimedBy(o *bulk.Object) (change claimindex.Change, ok bool, 
 	if err != nil {
 		return change, false, err
 	}
-	change, ok = changeOf(e.id, e.name, e.kind, list)
+	change, ok = changeOf(e.id, e.name, e.kind, c.withUnits(e.kind, list))
 	for name, text := range change.Set {
 		if address, _, split := proptable.SplitAddress(e.kind, name, text); split {
 			change.Set[name] = address

@@ -323,6 +323,9 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	if err == nil && s == property.Private {
 		err = x.workloadRules().checkProperties(x, p, list)
 	}
+	if err == nil && s == property.Private {
+		list, err = x.checkServiceName(p, list)
+	}
 	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
 		err = checkNoDeviceDefaults(x.id, list)
 	}

@@ -79,6 +79,8 @@ type Session struct {
 	heartbeat *heartbeatChange // of the last update; nil if it has set no heartbeat property
 	warnings  []string         // of all updates so far
 
+	unitLookups *unitLookups // nil until the first
+
 	condition  func(tx *registry.Tx) error // set by OnlyIf
 	joined     *registry.Tx                // set inside Atomically
 	rehearsing bool                        // set inside Rehearse

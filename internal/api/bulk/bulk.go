@@ -131,6 +131,9 @@ type Object struct {
 	Dependencies [][]string `json:"dependencies,omitempty"`
 	// Spread puts a new group on the best node instead of the connected one. Older servers ignore it.
 	Spread bool `json:"spread,omitempty"`
+	// Restored says that a new resource comes from a backup. It may then have a unit that is refused
+	// for other new resources.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // Checkpoint is a checkpoint to add to a resource, or to remove from it.

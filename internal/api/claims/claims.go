@@ -34,6 +34,9 @@ const (
 	// Reported claims are the further addresses that a node reports. They count only against new
 	// properties, because a node also reports some addresses that agents have added.
 	Reported
+	// Observed claims are the further units that systemd has named for a service. They count against
+	// new properties and probes. They refuse no start, because stored resources may work together.
+	Observed
 )
 
 // Claim is a thing that a resource or a node has.

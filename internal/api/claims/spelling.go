@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/units"
 )
 
 // This file maps the spellings of each kind of thing to one claim. The functions return no claim
@@ -128,7 +130,14 @@ func service(name string) []Claim {
 	if name == "" {
 		return nil
 	}
-	// A timer stops its service, which usually has the same name.
-	name = "service " + strings.TrimSuffix(strings.TrimSuffix(name, ".timer"), ".service")
-	return []Claim{{Key: name, Text: "the " + name, Reach: Node}}
+	// A timer, a socket or a path stops its service, which usually has the same name.
+	if unit := units.Name(name); path.Ext(unit) != ".target" {
+		name = strings.TrimSuffix(unit, path.Ext(unit))
+	}
+	return []Claim{{Key: servicePrefix + name, Text: "the " + servicePrefix + name, Reach: Node}}
 }
+
+const servicePrefix = "service "
+
+// Unit returns the unit of a claim of a service. A timer, a socket or a path counts as its service.
+func (c Claim) Unit() string { return units.Name(strings.TrimPrefix(c.Key, servicePrefix)) }

@@ -48,7 +48,7 @@ var builtIn = map[string]rule{
 	"postgresql":      {"port datadirectory adopt", ofDatabase},
 	"replicated disk": {"devices port minor", ofReplicatedDisk},
 	"container":       {"name", func(r *Resource) []Claim { return container("podman", r.text("name")) }},
-	"generic service": {"servicename", func(r *Resource) []Claim { return service(r.text("servicename")) }},
+	"generic service": {"servicename units", ofService},
 }
 
 // Applies reports whether resources of a type can have claims.
@@ -156,6 +156,23 @@ func ofReplicatedDisk(r *Resource) []Claim {
 		}
 	}
 	return fluid(list)
+}
+
+// ofService returns the claim of the named unit, and then those of the service's other units. Two
+// services may list the same part, because systemd knows only the users that it has loaded.
+func ofService(r *Resource) []Claim {
+	list := service(r.text("servicename"))
+	if list == nil {
+		return nil
+	}
+	for i, unit := range strings.Fields(r.text("units")) {
+		claim := fluid(with(Observed, service(unit)))[0]
+		claim.Shared = i > 0 // the first is the real name
+		if !slices.ContainsFunc(list, func(c Claim) bool { return c.Key == claim.Key }) {
+			list = append(list, claim)
+		}
+	}
+	return list
 }
 
 // ofShare returns an implied claim, because clients set the dependency on the server last.

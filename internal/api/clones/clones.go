@@ -159,6 +159,7 @@ type Change struct {
 	// For Create.
 	Type        string `json:"type,omitempty"`
 	PromotedMax uint32 `json:"promotedMax,omitempty"` // 0: not promotable
+	Restored    bool   `json:"restored,omitempty"`    // as in bulk.Object
 
 	Node string `json:"node,omitempty"` // for Promote
 

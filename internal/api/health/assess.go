@@ -70,6 +70,7 @@ func assess(s Snapshot) *assessment {
 		a.judgeGuests()
 		a.judgeMaintenance()
 		a.judgeAgents()
+		a.judgeServices()
 		a.judgeDNS()
 	}
 	a.deferRevealed()

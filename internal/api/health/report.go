@@ -219,6 +219,7 @@ var kinds = map[Kind]struct {
 	CopiesDiffer: {Critical, false}, DeviceUnreadable: {Warning, false}, CopyUnclaimed: {Warning, false},
 	DevicesOutdated: {Critical, false}, GrowthFailing: {Warning, false},
 	AgentRefused: {Warning, true}, AgentUntested: {Note, true},
+	UnitNeeded: {Warning, false}, UnitShared: {Warning, false},
 	Unsuspendable: {Note, true}, NoRecipient: {Note, true}, FailoversUsedUp: {Note, true}, Other: {Warning, false},
 	PrimaryOffline: {Note, false}, UpdateStopped: {Warning, false}, UpdateRunning: {Note, false},
 	CannotServe: {Critical, false}, InDanger: {Warning, false}, CannotCheck: {Warning, false}, Restricted: {Note, false},

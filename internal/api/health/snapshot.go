@@ -36,6 +36,7 @@ type Snapshot struct {
 	Databases  []Database
 	Disks      []ReplicatedDisk
 	Agents     []AgentUse // sorted by type
+	Services   []ServiceFault
 	Checks     []Check
 	Losses     []Loss // a node that has none is not known to be dispensable
 

@@ -82,7 +82,7 @@ func (v *View) Check(changes []Change) ([]Verdict, error) {
 	for i := range verdicts {
 		w := &verdicts[i]
 		for _, c := range w.gained {
-			if w.Conflict != nil || c.Tenure != claims.Configured {
+			if w.Conflict != nil || !lasts(c) {
 				continue
 			}
 			var err error
@@ -94,6 +94,9 @@ func (v *View) Check(changes []Change) ([]Verdict, error) {
 	}
 	return verdicts, nil
 }
+
+// lasts reports whether a claim counts against new properties even while its resource is stopped.
+func lasts(c claims.Claim) bool { return c.Tenure == claims.Configured || c.Tenure == claims.Observed }
 
 // prepare returns a resource before and after a change. position tells new resources apart.
 func (v *View) prepare(r *reader, c *Change, position int) Verdict {
@@ -140,7 +143,7 @@ func (p *plan) rival(want claims.Stake) (*Conflict, error) {
 		return &Conflict{Claim: want.Claim, Holder: has.Holder}, nil
 	}
 	for has := range p.earlier.Stakes(want.Key) {
-		if has.Tenure == claims.Configured && claims.Conflict(want, has, claims.Anywhere) {
+		if lasts(has.Claim) && claims.Conflict(want, has, claims.Anywhere) {
 			return &Conflict{Claim: want.Claim, Holder: has.Holder}, nil
 		}
 	}
@@ -153,7 +156,7 @@ func (p *plan) rival(want claims.Stake) (*Conflict, error) {
 		if !claims.Conflict(want, has, claims.Anywhere) {
 			continue
 		}
-		if stays && has.Tenure == claims.Configured {
+		if stays && lasts(has.Claim) {
 			return &Conflict{Claim: want.Claim, Holder: has.Holder}, nil
 		}
 		if live, err := p.live(p.tx, has.ID); err != nil || mayRun(live) {

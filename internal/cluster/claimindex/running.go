@@ -42,16 +42,16 @@ func (v *View) stakes(id string) iter.Seq[claims.Stake] {
 // them to be on one node.
 func (v *View) Beside(id string, match func(id string) bool) *Conflict {
 	for want := range v.stakes(id) {
-		if c := beside(want, &v.stored, match); c != nil {
+		if c := beside(want, &v.stored, func(has claims.Stake) bool { return match(has.ID) }); c != nil {
 			return c
 		}
 	}
 	return nil
 }
 
-func beside(want claims.Stake, t *claims.Table, match func(id string) bool) *Conflict {
+func beside(want claims.Stake, t *claims.Table, match func(has claims.Stake) bool) *Conflict {
 	for has := range t.Stakes(want.Key) {
-		if claims.Conflict(want, has, claims.Together) && match(has.ID) {
+		if claims.Conflict(want, has, claims.Together) && match(has) {
 			return &Conflict{Claim: want.Claim, Holder: has.Holder}
 		}
 	}
@@ -90,14 +90,14 @@ func (v *View) rivals(want claims.Stake, yield func(claims.Stake, *failover.Reso
 // BlocksProbe returns why a probe of a resource at a site would find what belongs to another
 // holder, or nil. A holder in maintenance may have been started by hand on any node.
 func (v *View) BlocksProbe(id string, at Site) (*Conflict, error) {
-	return v.blocks(id, at, func(_, _ claims.Stake, l *failover.ResourceLive) bool { return l.Maintenance != 0 })
+	return v.blocks(id, at, countObserved, func(_, _ claims.Stake, l *failover.ResourceLive) bool { return l.Maintenance != 0 })
 }
 
 // BlocksStart returns why a resource must not start at a site, or nil. run is the number of its
 // start. Of two resources that start at once on different nodes, the lower number wins. The other
 // node sees that start, because numbers rise with each commit.
 func (v *View) BlocksStart(id string, run uint64, at Site) (*Conflict, error) {
-	return v.blocks(id, at, func(want, has claims.Stake, l *failover.ResourceLive) bool {
+	return v.blocks(id, at, !countObserved, func(want, has claims.Stake, l *failover.ResourceLive) bool {
 		if l.At != nil && (l.At.Node == at.Node || l.Run > run && l.State == failover.ResourceOnlinePending) {
 			return false // on this node, the first to begin wins
 		}
@@ -105,16 +105,21 @@ func (v *View) BlocksStart(id string, run uint64, at Site) (*Conflict, error) {
 	})
 }
 
+// countObserved makes blocks take the claims of the tenure Observed into account.
+const countObserved = true
+
 // blocks returns the conflict of a resource with a node, with a resource that runs at the site, or
 // with another resource for which also is true.
-func (v *View) blocks(id string, at Site, also func(want, has claims.Stake, l *failover.ResourceLive) bool) (*Conflict, error) {
+func (v *View) blocks(id string, at Site, observed bool, also func(want, has claims.Stake, l *failover.ResourceLive) bool) (*Conflict, error) {
 	for want := range v.stakes(id) {
-		found := cmp.Or(v.ofNode(want), beside(want, &v.stored, at.Runs), beside(want, at.Started, at.Runs))
+		counts := func(has claims.Stake) bool { return observed || !isObserved(want.Claim, has.Claim) }
+		runs := func(has claims.Stake) bool { return counts(has) && at.Runs(has.ID) }
+		found := cmp.Or(v.ofNode(want), beside(want, &v.stored, runs), beside(want, at.Started, runs))
 		if found != nil {
 			return found, nil
 		}
 		err := v.rivals(want, func(has claims.Stake, l *failover.ResourceLive) bool {
-			if at.Runs(has.ID) || also(want, has, l) {
+			if runs(has) || counts(has) && also(want, has, l) {
 				found = &Conflict{Claim: want.Claim, Holder: has.Holder}
 			}
 			return found == nil
@@ -136,9 +141,7 @@ type Duplicate struct {
 // node or with a resource whose name sorts earlier.
 func (v *View) Duplicates() (checked int, list []Duplicate) {
 	var earlier claims.Table
-	all := slices.SortedFunc(v.stored.Holders(), func(a, b *claims.Holder) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
-	})
+	all := slices.SortedFunc(v.stored.Holders(), byName)
 	for _, h := range all {
 		if c := v.duplicate(h, &earlier); c != nil {
 			list = append(list, Duplicate{h, *c})

@@ -47,7 +47,8 @@ var placements = map[health.Kind]placement{ //nolint:exhaustive // see place
 	health.SlowDisk: {check: "disk"}, health.BackupFailing: {check: "backup"},
 	health.ConnectionsBlocked: {check: "network"}, health.PacketLoss: {check: "network"},
 	health.LargePacketsLost: {check: "network"}, health.UDPBlocked: {check: "network"},
-	health.Unfenced: {}, health.NoCgroups: {},
+	health.UnitShared: {}, // the check claims reports it
+	health.Unfenced:   {}, health.NoCgroups: {},
 }
 
 func place(p *health.Problem) placement {

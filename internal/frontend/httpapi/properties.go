@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/api/proptable"
+	"clusd/internal/api/units"
 	"clusd/opnums/admin"
 	"clusd/opnums/client"
 	"clusd/opnums/property"
@@ -139,13 +140,14 @@ func typeName(o admin.Named) string {
 	return o.Type
 }
 
-// warnOfProperties notes, for the response, the properties of a change that have no effect.
+// warnOfProperties notes, for the response, the properties of a change with no or an unexpected effect.
 func (c *call) warnOfProperties(o admin.Named, scope property.Scope, list []proplist.Property) {
 	for _, p := range list {
 		warning := proptable.Lookup(classes[o.Class].Noun, typeName(o), p.Name, scope == property.Private).Warning()
 		if warning != "" && len(p.Values[0].Data) > 0 && !slices.Contains(c.warnings, warning) {
 			c.warnings = append(c.warnings, warning)
 		}
+		c.warnings = append(c.warnings, units.Warnings(typeName(o), p.Name, registry.DecodeSZ(p.Values[0].Data))...)
 	}
 }
 

@@ -118,6 +118,7 @@ func (p *planner) cloneSettings(spec *cloneSpec, have *clones.Clone) {
 	var shown []string
 	if have == nil {
 		change.Verb, change.Type, change.PromotedMax = clones.Create, spec.Type, spec.promotedMax()
+		change.Restored = p.restores
 		have, shown = &clones.Clone{Notify: notifiesByDefault(spec.Type, spec.Promotable)}, []string{"type=" + spec.Type, "promotable=" + strconv.FormatBool(spec.Promotable)}
 	}
 	if spec.Notify != nil && *spec.Notify != have.Notify {

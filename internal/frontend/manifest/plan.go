@@ -223,6 +223,7 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec) {
 	case have == nil:
 		have = &bulk.Resource{PossibleOwners: p.now.nodes}
 		change.Type, change.Group = r.Type, g.Name
+		change.Restored = p.restores
 		p.now.typeCounts[fold(r.Type)]++
 		s := newStep("create", client.Resources, r.Name, func(c *client.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) },
 			"create %s %q of type %q in group %q", r.Type, g.Name)

@@ -9,6 +9,7 @@ import (
 	"clusd/internal/api/bulk"
 	"clusd/internal/api/names"
 	"clusd/internal/api/proptable"
+	"clusd/internal/api/units"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/redact"
 	"clusd/opnums/client"
@@ -78,6 +79,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 		}
 		list, shown = append(list, *property), append(shown, key+"="+display(key, given, property, concealed))
 		p.warnOfBareTime(change.Ref, property, given)
+		p.warn(change.Ref, units.Warnings(kind, property.Name, property.Text())...)
 	}
 	p.warn(change.Ref, proptable.Warnings(class.Noun, kind, ops.Assigned(list))...)
 	if len(list) > 0 { // the changes could otherwise move a derived value away from the declared one

@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/control"
 	"clusd/internal/api/fileserver"
 	"clusd/internal/api/names"
+	"clusd/internal/api/units"
 	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/opnums/client"
@@ -100,6 +101,8 @@ func (b *Builder) plan(c *client.Client) (err error) {
 			return cmp.Or(checkObjects(c, objects), err) // the cluster's own refusals can name the other holder
 		}
 	}
+	kind := kinds[b.Kind]
+	b.warnings = append(b.warnings, units.Warnings(kind.mainType, kind.property, b.Runs)...)
 	b.addSteps(objects, node)
 	return nil
 }

@@ -183,6 +183,7 @@ func (x *call) setProperties() error {
 			return err
 		}
 		warnings := append(ops.ObjectWarnings(x.c, o, ops.Assigned(list)), ops.TimingWarnings(x.c, o, list)...)
+		warnings = append(warnings, ops.UnitWarnings(o, list)...)
 		if err = o.SetProperties(list); err == nil || errors.Is(err, client.Later) {
 			for _, warning := range warnings {
 				fmt.Fprintln(x.errs, "warning:", warning)

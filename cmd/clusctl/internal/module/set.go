@@ -39,6 +39,7 @@ func Set(c *client.Client, r *SetRequest) (later bool, warnings []string, err er
 			return invalid
 		}
 		warnings = append(ops.ObjectWarnings(c, o, ops.Assigned(list)), ops.TimingWarnings(c, o, list)...)
+		warnings = append(warnings, ops.UnitWarnings(o, list)...)
 		return o.SetProperties(list)
 	})
 	if errors.Is(err, client.Later) {
