@@ -34,4 +34,6 @@ func TestStandbyReadiness(t *testing.T) {
 	advice := regexp.MustCompile(`restart pending.*run (clusctl .*)\)`).FindStringSubmatch(owner.Must(t, "clusctl status -o wide"))
 	owner.Must(t, advice[1]+" --yes") // answers its question, as a user at a terminal does
 	owner.Await(t, "clusctl status | grep -c 'restart pending' || true", `\A0\s*\z`)
+
+	t.Run("names of units", c.checkUnitNames)
 }

@@ -31,6 +31,7 @@ type DryRun struct {
 	unprotected map[string]forecast.Unprotected
 
 	pending  pendingChanges
+	units    unitForecast
 	unstored unstored
 	requests int
 	early    map[string]bool // the objects whose request was refused because of pending work
@@ -63,6 +64,7 @@ func (d *DryRun) copyCluster(ctx context.Context, e *Engine, m *mirror) error {
 		if d.pending, err = newPendingChanges(tx, &m.live); err != nil {
 			return err
 		}
+		d.units = newUnitForecast(m.inspector.Config(), &m.live)
 		d.draft = e.db.NewDraft(tx)
 		return e.preparePrediction(tx, m)
 	})
@@ -245,7 +247,7 @@ func (d *DryRun) Forecast(ctx context.Context) (f *failover.Forecast, err error)
 			return nil
 		}
 		d.addPending(f.Summary)
-		return errors.Join(d.failIncomplete(f), d.addUnprotected(ctx, f.Summary), d.addVotes(f.Summary))
+		return errors.Join(d.failIncomplete(f), d.addUnprotected(ctx, f.Summary), d.addVotes(f.Summary), d.addUnits(ctx, f))
 	})
 	d.failure = errors.New("the dry run has ended")
 	return f, err

@@ -46,6 +46,7 @@ func (d *DryRun) noteChanges(tx *registry.Tx, after uint64) error {
 	}
 	state := d.planner.state
 	for _, id := range slices.Sorted(maps.Keys(edits.resources)) {
+		d.units.noteEdit(id)
 		c, l := state.Config.Resources[id], state.Live.Resources[id]
 		if c == nil || l == nil || l.State != failover.ResourceOnline && l.Obstacles == nil {
 			continue
