@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -296,7 +297,7 @@ func (c *container) launch(ctx context.Context, args []string, earlier map[strin
 
 // kill kills the processes of the remembered containers.
 func (c *container) kill() {
-	pids, _ := containerProcesses(c.known(nil)) // stop reports the error
+	pids, _ := c.processes() // stop reports the error
 	grace.Kill(pids)
 }
 
@@ -344,6 +345,11 @@ func (c *container) removeKnown(ctx context.Context) bool {
 	return err == nil
 }
 
+// stopTimeout returns StopTimeout, in seconds.
+func (c *container) stopTimeout() uint32 {
+	return cmp.Or(c.properties.Number("StopTimeout"), stopSeconds)
+}
+
 // remove has podman stop and remove containers, which are given with their states.
 func (c *container) remove(ctx context.Context, own map[string]string, force bool) error {
 	if len(own) == 0 {
@@ -355,10 +361,7 @@ func (c *container) remove(ctx context.Context, own map[string]string, force boo
 			_, _ = tool.Run(ctx, c.Env, "podman", "unpause", id) // it may be unpaused already
 		}
 	}
-	seconds := c.properties.Number("StopTimeout")
-	if seconds == 0 {
-		seconds = stopSeconds
-	}
+	seconds := c.stopTimeout()
 	if force {
 		seconds = 0
 	} else { // StopTimeout may exceed PendingTimeout

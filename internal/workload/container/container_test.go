@@ -90,7 +90,6 @@ func TestContainer(t *testing.T) {
 	tooltest.Shell(t, "podman kill sleeper")
 	n.Failure(r)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
-	tooltest.WithoutTool(n, r, "/usr/bin/podman")
 
 	// A foreign container of the same name is left alone.
 	tooltest.Shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
@@ -99,6 +98,38 @@ func TestContainer(t *testing.T) {
 	if got := there(); got != "sleeper" {
 		t.Errorf("the administrator's container is gone: podman has %q", got)
 	}
+}
+
+// A container stops without podman, and gets its grace in an orderly stop.
+func TestContainerWithoutPodman(t *testing.T) {
+	r := sleeperContainer(t)
+	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
+	dir := t.TempDir()
+	tooltest.Shell(t, "cp /bin/busybox %s", dir)
+	r.Properties["Options"] = []string{"--network=none", "--volume=" + dir + ":/data"}
+	r.Properties["Command"] = []string{
+		"/data/busybox", "sh", "-c", "trap 'sleep 0.2; echo >/data/saved; exit' TERM; echo >/data/ready; while :; do sleep 0.05; done",
+	}
+	r.Properties["StopTimeout"] = uint32(600)
+	n := tooltest.Start(t, Kind())
+	for _, end := range []resmon.Kind{resmon.Terminate, resmon.Offline} {
+		n.Run(resmon.Online, r, resmon.Onlined)
+		typetest.Until(t, "it handles SIGTERM", func() (string, bool) { return "", os.Remove(dir+"/ready") == nil })
+		_, program := sleeperPIDs(t)
+		tooltest.Shell(t, "mount --bind /dev/null /usr/bin/podman")
+		n.Run(resmon.Check, r, resmon.Active)
+		n.Run(end, r, resmon.Stopped)
+		if saved := tool.Exists(dir + "/saved"); tooltest.Lives(program) || saved != (end == resmon.Offline) {
+			t.Errorf("after %v, the program lives: %t, and has saved: %t", end, tooltest.Lives(program), saved)
+		}
+		n.Run(resmon.Check, r, resmon.Stopped)
+		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved || e.Retry != types.RetryElsewhere {
+			t.Errorf("%+v", e)
+		}
+		tooltest.Shell(t, "umount /usr/bin/podman")
+	}
+	n.Run(resmon.Online, r, resmon.Onlined) // podman still has a record of the last one
+	n.Run(resmon.Terminate, r, resmon.Stopped)
 }
 
 // sleeperPIDs returns the PIDs of the container's monitor and of its program.
@@ -303,4 +334,11 @@ func TestContainerVolumes(t *testing.T) {
 		want(advised, 1)
 		n.Run(resmon.Terminate, r, resmon.Stopped)
 	}
+
+	with("/bin/sleep 7777", "--volume=named:/data")
+	if e := n.Run(resmon.Online, r, resmon.Onlined); e.Facts == nil || !strings.Contains(e.Facts.Troubles["volumes"].Text, "so a move leaves") {
+		t.Errorf("a named volume has the facts %+v", e.Facts)
+	}
+	n.Run(resmon.Terminate, r, resmon.Stopped)
+	want("a named volume", 2)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/host/docker"
 	"clusd/internal/workload/tool"
 	"clusd/resmon/types"
 )
@@ -26,7 +27,7 @@ const crashTime = time.Minute
 // anonymousName matches the name of an anonymous volume.
 var anonymousName = regexp.MustCompile(`[0-9a-f]{64}`)
 
-// volume is an anonymous volume.
+// volume is a volume of podman.
 type volume struct {
 	source string // on the node
 	target string // in the container
@@ -42,36 +43,50 @@ type lastRun struct {
 
 const volumeFormat = `{{range .Mounts}}{{printf "volume:%q%q%q" .Name .Source .Destination}}{{println}}{{end}}`
 
-// anonymousVolumes parses the output for volumeFormat, skipping podman's warnings.
-func anonymousVolumes(out string) (list []volume) {
+// parseVolumes parses the output for volumeFormat, skipping podman's warnings.
+func parseVolumes(out string) (anonymous, named []volume) {
 	for line := range strings.Lines(out) {
 		var name string
 		var v volume
 		_, err := fmt.Sscanf(line, "volume:%q%q%q", &name, &v.source, &v.target)
-		if err == nil && name != "" && anonymousName.FindString(name) == name {
-			list = append(list, v)
+		if err != nil || name == "" {
+			continue
+		}
+		if anonymousName.FindString(name) == name {
+			anonymous = append(anonymous, v)
+		} else {
+			named = append(named, v)
 		}
 	}
-	return list
+	return anonymous, named
 }
 
-// findVolumes records the anonymous volumes of a new container, and warns of them. After an error,
-// the stop keeps them.
+// findVolumes records the anonymous volumes of a new container, and warns of all volumes that stay
+// on the node. After an error, the stop keeps them.
 func (c *container) findVolumes(ctx context.Context, earlier map[string]string) {
 	out, _ := tool.Run(ctx, c.Env, "podman", "container", "inspect", "--format", volumeFormat, c.name)
-	volumes := anonymousVolumes(out)
+	volumes, named := parseVolumes(out)
 	c.last.Store(&lastRun{earlier: earlier, began: time.Now(), volumes: volumes})
-	if len(volumes) == 0 {
-		return
-	}
 	var targets []string
 	for _, v := range volumes {
 		targets = append(targets, v.target)
 	}
+	loss := "each restart or move"
+	if len(volumes) == 0 {
+		loss = "a move"
+	}
+	for _, v := range named {
+		if (docker.Volume{Source: v.source}).OnNode() {
+			targets = append(targets, v.target)
+		}
+	}
+	if len(targets) == 0 {
+		return
+	}
 	slices.Sort(targets)
 	types.SetTrouble(c.Env, "volumes", types.Trouble{
 		Kind: types.InDanger,
-		Text: "its files in " + strings.Join(targets, " and ") + " are on no disk of the cluster, so each restart or move leaves them behind",
+		Text: "its files in " + strings.Join(targets, " and ") + " are on no disk of the cluster, so " + loss + " leaves them behind",
 		Advice: fmt.Sprintf("add --volume=DIRECTORY:%s to Options with a directory on such a disk, or --tmpfs=%[1]s if the files do not matter; "+
 			"copy them with podman cp before you restart the resource", targets[0]),
 	})

@@ -13,10 +13,10 @@ func FuzzAnonymousVolumes(f *testing.F) {
 	f.Fuzz(func(t *testing.T, path, warning string) {
 		const line = "volume:%q%q%q\n"
 		out := fmt.Sprintf(line+line+line, "", "/srv", "/a", "named", "/v", "/b", strings.Repeat("a", 64), path, "/c")
-		if got := anonymousVolumes(out); !slices.Equal(got, []volume{{path, "/c"}}) {
+		if got, named := parseVolumes(out); !slices.Equal(got, []volume{{path, "/c"}}) || len(named) != 1 {
 			t.Errorf("%q", got)
 		}
-		if got := anonymousVolumes(warning); len(got) > strings.Count(warning, "volume:") {
+		if got, _ := parseVolumes(warning); len(got) > strings.Count(warning, "volume:") {
 			t.Errorf("%q", got)
 		}
 	})
