@@ -38,7 +38,7 @@ func (g *guest) receive(ctx context.Context, order *migration.Order) (socket str
 		return "", err
 	}
 	if order.Kind == migration.Live && host.UUID == d.HostUUID {
-		return "", fmt.Errorf("libvirt has the same host UUID on both nodes: set host_uuid in libvirtd.conf on %s, and restart libvirtd", g.node)
+		return "", fmt.Errorf("libvirt has the same host UUID on both nodes: set host_uuid in libvirtd.conf or virtqemud.conf on %s, and restart that daemon", g.node)
 	}
 	for _, check := range []func() error{
 		func() error { return g.checkVacant(ctx) },
