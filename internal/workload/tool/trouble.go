@@ -46,6 +46,8 @@ func (s *Symptom) Reset() { s.polls.Store(0) }
 type Error struct {
 	Tool string
 	Err  error
+	// CanStop means that the resource can stop without the tool.
+	CanStop bool
 }
 
 func (e *Error) Error() string { return e.Err.Error() }
@@ -59,7 +61,10 @@ func (s *Symptom) unlessToolFailed(ctx context.Context, env types.Env, err error
 		}
 		t = types.Trouble{
 			Kind: types.CannotCheck, Text: "its state is unknown: " + failed.Error(),
-			Advice: "repair " + failed.Tool + " on its node; until then it cannot be stopped or moved",
+			Advice: "repair " + failed.Tool + " on its node",
+		}
+		if !failed.CanStop {
+			t.Advice += "; until then it cannot be stopped or moved"
 		}
 		err = nil
 	}

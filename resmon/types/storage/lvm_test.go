@@ -23,7 +23,7 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// lvm holds stand-ins for two LVM commands, with the output of LVM 2.03, for one volume without
+// lvm holds stand-ins for three LVM commands, with the output of LVM 2.03, for one volume without
 // autoactivation. Files in their directory control them:
 //   - "unlisted": the disk is not in the devices file.
 //   - "grown": one of two disks is in it. Without either file, a disk outside it is dead.
@@ -40,6 +40,8 @@ y)
 n) [ ! -e %[1]s/unused ] || sh %[1]s/unused || { echo "  Can't deactivate volume group \"$4\" with 1 open logical volume(s)" >&2; exit 5; }; rm -rf /sys/block/dm-0 ;;
 *) exit 3 ;;
 esac
+`,
+	"dmsetup": `[ "$*" = "remove %[2]s-data" ] && rm -r /sys/block/dm-0
 `,
 	"lvs": listed + `[ ! -e %[1]s/fails ] || . %[1]s/fails
 foreign=; if [ "$1" = --foreign ]; then foreign=1; shift; fi
@@ -126,7 +128,16 @@ func testVolumeGroup(t *testing.T, create func(t *testing.T, dir, group string))
 		}
 		n.Run(resmon.Check, r, resmon.Stopped)
 	}
-	tooltest.WithoutTool(n, r, "/usr/sbin/lvs")
+	for _, replacement := range []string{"/dev/null", "/bin/false"} { // LVM is missing or broken
+		n.Run(resmon.Online, r, resmon.Onlined)
+		tooltest.Shell(t, "mount --bind %s /usr/sbin/lvs", replacement)
+		e := n.End(resmon.Offline, r)
+		tooltest.Shell(t, "umount /usr/sbin/lvs")
+		if got := mapped(group); e.Kind != resmon.Stopped || got != nil {
+			t.Fatalf("without LVM, the stop ended with %+v, and the kernel has %q", e, got)
+		}
+	}
+	tooltest.WithoutTool(n, r, "/usr/sbin/dmsetup")
 	missing := tooltest.Resource(2, "Storage Pool", types.Properties{"VolumeGroup": "clusdnone"})
 	if e := n.Run(resmon.Online, missing, resmon.OnlineFailed); !e.Proved {
 		t.Errorf("%+v", e)
@@ -271,7 +282,7 @@ rm -r "$(dirname "$(dirname "$(grep -lx -e "$2" /sys/block/dm-*/dm/name)")")"
 	}
 	r := tooltest.Resource(1, "Storage Pool", types.Properties{"VolumeGroup": "vg-0"})
 	n.Run(resmon.Check, r, resmon.Stopped) // it was not started here
-	if err := (tool.Marker{Program: "lvs", Resource: r.ID}).Begin(); err != nil {
+	if err := (tool.Marker{Program: "dmsetup", Resource: r.ID}).Begin(); err != nil {
 		t.Fatal(err)
 	}
 	n.Run(resmon.Check, r, resmon.Active)

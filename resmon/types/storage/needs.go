@@ -25,7 +25,7 @@ func neededPrograms(typeName string, p types.Properties) []string {
 		}
 	case "storage pool":
 		if p.Text("VolumeGroup") != "" {
-			return []string{"lvs", "vgchange"}
+			return []string{"lvs", "vgchange", "dmsetup"}
 		}
 		return []string{"btrfs", "mount"}
 	}

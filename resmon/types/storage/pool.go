@@ -72,7 +72,7 @@ type group struct {
 }
 
 func volumeGroup(env types.Env, r types.Resource) *pool {
-	g := &group{env: env, resource: r, name: r.Properties.Text("VolumeGroup"), marker: tool.Marker{Program: "lvs", Resource: r.ID}}
+	g := &group{env: env, resource: r, name: r.Properties.Text("VolumeGroup"), marker: tool.Marker{Program: "dmsetup", Resource: r.ID}}
 	steps := &tool.Steps{Env: env, Marker: g.marker, Start: g.start, Stop: g.stop, Healthy: g.healthy, Running: func(context.Context) (bool, error) {
 		return len(mapped(g.name)) > 0, nil
 	}}
@@ -102,7 +102,7 @@ func (g *group) healthy(ctx context.Context) error {
 	volumes, _, err := g.volumes(ctx)
 	switch {
 	case err != nil && ctx.Err() == nil && len(mapped(g.name)) > 0:
-		return &tool.Error{Tool: "LVM", Err: err}
+		return &tool.Error{Tool: "LVM", Err: err, CanStop: true}
 	case err == nil && !strings.Contains(volumes, "LVM2_LV_ACTIVE='active'"):
 		return fmt.Errorf("LVM finds no active volume of %s: the group or its disks are gone", g.name)
 	}
@@ -151,11 +151,11 @@ func (g *group) deactivate(ctx context.Context) error {
 		return nil
 	}
 	volumes, options, err := g.volumes(ctx)
-	if err == nil && volumes != "" {
-		_, err = tool.Run(ctx, g.env, "vgchange", append(options, "--activate", "n", "--", g.name)...)
-	}
-	if err != nil {
-		return err
+	// dmsetup does the work of an LVM that is missing, broken, or without the group's disks.
+	if err == nil && volumes != "" && tool.CheckInstalled("vgchange") == nil {
+		if _, err = tool.Run(ctx, g.env, "vgchange", append(options, "--activate", "n", "--", g.name)...); err != nil {
+			return err
+		}
 	}
 	return unmap(ctx, g.env, g.name)
 }
@@ -230,7 +230,7 @@ func unmap(ctx context.Context, env types.Env, group string) error {
 		}
 		now := mapped(group)
 		if len(now) >= len(left) {
-			return fmt.Errorf("this node has lost the disks of %s, and its volumes are still active: %w", group, errors.Join(errs...))
+			return fmt.Errorf("LVM does not find %s on this node, and its volumes are still active: %w", group, errors.Join(errs...))
 		}
 		left = now
 	}
