@@ -155,8 +155,11 @@ func (e *export) stop(ctx context.Context, _ bool) error {
 	// An "exportfs -r" may have read the file, and not yet written the table. Unlike a listing, the
 	// removal waits for it.
 	if failed := e.each(ctx, path, clients, "-u"); failed != nil {
-		if err = e.checkRemoved(ctx, failed); err != nil {
-			return err
+		err = e.checkRemoved(ctx, failed)
+	}
+	if err != nil {
+		if failed := nfsState.unexport(ctx, path, clients); failed != nil {
+			return fmt.Errorf("%w; without %s: %w", err, exporter, failed)
 		}
 	}
 	return os.RemoveAll(e.claim)
@@ -215,7 +218,7 @@ func (e *export) check(ctx context.Context) error {
 	case threads() == 0:
 		return errHalted
 	case err != nil:
-		return &tool.Error{Tool: exporter, Err: err}
+		return &tool.Error{Tool: exporter, Err: err, CanStop: true}
 	case len(own) < all:
 		return fmt.Errorf("%s is exported to %d of %d clients", e.path, len(own), all)
 	}
@@ -279,21 +282,27 @@ func (e *export) own(ctx context.Context) (own []string, all int, err error) {
 
 // table returns all clients to which a directory is exported, by any means.
 func (e *export) table(ctx context.Context, path string) ([]string, error) {
-	if _, err := tool.Find(exporter); err != nil && threads() <= 0 {
-		return nil, nil // without an NFS server nothing is exported
-	}
 	out, err := tool.Run(ctx, e.env, exporter, "-s")
 	if err != nil {
 		return nil, err
 	}
 	var all []string
 	for line := range strings.Lines(out) {
-		if f := strings.Fields(line); len(f) > 1 && unescape(f[0]) == path {
-			client, _, _ := strings.Cut(f[1], "(")
+		if dir, client := parseExport(line); dir == path {
 			all = append(all, client)
 		}
 	}
 	return all, nil
+}
+
+// parseExport returns the directory and the client in a line of the NFS server's table, or "".
+func parseExport(line string) (dir, client string) {
+	fields := strings.Fields(line)
+	if len(fields) < 2 {
+		return "", ""
+	}
+	client, _, _ = strings.Cut(fields[1], "(")
+	return unescape(fields[0]), client
 }
 
 // exported returns those of clients to which a directory is already exported, by any means.

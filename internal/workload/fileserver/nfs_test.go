@@ -127,3 +127,21 @@ func TestNFSShareInterruptedWithStandInServer(t *testing.T) {
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	tooltest.Shell(t, "test -e %s/flushed", dir)
 }
+
+// An export leaves the real table while exportfs is missing or broken. The others stay.
+func TestNFSShareStopsWithoutExportfsWithStandInServer(t *testing.T) {
+	n, r := exportNode(t)
+	other := tooltest.Resource(2, "NFS Share", types.Properties{"Path": r.Properties["Path"], "Clients": []string{"198.51.100.0/24"}})
+	n.Run(resmon.Online, other, resmon.Onlined)
+	want := exportTable(t)
+	for _, replacement := range []string{"/dev/null", "/bin/false"} {
+		n.Run(resmon.Online, r, resmon.Onlined)
+		tooltest.Shell(t, "mount --bind %s /usr/sbin/exportfs", replacement)
+		e := n.End(resmon.Offline, r)
+		tooltest.Shell(t, "umount /usr/sbin/exportfs")
+		if got := exportTable(t); e.Kind != resmon.Stopped || got != want {
+			t.Fatalf("the stop ended with %+v, and the table is\n%s", e, got)
+		}
+	}
+	n.Run(resmon.Offline, other, resmon.Stopped)
+}

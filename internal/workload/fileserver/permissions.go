@@ -116,7 +116,28 @@ func (s *share) restore(ctx context.Context) error {
 	return err
 }
 
-// locate finds the server's database, once.
+// keepPermissions publishes the permissions for the last time, if the share is still defined.
+func (s *share) keepPermissions(ctx context.Context) {
+	s.access.mu.Lock()
+	following := s.access.following
+	s.access.mu.Unlock()
+	if following {
+		s.publishPermissions(ctx, true)
+	}
+}
+
+// database returns the path of the server's database of permissions.
+func (s *share) database(ctx context.Context) (string, error) {
+	s.access.mu.Lock()
+	defer s.access.mu.Unlock()
+	err := s.locate(ctx)
+	if err == nil && s.access.database == "" {
+		err = errors.New("testparm names no state directory")
+	}
+	return s.access.database, err
+}
+
+// locate finds the server's database, once. access.mu is held.
 func (s *share) locate(ctx context.Context) error {
 	const name = "share_info.tdb"
 	config := s.config()

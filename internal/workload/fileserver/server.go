@@ -237,11 +237,17 @@ func (s *server) startSmbd(ctx context.Context) error {
 	s.mu.Lock()
 	addresses, c := s.bound, s.setup
 	s.mu.Unlock()
+	if err := checkRegistry(c.config()); err != nil {
+		return err
+	}
 	err := s.startDaemon(ctx, c, "smbd", func() bool { return s.listens(addresses) && s.answers(ctx) == nil })
 	if err != nil {
 		if rival := s.rival(); rival.Text != "" {
 			err = fmt.Errorf("%w; %s: %s", err, rival.Text, rival.Advice)
 		}
+		return err
+	}
+	if err = checkRegistry(c.config()); err != nil { // that share's stop may have missed this smbd
 		return err
 	}
 	s.reclaimClients(addresses)

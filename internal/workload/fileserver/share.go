@@ -113,7 +113,11 @@ func (s *share) add(ctx context.Context) error {
 		return err
 	case there && !ours:
 		return fmt.Errorf("property ShareName: the server already has a share %s, which this resource did not create", s.name())
-	case there: // left by an interrupted run; its permissions are stale
+	}
+	if err = s.writeMarker(ctx); err != nil {
+		return err
+	}
+	if there { // left by an interrupted run; its permissions are stale
 		if _, err := s.net(ctx, "delshare", s.name()); err != nil {
 			return err
 		}
@@ -205,8 +209,8 @@ func (s *share) find(ctx context.Context) (there, ours bool, err error) {
 // present reports whether this resource's share exists. Shares disappear with their server.
 func (s *share) present(ctx context.Context) (bool, error) {
 	_, ours, err := s.find(ctx)
-	if _, missing := tool.Find("net"); errors.Is(err, errNoServer) || err != nil && missing != nil {
-		return false, nil // without Samba there is no share
+	if errors.Is(err, errNoServer) {
+		return false, nil
 	}
 	return ours, err
 }
@@ -231,7 +235,7 @@ func (s *share) IsAlive(ctx context.Context) error {
 	// net does not run in the middle of an upgrade, and a restart would need it too.
 	s.netFails.Note(s.env, "tool", types.Trouble{
 		Kind: types.CannotCheck, Text: "its state is unknown: " + err.Error(),
-		Advice: "repair Samba on its node; until then it cannot be stopped or moved",
+		Advice: "repair Samba on its node; until then, a stop of this share also ends the others of its server",
 	})
 	return nil
 }

@@ -121,7 +121,7 @@ func TestShareDisconnectsClients(t *testing.T) {
 	})
 	t.Run("lost message", func(t *testing.T) {
 		testShareDisconnects(t, func(n *typetest.Node, share types.Resource) {
-			tooltest.Intercept(t, "/usr/bin/smbcontrol", `exit 1`)
+			tooltest.Intercept(t, "/usr/bin/smbcontrol", `exit 0`)
 			n.Run(resmon.Terminate, share, resmon.Stopped)
 		})
 	})
@@ -141,31 +141,59 @@ func testShareDisconnects(t *testing.T, stop func(*typetest.Node, types.Resource
 	n.Run(resmon.Online, server, resmon.Onlined)
 	n.Run(resmon.Online, share, resmon.Onlined)
 
-	var said strings.Builder
-	client := exec.Command("smbclient", "-N", "-p", fmt.Sprint(port), "//192.0.2.90/data")
-	client.Stdout, client.Stderr = &said, &said
-	commands, err := client.StdinPipe()
-	if err == nil {
-		err = client.Start()
+	client := connectClient(t, dir, "-p", fmt.Sprint(port), "//192.0.2.90/data")
+	stop(n, share)
+	client.wantCutOff("data")
+	n.Run(resmon.Offline, server, resmon.Stopped)
+}
+
+// smbClient is a guest that stays connected to a share of a directory.
+type smbClient struct {
+	t        *testing.T
+	dir      string
+	process  *exec.Cmd
+	commands io.WriteCloser
+	said     strings.Builder
+}
+
+// connectClient returns once the client has created the directory "before".
+func connectClient(t *testing.T, dir string, args ...string) *smbClient {
+	t.Helper()
+	c := &smbClient{t: t, dir: dir, process: exec.Command("smbclient", append([]string{"-N"}, args...)...)}
+	c.process.Stdout = &c.said
+	c.process.Stderr = &c.said
+	var err error
+	if c.commands, err = c.process.StdinPipe(); err == nil {
+		err = c.process.Start()
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer commands.Close()
-	_, _ = io.WriteString(commands, "mkdir before\n") // the wait below notices a failure
-	typetest.Until(t, "the client has written", func() (string, bool) {
-		_, missing := os.Stat(filepath.Join(dir, "before"))
-		return "", missing == nil
-	})
-	stop(n, share)
-	for _, command := range []string{"mkdir after", "tcon data", "mkdir again"} {
-		_, _ = io.WriteString(commands, command+"\n") // it may have exited
-		time.Sleep(100 * time.Millisecond)            // smbclient reads only one line of each write
+	t.Cleanup(c.end)
+	c.create("before")
+	return c
+}
+
+func (c *smbClient) end() {
+	c.commands.Close()
+	_ = c.process.Wait() // its commands may have failed
+}
+
+func (c *smbClient) create(name string) {
+	c.t.Helper()
+	_, _ = io.WriteString(c.commands, "mkdir "+name+"\n") // the wait below notices a failure
+	tooltest.AwaitFile(c.t, filepath.Join(c.dir, name))
+}
+
+// wantCutOff checks that the client can neither write nor connect to the share again.
+func (c *smbClient) wantCutOff(share string) {
+	c.t.Helper()
+	for _, command := range []string{"mkdir after", "tcon " + share, "mkdir again"} {
+		_, _ = io.WriteString(c.commands, command+"\n") // it may have exited
+		time.Sleep(100 * time.Millisecond)              // smbclient reads only one line of each write
 	}
-	commands.Close()
-	_ = client.Wait() // its commands have failed
-	if got := tooltest.Shell(t, "ls %s", dir); got != "before" || !strings.Contains(said.String(), "NT_STATUS_") {
-		t.Errorf("the directory has %q, and the client says %s", got, &said)
+	c.end()
+	if got := tooltest.Shell(c.t, "ls %s", c.dir); got != "before" || !strings.Contains(c.said.String(), "NT_STATUS_") {
+		c.t.Errorf("the directory has %q, and the client says %s", got, &c.said)
 	}
-	n.Run(resmon.Offline, server, resmon.Stopped)
 }
