@@ -92,6 +92,7 @@ func (m *Manifest) declareRole(spec *cloneSpec, role clones.Member) {
 // clones plans the clones. They are created first, because groups may refer to their groups and
 // sets.
 func (p *planner) clones(m *Manifest, now []clones.Clone) {
+	p.placeNewDisks(m, now)
 	for _, spec := range checksFirst(m.Clones) {
 		p.at = spec.Name
 		have := clones.Find(now, spec.Name)

@@ -1,6 +1,8 @@
 package manifest
 
 import (
+	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,8 @@ import (
 	"clusd/internal/testkit/diskcluster"
 	"clusd/internal/testkit/testnode"
 	"clusd/internal/workload/drbd/rule"
+	"clusd/opnums/client"
+	"clusd/opnums/wire"
 )
 
 func TestReplicatedDisk(t *testing.T) {
@@ -78,4 +82,70 @@ func TestReplicatedDisk(t *testing.T) {
 	if text = n.export(t); !strings.Contains(text, "NODE2=/dev/sdb") {
 		t.Errorf("the export after the adoption is\n%s", text)
 	}
+}
+
+// A new disk starts beside its running group, in whatever order Devices names the nodes.
+func TestNewDiskLeavesGroupInPlace(t *testing.T) {
+	t.Parallel()
+	nodes := diskcluster.Start(t, "NODE")
+	n := serveNode(t, nodes[0].DB, nodes[0].Engine)
+	disk := func(name, devices string) string {
+		return "{name: " + name + ", type: Replicated Disk, state: online, properties: {Devices: " + devices + "}}"
+	}
+	role := func(name string) string {
+		return "{name: " + name + "-primary, type: OCF Promotion, properties: {Clone: " + name + "}}"
+	}
+	wantStartOn := func(name, node string) {
+		t.Helper()
+		record := nodes[0].Record(t, name)
+		for i, c := range record.Copies {
+			starts := rule.Next(record, rule.Facts{Self: i, Backing: rule.Backing{Content: rule.Blank}}).Action == rule.Empty
+			if starts != (c.Node == node) {
+				t.Fatalf("%s does not start on %s: %+v", name, node, record)
+			}
+		}
+	}
+	apply := func(text string) { // the group is only partly online until the disk is ready
+		t.Helper()
+		steps, err := n.plan(t, text)
+		succeed(t, err)
+		succeed(t, (&Applier{Connect: n.connect, RetryTimeout: time.Second, Progress: io.Discard}).Apply(t.Context(), steps))
+	}
+	awaitOnline := func(node string) {
+		t.Helper()
+		var state *wire.GetGroupStateOut
+		succeed(t, testnode.Poll(t.Context(), time.Minute, func() error {
+			n.do(t, func(c *client.Client) error {
+				return c.With(client.Groups, "Web", func(o *client.Object) (err error) { state, err = o.GroupState(); return err })
+			})
+			if name := client.Groups.StateName(state.State); name != "Online" {
+				return errors.New("the group is " + name)
+			}
+			return nil
+		}))
+		if state.NodeName != node {
+			t.Fatalf("the group is on %s, want %s", state.NodeName, node)
+		}
+	}
+	const app = "{name: App, type: Generic Application, properties: {CommandLine: /bin/app}}"
+	n.apply(t, "groups: [{name: Web, state: online, preferredOwners: [NODE2], resources: ["+app+"]}]")
+	awaitOnline("NODE2")
+
+	web := "\ngroups: [{name: Web, state: online, resources: [" + role("data") + "]}]"
+	for _, groups := range []string{web, "\ngroups: [{name: New, resources: [" + app + ", " + role("data") + "]}]"} {
+		_, err := n.plan(t, "clones: ["+disk("data", "[NODE1=/dev/a, NODE3=/dev/a]")+"]"+groups)
+		if err == nil || !strings.Contains(err.Error(), `group "Web" runs on NODE2, which gets no copy`) {
+			t.Errorf("a disk of other nodes: %v", err)
+		}
+	}
+	apply("clones: [" + disk("data", "[NODE1=/dev/a, node2=/dev/a]") + "]" + web)
+	wantStartOn("data", "node2")
+	nodes[1].Publish(t, "data", drbd.Report{State: drbd.UpToDate}, rule.Current)
+	awaitOnline("NODE2")
+
+	// The disks of a new group start together.
+	n.apply(t, "clones: ["+disk("one", "[NODE3=/dev/b, NODE1=/dev/b]")+", "+disk("two", `"NODE1=/dev/c,NODE3=/dev/c"`)+"]\n"+
+		"groups: [{name: New, resources: ["+role("one")+", "+role("two")+"]}]")
+	wantStartOn("one", "node3")
+	wantStartOn("two", "node3")
 }
