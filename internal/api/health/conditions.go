@@ -47,4 +47,5 @@ const (
 	AlertsDiffer       Kind = "alerts-differ"
 	FailoverImpaired   Kind = "failover-impaired"
 	NotServing         Kind = "not-serving"
+	UsedAtBoot         Kind = "used-at-boot"
 )

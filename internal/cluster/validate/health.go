@@ -46,7 +46,7 @@ var placements = map[health.Kind]placement{ //nolint:exhaustive // see place
 	health.AgentRefused: {"groups", report.Error}, health.AgentUntested: {"groups", report.Warning},
 	health.SlowDisk: {check: "disk"}, health.BackupFailing: {check: "backup"},
 	health.ConnectionsBlocked: {check: "network"}, health.PacketLoss: {check: "network"},
-	health.LargePacketsLost: {check: "network"}, health.UDPBlocked: {check: "network"},
+	health.LargePacketsLost: {check: "network"}, health.UDPBlocked: {check: "network"}, health.UsedAtBoot: {check: "limits"},
 	health.UnitShared: {}, // the check claims reports it
 	health.Unfenced:   {}, health.NoCgroups: {},
 }

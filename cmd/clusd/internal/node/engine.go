@@ -89,12 +89,13 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 		return nil, fmt.Errorf("start the guardian: %w", err)
 	}
 	files := checkpoint.New(n.monitor, db, n.log)
+	boot := probe.NewBootWatch()
 	n.engine, err = engine.New(engine.Config{
 		DB: db, Monitor: files, NodeID: db.NodeID(), Logger: n.log, Trace: c.Dir, Former: next,
 		SharesMachine: c.NodeAddress.IsLoopback(), Record: true,
 		Relay: relay.New(db, logs.For("failover"), logs.Audit), RunDir: options.Dir,
 		Readiness: func(ctx context.Context) (map[string]health.Obstacle, error) {
-			return probe.Readiness(ctx, db, n.monitor.FindType)
+			return probe.Readiness(ctx, db, n.monitor.FindType, boot)
 		},
 	})
 	if err != nil {
@@ -112,7 +113,8 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 			n.failed <- err
 		}
 	})
-	go n.pruneOutput(run) // a stalled disk must not delay a stop or a reload
+	go n.pruneOutput(run)             // a stalled disk must not delay a stop or a reload
+	go boot.Run(run, db.Conditions()) // likewise
 	if ownsUnits(c) {
 		go n.reserveUnits(run) // likewise
 		n.wg.Go(func() { n.lendPermits(run) })

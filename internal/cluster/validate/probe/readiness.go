@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/api/health"
 	"clusd/resmon/types"
 )
@@ -19,10 +20,14 @@ const readinessTimeout = 30 * time.Second
 
 // Readiness returns, by resource ID, what would keep resources from starting on this node. It makes
 // the checks of a validation, on the node's own replica. A missing type is left out, because the
-// planner knows of it.
-func Readiness(ctx context.Context, db *clusdb.DB, findType func(string) (types.Info, error)) (map[string]health.Obstacle, error) {
+// planner knows of it. It also has boot check the same resources.
+func Readiness(ctx context.Context, db *clusdb.DB, findType func(string) (types.Info, error), boot *BootWatch) (map[string]health.Obstacle, error) {
 	var all []resource
+	var nodes []schema.Node
 	err := db.Local(func(tx *registry.Tx) (err error) {
+		if nodes, err = schema.Nodes(tx); err != nil {
+			return err
+		}
 		all, err = loadResources(tx)
 		return err
 	})
@@ -31,7 +36,11 @@ func Readiness(ctx context.Context, db *clusdb.DB, findType func(string) (types.
 	}
 	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	return newMachine(all, findType).obstacles(ctx, all, strconv.FormatUint(uint64(db.NodeID()), 10)), nil
+	id := strconv.FormatUint(uint64(db.NodeID()), 10)
+	if self := slices.IndexFunc(nodes, func(n schema.Node) bool { return n.ID == db.NodeID() }); self >= 0 {
+		boot.ask(newMachine(all, findType), ownable(all, id), nodes[self].Name)
+	}
+	return newMachine(all, findType).obstacles(ctx, all, id), nil
 }
 
 func (m *machine) obstacles(ctx context.Context, all []resource, node string) map[string]health.Obstacle {

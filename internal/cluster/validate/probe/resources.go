@@ -18,7 +18,7 @@ type resource struct {
 	id, name, kind string
 	group          string           // its name
 	owners         []string         // IDs of the possible owners; empty means all nodes
-	properties     types.Properties // the private properties that are strings or DWORDs
+	properties     types.Properties // the private properties that are strings, lists or DWORDs
 	dependencies   string           // an expression of resource IDs
 	checkpoints    []string
 	cloneNodes     []string // for a primary role, the IDs of its clone's nodes; empty means all
@@ -79,6 +79,9 @@ func (r *resource) load(tx *registry.Tx) error {
 		}
 		if v.Type == registry.TypeSZ || v.Type == registry.TypeExpandSZ {
 			r.properties[v.Name] = registry.DecodeSZ(v.Data)
+		}
+		if v.Type == registry.TypeMultiSZ {
+			r.properties[v.Name] = registry.DecodeMultiSZ(v.Data)
 		}
 		if v.Type == registry.TypeDWord && len(v.Data) == 4 {
 			r.properties[v.Name] = binary.LittleEndian.Uint32(v.Data)
