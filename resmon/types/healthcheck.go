@@ -76,19 +76,23 @@ type RestartObserver interface {
 	LastStart(ctx context.Context) (time.Time, error)
 }
 
-var _ RestartObserver = (*unit)(nil)
+var _ RestartObserver = (*wholeService)(nil)
 
-// LastStart asks systemd when the unit became active.
-func (u *unit) LastStart(ctx context.Context) (start time.Time, err error) {
-	err = u.with(ctx, func(conn *dbus.Conn) error {
-		p, failed := readUnit(ctx, conn, u.name)
+// LastStart asks systemd when the main unit became active.
+func (s *wholeService) LastStart(ctx context.Context) (start time.Time, err error) {
+	err = withSystemd(ctx, func(conn *dbus.Conn) error {
+		l, failed := s.known(ctx, conn)
+		if failed != nil {
+			return failed
+		}
+		p, failed := readUnit(ctx, conn, l.Main)
 		if failed != nil {
 			return failed
 		}
 		var clock unix.Timespec
 		_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &clock) // this clock always exists
 		start = time.Now()
-		if p.up() && !p.hasJob() {
+		if p.up() && !p.hasJob() && !s.isAbsent() {
 			uptime := time.Duration(clock.Nano()) - time.Duration(p.time("ActiveEnter"))*time.Microsecond
 			start = start.Add(-uptime)
 		}

@@ -1,21 +1,17 @@
 package types
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"clusd/internal/host/unitgate"
+	"clusd/internal/host/unittree"
 )
 
 // service implements Generic Service: a systemd unit, or a script in /etc/init.d on systems without
@@ -28,338 +24,219 @@ const runsSystemd = unitgate.RuntimeDir
 // initScripts holds the services of a system without systemd.
 const initScripts = "/etc/init.d"
 
+// The read-only properties of a Generic Service.
+const (
+	unitsProperty      = "Units"          // the main unit, and then its parts and triggers
+	dependentsProperty = "DependentUnits" // the running units that its stop takes down
+)
+
 func (service) Open(env Env, r Resource) (Instance, error) {
 	name := r.Properties.Text("ServiceName")
 	if !unitgate.Booted() {
 		return &initScript{env: env, resource: r, path: filepath.Join(initScripts, name)}, nil
 	}
-	owned := &ownedUnit{unit: newUnit(env, r, unitgate.Name(name))}
-	if unitgate.IsTimer(name) {
-		return &timer{ownedUnit: owned, jobs: map[string]*unit{}}, nil
-	}
-	return owned, nil
+	return newWholeService(env, r, unitgate.Name(name)), nil
 }
 
-func newUnit(env Env, r Resource, name string) *unit {
-	return &unit{env: env, resource: r, name: name, completing: make(chan struct{}, 1)}
-}
-
-// unit is a systemd service. Its processes are children of systemd and run in systemd's cgroups.
-type unit struct {
+// wholeService is a unit of systemd with its parts and triggers. It asks systemd what those are at
+// each start, stop and thorough check.
+type wholeService struct {
 	env      Env
 	resource Resource
-	name     string
-	ran      atomic.Bool   // seen running since Online
-	started  atomic.Uint64 // time of the last Online, in microseconds since the boot
-	copying  atomic.Bool   // the journal is being read
+	name     string // as typed, so it may be an alias
+	permit   permit
 
-	completing chan struct{} // held by completeStop
-
-	mu   sync.Mutex // guards what follows
-	away time.Time  // start of an external restart, or zero
+	mu        sync.Mutex // guards what follows
+	latest    *layout    // or nil
+	units     map[string]*unit
+	kept      []string // the mounts and main units since the start, which a stop must not leave out
+	published bool
+	packages  packageWait
 }
 
-// ownUnit is the unit that clusd runs in.
-const ownUnit = unitgate.OwnUnit
-
-// reexecTime is how long systemd may be unreachable, for example while it re-executes itself during
-// an upgrade.
-const reexecTime = 10 * time.Second
-
-// with runs f with a connection to systemd. Calls are rare enough to use one connection each, and
-// no connection outlives a host. When systemd re-executes itself, it closes all connections and job
-// results are lost, so with runs f again.
-func (u *unit) with(ctx context.Context, f func(*dbus.Conn) error) error {
-	for end := time.Now().Add(reexecTime); ; {
-		conn, err := connect(ctx)
-		if err == nil {
-			err = f(conn)
-			lost := !conn.Connected()
-			conn.Close()
-			if err == nil || !lost {
-				return err
-			}
-			end = time.Now().Add(reexecTime)
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(100 * time.Millisecond):
-		}
-		if time.Now().After(end) {
-			return err
-		}
-	}
+func newWholeService(env Env, r Resource, name string) *wholeService {
+	return &wholeService{env: env, resource: r, name: name, permit: permit{name: name}, units: map[string]*unit{}}
 }
 
-func connect(ctx context.Context) (*dbus.Conn, error) { return unitgate.Connect(ctx) }
+// layout is a service at one moment. It is never modified.
+type layout struct {
+	unittree.Service
 
-// enqueue asks systemd for a job. It is conn.StartUnitContext or stop.
-type enqueue func(ctx context.Context, name, mode string, result chan<- string) (int, error)
-
-// job has systemd start or stop a unit, and waits for it.
-func job(ctx context.Context, conn *dbus.Conn, verb, name string, ask enqueue) error {
-	result := make(chan string, 1)
-	if _, err := ask(ctx, name, "replace", result); err != nil {
-		return fmt.Errorf("%s %s: %w", verb, name, err)
-	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for conn.Connected() {
-		select {
-		case r := <-result:
-			if r != "done" {
-				return fmt.Errorf("%s %s: systemd says %q", verb, name, r)
-			}
-			return nil
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("%s %s: %w", verb, name, ctx.Err())
-		}
-	}
-	return fmt.Errorf("%s %s: the connection to systemd has ended", verb, name)
+	main *unit
+	// groups means that the main unit runs nothing itself, so its parts do the work.
+	groups bool
+	// all has the main unit, and then the parts and connections that are no mounts.
+	all []*unit
+	// vital has the units whose failure is the resource's. systemd looks after the others.
+	vital  []*unit
+	mounts []string
 }
 
-// stop returns a function that asks systemd to stop a unit. A unit that is ordered before
-// clusd.service stops after it. If clusd.service is stopping, each would wait for the other, so the
-// ordering is then ignored.
-func stop(conn *dbus.Conn) enqueue {
-	return func(ctx context.Context, name, mode string, result chan<- string) (int, error) {
-		id, err := conn.StopUnitContext(ctx, name, mode, result)
-		if err != nil {
-			return id, err
-		}
-		own, err := conn.ListUnitsByNamesContext(ctx, []string{ownUnit})
-		if err == nil && len(own) > 0 && (own[0].JobType == "stop" || own[0].JobType == "restart") {
-			// The same job, without its ordering.
-			_, err = conn.StopUnitContext(ctx, name, "ignore-dependencies", nil)
-		}
-		return id, err
-	}
+func (l *layout) isVital(u *unit) bool { return slices.Contains(l.vital, u) }
+
+func (l *layout) isConnection(u *unit) bool { return slices.Contains(l.Connections, u.name) }
+
+// lasting returns the units without the connections.
+func (l *layout) lasting() []*unit { return slices.DeleteFunc(slices.Clone(l.all), l.isConnection) }
+
+// isJob reports whether only a timer or a path starts a unit.
+func (l *layout) isJob(name string) bool {
+	triggers := l.TriggersOf(name)
+	return len(triggers) > 0 && !slices.ContainsFunc(triggers, unittree.IsSocket)
 }
 
-// related returns the units listed in a property of a unit.
-func related(ctx context.Context, conn *dbus.Conn, name, property string) ([]string, error) {
-	p, err := conn.GetUnitPropertyContext(ctx, name, property)
+// read asks systemd for the present layout.
+func (s *wholeService) read(ctx context.Context, conn *dbus.Conn) (*layout, error) {
+	tree, err := unittree.Read(ctx, conn, s.name)
 	if err != nil {
-		return nil, fmt.Errorf("read %s of %s: %w", property, name, err)
+		return nil, err
 	}
-	names, _ := p.Value.Value().([]string)
-	return names, nil
+	l := &layout{Service: tree, groups: unittree.IsTarget(tree.Main)}
+	if unittree.IsService(tree.Main) && slices.ContainsFunc(tree.Parts, unittree.IsService) {
+		p, err := readUnit(ctx, conn, tree.Main)
+		if err != nil {
+			return nil, err
+		}
+		l.groups = p.runsNothing()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := slices.Concat([]string{tree.Main}, tree.Parts, tree.Connections)
+	lost := slices.DeleteFunc(slices.Clone(s.kept), func(name string) bool { return slices.Contains(names, name) })
+	for _, name := range append(names, lost...) {
+		switch {
+		case unittree.IsMount(name):
+			l.mounts = append(l.mounts, name)
+		case slices.Contains(tree.Connections, name): // its name is never used again
+			l.all = append(l.all, newUnit(s.env, s.resource, name))
+		default:
+			l.all = append(l.all, s.unit(name))
+		}
+	}
+	l.main = l.all[0]
+	for _, u := range l.lasting() {
+		answersSocket := unittree.IsSocket(tree.Main) && slices.Contains(tree.TriggersOf(u.name), tree.Main)
+		doesWork := l.groups && unittree.IsService(u.name) && !l.isJob(u.name)
+		if u == l.main || answersSocket || doesWork {
+			l.vital = append(l.vital, u)
+		}
+	}
+	s.latest = l
+	return l, nil
 }
 
-// refusal returns why the cluster could not watch or stop a unit with these properties, or "".
-func (p unitProperties) refusal() string {
-	start, upholders := p.commands("ExecStart"), property[[]string](p, "UpheldBy")
-	parts := slices.DeleteFunc(property[[]string](p, "ConsistsOf"), func(name string) bool { return filepath.Ext(name) != ".service" })
-	works := func(c unitCommand) bool { return filepath.Base(c.path) != "true" }
-	escapes := func(c unitCommand) bool { return c.usesContainer() && !strings.Contains(c.String(), "--cgroups=split") }
+// unit returns the same value for a name each time. s.mu is held.
+func (s *wholeService) unit(name string) *unit {
+	if s.units[name] == nil {
+		s.units[name] = newUnit(s.env, s.resource, name)
+	}
+	return s.units[name]
+}
+
+// forgetRun ends what the service has kept since its start.
+func (s *wholeService) forgetRun() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.kept = nil
+}
+
+// current is read with a connection of its own.
+func (s *wholeService) current(ctx context.Context) (l *layout, err error) {
+	err = withSystemd(ctx, func(conn *dbus.Conn) (failed error) {
+		l, failed = s.read(ctx, conn)
+		return failed
+	})
+	return l, err
+}
+
+// known returns the layout that was read last.
+func (s *wholeService) known(ctx context.Context, conn *dbus.Conn) (*layout, error) {
+	s.mu.Lock()
+	l := s.latest
+	s.mu.Unlock()
+	if l == nil {
+		return s.read(ctx, conn)
+	}
+	return l, nil
+}
+
+// refusal returns why the cluster could not watch or stop the service, or "". It judges only the
+// units that the administrator has asked for; a part with such a fault is a trouble.
+func (l *layout) refusal(ctx context.Context, conn *dbus.Conn) (string, error) {
+	for _, u := range l.lasting() {
+		if !l.isVital(u) && !slices.Contains(l.TriggersOf(u.name), l.Main) {
+			continue
+		}
+		p, err := readUnit(ctx, conn, u.name)
+		if err != nil {
+			return "", err
+		}
+		if why := l.refusalOf(p); why != "" {
+			return u.name + " " + why, nil
+		}
+	}
+	return "", nil
+}
+
+func (l *layout) refusalOf(p unitProperties) string {
+	if why := p.refusal(l.Units()); why != "" || !p.is("Id", l.Main) {
+		return why
+	}
+	hasService := slices.ContainsFunc(l.Parts, unittree.IsService)
 	switch {
-	// A unit such as Debian's postgresql.service stays active when its parts fail, and is inactive
-	// while they are still stopping. nfs-server.service also has parts, but runs more than true(1).
-	case p.is("Type", "oneshot") && len(parts) > 0 && !slices.ContainsFunc(start, works):
-		return "runs nothing itself and does not reflect the state of the units that it starts: use " + strings.Join(parts, " or ")
-	case slices.ContainsFunc(start, escapes) && len(p.stopCommands()) == 0:
-		return "starts a container, which would survive a kill of the unit: add an ExecStop= that removes it, or use the type Container"
-	case len(upholders) > 0:
-		return "cannot stay stopped: remove it from Upholds= of " + strings.Join(upholders, " and ")
+	case !p.is("LoadState", "loaded"), hasService, property[bool](p, "Accept"):
+		return ""
+	case unittree.IsTrigger(l.Main):
+		return fmt.Sprintf("is no %s that starts a service of its own", filepath.Ext(l.Main)[1:])
+	case unittree.IsTarget(l.Main) && len(l.Parts) == 0:
+		return "starts no unit of its own: add the service's units to its Wants="
 	}
 	return ""
 }
 
-// prepare checks and configures the unit for a start, and returns its triggers.
-func (u *unit) prepare(ctx context.Context, conn *dbus.Conn) (triggers []string, err error) {
-	if err = u.configure(ctx, conn, false); err != nil {
-		return nil, err
+// describe tells the cluster what the running service consists of.
+func (s *wholeService) describe(ctx context.Context, conn *dbus.Conn, l *layout) {
+	var trouble Trouble
+	if err := unittree.Remember(s.name, l.Service); err != nil {
+		trouble = Trouble{Kind: InDanger, Text: err.Error(), Advice: "make /var/lib writable on that node"}
 	}
-	p, err := readUnit(ctx, conn, u.name)
-	if err != nil {
-		return nil, err
+	SetTrouble(s.env, "units", trouble)
+	s.noteWork(ctx, conn, l)
+	s.noteSharedMounts(ctx, conn, l)
+	stored := s.resource.Properties
+	isPlain := func(units []string) bool { return len(units) == 0 || slices.Equal(units, []string{s.name}) }
+	noDependents := len(l.Dependents)+len(stored.Texts(dependentsProperty)) == 0
+	nothingToSay := isPlain(l.Units()) && isPlain(stored.Texts(unitsProperty)) && noDependents
+	s.mu.Lock()
+	s.kept = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.kept, l.mounts, []string{l.Main}))))
+	s.published = s.published || !nothingToSay // most services need no write to the database
+	publish := s.published
+	s.mu.Unlock()
+	if publish {
+		s.env.Publish(Properties{unitsProperty: l.Units(), dependentsProperty: l.Dependents})
 	}
-	u.noteRestartWish(p)
-	if why := p.refusal(); why != "" {
-		return nil, &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s %s", u.name, why)}
-	}
-	// The cluster limits the restarts, so systemd's count of starts must not refuse this one.
-	_ = conn.ResetFailedUnitContext(ctx, u.name) // it may not be loaded
-	if len(p.stopCommands()) > 0 {               // nothing of an earlier stop may count for the next
-		err = errors.Join(removeCleanup(ctx, conn, cleanupUnit(p)), os.RemoveAll(stopRecordFile(p)))
-	}
-	return property[[]string](p, "TriggeredBy"), errors.Join(err, u.disableRestart(ctx, conn, p))
 }
 
-// state returns the unit's status from systemd.
-func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, error) {
-	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
-	if err != nil {
-		return dbus.UnitStatus{}, fmt.Errorf("query %s: %w", u.name, err)
+// Close removes the drop-ins of the units that are stopped, because the resource may have been deleted.
+func (s *wholeService) Close() error {
+	s.mu.Lock()
+	s.unit(s.name) // an earlier host may have configured it
+	var configured []*unit
+	for _, u := range s.units {
+		if u.hasDropIns() {
+			configured = append(configured, u)
+		}
 	}
-	if len(units) == 0 {
-		return dbus.UnitStatus{}, fmt.Errorf("systemd does not know %s", u.name)
-	}
-	return units[0], nil
-}
-
-func (u *unit) Online(ctx context.Context) error {
-	u.beginRun()
-	err := u.start(ctx)
-	if err != nil {
-		u.copyJournal(ctx)
-	}
-	return err
-}
-
-func (u *unit) start(ctx context.Context) error {
-	return u.with(ctx, func(conn *dbus.Conn) error {
-		triggers, err := u.prepare(ctx, conn)
-		if err != nil {
-			return err
-		}
-		for _, name := range triggers { // Offline stopped them, and the service may need a socket
-			if p, unknown := conn.GetUnitPropertyContext(ctx, name, "UnitFileState"); unknown == nil && p.Value.Value() == "enabled" {
-				_ = job(ctx, conn, "start", name, conn.StartUnitContext) // if the service needs it, its own start fails
-			}
-		}
-		u.noteWork(ctx, conn)
-		refused := job(ctx, conn, "start", u.name, conn.StartUnitContext)
-		s, err := u.state(ctx, conn)
-		// systemd refuses to start a unit whose file is faulty, even if it runs already.
-		if adopted := err == nil && up(s) && loadFault(s.LoadState) != ""; refused != nil && !adopted {
-			return refused
-		}
-		if err == nil && s.ActiveState == "inactive" { // systemd may have forgotten which of the two
-			return fmt.Errorf("%s is inactive after its start: it has exited, or a condition is not met", u.name)
-		}
-		u.ran.Store(false)
-		if err == nil {
-			err = u.alive(ctx, conn, s)
-		}
-		if err != nil {
-			return err
-		}
-		u.noteWork(ctx, conn)
-		warning := ""
-		if !u.ran.Load() && !unitgate.IsTimer(u.name) {
-			warning = u.name + " has exited and runs nothing: no failure will be noticed"
-		}
-		u.env.Status(warning, 0)
-		u.noteLoadState(s)
-		return nil
-	})
-}
-
-// unitFailure says that systemd has reported the failure of a unit. After any other error of a
-// check, the state of the unit is unknown.
-type unitFailure struct{ error }
-
-// alive returns an error if the unit has failed. It also detects the exit of a daemon started by a
-// script in /etc/init.d: systemd does not know the main process of such a unit, and reports it as
-// active with no process left. If systemd does know the main process, the unit stays active only
-// after a clean exit that its configuration allows.
-func (u *unit) alive(ctx context.Context, conn *dbus.Conn, s dbus.UnitStatus) error {
-	failed := !up(s)
-	switch {
-	case s.SubState == "running":
-		u.ran.Store(true)
-	case s.SubState == "exited" && u.ran.Load():
-		// Also set after the process has exited.
-		process, err := conn.GetServicePropertyContext(ctx, u.name, "ExecMainPID")
-		if err != nil {
-			return fmt.Errorf("query %s: %w", u.name, err)
-		}
-		failed = process.Value.Value() == uint32(0)
-	}
-	if !failed {
+	s.mu.Unlock()
+	if len(configured) == 0 {
 		return nil
 	}
-	if p, err := readUnit(ctx, conn, u.name); err == nil && p.is("Result", "oom-kill") {
-		return unitFailure{fmt.Errorf("%s is %s: out of memory", u.name, s.ActiveState)}
-	}
-	return unitFailure{fmt.Errorf("%s is %s (%s)", u.name, s.ActiveState, s.SubState)}
-}
-
-func up(s dbus.UnitStatus) bool { return s.ActiveState == "active" || s.ActiveState == "reloading" }
-
-// restarting reports whether an external job is stopping or starting the unit, as package upgrades
-// do. That is tolerated for up to PendingTimeout, because a failure would kill the unit while it is
-// writing its data to disk.
-func (u *unit) restarting(s dbus.UnitStatus) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	switch {
-	case up(s) || s.JobType == "":
-		u.away = time.Time{}
-		return false
-	case u.away.IsZero():
-		u.away = time.Now()
-	}
-	return time.Since(u.away) < cmp.Or(u.resource.PendingTimeout, DefaultPendingTimeout)
-}
-
-// checkTime limits a check. A poll that hangs would cost the resource host, and all its resources.
-const checkTime = 2 * reexecTime
-
-// IsAlive also turns off a Restart= that the unit has got since its start, as from a new package.
-func (u *unit) IsAlive(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	ctx, cancel := context.WithTimeout(context.Background(), reexecTime)
 	defer cancel()
-	if err := u.LooksAlive(ctx); err != nil {
-		u.copyJournal(ctx) // only here, because IsAlive follows every failed LooksAlive
-		return err
-	}
-	_ = u.with(ctx, func(conn *dbus.Conn) error { // the next poll retries
-		p, err := readUnit(ctx, conn, u.name)
-		if err != nil {
-			return err
+	return withSystemd(ctx, func(conn *dbus.Conn) (err error) {
+		for _, u := range configured {
+			err = errors.Join(err, u.removeDropIns(ctx, conn))
 		}
-		u.noteWork(ctx, conn)
-		return u.disableRestart(ctx, conn, p)
+		return errors.Join(err, conn.ReloadContext(ctx))
 	})
-	return nil
-}
-
-// LooksAlive fails only if systemd says that the unit has stopped. A unit goes on running while
-// systemd does not answer, and while its file is faulty.
-func (u *unit) LooksAlive(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
-	defer cancel()
-	err := u.with(ctx, func(conn *dbus.Conn) error {
-		s, err := u.state(ctx, conn)
-		if err != nil || u.restarting(s) {
-			return err
-		}
-		if err = u.alive(ctx, conn, s); err == nil {
-			u.noteLoadState(s)
-			_ = u.configure(ctx, conn, true) // the next poll retries
-		}
-		return err
-	})
-	if _, failed := errors.AsType[unitFailure](err); failed {
-		return err
-	}
-	var trouble Trouble
-	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		trouble = Trouble{Kind: CannotCheck, Text: "systemd does not say whether " + u.name + " runs", Advice: "check systemd on that node"}
-	}
-	SetTrouble(u.env, "systemd", trouble)
-	return nil
-}
-
-// noteLoadState warns of a running unit that systemd would not start again.
-func (u *unit) noteLoadState(s dbus.UnitStatus) {
-	var trouble Trouble
-	if fault := loadFault(s.LoadState); fault != "" {
-		trouble = Trouble{
-			Kind: InDanger, Text: u.name + " runs, but could not start again: it " + fault,
-			Advice: "repair the unit on that node, and then run systemctl daemon-reload",
-		}
-	}
-	SetTrouble(u.env, "unit file", trouble)
-}
-
-func orDefault(d, fallback time.Duration) time.Duration {
-	if d == 0 {
-		return fallback
-	}
-	return d
 }

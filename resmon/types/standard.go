@@ -16,7 +16,7 @@ func Generic() []Kind {
 		{Code: service{}, Info: WithHealthCheck(Info{Name: genericService, Check: checkService, Properties: []Property{
 			Must("ServiceName"), Text("StartupParameters"), YesNo("UseNetworkName"),
 			{Name: AllowSuspend, Format: DWORD, Default: suspendIfSafe, Max: suspendIfSafe},
-			workProperty,
+			workProperty, Shown(List(unitsProperty)), Shown(List(dependentsProperty)),
 		}})},
 		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath"), YesNo(AllowSuspend), workProperty}}},
 	}

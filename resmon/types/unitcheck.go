@@ -7,7 +7,7 @@ import (
 	"hash/fnv"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"sync"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -44,31 +44,33 @@ func CheckService(ctx context.Context, name string) error {
 	return err
 }
 
-// checkUnit checks a unit, and the job of a timer. It returns the files that define them.
+// checkUnit checks a service. It returns the files that define its units.
 func checkUnit(ctx context.Context, conn *dbus.Conn, name string) (files []string, err error) {
-	p, known, err := (&unit{name: name}).find(ctx, conn)
+	l, err := newWholeService(nil, Resource{}, name).read(ctx, conn)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCannotCheck, err)
 	}
-	if !known {
-		return nil, fmt.Errorf("systemd does not accept the name %s", name)
+	for _, u := range l.lasting() {
+		p, known, err := u.find(ctx, conn)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrCannotCheck, err)
+		}
+		if !known {
+			return nil, fmt.Errorf("systemd does not accept the name %s", u.name)
+		}
+		if why := loadFault(property[string](p, "LoadState")); why != "" {
+			return nil, fmt.Errorf("%s %s", u.name, why)
+		}
+		files = slices.Concat(files, property[[]string](p, "DropInPaths"), p.files())
 	}
-	if why := loadFault(property[string](p, "LoadState")); why != "" {
-		return nil, fmt.Errorf("%s %s", name, why)
+	why, err := l.refusal(ctx, conn)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCannotCheck, err)
 	}
-	if why := p.refusal(); why != "" {
-		return nil, fmt.Errorf("%s %s", name, why)
+	if why != "" {
+		return nil, errors.New(why)
 	}
-	files = append(property[[]string](p, "DropInPaths"), property[string](p, "FragmentPath"))
-	if !unitgate.IsTimer(name) {
-		return files, nil
-	}
-	job := jobOf(p, name)
-	if !strings.HasSuffix(job, ".service") {
-		return nil, fmt.Errorf("%s is no timer that starts a service", name)
-	}
-	more, err := checkUnit(ctx, conn, job)
-	return append(files, more...), err
+	return files, nil
 }
 
 // loadFault says why systemd would not start a unit with this LoadState, or returns "".

@@ -12,21 +12,97 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"clusd/internal/host/unitgate"
+	"clusd/internal/host/unittree"
 )
 
-// configure writes a drop-in for the unit, which lasts until the next reboot. The drop-in passes
+// dropIns holds new texts by file. The files are in /run, so they last until the next reboot.
+type dropIns map[string]string
+
+// apply writes the files, and reloads systemd once.
+func (d dropIns) apply(ctx context.Context, conn *dbus.Conn) (err error) {
+	if len(d) == 0 {
+		return nil
+	}
+	old := map[string][]byte{}
+	for file, text := range d {
+		old[file], _ = os.ReadFile(file) // it may be new
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644))
+	}
+	if err == nil {
+		err = conn.ReloadContext(ctx)
+	}
+	if err == nil {
+		return nil
+	}
+	for file, text := range old { // systemd still has the old content, so the next call retries
+		err = errors.Join(err, os.WriteFile(file, text, 0o644))
+	}
+	return fmt.Errorf("configure the units: %w", err)
+}
+
+// configure writes the drop-ins of all units, and tells the cluster whether a vital one has a Restart=.
+func (s *wholeService) configure(ctx context.Context, conn *dbus.Conn, l *layout, started bool) error {
+	due := dropIns{}
+	wish := false
+	var limited []*unit
+	for _, u := range l.lasting() {
+		p, err := readUnit(ctx, conn, u.name)
+		if err != nil {
+			return err
+		}
+		if err = u.addSettings(ctx, conn, due, started); err != nil {
+			return err
+		}
+		wish = wish || l.isVital(u) && (p.restartsItself() || exists(u.restartFile()))
+		u.noteRestarts(p)
+		text := u.restartDropIn(p, l.isVital(u))
+		if old, _ := os.ReadFile(u.restartFile()); text != "" && text != string(old) {
+			due[u.restartFile()] = text
+		}
+		if text != "" && l.isVital(u) {
+			limited = append(limited, u)
+		}
+	}
+	SetRestartWish(s.env, wish)
+	if err := due.apply(ctx, conn); err != nil {
+		return err
+	}
+	for _, u := range limited {
+		p, err := readUnit(ctx, conn, u.name)
+		if err != nil {
+			return err
+		}
+		u.noteRestarts(p)
+		if p.restartsAfterCrash() {
+			return &Failure{Retry: RetryElsewhere, Err: fmt.Errorf("a drop-in of %s overrides %s: remove Restart= from it", u.name, u.restartFile())}
+		}
+	}
+	return nil
+}
+
+// orderBeforeClusd is the part of configure that a start leaves to the first poll.
+func (l *layout) orderBeforeClusd(ctx context.Context, conn *dbus.Conn) error {
+	due := dropIns{}
+	for _, u := range l.lasting() {
+		if err := u.addSettings(ctx, conn, due, true); err != nil {
+			return err
+		}
+	}
+	return due.apply(ctx, conn)
+}
+
+// addSettings adds the unit's settingsFile, if that has to change. The file passes
 // StartupParameters as an environment variable. It also orders the unit before clusd, so that at
 // shutdown clusd stops the group in dependency order first. A start does not wait for a systemd
 // reload just for the ordering; a later poll adds it. A unit that is ordered after clusd keeps its
 // order, because systemd breaks a cycle by dropping a job, which may be clusd's stop.
-func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
-	file := u.dropInFile()
+func (u *unit) addSettings(ctx context.Context, conn *dbus.Conn, due dropIns, started bool) error {
 	order, environment := "[Unit]\nBefore="+ownUnit+"\n", ""
-	if p := u.resource.Properties.Text("StartupParameters"); p != "" && !unitgate.IsTimer(u.name) {
+	if p := u.resource.Properties.Text("StartupParameters"); p != "" && unittree.IsService(u.name) {
 		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(p)
 		environment = "[Service]\nEnvironment=\"CLUSD_SERVICE_PARAMETERS=" + quoted + "\"\n"
 	}
-	old, _ := os.ReadFile(file)
+	old, _ := os.ReadFile(u.settingsFile())
 	if string(old) == order+environment || !started && !strings.Contains(string(old)+environment, "Environment=") {
 		return nil
 	}
@@ -34,21 +110,13 @@ func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) err
 	if cycle {
 		order = ""
 	}
-	if err != nil || string(old) == order+environment {
-		return err
+	if err == nil && string(old) != order+environment {
+		due[u.settingsFile()] = order + environment
 	}
-	if err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(order+environment), 0o644)); err != nil {
-		return err
-	}
-	if err = conn.ReloadContext(ctx); err != nil {
-		// Systemd still has the old content, so the next call retries.
-		return errors.Join(err, os.WriteFile(file, old, 0o644))
-	}
-	return nil
+	return err
 }
 
-// dropInFile is the drop-in that configure writes.
-func (u *unit) dropInFile() string {
+func (u *unit) settingsFile() string {
 	return filepath.Join(runsSystemd, u.name+".d", unitgate.SettingsDropIn)
 }
 
@@ -69,55 +137,12 @@ func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
 	return false, nil
 }
 
-// noRestartFile is the drop-in that turns Restart= off.
-func (u *unit) noRestartFile() string {
-	return filepath.Join(runsSystemd, u.name+".d", unitgate.NoRestartDropIn)
-}
+func (u *unit) hasDropIns() bool { return exists(u.settingsFile()) || exists(u.restartFile()) }
 
-// isJob reports whether the unit is the service that the resource's timer starts.
-func (u *unit) isJob() bool {
-	return unitgate.IsTimer(u.resource.Properties.Text("ServiceName")) && !unitgate.IsTimer(u.name)
-}
-
-// noteRestartWish tells the cluster whether the unit has a Restart=, which clusd may have turned off.
-func (u *unit) noteRestartWish(p unitProperties) {
-	_, missing := os.Stat(u.noRestartFile())
-	SetRestartWish(u.env, !u.isJob() && (missing == nil || p.restartsItself()))
-}
-
-// disableRestart keeps systemd from restarting the unit. Such restarts would hide failures from the
-// cluster. The job of a timer keeps its Restart=, because the cluster does not repeat it.
-func (u *unit) disableRestart(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
-	if !p.restartsItself() || u.isJob() {
-		return nil
-	}
-	u.noteRestartWish(p)
-	const text = "# The cluster restarts this service.\n[Service]\nRestart=no\nRestartForceExitStatus=\n"
-	file := u.noRestartFile()
-	if !slices.Contains(property[[]string](p, "DropInPaths"), file) {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644), conn.ReloadContext(ctx)); err != nil {
-			return fmt.Errorf("turn off Restart= of %s: %w", u.name, err)
-		}
-	}
-	p, err := readUnit(ctx, conn, u.name)
-	if err != nil || !p.restartsItself() {
+// removeDropIns removes the files of a unit that is stopped.
+func (u *unit) removeDropIns(ctx context.Context, conn *dbus.Conn) error {
+	if p, err := readUnit(ctx, conn, u.name); err != nil || !p.idle() {
 		return err
 	}
-	return &Failure{Retry: RetryElsewhere, Err: fmt.Errorf("a drop-in of %s overrides %s: remove Restart= from it", u.name, file)}
-}
-
-// Close removes the drop-ins of a stopped unit, because the resource may have been deleted.
-func (u *unit) Close() error {
-	_, noDropIn := os.Stat(u.dropInFile())
-	if _, err := os.Stat(u.noRestartFile()); err != nil && noDropIn != nil {
-		return nil //nolint:nilerr // there is nothing to undo
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), reexecTime)
-	defer cancel()
-	return u.with(ctx, func(conn *dbus.Conn) error {
-		if p, err := readUnit(ctx, conn, u.name); err != nil || !p.idle() {
-			return err
-		}
-		return errors.Join(os.RemoveAll(u.noRestartFile()), os.RemoveAll(u.dropInFile()), conn.ReloadContext(ctx))
-	})
+	return errors.Join(os.RemoveAll(u.restartFile()), os.RemoveAll(u.settingsFile()))
 }

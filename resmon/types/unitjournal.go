@@ -33,12 +33,20 @@ const (
 // processExitMessage is the MESSAGE_ID with which systemd logs how a process of a unit has ended.
 const processExitMessage = "98e322203f7a4ed290d09fe03c09fe15"
 
-// beginRun records the time of a start, and points readers of the resource's output to the journal.
-func (u *unit) beginRun() {
+// beginRun records the time of a start, and forgets the last run. For the main unit, it points
+// readers of the resource's output to the journal.
+func (u *unit) beginRun(isMain bool) {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // this clock always exists
 	u.started.Store(uint64(now.Nano() / int64(time.Microsecond)))
-	u.keepUnquoted(output.Notice, "starting the unit; for all its output, run on this node: journalctl -u "+u.name)
+	u.ran.Store(false)
+	u.mu.Lock()
+	u.absence = absence{}
+	u.recycling = recycling{}
+	u.mu.Unlock()
+	if isMain {
+		u.keepUnquoted(output.Notice, "starting the unit; for all its output, run on this node: journalctl -u "+u.name)
+	}
 }
 
 // keepUnquoted adds lines to the resource's output that no failure will quote.
@@ -92,7 +100,7 @@ func (u *unit) readJournal(ctx context.Context, started uint64) ([]string, error
 	ctx, cancel := context.WithTimeoutCause(ctx, journalTimeout, fmt.Errorf("timed out after %v", journalTimeout))
 	defer cancel()
 	var p unitProperties
-	err := u.with(ctx, func(conn *dbus.Conn) (failed error) {
+	err := withSystemd(ctx, func(conn *dbus.Conn) (failed error) {
 		p, failed = readUnit(ctx, conn, u.name)
 		return failed
 	})

@@ -1,70 +1,37 @@
 package types
 
 import (
-	"context"
-	"errors"
 	"sync"
 
 	"clusd/internal/host/unitgate"
 )
 
-// ownedUnit is a unit with the permit that systemd needs in order to start it. It holds the permit
-// from the start to the stop, except while it is suspended.
-type ownedUnit struct {
-	*unit
+// permit is what systemd needs in order to start the units of a service. It is held from the start
+// to the stop, except while the service is suspended.
+type permit struct {
+	name string
 
-	permitting sync.Mutex // guards permitted, and orders the changes of the permit
-	permitted  bool
+	mu   sync.Mutex // guards held, and orders the changes of the permit
+	held bool
 }
 
-func (o *ownedUnit) setPermit(permitted bool) error {
-	o.permitting.Lock()
-	defer o.permitting.Unlock()
-	o.permitted = permitted
-	if permitted {
-		return unitgate.Grant(o.name)
+func (p *permit) set(held bool) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.held = held
+	if held {
+		return unitgate.Grant(p.name)
 	}
-	return unitgate.Revoke(o.name)
+	return unitgate.Revoke(p.name)
 }
 
-// Online also tries without a permit, because the unit may not be reserved.
-func (o *ownedUnit) Online(ctx context.Context) error {
-	refused := o.setPermit(true)
-	if err := o.unit.Online(ctx); err != nil {
-		return errors.Join(err, refused)
+// whileHeld restores a permit that was removed, and calls f. It does nothing unless the permit is
+// held. A stop waits for it, so no start that f asks for can follow that stop.
+func (p *permit) whileHeld(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.held {
+		_ = unitgate.Grant(p.name) // the next poll retries
+		f()
 	}
-	return nil
-}
-
-func (o *ownedUnit) Offline(ctx context.Context) error {
-	kept := o.setPermit(false)
-	return errors.Join(o.unit.Offline(ctx), kept)
-}
-
-func (o *ownedUnit) Terminate(ctx context.Context) error {
-	kept := o.setPermit(false)
-	return errors.Join(o.unit.Terminate(ctx), kept)
-}
-
-// Suspend ends the permit, because a restart would replace the frozen processes by running ones.
-func (o *ownedUnit) Suspend(ctx context.Context) error {
-	if err := o.unit.Suspend(ctx); err != nil {
-		return err
-	}
-	return o.setPermit(false)
-}
-
-func (o *ownedUnit) Resume(ctx context.Context) error {
-	_ = o.setPermit(true) // IsAlive retries
-	return o.unit.Resume(ctx)
-}
-
-// IsAlive also restores a permit that was removed.
-func (o *ownedUnit) IsAlive(ctx context.Context) error {
-	o.permitting.Lock()
-	if o.permitted {
-		_ = unitgate.Grant(o.name) // the next poll retries
-	}
-	o.permitting.Unlock()
-	return o.unit.IsAlive(ctx)
 }

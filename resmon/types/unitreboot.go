@@ -83,18 +83,3 @@ func awaitRestarters(ctx context.Context, conn *dbus.Conn, p unitProperties) err
 		}
 	}
 }
-
-// dockerContainer returns a running container of the unit, or "".
-func (p unitProperties) dockerContainer(ctx context.Context) string {
-	stack := p.engineCommands().Stack()
-	if stack.Engine == "" {
-		return ""
-	}
-	all, _ := stack.Engine.List(ctx)
-	for _, c := range stack.Select(all) {
-		if c.Running {
-			return c.Name
-		}
-	}
-	return ""
-}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"clusd/internal/host/unittree"
 )
 
 // unitProperties are the properties of a service at one moment; see org.freedesktop.systemd1(5).
@@ -50,7 +52,7 @@ func (p unitProperties) hasJob() bool {
 // waits for another unit is still inactive.
 func (p unitProperties) idle() bool { return p.is("ActiveState", "inactive", "failed") && !p.hasJob() }
 
-func (p unitProperties) up() bool { return p.is("ActiveState", "active", "reloading", "refreshing") }
+func (p unitProperties) up() bool { return unittree.IsUp(property[string](p, "ActiveState")) }
 
 func (p unitProperties) starting() bool {
 	return p.is("SubState", "condition", "start-pre", "start", "start-post")
@@ -58,11 +60,24 @@ func (p unitProperties) starting() bool {
 
 func (p unitProperties) runsStopCommand() bool { return p.is("SubState", "stop", "stop-post") }
 
-// restartsItself reports whether systemd starts the unit again after some exit. A timer has no
-// Restart=.
-func (p unitProperties) restartsItself() bool {
-	forced := property[struct{ Statuses, Signals []int32 }](p, "RestartForceExitStatus")
-	return !p.is("Restart", "no", "") || len(forced.Statuses)+len(forced.Signals) > 0
+// runsNothing reports whether a unit only groups others, as Debian's postfix.service does. It stays
+// active when they fail. nfs-server.service also has parts, but runs more than true(1).
+func (p unitProperties) runsNothing() bool {
+	works := func(c unitCommand) bool { return filepath.Base(c.path) != "true" }
+	return p.is("Type", "oneshot") && !slices.ContainsFunc(p.commands("ExecStart"), works)
+}
+
+// refusal returns why the cluster could not stop a unit that is one of own, or "".
+func (p unitProperties) refusal(own []string) string {
+	upholders := slices.DeleteFunc(property[[]string](p, "UpheldBy"), func(name string) bool { return slices.Contains(own, name) })
+	escapes := func(c unitCommand) bool { return c.usesContainer() && !strings.Contains(c.String(), "--cgroups=split") }
+	switch {
+	case slices.ContainsFunc(p.commands("ExecStart"), escapes) && len(p.stopCommands()) == 0:
+		return "starts a container, which would survive a kill of the unit: add an ExecStop= that removes it, or use the type Container"
+	case len(upholders) > 0:
+		return "cannot stay stopped: remove it from Upholds= of " + strings.Join(upholders, " and ")
+	}
+	return ""
 }
 
 // execStatus is an element of a property such as ExecStop. Flags is a bool that stands for the
@@ -111,6 +126,9 @@ func (p unitProperties) commands(setting string) (list []unitCommand) {
 
 // stopCommands returns the commands that may end something outside of the unit's control group.
 func (p unitProperties) stopCommands() []unitCommand {
+	if unittree.IsSocket(property[string](p, "Id")) { // its commands only tidy up after it
+		return nil
+	}
 	first, last := p.commands("ExecStop"), p.commands("ExecStopPost")
 	if slices.ContainsFunc(last, unitCommand.usesContainer) { // ExecStop may find it removed
 		for i := range first {
@@ -124,6 +142,6 @@ func (p unitProperties) stopCommands() []unitCommand {
 
 // containerCommand matches a command line that starts or stops a container, also inside sh -c.
 var containerCommand = regexp.MustCompile(
-	`(^|[\s;&|(]|bin/)(podman|docker|nerdctl)(-compose)?\s+(\S+\s+)*(run|start|up|play|stop|kill|rm|down)([\s;&|)]|$)`)
+	`(^|[\s;&|(]|bin/)(podman|docker|nerdctl)([-.]compose)?\s+(\S+\s+)*(run|start|up|play|stop|kill|rm|down)([\s;&|)]|$)`)
 
 func (c unitCommand) usesContainer() bool { return containerCommand.MatchString(c.String()) }

@@ -61,7 +61,7 @@ func (u *unit) Terminate(ctx context.Context) error {
 // stopBy calls halt to have systemd stop the unit, and then runs the stop commands that systemd has
 // not completed. The record is nil if no stop command is due.
 func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties, *stopRecord) error) error {
-	return u.with(ctx, func(conn *dbus.Conn) error {
+	return withSystemd(ctx, func(conn *dbus.Conn) error {
 		p, known, err := u.find(ctx, conn)
 		if err != nil || !known {
 			return err
@@ -73,13 +73,8 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 			return errors.Join(halt(conn, p, nil), u.stopAfterReboot(ctx, conn, p))
 		}
 		record := u.beginStop(p)
-		// A failed start proves nothing after a failed stop, as in a restart with a wrong Compose file.
-		if record != nil && !record.MustSucceed && p.idle() && u.work(p).Outside && p.dockerContainer(ctx) != "" {
-			record.MustSucceed = true
-			record.save()
-		}
-		if err = halt(conn, p, record); err == nil && record != nil {
-			err = u.completeStop(ctx, conn, record)
+		if err = halt(conn, p, record); err == nil {
+			err = u.finishStop(ctx, conn, p, record)
 		}
 		if err == nil {
 			forgetWork(p)
@@ -169,7 +164,7 @@ func (u *unit) runs(ctx context.Context, conn *dbus.Conn, p unitProperties) (boo
 	if !p.idle() {
 		return true, nil
 	}
-	for _, name := range slices.Concat(property[[]string](p, "TriggeredBy"), property[[]string](p, "UpheldBy")) {
+	for _, name := range p.starters() {
 		if starter, err := readUnit(ctx, conn, name); err != nil || !starter.idle() {
 			return true, err
 		}
@@ -179,26 +174,25 @@ func (u *unit) runs(ctx context.Context, conn *dbus.Conn, p unitProperties) (boo
 	return populated && !hungdisk.OnlyStuck(u.resource.ID, func() ([]int, error) { return group.processes(), nil }), err
 }
 
-// Active reports whether any work of the unit may be running or is queued, whoever started it.
-func (u *unit) Active(ctx context.Context) (bool, error) {
-	active := false
-	err := u.with(ctx, func(conn *dbus.Conn) error {
-		p, known, err := u.find(ctx, conn)
-		if err != nil || !known {
-			return err
-		}
-		if active, err = u.runs(ctx, conn, p); err != nil || active {
-			return err
-		}
-		if active, err = owesStop(ctx, conn, p); err != nil || active {
-			return err
-		}
-		active = exists(stopRecordFile(p))
-		if record := u.newStopRecord(p); record != nil && record.MustSucceed { // it has failed
-			record.note(p, p.stopCommands())
-			active = active || len(record.due(p)) > 0
-		}
-		return nil
-	})
-	return active, err
+// active reports whether any work of the unit may be running or is queued, whoever started it.
+func (u *unit) active(ctx context.Context, conn *dbus.Conn) (active bool, err error) {
+	p, known, err := u.find(ctx, conn)
+	if err != nil || !known {
+		return false, err
+	}
+	if active, err = u.runs(ctx, conn, p); err != nil || active {
+		return active, err
+	}
+	if active, err = owesStop(ctx, conn, p); err != nil || active {
+		return active, err
+	}
+	if active, err = u.containersRun(ctx, p); err != nil || active {
+		return active, err
+	}
+	active = exists(stopRecordFile(p))
+	if record := u.newStopRecord(p); record != nil && record.MustSucceed { // it has failed
+		record.note(p, p.stopCommands())
+		active = active || len(record.due(p)) > 0
+	}
+	return active, nil
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/coreos/go-systemd/v22/dbus"
-
-	"clusd/internal/host/unitgate"
 )
 
 // work is the verdict on a unit. What only its processes have shown is remembered until it has been
@@ -56,14 +54,34 @@ func verdictFile(p unitProperties) string { return stopRecordFile(p) + ".outside
 
 func (p unitProperties) bootRecord() bootRecord { return bootRecord(property[string](p, "Id")) }
 
-// noteWork reports the verdict on a unit that starts or runs, and records outside work.
-func (u *unit) noteWork(ctx context.Context, conn *dbus.Conn) {
-	p, err := readUnit(ctx, conn, u.name)
-	if err != nil || unitgate.IsTimer(u.name) { // the next poll retries; a timer has its job's verdict
-		return
+// noteWork reports the verdict on a service that starts or runs. It has outside work if one of its
+// units has, or if it mounts a file system.
+func (s *wholeService) noteWork(ctx context.Context, conn *dbus.Conn, l *layout) {
+	sign := ""
+	if len(l.mounts) > 0 {
+		sign = "its part " + l.mounts[0] + " is a mount"
 	}
-	work := u.work(p)
-	SetWork(u.env, work)
+	whole := verdict(s.resource, sign)
+	for _, u := range l.lasting() {
+		p, err := readUnit(ctx, conn, u.name)
+		if err != nil {
+			return // the next poll retries
+		}
+		work := u.work(p)
+		u.recordWork(p, work)
+		u.containers.note(ctx, u, p)
+		if u != l.main && work != verdict(s.resource, "") {
+			work.Reason = u.name + ": " + work.Reason
+		}
+		if work.Outside && !whole.Outside {
+			whole = work
+		}
+	}
+	SetWork(s.env, whole)
+}
+
+// recordWork records outside work, so that a stop knows of it even after a reboot.
+func (u *unit) recordWork(p unitProperties, work Work) {
 	if !work.Outside || len(p.stopCommands()) == 0 {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/internal/host/unittree"
+	"clusd/internal/api/units"
 )
 
 // A permit is a symbolic link to its holder's directory in /proc, so it ends with that process. A
@@ -27,15 +27,7 @@ const (
 )
 
 // Name returns the unit that a ServiceName stands for.
-func Name(service string) string {
-	if unittree.IsService(service) || unittree.IsTrigger(service) || unittree.IsTarget(service) {
-		return service
-	}
-	return service + ".service"
-}
-
-// IsTimer reports whether a unit is a timer.
-func IsTimer(unit string) bool { return strings.HasSuffix(unit, ".timer") }
+func Name(service string) string { return units.Name(service) }
 
 // valid reports whether a name consists of the characters that systemd allows for a unit. Such a
 // name is safe in a path and in a drop-in.

@@ -14,6 +14,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"clusd/internal/host/atomicfile"
+	"clusd/internal/host/unittree"
 )
 
 // RuntimeDir exists if systemd booted the system. sd_booted(3) makes the same check.
@@ -64,17 +65,12 @@ func Connect(ctx context.Context) (*dbus.Conn, error) {
 // gates maps each reserved unit to the unit whose permit it needs.
 type gates map[string]string
 
-// Reserve makes the given units the reserved ones, and gives all others back. The sockets, timers
-// and paths that start a service share its permit, and so does the service of a timer. systemd is
-// reloaded once if anything has changed. Running units are not affected. A unit that an eviction has
-// kept reserved is not given back.
-func Reserve(ctx context.Context, units []string) error {
-	want := gates{}
-	for _, unit := range units {
-		if valid(unit) && unit != OwnUnit {
-			want[unit] = unit
-		}
-	}
+// Reserve makes the given units the reserved ones, and gives all others back. The parts and triggers
+// of a unit share its permit. mountPoints are those of other resources. systemd is reloaded once if
+// anything has changed. Running units are not affected. A unit that an eviction has kept reserved is
+// not given back.
+func Reserve(ctx context.Context, units []string, mountPoints ...string) error {
+	units = slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return !valid(unit) || unit == OwnUnit })
 	have, err := readGates(preamble)
 	if err != nil {
 		return err
@@ -85,10 +81,14 @@ func Reserve(ctx context.Context, units []string) error {
 	}
 	known := maps.Clone(have)
 	maps.Copy(known, evicted)
-	starts, unknown := readTriggers(ctx, want) // the units themselves are reserved even without systemd
-	want = want.withCompanions(starts, known)
+	services, unknown := readServices(ctx, units, mountPoints) // the units themselves are reserved even without systemd
+	want := wantedGates(units, services, known)
 	maps.DeleteFunc(have, func(unit, _ string) bool { return evicted[unit] != "" })
-	return errors.Join(unknown, writeGates(have, want), reloadIfDue(ctx))
+	err = errors.Join(unknown, writeGates(have, want), writeKeeper(want), reloadIfDue(ctx), startKeeper(ctx))
+	for name, service := range services {
+		err = errors.Join(err, unittree.Remember(name, service))
+	}
+	return errors.Join(err, unittree.ForgetExcept(units))
 }
 
 // Release gives all units back, with their own Restart=, and returns their names.
@@ -100,7 +100,7 @@ func releaseExcept(ctx context.Context, kept gates) ([]string, error) {
 		return nil, err
 	}
 	maps.DeleteFunc(have, func(unit, _ string) bool { return kept[unit] != "" })
-	err = writeGates(have, nil)
+	err = errors.Join(writeGates(have, nil), writeKeeper(nil), unittree.ForgetExcept(nil))
 	for unit := range have {
 		err = errors.Join(err, removeRuntimeDropIns(unit))
 	}
@@ -114,59 +114,47 @@ func removeRuntimeDropIns(unit string) (err error) {
 	return err
 }
 
-// withCompanions adds the units that share a permit. starts maps triggers to their services.
-func (g gates) withCompanions(starts map[string]string, have gates) gates {
-	all := maps.Clone(g)
-	for unit, owner := range have { // systemd forgets a trigger that is neither enabled nor active
-		if g[unit] == "" && g[owner] != "" && starts[unit] == "" && starts[owner] == "" {
-			all[unit] = owner
+// wantedGates returns the gates of the named units and of all that belongs to them. A unit that two
+// services claim gets none, because each could keep the other's from starting.
+func wantedGates(names []string, services map[string]unittree.Service, have gates) gates {
+	want := gates{}
+	for unit, owner := range have {
+		if _, answered := services[owner]; !answered && slices.Contains(names, owner) {
+			want[unit] = owner
 		}
 	}
-	for _, trigger := range slices.Sorted(maps.Keys(starts)) {
-		switch service := starts[trigger]; {
-		case !valid(trigger), !valid(service), service == OwnUnit, !strings.HasSuffix(service, ".service"):
-		case g[trigger] == "" && g[service] != "":
-			all[trigger] = service
-		case g[trigger] != "" && g[service] == "":
-			all[service] = trigger
+	owners := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		for _, unit := range services[name].ClusterMounts { // no service needs to start these
+			want[unit] = name
+		}
+		for _, unit := range services[name].Units() {
+			owners[unit] = append(owners[unit], name)
 		}
 	}
-	return all
+	for unit, list := range owners {
+		want[unit] = list[0]
+		if len(list) > 1 && services[list[0]].Main != unit {
+			delete(want, unit)
+		}
+	}
+	for _, name := range names {
+		want[name] = name
+	}
+	maps.DeleteFunc(want, func(unit, _ string) bool { return !valid(unit) || unit == OwnUnit })
+	return want
 }
 
-// readTriggers returns the unit that each trigger starts, for those that systemd has loaded and for
-// the reserved timers. It makes no call for a reserved service, because there may be thousands.
-func readTriggers(ctx context.Context, reserved gates) (map[string]string, error) {
-	starts := map[string]string{}
-	if len(reserved) == 0 {
-		return starts, nil
+func readServices(ctx context.Context, names, mountPoints []string) (map[string]unittree.Service, error) {
+	if len(names) == 0 {
+		return nil, nil
 	}
 	conn, err := Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	loaded, err := conn.ListUnitsByPatternsContext(ctx, nil, []string{"*.socket", "*.timer", "*.path"})
-	if err != nil {
-		return nil, fmt.Errorf("list the triggers: %w", err)
-	}
-	triggers := slices.DeleteFunc(slices.Collect(maps.Keys(reserved)), func(unit string) bool { return !IsTimer(unit) })
-	for _, unit := range loaded {
-		triggers = append(triggers, unit.Name)
-	}
-	for _, trigger := range triggers {
-		p, err := conn.GetUnitPropertyContext(ctx, trigger, "Triggers")
-		if err != nil && (ctx.Err() != nil || !conn.Connected()) {
-			return nil, fmt.Errorf("read what %s starts: %w", trigger, err)
-		}
-		if err != nil {
-			continue // systemd refuses the name, as that of a template
-		}
-		if units, _ := p.Value.Value().([]string); len(units) > 0 {
-			starts[trigger] = units[0]
-		}
-	}
-	return starts, nil
+	return unittree.ReadAll(ctx, conn, names, mountPoints)
 }
 
 // readGates reads the present drop-ins. One that was edited, or does not begin with head, needs the

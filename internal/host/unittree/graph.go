@@ -26,11 +26,15 @@ type unit struct {
 	takesDown             []string // its stop stops them
 	triggers, triggeredBy []string
 	after                 []string
+	connections           []string // of a socket with Accept=yes
 }
 
-func (u *unit) up() bool {
-	return slices.Contains([]string{"active", "reloading", "refreshing"}, u.activeState)
+// IsUp reports whether a unit with this ActiveState has started, and is not stopping.
+func IsUp(state string) bool {
+	return slices.Contains([]string{"active", "reloading", "refreshing"}, state)
 }
+
+func (u *unit) up() bool { return IsUp(u.activeState) }
 
 func (u *unit) idle() bool { return u.activeState == "inactive" || u.activeState == "failed" }
 
@@ -97,9 +101,38 @@ func (g *graph) unit(ctx context.Context, name string) (*unit, error) {
 		triggeredBy: names("TriggeredBy"),
 		after:       names("After"),
 	}
+	if IsSocket(u.name) {
+		if err = g.readConnections(ctx, u); err != nil {
+			return nil, err
+		}
+	}
 	g.units[name] = u
 	g.units[u.name] = u
 	return u, nil
+}
+
+// readConnections finds the instances that a socket has started for single clients. It goes by their
+// names, because systemd 252 forgets their relation to the socket when it reloads.
+func (g *graph) readConnections(ctx context.Context, socket *unit) error {
+	accept, err := g.conn.GetUnitTypePropertyContext(ctx, socket.name, "Socket", "Accept")
+	if err != nil {
+		return fmt.Errorf("read Accept= of %s: %w", socket.name, err)
+	}
+	if accept.Value.Value() != true {
+		return nil
+	}
+	template, _, _ := strings.Cut(stem(socket.name), "@")
+	instances, err := g.conn.ListUnitsByPatternsContext(ctx, nil, []string{template + "@[0-9]*.service"})
+	if err != nil {
+		return fmt.Errorf("list the connections of %s: %w", socket.name, err)
+	}
+	socket.triggers = nil
+	for _, instance := range instances {
+		if instance.ActiveState != "failed" { // those pile up
+			socket.connections = append(socket.connections, instance.Name)
+		}
+	}
+	return nil
 }
 
 // resolve returns the unit that a name stands for. If systemd cannot load it, resolve also returns
@@ -135,7 +168,7 @@ func (g *graph) dependents(ctx context.Context, members map[string]*unit) (found
 			return nil, err
 		}
 		queue = append(queue, u.takesDown...)
-		if u.up() {
+		if u.up() && !IsMount(name) {
 			found = append(found, name)
 		}
 	}

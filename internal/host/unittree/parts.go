@@ -29,6 +29,7 @@ const (
 type search struct {
 	*graph
 	main    *unit
+	known   []string          // its earlier units; systemd forgets one that is neither enabled nor active
 	shared  map[string]string // the units that are left out, each with a unit that shares it
 	members map[string]*unit
 	ties    map[string]tie
@@ -43,8 +44,9 @@ func (g *graph) service(ctx context.Context, name string) (Service, error) {
 	if err != nil {
 		return Service{}, err
 	}
+	known := recall(name)
 	for shared := map[string]string{}; ; {
-		s := &search{graph: g, main: main, shared: shared, members: map[string]*unit{}, ties: map[string]tie{}}
+		s := &search{graph: g, main: main, known: known, shared: shared, members: map[string]*unit{}, ties: map[string]tie{}}
 		if err = s.collect(ctx, earlier); err != nil {
 			return Service{}, err
 		}
@@ -79,7 +81,8 @@ func (s *search) collect(ctx context.Context, earlier []string) error {
 	}
 	for ; len(s.queue) > 0; s.queue = s.queue[1:] {
 		member := s.queue[0]
-		for _, name := range slices.Concat(member.pulls, member.consistsOf, member.triggers, member.triggeredBy, unloadedTriggers(member)) {
+		related := slices.Concat(member.pulls, member.consistsOf, member.triggers, member.triggeredBy, member.connections)
+		for _, name := range slices.Concat(related, unloadedTriggers(member), s.known) {
 			if err := s.consider(ctx, member, name); err != nil {
 				return err
 			}
@@ -142,7 +145,7 @@ func preparesMount(name string) bool {
 // tieOf says how a unit is joined to a member that refers to it.
 func tieOf(member, u *unit) tie {
 	switch {
-	case slices.Contains(member.triggers, u.name) && isConnection(member, u):
+	case slices.Contains(member.connections, u.name):
 		return connection
 	case slices.Contains(member.triggers, u.name) && IsService(u.name):
 		return started
@@ -168,13 +171,6 @@ func tieOf(member, u *unit) tie {
 }
 
 func stem(name string) string { return strings.TrimSuffix(name, path.Ext(name)) }
-
-// isConnection reports whether a socket has created an instance. systemd numbers those.
-func isConnection(socket, u *unit) bool {
-	_, instance, _ := strings.Cut(stem(u.name), "@")
-	numbered := instance != "" && strings.ContainsAny(instance[:1], "0123456789") && strings.Contains(instance, "-")
-	return IsSocket(socket.name) && numbered && !strings.HasSuffix(stem(socket.name), "@"+instance)
-}
 
 // unloadedTriggers returns the triggers that have a service's name and a file. systemd forgets a
 // trigger that is neither enabled nor active.
@@ -233,13 +229,16 @@ func (s *search) shares(ctx context.Context, user string, member *unit) (bool, e
 	switch {
 	case s.ties[member.name] != pulled: // a target may only be a handle for several services
 		return !IsTarget(user) || s.taken[user] && s.ties[member.name] == grouped, nil
-	case !IsMount(member.name), startsAtBoot(user), s.taken[user]:
+	case !IsMount(member.name), !IsMount(user) && (startsAtBoot(user) || s.taken[user]):
 		return true, nil
 	}
-	// A job such as a backup must not keep a file system mounted on two nodes.
+	// Neither a job such as a backup nor a mount made by hand may keep a file system on two nodes.
 	u, err := s.unit(ctx, user)
 	if err != nil {
 		return false, err
+	}
+	if IsMount(user) {
+		return slices.ContainsFunc(slices.Concat(u.pulledBy, u.triggeredBy), func(name string) bool { return !IsMount(name) }), nil
 	}
 	return u.enabled() || u.up() && len(u.triggeredBy) == 0, nil
 }

@@ -46,6 +46,19 @@ func (s Service) TriggersOf(name string) []string {
 	return nil
 }
 
+// Pulled returns the units of the service that a start of its main unit starts, beginning with that.
+func (s Service) Pulled() []string {
+	found := []string{s.Main}
+	for i := 0; i < len(found) && s.units[found[i]] != nil; i++ {
+		for _, name := range s.units[found[i]].pulls {
+			if s.units[name] != nil && !slices.Contains(found, name) {
+				found = append(found, name)
+			}
+		}
+	}
+	return found
+}
+
 // Outdated reports whether a file of the service has changed since systemd read it.
 func (s Service) Outdated() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(s.units)), func(u *unit) bool { return u.outdated })

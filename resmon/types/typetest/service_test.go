@@ -175,8 +175,9 @@ func stopped(t *testing.T, unit string) {
 // quiet is a stub Env that discards the status.
 type quiet struct{ types.Env }
 
-func (quiet) Status(string, uint64) {}
-func (quiet) Progress(string)       {}
+func (quiet) Status(string, uint64)    {}
+func (quiet) Progress(string)          {}
+func (quiet) Publish(types.Properties) {}
 
 // opened returns an instance in this process, so that the test can call it concurrently.
 func opened(t *testing.T, reg *types.Registry, r types.Resource) types.Instance {
@@ -393,11 +394,14 @@ func serviceAsUnit(t *testing.T) {
 	ordered(t, reg, service("member"), true)
 	ordered(t, reg, service("last"), false)
 
-	// An umbrella unit is rejected before its parts are started.
-	if e := n.Run(resmon.Online, service("umbrella"), resmon.OnlineFailed); !strings.Contains(e.Reason, "use member.service") || e.Retry != types.RetryNowhere {
-		t.Errorf("a unit that runs nothing itself: %+v", e)
+	// A unit that runs nothing itself fails with its part.
+	umbrella := service("umbrella")
+	n.Run(resmon.Online, umbrella, resmon.Onlined)
+	systemctl(t, "kill", "--signal=KILL", "member")
+	if e := n.Failure(umbrella); !strings.Contains(e.Reason, "member.service is failed") {
+		t.Errorf("failure: %+v", e)
 	}
-	stopped(t, "member")
+	stopped(t, "umbrella")
 
 	// A service's triggers stop and start with it.
 	called := service("called")

@@ -172,7 +172,7 @@ func (c routine) companions() {
 		c.n.Run(resmon.Offline, r, resmon.Stopped)
 	}
 	released, err := unitgate.Release(c.Context())
-	if want := []string{"asked.service", "asked.socket", "pool@a.service", "store.service"}; err != nil || !slices.Equal(released, want) {
+	if want := []string{"asked.service", "asked.socket", "pool@a.service", "shop.service", "store.service"}; err != nil || !slices.Equal(released, want) {
 		c.Fatalf("released %v (%v), want %v", released, err, want)
 	}
 	c.restart("asked.socket", "active")

@@ -88,8 +88,9 @@ func TestUnitStop(t *testing.T) {
 		return
 	}
 	services := map[string]string{
-		"gate":      "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo,
-		"dependent": "ExecStart=sleep 1000\nExecStop=sleep 1000\nTimeoutStopSec=infinity\n[Unit]\nRequires=required.service\nAfter=required.service",
+		"gate": "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo,
+		"dependent": "ExecStart=sleep 1000\nExecStop=sleep 1000\nTimeoutStopSec=infinity\n[Unit]\nRequires=required.service\nAfter=required.service\n" +
+			"PartOf=gate.service", // so that it is no part
 	}
 	services["virtqemud"] = services["gate"]
 	services["snap.docker.dockerd"] = "Type=oneshot\nRemainAfterExit=yes\nExecStart=" + awaitGo + "ExecStart=touch /run/compose.work"

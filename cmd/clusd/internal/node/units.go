@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/failover/engine"
+	"clusd/internal/cluster/claimindex"
 	"clusd/internal/host/condition"
 	"clusd/internal/host/controlsock"
 	"clusd/internal/host/unitgate"
@@ -24,7 +25,8 @@ import (
 // This file reserves the units of the Generic Services that may run on this node.
 
 const (
-	reserveInterval = time.Minute      // also repairs the drop-ins, and finds new triggers
+	reserveInterval = time.Minute      // also repairs the drop-ins
+	reloadPause     = 5 * time.Second  // between two searches for new parts after reloads of systemd
 	reserveTimeout  = 90 * time.Second // for systemd's reload
 )
 
@@ -100,8 +102,8 @@ func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) 
 // lease it changes nothing: its database may be outdated, or an administrator may have released the
 // units. It reserves none while a node could still be taken back to a release without permits.
 func (n *nodeEngine) reserveUnits(ctx context.Context) {
-	var reserved []string
-	var due time.Time
+	var reserved reservation
+	var due, last time.Time
 	stale := true
 	n.followChanges(ctx, func(configured bool) {
 		stale = stale || configured
@@ -109,28 +111,51 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 			due = time.Time{}
 			return
 		}
+		if time.Since(last) > reloadPause && unitgate.LastReload().After(last) {
+			due = time.Time{}
+		}
 		if !stale && time.Now().Before(due) {
 			return
 		}
-		names, err := n.unitNames()
+		want, err := n.readReservation()
 		if errors.Is(err, clusdb.ErrNotReady) || errors.Is(err, clusdb.ErrEvicted) {
 			return
 		}
 		stale = false
-		if err == nil && slices.Equal(names, reserved) && time.Now().Before(due) {
+		if err == nil && want.equal(reserved) && time.Now().Before(due) {
 			return
 		}
+		last = time.Now()
 		if err == nil {
 			limited, cancel := context.WithTimeout(ctx, reserveTimeout)
-			err = unitgate.Reserve(limited, names)
+			err = unitgate.Reserve(limited, want.units, want.mountPoints...)
 			cancel()
 		}
-		reserved, due = names, time.Now().Add(reserveInterval)
+		reserved = want
+		due = time.Now().Add(reserveInterval)
 		if err != nil {
 			due = time.Now().Add(checkInterval)
 		}
 		n.db.Conditions().Report(reserveTask, err)
 	})
+}
+
+// reservation has the units to reserve, and the mount points that belong to other resources.
+type reservation struct{ units, mountPoints []string }
+
+func (r reservation) equal(other reservation) bool {
+	return slices.Equal(r.units, other.units) && slices.Equal(r.mountPoints, other.mountPoints)
+}
+
+func (n *nodeEngine) readReservation() (r reservation, err error) {
+	if r.units, err = n.unitNames(); err != nil || len(r.units) == 0 {
+		return r, err
+	}
+	err = n.engine.Claims().View(func(v *claimindex.View) error {
+		r.mountPoints = v.MountPoints()
+		return nil
+	})
+	return r, err
 }
 
 // unitNames returns the units to reserve, or ErrEvicted. An eviction removes the node from the
