@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/host/docker"
+	"clusd/internal/host/unitgate"
 )
 
 const (
@@ -38,6 +39,10 @@ func (w *containerWatch) note(ctx context.Context, u *unit, p unitProperties) {
 	u.noteHandover(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.update(ctx, u, p)
+}
+
+func (w *containerWatch) update(ctx context.Context, u *unit, p unitProperties) {
 	if w.unit == nil || w.unit.time("ActiveEnter") != p.time("ActiveEnter") || !p.up() {
 		w.reset()
 	}
@@ -67,12 +72,25 @@ func (w *containerWatch) check(ctx context.Context, u *unit) error {
 	defer w.mu.Unlock()
 	due := !w.next.IsZero() && time.Now().After(w.next)
 	if w.unit != nil && (due || slices.ContainsFunc(w.pids, exited)) {
-		w.look(ctx, u)
+		w.refresh(ctx, u)
 	}
 	if w.failure != nil {
 		return unitFailure{w.failure}
 	}
 	return nil
+}
+
+// refresh reads the unit first, because a restart by hand also ends the containers. After an error
+// of systemd, the next poll retries.
+func (w *containerWatch) refresh(ctx context.Context, u *unit) {
+	conn, err := unitgate.Connect(ctx)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	if p, unknown := readUnit(ctx, conn, u.name); unknown == nil {
+		w.update(ctx, u, p)
+	}
 }
 
 // look asks the engine, and reports a fault that has lasted.
@@ -92,9 +110,6 @@ func (w *containerWatch) look(ctx context.Context, u *unit) {
 	if bad && time.Since(w.badSince) < settleTime {
 		w.next = w.badSince.Add(settleTime)
 		return
-	}
-	if failure != nil { // the unit may have been restarted by the next poll
-		w.next = time.Now()
 	}
 	w.failure = failure
 	SetTrouble(u.env, "containers of "+u.name, trouble)

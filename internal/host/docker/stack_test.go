@@ -26,8 +26,8 @@ func machine(root string) []Container {
 // lines splits command lines at spaces, except in the script of sh -c.
 func lines(text string) (list [][]string) {
 	for line := range strings.Lines(text) {
-		line, script, isShell := strings.Cut(strings.TrimSpace(line), " -c ")
-		args := strings.Fields(line)
+		words, script, isShell := strings.Cut(strings.TrimSpace(line), " -c ")
+		args := strings.Fields(words)
 		if isShell {
 			args = append(args, "-c", script)
 		}
