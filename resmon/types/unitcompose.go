@@ -18,6 +18,9 @@ import (
 // engineCommands returns what the unit's command lines ask of Docker or podman.
 func (p unitProperties) engineCommands() *docker.Commands { return docker.NewUnit(p).Commands() }
 
+// declaredInside reports whether the administrator asserts that the unit has no outside work.
+func (u *unit) declaredInside() bool { return u.resource.Properties.Get(WorkOutside) == uint32(0) }
+
 // stackFile has the stack of a unit from when clusd has seen its containers until their stop. It
 // outlasts a reboot, and any change of the unit or of its Compose files.
 func (p unitProperties) stackFile() string {
@@ -75,7 +78,7 @@ func (u *unit) viewStack(ctx context.Context, p unitProperties) (stackView, erro
 		engine = seen.Engine
 		view = stackView{stack: *seen, seen: true}
 	}
-	if engine == "" || seen == nil && !u.work(p).Outside {
+	if engine == "" || seen == nil && u.declaredInside() {
 		return view, nil
 	}
 	if seen == nil {

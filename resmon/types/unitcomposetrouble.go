@@ -106,9 +106,8 @@ func (u *unit) noteHandover(p unitProperties) {
 			c.usesContainer() && strings.Contains(c.String(), "docker") && p.engineCommands().Engine == ""
 	}
 	provesStop := slices.ContainsFunc(p.stopCommands(), func(c unitCommand) bool { return !c.mayFail })
-	declaredInside := u.resource.Properties.Get(WorkOutside) == uint32(0)
 	var trouble Trouble
-	if !provesStop && !declaredInside && slices.ContainsFunc(p.commands("ExecStart"), handsOver) {
+	if !provesStop && !u.declaredInside() && slices.ContainsFunc(p.commands("ExecStart"), handsOver) {
 		trouble = Trouble{
 			Kind:   InDanger,
 			Text:   fmt.Sprintf("%s hands its work to a daemon and has no stop command that must succeed, so a move can leave a second copy", u.name),

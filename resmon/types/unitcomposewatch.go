@@ -46,7 +46,7 @@ func (w *containerWatch) update(ctx context.Context, u *unit, p unitProperties) 
 	if w.unit == nil || w.unit.time("ActiveEnter") != p.time("ActiveEnter") || !p.up() {
 		w.reset()
 	}
-	if !p.up() || len(p.stopCommands()) == 0 || !u.work(p).Outside {
+	if !p.up() || len(p.stopCommands()) == 0 || u.declaredInside() {
 		return
 	}
 	if p.engineCommands().Engine == "" {

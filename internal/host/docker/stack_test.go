@@ -171,8 +171,8 @@ func FuzzContainers(f *testing.F) {
 func FuzzUnit(f *testing.F) {
 	f.Add(`cd "." && A=1 docker compose -p ${A:-b} up >/dev/null`, "name: a\nservices: {web: {profiles: [a]}}\nexport A='b'")
 	f.Fuzz(func(t *testing.T, script, text string) {
-		if strings.Contains(script+text, "/") && strings.Contains(script+text, "proc") {
-			return // a read of some of those files has an effect
+		if strings.Contains(script+text, "kmsg") {
+			return // a read of /proc/kmsg would take lines from the kernel's log
 		}
 		root := t.TempDir()
 		write(t, root+"/compose.yaml", text)
