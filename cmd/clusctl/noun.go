@@ -41,6 +41,7 @@ type verb struct {
 	ask        string                                         // confirmation prompt, for verbs that interrupt service
 	note       string                                         // advice after a success
 	classes    []*client.Class                                // classes of args, for completion and --dry-run
+	starts     bool                                           // it brings the object online, and warns of the copies that this stops
 	ends       bool                                           // it ends the object's service, and warns of a unit that every node needs
 	warns      bool                                           // it names the groups that it stops, also with --yes
 

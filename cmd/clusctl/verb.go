@@ -39,6 +39,10 @@ func sendControl(function uint32) ops.Action {
 	}
 }
 
+func onlineVerb(short string, do ops.Action) verb {
+	return verb{use: "online NAME", alias: "start", short: short, do: ops.Repeatable(win32.ErrInvalidState, do), goal: health.GoalOnline, starts: true}
+}
+
 func deleteVerb(short string) verb {
 	return verb{
 		use: "rm NAME", alias: "delete", short: short, ask: "Delete", removes: true, ends: true,
@@ -63,7 +67,7 @@ func groupVerbs() []verb {
 	remove.present = inGroup
 	return []verb{
 		renameVerb(), remove,
-		{use: "online NAME", alias: "start", short: "Bring a group online, and reset its count of failovers", do: ops.Repeatable(win32.ErrInvalidState, method(49)), goal: health.GoalOnline},
+		onlineVerb("Bring a group online, and reset its count of failovers", method(49)),
 		waitVerb(),
 		offlineVerb("Take a group offline"),
 		{
@@ -159,7 +163,7 @@ func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Of
 func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
-		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), goal: health.GoalOnline},
+		onlineVerb("Bring a resource and its providers online", method(17)),
 		offlineVerb("Take a resource and its dependents offline"),
 		{
 			use: "restart NAME", short: "Restart a resource and its dependents", ask: "Restart",

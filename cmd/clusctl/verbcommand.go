@@ -125,9 +125,7 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if waits && v.follow != nil {
 		do = w.notingGroups(do)
 	}
-	if v.ends && isSet(cmd, "yes") { // otherwise the question has shown the forecast
-		do = warningOfUnits(cmd, do)
-	}
+	do = v.warningOfUnits(cmd, do)
 	var tries ops.Removal
 	err := a.run(cmd.Context(), func(c *client.Client) error {
 		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.Note(do(c, o, args[1:])) })
@@ -148,11 +146,21 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	return a.wait(cmd.Context(), n.class, args[0], w)
 }
 
-// warningOfUnits makes an action first name the units that every node needs, and that it stops.
-func warningOfUnits(cmd *cobra.Command, do ops.Action) ops.Action {
+// warningOfUnits makes an action first name the units that it stops unexpectedly, unless a question
+// has shown its forecast.
+func (v *verb) warningOfUnits(cmd *cobra.Command, do ops.Action) ops.Action {
 	var once sync.Once
 	return func(c *client.Client, o *client.Object, args []string) error {
-		once.Do(func() { printWarnings(cmd, ops.NeededUnitWarnings(c, o)) })
+		once.Do(func() {
+			if v.ends && isSet(cmd, "yes") {
+				printWarnings(cmd, ops.NeededUnitWarnings(c, o))
+			}
+			if v.starts {
+				printWarnings(cmd, ops.CopyWarnings(c, o, func(c *client.Client) error {
+					return c.With(o.Class, o.Name, func(copied *client.Object) error { return v.do(c, copied, args) })
+				}))
+			}
+		})
 		return do(c, o, args)
 	}
 }

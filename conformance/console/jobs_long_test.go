@@ -43,7 +43,7 @@ func TestJobs(t *testing.T) {
 }
 
 func (s *site) service(t *testing.T, b *browser) {
-	s.everywhere(t, "mkdir -p /var/www/html; echo the shop >/var/www/html/index.html")
+	s.everywhere(t, "mkdir -p /var/www/html; echo the shop >/var/www/html/index.html; systemctl start nginx")
 	s.first.WriteFile(t, "/etc/systemd/system/report.service", "[Service]\nExecStart=/bin/true\n")
 	b.do(t, "createService", "Web", "nginx.service", "http://127.0.0.1/", free(101), "report.service", "NODE2")
 	s.awaitAnswer(t, "curl -sS http://"+free(101), "the shop")

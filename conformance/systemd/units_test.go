@@ -47,7 +47,8 @@ func (c cluster) checkUnitNames(t *testing.T) {
 		`(?s)would stop the copy on NODE2: store.service, indexer.service.*on NODE2 would also stop shop.service`)
 
 	// The forecast comes true, and a healthy service gets no finding.
-	owner.Must(t, "clusctl group online Store --wait; systemctl start shop")
+	wantOutput(t, owner, "clusctl group online Store --wait", `(?s)warning: .*would stop the copy on NODE2.*"Store" is Online`)
+	owner.Must(t, "systemctl start shop")
 	standby.Await(t, "systemctl is-active store shop || true", `\Ainactive\s+inactive`)
 	wantOutput(t, standby, "clusctl whatif drain NODE1", `on NODE1 would also stop shop.service`)
 	c.awaitWell(t)

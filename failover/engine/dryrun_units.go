@@ -99,6 +99,7 @@ func (d *DryRun) addUnits(ctx context.Context, f *failover.Forecast) error {
 	}
 	w := unitWarnings{changes: changes, answers: d.planner.e.surveyUnits(ctx, questions), config: &d.planner.state.Config}
 	f.Summary.Warnings = append(f.Summary.Warnings, w.all()...)
+	f.Summary.Copies = w.copies
 	return nil
 }
 

@@ -16,7 +16,9 @@ type unitWarnings struct {
 	changes []*serviceChange
 	answers map[uint32]*units.Survey
 	config  *failover.Config
-	list    []string
+
+	list   []string
+	copies []string // those of list about the copies that a start stops
 }
 
 func (w *unitWarnings) addf(format string, args ...any) {
@@ -86,7 +88,9 @@ func (w *unitWarnings) addCopies(s *serviceChange) {
 				s.name, forecast.Some(found.Running), name)
 			continue
 		}
+		first := len(w.list)
 		w.addf("The start of resource %q would stop the copy on %s: %s.", s.name, name, forecast.Some(found.Running))
 		w.addDependents(s.is, node)
+		w.copies = append(w.copies, w.list[first:]...)
 	}
 }

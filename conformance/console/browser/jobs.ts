@@ -103,7 +103,7 @@ async function hasOnlyWorkingFields(page: Page) {
   assert.doesNotMatch((await dialog(page).textContent()) ?? "", /stored only|no effect/i);
 }
 
-/** Creates a role for a unit. Another unit is missing on a node. */
+/** Creates a role for a unit that runs on all nodes. Another unit is missing on a node. */
 export async function createService(
   page: Page,
   name: string,
@@ -116,7 +116,7 @@ export async function createService(
   await beginRole(page, name, "Generic Service");
   const units = await offered(page, "ServiceName");
   assert(units.includes(unit) && units.includes(`${rareUnit} (not on ${lacking})`), `${units}`);
-  assert(!units.includes("clusd.service"));
+  assert(!units.includes("clusd.service") && !units.includes("ssh.service"));
   await field(page, "ServiceName").selectOption(rareUnit);
   await shows(dialog(page), `It is missing on ${lacking}`);
   await field(page, "HealthCheck").fill(check);
@@ -124,7 +124,9 @@ export async function createService(
   await hasOnlyWorkingFields(page);
   await inspectAll(page, "service");
   await field(page, "ServiceName").selectOption(unit);
-  await submit(page, "Create role");
+  await dialog(page).getByRole("button", { name: "Create role" }).click();
+  await shows(dialog(page), "would stop the copy on");
+  await submit(page, "Bring online");
   await succeeds(page, `Bring ${name} online`);
 }
 

@@ -20,6 +20,7 @@ type Forecast struct {
 	KeepsQuorum bool          `json:"keepsQuorum"`
 	Unprotected []Unprotected `json:"unprotected,omitempty"`
 	Warnings    []string      `json:"warnings,omitempty"` // sentences, also about Unprotected
+	Copies      []string      `json:"copies,omitempty"`   // those of Warnings about the running copies that a start stops
 	Refused     *reason.Error `json:"refused,omitempty"`
 }
 

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"clusd/internal/api/bulk"
@@ -33,27 +35,50 @@ func NewUnitWarnings(resourceType string, args []string) (warnings []string) {
 }
 
 // NeededUnitWarnings returns units.StopWarning for a resource, or for the resources of a group, whose
-// unit every node needs. It returns none after an error, which the change itself will report.
+// unit every node needs.
 func NeededUnitWarnings(c *client.Client, o *client.Object) (warnings []string) {
-	add := func(resource, service string) {
-		if unit := units.Name(service); units.Needed(unit) != "" {
+	services := servicesOf(c, o)
+	for _, resource := range slices.Sorted(maps.Keys(services)) {
+		if unit := units.Name(services[resource]); units.Needed(unit) != "" {
 			warnings = append(warnings, units.StopWarning(resource, unit))
 		}
 	}
+	return warnings
+}
+
+// CopyWarnings names the running copies that the start of a Generic Service, or of its group, would
+// stop. It makes no dry run for other objects.
+func CopyWarnings(c *client.Client, o *client.Object, start func(*client.Client) error) []string {
+	if len(servicesOf(c, o)) == 0 {
+		return nil
+	}
+	f, err := DryRun(c, start)
+	if err != nil {
+		return nil
+	}
+	return f.Copies
+}
+
+// servicesOf returns the ServiceName of a resource, or those of a group, by the name of the resource.
+// It returns none after an error, which the change itself will report.
+func servicesOf(c *client.Client, o *client.Object) map[string]string {
+	services := map[string]string{}
 	if o.Class == client.Resources && units.IsType(TypeName(o)) {
 		properties, _ := o.Properties()
-		add(o.Name, ValueOf(properties, units.PropertyName))
+		services[o.Name] = ValueOf(properties, units.PropertyName)
 	}
 	var listing bulk.Listing
 	if o.Class != client.Groups || Call(c, control.ListObjects, bulk.ListRequest{Groups: []string{o.Name}}, &listing) != nil {
-		return warnings
+		return services
 	}
 	for _, g := range listing.Groups {
 		for _, r := range g.Resources {
-			add(r.Name, serviceName(&r))
+			if name := serviceName(&r); name != "" {
+				services[r.Name] = name
+			}
 		}
 	}
-	return warnings
+	return services
 }
 
 // serviceName returns the ServiceName of a Generic Service, or "".

@@ -7,17 +7,25 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/internal/api/units"
 	"clusd/internal/host/unitgate"
 )
 
-// startAtBoot returns the clustered services that this node's init system starts by itself. That
+// startAtBoot returns the units of clustered services that this node's init system starts by itself. That
 // matters on every node, although only a possible owner reserves a unit.
 func (m *machine) startAtBoot(all []resource) (names []string) {
 	enabled := m.enabledServices()
 	for i := range all {
-		name := strings.TrimSuffix(all[i].properties.Text("ServiceName"), ".service")
-		if strings.EqualFold(all[i].kind, "Generic Service") && enabled[name] && !m.reserves(name) && len(names) < maxLacks {
-			names = append(names, shorten(name))
+		if !units.IsType(all[i].kind) {
+			continue
+		}
+		p := all[i].properties
+		for _, unit := range append([]string{p.Text(units.PropertyName)}, p.Texts(units.PropertyUnits)...) {
+			name := strings.TrimSuffix(unit, ".service")
+			startsItself := enabled[name] && !m.reserves(name)
+			if startsItself && len(names) < maxLacks && !slices.Contains(names, shorten(name)) {
+				names = append(names, shorten(name))
+			}
 		}
 	}
 	return names
@@ -25,7 +33,7 @@ func (m *machine) startAtBoot(all []resource) (names []string) {
 
 // reserves reports whether a drop-in keeps systemd from starting a service without the cluster.
 func (m *machine) reserves(service string) bool {
-	_, err := os.Stat(filepath.Join(m.root, unitgate.DropIn(unitgate.Name(service))))
+	_, err := os.Stat(filepath.Join(m.root, unitgate.DropIn(units.Name(service))))
 	return err == nil
 }
 

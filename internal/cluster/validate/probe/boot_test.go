@@ -14,7 +14,10 @@ func TestStartAtBoot(t *testing.T) {
 	for _, name := range []string{"web.service", "db@main", "old", "quiet", "reserved", "job.timer"} {
 		all = append(all, resource{kind: "Generic Service", properties: types.Properties{"ServiceName": name}})
 	}
+	alias := types.Properties{"ServiceName": "cache", "Units": []string{"store.service", "store.socket"}}
+	all = append(all, resource{kind: "Generic Service", properties: alias})
 	files := fstest.MapFS{
+		"etc/systemd/system/sockets.target.wants/store.socket":        {},
 		"etc/systemd/system/multi-user.target.wants/web.service":      {},
 		"etc/systemd/system/multi-user.target.wants/ssh.service":      {},
 		"etc/systemd/system/basic.target.requires/db@main.service":    {},
@@ -23,7 +26,7 @@ func TestStartAtBoot(t *testing.T) {
 		"etc/systemd/system/reserved.service.d/zzz-clusd-owner.conf":  {},
 		"etc/rc2.d/S01old": {}, "etc/rc2.d/K01quiet": {},
 	}
-	for _, want := range [][]string{{"old"}, {"web", "db@main", "job.timer"}} {
+	for _, want := range [][]string{{"old"}, {"web", "db@main", "job.timer", "store.socket"}} {
 		m := &machine{root: t.TempDir()}
 		if err := os.CopyFS(m.root, files); err != nil {
 			t.Fatal(err)

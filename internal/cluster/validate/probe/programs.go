@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"clusd/clusdb/registry"
+	"clusd/internal/api/units"
 	"clusd/internal/cluster/validate"
-	"clusd/internal/host/unitgate"
 	"clusd/resmon/types"
 	"clusd/resmon/types/storage"
 )
@@ -237,7 +237,7 @@ func (m *machine) service(name string) error {
 	if _, err := os.Stat(filepath.Join(m.root, "run/systemd/system")); err != nil {
 		return m.executable(filepath.Join(m.root, "etc/init.d", name))
 	}
-	name = unitgate.Name(name)
+	name = units.Name(name)
 	files := []string{name}
 	if template, _, ok := strings.Cut(name, "@"); ok {
 		files = append(files, template+"@"+filepath.Ext(name))

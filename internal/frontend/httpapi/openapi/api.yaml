@@ -1449,6 +1449,7 @@ components:
         keepsQuorum: {type: boolean}
         unprotected: {type: array, items: {$ref: '#/components/schemas/Unprotected'}}
         warnings: {type: array, items: {type: string}, description: 'Sentences, such as those about unprotected'}
+        copies: {type: array, items: {type: string}, description: Those of the warnings that name the running copies of a service which a start would stop}
         refused: {$ref: '#/components/schemas/Error'}
     Effect:
       type: object

@@ -30,6 +30,7 @@ import { allowed, type Action } from "./action";
 import { maintenanceAction } from "./maintenance";
 import { cancelMigration } from "./migration";
 import { groupReaches } from "./progress";
+import { startOrAsk } from "./start";
 
 const createRoleOf = (label: string, type: string): Action => ({
   label,
@@ -50,13 +51,17 @@ export const onlineGroup = (g: Group): Action => ({
   label: "Bring online",
   icon: Play,
   main: true,
-  run: () =>
-    runTask({
-      title: `Bring ${g.name} online`,
-      link: href("groups", g.id),
-      request: () => call(api.POST("/groups/{id}/online", byId(g.id))),
-      check: groupReaches(g.id, { goal: "online" }),
-    }),
+  run: () => {
+    const title = `Bring ${g.name} online`;
+    return startOrAsk(title, `/groups/${g.id}/online`, g.resources, () =>
+      runTask({
+        title,
+        link: href("groups", g.id),
+        request: () => call(api.POST("/groups/{id}/online", byId(g.id))),
+        check: groupReaches(g.id, { goal: "online" }),
+      }),
+    );
+  },
 });
 
 /** Moves a group. Without a node or a kind of migration, the cluster chooses one. */

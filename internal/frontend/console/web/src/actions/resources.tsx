@@ -10,12 +10,14 @@ import { RenameDialog } from "../dialogs/RenameDialog";
 import { SaveDialog } from "../dialogs/SaveDialog";
 import { dependentsOf } from "../parts/dependencies";
 import { isRunningGuest } from "../parts/guests";
+import { groups } from "../state/cluster";
 import { openDialog } from "../state/dialog";
 import { href } from "../state/route";
 import { runTask } from "../state/tasks";
 import { allowed, type Action } from "./action";
 import { maintenanceAction } from "./maintenance";
 import { guestIsSaved, resourceReaches } from "./progress";
+import { startOrAsk } from "./start";
 
 const request = (r: Resource, title: string, verb: "online" | "offline" | "restart") =>
   runTask({
@@ -29,7 +31,13 @@ export const onlineResource = (r: Resource): Action => ({
   label: "Bring online",
   icon: Play,
   main: true,
-  run: () => request(r, `Bring ${r.name} online`, "online"),
+  run: () => {
+    const title = `Bring ${r.name} online`;
+    const members = groups.get(r.groupId)?.resources ?? []; // its providers start too
+    return startOrAsk(title, `/resources/${r.id}/online`, members, () =>
+      request(r, title, "online"),
+    );
+  },
 });
 
 function confirmStop(r: Resource, verb: "offline" | "restart") {
