@@ -15,7 +15,6 @@ import (
 	"clusd/failover"
 	"clusd/internal/api/control"
 	"clusd/internal/api/units"
-	"clusd/opnums/win32"
 )
 
 // This file names the units of systemd that a dry run would stop or reserve. The planner knows only
@@ -192,11 +191,12 @@ func (e *Engine) surveyUnits(ctx context.Context, questions map[uint32][]string)
 }
 
 func (e *Engine) surveyNode(ctx context.Context, node uint32, names []string) (answer units.Survey) {
+	const invalidFunction = 1
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	request := units.SurveyRequest{Names: names[:min(len(names), units.MaxSurveyed)]}
 	in, _ := json.Marshal(request) //nolint:errchkjson // strings can be encoded
 	out, status, err := e.Control(ctx, node, "", units.Type, control.SurveyUnits, in)
-	if err == nil && win32.Status(status) == win32.ErrInvalidFunction {
+	if err == nil && status == invalidFunction {
 		return answer // an earlier release
 	}
 	if err != nil || status != 0 || json.Unmarshal(out, &answer) != nil {

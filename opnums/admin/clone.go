@@ -134,7 +134,7 @@ func (e *cloneEdit) validateProperties(tx *registry.Tx) (err error) {
 		}
 	}
 	planned := &bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource}, Type: e.Type, Properties: e.Change.Properties}
-	planned.Restored = e.Change.Restored
+	planned.Restored = e.Restored
 	blank := &entry{name: e.Change.Name, kind: e.Type}
 	holders := [2]*entry{blank, blank}                              // by scope
 	if restypes.Find(e.Type).OnlyClone && e.Verb != clones.Create { // its properties are valid only in combination

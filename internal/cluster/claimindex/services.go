@@ -30,7 +30,7 @@ func (v *View) ServiceFaults() (list []health.ServiceFault) {
 			for has := range earlier.Stakes(c.Key) {
 				if isObserved(c, has.Claim) && claims.Conflict(claims.Stake{Holder: h, Claim: c}, has, claims.Anywhere) {
 					fault.Shared = c.Text
-					fault.Rival = has.Holder.String()
+					fault.Rival = has.String()
 				}
 			}
 		}
