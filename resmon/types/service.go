@@ -203,6 +203,7 @@ func (s *wholeService) describe(ctx context.Context, conn *dbus.Conn, l *layout)
 	SetTrouble(s.env, "units", trouble)
 	s.noteWork(ctx, conn, l)
 	s.noteSharedMounts(ctx, conn, l)
+	s.notePersistentTimers(ctx, conn, l)
 	stored := s.resource.Properties
 	isPlain := func(units []string) bool { return len(units) == 0 || slices.Equal(units, []string{s.name}) }
 	noDependents := len(l.Dependents)+len(stored.Texts(dependentsProperty)) == 0
@@ -215,6 +216,23 @@ func (s *wholeService) describe(ctx context.Context, conn *dbus.Conn, l *layout)
 	if publish {
 		s.env.Publish(Properties{unitsProperty: l.Units(), dependentsProperty: l.Dependents})
 	}
+}
+
+// notePersistentTimers notes a timer that catches up on missed runs, of which each node keeps its own record.
+func (s *wholeService) notePersistentTimers(ctx context.Context, conn *dbus.Conn, l *layout) {
+	var note Trouble
+	for _, name := range l.Units() {
+		if filepath.Ext(name) != ".timer" {
+			continue
+		}
+		if p, err := readUnit(ctx, conn, name); err == nil && property[bool](p, "Persistent") {
+			note = Trouble{
+				Kind: Restricted, Text: name + " has Persistent=true, so a move can repeat or skip a run",
+				Advice: "write its job so that an extra run does no harm, or set Persistent=false",
+			}
+		}
+	}
+	SetTrouble(s.env, "timer", note)
 }
 
 // Close removes the drop-ins of the units that are stopped, because the resource may have been deleted.

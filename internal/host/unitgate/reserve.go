@@ -65,12 +65,29 @@ func Connect(ctx context.Context) (*dbus.Conn, error) {
 // gates maps each reserved unit to the unit whose permit it needs.
 type gates map[string]string
 
-// Reserve makes the given units the reserved ones, and gives all others back. The parts and triggers
-// of a unit share its permit. mountPoints are those of other resources. systemd is reloaded once if
-// anything has changed. Running units are not affected. A unit that an eviction has kept reserved is
-// not given back.
-func Reserve(ctx context.Context, units []string, mountPoints ...string) error {
-	units = slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return !valid(unit) || unit == OwnUnit })
+// Reservation is what the cluster's configuration asks of this machine.
+type Reservation struct {
+	Units       []string // of the resources that may run here
+	Elsewhere   []string // of the resources that may run only on other nodes
+	Earlier     []string // that still run, although their resources name others now
+	MountPoints []string // of all resources
+}
+
+// Equal reports whether two reservations have the same lists.
+func (r Reservation) Equal(other Reservation) bool {
+	return slices.EqualFunc(r.lists(), other.lists(), slices.Equal)
+}
+
+func (r Reservation) lists() [][]string {
+	return [][]string{r.Units, r.Elsewhere, r.Earlier, r.MountPoints}
+}
+
+// Reserve makes r.Units the reserved units, and gives all others back. The parts and triggers of a
+// unit share its permit. systemd is reloaded once if anything has changed. Running units are not
+// affected. A unit is not given back if an eviction has kept it reserved, or if it runs elsewhere
+// and a boot would start it here.
+func Reserve(ctx context.Context, r Reservation) error {
+	units := slices.DeleteFunc(slices.Clone(r.Units), func(unit string) bool { return !valid(unit) || unit == OwnUnit })
 	have, err := readGates(preamble)
 	if err != nil {
 		return err
@@ -81,14 +98,22 @@ func Reserve(ctx context.Context, units []string, mountPoints ...string) error {
 	}
 	known := maps.Clone(have)
 	maps.Copy(known, evicted)
-	services, unknown := readServices(ctx, units, mountPoints) // the units themselves are reserved even without systemd
-	want := wantedGates(units, services, known)
+	leaving := slices.DeleteFunc(slices.Clone(r.Elsewhere), func(unit string) bool { return have[unit] != unit || slices.Contains(units, unit) })
+	units = append(units, leaving...)
+	services, unknown := readServices(ctx, units, r.MountPoints) // the units themselves are reserved even without systemd
+	for _, name := range leaving {
+		if s, answered := services[name]; answered && !slices.ContainsFunc(s.Units(), s.Enabled) {
+			delete(services, name)
+			units = slices.DeleteFunc(units, func(unit string) bool { return unit == name })
+		}
+	}
+	want := wantedGates(units, r.Earlier, services, known)
 	maps.DeleteFunc(have, func(unit, _ string) bool { return evicted[unit] != "" })
 	err = errors.Join(unknown, writeGates(have, want), writeKeeper(want), reloadIfDue(ctx), startKeeper(ctx))
 	for name, service := range services {
 		err = errors.Join(err, unittree.Remember(name, service))
 	}
-	return errors.Join(err, unittree.ForgetExcept(units))
+	return errors.Join(err, unittree.ForgetExcept(slices.Concat(units, r.Earlier)))
 }
 
 // Release gives all units back, with their own Restart=, and returns their names.
@@ -116,10 +141,10 @@ func removeRuntimeDropIns(unit string) (err error) {
 
 // wantedGates returns the gates of the named units and of all that belongs to them. A unit that two
 // services claim gets none, because each could keep the other's from starting.
-func wantedGates(names []string, services map[string]unittree.Service, have gates) gates {
+func wantedGates(names, earlier []string, services map[string]unittree.Service, have gates) gates {
 	want := gates{}
 	for unit, owner := range have {
-		if _, answered := services[owner]; !answered && slices.Contains(names, owner) {
+		if _, answered := services[owner]; !answered && slices.Contains(names, owner) || slices.Contains(earlier, owner) {
 			want[unit] = owner
 		}
 	}

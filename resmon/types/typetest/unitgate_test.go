@@ -82,7 +82,7 @@ func (c routine) must(err error) {
 
 func (c routine) reserve(names ...string) {
 	c.Helper()
-	c.must(unitgate.Reserve(c.Context(), names))
+	c.must(unitgate.Reserve(c.Context(), unitgate.Reservation{Units: names}))
 }
 
 // restart restarts a unit as an administrator does, which must succeed whether or not it starts.

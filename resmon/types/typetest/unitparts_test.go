@@ -40,7 +40,7 @@ func TestServiceParts(t *testing.T) {
 	runParts(t, map[string]func(whole){
 		"workers": whole.workers, "shared": whole.shared, "mount": whole.mount, "disk": whole.clusterMount, "alias": whole.alias,
 		"frozen": whole.frozen, "target": whole.target, "connections": whole.connections, "dependents": whole.dependents,
-		"later": whole.later, "failed part": whole.failedPart, "loaded": whole.loaded,
+		"later": whole.later, "failed part": whole.failedPart, "loaded": whole.loaded, "given back": whole.givenBack, "timer": whole.persistentTimer,
 	})
 }
 
@@ -298,7 +298,7 @@ func (c whole) mount() {
 // clusterMount checks that a service neither mounts nor unmounts the disk of another resource.
 func (c whole) clusterMount() {
 	c.define("db.service", "RequiresMountsFor=/run/disk\n"+sleeps, "run-disk.mount", tmpfs+"/run/disk")
-	c.must(unitgate.Reserve(c.Context(), []string{"db.service"}, "/run/disk"))
+	c.must(unitgate.Reserve(c.Context(), unitgate.Reservation{Units: []string{"db.service"}, MountPoints: []string{"/run/disk"}}))
 	c.restart("db", "inactive")
 	c.is("inactive", "run-disk.mount")
 	c.must(exec.Command("mount", "--mkdir", "-t", "tmpfs", "tmpfs", "/run/disk").Run())
@@ -517,4 +517,32 @@ func (c whole) loaded() {
 		c.Errorf("after a start the unit is %q", got)
 	}
 	calm.do(calm.Terminate)
+}
+
+// givenBack checks that a node which can no longer own a service keeps it while a boot would start it.
+func (c whole) givenBack() {
+	c.define("gone.service", sleeps+"[Install]\nWantedBy=test.target", "mine.service", sleeps+"[Install]\nWantedBy=test.target")
+	systemctl(c.T, "enable", "gone", "mine")
+	c.reserve("gone.service")
+	elsewhere := unitgate.Reservation{Elsewhere: []string{"gone.service", "mine.service"}}
+	c.must(unitgate.Reserve(c.Context(), elsewhere))
+	c.restart("gone", "inactive")
+	c.restart("mine", "active")
+	systemctl(c.T, "disable", "gone")
+	c.must(unitgate.Reserve(c.Context(), elsewhere))
+	systemctl(c.T, "enable", "gone")
+	c.must(unitgate.Reserve(c.Context(), elsewhere))
+	c.restart("gone", "active")
+}
+
+// persistentTimer checks that only a timer that catches up has a note.
+func (c whole) persistentTimer() {
+	const yearly = "[Timer]\nOnCalendar=yearly\nUnit=sweep.service\n"
+	c.define("sweep.service", sleeps, "keen.timer", yearly+"Persistent=true", "lax.timer", yearly)
+	for name, note := range map[string]string{"keen.timer": "can repeat or skip a run", "lax.timer": ""} {
+		timer := c.open(name)
+		timer.do(timer.Online)
+		timer.wantTrouble(note)
+		timer.do(timer.Offline)
+	}
 }

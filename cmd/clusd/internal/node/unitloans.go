@@ -62,6 +62,9 @@ func (l *lender) findCandidates(tx *registry.Tx) error {
 	}
 	l.candidates, l.unplanned = nil, false
 	for _, u := range units {
+		if !u.possible {
+			continue
+		}
 		live, err := l.n.engine.ViewResource(tx, u.resource)
 		if err != nil {
 			return err

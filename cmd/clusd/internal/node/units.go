@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
+	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/internal/cluster/claimindex"
 	"clusd/internal/host/condition"
@@ -70,8 +71,11 @@ func keepUnits(c *config.Config, log zerolog.Logger) {
 	}
 }
 
-// clusteredUnit is a Generic Service of which this node is a possible owner.
-type clusteredUnit struct{ resource, name string }
+// clusteredUnit is a Generic Service.
+type clusteredUnit struct {
+	resource, name string
+	possible       bool // this node is a possible owner
+}
 
 func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) {
 	resources, err := schema.Objects(tx, schema.ClassResource)
@@ -84,15 +88,13 @@ func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) 
 			continue
 		}
 		owners, _ := tx.Strings(r.Key, schema.ValPossibleOwners)
-		if len(owners) > 0 && !slices.Contains(owners, strconv.FormatUint(uint64(node), 10)) {
-			continue
-		}
+		possible := len(owners) == 0 || slices.Contains(owners, strconv.FormatUint(uint64(node), 10))
 		p, _, err := engine.Provider(tx, r.ID)
 		if err != nil {
 			return nil, err
 		}
 		if service := p.Properties.Text("ServiceName"); service != "" {
-			units = append(units, clusteredUnit{r.ID, unitgate.Name(service)})
+			units = append(units, clusteredUnit{r.ID, unitgate.Name(service), possible})
 		}
 	}
 	return units, nil
@@ -102,7 +104,8 @@ func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) 
 // lease it changes nothing: its database may be outdated, or an administrator may have released the
 // units. It reserves none while a node could still be taken back to a release without permits.
 func (n *nodeEngine) reserveUnits(ctx context.Context) {
-	var reserved reservation
+	var reserved unitgate.Reservation
+	started := map[string]unitRun{}
 	var due, last time.Time
 	stale := true
 	n.followChanges(ctx, func(configured bool) {
@@ -117,18 +120,18 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 		if !stale && time.Now().Before(due) {
 			return
 		}
-		want, err := n.readReservation()
+		want, err := n.readReservation(started)
 		if errors.Is(err, clusdb.ErrNotReady) || errors.Is(err, clusdb.ErrEvicted) {
 			return
 		}
-		stale = false
-		if err == nil && want.equal(reserved) && time.Now().Before(due) {
+		stale = len(want.Earlier) > 0 // a restart changes no key
+		if err == nil && want.Equal(reserved) && time.Now().Before(due) {
 			return
 		}
 		last = time.Now()
 		if err == nil {
 			limited, cancel := context.WithTimeout(ctx, reserveTimeout)
-			err = unitgate.Reserve(limited, want.units, want.mountPoints...)
+			err = unitgate.Reserve(limited, want)
 			cancel()
 		}
 		reserved = want
@@ -140,39 +143,65 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 	})
 }
 
-// reservation has the units to reserve, and the mount points that belong to other resources.
-type reservation struct{ units, mountPoints []string }
-
-func (r reservation) equal(other reservation) bool {
-	return slices.Equal(r.units, other.units) && slices.Equal(r.mountPoints, other.mountPoints)
+// unitRun is the unit that one run of a resource has started.
+type unitRun struct {
+	run  uint64
+	name string
 }
 
-func (n *nodeEngine) readReservation() (r reservation, err error) {
-	if r.units, err = n.unitNames(); err != nil || len(r.units) == 0 {
-		return r, err
-	}
-	err = n.engine.Claims().View(func(v *claimindex.View) error {
-		r.mountPoints = v.MountPoints()
-		return nil
-	})
-	return r, err
-}
-
-// unitNames returns the units to reserve, or ErrEvicted. An eviction removes the node from the
-// possible owners while it still runs, and that must give no unit back.
-func (n *nodeEngine) unitNames() (names []string, err error) {
+// readReservation returns what to reserve, or ErrEvicted. An eviction removes the node from the
+// possible owners while it still runs, and that must give no unit back. It updates started, so that
+// a unit stays reserved while it runs under an earlier ServiceName.
+func (n *nodeEngine) readReservation(started map[string]unitRun) (r unitgate.Reservation, err error) {
 	self := schema.KeyNodes + `\` + strconv.FormatUint(uint64(n.db.NodeID()), 10)
 	err = n.db.Local(func(tx *registry.Tx) error {
 		if _, missing := tx.OpenKey(registry.Root, self); errors.Is(missing, registry.ErrNotFound) {
 			return clusdb.ErrEvicted
 		}
 		units, failed := readUnits(tx, n.db.NodeID())
-		for _, u := range units {
-			names = append(names, u.name)
+		if failed != nil {
+			return failed
 		}
-		return failed
+		for _, u := range units {
+			if !u.possible {
+				r.Elsewhere = append(r.Elsewhere, u.name)
+				continue
+			}
+			live, failed := n.engine.ViewResource(tx, u.resource)
+			if failed != nil {
+				return failed
+			}
+			r.Units = append(r.Units, u.name)
+			r.Earlier = append(r.Earlier, earlierName(started, u, live)...)
+		}
+		return nil
 	})
-	return names, err
+	if err != nil || len(r.Units)+len(r.Elsewhere) == 0 {
+		clear(started)
+		return r, err
+	}
+	err = n.engine.Claims().View(func(v *claimindex.View) error {
+		r.MountPoints = v.MountPoints()
+		return nil
+	})
+	return r, err
+}
+
+// earlierName returns the unit that a resource still runs although its ServiceName has changed.
+func earlierName(started map[string]unitRun, u clusteredUnit, live *failover.ResourceLive) []string {
+	before, known := started[u.resource]
+	now := unitRun{name: u.name}
+	if live != nil && live.At != nil {
+		now.run = live.Run
+	}
+	// The resource may have started since the last look.
+	sameRun := now.run != 0 && (before.run == now.run || before.run == 0)
+	if known && sameRun && before.name != u.name {
+		started[u.resource] = unitRun{now.run, before.name}
+		return []string{before.name}
+	}
+	started[u.resource] = now
+	return nil
 }
 
 // followChanges calls step after each change of the database, and at least once a second, until ctx
