@@ -65,7 +65,7 @@ type layout struct {
 	main *unit
 	// groups means that the main unit runs nothing itself, so its parts do the work.
 	groups bool
-	// all has the main unit, and then the parts and connections that are no mounts.
+	// all has the main unit, and then the parts that are no mounts, also the passing ones.
 	all []*unit
 	// vital has the units whose failure is the resource's. systemd looks after the others.
 	vital  []*unit
@@ -74,10 +74,10 @@ type layout struct {
 
 func (l *layout) isVital(u *unit) bool { return slices.Contains(l.vital, u) }
 
-func (l *layout) isConnection(u *unit) bool { return slices.Contains(l.Connections, u.name) }
+func (l *layout) isPassing(u *unit) bool { return slices.Contains(l.Passing, u.name) }
 
-// lasting returns the units without the connections.
-func (l *layout) lasting() []*unit { return slices.DeleteFunc(slices.Clone(l.all), l.isConnection) }
+// lasting returns the units without the passing ones.
+func (l *layout) lasting() []*unit { return slices.DeleteFunc(slices.Clone(l.all), l.isPassing) }
 
 // isJob reports whether only a timer or a path starts a unit.
 func (l *layout) isJob(name string) bool {
@@ -101,13 +101,13 @@ func (s *wholeService) read(ctx context.Context, conn *dbus.Conn) (*layout, erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	names := slices.Concat([]string{tree.Main}, tree.Parts, tree.Connections)
+	names := slices.Concat([]string{tree.Main}, tree.Parts, tree.Passing)
 	lost := slices.DeleteFunc(slices.Clone(s.kept), func(name string) bool { return slices.Contains(names, name) })
 	for _, name := range append(names, lost...) {
 		switch {
 		case unittree.IsMount(name):
 			l.mounts = append(l.mounts, name)
-		case slices.Contains(tree.Connections, name): // its name is never used again
+		case slices.Contains(tree.Passing, name): // its name may never be used again
 			l.all = append(l.all, newUnit(s.env, s.resource, name))
 		default:
 			l.all = append(l.all, s.unit(name))

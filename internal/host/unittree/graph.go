@@ -42,6 +42,12 @@ func (u *unit) loaded() bool { return u.loadState == "loaded" }
 
 func (u *unit) enabled() bool { return strings.HasPrefix(u.fileState, "enabled") }
 
+// isPassing reports whether a unit was made for one task, so that its name may never be used again.
+func (u *unit) isPassing() bool {
+	unused := u.idle() && len(u.pulledBy)+len(u.triggeredBy)+len(u.triggers) == 0
+	return u.fileState == "transient" || unused && strings.Contains(u.name, "@")
+}
+
 // packaged reports whether the unit's file belongs to a package.
 func (u *unit) packaged() bool {
 	return strings.HasPrefix(u.file, "/lib/") || strings.HasPrefix(u.file, "/usr/lib/")

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"clusd/internal/api/units"
 )
 
 // This file decides which units belong to a service. "What belongs to a service" in
@@ -161,7 +163,7 @@ func tieOf(member, u *unit) tie {
 		return pulled
 	case IsMount(member.name): // a daemon that file systems need
 		return noTie
-	case IsTarget(member.name):
+	case IsTarget(member.name) && units.Local(u.name) == "":
 		return grouped
 	// A package's unit that says nothing else may have users that systemd does not know.
 	case !u.packaged(), u.unneeded, hasAnyPrefix(u.name, stem(member.name)+"-", stem(member.name)+"@"):
@@ -251,8 +253,8 @@ func (s *search) result(ctx context.Context) (found Service, err error) {
 	for _, name := range slices.Sorted(maps.Keys(s.members)) {
 		switch {
 		case name == s.main.name:
-		case s.ties[name] == connection:
-			found.Connections = append(found.Connections, name)
+		case s.ties[name] == connection, s.members[name].isPassing():
+			found.Passing = append(found.Passing, name)
 		case s.ties[name] == trigger:
 			found.Triggers = append(found.Triggers, name)
 		default:

@@ -17,8 +17,9 @@ type Service struct {
 	Parts    []string // the units that run for it alone, including mounts
 	Triggers []string // the sockets, timers and paths that start it or a part
 
-	// Connections are the present instances of a socket with Accept=yes.
-	Connections []string
+	// Passing are parts that come and go, and are not worth a reservation: the connections of a socket
+	// with Accept=yes, transient units, and idle instances that nothing starts.
+	Passing []string
 	// Dependents are the running units outside the service that its stop takes down.
 	Dependents []string
 	// ClusterMounts are the mounts that it needs and another resource makes, with their checks.
@@ -26,7 +27,7 @@ type Service struct {
 	// SharedMounts maps each mount that is made on demand, but is no part, to a unit that shares it.
 	SharedMounts map[string]string
 
-	units map[string]*unit // of Units and Connections
+	units map[string]*unit // of Units and Passing
 }
 
 // Units returns the main unit, the parts and the triggers.

@@ -477,7 +477,17 @@ func (c whole) later() {
 	c.restart("leaf@1", "inactive")
 	grow.do(grow.Online)
 	c.want("active", "leaf@1")
-	grow.do(grow.Terminate)
+
+	// Units that come and go are stopped, but do not pile up.
+	systemctl(c.T, "stop", "leaf@1")
+	c.must(exec.Command("systemd-run", "--quiet", "--unit=task", "-p", "DefaultDependencies=no", "-p", "PartOf=grow.service", "sleep", "1000").Run())
+	c.reserve("grow.service")
+	grow.do(grow.IsAlive)
+	grow.wantUnits("Units", "grow.service")
+	systemctl(c.T, "kill", "--signal=KILL", "grow")
+	grow.awaitFailure("grow.service is failed")
+	stopped(c.T, "task")
+	c.restart("leaf@1", "active")
 }
 
 // failedPart checks that the crash of a worker is reported and repaired, and spares the main unit.

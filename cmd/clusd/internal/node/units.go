@@ -27,7 +27,7 @@ import (
 
 const (
 	reserveInterval = time.Minute      // also repairs the drop-ins
-	reloadPause     = 5 * time.Second  // between two searches for new parts after reloads of systemd
+	reloadPause     = 5 * time.Second  // at least, between two searches for new parts after reloads of systemd
 	reserveTimeout  = 90 * time.Second // for systemd's reload
 )
 
@@ -106,7 +106,8 @@ func readUnits(tx *registry.Tx, node uint32) (units []clusteredUnit, err error) 
 func (n *nodeEngine) reserveUnits(ctx context.Context) {
 	var reserved unitgate.Reservation
 	started := map[string]unitRun{}
-	var due, last time.Time
+	var due time.Time
+	var reloads reloadWatch
 	stale := true
 	n.followChanges(ctx, func(configured bool) {
 		stale = stale || configured
@@ -114,7 +115,7 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 			due = time.Time{}
 			return
 		}
-		if time.Since(last) > reloadPause && unitgate.LastReload().After(last) {
+		if reloads.due() {
 			due = time.Time{}
 		}
 		if !stale && time.Now().Before(due) {
@@ -128,12 +129,13 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 		if err == nil && want.Equal(reserved) && time.Now().Before(due) {
 			return
 		}
-		last = time.Now()
+		done := reloads.begin()
 		if err == nil {
 			limited, cancel := context.WithTimeout(ctx, reserveTimeout)
 			err = unitgate.Reserve(limited, want)
 			cancel()
 		}
+		done()
 		reserved = want
 		due = time.Now().Add(reserveInterval)
 		if err != nil {
@@ -141,6 +143,23 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 		}
 		n.db.Conditions().Report(reserveTask, err)
 	})
+}
+
+// reloadWatch notices that systemd has read its files again, which may have added parts to a service.
+type reloadWatch struct {
+	seen  time.Time // the last reload before the last search
+	quiet time.Time // no search is due until then
+}
+
+func (w *reloadWatch) due() bool {
+	return time.Now().After(w.quiet) && !unitgate.LastReload().Equal(w.seen)
+}
+
+// begin notes a search. The pause after it grows with its duration, because each start may reload.
+func (w *reloadWatch) begin() (done func()) {
+	w.seen = unitgate.LastReload()
+	began := time.Now()
+	return func() { w.quiet = time.Now().Add(max(reloadPause, 10*time.Since(began))) }
 }
 
 // unitRun is the unit that one run of a resource has started.
