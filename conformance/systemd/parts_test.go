@@ -3,6 +3,7 @@
 package systemd
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
@@ -13,7 +14,12 @@ func TestWholeService(t *testing.T) {
 	owner, standby := c.Hosts[2], c.Hosts[1]
 	app := c.webUnit(t, "web", 8001, "[Unit]\nWants=worker.service\nRequiresMountsFor=/srv/web\n[Service]\nExecStart=%s\n")
 	worker := c.webUnit(t, "worker", 8002, "[Unit]\nPartOf=web.service\n[Service]\nExecStart=%s\n")
-	c.everywhere(t, "echo 'tmpfs /srv/web tmpfs noauto' >>/etc/fstab; systemctl daemon-reload")
+	generator, err := os.ReadFile("/lib/systemd/system-generators/systemd-fstab-generator") // the machines have none
+	must(t, err)
+	for _, m := range c.Hosts {
+		m.WriteFile(t, "/etc/systemd/system-generators/fstab", string(generator))
+	}
+	c.everywhere(t, "chmod +x /etc/systemd/system-generators/fstab; echo 'tmpfs /srv/web tmpfs noauto' >>/etc/fstab; systemctl daemon-reload")
 	c.addGroup(t, owner, "web", "Generic Service", "ServiceName=web")
 	owner.Must(t, "clusctl group online web --wait")
 	owner.Await(t, "clusctl resource show web", `Units\s.*web\.service.*srv-web\.mount.*worker\.service`)
