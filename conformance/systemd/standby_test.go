@@ -8,7 +8,8 @@ import (
 )
 
 // A wrong ServiceName leaves the running service alone. Status and the forecast of a drain know that
-// no node could start it. A valid change is named until the advised command has applied it.
+// no node could start it. A valid change is named until the advised command has applied it. So is
+// a standby that would mount a shared disk at boot.
 func TestStandbyReadiness(t *testing.T) {
 	c := start(t, 3)
 	owner := c.Hosts[0]
@@ -36,4 +37,10 @@ func TestStandbyReadiness(t *testing.T) {
 	owner.Await(t, "clusctl status | grep -c 'restart pending' || true", `\A0\s*\z`)
 
 	t.Run("names of units", c.checkUnitNames)
+
+	c.Hosts[1].Must(t, "echo LABEL=mail /mnt ext4 nofail >>/etc/fstab")
+	c.addGroup(t, owner, "Mail", "Physical Disk", "Device=LABEL=mail MountPoint=/srv/mail")
+	const mounted = `he disk of resource "Mail" is mounted at boot on NODE2: line \d+ of /etc/fstab`
+	owner.Await(t, "clusctl status || true", mounted)
+	owner.Await(t, "clusctl validate || true", mounted)
 }
