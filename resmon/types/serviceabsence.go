@@ -159,29 +159,36 @@ func (s *wholeService) awaitPackage(ctx context.Context) error {
 	}
 }
 
-func (s *wholeService) changingPackage(ctx context.Context) (changing string, err error) {
+func (s *wholeService) changingPackage(ctx context.Context) (string, error) {
 	if !packages.Busy() {
 		return "", nil
 	}
-	err = withSystemd(ctx, func(conn *dbus.Conn) error {
-		l, err := s.read(ctx, conn)
-		if err != nil {
-			return err
-		}
-		var files []string
-		for _, u := range l.lasting() {
-			p, known, err := u.find(ctx, conn)
-			if err != nil {
-				return err
-			}
-			if known {
-				files = append(files, p.files()...)
-			}
-		}
-		changing = packages.Changing(ctx, files)
-		return nil
+	var files []string
+	err := withSystemd(ctx, func(conn *dbus.Conn) (failed error) {
+		files, failed = s.files(ctx, conn)
+		return failed
 	})
-	return changing, err
+	if err != nil {
+		return "", err
+	}
+	return packages.Changing(ctx, files), nil
+}
+
+// files returns the files that the service's units are made from.
+func (s *wholeService) files(ctx context.Context, conn *dbus.Conn) ([]string, error) {
+	l, err := s.read(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	var files []string
+	for _, u := range l.lasting() {
+		p, _, failed := u.find(ctx, conn)
+		if failed != nil {
+			return nil, failed
+		}
+		files = append(files, p.files()...)
+	}
+	return files, nil
 }
 
 // files returns the files that a unit is made from.

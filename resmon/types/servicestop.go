@@ -3,7 +3,6 @@ package types
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -102,23 +101,25 @@ func beginStops(ctx context.Context, units []*unit) error {
 // Active reports whether any work of the service may be running or is queued, whoever started it.
 func (s *wholeService) Active(ctx context.Context) (active bool, err error) {
 	err = withSystemd(ctx, func(conn *dbus.Conn) error {
-		l, err := s.read(ctx, conn)
-		if err != nil {
-			return err
+		l, failed := s.read(ctx, conn)
+		if failed == nil {
+			active, failed = l.active(ctx, conn)
 		}
-		for _, u := range l.all {
-			if active, err = u.active(ctx, conn); err != nil || active {
-				return err
-			}
-		}
-		for _, name := range l.mounts {
-			p, err := readUnit(ctx, conn, name)
-			if err != nil {
-				return fmt.Errorf("query the mounts of %s: %w", l.Main, err)
-			}
-			active = active || p.isMounted()
-		}
-		return nil
+		return failed
 	})
 	return active, err
+}
+
+func (l *layout) active(ctx context.Context, conn *dbus.Conn) (bool, error) {
+	for _, u := range l.all {
+		if active, err := u.active(ctx, conn); err != nil || active {
+			return active, err
+		}
+	}
+	for _, name := range l.mounts {
+		if p, err := readUnit(ctx, conn, name); err != nil || p.isMounted() {
+			return true, err
+		}
+	}
+	return false, nil
 }

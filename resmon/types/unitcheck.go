@@ -51,9 +51,9 @@ func checkUnit(ctx context.Context, conn *dbus.Conn, name string) (files []strin
 		return nil, fmt.Errorf("%w: %w", ErrCannotCheck, err)
 	}
 	for _, u := range l.lasting() {
-		p, known, err := u.find(ctx, conn)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrCannotCheck, err)
+		p, known, failed := u.find(ctx, conn)
+		if failed != nil {
+			return nil, fmt.Errorf("%w: %w", ErrCannotCheck, failed)
 		}
 		if !known {
 			return nil, fmt.Errorf("systemd does not accept the name %s", u.name)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -88,7 +89,7 @@ func Changing(ctx context.Context, files []string) string {
 }
 
 // ownersOf returns the packages that have the files. dpkg may know a file with or without /usr.
-func ownersOf(ctx context.Context, files []string) (owners []string) {
+func ownersOf(ctx context.Context, files []string) []string {
 	args := []string{"--search", "--"}
 	for _, file := range files {
 		if filepath.IsAbs(file) && !strings.ContainsAny(file, `*?[\`) {
@@ -96,14 +97,25 @@ func ownersOf(ctx context.Context, files []string) (owners []string) {
 			args = append(args, short, "/usr"+short)
 		}
 	}
-	for line := range strings.Lines(query(ctx, args)) {
-		names, _, _ := strings.Cut(line, ": ")
-		if !strings.HasPrefix(names, "diversion ") && !strings.HasPrefix(names, "local diversion") {
-			owners = append(owners, strings.Split(names, ", ")...)
+	return parseOwners(query(ctx, args))
+}
+
+// parseOwners returns the packages in the output of dpkg-query --search. It skips the lines about
+// diversions.
+func parseOwners(output string) (owners []string) {
+	for line := range strings.Lines(output) {
+		list, _, _ := strings.Cut(line, ": ")
+		for name := range strings.SplitSeq(list, ", ") {
+			if packageName.MatchString(name) {
+				owners = append(owners, name)
+			}
 		}
 	}
 	return owners
 }
+
+// packageName matches the name of a Debian package, with an optional architecture.
+var packageName = regexp.MustCompile(`^[a-z0-9][a-z0-9+._-]*(:[a-z0-9-]+)?$`)
 
 func query(ctx context.Context, args []string) string {
 	cmd := exec.CommandContext(ctx, "dpkg-query", args...)

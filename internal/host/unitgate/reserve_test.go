@@ -5,18 +5,26 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"clusd/internal/host/unittree"
 )
 
-func TestCompanions(t *testing.T) {
-	reserved := gates{"web.service": "web.service", "report.timer": "report.timer", "lost.timer": "lost.timer"}
-	have := gates{
-		"unloaded.socket": "web.service", "moved.socket": "web.service", "former.service": "report.timer",
-		"lost.service": "lost.timer", "deleted.service": "deleted.service", "deleted.socket": "deleted.service",
+func TestWantedGates(t *testing.T) {
+	services := map[string]unittree.Service{
+		"web.service": {Main: "httpd.service", Parts: []string{"worker.service", "both.service", OwnUnit}, Triggers: []string{"web.socket"}},
+		"db.service":  {Main: "db.service", Parts: []string{"both.service", "../x.service"}, ClusterMounts: []string{"srv.mount"}},
 	}
-	starts := map[string]string{"web.socket": "web.service", "moved.socket": "other.service", "report.timer": "job.service"}
-	want := gates{"web.socket": "web.service", "unloaded.socket": "web.service", "job.service": "report.timer", "lost.service": "lost.timer"}
-	maps.Copy(want, reserved)
-	if got := reserved.withCompanions(starts, have); !maps.Equal(got, want) {
+	have := gates{
+		"former.service": "web.service", "silent.socket": "silent.service", "deleted.service": "deleted.service",
+		"old.service": "old.service", "worker.service": "old.service",
+	}
+	want := gates{
+		"web.service": "web.service", "httpd.service": "web.service", "worker.service": "web.service", "web.socket": "web.service",
+		"db.service": "db.service", "srv.mount": "db.service",
+		"silent.service": "silent.service", "silent.socket": "silent.service", "old.service": "old.service",
+	}
+	got := wantedGates([]string{"web.service", "db.service", "silent.service"}, []string{"old.service"}, services, have)
+	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
