@@ -10,6 +10,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
+	"clusd/internal/host/unitgate"
 	"clusd/internal/host/unittree"
 )
 
@@ -46,8 +47,17 @@ func (s *wholeService) Online(ctx context.Context) error {
 // loaded, so systemd would otherwise start it from its old files.
 func (s *wholeService) readAfresh(ctx context.Context, conn *dbus.Conn) (*layout, error) {
 	l, err := s.read(ctx, conn)
-	if err != nil || !l.Outdated() {
-		return l, err
+	if err != nil {
+		return nil, err
+	}
+	outdated := l.Outdated()
+	for _, u := range l.lasting() {
+		if os.Remove(u.dropIn(unitgate.NoRestartDropIn)) == nil { // it forbids planned restarts too
+			outdated = true
+		}
+	}
+	if !outdated {
+		return l, nil
 	}
 	if err = conn.ReloadContext(ctx); err != nil {
 		return nil, fmt.Errorf("reload systemd: %w", err)

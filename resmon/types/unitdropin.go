@@ -116,8 +116,16 @@ func (u *unit) addSettings(ctx context.Context, conn *dbus.Conn, due dropIns, st
 	return err
 }
 
-func (u *unit) settingsFile() string {
-	return filepath.Join(runsSystemd, u.name+".d", unitgate.SettingsDropIn)
+func (u *unit) dropIn(name string) string { return filepath.Join(runsSystemd, u.name+".d", name) }
+
+func (u *unit) settingsFile() string { return u.dropIn(unitgate.SettingsDropIn) }
+
+// allowStop turns RefuseManualStop= off, with which systemd would refuse the cluster's stop too.
+func (u *unit) allowStop(ctx context.Context, conn *dbus.Conn, p unitProperties) error {
+	if !property[bool](p, "RefuseManualStop") {
+		return nil
+	}
+	return dropIns{u.dropIn(unitgate.StopDropIn): "[Unit]\nRefuseManualStop=no\n"}.apply(ctx, conn)
 }
 
 // follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
@@ -137,12 +145,16 @@ func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
 	return false, nil
 }
 
-func (u *unit) hasDropIns() bool { return exists(u.settingsFile()) || exists(u.restartFile()) }
+func (u *unit) hasDropIns() bool { return slices.ContainsFunc(unitgate.RuntimeDropIns(u.name), exists) }
 
 // removeDropIns removes the files of a unit that is stopped.
 func (u *unit) removeDropIns(ctx context.Context, conn *dbus.Conn) error {
-	if p, err := readUnit(ctx, conn, u.name); err != nil || !p.idle() {
+	p, err := readUnit(ctx, conn, u.name)
+	if err != nil || !p.idle() {
 		return err
 	}
-	return errors.Join(os.RemoveAll(u.restartFile()), os.RemoveAll(u.settingsFile()))
+	for _, file := range unitgate.RuntimeDropIns(u.name) {
+		err = errors.Join(err, os.RemoveAll(file))
+	}
+	return err
 }

@@ -58,9 +58,7 @@ func (p unitProperties) exitsAsPlanned() bool {
 	return p.is("ActiveState", "deactivating") && (p.is("Result", "success") || p.forcesRestarts())
 }
 
-func (u *unit) restartFile() string {
-	return filepath.Join(runsSystemd, u.name+".d", unitgate.NoRestartDropIn)
-}
+func (u *unit) restartFile() string { return u.dropIn(unitgate.ExitsDropIn) }
 
 // restartDropIn returns the text that the unit's restartFile needs, or "" if it is right as it is.
 func (u *unit) restartDropIn(p unitProperties, vital bool) string {

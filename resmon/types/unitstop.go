@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/host/grace"
 	"clusd/internal/host/hungdisk"
+	"clusd/internal/host/unittree"
 )
 
 // A unit has stopped when systemd has no work for it or its triggers, its processes are gone, and
@@ -64,6 +65,9 @@ func (u *unit) stopBy(ctx context.Context, halt func(*dbus.Conn, unitProperties,
 	return withSystemd(ctx, func(conn *dbus.Conn) error {
 		p, known, err := u.find(ctx, conn)
 		if err != nil || !known {
+			return err
+		}
+		if err = u.allowStop(ctx, conn, p); err != nil {
 			return err
 		}
 		if p.diedWithWork() {
@@ -151,6 +155,9 @@ func (u *unit) withTriggers(p unitProperties) []string {
 // find reads the unit. It is unknown only if systemd does not accept its name.
 func (u *unit) find(ctx context.Context, conn *dbus.Conn) (p unitProperties, known bool, err error) {
 	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
+	if unittree.IsInvalidName(err) { // a template
+		return nil, false, nil
+	}
 	if err != nil || len(units) == 0 {
 		return nil, false, err
 	}

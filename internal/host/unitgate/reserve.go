@@ -26,9 +26,21 @@ const OwnUnit = "clusd.service"
 // The drop-ins that a resource host writes below RuntimeDir. The last file by name wins, and
 // `systemctl edit` creates override.conf.
 const (
-	SettingsDropIn  = "50-clusd.conf"
+	SettingsDropIn = "50-clusd.conf"
+	ExitsDropIn    = "zzz-clusd-exits.conf"
+	StopDropIn     = "zzz-clusd-stop.conf"
+	// NoRestartDropIn is that of the hosts of 0.5.0 and earlier. It wins over ExitsDropIn, so those
+	// still work after a downgrade.
 	NoRestartDropIn = "zzz-clusd-restart.conf"
 )
+
+// RuntimeDropIns returns the files that a resource host may have written for a unit.
+func RuntimeDropIns(unit string) (files []string) {
+	for _, name := range []string{SettingsDropIn, ExitsDropIn, StopDropIn, NoRestartDropIn} {
+		files = append(files, filepath.Join(RuntimeDir, unit+".d", name))
+	}
+	return files
+}
 
 const (
 	unitDir = "/etc/systemd/system"
@@ -133,8 +145,8 @@ func releaseExcept(ctx context.Context, kept gates) ([]string, error) {
 }
 
 func removeRuntimeDropIns(unit string) (err error) {
-	for _, name := range []string{SettingsDropIn, NoRestartDropIn} {
-		err = errors.Join(err, removeDropIn(filepath.Join(RuntimeDir, unit+".d", name)))
+	for _, file := range RuntimeDropIns(unit) {
+		err = errors.Join(err, removeDropIn(file))
 	}
 	return err
 }

@@ -67,12 +67,18 @@ func newGraph(conn *dbus.Conn, taken map[string]bool) *graph {
 // invalidNameErrors are systemd's answers to a name that no unit can have, as that of a template.
 var invalidNameErrors = []string{"org.freedesktop.DBus.Error.InvalidArgs", "org.freedesktop.DBus.Error.UnknownObject"}
 
+// IsInvalidName reports whether an error of systemd says that no unit can have a name.
+func IsInvalidName(err error) bool {
+	refusal, ok := errors.AsType[godbus.Error](err)
+	return ok && slices.Contains(invalidNameErrors, refusal.Name)
+}
+
 func (g *graph) unit(ctx context.Context, name string) (*unit, error) {
 	if u := g.units[name]; u != nil {
 		return u, nil
 	}
 	p, err := g.conn.GetUnitPropertiesContext(ctx, name)
-	if refusal, ok := errors.AsType[godbus.Error](err); ok && slices.Contains(invalidNameErrors, refusal.Name) {
+	if IsInvalidName(err) {
 		return &unit{name: name, activeState: "inactive"}, nil
 	}
 	if err != nil {

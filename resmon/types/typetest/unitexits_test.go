@@ -74,6 +74,7 @@ func (c whole) recycled() {
 		"clean.service", head+"Restart=always\nExecStart=sleep 1.2",
 		"aged.service", head+"Restart=always\nRuntimeMaxSec=1.2\nExecStart=sleep 1000",
 		"asking.service", head+"Restart=on-failure\nRestartForceExitStatus=100\nExecStart=sh -c 'sleep 1.2; exit 100'")
+	write(c.T, filepath.Join(units, "clean.service.d/zzz-clusd-restart.conf"), "[Service]\nRestart=no\n") // as 0.5.0 has left it
 	all := map[string]clustered{}
 	for _, name := range []string{"clean", "aged", "asking"} {
 		s := c.open(name)

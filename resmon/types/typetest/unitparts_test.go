@@ -40,7 +40,7 @@ func TestServiceParts(t *testing.T) {
 	runParts(t, map[string]func(whole){
 		"workers": whole.workers, "shared": whole.shared, "mount": whole.mount, "disk": whole.clusterMount, "alias": whole.alias,
 		"frozen": whole.frozen, "target": whole.target, "connections": whole.connections, "dependents": whole.dependents,
-		"later": whole.later, "failed part": whole.failedPart, "loaded": whole.loaded, "given back": whole.givenBack, "timer": whole.persistentTimer,
+		"later": whole.later, "failed part": whole.failedPart, "loaded": whole.loaded, "given back": whole.givenBack, "timer": whole.persistentTimer, "typos": whole.typos,
 	})
 }
 
@@ -179,7 +179,7 @@ func (c whole) workers() {
 		"app.service", "Wants=app-a.service mailer.service\n"+sleeps,
 		"app-a.service", "PartOf=app.service\nAfter=app.service\n"+sleeps,
 		"mailer.service", "Requires=spool.service\n"+sleeps+"Restart=always\nRestartSec=0",
-		"spool.service", sleeps,
+		"spool.service", "RefuseManualStop=yes\n"+sleeps,
 		"beat.service", "PartOf=app.service\n"+sleeps+"[Install]\nWantedBy=test.target")
 	systemctl(c.T, "enable", "beat")
 	all := []string{"app.service", "app-a.service", "beat.service", "mailer.service", "spool.service"}
@@ -554,5 +554,19 @@ func (c whole) persistentTimer() {
 		timer.do(timer.Online)
 		timer.wantTrouble(note)
 		timer.do(timer.Offline)
+	}
+}
+
+// typos checks that a name which no unit has fails its start, and blocks no stop.
+func (c whole) typos() {
+	for _, name := range []string{"nothing", "a+b", "pool@", "nothing.socket", "nothing.target", "a+b.socket", "nothing.timer", "\u00e4"} {
+		c.reserve(unitgate.Name(name))
+		s := c.open(name)
+		if s.Online(c.Context()) == nil || types.CheckService(c.Context(), name) == nil {
+			c.Errorf("%s is accepted", name)
+		}
+		s.do(s.Terminate)
+		s.wantActive(false)
+		c.must(s.Close())
 	}
 }
