@@ -42,7 +42,7 @@ func (c cluster) checkUnitNames(t *testing.T) {
 
 	c.addGroup(t, owner, "Store", "Generic Service", "ServiceName=depot")
 	wantOutput(t, owner, create+"store", `the service store is already used by resource "Store"`)
-	wantOutput(t, owner, create+"indexer", `the service indexer is already used by resource "Store"`)
+	owner.Must(t, create+"indexer --dry-run") // a part may become a resource of its own
 	wantOutput(t, owner, "clusctl group online Store --dry-run",
 		`(?s)would stop the copy on NODE2: store.service, indexer.service.*on NODE2 would also stop shop.service`)
 

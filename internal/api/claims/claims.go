@@ -34,7 +34,7 @@ const (
 	// Reported claims are the further addresses that a node reports. They count only against new
 	// properties, because a node also reports some addresses that agents have added.
 	Reported
-	// Observed claims are the further units that systemd has named for a service. They count against
+	// Observed claims are the real names that systemd has given for aliases. They count against
 	// new properties and probes. They refuse no start, because stored resources may work together.
 	Observed
 )

@@ -158,19 +158,15 @@ func ofReplicatedDisk(r *Resource) []Claim {
 	return fluid(list)
 }
 
-// ofService returns the claim of the named unit, and then those of the service's other units. Two
-// services may list the same part, because systemd knows only the users that it has loaded.
+// ofService returns the claims of the unit's typed name and of its real name. Its parts are not
+// claimed, because a unit that becomes a resource is no part any more.
 func ofService(r *Resource) []Claim {
-	list := service(r.text("servicename"))
-	if list == nil {
-		return nil
+	list, units := service(r.text("servicename")), strings.Fields(r.text("units"))
+	if list == nil || len(units) == 0 {
+		return list
 	}
-	for i, unit := range strings.Fields(r.text("units")) {
-		claim := fluid(with(Observed, service(unit)))[0]
-		claim.Shared = i > 0 // the first is the real name
-		if !slices.ContainsFunc(list, func(c Claim) bool { return c.Key == claim.Key }) {
-			list = append(list, claim)
-		}
+	if known := fluid(with(Observed, service(units[0])))[0]; known.Key != list[0].Key {
+		list = append(list, known)
 	}
 	return list
 }

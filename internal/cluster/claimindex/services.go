@@ -24,8 +24,8 @@ func (v *View) ServiceFaults() (list []health.ServiceFault) {
 	for _, h := range services {
 		fault := health.ServiceFault{ID: h.ID, Name: h.Name}
 		for _, c := range h.Claims {
-			if unit := c.Unit(); !c.Shared && units.Needed(unit) != "" {
-				fault.Needed = unit // a part does not count: it may be systemd's check of a file system
+			if unit := c.Unit(); units.Needed(unit) != "" {
+				fault.Needed = unit
 			}
 			for has := range earlier.Stakes(c.Key) {
 				if isObserved(c, has.Claim) && claims.Conflict(claims.Stake{Holder: h, Claim: c}, has, claims.Anywhere) {

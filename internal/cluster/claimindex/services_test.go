@@ -17,10 +17,11 @@ func TestServiceFaults(t *testing.T) {
 	f.put("mail", units.Type, "ServiceName", "postfix", "Units", []string{"postfix.service", "srv.mount", "systemd-fsck@x.service"})
 	f.put("sftp", units.Type, "ServiceName", "sshd")
 	f.put("worker", units.Type, "ServiceName", "worker")
+	f.put("www", units.Type, "ServiceName", "httpd", "Units", []string{"app.service"})
 	want := []health.ServiceFault{
 		{ID: "login", Name: "login", Needed: "ssh.service"},
 		{ID: "sftp", Name: "sftp", Needed: "sshd.service"},
-		{ID: "worker", Name: "worker", Shared: "the service worker", Rival: `resource "app"`},
+		{ID: "www", Name: "www", Shared: "the service app", Rival: `resource "app"`},
 	}
 	f.must(f.View(func(v *View) error {
 		if got := v.ServiceFaults(); !slices.Equal(got, want) {
@@ -28,24 +29,27 @@ func TestServiceFaults(t *testing.T) {
 		}
 		return nil
 	}))
-	f.wantDuplicates(`worker: the service worker is already used by resource "app"`)
+	f.wantDuplicates(`www: the service app is already used by resource "app"`)
 }
 
-// The part of a service is refused as a new resource. A stored one still starts beside the service,
-// and no probe of one finds the other.
-func TestPartOfAService(t *testing.T) {
+// The real name of a service is refused as a new resource, but a part is not. A stored duplicate still
+// starts beside the service, and no probe of one finds the other.
+func TestNamesOfAService(t *testing.T) {
 	f := newFixture(t)
-	f.put("app", units.Type, "ServiceName", "app", "Units", []string{"app.service", "worker.service"})
+	f.put("app", units.Type, "ServiceName", "app", "Units", []string{"real.service", "worker.service"})
 	f.must(f.View(func(v *View) error {
-		verdicts, err := v.Check([]Change{{Name: "new", Type: units.Type, Set: map[string]string{"ServiceName": "worker"}}})
-		if err == nil && verdicts[0].Conflict == nil {
-			t.Error("the part of an offline service is accepted")
+		verdicts, err := v.Check([]Change{
+			{Name: "same", Type: units.Type, Set: map[string]string{"ServiceName": "real"}},
+			{Name: "part", Type: units.Type, Set: map[string]string{"ServiceName": "worker"}},
+		})
+		if err == nil && (verdicts[0].Conflict == nil || verdicts[1].Conflict != nil) {
+			t.Errorf("the real name gets %v, and the part %v", verdicts[0].Conflict, verdicts[1].Conflict)
 		}
 		return err
 	}))
 
-	f.put("worker", units.Type, "ServiceName", "worker")
-	for id, running := range map[string]string{"app": "worker", "worker": "app"} {
+	f.put("real", units.Type, "ServiceName", "real")
+	for id, running := range map[string]string{"app": "real", "real": "app"} {
 		f.state = map[string]*failover.ResourceLive{running: {At: &failover.Place{Node: 1}}}
 		site := Site{Node: 1, Started: &claims.Table{}, Runs: func(other string) bool { return other == running }}
 		f.must(f.View(func(v *View) error {
