@@ -5,7 +5,6 @@ package setup
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"clusd/conformance/internal/reader"
 	"clusd/conformance/nodes"
@@ -29,10 +28,9 @@ func TestComposeGuide(t *testing.T) {
 	}
 	wantNoWarning()
 
-	t.Log("the health check restarts a container that has exited")
+	t.Log("a container that has exited is restarted")
 	const ask = "curl --silent --max-time 1 http://192.0.2.83:8080/"
 	owner := ms.Hosts[1]
-	time.Sleep(6 * time.Second) // only a check that has passed restarts anything, and it runs every 5 s
 	// Compose 1 names it wiki_web_1, and Compose 2 wiki-web-1.
 	container := strings.TrimSpace(owner.Must(t, "docker ps --format '{{.Names}}'"))
 	owner.Must(t, "docker kill "+container)
@@ -45,9 +43,20 @@ func TestComposeGuide(t *testing.T) {
 	r.Run(t, "clusctl resource restart wiki-stack --yes --wait") // its Compose file follows the advice
 	wantNoWarning()
 
+	t.Log("a wrong file blocks no move")
+	owner.Must(t, "cd /opt/wiki; cp compose.yaml right.yaml; echo oops >>compose.yaml")
+	r.Run(t, "clusctl group move Wiki node3 --yes --wait")
+	owner.Must(t, `test -z "$(docker ps --all --quiet)"; cd /opt/wiki; mv right.yaml compose.yaml`)
+
+	t.Log("a standby stops a stack that was started by hand")
+	owner.Must(t, "cd /opt/wiki; docker-compose up --detach")
+	owner.Await(t, "echo left: $(docker ps --all --quiet).", `left: \.`)
+	r.Await(t, ask, "node3")
+	owner = ms.Hosts[2]
+
 	t.Log("a power cut")
 	if err := owner.CutPower(); err != nil {
 		t.Fatal(err)
 	}
-	r.Await(t, ask+" | grep -c 'node[13]'", "1")
+	r.Await(t, ask+" | grep -c 'node[12]'", "1")
 }
