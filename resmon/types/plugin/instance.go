@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -91,6 +92,9 @@ type instance struct {
 	resource types.Resource
 
 	starts sync.Mutex // held while starting a process or killing an idle one
+
+	judged    atomic.Value // the version of the file that reportChange has last seen in this run
+	confirmed atomic.Bool  // confirmStop has the answer for the next Active: it does not run
 
 	mu      sync.Mutex // guards what follows
 	program *program   // the latest process; nil before the first start and after kill
@@ -218,6 +222,9 @@ func (i *instance) call(ctx context.Context, entry pb.TypeCall_Entry) (active bo
 	err = i.use(ctx, func(ctx context.Context, p *program) error {
 		r, fault := p.call(ctx, entry, i.env.Input())
 		active = r.GetActive()
+		if fault == nil && entry == pb.TypeCall_TERMINATE {
+			i.confirmStop(ctx, p)
+		}
 		return fault
 	})
 	return active, err
@@ -227,6 +234,8 @@ func (i *instance) Online(ctx context.Context) error {
 	begun := false
 	err := i.use(ctx, func(ctx context.Context, p *program) error {
 		begun = true
+		i.confirmed.Store(false)
+		i.judged.Store(p.version)
 		_, err := p.call(ctx, pb.TypeCall_ONLINE, i.env.Input())
 		if err == nil {
 			i.set(true)
@@ -244,6 +253,7 @@ func (i *instance) Offline(ctx context.Context) error {
 		_, err := p.call(ctx, pb.TypeCall_OFFLINE, i.env.Input())
 		if err == nil {
 			i.set(false)
+			i.confirmStop(ctx, p)
 		}
 		return err
 	})
@@ -315,15 +325,18 @@ func (i *instance) poll(ctx context.Context, entry pb.TypeCall_Entry) error {
 	if p == nil {
 		return errors.New("the type's program does not run")
 	}
-	_, err := p.call(ctx, entry, nil)
-	return err
+	if _, err := p.call(ctx, entry, nil); err != nil {
+		return err
+	}
+	i.reportChange(ctx, p)
+	return nil
 }
 
 func (i *instance) Active(ctx context.Context) (bool, error) {
 	i.mu.Lock()
 	online := i.online
 	i.mu.Unlock()
-	if online || i.info.Contained {
+	if online || i.info.Contained || i.confirmed.Swap(false) {
 		empty, err := i.env.Scope().Empty()
 		return !empty, err
 	}

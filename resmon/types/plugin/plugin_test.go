@@ -322,6 +322,43 @@ func TestProgramFails(t *testing.T) {
 	n.Run(resmon.Terminate, m, resmon.Stopped)
 }
 
+// A program that is removed, broken or made contained is reported, and its process still stops the
+// resource.
+func TestProgramChangesWhileOnline(t *testing.T) {
+	file, good := build(t)
+	r, err := registry()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, path := typetest.Start(t, r), filepath.Join(t.TempDir(), "beacon")
+	b := beacon("b1", path)
+	for _, c := range []struct {
+		script, trouble string
+		stop            resmon.Kind
+	}{
+		{"", "is missing", resmon.Offline},
+		{"", "is missing", resmon.Terminate},
+		{"if", "no longer works", resmon.Terminate},
+		{`echo '{"protocol":[1],"name":"Example Beacon","contained":true}'`, "is contained", resmon.Offline},
+	} {
+		if err = errors.Join(os.RemoveAll(file), os.Symlink(good, file)); err != nil {
+			t.Fatal(err)
+		}
+		n.Run(resmon.Online, b, resmon.Onlined)
+		if err = os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+		if c.script != "" {
+			install(t, "beacon", c.script, 0o755)
+		}
+		for trouble := (types.Trouble{}); !strings.Contains(trouble.Text, c.trouble); {
+			_, trouble = n.AwaitTrouble(types.InDanger, "program")
+		}
+		n.Run(c.stop, b, resmon.Stopped)
+		holds(t, path, "")
+	}
+}
+
 // An online resource whose plugin can no longer serve does not count as stopped until a working
 // plugin stops it.
 func TestProgramFailsLater(t *testing.T) {

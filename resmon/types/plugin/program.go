@@ -21,10 +21,11 @@ import (
 
 // program is a running process of a type.
 type program struct {
-	dir    string // holds the socket
-	conn   *grpc.ClientConn
-	client pb.ResourceTypeClient
-	ended  chan struct{} // closed when the process has ended
+	dir     string // holds the socket
+	version string // of its file, before it started
+	conn    *grpc.ClientConn
+	client  pb.ResourceTypeClient
+	ended   chan struct{} // closed when the process has ended
 
 	mu   sync.Mutex // guards what follows
 	how  error
@@ -40,7 +41,7 @@ func startProgram(ctx context.Context, file string, environ []string, begin star
 	if err != nil {
 		return nil, err
 	}
-	p := &program{dir: dir, ended: make(chan struct{})}
+	p := &program{dir: dir, version: versionOf(file), ended: make(chan struct{})}
 	socket := filepath.Join(dir, "s")
 	c := types.Command{
 		Path: file, Args: []string{"serve"}, Dir: "/", Output: p.output,
