@@ -26,7 +26,7 @@ func (n *node) result(number uint64) Event {
 func TestRoutineCheckYields(t *testing.T) {
 	n := newNode(t, nil)
 	r := n.script(`online) sleep 1000 >/dev/null 2>&1 & touch up;;
-isalive) test -e up || exec sleep 1000;;`)
+isalive) test -e up || exec sleep 1000; ! test -e down;;`)
 	probe := n.routine(r)
 	until(t, "the probe runs", func() (string, bool) { return n.verbs(), strings.HasSuffix(n.verbs(), "isalive") })
 	start := n.do(Online, r)
@@ -36,7 +36,7 @@ isalive) test -e up || exec sleep 1000;;`)
 	if e := n.result(start); e.Kind != Onlined || n.verbs() != "open isalive online" {
 		t.Errorf("%+v after %q", e, n.verbs())
 	}
-	if err := os.WriteFile(r.Properties.Text("ScriptFilepath"), []byte("#!/bin/sh\ntest $1 != isalive\n"), 0o700); err != nil {
+	if err := os.WriteFile(filepath.Join(n.dir, "down"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n.run(Offline, r, Stopped)

@@ -83,6 +83,26 @@ isalive) test -e on && ! test -e bad || { echo it is bad; exit 1; };;`)
 	}
 }
 
+// A program that saves its data in answer to offline is not interrupted, although offline does not
+// wait for it. A helper that offline has forgotten is asked to exit. Its end lets the saving go on.
+func TestScriptOfflineDoesNotWait(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	r := n.script(`online) mkfifo idle; sleep 1000 >/dev/null 2>&1 & echo $! >helper
+	"$0" program >/dev/null 2>&1 & echo $! >pid; until test -e ready; do sleep 0.01; done;;
+program) trap 'trap : TERM; "$0" save; exit' TERM; touch ready; read -r line <>idle;;
+save) touch saving; while grep -qs "^State:.[^Z]" /proc/$(cat helper)/status; do sleep 0.01; done; sleep 0.2; touch saved;;
+offline) kill $(cat pid); until test -e saving; do sleep 0.01; done;;
+isalive) grep -qs "^State:.[^Z]" /proc/$(cat pid)/status;;`)
+	n.run(Online, r, Onlined)
+	if e := n.run(Offline, r, Stopped); !e.Graceful {
+		t.Errorf("%+v", e)
+	}
+	if _, err := os.Stat(filepath.Join(n.dir, "saved")); err != nil {
+		t.Error("the command that saves the data was interrupted")
+	}
+}
+
 // A script that stays alive whatever is done is not reported as stopped.
 func TestScriptStaysAlive(t *testing.T) {
 	n := newNode(t, nil)

@@ -209,3 +209,10 @@ var _ grace.Asker = gatedScope{}
 
 // AskToExit passes the call on, because the embedded interface lacks it.
 func (s gatedScope) AskToExit(ctx context.Context) error { return grace.AskToExit(ctx, s.Scope) }
+
+var _ grace.StopAsker = gatedScope{}
+
+// BeforeStopCommand passes the call on too.
+func (s gatedScope) BeforeStopCommand() func(context.Context) error {
+	return grace.BeforeStopCommand(s.Scope)
+}

@@ -2,6 +2,7 @@ package scope
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -33,6 +34,34 @@ func (s *Scope) AskToExit(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+var _ grace.StopAsker = (*Scope)(nil)
+
+// BeforeStopCommand returns the AskToExit for the time after a stop command. That command may have
+// made the program save its data, so processes that are newer than this call are spared until the
+// older ones have exited.
+func (s *Scope) BeforeStopCommand() func(context.Context) error {
+	before, unknown := s.members()
+	isOld := func(m member) bool {
+		return slices.ContainsFunc(before, func(old member) bool { return old.pid == m.pid })
+	}
+	return func(ctx context.Context) error {
+		members, err := s.members()
+		if err = errors.Join(unknown, err); err != nil {
+			return err
+		}
+		for _, m := range members {
+			if isOld(m) { // not through its group, which has the newer ones too
+				_ = unix.Kill(m.pid, unix.SIGTERM) // it may have exited
+				_ = unix.Kill(m.pid, unix.SIGCONT)
+			}
+		}
+		if err = until(ctx, func() (bool, error) { return s.allExited(isOld) }); err != nil {
+			return err
+		}
+		return s.AskToExit(ctx)
+	}
 }
 
 // quickExit is how long AskToExit postpones its second scan. If the cgroup is empty by then, that scan

@@ -135,6 +135,11 @@ func end(ctx context.Context, s Scope, ended <-chan struct{}) error {
 	if err := grace.AskToExit(ctx, s); err != nil && ctx.Err() == nil {
 		return err
 	}
+	return awaitEmpty(ctx, s, ended)
+}
+
+// awaitEmpty is the wait of end.
+func awaitEmpty(ctx context.Context, s Scope, ended <-chan struct{}) error {
 	for began := time.Now(); ; {
 		if empty, err := s.Empty(); err != nil || empty {
 			return err

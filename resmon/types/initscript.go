@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 )
 
@@ -17,17 +16,22 @@ type initScript struct {
 	path     string
 }
 
-// run runs the script. No exit status is treated as "unknown verb": the Linux Standard Base uses 3
-// for that, but also for "not running".
-func (s *initScript) run(ctx context.Context, verb string) error {
-	env := append(s.env.Environ(), "CLUSD_SERVICE_PARAMETERS="+s.resource.Properties.Text("StartupParameters"))
-	return runVerb(ctx, s.env, s.path, verb, env, -1)
+// script returns the script. No exit status is treated as "unknown verb": the Linux Standard Base
+// uses 3 for that, but also for "not running".
+func (s *initScript) script() executable {
+	return executable{
+		Script: newSavedScript(s.resource, s.path), workload: s.workload(), unknown: -1, aliveIf: "status",
+		environ: func() []string {
+			return append(s.env.Environ(), "CLUSD_SERVICE_PARAMETERS="+s.resource.Properties.Text("StartupParameters"))
+		},
+	}
 }
 
 func (s *initScript) workload() workload { return newWorkload(s.env, s.resource, s.path) }
 
 func (s *initScript) Online(ctx context.Context) error {
-	return s.workload().start(func() error { return s.run(ctx, "start") }, func() error { return s.awaitStatus(ctx) })
+	s.script().Save()
+	return s.workload().start(func() error { return s.script().run(ctx, "start") }, func() error { return s.awaitStatus(ctx) })
 }
 
 // How long and how often status is repeated after the start.
@@ -52,25 +56,17 @@ func (s *initScript) awaitStatus(ctx context.Context) error {
 	}
 }
 
-func (s *initScript) Offline(ctx context.Context) error {
-	if err := s.run(ctx, "stop"); err != nil {
-		return err
-	}
-	if err := end(ctx, s.env.Scope(), nil); err != nil { // the script may not have waited
-		return err
-	}
-	return s.workload().forget()
-}
+func (s *initScript) Offline(ctx context.Context) error { return s.script().offline(ctx, "stop") }
 
 // Terminate runs stop and kills the remaining processes. If that proves nothing, it runs stop again,
 // which then has no daemon to wait for.
 func (s *initScript) Terminate(ctx context.Context) error {
 	stop := func(within context.Context) error {
-		result := s.run(within, "stop")
+		result := s.script().stop(within, "stop")
 		if err := s.env.Scope().Kill(ctx); err != nil {
 			return err
 		}
-		return s.workload().stopped("stop", result)
+		return s.script().stopped("stop", result)
 	}
 	if s.workload().outside() { // there is no daemon to kill, so the script gets all the time
 		return stop(ctx)
@@ -86,7 +82,7 @@ func (s *initScript) Terminate(ctx context.Context) error {
 func (s *initScript) LooksAlive(ctx context.Context) error { return s.IsAlive(ctx) }
 
 func (s *initScript) IsAlive(ctx context.Context) error {
-	return s.workload().check(func() error { return s.run(ctx, "status") })
+	return s.workload().check(func() error { return s.script().poll(ctx, "status") })
 }
 
 // Active runs the status verb: 0 means running, 1 to 3 dead or not running, and 4 unknown. A
@@ -95,17 +91,14 @@ func (s *initScript) Active(ctx context.Context) (bool, error) {
 	if s.workload().diedWithWork() {
 		return true, nil
 	}
-	recorded := s.workload().state() != workloadNone
-	if _, err := os.Stat(s.path); err != nil && !recorded {
-		return false, nil
-	}
-	err := s.IsAlive(ctx)
+	err := s.script().probe(ctx)
 	exit := (*Exit)(nil)
 	switch {
 	case err == nil:
 		return true, nil
-	case !recorded && errors.As(err, &exit) && exit.Signal == 0 && exit.Status <= 3:
-		return false, nil
+	case s.workload().state() != workloadNone:
+	case s.script().isUnusable(err), errors.As(err, &exit) && exit.Signal == 0 && exit.Status <= 3:
+		return s.script().absent()
 	}
 	return false, fmt.Errorf("cannot tell whether it is active: %w", err)
 }

@@ -56,7 +56,7 @@ func stamp(path string) string {
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprint(s.Size(), s.ModTime().UnixNano())
+	return fmt.Sprint(s.Size(), s.ModTime().UnixNano(), s.Mode())
 }
 
 // NewRegistry combines types. Fixed types take precedence, then the families in order. Fixed types

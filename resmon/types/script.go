@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/savedscript"
 )
 
 // script implements Generic Script: an executable that gets the name of the entry point as its only
@@ -24,28 +26,46 @@ type script struct{}
 
 // scriptInstance is one resource.
 type scriptInstance struct {
+	executable
 	env      Env
 	resource Resource
-	workload workload
 }
 
 // unknownVerb is the exit status of a script that does not implement a verb.
 const unknownVerb = 3
 
 func (script) Open(env Env, r Resource) (Instance, error) {
-	s := &scriptInstance{env, r, newWorkload(env, r, r.Properties.Text("ScriptFilepath"))}
-	if r.Properties.Text("ScriptFilepath") == "" || checkScript(r.Properties) != nil {
+	path := r.Properties.Text("ScriptFilepath")
+	s := &scriptInstance{env: env, resource: r, executable: executable{
+		Script: newSavedScript(r, path), workload: newWorkload(env, r, path), unknown: unknownVerb, aliveIf: "isalive",
+		environ: func() []string { return append(env.Environ(), "CLUSD_RESOURCE_TYPE="+r.Type) },
+	}}
+	if path == "" || checkScript(r.Properties) != nil {
 		return s, nil // Online reports what is missing
 	}
-	if _, err := os.Stat(r.Properties.Text("ScriptFilepath")); err != nil {
-		return s, nil // it may be on a disk that is not online yet
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), orDefault(r.PendingTimeout, DefaultPendingTimeout))
-	defer cancel()
-	if err := s.run(ctx, "open"); err != nil && !errors.Is(err, errUnknownVerb) {
+	err := s.runOptional("open")
+	switch {
+	case err == nil, s.Change() != "": // a new host must be able to stop it with the saved version
+		return s, nil
+	case s.workload.state() != workloadNone || s.workload.diedWithWork():
 		return nil, err
 	}
-	return s, nil
+	return nil, &Failure{Retry: RetryElsewhere, Err: err} // so it blocks nothing unless this node has started it
+}
+
+// runOptional runs open or close. It skips a script that cannot be run, because that may be on a disk
+// that is offline. Online reports such a script.
+func (s *scriptInstance) runOptional(verb string) error {
+	if !exists(s.Path) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), s.resource.pendingTimeout())
+	defer cancel()
+	err := s.run(ctx, verb)
+	if errors.Is(err, errUnknownVerb) || savedscript.CannotRun(err) {
+		return nil
+	}
+	return err
 }
 
 var errUnknownVerb = errors.New("the script does not implement this verb")
@@ -61,20 +81,14 @@ func wasKilled(err error) bool {
 	return errors.As(err, &cutShortError{}) || errors.As(err, &exit) && exit.Signal != 0
 }
 
-// run runs the script with a verb.
-func (s *scriptInstance) run(ctx context.Context, verb string) error {
-	path := s.resource.Properties.Text("ScriptFilepath")
-	return runVerb(ctx, s.env, path, verb, append(s.env.Environ(), "CLUSD_RESOURCE_TYPE="+s.resource.Type), unknownVerb)
-}
-
 // runVerb runs an executable with one argument in the scope of a resource. It returns
 // errUnknownVerb if the exit status equals unknown.
-func runVerb(ctx context.Context, env Env, path, verb string, environ []string, unknown int) error {
+func runVerb(ctx context.Context, env Env, v savedscript.Version, verb string, environ []string, unknown int) error {
 	var mu sync.Mutex // guards last
 	last := ""
 	ended, keep := make(chan error, 1), KeepOutput(env, verb)
 	process, err := env.Scope().Start(Command{
-		Path: path, Args: []string{verb}, Env: environ, Dir: "/", NoWait: true,
+		Path: v.Path, Args: append(slices.Clone(v.Args), verb), Env: environ, Dir: "/", NoWait: true,
 		Output: func(raw string) {
 			line := strings.TrimSpace(raw)
 			if text, ok := strings.CutPrefix(line, "progress:"); ok {
@@ -119,6 +133,7 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 // Online runs isalive at once if the script has left no process. That detects an external workload,
 // which may hang before the first poll. A failure of this isalive counts like any other.
 func (s *scriptInstance) Online(ctx context.Context) error {
+	s.Save()
 	return s.workload.start(func() error { return s.run(ctx, "online") }, func() error {
 		empty, err := s.env.Scope().Empty()
 		switch {
@@ -131,36 +146,24 @@ func (s *scriptInstance) Online(ctx context.Context) error {
 	})
 }
 
-func (s *scriptInstance) Offline(ctx context.Context) error {
-	if err := s.run(ctx, "offline"); err != nil && (!errors.Is(err, errUnknownVerb) || s.workload.outside()) {
-		return err
-	}
-	if err := end(ctx, s.env.Scope(), nil); err != nil { // the script may not have waited
-		return err
-	}
-	return s.workload.forget()
-}
+func (s *scriptInstance) Offline(ctx context.Context) error { return s.offline(ctx, "offline") }
 
 // Terminate runs the terminate verb and then kills the remaining processes, whatever the result. If
 // the verb failed, offline follows. It gets all the time for an external workload, and otherwise
 // half, because the script may have started one that was never alive and so never detected. The
 // workload decides whether a failure of both is an error.
 func (s *scriptInstance) Terminate(ctx context.Context) error {
-	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
-	there := err == nil
-	run := func(ctx context.Context, verb string) error {
-		defer KeepOn(ctx, s.env, "waiting for the script to stop the resource", orDefault(s.resource.PendingTimeout, DefaultPendingTimeout))()
-		return s.run(ctx, verb)
+	stop := func(ctx context.Context, verb string) error {
+		defer KeepOn(ctx, s.env, "waiting for the script to stop the resource", s.resource.pendingTimeout())()
+		return s.stop(ctx, verb)
 	}
-	if there {
-		err = run(ctx, "terminate")
-	}
+	err := stop(ctx, "terminate")
 	if left := s.env.Scope().Kill(ctx); left != nil {
 		return left
 	}
-	if there && err != nil {
+	if err != nil {
 		within, cancel := s.workload.stopContext(ctx)
-		if last := run(within, "offline"); !errors.Is(last, errUnknownVerb) {
+		if last := stop(within, "offline"); !errors.Is(last, errUnknownVerb) {
 			err = last
 		}
 		cancel()
@@ -168,24 +171,7 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 			return left
 		}
 	}
-	return s.workload.stopped("terminate or offline", err)
-}
-
-// poll runs a verb that checks the resource. While the resource's processes or its outside work may
-// run, a script that is missing or not executable is a finding and no failure. A deployment can leave
-// it so.
-func (s *scriptInstance) poll(ctx context.Context, verb string) error {
-	path := s.resource.Properties.Text("ScriptFilepath")
-	var trouble Trouble
-	err := s.run(ctx, verb)
-	if unusable := unix.Access(path, unix.X_OK); err != nil && unusable != nil {
-		if empty, unknown := s.env.Scope().Empty(); unknown == nil && !empty || s.workload.outside() {
-			err = nil
-			trouble = Trouble{Kind: CannotCheck, Text: "cannot run " + path + ": " + unusable.Error(), Advice: "restore the script on that node, and make it executable"}
-		}
-	}
-	SetTrouble(s.env, "script", trouble)
-	return err
+	return s.stopped("terminate or offline", err)
 }
 
 // LooksAlive turns its polls off if the script does not implement the verb.
@@ -203,42 +189,26 @@ func (s *scriptInstance) IsAlive(ctx context.Context) error {
 	return s.workload.check(func() error { return s.poll(ctx, "isalive") })
 }
 
-// Active runs isalive. If the script is missing, only processes in the scope can be running. A
+// Active runs isalive. If the script cannot be run, only processes in the scope can be running. A
 // recorded workload may merely hang or be queued, so it does not count as inactive until it has
 // been stopped.
 func (s *scriptInstance) Active(ctx context.Context) (bool, error) {
 	if s.workload.declaredInside() { // isalive may check a service that another resource runs
-		return false, nil
+		return s.absent()
 	}
 	if s.workload.diedWithWork() {
 		return true, nil
 	}
-	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
-	if err != nil && s.workload.state() == workloadNone {
-		return false, nil
-	}
-	if err == nil {
-		err = s.IsAlive(ctx)
-	}
+	err := s.probe(ctx)
 	exit := (*Exit)(nil)
 	switch {
 	case err == nil:
 		return true, nil
 	case s.workload.state() != workloadNone:
-	case errors.Is(err, errUnknownVerb), errors.As(err, &exit) && exit.Signal == 0:
-		return false, nil
+	case s.isUnusable(err), errors.Is(err, errUnknownVerb), errors.As(err, &exit) && exit.Signal == 0:
+		return s.absent()
 	}
 	return false, fmt.Errorf("cannot tell whether it is active: %w", err)
 }
 
-func (s *scriptInstance) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), orDefault(s.resource.PendingTimeout, DefaultPendingTimeout))
-	defer cancel()
-	if _, err := os.Stat(s.resource.Properties.Text("ScriptFilepath")); err != nil {
-		return nil
-	}
-	if err := s.run(ctx, "close"); err != nil && !errors.Is(err, errUnknownVerb) {
-		return err
-	}
-	return nil
-}
+func (s *scriptInstance) Close() error { return s.runOptional("close") }

@@ -57,6 +57,12 @@ func (w workload) state() workloadState {
 
 func (w workload) outside() bool { return w.state() == workloadOutside }
 
+// mayRun reports whether the resource has processes or outside work.
+func (w workload) mayRun() bool {
+	empty, unknown := w.env.Scope().Empty()
+	return unknown == nil && !empty || w.outside()
+}
+
 // declaredInside reports whether the administrator asserts that the scope holds all the work.
 func (w workload) declaredInside() bool { return w.resource.Properties.Get(WorkOutside) == uint32(0) }
 

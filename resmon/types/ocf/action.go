@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/host/savedscript"
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
@@ -170,9 +171,9 @@ func (i *instance) succeed(ctx context.Context, action string, limit time.Durati
 	return err
 }
 
-// run runs an action, and kills it when limit passes or ctx ends. An error means that there was no
-// exit code. i.turn is held.
-func (i *instance) run(ctx context.Context, action string, depth int, interval, limit time.Duration) (outcome, error) {
+// runVersion runs an action, and kills it when limit passes or ctx ends. An error means that there
+// was no exit code. i.turn is held.
+func (i *instance) runVersion(ctx context.Context, v savedscript.Version, action string, depth int, interval, limit time.Duration) (outcome, error) {
 	out := outcome{action: action}
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline))
@@ -188,8 +189,12 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	}
 	output := &agentOutput{keep: types.KeepOutput(i.env, action)}
 	ended := make(chan error, 1)
+	env := i.environ(action, depth, interval, limit)
+	if v.Library != "" {
+		env = append(env, "OCF_FUNCTIONS_DIR="+v.Library)
+	}
 	process, end, err := i.start(types.Command{
-		Path: i.path, Args: []string{action}, Env: i.environ(action, depth, interval, limit), Dir: "/",
+		Path: v.Path, Args: append(slices.Clone(v.Args), action), Env: env, Dir: "/",
 		Output: output.take, NoWait: true, ExtraOutput: true,
 	}, limit, abort, func(how error) { ended <- how })
 	if err != nil {

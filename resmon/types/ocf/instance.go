@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/restypes"
+	"clusd/internal/host/savedscript"
 	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
@@ -125,6 +126,7 @@ func (i *instance) Online(ctx context.Context) error {
 		}
 		i.setStopped(false)
 		i.stopNotice = nil
+		i.script().Save()
 		if err := errors.Join(i.remember(success), i.recordRole(roleUnpromoted)); err != nil {
 			return err
 		}
@@ -199,6 +201,7 @@ func (i *instance) stop(ctx context.Context, limit time.Duration) error {
 	if err = i.env.Scope().Kill(ctx); err != nil {
 		return err
 	}
+	i.script().Stopped()
 	i.setStopped(out.code == success || out.code == notInstalled && started == notInstalled)
 	return i.recordRole(roleNone)
 }
@@ -287,6 +290,10 @@ func (i *instance) IsAlive(ctx context.Context) error {
 // monitor returns nil if the resource is running. A degraded state is a trouble.
 func (i *instance) monitor(ctx context.Context, depth int, interval time.Duration) error {
 	out, err := i.run(ctx, "monitor", depth, interval, i.limit("monitor", depth))
+	if savedscript.CannotRun(err) { // a failure would need a stop, which could not run either
+		types.SetTrouble(i.env, scriptSubject, types.Trouble{Kind: types.CannotCheck, Text: "cannot run " + err.Error(), Advice: savedscript.RestoreAdvice})
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -320,6 +327,9 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 	err := i.exclusively(ctx, false, func(ctx context.Context) (err error) {
 		i.stopping = i.isStopped() // it proves the stop; the monitor of a running server must see the cluster
 		code, err = i.probe(ctx)
+		if err == nil && code == notRunning && i.isStopped() {
+			i.script().Discard()
+		}
 		return err
 	})
 	return code != notRunning, err

@@ -87,6 +87,21 @@ func TestInitScriptStopFails(t *testing.T) {
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 }
 
+// A service outside the scope still stops after its package has removed the script.
+func TestInitScriptRemoved(t *testing.T) {
+	n, r := initService(t, `start) touch lock;; stop) rm -f lock;; status) test -e lock || exit 3;;`)
+	r.LooksAlive = 20e6
+	n.Run(resmon.Online, r, resmon.Onlined)
+	if err := os.Remove("/etc/init.d/svc"); err != nil {
+		t.Fatal(err)
+	}
+	n.AwaitTrouble(types.InDanger, "script")
+	n.Run(resmon.Offline, r, resmon.Stopped)
+	if _, err := os.Stat(filepath.Join(n.Dir, "lock")); err == nil {
+		t.Error("called stopped, but it runs")
+	}
+}
+
 // A daemon may write its PID file after start-stop-daemon has returned.
 func TestInitScriptLatePIDFile(t *testing.T) {
 	n, r := initService(t, `start) /sbin/start-stop-daemon --start --background --chdir . --pidfile $PWD/pid --startas /bin/sh -- \
