@@ -444,7 +444,7 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.searchFailed && !known {
 		x.clean[id] = "" // it was created while this node was active
 	}
-	x.standby.add(id)
+	x.standby.recordChanged(id)
 	x.takeProbe(id, l.Probe)
 	r := x.runs[id]
 	if r == nil {

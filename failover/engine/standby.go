@@ -52,6 +52,10 @@ type standby struct {
 	// reload. It matters for a script, whose isalive may see the owner's copy, and whose offline may
 	// stop that.
 	distrust map[string]int
+	// untried has the resources that this node has not yet seen online on another node. The value says
+	// that the planner's record has changed since the last tick.
+	untried map[string]bool
+	first   []string // scripts that have just come online, and are probed out of turn
 
 	probed map[string]health.Obstacle // what the probes have shown
 	// checked holds the last result of Config.Readiness. It is nil until there is one.
@@ -70,7 +74,7 @@ type failingProbe struct{ times, skip int }
 func newStandby() *standby {
 	return &standby{
 		exists: map[string]bool{}, probing: map[uint64]string{}, failing: map[string]*failingProbe{},
-		distrust: map[string]int{}, probed: map[string]health.Obstacle{},
+		distrust: map[string]int{}, untried: map[string]bool{}, probed: map[string]health.Obstacle{},
 	}
 }
 
@@ -82,8 +86,17 @@ func (s *standby) add(id string) {
 	s.exists[id] = true
 }
 
+// recordChanged is add for a resource whose record in the planner is new or has changed.
+func (s *standby) recordChanged(id string) {
+	if _, untried := s.untried[id]; untried || !s.exists[id] {
+		s.untried[id] = true
+	}
+	s.add(id)
+}
+
 // remove ends the probes of a deleted resource.
 func (s *standby) remove(id string) {
+	delete(s.untried, id)
 	delete(s.distrust, id)
 	if s.exists[id] {
 		s.exists[id] = false
@@ -99,6 +112,11 @@ func (s *standby) distrustAll() {
 
 // next returns a resource whose turn has come, or "". The resource gets a new turn.
 func (s *standby) next() string {
+	if len(s.first) > 0 {
+		id := s.first[0]
+		s.first = s.first[1:]
+		return id
+	}
 	for s.allowance > 0 && len(s.turns) > 0 && s.turns[0].due <= s.ticks {
 		id := s.turns[0].resource
 		s.turns = s.turns[1:]
@@ -117,7 +135,32 @@ func (x *executor) tickStandby() {
 	s := x.standby
 	s.ticks++
 	s.allowance = maxRoutineProbes + len(s.turns)/spreadTicks
+	x.tryNewScripts()
 	x.probeDue()
+}
+
+// tryNewScripts has a script probed as soon as another node first runs it. An isalive that succeeds
+// at that moment most likely sees the owner's copy, so what it finds is only reported.
+func (x *executor) tryNewScripts() {
+	s := x.standby
+	if x.out || x.inc == 0 || x.e.sharesMachine {
+		return
+	}
+	for id, changed := range s.untried {
+		if !changed {
+			continue
+		}
+		s.untried[id] = false
+		l := x.liveResource(id)
+		if l == nil || l.State != failover.ResourceOnline || x.runs[id] != nil {
+			continue
+		}
+		delete(s.untried, id)
+		if s.distrust[id] == 0 && registry.SameName(x.resource(id).Type, typeScript) {
+			s.distrust[id] = 1
+			s.first = append(s.first, id)
+		}
+	}
 }
 
 // probeDue begins the probes whose turn has come.

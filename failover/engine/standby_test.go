@@ -176,6 +176,47 @@ func TestScriptSeesTheOwner(t *testing.T) {
 	})
 }
 
+// A script whose isalive has always seen the owner's copy is reported at once, and is never stopped.
+func TestNewScriptSeesTheOwner(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		owner, standby := w.list[0], w.list[1]
+		w.group("g", "r1")
+		w.must(owner.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+			return errors.Join(err, tx.SetString(key, schema.ValType, typeScript))
+		}))
+		standby.mon.Script(func(c resmon.Command) fakemon.Behaviour {
+			return fakemon.Behaviour{Active: c.Resource.ID == "r1" && slices.Contains(owner.kinds(), resmon.Online)}
+		})
+		time.Sleep(2 * round)
+		owner.do(online("g"))
+		owner.until(failover.GroupOnline, 1)
+		for _, wait := range []time.Duration{5 * time.Second, 3 * round} {
+			time.Sleep(wait)
+			_, lines := owner.report()
+			stopped := slices.Contains(standby.kinds(), resmon.Offline) || slices.Contains(standby.kinds(), resmon.Terminate)
+			if stopped || !strings.HasPrefix(lines, `in-danger: resource "r1" also seems to run on NODE2`) {
+				t.Fatalf("after %v: the commands %v, and the findings %q", wait, standby.kinds(), lines)
+			}
+		}
+	})
+}
+
+// A hazard is a warning, but the cluster still counts on the node.
+func TestHazardOnStandby(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := standbyWorld(t)
+		w.list[1].setObstacles(map[string]health.Obstacle{"r1": {Problem: "it starts at boot", Doubt: true, Hazard: true}})
+		time.Sleep(round)
+		if _, found := w.list[0].report(); found != "in-danger: resource \"r1\" is in danger on NODE2: it starts at boot\n" || w.drainIsOutage("") {
+			t.Errorf("findings %q; a drain is an outage: %v", found, w.drainIsOutage(""))
+		}
+	})
+}
+
 // The probes of a new resource begin after a minute, whenever the resource was created.
 func TestSecondCopyOfNewResource(t *testing.T) {
 	t.Parallel()

@@ -19,6 +19,8 @@ type Obstacle struct {
 	Running bool `json:"running,omitempty"`
 	// Spared means that the node finds a copy of a script, but leaves it, as it may be the owner's.
 	Spared bool `json:"spared,omitempty"`
+	// Hazard means that the resource could start there, but might run twice or fail to stop.
+	Hazard bool `json:"hazard,omitempty"`
 }
 
 // NodeObstacle is the Obstacle of a possible owner.
@@ -88,6 +90,8 @@ func (a *assessment) judgeObstacles(r *ResourceReport, object Object) {
 		switch {
 		case o.Spared:
 			kind, format = InDanger, "resource %q also seems to run on %s"
+		case o.Hazard:
+			kind, format = InDanger, troubleTexts[InDanger]
 		case o.Running:
 			kind, format = StartedByHand, "resource %q runs outside of the cluster on %s"
 		case o.Doubt:
