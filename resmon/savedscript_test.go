@@ -5,10 +5,14 @@ package resmon
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/host/savedscript"
+	"clusd/resmon/types"
 )
 
 // slips are the ways in which an administrator or a deployment breaks a script.
@@ -83,4 +87,52 @@ func TestBrokenScriptNeverRan(t *testing.T) {
 		}
 		_ = os.Remove(path) // it may be missing
 	}
+}
+
+// The first orderly stop of outside work is repeated, to learn whether it would succeed after a crash.
+func TestStopIsRepeatedOnce(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	for _, c := range []struct {
+		verbs string
+		want  savedscript.Repetition
+		stops int // runs of offline in two stops
+	}{
+		{`online) touch on;; offline) rm -f on;;`, savedscript.Succeeded, 3},
+		{`online) touch on;; offline) rm on;;`, savedscript.Failed, 4},
+		{`online) touch on;; offline) rm on;; terminate) rm -f on;;`, savedscript.Succeeded, 2},
+		{`online) touch on; sleep 1000 >/dev/null 2>&1 & ;; offline) rm on;;`, savedscript.Untried, 2},
+	} {
+		r := n.script(c.verbs + ` isalive) test -e on;;`)
+		before := strings.Count(n.verbs(), "offline")
+		for range 2 {
+			n.run(Online, r, Onlined)
+			if e := n.run(Offline, r, Stopped); !e.Graceful {
+				t.Errorf("%s: %+v", c.verbs, e)
+			}
+		}
+		got := savedscript.New(savedscript.Dir, "", "", r.Properties.Text("ScriptFilepath")).Repetition()
+		if stops := strings.Count(n.verbs(), "offline") - before; got != c.want || stops != c.stops {
+			t.Errorf("%s: %q after %d runs of offline", c.verbs, got, stops)
+		}
+	}
+}
+
+// A script with outside work is reported if it lies on a disk that it depends on.
+func TestScriptOnDiskOfGroup(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	r := n.script(`online) touch on;; offline) rm -f on;; isalive) test -e on;;`)
+	for _, point := range []string{n.dir[:len(n.dir)-1], n.dir} {
+		r.Providers = []types.Provider{{ID: "d", Name: point, Type: "Physical Disk", Properties: Properties{"MountPoint": point}}}
+		n.run(Online, r, Onlined)
+		if point != n.dir {
+			n.run(Offline, r, Stopped)
+		}
+	}
+	e := n.wait("the trouble", func(e Event) bool { return e.Facts != nil && len(e.Facts.Troubles) > 0 })
+	if text := e.Facts.Troubles["script on disk"].Text; !strings.Contains(text, strconv.Quote(n.dir)) {
+		t.Errorf("%+v", e.Facts)
+	}
+	n.run(Offline, r, Stopped)
 }

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"errors"
+	"time"
 
 	"clusd/internal/host/grace"
 	"clusd/internal/host/savedscript"
@@ -16,6 +17,8 @@ type executable struct {
 	environ  func() []string
 	unknown  int    // the exit status for a verb that is not implemented, or -1
 	aliveIf  string // the verb that succeeds while the resource runs
+	// forcedStop has the verbs that Terminate tries until one succeeds.
+	forcedStop []string
 }
 
 func newSavedScript(r Resource, path string) savedscript.Script {
@@ -54,8 +57,41 @@ func (x executable) offline(ctx context.Context, verb string) error {
 	if err := awaitEmpty(ctx, scope, nil); err != nil {
 		return err
 	}
+	wasOutside := x.workload.outside()
 	x.Stopped()
-	return x.workload.forget()
+	if err := x.workload.forget(); err != nil || !wasOutside {
+		return err
+	}
+	return x.repeatStop(ctx)
+}
+
+// repeatTime limits a repeated stop, because it delays the start on the next node.
+const repeatTime = 2 * time.Second
+
+// repeatStop tries whether the stop succeeds when nothing runs, as it must after a crash of outside
+// work. It follows a successful stop, and is skipped for a version of the script that has passed.
+func (x executable) repeatStop(ctx context.Context) error {
+	if known := x.Repetition(); known == savedscript.Succeeded || known == savedscript.Slow || x.Change() != "" {
+		return nil
+	}
+	brief, cancel := context.WithTimeout(ctx, grace.Period(ctx, repeatTime))
+	defer cancel()
+	result := savedscript.Failed
+	for _, verb := range x.forcedStop {
+		err := x.run(brief, verb)
+		if err == nil {
+			result = savedscript.Succeeded
+			break
+		}
+		if wasKilled(err) {
+			result = savedscript.Slow
+			break
+		}
+	}
+	if ctx.Err() == nil {
+		x.SetRepetition(result)
+	}
+	return x.workload.env.Scope().Kill(ctx)
 }
 
 // poll runs a verb that checks the resource. A script that an edit or a deployment has broken is a

@@ -21,6 +21,7 @@ type initScript struct {
 func (s *initScript) script() executable {
 	return executable{
 		Script: newSavedScript(s.resource, s.path), workload: s.workload(), unknown: -1, aliveIf: "status",
+		forcedStop: []string{"stop"},
 		environ: func() []string {
 			return append(s.env.Environ(), "CLUSD_SERVICE_PARAMETERS="+s.resource.Properties.Text("StartupParameters"))
 		},

@@ -38,7 +38,8 @@ func (script) Open(env Env, r Resource) (Instance, error) {
 	path := r.Properties.Text("ScriptFilepath")
 	s := &scriptInstance{env: env, resource: r, executable: executable{
 		Script: newSavedScript(r, path), workload: newWorkload(env, r, path), unknown: unknownVerb, aliveIf: "isalive",
-		environ: func() []string { return append(env.Environ(), "CLUSD_RESOURCE_TYPE="+r.Type) },
+		forcedStop: []string{"terminate", "offline"},
+		environ:    func() []string { return append(env.Environ(), "CLUSD_RESOURCE_TYPE="+r.Type) },
 	}}
 	if path == "" || checkScript(r.Properties) != nil {
 		return s, nil // Online reports what is missing

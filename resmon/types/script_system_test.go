@@ -19,7 +19,10 @@ type able struct{ deaf }
 
 func (a able) Scope() types.Scope { return a }
 
-func (able) Start(_ types.Command, exited func(error)) (types.Process, error) {
+func (able) Start(c types.Command, exited func(error)) (types.Process, error) {
+	if _, err := os.Stat(c.Path); err != nil {
+		return nil, err
+	}
 	exited(nil)
 	return gone{}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"clusd/internal/host/atomicfile"
@@ -18,7 +19,8 @@ import (
 type workload struct {
 	env      Env
 	resource Resource
-	path     string
+	script   string
+	path     string // of the record
 }
 
 // markerDir holds the records of workloads.
@@ -44,7 +46,7 @@ const (
 func newWorkload(env Env, r Resource, script string) workload {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(r.Node + "\x00" + script)) // never fails
-	return workload{env, r, filepath.Join(markerDir, fmt.Sprintf("%s-%x", r.ID, h.Sum64()))}
+	return workload{env, r, script, filepath.Join(markerDir, fmt.Sprintf("%s-%x", r.ID, h.Sum64()))}
 }
 
 func (w workload) state() workloadState {
@@ -83,7 +85,26 @@ func (w workload) judge(noProcess bool) error {
 		return err
 	}
 	w.bootRecord().keep(w.env)
+	w.reportScriptOnDisk()
 	return nil
+}
+
+// reportScriptOnDisk reports a script with outside work that lies on a disk of its providers. A fault
+// of that disk takes away the script and the means to see the work, so nothing could prove the stop.
+func (w workload) reportScriptOnDisk() {
+	for _, p := range w.resource.Providers {
+		point := p.Properties.Text("MountPoint")
+		if strings.HasSuffix(strings.ToLower(p.Type), ":filesystem") { // the OCF agent
+			point = p.Properties.Text("directory")
+		}
+		if filepath.IsAbs(point) && strings.HasPrefix(filepath.Clean(w.script), filepath.Clean(point)+"/") {
+			SetTrouble(w.env, "script on disk", Trouble{
+				Kind:   InDanger,
+				Text:   fmt.Sprintf("its script is on the disk %q, so its outside work may not be stopped if that disk or the node fails", p.Name),
+				Advice: "install the script on each node, and set ScriptFilepath to that file",
+			})
+		}
+	}
 }
 
 // record changes the state. Only a stop ends workloadOutside.

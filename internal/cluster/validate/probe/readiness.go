@@ -51,12 +51,16 @@ func (m *machine) obstacles(ctx context.Context, all []resource, node string) ma
 			providers[r.group] = append(providers[r.group], r)
 		}
 	}
+	dangers := &hazards{machine: m}
 	for _, r := range ownable(all, node) {
 		if m.hasType(r.kind) != nil {
 			continue
 		}
 		err := m.hasFiles(ctx, r)
 		if err == nil || errors.Is(err, errMoves) {
+			if o := dangers.of(r); o.Problem != "" {
+				obstacles[r.id] = o
+			}
 			continue
 		}
 		o := health.Obstacle{Problem: shorten(err.Error()), Advice: "fix that there, or correct the resource's properties or possible owners"}
