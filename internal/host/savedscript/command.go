@@ -2,6 +2,8 @@ package savedscript
 
 import (
 	"bytes"
+	"context"
+	"os/exec"
 	"regexp"
 	"strings"
 )
@@ -38,4 +40,17 @@ func command(text []byte, saved, original string) Version {
 		v.Args = append(v.Args, saved)
 	}
 	return v
+}
+
+// HasSyntaxError reports whether the present version is a shell script that its shell cannot parse.
+// Such a script may still work, as one does that changes the options of the parser.
+func (s Script) HasSyntaxError(ctx context.Context) bool {
+	const syntaxError = 2   // the exit status of the shells
+	text, _ := read(s.Path) // no text is no shell script
+	words := interpreter(text)
+	if !shell.MatchString(strings.Join(words, " ")) {
+		return false
+	}
+	parse := exec.CommandContext(ctx, words[0], append(words[1:], "-n", s.Path)...)
+	return parse.Run() != nil && parse.ProcessState.ExitCode() == syntaxError
 }

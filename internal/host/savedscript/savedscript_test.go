@@ -157,6 +157,17 @@ func TestEditedStop(t *testing.T) {
 	}
 }
 
+func TestSyntaxError(t *testing.T) {
+	for text, want := range map[string]bool{
+		careless: false, careless + "if": true, "#!/usr/bin/env bash\nif": true,
+		"#!/usr/bin/env true\nif": false, "#!/none/sh\nif": false, "": false,
+	} {
+		if got := newLab(t, text).HasSyntaxError(t.Context()); got != want {
+			t.Errorf("%q: %v", text, got)
+		}
+	}
+}
+
 func TestOtherInterpreter(t *testing.T) {
 	l := newLab(t, "#!/usr/bin/env true\n")
 	l.must(os.Remove(l.Path))

@@ -124,6 +124,9 @@ func (i *instance) Online(ctx context.Context) error {
 		if err := i.agent.checkClone(i.resource.Clone); err != nil {
 			return err
 		}
+		if err := i.checkSyntax(ctx); err != nil {
+			return err
+		}
 		i.setStopped(false)
 		i.stopNotice = nil
 		i.script().Save()

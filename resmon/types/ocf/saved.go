@@ -3,6 +3,7 @@ package ocf
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"clusd/internal/host/savedscript"
@@ -22,6 +23,20 @@ func (i *instance) script() savedscript.Script {
 	s := savedscript.New(savedscript.Dir, i.resource.Node, i.resource.ID, i.path)
 	s.Library = library
 	return s
+}
+
+// checkSyntax refuses the start of an agent that a syntax error keeps from answering a probe. Its stop
+// and its probe would fail too, so nothing could prove it stopped after the start. i.turn is held.
+func (i *instance) checkSyntax(ctx context.Context) error {
+	if !i.script().HasSyntaxError(ctx) {
+		return nil
+	}
+	out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
+	if err == nil && out.code == badArguments { // also the shell's status for a syntax error
+		err = fmt.Errorf("%w: the agent has a syntax error: %s", types.ErrNotBegun, out.reason)
+		return &types.Failure{Retry: types.RetryElsewhere, Err: err}
+	}
+	return nil
 }
 
 // exitError carries an unwanted outcome through the package savedscript.
