@@ -104,7 +104,7 @@ func (s *sender) refresh(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	s.trouble.attempted(post(ctx, to.Webhook, body))
+	s.trouble.attempted(post(ctx, to.Settings, body))
 }
 
 // lastingEvents returns the announcements of the cluster that have not ended.

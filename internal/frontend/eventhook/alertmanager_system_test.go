@@ -68,7 +68,7 @@ func (a *alertmanager) start() {
 		}
 	})
 	a.t.Cleanup(a.stop)
-	testnode.Wait(a.t, func() error { return post(ctx, a.url(), []byte("[]")) })
+	testnode.Wait(a.t, func() error { return post(ctx, alert.Settings{Webhook: a.url()}, []byte("[]")) })
 }
 
 func (a *alertmanager) url() string { return "http://" + a.address + "/api/v2/alerts" }
@@ -155,7 +155,7 @@ func TestAlertmanager(t *testing.T) {
 	a.expect("resolved node-down critical: ended: "+nodeDown+"; a0 was down for 1m0s, and now runs on N1",
 		"resolved application-down critical: a1 was down for 1m0s, and now runs on N1")
 
-	if err := post(t.Context(), a.url(), []byte("{}")); !errors.Is(err, errRejected) {
+	if err := post(t.Context(), alert.Settings{Webhook: a.url()}, []byte("{}")); !errors.Is(err, errRejected) {
 		t.Errorf("another format: %v", err)
 	}
 }

@@ -204,13 +204,13 @@ func TestWebhook(t *testing.T) {
 		t.Errorf("got %q", got.Text)
 	}
 	for path, final := range map[string]bool{"/busy": false, "/moved": true, "/absent": true, "/echo-secret": false} {
-		if err := post(t.Context(), server.URL+path, nil); err == nil || errors.Is(err, errRejected) != final || strings.Contains(err.Error(), "secret") {
+		if err := post(t.Context(), alert.Settings{Webhook: server.URL + path}, nil); err == nil || errors.Is(err, errRejected) != final || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := post(ctx, server.URL+"/hang-secret", nil); err == nil || strings.Contains(err.Error(), "secret") {
+	if err := post(ctx, alert.Settings{Webhook: server.URL + "/hang-secret"}, nil); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("a webhook that hangs: %v", err)
 	}
 }

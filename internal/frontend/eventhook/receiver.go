@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	maxAnswerBytes = 64 << 10 // of a webhook's response, which is read and dropped
+	maxAnswerBytes = 64 << 10 // of a webhook's response
 	maxRetryAfter  = 15 * time.Minute
 	scriptPath     = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	scriptWait     = 100 * time.Millisecond // for its standard input to close after it has ended
@@ -40,11 +40,11 @@ var (
 
 // busyError is the refusal of a server that has named the time for the next attempt.
 type busyError struct {
-	status int
-	wait   time.Duration
+	text string
+	wait time.Duration
 }
 
-func (e busyError) Error() string { return fmt.Sprintf("HTTP status %d", e.status) }
+func (e busyError) Error() string { return e.text }
 
 // send makes one attempt to deliver an event to a script or a webhook. It returns when ctx ends.
 // Its error has no secret.
@@ -56,23 +56,23 @@ func send(ctx context.Context, to alert.Settings, e *Event, now time.Time) error
 	if err != nil {
 		return err
 	}
-	return post(ctx, to.Webhook, body)
+	return post(ctx, to, body)
 }
 
 // post sends JSON to a webhook. It follows no redirect.
-func post(ctx context.Context, address string, body []byte) error {
+func post(ctx context.Context, to alert.Settings, body []byte) error {
 	return withTrust(func(roots *x509.CertPool) error {
 		c := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 		if roots != nil {
 			secure := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 			c.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: secure}
 		}
-		return postWith(ctx, c, address, body)
+		return postWith(ctx, c, to, body)
 	})
 }
 
-func postWith(ctx context.Context, c *http.Client, address string, body []byte) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+func postWith(ctx context.Context, c *http.Client, to alert.Settings, body []byte) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.Webhook, bytes.NewReader(body))
 	if err != nil {
 		return withoutURL(err)
 	}
@@ -83,14 +83,8 @@ func postWith(ctx context.Context, c *http.Client, address string, body []byte) 
 		return withoutURL(err)
 	}
 	defer answer.Body.Close()
-	_, _ = io.CopyN(io.Discard, answer.Body, maxAnswerBytes) // so that the connection can be used again
-	switch code := answer.StatusCode; {
-	case code/100 == 2:
-		return nil
-	case code/100 == 5, code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:
-		return busyError{code, retryAfter(answer.Header.Get("Retry-After"), time.Now())}
-	}
-	return fmt.Errorf("%w: HTTP status %d", errRejected, answer.StatusCode)
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswerBytes)) // the status stands without it
+	return judgeAnswer(to, answer.StatusCode, answer.Header, string(text))
 }
 
 // retryAfter returns the wait that a Retry-After header asks for, from 0 to maxRetryAfter.

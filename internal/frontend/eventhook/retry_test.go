@@ -100,11 +100,11 @@ func TestNewCertificateAuthority(t *testing.T) {
 	defer server.Close()
 	dir := t.TempDir()
 	t.Setenv("SSL_CERT_DIR", dir)
-	if err := post(t.Context(), server.URL, nil); !strings.Contains(fmt.Sprint(err), "unknown authority") || errors.Is(err, errRejected) {
+	if err := post(t.Context(), alert.Settings{Webhook: server.URL}, nil); !strings.Contains(fmt.Sprint(err), "unknown authority") || errors.Is(err, errRejected) {
 		t.Fatalf("before the installation: %v", err)
 	}
 	installAuthority(t, dir, server)
-	check(t, post(t.Context(), server.URL, nil))
+	check(t, post(t.Context(), alert.Settings{Webhook: server.URL}, nil))
 }
 
 func installAuthority(t *testing.T, dir string, of *httptest.Server) {
