@@ -1,4 +1,4 @@
-// Package sockets ends the TCP connections of other programs on this machine.
+// Package sockets lists and ends the TCP connections of other programs on this machine.
 package sockets
 
 import (

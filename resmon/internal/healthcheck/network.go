@@ -62,32 +62,6 @@ func Get(ctx context.Context, url string) error {
 	return nil
 }
 
-// Port checks a TCP server. It is not safe for concurrent use.
-type Port struct {
-	reacts bool // the server has sent data or closed a connection before
-}
-
-// Connect opens a connection, ends its own half, and waits until the server sends data or closes
-// the other. A connection alone proves little, because the kernel also accepts it for a process
-// that hangs. It suffices only for a server that has never reacted.
-func (p *Port) Connect(ctx context.Context, address string) error {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return explain(ctx, err)
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_ = conn.(*net.TCPConn).CloseWrite() // the server may have closed it already
-	_, _ = conn.Read(make([]byte, 1))    // data, the end and a reset are all reactions
-	switch {
-	case ctx.Err() == nil:
-		p.reacts = true
-	case p.reacts:
-		return ErrTimeout
-	}
-	return nil
-}
-
 // explain returns the cause of a network error. The result quotes neither the URL nor the server.
 func explain(ctx context.Context, err error) error {
 	var lookup *net.DNSError
