@@ -22,6 +22,7 @@ func awaitOpenPorts(t *testing.T, n *nodes.Node) {
 }
 
 // With ProbePort, an address starts although the network answers the ARP probes for it.
+// So it does with IgnoreARPFrom. A validation warns if neither is set.
 func TestNetworkAnswersARP(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Nodes: 2, Interconnects: 1})
 	address := nodes.Free(0, 100)
@@ -40,4 +41,19 @@ func TestNetworkAnswersARP(t *testing.T) {
 	}
 	_, problems := validateOn(t, owner, "ports")
 	wantProblems(t, problems, `warning: TCP port 9999 \(ProbePort of "Web IP"\) of `+owner.Name)
+
+	// Without ProbePort, the same answers would fail the next start.
+	if err := c.Set("Web IP", "ProbePort=0"); err != nil {
+		t.Fatal(err)
+	}
+	_, problems = validateOn(t, owner, "network")
+	wantProblems(t, problems, "Only one network", `warning: Another machine \(.*\) answers for the address .* of resource "Web IP"`)
+	if err := c.Set("Web IP", "IgnoreARPFrom=any"); err != nil {
+		t.Fatal(err)
+	}
+	_, problems = validateOn(t, owner, "network")
+	wantProblems(t, problems, "Only one network")
+	next := others(c, owner)[0]
+	c.Move(t, "Web", next)
+	c.WaitOnline(t, "Web", next)
 }

@@ -191,6 +191,9 @@ type Programs struct {
 	StartAtBoot []string // clustered services that the init system starts, whoever may own them
 
 	RestartPolicies []RestartPolicy
+
+	Rivals    []Rival
+	RivalsErr string // why they are unknown
 }
 
 // RestartPolicy is a container of a clustered unit that Docker restarts by itself.

@@ -82,6 +82,7 @@ func (t *Target) route(from *Node) string {
 }
 
 func checkNetwork(f *Facts, out *findings) string {
+	checkRivals(f, out)
 	if len(f.Nodes) == 1 {
 		return "there is only one node"
 	}

@@ -72,11 +72,11 @@ func (i *instance) Online(ctx context.Context) error {
 	if w, err = l.narrowPrefix(w); err != nil {
 		return err
 	}
-	if i.resource.Properties.Number("ProbePort") != 0 && w.addr().Is4() {
+	w.proxies = proxiesOf(i.resource.Properties)
+	if w.proxies != nil && w.addr().Is4() {
 		if err = i.outwaitFormerOwner(ctx, l, w); err != nil {
 			return err
 		}
-		w.ignoreARP = true
 	}
 	if err = registerAddress(i.env, w); err != nil {
 		return err
@@ -122,7 +122,7 @@ func registerAddress(env types.Env, w wanted) error {
 // former owner whose processes were all killed. Any later answer is not from a node.
 func (i *instance) outwaitFormerOwner(ctx context.Context, l *link, w wanted) error {
 	for expired := time.Now().Add(lifetime); time.Now().Before(expired); {
-		mac, err := l.probe(ctx, w.addr())
+		mac, err := l.probe(ctx, w.addr(), nil)
 		if err != nil || mac == nil {
 			return err
 		}
@@ -137,11 +137,11 @@ func (i *instance) outwaitFormerOwner(ctx context.Context, l *link, w wanted) er
 }
 
 // claim adds the address once no other machine has it.
-func (i *instance) claim(ctx context.Context, l *link, w wanted) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, duplicateTimeout, errStillInUse)
+func (i *instance) claim(online context.Context, l *link, w wanted) error {
+	ctx, cancel := context.WithTimeoutCause(online, duplicateTimeout, errStillInUse)
 	defer cancel()
 	w.handedOver = string(i.env.Input()) == types.HandedOver
-	for ; ; w.handedOver = false {
+	for last := ""; ; w.handedOver = false {
 		holder, err := l.claim(ctx, w)
 		if err == nil && holder == "" {
 			return nil
@@ -149,11 +149,17 @@ func (i *instance) claim(ctx context.Context, l *link, w wanted) error {
 		if err != nil && !errors.Is(context.Cause(ctx), errStillInUse) {
 			return err
 		}
-		text := w.inUse(holder)
+		if holder != "" { // otherwise the time has run out during the probe
+			last = holder
+		}
+		text := w.inUse(last)
 		i.env.Progress(text)
 		select {
 		case <-ctx.Done():
 			i.decline()
+			if w.addr().Is4() && online.Err() == nil {
+				text += l.explainHolder(online, w)
+			}
 			return errors.New(text)
 		case <-time.After(duplicatePause):
 		}

@@ -17,7 +17,7 @@ func Kinds() []types.Kind {
 	kinds := []types.Kind{
 		{Code: addressType{}, Info: types.Info{Name: typeIPv4, Check: checkIPv4, OneOf: []string{"Address", "EnableDhcp"}, Properties: []types.Property{
 			types.Text("Address"), types.Text("SubnetMask"), types.Text("Network"),
-			types.YesNo("EnableDhcp"), types.YesNo("OverrideAddressMatch"),
+			types.YesNo("EnableDhcp"), types.YesNo("OverrideAddressMatch"), types.Text("IgnoreARPFrom"),
 			number("EnableNetBIOS", 1, 2), number("ProbePort", 0, math.MaxUint16), number("ProbeFailureThreshold", 0, math.MaxUint32),
 			types.Shown(types.Text("DhcpAddress")), types.Shown(types.Text("DhcpServer")), types.Shown(types.Text("DhcpSubnetMask")),
 			types.Shown(time64("LeaseExpiresTime")), types.Shown(time64("LeaseObtainedTime")),

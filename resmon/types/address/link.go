@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -236,12 +237,12 @@ func (l *link) promote() error {
 // claim adds an address unless another machine has it. In that case, holder names the machine, or
 // is " " if it is unknown.
 func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
-	if w.addr().Is4() && !w.ignoreARP {
+	if w.addr().Is4() && !slices.Contains(w.proxies, anyProxy) {
 		probe := l.probe
 		if w.handedOver {
 			probe = l.probeBriefly
 		}
-		mac, perr := probe(ctx, w.addr())
+		mac, perr := probe(ctx, w.addr(), w.proxies)
 		if perr != nil {
 			return "", perr
 		}

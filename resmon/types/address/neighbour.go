@@ -17,14 +17,14 @@ import (
 )
 
 // probe sends ARP probes for an IPv4 address (RFC 5227 2.1). It returns the hardware address of a
-// machine that has the address or is also probing for it, or nil.
-func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
-	return l.probeFor(ctx, ip, conflictingSender, probeCount, probeEvery)
+// machine that has the address or is also probing for it, or nil. The proxies do not count.
+func (l *link) probe(ctx context.Context, ip netip.Addr, ignored proxies) (net.HardwareAddr, error) {
+	return l.probeFor(ctx, ip, conflictExcept(ignored), probeCount, probeEvery)
 }
 
 // probeBriefly is probe with one short attempt.
-func (l *link) probeBriefly(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
-	return l.probeFor(ctx, ip, conflictingSender, 1, briefProbeTime)
+func (l *link) probeBriefly(ctx context.Context, ip netip.Addr, ignored proxies) (net.HardwareAddr, error) {
+	return l.probeFor(ctx, ip, conflictExcept(ignored), 1, briefProbeTime)
 }
 
 // probeHolder is probe for a node that does not want the address. Other nodes may ask at the same
@@ -87,6 +87,16 @@ func conflictingSender(frame []byte, ip netip.Addr) net.HardwareAddr {
 		return p.SenderHardwareAddr
 	}
 	return nil
+}
+
+// conflictExcept returns conflictingSender without the frames of proxies.
+func conflictExcept(ignored proxies) senderTest {
+	return func(frame []byte, ip netip.Addr) net.HardwareAddr {
+		if mac := conflictingSender(frame, ip); !ignored.has(mac.String()) {
+			return mac
+		}
+		return nil
+	}
 }
 
 func holdingSender(frame []byte, ip netip.Addr) net.HardwareAddr {

@@ -21,9 +21,18 @@ type wanted struct {
 
 	// handedOver means that another node has just released the address.
 	handedOver bool
-	// ignoreARP means that an answer to an ARP probe does not prove a duplicate. It is set behind a
-	// load balancer, because a cloud's network may answer for every address.
-	ignoreARP bool
+	// proxies are the machines whose answer to an ARP probe does not prove a duplicate.
+	proxies proxies
+}
+
+// proxiesOf returns the machines whose answers a resource ignores. Behind a load balancer that is
+// all of them, because a cloud's network may answer for every address.
+func proxiesOf(p types.Properties) proxies {
+	if p.Number("ProbePort") != 0 {
+		return proxies{anyProxy}
+	}
+	list, _ := parseProxies(p.Text("IgnoreARPFrom")) // checkIPv4 reports the error
+	return list
 }
 
 func (w wanted) addr() netip.Addr { return w.prefix.Addr() }
@@ -227,6 +236,9 @@ func checkIPv4(p types.Properties) error {
 		if bits == 0 || ones == 0 {
 			return fmt.Errorf("property SubnetMask: %q is not a mask such as 255.255.255.0", mask)
 		}
+	}
+	if _, err := parseProxies(p.Text("IgnoreARPFrom")); err != nil {
+		return err
 	}
 	// Cloud clusters use link-local addresses as placeholders.
 	addr, err := usable(p, p.Number("OverrideAddressMatch") == 1)

@@ -42,7 +42,10 @@ func (a *Agent) programs(ctx context.Context) (validate.Programs, error) {
 	m := newMachine(all, a.FindType)
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout*3/4) // answer even if podman hangs
 	defer cancel()
-	p := m.check(ctx, all, strconv.FormatUint(uint64(a.DB.NodeID()), 10))
+	node := strconv.FormatUint(uint64(a.DB.NodeID()), 10)
+	rivals, problem := findRivals(ctx, ownable(all, node))
+	p := m.check(ctx, all, node)
+	p.Rivals, p.RivalsErr = rivals, problem
 	p.RestartPolicies = m.restartPolicies(ctx, all)
 	return p, nil
 }

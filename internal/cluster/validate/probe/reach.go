@@ -9,7 +9,18 @@ import (
 	"clusd/internal/cluster/validate"
 	"clusd/internal/workload"
 	"clusd/internal/workload/all"
+	"clusd/resmon/types"
 )
+
+// addressIn returns the address of an address resource. It is invalid if there is none yet.
+func addressIn(p types.Properties) netip.Addr {
+	text := p.Text("Address")
+	if p.Number("EnableDhcp") == 1 {
+		text = p.Text("DhcpAddress")
+	}
+	a, _ := netip.ParseAddr(text)
+	return a
+}
 
 // loadReach finds the resources that other nodes must reach. It needs f.Health.
 func loadReach(tx *registry.Tx, f *validate.Facts) error {
@@ -18,11 +29,7 @@ func loadReach(tx *registry.Tx, f *validate.Facts) error {
 		database, isDatabase := all.Find(r.kind).(workload.Database)
 		switch p := r.properties; {
 		case registry.SameName(r.kind, "IP Address"), registry.SameName(r.kind, "IPv6 Address"):
-			text := p.Text("Address")
-			if p.Number("EnableDhcp") == 1 {
-				text = p.Text("DhcpAddress")
-			}
-			if a, invalid := netip.ParseAddr(text); invalid == nil {
+			if a := addressIn(p); a.IsValid() {
 				f.Addresses = append(f.Addresses, validate.Address{Resource: shorten(r.name), Address: a, ProbePort: uint16(p.Number("ProbePort"))})
 			}
 		case isDatabase:
