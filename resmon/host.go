@@ -163,7 +163,7 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 	}
 	if s.GetText() != slot.text || s.GetInformation() != slot.information || s.GetFacts() != slot.facts {
 		slot.facts = s.GetFacts()
-		event.Facts = pb.ToFacts(slot.facts)
+		event.Facts = slot.allFacts()
 		slot.text, slot.information = s.GetText(), s.GetInformation()
 		event.Kind, event.Text = StatusText, s.GetText()
 		m.events.add(event)

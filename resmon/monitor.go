@@ -118,6 +118,7 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		m.events.close()
 		return nil, fmt.Errorf("adopt resources: %w", err)
 	}
+	m.noteAllUnused()
 	m.reportLeft(g.welcome.Left)
 	m.reportLate(guard.TakeLateStops(o.Dir)...)
 	m.setGuardian(g)
@@ -378,7 +379,7 @@ const typesHost = "types" + hostGeneration
 
 // hostGeneration is part of the names of all shared hosts. Raise it when a type gets a property or
 // a duty that an earlier host would ignore. What starts after a reload then gets a new host.
-const hostGeneration = "4"
+const hostGeneration = "5"
 
 // typeHost returns the host that answers for a type, or nil if the type has no control codes.
 func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {

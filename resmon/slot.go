@@ -58,6 +58,7 @@ type slot struct {
 
 	text        string
 	facts       string     // as in pb.State
+	unused      []string   // changed properties that an earlier host does not use
 	public      Properties // the last Published properties
 	publicBy    uint64     // number of the Online that published them
 	information uint64
@@ -158,7 +159,7 @@ func (s *slot) finish(c Command, e Event) {
 	if e.Kind == Onlined || strings.HasPrefix(s.text, types.CutShort) {
 		e.Text, e.StatusInformation = s.text, s.information
 	}
-	e.Facts = pb.ToFacts(s.facts)
+	e.Facts = s.allFacts()
 	s.answer = e
 	s.m.events.add(e)
 }
@@ -272,6 +273,7 @@ func (s *slot) carryOut(ctx context.Context, c Command) Event {
 		return s.check(ctx)
 	case Configure:
 		err = s.configure(ctx)
+		s.noteUnused()
 		e := Event{Kind: Configured}
 		if err != nil {
 			e.Reason = err.Error()
