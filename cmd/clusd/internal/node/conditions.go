@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
+	"slices"
 	"time"
 
 	"clusd/clusdb/tick"
@@ -56,6 +59,8 @@ func (n *nodeEngine) startChecks(ctx context.Context, c *config.Config, director
 	check("the cluster's keys of its domain cannot be read", "check db.key there", member.Check)
 	check("log lines are dropped", "check the journal there", logging.Stderr.Check)
 	check("audit records are dropped", "check that file and its disk", logs.CheckAudit)
+	check("node.address is missing", "give the machine that address again, and make it static or reserve it in DHCP; "+
+		"or set node.address in clusd.yaml to one that ip addr shows, and restart clusd there", func() error { return checkAddressKept(c.NodeAddress) })
 	if c.Policy != config.PolicyLocal {
 		check("the keytab is unusable", "run clusd keytab check there", func() error {
 			_, err := auth.OpenKeytab(c.Keytab)
@@ -85,6 +90,20 @@ func repeatCheck(ctx context.Context, check func()) {
 			check()
 		}
 	}
+}
+
+// checkAddressKept returns an error if the machine has lost the address that its next start needs.
+// It opens a port, as a start does, only if no adapter has the address.
+func checkAddressKept(addr netip.Addr) error {
+	all, _ := net.InterfaceAddrs() // without them, the port decides
+	listed := slices.ContainsFunc(all, func(a net.Addr) bool {
+		subnet, ok := a.(*net.IPNet)
+		return ok && subnet.IP.Equal(addr.AsSlice())
+	})
+	if listed || addr.IsLoopback() || !errors.As(checkAddress(addr), new(*missingAddressError)) {
+		return nil
+	}
+	return fmt.Errorf("no adapter has %s, so the next start of clusd would wait for it", addr)
 }
 
 // checkCertificate returns an error unless the files hold a certificate that is valid now.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/netip"
 	"path/filepath"
 	"testing"
 	"time"
@@ -18,6 +19,14 @@ func TestCheckCertificate(t *testing.T) {
 	for _, years := range []int{-5, 0, 5} {
 		if err := checkCertificate(cert, key, time.Now().AddDate(years, 0, 0)); (err == nil) != (years == 0) {
 			t.Errorf("in %d years: %v", years, err)
+		}
+	}
+}
+
+func TestCheckAddressKept(t *testing.T) {
+	for text, kept := range map[string]bool{"127.0.0.1": true, "127.0.0.9": true, "203.0.113.77": false} {
+		if err := checkAddressKept(netip.MustParseAddr(text)); (err == nil) != kept {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
