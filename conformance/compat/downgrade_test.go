@@ -23,7 +23,8 @@ func (r release) commandVersion() uint32 { return map[string]uint32{"79e0e0cc": 
 
 // A node that goes back to an older command version is refused, says why, and returns when it is
 // upgraded again. Up to the third release the cluster refuses it, and says so too. A later one
-// exits by itself. A release that knows the cluster's command version takes part as before.
+// exits before it contacts the cluster, whose advice leads to its log. A release that knows the
+// cluster's command version takes part as before.
 func TestDowngradeIsRefused(t *testing.T) {
 	check(t, nodes.Command("", "./build-releases"))
 	c := nodes.StartForFaults(t, nodes.FaultOptions{Timing: "standard", Program: nodes.Clusd()})
@@ -44,6 +45,7 @@ func TestDowngradeIsRefused(t *testing.T) {
 			if code := n.ExitState().ExitCode(); code != exitDatabase {
 				t.Errorf("%s has exited with %d", r, code)
 			}
+			check(t, c.Nodes[0].AwaitProblem(t.Context(), n.Name, "its log says why if it exits"))
 			continue
 		}
 		awaitLog(t, n, `"message":"serving"`) // these releases fail if they are stopped earlier

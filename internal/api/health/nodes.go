@@ -93,7 +93,7 @@ func (a *assessment) judgeState(n *Node, fault *Problem) {
 	case n.State == "Down" && n.Isolated: // gossip also lists a dead node for a while
 		a.absent[n.Name] = a.add(NodeDown, o, o.is("Down"), "", "start clusd there; if it runs, check its log and its connection to the other nodes on port 3344")
 	case n.State == "Down":
-		a.absent[n.Name] = a.add(NodeDown, o, o.is("Down"), "", "start clusd there, or evict the node if it is lost for good")
+		a.absent[n.Name] = a.add(NodeDown, o, o.is("Down"), "", "start clusd there (its log says why if it exits), or evict the node if it is lost for good")
 	case n.State == "Paused":
 		a.absent[n.Name] = a.paused(o)
 	}
