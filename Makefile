@@ -193,8 +193,9 @@ console: console-deps ## rebuild the embedded files of the web console from its 
 	for script in format types build; do npm --prefix $(WEB) run --silent $$script; done
 console-check: console-deps ## check the console's types and imports, and that its embedded files match the source (Node.js)
 	npm --prefix $(WEB) run --silent check
-deps: ## install the Debian packages in .ci/packages.txt; without root, list the missing ones
+deps: ## install the Debian packages in .ci/packages.txt, and download Postfix; without root, list the missing ones
 	.ci/install-packages $(DEBS)
+	.ci/download-packages postfix
 witness-tools: ## install Azurite (npm) and SeaweedFS (micromamba) in .cache, for the tests of cloud witnesses
 	.ci/install-witness-tools
 newest-postgresql: .cache/postgresql-18.6 ## install the newest PostgreSQL (micromamba) in .cache, for the tests of upgrades and slots
