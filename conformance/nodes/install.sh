@@ -30,6 +30,7 @@ echo "$NAME" >/etc/hostname
 touch /etc/resolv.conf /etc/fstab
 cp "$SHARED/hosts" /etc/hosts
 chmod 1777 /tmp
+rm -f /var/lib/man-db/auto-update # each run of dpkg would index the manual pages
 
 printf '%s\n' "$OPERATOR:x:64001:65534::/:/bin/sh" "$GUEST:x:64002:65534::/:/bin/sh" >>/etc/passwd
 cut -d: -f1 /etc/passwd | sed 's/$/:*:::::::/' >/etc/shadow

@@ -122,6 +122,19 @@ func (m *Machine) Running() bool {
 	}
 }
 
+// Proc returns the host's directory in /proc of the machine's systemd, or "" while it is off. The
+// machine's mounts and sockets can be read there.
+func (m *Machine) Proc() string {
+	// The host's cgroup.procs is safe to read while another goroutine boots the machine.
+	list, _ := os.ReadFile(filepath.Join(m.Host.Group, "init.scope", "cgroup.procs"))
+	for id := range strings.FieldsSeq(string(list)) {
+		if name, _ := os.ReadFile("/proc/" + id + "/comm"); string(name) == "systemd\n" {
+			return "/proc/" + id
+		}
+	}
+	return ""
+}
+
 // CutPower takes the machine off the network and kills all its processes. Its files stay, including
 // those that were not synced.
 func (m *Machine) CutPower() error {
@@ -134,6 +147,17 @@ func (m *Machine) CutPower() error {
 	case <-time.After(Patience):
 		return fmt.Errorf("%s still runs after a loss of power", m.Name)
 	}
+}
+
+// CutOff drops the packets between the machine and the others, until Network.Heal. Clients still
+// reach it.
+func (m *Machine) CutOff() error {
+	// The nodes would fall back to IPv6.
+	err := errors.Join(m.all.Network.Partition(m.Host), m.Host.Drop("iifname eth0 meta nfproto ipv6"))
+	for _, other := range m.all.Hosts {
+		err = errors.Join(err, other.Host.Drop("iifname eth0 ip6 saddr "+m.Host.Address6(0).Addr().String()))
+	}
+	return err
 }
 
 // ShutDown powers the machine off in order, and waits until it is off.

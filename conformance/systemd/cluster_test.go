@@ -60,11 +60,7 @@ clusctl group list --owner %[4]s -o name | grep -qx %[1]s || clusctl group move 
 // cutOff drops the packets between a machine and the others. Clients still reach it.
 func (c cluster) cutOff(t *testing.T, m *nodes.Machine) {
 	t.Helper()
-	must(t, c.Network.Partition(m.Host))
-	must(t, m.Host.Drop("iifname eth0 meta nfproto ipv6")) // the nodes would fall back to it
-	for _, other := range c.Hosts {
-		must(t, other.Host.Drop("iifname eth0 ip6 saddr "+m.Host.Address6(0).Addr().String()))
-	}
+	must(t, m.CutOff())
 }
 
 // heal undoes cutOff.
