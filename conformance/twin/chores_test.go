@@ -3,6 +3,7 @@
 package twin
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,14 +27,18 @@ var chores = map[string]chore{
 	"restart":        everywhere("systemctl restart " + units),
 	"reload":         everywhere("systemctl reload-or-restart nginx; systemctl reload docker"),
 	"enable":         everywhere("systemctl enable --now " + units),
+	"disable":        everywhere("systemctl disable " + units),
 	"daemon-reload":  everywhere("systemctl daemon-reload"),
 	"daemon-reexec":  everywhere("systemctl daemon-reexec"),
 	"restart-docker": everywhere("systemctl restart docker"),
 
-	"reinstall-nginx":   reinstall("nginx-common nginx"),
-	"reinstall-mariadb": reinstall("mariadb-server"),
+	"reinstall-nginx":   reinstall("nginx-common nginx", "nginx"),
+	"reinstall-mariadb": reinstall("mariadb-server", "mariadb"),
 	"reinstall-docker":  reinstall("containerd docker.io"),
 	"reinstall-podman":  reinstall("podman"),
+	"upgrade-mariadb":   upgrade("mariadb-server", "mariadb"),
+	"upgrade-postfix":   upgrade("postfix", "postfix"),
+	"upgrade-redis":     upgrade("redis-server", "redis"),
 
 	"wrong-unit":            slip(breakUnits, repairUnits),
 	"wrong-config":          slip(breakConfigs+"systemctl reload nginx || true", repairConfigs+"systemctl try-reload-or-restart nginx"),
@@ -44,6 +49,7 @@ var chores = map[string]chore{
 
 	"reboot":         {(*round).reboot, true},
 	"power-cut":      {(*round).cutPower, true},
+	"cut-off":        {(*round).cutOff, true},
 	"blackout":       {do: (*round).blackOut},
 	"rotate-logs":    everywhere("logrotate --force /etc/logrotate.d/nginx /etc/logrotate.d/mariadb; journalctl --rotate"),
 	"hang-up":        signal(syscall.SIGHUP),
@@ -56,7 +62,7 @@ var chores = map[string]chore{
 }
 
 const (
-	breakUnits = `for unit in ` + units + `; do
+	breakUnits = `for unit in ` + services + `; do
 mkdir -p /etc/systemd/system/$unit.service.d
 printf '[Service]\nType=simple\nExecStart=/bin/true\n' >/etc/systemd/system/$unit.service.d/slip.conf
 done
@@ -72,9 +78,21 @@ func everywhere(script string) chore {
 	return chore{do: func(r *round, _ string) { r.run(script, r.Hosts...) }}
 }
 
-// reinstall runs the scripts prerm, preinst and postinst of packages, as an upgrade does.
-func reinstall(packages string) chore {
-	return everywhere("dpkg-reconfigure --frontend=noninteractive " + packages)
+// reinstall runs the scripts prerm, preinst and postinst of packages, as an upgrade does. They
+// belong to the given workloads.
+func reinstall(packages string, owners ...string) chore {
+	return chore{do: func(r *round, _ string) {
+		r.watcher.each(func(name string, e *episode) { e.upgraded = slices.Contains(owners, name) })
+		r.run("dpkg-reconfigure --frontend=noninteractive "+packages, r.Hosts...)
+	}}
+}
+
+// upgrade installs a workload's package again, on its node and on the twin.
+func upgrade(pkg, workload string) chore {
+	return chore{do: func(r *round, _ string) {
+		r.watcher.each(func(name string, e *episode) { e.upgraded = name == workload })
+		r.run(fmt.Sprintf("/opt/app/upgrade %s %.0f", pkg, slipTime.Seconds()), r.owner(workload), r.twin)
+	}}
 }
 
 func slip(script, repair string) chore {
@@ -98,9 +116,18 @@ func (r *round) restartWithWrongConfig(string) {
 // signal sends a signal to the oldest process of a workload and of its twin.
 func signal(number syscall.Signal) chore {
 	return chore{targets: true, do: func(r *round, workload string) {
+		load, _ := find(workload)
+		if load.onDemand {
+			// The twin keeps its socket after a crash. The cluster restarts the whole resource.
+			r.watcher.each(func(name string, e *episode) { e.restartAsked = name == workload })
+		}
 		for _, m := range r.Hosts {
-			if pid := copiesOn(m)[workload]; pid != 0 {
-				r.must(syscall.Kill(pid, number))
+			pid := look(m).process(load.process).id
+			if pid == 0 {
+				continue
+			}
+			if err := syscall.Kill(pid, number); !errors.Is(err, syscall.ESRCH) { // it may have been idle
+				r.must(err)
 			}
 		}
 		time.Sleep(3 * time.Second) // so that the twin's unit has noticed it before it is started
@@ -125,13 +152,15 @@ func (r *round) fillDisks(string) {
 // closeTerminal restarts a workload from a terminal that closes before the command has ended.
 func (r *round) closeTerminal(workload string) {
 	const closed = "timeout --signal=HUP 0.3 %s || test $? = 124"
-	r.run(fmt.Sprintf(closed, "systemctl restart "+workload), r.twin)
+	load, _ := find(workload)
+	r.run(fmt.Sprintf(closed, "systemctl restart "+load.unit()), r.twin)
 	r.run(fmt.Sprintf(closed, "clusctl resource restart --yes --wait "+workload), r.cluster[0])
 }
 
 // owner returns the node that runs a workload. For one that has failed, any node will do.
 func (r *round) owner(workload string) *nodes.Machine {
-	i := slices.IndexFunc(r.cluster, func(m *nodes.Machine) bool { return copiesOn(m)[workload] != 0 })
+	load, _ := find(workload)
+	i := slices.IndexFunc(r.cluster, func(m *nodes.Machine) bool { return look(m).copyOf(load).id != 0 })
 	return r.cluster[max(i, 0)]
 }
 
@@ -173,6 +202,23 @@ func (r *round) cutPower(workload string) {
 	r.boot(owner)
 }
 
+// cutOff cuts the workload's node off from the others, and reconnects it after the failover.
+func (r *round) cutOff(workload string) {
+	owner := r.owner(workload)
+	r.watcher.each(func(_ string, e *episode) { e.cutOff = owner.Name })
+	r.must(owner.CutOff())
+	r.await(func(e *episode) bool {
+		others := maps.Clone(e.last().copies)
+		delete(others, owner.Name)
+		return e.last().answers && len(others) > 0
+	})
+	r.must(r.Network.Heal())
+	r.must(nodes.Poll(r.t.Context(), nodes.Patience, func() error {
+		_, err := owner.Run("clusctl node list | grep -iE '^" + owner.Name + " +Up'")
+		return err
+	}))
+}
+
 func (r *round) blackOut(string) {
 	r.switchOff((*nodes.Machine).CutPower, r.cluster...)
 	r.boot(r.Hosts...)
@@ -191,10 +237,11 @@ func parse(sequence string) (steps []step, err error) {
 	for text := range strings.SplitSeq(sequence, ";") {
 		name, target, _ := strings.Cut(strings.TrimSpace(text), " ")
 		c, known := chores[name]
+		_, isWorkload := find(target)
 		switch {
 		case !known:
 			return nil, fmt.Errorf("unknown chore %q: the chores are %v", name, slices.Sorted(maps.Keys(chores)))
-		case c.targets && !slices.ContainsFunc(workloads, func(w workload) bool { return w.name == target }):
+		case c.targets && !isWorkload:
 			return nil, fmt.Errorf("the chore %s needs the name of a workload, not %q", name, target)
 		case !c.targets && target != "":
 			return nil, fmt.Errorf("the chore %s takes no workload", name)

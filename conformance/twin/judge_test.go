@@ -22,14 +22,26 @@ const (
 	calmTime = 7 * time.Second
 )
 
+// The parts of a workload.
+const (
+	serverPart = "server"
+	workerPart = "worker"
+	mountPart  = "mount"
+)
+
 // sample is the state of a workload and its twin at one moment. A copy is identified by the ID of
-// its oldest process.
+// its oldest process, or of the socket that starts it.
 type sample struct {
 	at          time.Duration // since the chore began
 	answers     bool
 	copies      map[string]int // by node
 	twinAnswers bool
 	twinCopy    int // 0 if there is none
+
+	// working has the IDs of the parts that exist and are not frozen, by part and node.
+	working map[string]map[string]int
+	// unpacking means that dpkg on a node has not yet begun to configure its packages.
+	unpacking bool
 }
 
 // episode is what happened to one workload since a chore began. The first sample precedes the chore.
@@ -38,37 +50,79 @@ type episode struct {
 	done    time.Duration   // when the chore ended
 	waits   []time.Duration // when status named a wait that protects the workload's data
 	hit     []string        // the nodes that the chore has switched off
+	cutOff  string          // the node that the chore has cut off
+	parts   []string        // what must be on the node of the copy, besides its server
 
+	// upgraded means that the chore runs the scripts of the workload's package.
+	upgraded bool
 	// selfStarting means that Docker starts the workload at boot, before clusd can act.
 	selfStarting bool
-	// restartAsked means that the chore restarts the workload's unit while its stop command fails.
-	// systemd then skips that stop for the twin. The cluster completes it, as it must for outside work.
+	// restartAsked means that the chore gives cause for a restart that the twin does not show. If a
+	// stop command fails, systemd skips that stop. The cluster completes it, as it must for outside
+	// work.
 	restartAsked bool
 }
 
 // judge returns the rules that the episode breaks.
 func (e *episode) judge() error {
-	return errors.Join(e.ranTwice(), e.lagged(), e.restarted(), e.lasted())
+	return errors.Join(e.ranTwice(), e.startedEarly(), e.failedOver(), e.lagged(), e.restarted(), e.lasted())
 }
 
-// ranTwice reports two copies at once. The nodes are not read at the same instant, so only copies
-// that two successive samples share are proved to overlap.
+// ranTwice reports a part that is at work on two nodes.
 func (e *episode) ranTwice() error {
+	return errors.Join(e.partRanTwice(serverPart), e.partRanTwice(workerPart), e.partRanTwice(mountPart))
+}
+
+// partRanTwice is ranTwice for one part. The nodes are not read at the same instant, so only copies
+// that two successive samples share are proved to overlap.
+func (e *episode) partRanTwice(part string) error {
 	var since time.Duration
 	for i := 1; i < len(e.samples); i++ {
 		now := e.samples[i]
-		both := maps.Clone(now.copies)
-		maps.DeleteFunc(both, func(node string, id int) bool { return e.samples[i-1].copies[node] != id })
+		both := maps.Clone(now.working[part])
+		maps.DeleteFunc(both, func(node string, id int) bool { return e.samples[i-1].working[part][node] != id })
 		names := slices.Sorted(maps.Keys(both))
 		booted := slices.ContainsFunc(names, func(node string) bool { return slices.Contains(e.hit, node) })
 		switch {
-		case len(now.copies) < 2:
+		case len(now.working[part]) < 2:
 			since = now.at
 		case len(both) < 2:
 		case !e.selfStarting || !booted:
-			return fmt.Errorf("runs twice: on %v at %v", names, now.at)
+			return fmt.Errorf("runs twice: its %s is on %v at %v", part, names, now.at)
 		case now.at-since > maxSecondCopy:
 			return fmt.Errorf("lasting second copy: on %v from %v to %v", names, since, now.at)
+		}
+	}
+	return nil
+}
+
+// startedEarly reports a new copy while dpkg unpacks. No package starts its service before it is
+// configured. As in partRanTwice, it takes two samples to prove that.
+func (e *episode) startedEarly() error {
+	for i := 1; i < len(e.samples); i++ {
+		before, now := e.samples[i-1], e.samples[i]
+		if !e.upgraded || !before.unpacking || !now.unpacking {
+			continue
+		}
+		for node, id := range before.copies {
+			if id != e.samples[0].copies[node] {
+				return fmt.Errorf("start during an upgrade: on %s at %v", node, before.at)
+			}
+		}
+	}
+	return nil
+}
+
+// failedOver reports that the scripts of its package have driven a workload to another node.
+func (e *episode) failedOver() error {
+	if !e.upgraded {
+		return nil
+	}
+	for _, s := range e.samples {
+		for node := range s.copies {
+			if e.samples[0].copies[node] == 0 {
+				return fmt.Errorf("needless failover: to %s at %v", node, s.at)
+			}
 		}
 	}
 	return nil
@@ -94,13 +148,14 @@ func (e *episode) lagged() error {
 }
 
 // restarted reports that the cluster's copy has ended without need. The need is shown by a twin that
-// the same chore has interrupted. If the chore switched off nodes, only their copies need to end.
+// the same chore has interrupted. If the chore has hit nodes, only their copies need to end.
 func (e *episode) restarted() error {
 	first := e.samples[0]
 	interrupted := e.restartAsked ||
 		slices.ContainsFunc(e.samples, func(s sample) bool { return !s.twinAnswers || s.twinCopy != first.twinCopy })
 	for node, id := range first.copies {
-		if slices.Contains(e.hit, node) || e.hit == nil && interrupted {
+		lost := slices.Contains(e.hit, node) || node == e.cutOff
+		if lost || e.hit == nil && interrupted {
 			continue
 		}
 		if i := slices.IndexFunc(e.samples, func(s sample) bool { return s.copies[node] != id }); i >= 0 {
@@ -125,11 +180,19 @@ func (s sample) served() bool {
 	return s.answers && s.twinAnswers && len(s.copies) == 1 && s.twinCopy != 0
 }
 
+// whole reports whether the given parts are on the nodes of the copies, and on no other.
+func (s sample) whole(parts []string) bool {
+	sameNodes := func(int, int) bool { return true }
+	return !slices.ContainsFunc(parts, func(part string) bool { return !maps.EqualFunc(s.working[part], s.copies, sameNodes) })
+}
+
 // calm reports whether the same two copies have answered for calmTime since the end of the chore.
 func (e *episode) calm() bool {
 	last := e.last()
 	for _, s := range slices.Backward(e.samples) {
-		if s.at < e.done || !s.served() || s.twinCopy != last.twinCopy || !maps.Equal(s.copies, last.copies) {
+		healthy := s.served() && s.whole(e.parts)
+		same := s.twinCopy == last.twinCopy && maps.Equal(s.copies, last.copies)
+		if s.at < e.done || !healthy || !same {
 			return false
 		}
 		if last.at-s.at >= calmTime {
@@ -145,8 +208,28 @@ type span struct {
 	sample
 }
 
+// with returns the sample with a part at work on the given nodes.
+func (s sample) with(part string, nodes ...string) sample {
+	s.working = map[string]map[string]int{serverPart: s.copies}
+	s.working[part] = map[string]int{}
+	for _, node := range nodes {
+		s.working[part][node] = 9
+	}
+	return s
+}
+
+func (s sample) whileUnpacking() sample {
+	s.unpacking = true
+	return s
+}
+
+// play adds spans to an episode. Unless a span says otherwise, the servers of its copies are at
+// work.
 func play(e episode, spans ...span) *episode {
 	for _, s := range spans {
+		if s.working == nil {
+			s.working = map[string]map[string]int{serverPart: s.copies}
+		}
 		for range s.seconds {
 			s.at = time.Duration(len(e.samples)) * time.Second
 			e.samples = append(e.samples, s.sample)
@@ -164,6 +247,9 @@ func TestJudge(t *testing.T) {
 		onlyTwin = sample{twinAnswers: true, twinCopy: 8}
 		sameTwin = sample{answers: true, copies: map[string]int{"a": 4}, twinAnswers: true, twinCopy: 7}
 		a, c     = []string{"a"}, []string{"c"}
+		renewed  = sample{answers: true, copies: map[string]int{"a": 4}, twinAnswers: true, twinCopy: 8}
+		upgrade  = episode{upgraded: true}
+		withPart = episode{parts: []string{workerPart}}
 		always   []time.Duration
 	)
 	for at := time.Duration(0); at < time.Hour; at += 5 * time.Second {
@@ -190,6 +276,16 @@ func TestJudge(t *testing.T) {
 		"only the cluster's ends":  {play(episode{}, before, span{5, sameTwin}), "needless restart"},
 		"its node is switched off": {play(episode{hit: a}, before, span{5, moved}), ""},
 		"another node is":          {play(episode{hit: c}, before, span{5, moved}), "needless restart"},
+		"its node is cut off":      {play(episode{cutOff: "a"}, before, span{5, sameTwin}), ""},
+		"another is cut off":       {play(episode{cutOff: "c"}, before, span{5, sameTwin}), "needless restart"},
+		"a frozen copy":            {play(episode{}, before, span{20, twice.with(serverPart, "b")}), ""},
+		"a worker stays behind":    {play(episode{}, before, span{2, moved.with(workerPart, "a", "b")}), "runs twice: its worker"},
+		"a mount stays behind":     {play(episode{}, before, span{2, moved.with(mountPart, "a", "b")}), "runs twice: its mount"},
+		"the mount moves too":      {play(episode{}, before, span{2, moved.with(mountPart, "b")}), ""},
+		"a start in an upgrade":    {play(upgrade, before, span{2, renewed.whileUnpacking()}), "start during an upgrade"},
+		"a start after it":         {play(upgrade, before, span{5, sample{}.whileUnpacking()}, span{5, renewed}), ""},
+		"it runs on meanwhile":     {play(upgrade, before, span{5, before.whileUnpacking()}, span{5, renewed}), ""},
+		"an upgrade moves it":      {play(upgrade, before, span{5, moved}), "needless failover"},
 	} {
 		err := test.judge()
 		if (err == nil) != (test.want == "") || err != nil && !strings.HasPrefix(err.Error(), test.want) {
@@ -205,6 +301,9 @@ func TestJudge(t *testing.T) {
 		"just after the chore": {play(episode{done: 5 * time.Second}, before, span{8, moved}), false},
 		"two copies":           {play(episode{}, before, span{20, twice}), false},
 		"no answer":            {play(episode{}, before, span{20, onlyTwin}), false},
+		"with its worker":      {play(withPart, before, span{8, moved.with(workerPart, "b")}), true},
+		"without its worker":   {play(withPart, before, span{8, moved}), false},
+		"its worker elsewhere": {play(withPart, before, span{8, moved.with(workerPart, "a")}), false},
 	} {
 		if got := test.calm(); got != test.want {
 			t.Errorf("%s: calm is %t", name, got)

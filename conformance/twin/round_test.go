@@ -60,7 +60,8 @@ func playRound(t *testing.T, sequence string) {
 
 func start(t *testing.T) *round {
 	t.Helper()
-	need.Programs(t, "nginx", "mariadbd", "podman", "dockerd", "docker-compose", "logrotate", "busybox")
+	need.Programs(t, "nginx", "mariadbd", "podman", "dockerd", "docker-compose", "logrotate", "busybox", "redis-server", "dpkg-repack")
+	need.Files(t, "../../.cache/debs/postfix.deb")
 	began := time.Now()
 	ms := nodes.StartNamedMachines(t, "node1", "node2", "node3", "twin")
 	r := &round{Machines: ms, t: t, cluster: ms.Hosts[:3], twin: ms.Hosts[3], failed: map[string]bool{}}
@@ -187,7 +188,7 @@ func (r *round) summary() string {
 			if !s.twinAnswers {
 				twinSilent += step
 			}
-			if len(s.copies) > 1 {
+			if len(s.working[serverPart]) > 1 {
 				twice += step
 			}
 		}

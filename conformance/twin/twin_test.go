@@ -10,5 +10,6 @@ import (
 
 // TestRound does a few chores of each kind, or those of SEQUENCE.
 func TestRound(t *testing.T) {
-	playRound(t, cmp.Or(os.Getenv("SEQUENCE"), "restart; wrong-unit; reinstall-nginx; enable; power-cut restarting"))
+	const fixed = "restart; wrong-unit; upgrade-postfix; disable; cut-off app; enable; power-cut restarting"
+	playRound(t, cmp.Or(os.Getenv("SEQUENCE"), fixed))
 }

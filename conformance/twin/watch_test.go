@@ -3,16 +3,10 @@
 package twin
 
 import (
-	"cmp"
 	"context"
-	"io"
-	"io/fs"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,6 +19,8 @@ const (
 	sampleInterval = 250 * time.Millisecond
 	clientInterval = 500 * time.Millisecond
 	clientTimeout  = 3 * time.Second
+	// idleInterval lets a service that starts on demand exit between two calls.
+	idleInterval = 2500 * time.Millisecond
 )
 
 // watcher has a client on each service, and reads the machines' processes from the host. It asks
@@ -43,10 +39,14 @@ func watch(t *testing.T, network *nodes.Network, cluster []*nodes.Machine, twin 
 	t.Cleanup(wg.Wait)
 	answers, twinAnswers := make([]atomic.Bool, len(workloads)), make([]atomic.Bool, len(workloads))
 	for i, load := range workloads {
-		w.episodes[load.name] = &episode{samples: []sample{{}}}
+		w.episodes[load.name] = &episode{samples: []sample{{}}, parts: load.parts()}
+		pause := clientInterval
+		if load.onDemand {
+			pause = idleInterval
+		}
 		for result, at := range map[*atomic.Bool]netip.Prefix{&answers[i]: address(i), &twinAnswers[i]: twin.Host.Address(0)} {
 			wg.Go(func() {
-				repeat(t.Context(), clientInterval, func() { result.Store(ask(network, netip.AddrPortFrom(at.Addr(), load.port))) })
+				repeat(t.Context(), pause, func() { result.Store(ask(network, at.Addr(), load)) })
 			})
 		}
 	}
@@ -54,17 +54,44 @@ func watch(t *testing.T, network *nodes.Network, cluster []*nodes.Machine, twin 
 		repeat(t.Context(), sampleInterval, func() {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			onNodes, onTwin := copiesOnAll(cluster), copiesOn(twin)
+			onNodes := map[string]view{}
+			for _, m := range cluster {
+				onNodes[m.Name] = look(m)
+			}
+			onTwin := look(twin)
 			for i, load := range workloads {
+				s := sampleOf(load, onNodes)
+				s.at = w.elapsed()
+				s.answers = answers[i].Load()
+				s.twinAnswers = twinAnswers[i].Load()
+				s.twinCopy = onTwin.copyOf(load).id
 				e := w.episodes[load.name]
-				e.samples = append(e.samples, sample{
-					at: w.elapsed(), answers: answers[i].Load(), copies: onNodes[load.name],
-					twinAnswers: twinAnswers[i].Load(), twinCopy: onTwin[load.name],
-				})
+				e.samples = append(e.samples, s)
 			}
 		})
 	})
 	return w
+}
+
+// sampleOf returns what the nodes have of a workload.
+func sampleOf(load workload, onNodes map[string]view) sample {
+	s := sample{copies: map[string]int{}, working: map[string]map[string]int{}}
+	for node, v := range onNodes {
+		if c := v.copyOf(load); c.id != 0 {
+			s.copies[node] = c.id
+		}
+		for name, part := range v.partsOf(load) {
+			if part.id == 0 || part.frozen {
+				continue
+			}
+			if s.working[name] == nil {
+				s.working[name] = map[string]int{}
+			}
+			s.working[name][node] = part.id
+		}
+		s.unpacking = s.unpacking || v.process(preinst).id != 0
+	}
+	return s
 }
 
 func repeat(ctx context.Context, pause time.Duration, fn func()) {
@@ -85,7 +112,7 @@ func (w *watcher) begin() {
 	for _, load := range workloads {
 		first := w.episodes[load.name].last()
 		first.at = 0
-		w.episodes[load.name] = &episode{samples: []sample{first}, selfStarting: load.selfStarting}
+		w.episodes[load.name] = &episode{samples: []sample{first}, selfStarting: load.selfStarting, parts: load.parts()}
 	}
 }
 
@@ -98,11 +125,14 @@ func (w *watcher) each(fn func(name string, e *episode)) {
 	}
 }
 
-// ask reports whether a web server sends its page, or MariaDB its first packet.
-func ask(network *nodes.Network, server netip.AddrPort) bool {
+// ask reports whether a client gets the workload's reply.
+func ask(network *nodes.Network, server netip.Addr, load workload) bool {
+	if load.reply == "" {
+		load.request, load.reply = "GET / HTTP/1.0\r\n\r\n", `^HTTP/1\.. 200`
+	}
 	var conn net.Conn
 	err := network.Do(func() (err error) {
-		conn, err = net.DialTimeout("tcp", server.String(), clientTimeout)
+		conn, err = net.DialTimeout("tcp", netip.AddrPortFrom(server, load.port).String(), clientTimeout)
 		return err
 	})
 	if err != nil {
@@ -110,68 +140,8 @@ func ask(network *nodes.Network, server netip.AddrPort) bool {
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(clientTimeout))
-	reply := make([]byte, len("HTTP/1.1 200"))
-	if server.Port() != mariadbPort {
-		_, _ = conn.Write([]byte("GET / HTTP/1.0\r\n\r\n")) // the read fails too
-	}
-	_, err = io.ReadFull(conn, reply)
-	return err == nil && (server.Port() == mariadbPort || strings.HasSuffix(string(reply), " 200"))
-}
-
-// copiesOnAll returns the copies of each workload, by machine.
-func copiesOnAll(machines []*nodes.Machine) map[string]map[string]int {
-	all := map[string]map[string]int{}
-	for _, load := range workloads {
-		all[load.name] = map[string]int{}
-	}
-	for _, m := range machines {
-		for name, id := range copiesOn(m) {
-			all[name][m.Name] = id
-		}
-	}
-	return all
-}
-
-// copiesOn returns the host's ID of the oldest process of each workload that runs on a machine.
-func copiesOn(m *nodes.Machine) map[string]int {
-	oldest, started := map[string]int{}, map[string]int{}
-	for _, id := range processes(m) {
-		command, _ := os.ReadFile("/proc/" + id + "/cmdline") // the process may have ended
-		for _, load := range workloads {
-			if !strings.HasPrefix(string(command), load.process) {
-				continue
-			}
-			pid, start, ok := startOf(id)
-			older := cmp.Or(cmp.Compare(start, started[load.name]), cmp.Compare(pid, oldest[load.name])) < 0
-			if ok && (oldest[load.name] == 0 || older) {
-				oldest[load.name], started[load.name] = pid, start
-			}
-		}
-	}
-	return oldest
-}
-
-// processes lists all processes in the control groups of a machine. Groups come and go meanwhile.
-func processes(m *nodes.Machine) (ids []string) {
-	_ = filepath.WalkDir(m.Host.Group, func(path string, entry fs.DirEntry, _ error) error {
-		if entry != nil && entry.IsDir() {
-			list, _ := os.ReadFile(filepath.Join(path, "cgroup.procs"))
-			ids = append(ids, strings.Fields(string(list))...)
-		}
-		return nil
-	})
-	return ids
-}
-
-// startOf returns the ID of a process as a number, and its start in ticks since the host's boot.
-func startOf(id string) (pid, start int, ok bool) {
-	const startField = 21 // no name of a workload's process has a space
-	stat, _ := os.ReadFile("/proc/" + id + "/stat")
-	fields := strings.Fields(string(stat))
-	if len(fields) <= startField {
-		return 0, 0, false
-	}
-	pid, _ = strconv.Atoi(id)
-	start, err := strconv.Atoi(fields[startField])
-	return pid, start, err == nil
+	_, _ = conn.Write([]byte(load.request)) // the read fails too
+	text := make([]byte, 64)
+	n, _ := conn.Read(text) // only the text counts
+	return regexp.MustCompile(load.reply).Match(text[:n])
 }

@@ -5,6 +5,7 @@ package twin
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"clusd/conformance/nodes"
@@ -15,7 +16,17 @@ type workload struct {
 	name string
 	port uint16
 	// process begins the command line of each process that serves. Arguments end with a zero byte.
-	process      string
+	process string
+	// worker begins the command line of a process in another unit that belongs to the service.
+	worker string
+	// mount is a mount point that belongs to the service.
+	mount string
+	// onDemand means that a socket starts the process, which exits after a second without a client.
+	onDemand bool
+	// request is what a client sends, and reply matches the first line of the answer. The default
+	// is HTTP.
+	request, reply string
+
 	kind         string // the resource type
 	properties   string // ADDRESS stands for the group's address
 	selfStarting bool   // see episode
@@ -24,18 +35,20 @@ type workload struct {
 // httpd returns the process of testdata/serve.
 func httpd(port int) string { return fmt.Sprintf("/bin/busybox\x00httpd\x00-f\x00-p\x00%d\x00", port) }
 
-const mariadbPort = 3306
+// proxy returns the process of a service that testdata/install starts on demand.
+func proxy(name string) string { return name + "-proxy\x00" }
 
-// workloads have the settings of the guides. The exceptions are worker, whose unit asks for restarts
-// by itself, and restarting, which has the restart policy that the guide for Compose warns of.
+// workloads have the settings of the guides. The exceptions are worker and redis, whose units ask
+// for restarts by themselves, and restarting, which has the restart policy that the guide for
+// Compose warns of. The name redis is an alias, which exists only while redis-server is enabled.
 var workloads = []workload{
 	{
 		name: "nginx", port: 80, process: "nginx: ", kind: "Generic Service",
 		properties: `ServiceName: nginx, AllowSuspend: 1, KeepTrying: 1, HealthCheck: "http://ADDRESS/"`,
 	},
 	{
-		name: "mariadb", port: mariadbPort, process: "/usr/sbin/mariadbd\x00--port=3306\x00", kind: "Generic Service",
-		properties: `ServiceName: mariadb, KeepTrying: 1, HealthCheck: "3306"`,
+		name: "mariadb", port: 3306, process: "/usr/sbin/mariadbd\x00--port=3306\x00", kind: "Generic Service",
+		properties: `ServiceName: mariadb, KeepTrying: 1, HealthCheck: "3306"`, reply: ".",
 	},
 	{
 		name: "script", port: 8001, process: httpd(8001), kind: "Generic Script",
@@ -58,10 +71,65 @@ var workloads = []workload{
 		name: "restarting", port: 8005, process: httpd(8005), kind: "Generic Service", selfStarting: true,
 		properties: `ServiceName: restarting, KeepTrying: 1, HealthCheck: "http://127.0.0.1:8005/"`,
 	},
+	{
+		name: "app", port: 8006, process: httpd(8006), kind: "Generic Service",
+		properties: `ServiceName: app, KeepTrying: 1`, worker: httpd(8106), mount: "/srv/app",
+	},
+	{
+		name: "redis", port: 6379, process: "/usr/bin/redis-server", kind: "Generic Service",
+		properties: `ServiceName: redis`, request: "PING\r\n", reply: `^\+PONG`,
+	},
+	{
+		name: "postfix", port: 25, process: "/usr/lib/postfix/sbin/master\x00", kind: "Generic Service",
+		properties: `ServiceName: postfix, KeepTrying: 1`, reply: "^220 ",
+	},
+	{
+		name: "idle", port: 8007, process: proxy("idle"), kind: "Generic Service",
+		properties: `ServiceName: idle`, onDemand: true,
+	},
+	{
+		name: "socket", port: 8008, process: proxy("socket"), kind: "Generic Service",
+		properties: `ServiceName: socket.socket`, onDemand: true,
+	},
 }
 
-// units are the workloads that are units on the nodes too.
-const units = "nginx mariadb worker compose restarting"
+const (
+	// services are the workloads that are services on the nodes too, under their real names.
+	services = "nginx mariadb worker compose restarting app redis-server postfix"
+	// units are what an administrator enables and restarts.
+	units = services + " idle.socket socket.socket"
+)
+
+// find returns the workload with a name.
+func find(name string) (workload, bool) {
+	i := slices.IndexFunc(workloads, func(w workload) bool { return w.name == name })
+	if i < 0 {
+		return workload{}, false
+	}
+	return workloads[i], true
+}
+
+// unit returns the unit that an administrator restarts on the twin.
+func (w workload) unit() string {
+	switch {
+	case w.onDemand:
+		return w.name + ".socket"
+	case w.name == "redis":
+		return "redis-server"
+	}
+	return w.name
+}
+
+// parts returns the names of the parts that must be wherever the workload runs.
+func (w workload) parts() (names []string) {
+	if w.worker != "" {
+		names = append(names, workerPart)
+	}
+	if w.mount != "" {
+		names = append(names, mountPart)
+	}
+	return names
+}
 
 // address returns the floating address of the workload with an index.
 func address(index int) netip.Prefix { return nodes.Free(0, 100+index) }
