@@ -89,7 +89,8 @@ func TestBrokenScriptNeverRan(t *testing.T) {
 	}
 }
 
-// The first orderly stop of outside work is repeated, to learn whether it would succeed after a crash.
+// The first orderly stop of outside work is repeated, to learn whether it would succeed after a
+// crash.
 func TestStopIsRepeatedOnce(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, nil)

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A service's worker, its mount and a part that is added later follow it, and never start elsewhere.
+// A service's worker, its mount and a part that is added later follow it, and never start
+// elsewhere.
 func TestWholeService(t *testing.T) {
 	c := start(t, 3)
 	owner, standby := c.Hosts[2], c.Hosts[1]

@@ -67,7 +67,8 @@ func (u *unitForecast) noteEdit(id string) {
 	u.services[id].edited = true
 }
 
-// reserves reports whether the resource gets a unit that stays stopped, as far as the cluster knows.
+// reserves reports whether the resource gets a unit that stays stopped, as far as the cluster
+// knows.
 func (s *serviceChange) reserves() bool { return s.is != "" && s.is != s.was && s.startOn == 0 }
 
 // takesOver reports whether the resource starts a unit that the cluster has not run so far.

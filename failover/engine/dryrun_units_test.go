@@ -31,7 +31,8 @@ func (m *machine) runUnits(dependents ...string) {
 	})
 }
 
-// wantUnitWarnings compares the warnings about units in the dry run of a new name, if any, and of some requests.
+// wantUnitWarnings compares the warnings about units in the dry run of a new name, if any, and of
+// some requests.
 func (w *world) wantUnitWarnings(service string, requests []failover.Request, want ...string) {
 	w.t.Helper()
 	ctx := w.t.Context()

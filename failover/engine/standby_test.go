@@ -176,7 +176,8 @@ func TestScriptSeesTheOwner(t *testing.T) {
 	})
 }
 
-// A script whose isalive has always seen the owner's copy is reported at once, and is never stopped.
+// A script whose isalive has always seen the owner's copy is reported at once, and is never
+// stopped.
 func TestNewScriptSeesTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -46,7 +46,8 @@ func (x *controlOp) newServiceName(p *property.Object, list []property.Assignmen
 func isServiceName(a property.Assignment) bool { return registry.SameName(a.Name, units.PropertyName) }
 
 // checkServiceName refuses to give a resource a unit that every node needs, under any of its names.
-// It adds the units of the new service to list, so that its claims are known before its first start.
+// It adds the units of the new service to list, so that its claims are known before its first
+// start.
 func (x *controlOp) checkServiceName(p *property.Object, list []property.Assignment) ([]property.Assignment, error) {
 	at, err := x.newServiceName(p, list)
 	restored := x.planned != nil && x.planned.Restored

@@ -9,8 +9,8 @@ import (
 	"clusd/internal/host/savedscript"
 )
 
-// executable is a Generic Script or an init script, together with the version of it that has started
-// the resource.
+// executable is a Generic Script or an init script, together with the version of it that has
+// started the resource.
 type executable struct {
 	savedscript.Script
 	workload workload

@@ -89,7 +89,8 @@ func checkApplication(p Properties) error {
 	return nil
 }
 
-// checkService also runs before each start, so it accepts most of the units that units.CheckNew refuses.
+// checkService also runs before each start, so it accepts most of the units that units.CheckNew
+// refuses.
 func checkService(p Properties) error {
 	if err := units.Check(p.Text(units.PropertyName)); err != nil {
 		return fmt.Errorf("property %s: %w", units.PropertyName, err)

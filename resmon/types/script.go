@@ -54,8 +54,8 @@ func (script) Open(env Env, r Resource) (Instance, error) {
 	return nil, &Failure{Retry: RetryElsewhere, Err: err} // so it blocks nothing unless this node has started it
 }
 
-// runOptional runs open or close. It skips a script that cannot be run, because that may be on a disk
-// that is offline. Online reports such a script.
+// runOptional runs open or close. It skips a script that cannot be run, because that may be on a
+// disk that is offline. Online reports such a script.
 func (s *scriptInstance) runOptional(verb string) error {
 	if !exists(s.Path) {
 		return nil

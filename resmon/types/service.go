@@ -218,7 +218,8 @@ func (s *wholeService) describe(ctx context.Context, conn *dbus.Conn, l *layout)
 	}
 }
 
-// notePersistentTimers notes a timer that catches up on missed runs, of which each node keeps its own record.
+// notePersistentTimers notes a timer that catches up on missed runs, of which each node keeps its
+// own record.
 func (s *wholeService) notePersistentTimers(ctx context.Context, conn *dbus.Conn, l *layout) {
 	var note Trouble
 	for _, name := range l.Units() {
@@ -235,7 +236,8 @@ func (s *wholeService) notePersistentTimers(ctx context.Context, conn *dbus.Conn
 	SetTrouble(s.env, "timer", note)
 }
 
-// Close removes the drop-ins of the units that are stopped, because the resource may have been deleted.
+// Close removes the drop-ins of the units that are stopped, because the resource may have been
+// deleted.
 func (s *wholeService) Close() error {
 	s.mu.Lock()
 	s.unit(s.name) // an earlier host may have configured it

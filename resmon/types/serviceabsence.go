@@ -108,7 +108,8 @@ func (s *wholeService) excuse(ctx context.Context, p unitProperties, a absence) 
 func (p unitProperties) wasStopped() bool {
 	ranLast := p.time("ActiveEnter") >= p.time("InactiveExit")
 	askedFirst := p.time("ActiveExit") < p.time("ExecMainExit")
-	return p.is("ActiveState", "inactive") || ranLast && askedFirst && p.is("Result", "exit-code", "timeout")
+	failedInStop := ranLast && askedFirst && p.is("Result", "exit-code", "timeout")
+	return p.is("ActiveState", "inactive") || failedInStop
 }
 
 // packageChanging returns the package of a unit while its scripts may run, or "".

@@ -125,7 +125,8 @@ func (l *layout) startMain(ctx context.Context, conn *dbus.Conn) error {
 	refused := job(ctx, conn, "start", l.Main, conn.StartUnitContext)
 	status, err := l.main.state(ctx, conn)
 	// systemd refuses to start a unit whose file is faulty, even if it runs already.
-	if adopted := err == nil && up(status) && loadFault(status.LoadState) != ""; refused != nil && !adopted {
+	adopted := err == nil && up(status) && loadFault(status.LoadState) != ""
+	if refused != nil && !adopted {
 		return refused
 	}
 	if err != nil || status.ActiveState != "inactive" {
@@ -138,7 +139,8 @@ func (l *layout) startMain(ctx context.Context, conn *dbus.Conn) error {
 	return fmt.Errorf("%s is inactive after its start: it has exited, or a condition is not met", l.Main)
 }
 
-// enabledParts returns the parts that a boot would have started. The main unit may not pull them in.
+// enabledParts returns the parts that a boot would have started. The main unit may not pull them
+// in.
 func (l *layout) enabledParts() []string {
 	pulled := l.Pulled()
 	return slices.DeleteFunc(slices.Clone(l.Parts), func(name string) bool { return !l.Enabled(name) || slices.Contains(pulled, name) })

@@ -17,7 +17,8 @@ func newUnit(env Env, r Resource, name string) *unit {
 	return &unit{env: env, resource: r, name: name, completing: make(chan struct{}, 1)}
 }
 
-// unit is one unit of a service. Its processes are children of systemd and run in systemd's cgroups.
+// unit is one unit of a service. Its processes are children of systemd and run in systemd's
+// cgroups.
 type unit struct {
 	env      Env
 	resource Resource
@@ -41,9 +42,9 @@ const ownUnit = unitgate.OwnUnit
 // an upgrade.
 const reexecTime = 10 * time.Second
 
-// withSystemd runs f with a connection to systemd. Calls are rare enough to use one connection each,
-// and no connection outlives a host. When systemd re-executes itself, it closes all connections and
-// job results are lost, so f runs again.
+// withSystemd runs f with a connection to systemd. Calls are rare enough to use one connection
+// each, and no connection outlives a host. When systemd re-executes itself, it closes all
+// connections and job results are lost, so f runs again.
 func withSystemd(ctx context.Context, f func(*dbus.Conn) error) error {
 	for end := time.Now().Add(reexecTime); ; {
 		conn, err := connect(ctx)

@@ -75,8 +75,8 @@ func (u *unit) completeStop(ctx context.Context, conn *dbus.Conn, record *stopRe
 	return os.RemoveAll(record.file)
 }
 
-// stopWork runs the due commands, and then stops the containers that those have left. A command that
-// only ends containers may fail if none is left then.
+// stopWork runs the due commands, and then stops the containers that those have left. A command
+// that only ends containers may fail if none is left then.
 func (u *unit) stopWork(ctx context.Context, conn *dbus.Conn, p unitProperties, record *stopRecord) error {
 	failed := runDueCommands(ctx, conn, p, record)
 	proved, err := u.stopContainers(ctx, p)

@@ -68,8 +68,8 @@ type stackView struct {
 	seen bool
 }
 
-// viewStack asks the engine about the unit's containers. A failure of the engine is an error only if
-// clusd has seen them, so that a standby with a broken Docker blocks nothing.
+// viewStack asks the engine about the unit's containers. A failure of the engine is an error only
+// if clusd has seen them, so that a standby with a broken Docker blocks nothing.
 func (u *unit) viewStack(ctx context.Context, p unitProperties) (stackView, error) {
 	var view stackView
 	commands, seen := p.engineCommands(), p.seenStack()

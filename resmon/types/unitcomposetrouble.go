@@ -11,10 +11,12 @@ import (
 	"clusd/internal/host/docker"
 )
 
-// These troubles are set-ups of outside work that function until a fault, and that clusd cannot cure.
+// These troubles are set-ups of outside work that function until a fault, and that clusd cannot
+// cure.
 
 // policyTrouble warns of containers that their engine would start at boot. clusd leaves the policy
-// alone while they run, because a stack may rely on it to wait for a database or to recycle workers.
+// alone while they run, because a stack may rely on it to wait for a database or to recycle
+// workers.
 func policyTrouble(engine docker.Engine, own []docker.Container) Trouble {
 	var names []string
 	for _, c := range own {
@@ -70,8 +72,8 @@ func unknownStack(unit string) Trouble {
 	}
 }
 
-// noteHiddenStack warns of a unit that runs Compose from a script. It knows such a unit by a project
-// in the directory of the unit or of the script.
+// noteHiddenStack warns of a unit that runs Compose from a script. It knows such a unit by a
+// project in the directory of the unit or of the script.
 func (u *unit) noteHiddenStack(ctx context.Context, p unitProperties) {
 	isDocker := func(name string) bool { return slices.Contains(docker.Units, name) }
 	if !slices.ContainsFunc(slices.Concat(property[[]string](p, "After"), property[[]string](p, "Requires")), isDocker) {

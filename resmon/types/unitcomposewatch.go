@@ -15,7 +15,8 @@ import (
 const (
 	// engineTime limits a question to the engine that a poll or a probe asks.
 	engineTime = 10 * time.Second
-	// settleTime is how long a fault of a stack must last. Compose needs a moment to replace a container.
+	// settleTime is how long a fault of a stack must last. Compose needs a moment to replace a
+	// container.
 	settleTime = 4 * time.Second
 	// provenTime is how long a container must have run for its crash to be a failure. One that ends
 	// sooner may be a job, or may never have worked, and a restart of the stack would not cure it.

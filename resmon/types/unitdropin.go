@@ -40,7 +40,8 @@ func (d dropIns) apply(ctx context.Context, conn *dbus.Conn) (err error) {
 	return fmt.Errorf("configure the units: %w", err)
 }
 
-// configure writes the drop-ins of all units, and tells the cluster whether a vital one has a Restart=.
+// configure writes the drop-ins of all units, and tells the cluster whether a vital one has a
+// Restart=.
 func (s *wholeService) configure(ctx context.Context, conn *dbus.Conn, l *layout, started bool) error {
 	due := dropIns{}
 	wish := false
@@ -53,7 +54,9 @@ func (s *wholeService) configure(ctx context.Context, conn *dbus.Conn, l *layout
 		if err = u.addSettings(ctx, conn, due, started); err != nil {
 			return err
 		}
-		wish = wish || l.isVital(u) && (p.restartsItself() || exists(u.restartFile()))
+		if l.isVital(u) && (p.restartsItself() || exists(u.restartFile())) {
+			wish = true
+		}
 		u.noteRestarts(p)
 		text := u.restartDropIn(p, l.isVital(u))
 		if old, _ := os.ReadFile(u.restartFile()); text != "" && text != string(old) {

@@ -20,9 +20,9 @@ import (
 
 var _ Suspender = (*wholeService)(nil)
 
-// Suspend freezes the processes of all units. It refuses a service that systemd could start again by
-// itself, or whose work may go on outside of its control groups. It ends the permit, because
-// a restart would replace the frozen processes by running ones.
+// Suspend freezes the processes of all units. It refuses a service that systemd could start again
+// by itself, or whose work may go on outside of its control groups. It ends the permit, because a
+// restart would replace the frozen processes by running ones.
 func (s *wholeService) Suspend(ctx context.Context) error {
 	return withSystemd(ctx, func(conn *dbus.Conn) error {
 		l, err := s.read(ctx, conn)

@@ -17,8 +17,8 @@ import (
 	"clusd/internal/host/unitgate"
 )
 
-// systemd restarts a vital unit only after an exit that its file plans. The cluster restarts it after
-// any other, so that every crash counts. Other parts keep their Restart=.
+// systemd restarts a vital unit only after an exit that its file plans. The cluster restarts it
+// after any other, so that every crash counts. Other parts keep their Restart=.
 
 // restartsItself reports whether systemd starts the unit again after some exit. A timer has no
 // Restart=.

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A poll every 5 s must tell a crash loop from a worker that recycles itself, whatever their phases.
+// A poll every 5 s must tell a crash loop from a worker that recycles itself, whatever their
+// phases.
 func TestCrashLoop(t *testing.T) {
 	for _, c := range []struct {
 		run, pause time.Duration

@@ -89,8 +89,9 @@ func (w workload) judge(noProcess bool) error {
 	return nil
 }
 
-// reportScriptOnDisk reports a script with outside work that lies on a disk of its providers. A fault
-// of that disk takes away the script and the means to see the work, so nothing could prove the stop.
+// reportScriptOnDisk reports a script with outside work that lies on a disk of its providers. A
+// fault of that disk takes away the script and the means to see the work, so nothing could prove
+// the stop.
 func (w workload) reportScriptOnDisk() {
 	for _, p := range w.resource.Providers {
 		point := p.Properties.Text("MountPoint")

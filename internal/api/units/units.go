@@ -1,6 +1,6 @@
-// Package units has the rules for the ServiceName of a Generic Service: which names are valid, which
-// units a machine needs for itself, and what a node reports about a unit. It works on text alone, so
-// the server and its clients share it.
+// Package units has the rules for the ServiceName of a Generic Service: which names are valid,
+// which units a machine needs for itself, and what a node reports about a unit. It works on text
+// alone, so the server and its clients share it.
 package units
 
 import (
@@ -14,7 +14,8 @@ import (
 const (
 	Type         = "Generic Service"
 	PropertyName = "ServiceName"
-	// PropertyUnits is read-only. It lists the unit under its real name, and then its parts and triggers.
+	// PropertyUnits is read-only. It lists the unit under its real name, and then its parts and
+	// triggers.
 	PropertyUnits = "Units"
 )
 

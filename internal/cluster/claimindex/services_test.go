@@ -32,8 +32,8 @@ func TestServiceFaults(t *testing.T) {
 	f.wantDuplicates(`www: the service app is already used by resource "app"`)
 }
 
-// The real name of a service is refused as a new resource, but a part is not. A stored duplicate still
-// starts beside the service, and no probe of one finds the other.
+// The real name of a service is refused as a new resource, but a part is not. A stored duplicate
+// still starts beside the service, and no probe of one finds the other.
 func TestNamesOfAService(t *testing.T) {
 	f := newFixture(t)
 	f.put("app", units.Type, "ServiceName", "app", "Units", []string{"real.service", "worker.service"})

@@ -140,7 +140,8 @@ func typeName(o admin.Named) string {
 	return o.Type
 }
 
-// warnOfProperties notes, for the response, the properties of a change with no or an unexpected effect.
+// warnOfProperties notes, for the response, the properties of a change with no or an unexpected
+// effect.
 func (c *call) warnOfProperties(o admin.Named, scope property.Scope, list []proplist.Property) {
 	for _, p := range list {
 		warning := proptable.Lookup(classes[o.Class].Noun, typeName(o), p.Name, scope == property.Private).Warning()

@@ -37,8 +37,8 @@ func nodesOfCopies(kind string, change *clones.Change, otherwise []string) []str
 }
 
 // placeNewDisks makes each new disk start where the group of its role runs, so that the group need
-// not follow the data. The new disks of another group all start where its first one does. The cluster
-// starts a disk on the first node of Devices.
+// not follow the data. The new disks of another group all start where its first one does. The
+// cluster starts a disk on the first node of Devices.
 func (p *planner) placeNewDisks(m *Manifest, now []clones.Clone) {
 	firstNodes := map[*groupSpec]string{}
 	for _, spec := range m.Clones {

@@ -34,8 +34,8 @@ func NewUnitWarnings(resourceType string, args []string) (warnings []string) {
 	return warnings
 }
 
-// NeededUnitWarnings returns units.StopWarning for a resource, or for the resources of a group, whose
-// unit every node needs.
+// NeededUnitWarnings returns units.StopWarning for a resource, or for the resources of a group,
+// whose unit every node needs.
 func NeededUnitWarnings(c *client.Client, o *client.Object) (warnings []string) {
 	services := servicesOf(c, o)
 	for _, resource := range slices.Sorted(maps.Keys(services)) {
@@ -59,8 +59,8 @@ func CopyWarnings(c *client.Client, o *client.Object, start func(*client.Client)
 	return f.Copies
 }
 
-// servicesOf returns the ServiceName of a resource, or those of a group, by the name of the resource.
-// It returns none after an error, which the change itself will report.
+// servicesOf returns the ServiceName of a resource, or those of a group, by the name of the
+// resource. It returns none after an error, which the change itself will report.
 func servicesOf(c *client.Client, o *client.Object) map[string]string {
 	services := map[string]string{}
 	if o.Class == client.Resources && units.IsType(TypeName(o)) {

@@ -27,11 +27,12 @@ const (
 	Podman Engine = "podman"
 )
 
-// snapClient is Docker's client if that is a snap. Not every distribution has it in a service's PATH.
+// snapClient is Docker's client if that is a snap. Not every distribution has it in a service's
+// PATH.
 const snapClient = "/snap/bin/docker"
 
-// Off reports whether the kernel shows that neither Docker nor any of its containers runs. podman has
-// no daemon, and is never off.
+// Off reports whether the kernel shows that neither Docker nor any of its containers runs. podman
+// has no daemon, and is never off.
 func (e Engine) Off() bool {
 	if e != Docker {
 		return false
@@ -40,8 +41,8 @@ func (e Engine) Off() bool {
 	return err == nil && !slices.ContainsFunc(all, partOfDocker)
 }
 
-// partOfDocker reports whether a process is Docker's daemon, or the parent of one of its containers.
-// Containers outlive a daemon that has crashed.
+// partOfDocker reports whether a process is Docker's daemon, or the parent of one of its
+// containers. Containers outlive a daemon that has crashed.
 func partOfDocker(p procfs.Proc) bool {
 	name, _ := p.Comm() // it may have exited
 	if name != "containerd-shim" {

@@ -78,8 +78,8 @@ func fileNames(files []string) (names []string) {
 
 var notInName = regexp.MustCompile(`^[^a-z0-9$]+|[^-_a-z0-9$]`)
 
-// normalName returns a project's name as Compose writes it. It keeps the sign of a variable that has
-// no value, so that such a name matches nothing.
+// normalName returns a project's name as Compose writes it. It keeps the sign of a variable that
+// has no value, so that such a name matches nothing.
 func normalName(name string) string { return notInName.ReplaceAllString(strings.ToLower(name), "") }
 
 // project returns the project of a request to Compose. It needs no file to be present or correct.

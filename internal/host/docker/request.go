@@ -83,8 +83,8 @@ func (c call) request() request {
 		r.compose = args[0] == "compose"
 		args = globalSyntax.parse(args[1:], r.global)
 	}
-	// The containers of podman run are found through their monitors.
-	if len(args) == 0 || r.remote() || r.engine == Podman && !r.compose {
+	plainPodman := r.engine == Podman && !r.compose // its containers are found through their monitors
+	if len(args) == 0 || r.remote() || plainPodman {
 		return r
 	}
 	r.verb = args[0]

@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// Stack selects the containers of a unit. It can be stored, because the files from which it was made
-// may change or vanish while the containers run.
+// Stack selects the containers of a unit. It can be stored, because the files from which it was
+// made may change or vanish while the containers run.
 type Stack struct {
 	Engine   Engine    `json:"engine"`
 	Projects []Project `json:"projects,omitempty"`
@@ -20,7 +20,8 @@ type Stack struct {
 	Run uint64 `json:"run,omitempty"`
 	// Remove means that the unit's stop removes its containers.
 	Remove bool `json:"remove,omitempty"`
-	// Timeout is the grace in seconds that the unit's stop names. Otherwise each container has its own.
+	// Timeout is the grace in seconds that the unit's stop names. Otherwise each container has its
+	// own.
 	Timeout string `json:"timeout,omitempty"`
 }
 
@@ -73,9 +74,9 @@ func (s *Stack) With(later *Stack) Stack {
 	return both
 }
 
-// Stop ends those of the containers that are the stack's, all at once and with their usual grace. It
-// leaves none that the engine would start at boot, and removes no volume. It returns nil only if the
-// engine then lists none of the stack's as running.
+// Stop ends those of the containers that are the stack's, all at once and with their usual grace.
+// It leaves none that the engine would start at boot, and removes no volume. It returns nil only if
+// the engine then lists none of the stack's as running.
 func (s *Stack) Stop(ctx context.Context, all []Container) error {
 	var ids, running, restarting []string
 	for _, c := range s.Select(all) {

@@ -20,13 +20,14 @@ func AskToExit(ctx context.Context, scope interface{ Signal(...unix.Signal) erro
 	return scope.Signal(unix.SIGTERM, unix.SIGCONT)
 }
 
-// StopAsker is a scope that can also spare the commands with which a program answers a stop command.
+// StopAsker is a scope that can also spare the commands with which a program answers a stop
+// command.
 type StopAsker interface {
 	BeforeStopCommand() func(context.Context) error
 }
 
-// BeforeStopCommand returns the function that takes the place of AskToExit after a stop command. Call
-// it before that command runs.
+// BeforeStopCommand returns the function that takes the place of AskToExit after a stop command.
+// Call it before that command runs.
 func BeforeStopCommand(scope interface{ Signal(...unix.Signal) error }) func(context.Context) error {
 	if asker, ok := scope.(StopAsker); ok {
 		return asker.BeforeStopCommand()

@@ -101,8 +101,8 @@ func mountIDOf(path string) []string {
 
 var mappingReads singleflight.Group
 
-// mappingsOf returns the memory map of a process, or "" if that does not come within a second. A page
-// fault that waits for a device can block the map.
+// mappingsOf returns the memory map of a process, or "" if that does not come within a second. A
+// page fault that waits for a device can block the map.
 func mappingsOf(dir string) string {
 	select {
 	case read := <-mappingReads.DoChan(dir, func() (any, error) { return os.ReadFile(filepath.Join(dir, "maps")) }):

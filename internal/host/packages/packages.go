@@ -37,8 +37,8 @@ func isLocked(file string) bool {
 	return unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
 }
 
-// reconfigured returns the arguments of each running dpkg-reconfigure. That program runs the scripts
-// of a package without a lock.
+// reconfigured returns the arguments of each running dpkg-reconfigure. That program runs the
+// scripts of a package without a lock.
 func reconfigured() (args []string) {
 	processes, _ := os.ReadDir("/proc") // without it, no process is known
 	for _, p := range processes {

@@ -7,8 +7,8 @@ import (
 	"clusd/internal/host/atomicfile"
 )
 
-// This file records whether the stop of a script succeeds when nothing runs. A record belongs to one
-// version of the script, and lasts until the next boot.
+// This file records whether the stop of a script succeeds when nothing runs. A record belongs to
+// one version of the script, and lasts until the next boot.
 
 // Repetition is what a machine has learned from a repeated stop.
 type Repetition string

@@ -1,9 +1,9 @@
-// Package savedscript keeps the version of a script that has started a resource, so that the resource
-// can be checked and stopped after the script was removed or broken.
+// Package savedscript keeps the version of a script that has started a resource, so that the
+// resource can be checked and stopped after the script was removed or broken.
 //
-// The saved version may be blind: it may need a file that is gone too, and then report a stop that it
-// has not done. So it is used only after its check has found the resource alive, with the script in
-// its present state. See "Saved scripts" in resmon/DESIGN.md.
+// The saved version may be blind: it may need a file that is gone too, and then report a stop that
+// it has not done. So it is used only after its check has found the resource alive, with the script
+// in its present state. See "Saved scripts" in resmon/DESIGN.md.
 package savedscript
 
 import (
@@ -33,14 +33,16 @@ const maxBytes = 1 << 20
 // checkTime limits each check that precedes a stop, because a check may hang.
 const checkTime = 5 * time.Second
 
-// Script is the script of one resource. Its state is in files, so that later resource hosts know it.
+// Script is the script of one resource. Its state is in files, so that later resource hosts know
+// it.
 type Script struct {
 	Path    string
 	Library string // a directory of files that the script reads, or ""
 	dir     string // of this resource
 }
 
-// New returns the script of a resource. Several nodes may share a machine, and so the directory top.
+// New returns the script of a resource. Several nodes may share a machine, and so the directory
+// top.
 func New(top, node, resource, path string) Script {
 	return Script{Path: path, dir: filepath.Join(top, resource+"-"+hash(node+"\x00"+path))}
 }
@@ -163,8 +165,8 @@ func (s Script) trusted(change string) bool {
 	return err == nil && string(then) == change
 }
 
-// Check runs the check of the present version. If that fails and the script has changed, it asks the
-// saved version. change is set if only that finds the resource alive.
+// Check runs the check of the present version. If that fails and the script has changed, it asks
+// the saved version. change is set if only that finds the resource alive.
 func (s Script) Check(ctx context.Context, check Action) (change string, err error) {
 	err = check(ctx, s.Present())
 	if err == nil || ctx.Err() != nil {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// lab is a script whose work is the file "on" in another directory. The script learns that directory
-// from a file beside it, and is careless without it.
+// lab is a script whose work is the file "on" in another directory. The script learns that
+// directory from a file beside it, and is careless without it.
 type lab struct {
 	Script
 	t    *testing.T

@@ -13,8 +13,9 @@ import (
 	"clusd/internal/host/atomicfile"
 )
 
-// systemd unloads a unit that nothing refers to. Each probe of a standby would make it read the files
-// again, and log their obsolete settings again. So an active target refers to all reserved units.
+// systemd unloads a unit that nothing refers to. Each probe of a standby would make it read the
+// files again, and log their obsolete settings again. So an active target refers to all reserved
+// units.
 const (
 	keeperUnit = "clusd-reserved.target"
 	keeperFile = RuntimeDir + "/" + keeperUnit

@@ -123,8 +123,8 @@ func (g *graph) unit(ctx context.Context, name string) (*unit, error) {
 	return u, nil
 }
 
-// readConnections finds the instances that a socket has started for single clients. It goes by their
-// names, because systemd 252 forgets their relation to the socket when it reloads.
+// readConnections finds the instances that a socket has started for single clients. It goes by
+// their names, because systemd 252 forgets their relation to the socket when it reloads.
 func (g *graph) readConnections(ctx context.Context, socket *unit) error {
 	accept, err := g.conn.GetUnitTypePropertyContext(ctx, socket.name, "Socket", "Accept")
 	if err != nil {

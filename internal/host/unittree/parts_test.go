@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// machine returns a graph from lines of the form "A wants B" and "A partOf B". All units are enabled
-// by nothing and inactive. They belong to packages, except for those that begin with "own".
+// machine returns a graph from lines of the form "A wants B" and "A partOf B". All units are
+// enabled by nothing and inactive. They belong to packages, except for those that begin with "own".
 func machine(lines ...string) *graph {
 	g := newGraph(nil, map[string]bool{})
 	get := func(name string) *unit {

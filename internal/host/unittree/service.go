@@ -47,7 +47,8 @@ func (s Service) TriggersOf(name string) []string {
 	return nil
 }
 
-// Pulled returns the units of the service that a start of its main unit starts, beginning with that.
+// Pulled returns the units of the service that a start of its main unit starts, beginning with
+// that.
 func (s Service) Pulled() []string {
 	found := []string{s.Main}
 	for i := 0; i < len(found) && s.units[found[i]] != nil; i++ {

@@ -60,8 +60,8 @@ func (s *share) endServer(ctx context.Context, why error) error {
 	return nil
 }
 
-// disconnectAll makes smbd forget a removed share, and kills the processes of all its clients. Those
-// of other shares connect again.
+// disconnectAll makes smbd forget a removed share, and kills the processes of all its clients.
+// Those of other shares connect again.
 func (s *share) disconnectAll(ctx context.Context) error {
 	processes, err := s.smbds(ctx)
 	for _, p := range processes {

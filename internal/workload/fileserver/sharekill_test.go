@@ -31,7 +31,8 @@ func removeNet(t *testing.T) (reinstall func()) {
 	return reinstall
 }
 
-// busyLab is a server with the shares s2 and s3, each with its own directory and a connected client.
+// busyLab is a server with the shares s2 and s3, each with its own directory and a connected
+// client.
 type busyLab struct {
 	*sambaLab
 	first, second             types.Resource
@@ -75,7 +76,8 @@ func TestMoveWithoutSambasPrograms(t *testing.T) {
 	l.Run(resmon.Offline, l.server, resmon.Stopped)
 }
 
-// Without net, only the end of smbd stops a share. No later smbd serves it, and other servers go on.
+// Without net, only the end of smbd stops a share. No later smbd serves it, and other servers go
+// on.
 func TestShareStopsWithoutNet(t *testing.T) {
 	l := newBusyLab(t)
 	other := tooltest.Resource(4, "File Server", types.Properties{"Port": uint32(4450), "PasswordDatabase": l.Dir + "/other.tdb"})
@@ -106,7 +108,8 @@ func TestStoppedShareStaysStopped(t *testing.T) {
 	}
 }
 
-// A short break of net, and a share that it keeps from starting, disturb no client of another share.
+// A short break of net, and a share that it keeps from starting, disturb no client of another
+// share.
 func TestBrokenNetSparesOtherShares(t *testing.T) {
 	l := newBusyLab(t)
 	dir := tooltest.Intercept(t, "/usr/bin/net", `if [ ! -e $dir/repaired ]; then touch $dir/asked; exit 1; fi`)
@@ -150,8 +153,8 @@ func TestShareStopsWithoutSmbstatus(t *testing.T) {
 	})
 }
 
-// The node's own smbd is ended only for a share that was started here. The share is found and removed
-// once net works again.
+// The node's own smbd is ended only for a share that was started here. The share is found and
+// removed once net works again.
 func TestOwnSambaWithoutPrograms(t *testing.T) {
 	l := newSambaLab(t)
 	tooltest.Replace(t, "/etc/samba", t.TempDir())

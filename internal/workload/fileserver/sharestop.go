@@ -110,8 +110,8 @@ func (s *share) remove(ctx context.Context) error {
 	return err
 }
 
-// disconnect returns once no process of Samba can serve another request for a removed share. It does
-// not wait for a killed process: one that hangs on a dead disk is left to the disk's own stop.
+// disconnect returns once no process of Samba can serve another request for a removed share. It
+// does not wait for a killed process: one that hangs on a dead disk is left to the disk's own stop.
 func (s *share) disconnect(ctx context.Context) error {
 	if !tool.Exists(s.config()) {
 		return nil // there is no server
@@ -128,7 +128,8 @@ func (s *share) disconnect(ctx context.Context) error {
 	return s.disconnectAll(ctx)
 }
 
-// closeShare has Samba's programs disconnect the clients of this share alone. It fails if no smbd runs.
+// closeShare has Samba's programs disconnect the clients of this share alone. It fails if no smbd
+// runs.
 func (s *share) closeShare(ctx context.Context) error {
 	// The process of a connected client remembers the share until it reloads while not using it.
 	for _, message := range [][]string{{"close-share", s.name()}, {"reload-config"}} {

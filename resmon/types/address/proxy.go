@@ -135,8 +135,9 @@ func subnetOf(all []netlink.Addr, ip netip.Addr) (subnet netip.Prefix, index int
 		own, _ := netip.AddrFromSlice(a.IP)
 		bits, _ := a.Mask.Size()
 		p := netip.PrefixFrom(own.Unmap(), bits).Masked()
-		better := !subnet.IsValid() || subnet.IsSingleIP() || !p.IsSingleIP() && bits > subnet.Bits()
-		if p.Contains(ip) && better {
+		haveNone := !subnet.IsValid() || subnet.IsSingleIP()
+		narrower := !p.IsSingleIP() && bits > subnet.Bits()
+		if p.Contains(ip) && (haveNone || narrower) {
 			subnet, index = p, a.LinkIndex
 		}
 	}
@@ -212,8 +213,8 @@ func Rivals(ctx context.Context, resources map[netip.Addr]types.Properties) (lis
 	return list, nil
 }
 
-// isOwnAdapter reports whether a hardware address is this machine's. Linux answers for an address on
-// each adapter that is on the same link.
+// isOwnAdapter reports whether a hardware address is this machine's. Linux answers for an address
+// on each adapter that is on the same link.
 func isOwnAdapter(mac string) bool {
 	all, _ := net.Interfaces() // without them, the machine is reported
 	return slices.ContainsFunc(all, func(i net.Interface) bool { return i.HardwareAddr.String() == mac })

@@ -12,7 +12,8 @@ import (
 
 // This file chooses between the installed agent and the version that has started the resource.
 
-// library holds the shell functions of the package resource-agents, which most other agents use too.
+// library holds the shell functions of the package resource-agents, which most other agents use
+// too.
 const library = "/usr/lib/ocf/lib/heartbeat"
 
 // scriptSubject is the subject of the troubles with the agent's file.
@@ -25,8 +26,9 @@ func (i *instance) script() savedscript.Script {
 	return s
 }
 
-// checkSyntax refuses the start of an agent that a syntax error keeps from answering a probe. Its stop
-// and its probe would fail too, so nothing could prove it stopped after the start. i.turn is held.
+// checkSyntax refuses the start of an agent that a syntax error keeps from answering a probe. Its
+// stop and its probe would fail too, so nothing could prove it stopped after the start. i.turn is
+// held.
 func (i *instance) checkSyntax(ctx context.Context) error {
 	if !i.script().HasSyntaxError(ctx) {
 		return nil

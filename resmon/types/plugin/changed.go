@@ -22,8 +22,9 @@ func versionOf(file string) string {
 	return fmt.Sprint(s.Size(), s.ModTime().UnixNano(), s.Mode())
 }
 
-// confirmStop follows a successful stop. If the file of the process has changed, a new process may be
-// unable to answer Active. So the one that has stopped the resource is asked before it is killed.
+// confirmStop follows a successful stop. If the file of the process has changed, a new process may
+// be unable to answer Active. So the one that has stopped the resource is asked before it is
+// killed.
 func (i *instance) confirmStop(ctx context.Context, p *program) {
 	if i.info.Contained || versionOf(i.file) == p.version {
 		return

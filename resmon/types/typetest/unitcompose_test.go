@@ -53,7 +53,8 @@ func stackUnit(compose string) string {
 	return detached + "WorkingDirectory=DIR\nExecStart=" + compose + " up -d\nExecStop=" + compose + " down\n"
 }
 
-// COMPOSE stands for a link to Compose, and PLUGIN for Docker's subcommand, where that is installed.
+// COMPOSE stands for a link to Compose, and PLUGIN for Docker's subcommand, where that is
+// installed.
 var composeCases = map[string]struct {
 	lines string
 	check func(composeCase)
@@ -211,7 +212,8 @@ func (c composeCase) wrongFile() {
 	c.terminate()
 }
 
-// noVariable loses the file that also has the project's name. The default name is another project's.
+// noVariable loses the file that also has the project's name. The default name is another
+// project's.
 func (c composeCase) noVariable() {
 	c.file("compose.yaml", c.service("web", ", hostname: '${HOST:?}'"))
 	c.sh("HOST=a COMPOSE up -d; printf 'HOST=b\nCOMPOSE_PROJECT_NAME=blue\n' >.env")
@@ -230,7 +232,8 @@ func (c composeCase) moved() {
 	c.wantStop("")
 }
 
-// noProgram also runs a stack from another file in its directory, which Compose gives the same name.
+// noProgram also runs a stack from another file in its directory, which Compose gives the same
+// name.
 func (c composeCase) noProgram() {
 	c.file("a.yml", c.service("web", ""))
 	c.file("b.yml", c.service("mail", ""))
@@ -344,7 +347,8 @@ func (c composeCase) handover() {
 	c.terminate()
 }
 
-// restartedByHand checks that a failed start ends the work only if the stop before it has succeeded.
+// restartedByHand checks that a failed start ends the work only if the stop before it has
+// succeeded.
 func (c composeCase) restartedByHand() {
 	c.start()
 	c.sh("touch no-start; ! systemctl restart restarted; journalctl --sync")

@@ -67,7 +67,8 @@ func (c whole) idle() {
 	}
 }
 
-// recycled checks that systemd restarts a unit after each kind of planned exit, but not after a crash.
+// recycled checks that systemd restarts a unit after each kind of planned exit, but not after a
+// crash.
 func (c whole) recycled() {
 	const head = "StartLimitIntervalSec=0\n[Service]\nRestartSec=50ms\n"
 	c.define(
@@ -116,8 +117,9 @@ func (c whole) loop() {
 	boss.wantActive(false)
 }
 
-// buildPackage builds a package with a unit of its name. An upgrade stops the unit, and does not start
-// it, as Debian's scripts do with a disabled unit. Its postinst waits while /run/NAME.hold exists.
+// buildPackage builds a package with a unit of its name. An upgrade stops the unit, and does not
+// start it, as Debian's scripts do with a disabled unit. Its postinst waits while /run/NAME.hold
+// exists.
 func (c whole) buildPackage(name string) {
 	c.Helper()
 	dir := c.TempDir()
@@ -157,7 +159,8 @@ func (c whole) install(name string) (finish func()) {
 	}
 }
 
-// upgrade checks that nothing starts a unit while its package changes, and that a poll does afterwards.
+// upgrade checks that nothing starts a unit while its package changes, and that a poll does
+// afterwards.
 func (c whole) upgrade() {
 	c.buildPackage("maria")
 	c.buildPackage("other")

@@ -529,7 +529,8 @@ func (c whole) loaded() {
 	calm.do(calm.Terminate)
 }
 
-// givenBack checks that a node which can no longer own a service keeps it while a boot would start it.
+// givenBack checks that a node which can no longer own a service keeps it while a boot would start
+// it.
 func (c whole) givenBack() {
 	c.define("gone.service", sleeps+"[Install]\nWantedBy=test.target", "mine.service", sleeps+"[Install]\nWantedBy=test.target")
 	systemctl(c.T, "enable", "gone", "mine")

@@ -218,7 +218,8 @@ func (c *converter) setType(r *resource, definition *element, cloned bool) bool 
 	return false
 }
 
-// setServiceType makes a primitive a Generic Service. It reports false if the server would refuse that.
+// setServiceType makes a primitive a Generic Service. It reports false if the server would refuse
+// that.
 func (c *converter) setServiceType(r *resource, name string, cloned bool) bool {
 	if err := units.CheckNew(name); err != nil {
 		c.leaveOut(r.from, "%v", err)

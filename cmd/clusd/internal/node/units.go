@@ -145,7 +145,8 @@ func (n *nodeEngine) reserveUnits(ctx context.Context) {
 	})
 }
 
-// reloadWatch notices that systemd has read its files again, which may have added parts to a service.
+// reloadWatch notices that systemd has read its files again, which may have added parts to a
+// service.
 type reloadWatch struct {
 	seen  time.Time // the last reload before the last search
 	quiet time.Time // no search is due until then

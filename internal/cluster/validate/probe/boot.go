@@ -11,8 +11,8 @@ import (
 	"clusd/internal/host/unitgate"
 )
 
-// startAtBoot returns the units of clustered services that this node's init system starts by itself. That
-// matters on every node, although only a possible owner reserves a unit.
+// startAtBoot returns the units of clustered services that this node's init system starts by
+// itself. That matters on every node, although only a possible owner reserves a unit.
 func (m *machine) startAtBoot(all []resource) (names []string) {
 	enabled := m.enabledServices()
 	for i := range all {

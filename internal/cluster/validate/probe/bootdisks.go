@@ -86,7 +86,8 @@ func (d device) inVolumeGroup(group string) bool {
 	return mapped && ours && !strings.HasPrefix(volume, "-")
 }
 
-// overlaps reports whether two block devices are the same, or one is a part of the other or built on it.
+// overlaps reports whether two block devices are the same, or one is a part of the other or built
+// on it.
 func overlaps(a, b string) bool {
 	within := func(upper, lower string) bool {
 		dir := blockdev.SysfsDir(lower)
@@ -95,8 +96,8 @@ func overlaps(a, b string) bool {
 	return blockdev.Number(a) == blockdev.Number(b) || within(a, b) || within(b, a)
 }
 
-// mountFindings returns a finding for each boot mount that uses the storage of a resource. The error
-// is that of a disk that could not be read. The findings are valid all the same.
+// mountFindings returns a finding for each boot mount that uses the storage of a resource. The
+// error is that of a disk that could not be read. The findings are valid all the same.
 func (w *BootWatch) mountFindings(ctx context.Context, m *machine, all []storageOf) (list []health.Condition, err error) {
 	w.tags.expire()
 	devices := make([][]device, len(all))
@@ -128,8 +129,8 @@ func (w *BootWatch) mountFindings(ctx context.Context, m *machine, all []storage
 	return list, err
 }
 
-// same reports whether two names mean one disk. udev does not notice a file system that another node
-// has created, so a tag that it does not know is looked for on the other device.
+// same reports whether two names mean one disk. udev does not notice a file system that another
+// node has created, so a tag that it does not know is looked for on the other device.
 func (w *BootWatch) same(ctx context.Context, a, b device) (bool, error) {
 	switch {
 	case a.key == b.key:

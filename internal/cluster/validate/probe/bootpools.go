@@ -77,8 +77,8 @@ func (w *BootWatch) poolFindings(ctx context.Context, all []storageOf) (list []h
 }
 
 // volumesOf returns the volumes of the pools that this node may activate. LVM leaves out the groups
-// with another system ID and those behind its filters, as it does at boot. With --readonly it takes no
-// lock and repairs no metadata.
+// with another system ID and those behind its filters, as it does at boot. With --readonly it takes
+// no lock and repairs no metadata.
 func (w *BootWatch) volumesOf(ctx context.Context, pools []storageOf) (volumes []volume, _ error) {
 	args := []string{"--readonly", "--reportformat", "json", "--binary", "-o", "vg_name,lv_name,lv_attr,vg_tags,lv_tags,vg_autoactivation,lv_autoactivation"}
 	unseen := func(s storageOf) bool {
@@ -131,8 +131,8 @@ var (
 	quotedItem = regexp.MustCompile(`"([^"]*)"`)
 )
 
-// parseVolumeLists returns the lists that restrict activation, from the output of lvmconfig. An empty
-// list admits nothing.
+// parseVolumeLists returns the lists that restrict activation, from the output of lvmconfig. An
+// empty list admits nothing.
 func parseVolumeLists(config string) (lists [][]string) {
 	for _, line := range volumeList.FindAllString(config, -1) {
 		var list []string

@@ -22,7 +22,8 @@ const (
 	bootRecheck = 10 * time.Second
 	// programTimeout limits a program that reads disks.
 	programTimeout = 10 * time.Second
-	// maxBootFindings limits the findings on mounts, and those on pools. A node reports few conditions.
+	// maxBootFindings limits the findings on mounts, and those on pools. A node reports few
+	// conditions.
 	maxBootFindings = 4
 )
 

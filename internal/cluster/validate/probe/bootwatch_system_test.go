@@ -105,7 +105,8 @@ global { activation = 0 locking_dir = "%s/lock" }
 	check("with the system ID of another machine", false)
 }
 
-// A program that outlasts its kill, as one on a dead disk does, delays one check and runs only once.
+// A program that outlasts its kill, as one on a dead disk does, delays one check and runs only
+// once.
 func TestHungProgramIsNotStartedAgain(t *testing.T) {
 	dir := t.TempDir()
 	tooltest.Shell(t, "mkfifo %s/answer", dir)

@@ -72,7 +72,8 @@ func parseFstab(text string) (list []bootMount) {
 	return list
 }
 
-// parseMountUnit returns the mount of a disk that a unit's file describes. name is the enabled unit.
+// parseMountUnit returns the mount of a disk that a unit's file describes. name is the enabled
+// unit.
 func parseMountUnit(name, text string) (_ bootMount, ok bool) {
 	settings, _ := unit.DeserializeOptions(strings.NewReader(strings.TrimPrefix(text, byteOrderMark))) // systemd skips bad lines too
 	values := map[string]string{}
@@ -107,7 +108,8 @@ func needsOneWriter(source, fileSystem string, options []string) bool {
 	isPath := filepath.IsAbs(source) && !strings.HasPrefix(source, "//") // that is a share
 	bound := slices.Contains(options, "bind") || slices.Contains(options, "rbind")
 	clustered := fileSystem == "gfs2" || fileSystem == "ocfs2"
-	return (isPath || tagName.MatchString(source)) && !bound && !clustered
+	isDisk := isPath || tagName.MatchString(source)
+	return isDisk && !bound && !clustered
 }
 
 var (

@@ -14,8 +14,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// This file finds what lets a program or a script run twice, or keeps it from being stopped. None of
-// that keeps the resource from starting.
+// This file finds what lets a program or a script run twice, or keeps it from being stopped. None
+// of that keeps the resource from starting.
 
 // hazards finds the hazards of resources on one machine.
 type hazards struct {
@@ -97,8 +97,8 @@ func withoutWrapper(args []string) []string {
 	return args
 }
 
-// processes returns the PIDs of the processes with a name. Unlike the arguments, the name can be read
-// from a process that hangs.
+// processes returns the PIDs of the processes with a name. Unlike the arguments, the name can be
+// read from a process that hangs.
 func (h *hazards) processes(name string) []string {
 	if h.names != nil {
 		return h.names[name]
@@ -114,7 +114,8 @@ func (h *hazards) processes(name string) []string {
 	return h.names[name]
 }
 
-// readProcess returns a file of a process, or nil if the process is gone or belongs to another user.
+// readProcess returns a file of a process, or nil if the process is gone or belongs to another
+// user.
 func (h *hazards) readProcess(pid, file string) []byte {
 	b, err := os.ReadFile(filepath.Join(h.root, "proc", pid, file))
 	if err != nil {
