@@ -122,6 +122,7 @@ const (
 
 	SurveyReplicatedDisk = 0x02000c01 // asks the type Replicated Disk whether one node can keep a copy
 	SurveyUnits          = 0x02000f45 // asks the type Generic Service what runs of some units on one node
+	SurveyAddresses      = 0x02000f49 // asks the type IP Address who else answers for some addresses
 )
 
 // Codes that ask one node about the backups, the data or the settings of a database. They lack the
@@ -169,6 +170,7 @@ var Table = []Row{
 	{Code: ScanDisks, Access: Internal, Request: "disks.ScanRequest", Reply: "[]disks.Seen"},
 	{Code: ListChoices, Access: Internal, Request: "disks.ScanRequest", Reply: "choices.Answer"},
 	{Code: SurveyUnits, Access: Internal, Request: "units.SurveyRequest", Reply: "units.Survey"},
+	{Code: SurveyAddresses, Access: Internal, Request: "rivals.Request", Reply: "rivals.Survey"},
 	{Code: SurveyPostgreSQL, Access: Internal, Request: "postgres.SurveyRequest", Reply: "postgres.Survey"},
 	{Code: SurveyReplicatedDisk, Access: Internal, Request: "drbd.SurveyRequest", Reply: "drbd.Survey"},
 	{Code: CallPostgreSQLRepository, Access: Internal, Request: "postgres.BackupCall", Reply: "postgres.BackupAnswer", Secret: true},

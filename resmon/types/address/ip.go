@@ -72,7 +72,7 @@ func (i *instance) Online(ctx context.Context) error {
 	if w, err = l.narrowPrefix(w); err != nil {
 		return err
 	}
-	w.proxies = proxiesOf(i.resource.Properties)
+	w.proxies = proxiesOf(i.resource.Properties.Text("IgnoreARPFrom"), i.resource.Properties.Number("ProbePort"))
 	if w.proxies != nil && w.addr().Is4() {
 		if err = i.outwaitFormerOwner(ctx, l, w); err != nil {
 			return err

@@ -16,8 +16,6 @@ import (
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
-
-	"clusd/resmon/types"
 )
 
 // This file deals with machines that answer ARP for addresses that they do not have. No probe
@@ -158,73 +156,4 @@ func (l *link) explainHolder(ctx context.Context, w wanted) string {
 		}
 	}
 	return "; if that is only an ARP proxy, set IgnoreARPFrom to its hardware address"
-}
-
-// Rival is another machine that answers ARP probes for the address of a resource.
-type Rival struct {
-	Address netip.Addr
-	MAC     string
-	Proxy   bool // it also answers for random addresses
-}
-
-// Rivals returns the machines that would keep IP Address resources from starting. The resources are
-// given by their addresses. For an address that this node lacks, it returns only likely proxies,
-// because any other answer may be that of the owner. It changes nothing.
-func Rivals(ctx context.Context, resources map[netip.Addr]types.Properties) (list []Rival, err error) {
-	all, err := addresses(nil, netlink.FAMILY_V4)
-	if err != nil {
-		return nil, fmt.Errorf("list addresses: %w", err)
-	}
-	type place struct {
-		subnet netip.Prefix
-		index  int
-	}
-	byPlace := map[place][]netip.Addr{}
-	for ip := range resources {
-		if subnet, index := subnetOf(all, ip); subnet.IsValid() {
-			byPlace[place{subnet, index}] = append(byPlace[place{subnet, index}], ip)
-		}
-	}
-	for at, ips := range byPlace {
-		adapter, failed := netlink.LinkByIndex(at.index)
-		if failed != nil {
-			continue // it has just been removed
-		}
-		l, failed := connected(adapter.Attrs().Name)
-		if failed != nil || l.mac == nil {
-			continue // it has no neighbours
-		}
-		samples := sample(at.subnet, ips)
-		found, failed := l.survey(ctx, slices.Concat(ips, samples))
-		if failed != nil {
-			return nil, failed
-		}
-		for _, ip := range ips {
-			held := slices.ContainsFunc(all, func(a netlink.Addr) bool { return a.IP.Equal(ip.AsSlice()) })
-			for _, r := range found.rivals(ip, proxiesOf(resources[ip]), samples) {
-				if held || r.Proxy {
-					list = append(list, r)
-				}
-			}
-		}
-	}
-	list = slices.DeleteFunc(list, func(r Rival) bool { return isOwnAdapter(r.MAC) })
-	slices.SortFunc(list, func(a, b Rival) int { return a.Address.Compare(b.Address) })
-	return list, nil
-}
-
-// isOwnAdapter reports whether a hardware address is this machine's. Linux answers for an address
-// on each adapter that is on the same link.
-func isOwnAdapter(mac string) bool {
-	all, _ := net.Interfaces() // without them, the machine is reported
-	return slices.ContainsFunc(all, func(i net.Interface) bool { return i.HardwareAddr.String() == mac })
-}
-
-func (a answers) rivals(ip netip.Addr, ignored proxies, samples []netip.Addr) (list []Rival) {
-	for _, mac := range a[ip] {
-		if !ignored.has(mac) {
-			list = append(list, Rival{ip, mac, a.isProxy(mac, samples)})
-		}
-	}
-	return list
 }

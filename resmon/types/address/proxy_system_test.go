@@ -15,7 +15,7 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"clusd/resmon/types"
+	"clusd/internal/api/rivals"
 )
 
 // answerARP plays a machine at the other end of anyLink that answers for some addresses.
@@ -51,9 +51,9 @@ func TestProxyAndDuplicate(t *testing.T) {
 	l := anyLink(t, "eth8")
 	shell(t, "ip addr add 203.0.113.11/24 dev eth8")
 	w := on(l, "203.0.113.80/32")
-	wantRivals := func(ignore string, want ...Rival) {
+	wantRivals := func(ignore string, want ...rivals.Rival) {
 		t.Helper()
-		got, err := Rivals(t.Context(), map[netip.Addr]types.Properties{w.addr(): {"IgnoreARPFrom": ignore}})
+		got, err := findRivals(t.Context(), rivals.Request{w.addr(): {IgnoreARPFrom: ignore}})
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("ignoring %q, the rivals are %v, want %v: %v", ignore, got, want, err)
 		}
@@ -70,7 +70,7 @@ func TestProxyAndDuplicate(t *testing.T) {
 	wantRivals("")
 
 	answerARP(t, proxy, netip.MustParsePrefix("203.0.113.0/24"))
-	wantRivals("", Rival{w.addr(), proxy, true})
+	wantRivals("", rivals.Rival{Address: w.addr(), MAC: proxy, Proxy: true})
 	wantRivals(proxy)
 	wantRefusal("seems to be an ARP proxy: turn that off, or set IgnoreARPFrom=" + proxy)
 	w.proxies = proxies{proxy}
@@ -81,7 +81,7 @@ func TestProxyAndDuplicate(t *testing.T) {
 	wantRivals(proxy) // the other end of the link is this machine's, and answers too
 
 	answerARP(t, duplicate, w.prefix)
-	wantRivals(proxy, Rival{w.addr(), duplicate, false})
+	wantRivals(proxy, rivals.Rival{Address: w.addr(), MAC: duplicate})
 	if err := release(w.addr()); err != nil {
 		t.Fatal(err)
 	}

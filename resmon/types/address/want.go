@@ -27,11 +27,11 @@ type wanted struct {
 
 // proxiesOf returns the machines whose answers a resource ignores. Behind a load balancer that is
 // all of them, because a cloud's network may answer for every address.
-func proxiesOf(p types.Properties) proxies {
-	if p.Number("ProbePort") != 0 {
+func proxiesOf(ignored string, probePort uint32) proxies {
+	if probePort != 0 {
 		return proxies{anyProxy}
 	}
-	list, _ := parseProxies(p.Text("IgnoreARPFrom")) // checkIPv4 reports the error
+	list, _ := parseProxies(ignored) // checkIPv4 reports the error
 	return list
 }
 

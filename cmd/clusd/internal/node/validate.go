@@ -21,6 +21,7 @@ import (
 	"clusd/internal/cluster/validate/probe"
 	"clusd/internal/frontend/eventhook"
 	"clusd/opnums/win32"
+	"clusd/resmon"
 )
 
 // answerQuestions lets other nodes ask this one for validation facts, its logs and resource output.
@@ -28,6 +29,9 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 	queries, source := newQueryEngine(n, c.NodeName, logs.Recent), logs.Source(n.db, c.NodeName, buildinfo.Version)
 	n.validator = probe.NewAgent(probe.Config{
 		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType, UnreservedDisks: engine.UnreservedDisks,
+		AskType: func(ctx context.Context, name string, code uint32, in []byte) ([]byte, uint32, error) {
+			return n.monitor.Control(ctx, resmon.ControlRequest{Resource: resmon.Resource{Type: name}, Code: code, In: in})
+		},
 		Kerberos: func(ctx context.Context, cluster string) validate.Kerberos {
 			if d, joined := member.Domain(); joined && c.Policy != config.PolicyLocal { // status reports a broken account
 				return validate.Kerberos{Enabled: true, Notes: []string{"it has the cluster's keys of " + d.DNS}}

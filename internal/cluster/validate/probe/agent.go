@@ -42,6 +42,8 @@ type Config struct {
 	Basics   func() validate.Basics
 	Kerberos func(ctx context.Context, cluster string) validate.Kerberos
 	FindType func(name string) (types.Info, error)
+	// AskType passes a control code to a type on this node.
+	AskType func(ctx context.Context, name string, code uint32, in []byte) (out []byte, status uint32, err error)
 
 	UnreservedDisks func(*registry.Tx) ([]string, error)
 }

@@ -43,7 +43,7 @@ func (a *Agent) programs(ctx context.Context) (validate.Programs, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout*3/4) // answer even if podman hangs
 	defer cancel()
 	node := strconv.FormatUint(uint64(a.DB.NodeID()), 10)
-	rivals, problem := findRivals(ctx, ownable(all, node))
+	rivals, problem := a.findRivals(ctx, ownable(all, node))
 	p := m.check(ctx, all, node)
 	p.Rivals, p.RivalsErr = rivals, problem
 	p.RestartPolicies = m.restartPolicies(ctx, all)
