@@ -137,10 +137,3 @@ func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, err
 }
 
 func up(s dbus.UnitStatus) bool { return unittree.IsUp(s.ActiveState) }
-
-func orDefault(d, fallback time.Duration) time.Duration {
-	if d == 0 {
-		return fallback
-	}
-	return d
-}

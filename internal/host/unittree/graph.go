@@ -9,6 +9,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"clusd/internal/api/units"
 )
 
 // unit is what systemd says of a unit and its relations; see systemd.unit(5).
@@ -171,7 +173,7 @@ func (g *graph) dependents(ctx context.Context, members map[string]*unit) (found
 	seen := map[string]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		name := queue[0]
-		if seen[name] || members[name] != nil || Needed(name) != "" {
+		if seen[name] || members[name] != nil || units.Needed(name) != "" {
 			continue
 		}
 		seen[name] = true

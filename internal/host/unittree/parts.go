@@ -119,14 +119,14 @@ func (s *search) consider(ctx context.Context, member *unit, name string) error 
 // belongsToMachine reports whether the name of a unit shows that it is no part.
 func (s *search) belongsToMachine(member *unit, name string) bool {
 	switch {
-	case Needed(s.main.name) != "": // such a resource can only have been stored by an earlier release
+	case units.Needed(s.main.name) != "": // such a resource can only have been stored by an earlier release
 		return !slices.Contains(s.main.triggeredBy, name) && !slices.Contains(s.main.triggers, name)
 	case IsMount(name):
 		return isSystemMount(name)
 	case IsMount(member.name) && preparesMount(name):
 		return false
 	case IsService(name), IsTrigger(name), IsTarget(name):
-		return Needed(name) != ""
+		return units.Needed(name) != ""
 	}
 	return true
 }
@@ -246,7 +246,7 @@ func (s *search) shares(ctx context.Context, user string, member *unit) (bool, e
 }
 
 // startsAtBoot reports whether the user of a mount is the machine itself, and no service.
-func startsAtBoot(user string) bool { return !IsService(user) && !IsSocket(user) || Needed(user) != "" }
+func startsAtBoot(user string) bool { return !IsService(user) && !IsSocket(user) || units.Needed(user) != "" }
 
 func (s *search) result(ctx context.Context) (found Service, err error) {
 	found = Service{Main: s.main.name, SharedMounts: map[string]string{}, units: s.members}

@@ -1,5 +1,4 @@
-// Package unittree asks systemd which units make up a service, and knows the units that a machine
-// needs for itself.
+// Package unittree asks systemd which units make up a service.
 package unittree
 
 import (
