@@ -246,7 +246,9 @@ func (s *search) shares(ctx context.Context, user string, member *unit) (bool, e
 }
 
 // startsAtBoot reports whether the user of a mount is the machine itself, and no service.
-func startsAtBoot(user string) bool { return !IsService(user) && !IsSocket(user) || units.Needed(user) != "" }
+func startsAtBoot(user string) bool {
+	return !IsService(user) && !IsSocket(user) || units.Needed(user) != ""
+}
 
 func (s *search) result(ctx context.Context) (found Service, err error) {
 	found = Service{Main: s.main.name, SharedMounts: map[string]string{}, units: s.members}
