@@ -47,6 +47,7 @@ type Event struct {
 	Foreign bool `json:"foreign,omitempty"`
 
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
+	Stopping    bool   `json:"stopping,omitempty"`    // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 
 	Obstacle *health.Obstacle `json:"obstacle,omitempty"` // EventReadiness: nil if the node is ready

@@ -3,6 +3,7 @@ package failover
 import (
 	"maps"
 	"math"
+	"slices"
 	"testing"
 	"time"
 )
@@ -133,6 +134,12 @@ var mutants = map[string]func(*State) func(){
 	"strays and clean stops are not waited for": func(s *State) func() {
 		for _, l := range s.Live.Resources {
 			l.Strays = nil
+		}
+		return func() {}
+	},
+	"a copy that was stopping is forgotten with its node": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			l.Strays = slices.DeleteFunc(l.Strays, func(x Stray) bool { return x.Stopping && !s.up(x.Node) })
 		}
 		return func() {}
 	},

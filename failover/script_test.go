@@ -28,7 +28,7 @@ import (
 //	remove G
 //
 // "step" lines are events; each prints its actions. "down n1 writes=a,b" is a node that nothing fences, and that may still write to the disks a and b. "fail ip 5 elsewhere" is an Online that fails and says where another try may succeed. "settle" answers all actions well until nothing is under way.
-// "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed]", "absent r n1" and
+// "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed|stopping]", "absent r n1" and
 // "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
 // "ready r n1", "unready r n1", "doubt r n1" and "by-hand r n1" are its answers as a standby.
 // "why" prints reasons too. scriptguests_test.go has the lines for guests.
@@ -229,7 +229,8 @@ func (x *script) strayEvent(w []string) (Event, error) {
 		}, err
 	}
 	n, err := nodeID(w[2])
-	e := Event{Kind: EventKind(w[0]), Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), Resource: w[1], Unconfirmed: len(w) > 3}
+	e := Event{Kind: EventKind(w[0]), Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), Resource: w[1]}
+	e.Unconfirmed, e.Stopping = slices.Contains(w, "unconfirmed"), slices.Contains(w, "stopping")
 	if l.Probe != nil {
 		e.Number = l.Probe.Number
 	}

@@ -109,7 +109,11 @@ func (w *world) sweep(n *simNode, r string) {
 		case n.run != run:
 		case n.foreign[r] && w.chance(60):
 			n.reported[r] = true
-			w.report(n, Event{Kind: EventStray, Resource: r, Text: "it does not stop"})
+			stopping := w.chance(50)
+			w.report(n, Event{Kind: EventStray, Resource: r, Text: "it does not stop", Stopping: stopping})
+			if stopping && w.chance(50) {
+				w.after(w.upTo(5*time.Second), func() { w.cut(n) })
+			}
 			w.after(w.upTo(5*time.Minute), func() { w.sweep(n, r) })
 		default:
 			delete(n.foreign, r)

@@ -15,6 +15,8 @@ type Stray struct {
 	Reason      string `json:"reason,omitempty"`      // why it is not proved stopped
 	// Unconfirmed means that the probe failed or hangs, so nothing shows that the copy exists.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Stopping means that the node's first stop of the copy is slow, but has not failed.
+	Stopping bool `json:"stopping,omitempty"`
 	// StopTime, in milliseconds, and Until are set if a lost node is stopping the copy cleanly. The
 	// node has killed it by Until.
 	StopTime uint32        `json:"stopTime,omitempty"`
@@ -36,7 +38,7 @@ func (s *State) onStray(e Event) {
 		return
 	}
 	old, known := l.strayOn(e.Node)
-	now := Stray{Node: e.Node, Incarnation: e.Incarnation, Reason: e.Text, Unconfirmed: e.Unconfirmed}
+	now := Stray{Node: e.Node, Incarnation: e.Incarnation, Reason: e.Text, Unconfirmed: e.Unconfirmed, Stopping: e.Stopping}
 	if known && !old.Unconfirmed {
 		now.Unconfirmed = false // a failed probe does not refute an earlier finding
 	}
@@ -123,7 +125,7 @@ func (x Stray) Blocks(c *ResourceConfig) bool {
 // refusal returns why a stray or an unanswered probe keeps a resource from starting, or "".
 func (s *State) refusal(r string) string {
 	for _, x := range s.Live.Resources[r].Strays {
-		if x.Until == 0 && x.Blocks(s.Config.Resources[r]) {
+		if x.Until == 0 && x.Blocks(s.Config.Resources[r]) && !s.probeAwaits(r, x) {
 			return "not started, because it may run on " + s.nodeName(x.Node)
 		}
 	}
@@ -131,6 +133,13 @@ func (s *State) refusal(r string) string {
 		return "not started, because " + s.nodeName(s.unanswered(r)[0].Node) + " does not answer the probe"
 	}
 	return ""
+}
+
+// probeAwaits reports whether a stray is still being stopped for a probe. The start waits for that
+// probe, so it need not be refused yet.
+func (s *State) probeAwaits(r string, x Stray) bool {
+	waits := s.Config.Cluster.Strays && !s.Live.Resources[r].Ticket.received() && !s.probeOverdue(r)
+	return x.Stopping && waits && slices.Contains(s.unanswered(r), Place{x.Node, x.Incarnation})
 }
 
 // refuse shows a resource as Failed that may not start, so that clients do not wait for it. No

@@ -3,6 +3,7 @@
 package systemd
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -181,22 +182,22 @@ clusctl group online %[1]s --wait`, s.name))
 		return tr.poll(func() error { return tr.onlyOn(third, s) })
 	})
 	tr.step("a crash", func(s server) error {
-		if _, err := third.Run("kill -KILL " + s.mainProcess(third)); err != nil {
+		crashed := s.mainProcess(third)
+		if _, err := third.Run("kill -KILL " + crashed); err != nil {
 			return err
 		}
 		return tr.poll(func() error {
-			if err := tr.onlyOn(third, s); err != nil {
-				return err
+			if now := s.mainProcess(third); now == "" || now == crashed {
+				return errors.New("it has not started again")
 			}
-			_, err := third.Run("clusctl log | grep -w " + s.name + " | grep -w Failed")
-			return err
+			return tr.onlyOn(third, s)
 		})
 	})
 	must(t, third.CutOff())
-	tr.step("a cut", func(s server) error { return tr.takesOver(first, third, s) })
+	tr.step("a cut", func(s server) error { return tr.takesOver(second, third, s) })
 	c.heal(t)
 	tr.step("the node's return", func(s server) error {
-		return tr.poll(func() error { return tr.onlyOn(first, s) })
+		return tr.poll(func() error { return tr.onlyOn(second, s) })
 	})
 	t.Logf("%d of %d packages work", len(tr.working), len(servers))
 	if !t.Failed() {

@@ -68,6 +68,8 @@ func strayLines(tx *registry.Tx, c *failover.Config, id string, l *failover.Reso
 		switch {
 		case node == nil || !node.Up:
 			remedy = "start " + name + ", or make sure that the resource does not run there and bring it online"
+		case x.Stopping:
+			remedy = "wait for that stop"
 		case x.Unconfirmed:
 			remedy += "; or remove " + name + " from its possible owners"
 		}

@@ -61,7 +61,9 @@ func (x *executor) reportStray(id string, r *stray) {
 	if r.reportedBy == x.inc && r.reported == cause {
 		return
 	}
-	if x.send(failover.Event{Kind: failover.EventStray, Resource: id, Text: cause, Unconfirmed: !r.runs || r.doubt != ""}) {
+	confirmed := r.runs && r.doubt == ""
+	stopping := confirmed && r.reason == ""
+	if x.send(failover.Event{Kind: failover.EventStray, Resource: id, Text: cause, Unconfirmed: !confirmed, Stopping: stopping}) {
 		r.reportedBy, r.reported = x.inc, cause
 	}
 }
