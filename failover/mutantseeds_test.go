@@ -15,6 +15,7 @@ var knownSeeds = map[string]uint64{
 	"TestCloneNoticeMutants/a_promotion_ignores_a_repair":                     38,
 	"TestMigrationMutants/a_lost_source_has_handed_the_memory_over":           23,
 	"TestMutants/UnfencedDiskTakeover_overrides_WaitForPowerOff":              17,
+	"TestMutants/a_copy_that_was_stopping_is_forgotten_with_its_node":         23,
 	"TestMutants/a_move_forgets_what_a_client_took_offline":                   126,
 	"TestMutants/a_shorter_stop_time_counts_before_the_node_has_confirmed_it": 38,
 }

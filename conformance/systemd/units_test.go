@@ -4,6 +4,7 @@ package systemd
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"clusd/conformance/nodes"
@@ -52,4 +53,12 @@ func (c cluster) checkUnitNames(t *testing.T) {
 	standby.Await(t, "systemctl is-active store shop || true", `\Ainactive\s+inactive`)
 	wantOutput(t, standby, "clusctl whatif drain NODE1", `on NODE1 would also stop shop.service`)
 	c.awaitWell(t)
+
+	// `systemctl disable` removes an alias. The nodes can still start the service, and say so.
+	c.everywhere(t, "rm /etc/systemd/system/depot.service; systemctl daemon-reload")
+	if out := owner.Must(t, "clusctl validate -o wide || true"); strings.Contains(out, "depot.service is not installed") {
+		t.Errorf("without the alias:\n%s", out)
+	}
+	owner.Must(t, "clusctl group move Store NODE2 --yes --wait")
+	standby.Must(t, "systemctl is-active store")
 }

@@ -107,10 +107,7 @@ func (r *round) restartWithWrongConfig(string) {
 	r.watcher.each(func(name string, e *episode) { e.restartAsked = name == "compose" || name == "restarting" })
 	slip(breakConfigs+"systemctl restart "+units+" || true", repairConfigs+"systemctl restart "+units).do(r, "")
 	// The stacks answer until the cluster repeats their stop, which belongs to this chore.
-	r.must(nodes.Poll(r.t.Context(), nodes.Patience, func() error {
-		_, err := r.cluster[0].Run("clusctl status")
-		return err
-	}))
+	r.must(nodes.Poll(r.t.Context(), nodes.Patience, r.checkStatus))
 }
 
 // signal sends a signal to the oldest process of a workload and of its twin.

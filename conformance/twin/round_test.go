@@ -56,6 +56,9 @@ func playRound(t *testing.T, sequence string) {
 		r.await((*episode).calm)
 		t.Logf("%s: %s", s, r.summary())
 	}
+	if !t.Failed() {
+		r.must(nodes.Poll(t.Context(), nodes.Patience, r.checkStatus))
+	}
 }
 
 func start(t *testing.T) *round {
@@ -137,14 +140,30 @@ func (r *round) await(condition func(*episode) bool) {
 	}
 }
 
+// findings returns those of status.
+func (r *round) findings() ([]health.Problem, error) {
+	var report struct{ Findings []health.Problem }
+	err := json.Unmarshal([]byte(r.clusctl("status -o json 2>/dev/null")), &report)
+	return report.Findings, err
+}
+
+// checkStatus fails if status has a problem, other than the restart policy that is there on purpose.
+func (r *round) checkStatus() error {
+	findings, err := r.findings()
+	for _, p := range findings {
+		intended := p.Kind == health.InDanger && p.Object.Name == "restarting"
+		if p.Severity != health.Note && !intended {
+			return fmt.Errorf("status has a problem: %s", p.Text)
+		}
+	}
+	return err
+}
+
 // noteWaits records the workloads for which status names a wait that protects data.
 func (r *round) noteWaits() {
-	var report struct{ Findings []health.Problem }
-	if json.Unmarshal([]byte(r.clusctl("status -o json 2>/dev/null")), &report) != nil {
-		return // without a report there is no excuse
-	}
+	findings, _ := r.findings() // without a report there is no excuse
 	var waiting []string
-	for _, p := range report.Findings {
+	for _, p := range findings {
 		for _, finding := range append(p.Explains, health.Effect{Kind: p.Kind, Object: p.Object}) {
 			if finding.Kind == health.MayRunElsewhere || finding.Kind == health.CannotStop {
 				waiting = append(waiting, finding.Object.Name)

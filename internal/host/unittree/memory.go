@@ -59,6 +59,9 @@ func ForgetExcept(names []string) (err error) {
 	return err
 }
 
+// LastMain returns the unit that a name last stood for on this machine, or the name itself.
+func LastMain(name string) string { return append(recall(name), name)[0] }
+
 func recall(name string) []string { return readLines(filepath.Join(memoryDir, name)) }
 
 func readLines(file string) []string {

@@ -15,6 +15,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/internal/api/units"
 	"clusd/internal/cluster/validate"
+	"clusd/internal/host/unittree"
 	"clusd/resmon/types"
 	"clusd/resmon/types/storage"
 )
@@ -241,9 +242,12 @@ func (m *machine) service(name string) error {
 		return m.executable(filepath.Join(m.root, "etc/init.d", name))
 	}
 	name = units.Name(name)
-	files := []string{name}
-	if template, _, ok := strings.Cut(name, "@"); ok {
-		files = append(files, template+"@"+filepath.Ext(name))
+	var files []string
+	for _, unit := range []string{name, unittree.LastMain(name)} { // a start outlives an alias too
+		files = append(files, unit)
+		if template, _, ok := strings.Cut(unit, "@"); ok {
+			files = append(files, template+"@"+filepath.Ext(unit))
+		}
 	}
 	for _, file := range files {
 		for _, dir := range unitDirs {
