@@ -36,7 +36,7 @@ test "$(head -c 1 <&3)" = ' '`
 
 var servers = []server{
 	// An alias, with a part that is disabled and a stop command that talks to the server.
-	{name: "bind9", unit: "named", process: "named", ask: "host -W 1 localhost 127.0.0.1"},
+	{name: "bind9", unit: "named", process: "named", ask: "host -W 1 -c CH -t TXT version.bind 127.0.0.1"},
 	// A socket and a path start it.
 	{name: "cups", process: "cupsd", ask: "curl -sI --unix-socket /run/cups/cups.sock http://localhost/"},
 	// Its socket is disabled, and it has a stop command.
