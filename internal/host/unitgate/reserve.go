@@ -121,7 +121,11 @@ func Reserve(ctx context.Context, r Reservation) error {
 	}
 	want := wantedGates(units, r.Earlier, services, known)
 	maps.DeleteFunc(have, func(unit, _ string) bool { return evicted[unit] != "" })
-	err = errors.Join(unknown, writeGates(have, want), writeKeeper(want), reloadIfDue(ctx), startKeeper(ctx))
+	err = errors.Join(unknown, writeGates(have, want))
+	if unknown == nil {
+		err = errors.Join(err, writeKeeper(keptUnits(services)))
+	}
+	err = errors.Join(err, reloadIfDue(ctx), startKeeper(ctx))
 	for name, service := range services {
 		err = errors.Join(err, unittree.Remember(name, service))
 	}

@@ -24,7 +24,7 @@ const (
 
 // Remember stores the units that a name stands for, unless systemd could not load the main one.
 func Remember(name string, s Service) error {
-	if main := s.units[s.Main]; main == nil || !main.loaded() || os.Geteuid() != 0 {
+	if !s.Loaded(s.Main) || os.Geteuid() != 0 {
 		return nil
 	}
 	units, file := s.Units(), filepath.Join(memoryDir, name)

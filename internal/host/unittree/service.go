@@ -35,6 +35,9 @@ func (s Service) Units() []string { return slices.Concat([]string{s.Main}, s.Par
 // Running reports whether one of the service's units was active when it was read.
 func (s Service) Running(name string) bool { return s.units[name] != nil && s.units[name].up() }
 
+// Loaded reports whether systemd could load one of the service's units.
+func (s Service) Loaded(name string) bool { return s.units[name] != nil && s.units[name].loaded() }
+
 // Enabled reports whether one of the service's units is enabled.
 func (s Service) Enabled(name string) bool { return s.units[name] != nil && s.units[name].enabled() }
 

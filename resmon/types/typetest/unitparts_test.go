@@ -322,6 +322,12 @@ func (c whole) alias() {
 	kv.do(kv.IsAlive)
 	kv.wantTrouble("")
 	c.wantCheck("kv", "")
+	if loaded, err := exec.Command("systemctl", "list-units", "--all", "--no-legend", "kv.service").Output(); err != nil || len(loaded) > 0 {
+		c.Errorf("the missing alias is loaded, and its state could replace the service's: %s: %v", loaded, err)
+	}
+	systemctl(c.T, "enable", "kv-server")
+	c.is("active", "kv-server")
+	systemctl(c.T, "disable", "kv-server")
 	fresh := c.open("kv")
 	fresh.wantActive(true)
 	fresh.do(fresh.Offline)
