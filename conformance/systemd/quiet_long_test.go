@@ -35,7 +35,10 @@ func BenchmarkQuiet(b *testing.B) {
 	}
 	const events = "clusctl history | wc -l"
 	eventsBefore := first.Must(b, events)
-	before, _ := look()
+	before, setUp := look()
+	if !strings.Contains(setUp, "syslog is obsolete") {
+		b.Fatalf("the journals lack systemd's warning, so they would show no later one:\n%s", setUp)
+	}
 	for b.Loop() {
 		nodes.Sleep(b.Context(), time.Minute)
 	}
