@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,7 +38,7 @@ func TestUnknownPropertyIsPending(t *testing.T) {
 			reload()
 			awaitPending(t, n, want)
 			for _, verb := range []string{"offline", "online"} {
-				_, err := n.Clusctl(t.Context(), "group", verb, group, "--wait", "--yes")
+				_, err := localClusctl(n, "group", verb, group, "--wait", "--yes")
 				check(t, err)
 			}
 			awaitPending(t, n, nil)
@@ -45,10 +46,20 @@ func TestUnknownPropertyIsPending(t *testing.T) {
 	}
 }
 
+// localClusctl runs clusctl on a node, through its socket.
+func localClusctl(n *nodes.Node, args ...string) (string, error) {
+	program, err := nodes.Clusctl()
+	if err != nil {
+		return "", err
+	}
+	return nodes.Output("", "env", append([]string{"CLUSCTL_SOCKET=" + filepath.Join(n.StateDir(), "control.sock"), program}, args...)...)
+}
+
 func awaitPending(t *testing.T, n *nodes.Node, properties []string) {
 	t.Helper()
 	nodes.Wait(t, func() error {
-		out, err := n.Clusctl(t.Context(), "status")
+		out, err := localClusctl(n, "status", "-o", "wide")
+		out = strings.Join(strings.Fields(out), " ") // long lines are wrapped
 		for _, name := range properties {
 			if !strings.Contains(out, "the change of "+name+" takes effect") {
 				return fmt.Errorf("%s is not pending:\n%s", name, out)
