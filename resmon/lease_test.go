@@ -21,8 +21,9 @@ import (
 )
 
 // detain keeps a killed process from exiting until release is called, as an unresponsive device
-// would.
-func detain(t *testing.T, pid int) (release func()) {
+// would. Unless the process has work to do, it stays stopped at its first signal. If the kill came
+// between that stop and the order to continue, the order would let it exit.
+func detain(t *testing.T, pid int, works bool) (release func()) {
 	t.Helper()
 	begun, over, released := make(chan error), make(chan struct{}), make(chan struct{})
 	go func() {
@@ -37,7 +38,7 @@ func detain(t *testing.T, pid int) (release func()) {
 		begun <- nil
 		for s := unix.WaitStatus(0); s.TrapCause() != unix.PTRACE_EVENT_EXIT; {
 			_, err := unix.Wait4(pid, &s, unix.WALL, nil)
-			if err == nil && s.TrapCause() != unix.PTRACE_EVENT_EXIT {
+			if err == nil && works && s.TrapCause() != unix.PTRACE_EVENT_EXIT {
 				err = unix.PtraceCont(pid, int(s.StopSignal()))
 			}
 			if err != nil && !errors.Is(err, unix.EINTR) && !errors.Is(err, unix.ESRCH) { // killed meanwhile
@@ -79,7 +80,7 @@ func TestEndWithinLease(t *testing.T) {
 			n.run(Online, r, Onlined)
 			release := func() {}
 			if c.detained {
-				release = detain(t, hostsOf(m.Status().Guardian)[0])
+				release = detain(t, hostsOf(m.Status().Guardian)[0], true)
 			}
 			end := guard.Now() + int64(10*time.Second)
 			m.Lease(2, end)
@@ -219,7 +220,7 @@ func TestHungWhenGuardianIsLost(t *testing.T) {
 	}
 	var release []func()
 	for _, pid := range append(n.inScope("hung"), withMark(t, left()), probe.Process.Pid) {
-		release = append(release, detain(t, pid))
+		release = append(release, detain(t, pid, false))
 	}
 	if err := unix.Kill(n.Status().Guardian, unix.SIGKILL); err != nil {
 		t.Fatal(err)
