@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
@@ -24,6 +25,13 @@ func (s *wholeService) stop(ctx context.Context, forced bool) error {
 	earlier := s.latest
 	s.mu.Unlock()
 	var stopped []string
+	if forced && earlier != nil && isUrgent(ctx) {
+		noteTakenDown(s.name, earlier, earlier)
+		if err := earlier.stopUnits(ctx, earlier.all, forced); err != nil {
+			return errors.Join(err, kept)
+		}
+		stopped = namesOf(earlier.all)
+	}
 	for {
 		l, err := s.current(ctx)
 		if err != nil {
@@ -44,6 +52,15 @@ func (s *wholeService) stop(ctx context.Context, forced bool) error {
 		}
 		stopped = append(stopped, namesOf(due)...)
 	}
+}
+
+// urgentTime is the time limit below which a stop begins with the units that are known. That is the
+// case at the end of a lease. On a busy machine, reading the parts anew could take all the time.
+const urgentTime = 5 * time.Second
+
+func isUrgent(ctx context.Context) bool {
+	end, limited := ctx.Deadline()
+	return limited && time.Until(end) < urgentTime
 }
 
 func (l *layout) stopUnits(ctx context.Context, units []*unit, forced bool) (err error) {
