@@ -26,6 +26,7 @@ func (s *wholeService) stop(ctx context.Context, forced bool) error {
 	s.mu.Unlock()
 	var stopped []string
 	if forced && earlier != nil && isUrgent(ctx) {
+		cancelQueuedStarts(ctx, namesOf(earlier.all))
 		noteTakenDown(s.name, earlier, earlier)
 		if err := earlier.stopUnits(ctx, earlier.all, forced); err != nil {
 			return errors.Join(err, kept)
@@ -61,6 +62,20 @@ const urgentTime = 5 * time.Second
 func isUrgent(ctx context.Context) bool {
 	end, limited := ctx.Deadline()
 	return limited && time.Until(end) < urgentTime
+}
+
+// cancelQueuedStarts cancels the starts that have not begun, with as few calls as possible. The stop
+// of each unit follows, and reports any error.
+func cancelQueuedStarts(ctx context.Context, names []string) {
+	_ = withSystemd(ctx, func(conn *dbus.Conn) error {
+		states, err := conn.ListUnitsByNamesContext(ctx, names)
+		for i := range states {
+			if s := &states[i]; s.JobType == "start" && s.ActiveState == "inactive" {
+				err = errors.Join(err, stopAtOnce(ctx, conn, s.Name))
+			}
+		}
+		return err
+	})
 }
 
 func (l *layout) stopUnits(ctx context.Context, units []*unit, forced bool) (err error) {
