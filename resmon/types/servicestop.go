@@ -55,8 +55,8 @@ func (s *wholeService) stop(ctx context.Context, forced bool) error {
 	}
 }
 
-// urgentTime is the time limit below which a stop begins with the units that are known. That is the
-// case at the end of a lease. On a busy machine, reading the parts anew could take all the time.
+// A forced stop with less than urgentTime left first stops the units of the last layout. That happens
+// at the end of a lease. On a busy machine, reading the layout again could take all the time.
 const urgentTime = 5 * time.Second
 
 func isUrgent(ctx context.Context) bool {
