@@ -18,9 +18,11 @@ func address(text string) []Claim {
 	if err != nil || a.IsUnspecified() {
 		return nil
 	}
-	text = a.Unmap().WithZone("").String()
-	return []Claim{{Key: "address " + text, Text: "the address " + text}}
+	return []Claim{{Key: AddressKey(a), Text: "the " + AddressKey(a)}}
 }
+
+// AddressKey returns the key of the claim on an IP address.
+func AddressKey(a netip.Addr) string { return "address " + a.Unmap().WithZone("").String() }
 
 func tcpPort(number string) []Claim {
 	if number == "" {

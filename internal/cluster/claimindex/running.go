@@ -3,6 +3,7 @@ package claimindex
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,6 +16,16 @@ import (
 
 // Holder returns a resource with the claims of its properties, or nil if it has none.
 func (v *View) Holder(id string) *claims.Holder { return v.stored.Get(strings.ToLower(id)) }
+
+// ResourcesWithAddress returns the IDs of the resources that have an IP address, or still run with it.
+func (v *View) ResourcesWithAddress(a netip.Addr) (ids []string) {
+	for _, t := range []*claims.Table{&v.stored, &v.kept} {
+		for has := range t.Stakes(claims.AddressKey(a)) {
+			ids = append(ids, has.ID)
+		}
+	}
+	return ids
+}
 
 // Site is what a node knows of its own resources.
 type Site struct {

@@ -27,6 +27,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 	"clusd/failover/detect"
+	"clusd/internal/cluster/claimindex"
 	"clusd/resmon"
 )
 
@@ -37,6 +38,8 @@ type monitor struct {
 	c         Config
 	db        *clusdb.DB
 	resources *resmon.Monitor
+	live      claimindex.LiveFunc
+	own       ownAdapters
 	log       zerolog.Logger
 	delay     time.Duration
 	detector  *detect.Detector
@@ -52,8 +55,8 @@ type monitor struct {
 
 // Start starts the network monitor. Call stop before closing the database. The monitor outlives
 // ctx, because a stopping node still has to move its groups off.
-func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monitor, log zerolog.Logger) (stop func()) {
-	m := &monitor{c: c, db: db, resources: resources, log: log, wake: make(chan struct{}, 1)}
+func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monitor, live claimindex.LiveFunc, log zerolog.Logger) (stop func()) {
+	m := &monitor{c: c, db: db, resources: resources, live: live, log: log, wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	m.wg.Go(func() {
 		if err := m.run(ctx); err != nil && ctx.Err() == nil {
@@ -387,10 +390,13 @@ func addressPair(from, to []netip.Addr) (a, b netip.Addr, ok bool) {
 }
 
 // report returns this node's current report.
-func (m *monitor) report() (r detect.Report) {
+func (m *monitor) report() (r detect.Report, err error) {
 	m.mu.Lock()
 	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters, KnowsRouters: true}
 	m.mu.Unlock()
+	if r.Adapters, err = m.withoutFloating(r.Adapters); err != nil {
+		return r, err
+	}
 	resources := m.resources.Status()
 	r.Unfenced, r.NoCgroups = resources.Unfenced, resources.Guardian != 0 && !resources.Cgroups
 	r.Incarnation, _ = m.db.RunLease()
@@ -401,7 +407,7 @@ func (m *monitor) report() (r detect.Report) {
 	alive, incompatible := m.detector.Members()
 	r.Alive, r.Incompatible = slices.Sorted(maps.Keys(alive)), incompatible
 	r.Addresses = m.c.PeerAddresses(r.Adapters)
-	return r
+	return r, nil
 }
 
 // publish writes this node's report to the database if it has changed.
@@ -409,9 +415,9 @@ func (m *monitor) publish(ctx context.Context) error {
 	if m.db.State() != clusdb.StateReadWrite {
 		return nil
 	}
-	r := m.report()
-	if r.Incarnation == 0 || len(r.Adapters) == 0 {
-		return nil
+	r, err := m.report()
+	if err != nil || r.Incarnation == 0 || len(r.Adapters) == 0 {
+		return err
 	}
 	want, err := json.Marshal(r)
 	if err != nil {

@@ -196,7 +196,11 @@ func TestAdapterLabel(t *testing.T) {
 		n := newNetworkNode(t, c.Label())
 		later := detect.Adapter{Name: "eth2", Up: true, Prefixes: []netip.Prefix{netip.MustParsePrefix("10.2.0.1/24")}}
 		a := &monitor{c: c, db: n.db, resources: new(resmon.Monitor), detector: &detect.Detector{}, adapters: append(testAdapters(true), later)}
-		n.report(a.report())
+		report, err := a.report()
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.report(report)
 		n.updateNetworks()
 		var names []string
 		for _, i := range n.interfaces() {
@@ -356,8 +360,8 @@ func TestDetectorFollowsDatabase(t *testing.T) {
 	}
 	until(0, 1)
 
-	r := a.report()
-	if r.Keys != n.keys().Version {
+	r, err := a.report()
+	if err != nil || r.Keys != n.keys().Version {
 		t.Errorf("the node says that it has keys %d: they are never used alone", r.Keys)
 	}
 	if !slices.Equal(r.Incompatible, []uint32{2}) || !r.Unfenced {

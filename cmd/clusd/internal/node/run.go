@@ -82,7 +82,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	if err != nil {
 		return err
 	}
-	stopNetmon := sync.OnceFunc(netmon.Start(ctx, c.Network(), db, node.monitor, logs.For("detect")))
+	stopNetmon := sync.OnceFunc(netmon.Start(ctx, c.Network(), db, node.monitor, node.engine.ViewResource, logs.For("detect")))
 	defer func() {
 		defer stopNetmon()
 		if node.next == nil { // during a reload the engine has already yielded
