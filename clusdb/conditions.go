@@ -48,6 +48,7 @@ func (db *DB) shareConditions() error {
 	files := db.Conditions().Register(openFilesTask)
 	defer files.Close()
 	defer db.Conditions().AddSource(db.elections.conditions)()
+	defer db.Conditions().AddSource((&cutWatch{db: db}).conditions)()
 	for last := (&pb.ConditionPage{}); ; {
 		select {
 		case <-db.done:

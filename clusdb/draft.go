@@ -93,6 +93,7 @@ func (d *Draft) Quorum() (q quorum.Quorum, err error) {
 			return failed
 		}
 		q, failed = readQuorum(tx, members)
+		q.Cuts = tx.Host().(txHost).db.cuts()
 		return failed
 	})
 	return q, err

@@ -87,6 +87,7 @@ func (db *DB) Status() (Status, error) {
 		}
 		return nil
 	})
+	s.Quorum.Cuts = db.cuts()
 	return s, err
 }
 
@@ -99,10 +100,20 @@ func (s *Status) WitnessMachine() *CopyStatus {
 	return &s.Copies[at]
 }
 
-// WitnessProblem says why this node cannot use the witness machine, or returns "".
+// WitnessProblem says why this node or another one cannot use the witness machine, or returns "".
 func (s *Status) WitnessProblem() string {
-	if w := s.WitnessMachine(); w != nil && w.Unreachable {
-		return "the machine does not answer at " + strings.Join(w.Addresses, ", ")
+	w := s.WitnessMachine()
+	if w == nil {
+		return ""
+	}
+	at := strings.Join(w.Addresses, ", ")
+	if w.Unreachable {
+		return "the machine does not answer at " + at
+	}
+	for _, c := range s.Copies {
+		if slices.Contains(s.Quorum.Cuts, quorum.Cut{From: c.Node, To: w.Node}) {
+			return c.Name + " cannot reach the machine at " + at
+		}
 	}
 	return ""
 }

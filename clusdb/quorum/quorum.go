@@ -36,6 +36,15 @@ type Vote struct {
 type Quorum struct {
 	Dynamic bool   // votes follow who is up (DynamicQuorum)
 	Votes   []Vote // in order of node IDs, so that a witness is the last
+	Cuts    []Cut  // nil unless the quorum is meant for a report
+}
+
+// Cut says that one node cannot reach another. Either may be the witness.
+type Cut struct{ From, To uint32 }
+
+// isCut reports whether one of two nodes cannot reach the other.
+func (q Quorum) isCut(a, b uint32) bool {
+	return slices.Contains(q.Cuts, Cut{a, b}) || slices.Contains(q.Cuts, Cut{b, a})
 }
 
 // count returns the number of votes and how many would be cast, if the replicas matching down had
@@ -70,10 +79,15 @@ func (q Quorum) Has() bool {
 }
 
 // SurvivesDown reports whether a majority remains if a node goes down. It is false if there is no
-// majority now.
+// majority now. With Cuts, some survivor that can lead must reach that majority itself.
 func (q Quorum) SurvivesDown(node uint32) bool {
-	votes, cast := q.count(isNode(node), none)
-	return cast > votes/2
+	if votes, cast := q.count(isNode(node), none); cast <= votes/2 || len(q.Cuts) == 0 {
+		return cast > votes/2
+	}
+	return slices.ContainsFunc(q.Votes, func(leader Vote) bool {
+		votes, cast := q.count(func(v Vote) bool { return v.Node == node || q.isCut(leader.Node, v.Node) }, none)
+		return leader.Node != node && leader.Votes && leader.Live && !leader.Witness && cast > votes/2
+	})
 }
 
 // SurvivesEvict reports whether a majority remains without a node, or another node can take over

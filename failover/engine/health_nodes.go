@@ -57,7 +57,7 @@ func nodeHealth(db *clusdb.DB, e *Engine) (health.Snapshot, error) {
 		s.Witness.Problem = w.Problem
 	}
 	if machine := status.WitnessMachine(); machine != nil && !s.NoQuorum { // a lost quorum names it anyway
-		s.Witness = health.Witness{Name: machine.Name, Machine: true, Problem: status.WitnessProblem()}
+		s.Witness = health.Witness{Name: machine.Name, Machine: true, Runs: !machine.Unreachable, Problem: status.WitnessProblem()}
 	}
 	if s.Cluster != "" { // otherwise the database is still being received
 		err = db.Local(func(tx *registry.Tx) error { return e.addNodes(tx, &s, &status) })

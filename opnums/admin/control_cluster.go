@@ -134,7 +134,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 		if err != nil {
 			return 0, err
 		}
-		votes, err := x.db.Quorum()
+		votes, err := x.db.ObservedQuorum()
 		if err != nil {
 			return 0, err
 		}

@@ -50,7 +50,7 @@ func (s *Session) Fencing(node Object) (status fence.Status, err error) {
 // startFencing stores the request to fence a node, or returns why it does not.
 func (s *Session) startFencing(tx *registry.Tx, node Object) (refusal string, _ error) {
 	n, err := s.node(tx, node)
-	votes, errVotes := s.db.Quorum()
+	votes, errVotes := s.db.ObservedQuorum()
 	switch err = errors.Join(err, errVotes); {
 	case err != nil:
 		return "", err

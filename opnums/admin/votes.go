@@ -28,7 +28,7 @@ func (s *Session) Votes() (quorum.Quorum, error) {
 	if err := s.requireRead(); err != nil {
 		return quorum.Quorum{}, err
 	}
-	return s.db.Quorum()
+	return s.db.ObservedQuorum()
 }
 
 // PendingVotes describes the changes of votes that the leader has yet to make, or returns "".

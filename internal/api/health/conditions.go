@@ -33,6 +33,7 @@ const (
 	NodeCopied         Kind = "node-copied"
 	NodeTooOld         Kind = "node-too-old"
 	ConnectionsBlocked Kind = "connections-blocked"
+	OutOfReach         Kind = "out-of-reach"
 	PacketLoss         Kind = "packet-loss"
 	LargePacketsLost   Kind = "large-packets-lost"
 	UDPBlocked         Kind = "udp-blocked"

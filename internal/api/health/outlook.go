@@ -115,6 +115,9 @@ func (a *assessment) quorumOutlook(running int, fatal []string) string {
 		start = "start " + strings.Join(down, ", ")
 	} else if a.Witness.Machine && a.Witness.Problem != "" && running > 1 {
 		start = "start " + a.Witness.Name
+		if a.Witness.Runs {
+			start = "repair the network to " + a.Witness.Name
+		}
 	}
 	switch running {
 	case 0:

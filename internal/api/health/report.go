@@ -228,6 +228,7 @@ var kinds = map[Kind]struct {
 
 	TaskFailing: {Warning, false}, BackupFailing: {Warning, false}, AlertsFailing: {Warning, false}, NotServing: {Note, false},
 	NodeCopied: {Critical, false}, NodeTooOld: {Warning, false}, WrongClock: {Warning, false}, RotationUnfinished: {Warning, false},
+	OutOfReach:         {Warning, false},
 	ConnectionsBlocked: {Warning, false}, PacketLoss: {Warning, false}, LargePacketsLost: {Warning, false}, UDPBlocked: {Warning, false},
 	SlowDisk: {Warning, false}, OutOfFiles: {Critical, false}, FailoverImpaired: {Critical, false}, UsedAtBoot: {Warning, false},
 	DNSFailing: {Warning, false}, Elections: {Warning, false}, Suspensions: {Warning, false}, AlertsDiffer: {Warning, false},

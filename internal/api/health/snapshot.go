@@ -79,6 +79,7 @@ const (
 type Witness struct {
 	Name            string
 	Machine         bool   // otherwise it is on storage
+	Runs            bool   // it is a machine, and Snapshot.Node reaches it
 	Problem         string // why the nodes cannot use it
 	DatabaseProblem string // why it lacks its copy of the database
 	Flaws           []location.Flaw

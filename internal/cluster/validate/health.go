@@ -45,6 +45,7 @@ var placements = map[health.Kind]placement{ //nolint:exhaustive // see place
 	health.SuspendedLately: {check: "nodes"}, health.Other: {check: "nodes"},
 	health.AgentRefused: {"groups", report.Error}, health.AgentUntested: {"groups", report.Warning},
 	health.SlowDisk: {check: "disk"}, health.BackupFailing: {check: "backup"},
+	health.OutOfReach:         {check: "network"},
 	health.ConnectionsBlocked: {check: "network"}, health.PacketLoss: {check: "network"},
 	health.LargePacketsLost: {check: "network"}, health.UDPBlocked: {check: "network"}, health.UsedAtBoot: {check: "limits"},
 	health.UnitShared: {}, // the check claims reports it

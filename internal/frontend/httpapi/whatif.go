@@ -145,7 +145,7 @@ func (c *call) predictAttributes(in *supposition) (*forecastBody, error) {
 }
 
 func (c *call) predictWitnessDown() (*forecastBody, error) {
-	votes, err := c.s.cfg.DB.Quorum()
+	votes, err := c.s.cfg.DB.ObservedQuorum()
 	if err != nil {
 		return nil, err
 	}
