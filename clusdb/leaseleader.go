@@ -34,6 +34,7 @@ type leaseLeader struct {
 	fromTime time.Duration
 
 	elected, grantBefore lease.Instant // see TermStart
+	stepped, stallEnded  lease.Instant // see LeaderStalled
 }
 
 func (l *leaseLeader) changed() {
@@ -111,6 +112,7 @@ func (l *leaseLeader) setLeading(leading bool, term uint64) {
 		now := l.db.o.Clock()
 		l.leader, l.term, l.ready, l.timed = lease.NewLeader(term, now), term, false, false
 		l.elected, l.grantBefore = now, lease.Instant(l.db.holding.lastGrant.Load())
+		l.stepped, l.stallEnded = now, 0
 		l.changed()
 		l.output(l.leader.Step(now, l.progress(l.db.pos.Load(), 0)))
 	}
@@ -124,7 +126,9 @@ func (l *leaseLeader) stepLeader(in ...lease.Input) {
 		if l.leader == nil {
 			return
 		}
-		l.output(l.leader.Step(l.db.o.Clock(), i))
+		now := l.db.o.Clock()
+		l.noteStep(now)
+		l.output(l.leader.Step(now, i))
 	}
 	if l.leader != nil && !l.ready && l.db.pos.Load().Term == l.term {
 		l.ready = true

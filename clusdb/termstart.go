@@ -46,3 +46,21 @@ func (db *DB) LastHeard(node uint32, incarnation uint64) (ago time.Duration, kno
 	// It fell silent between that renewal and the next.
 	return max(0, time.Duration(db.o.Clock()-heard)-db.Constants().Renew/2), true
 }
+
+// noteStep notes a stall if the leader has not been stepped for half a lease. Ticks step it far more
+// often. l.mu is held.
+func (l *leaseLeader) noteStep(now lease.Instant) {
+	if time.Duration(now-l.stepped) > l.db.Constants().Length/2 {
+		l.stallEnded = now
+	}
+	l.stepped = now
+}
+
+// LeaderStalled reports whether this node has stalled in its present term as the leader, and so
+// recently that other nodes may have lost their leases for it.
+func (db *DB) LeaderStalled() bool {
+	l := &db.leading
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leader != nil && l.stallEnded != 0 && time.Duration(db.o.Clock()-l.stallEnded) < db.Constants().Length
+}
