@@ -25,10 +25,13 @@ type Socket struct {
 }
 
 // OnPort returns the TCP sockets with a local port. No program notices the question.
-func OnPort(port uint16) (list []Socket, err error) {
+func OnPort(port uint16) ([]Socket, error) { return query(port, ^uint32(0)) }
+
+// query returns the sockets of a port, or of AnyPort, that are in a set of states.
+func query(port uint16, states uint32) (list []Socket, err error) {
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		r := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
-		r.AddData(portQuery{family, port})
+		r.AddData(portQuery{family, port, states})
 		messages, failed := r.Execute(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY)
 		if failed != nil {
 			return nil, fmt.Errorf("list the sockets of port %d: %w", port, failed)
@@ -48,6 +51,7 @@ func OnPort(port uint16) (list []Socket, err error) {
 type portQuery struct {
 	family uint8
 	port   uint16
+	states uint32 // a bit for each
 }
 
 // Len returns the size of the struct.
@@ -59,7 +63,7 @@ func (q portQuery) Serialize() []byte {
 	b[0] = q.family
 	b[1] = unix.IPPROTO_TCP
 	b[2] = 1 << (netlink.INET_DIAG_INFO - 1)
-	binary.NativeEndian.PutUint32(b[4:], ^uint32(0)) // all states
+	binary.NativeEndian.PutUint32(b[4:], q.states)
 	binary.BigEndian.PutUint16(b[8:], q.port)
 	return b
 }
