@@ -4,19 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/text/redact"
 	"clusd/resmon/internal/healthcheck"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
 )
 
-// healthSubject is the subject of the health check's trouble.
-const healthSubject = "health check"
+// commandSubject is the subject of the trouble with a check that does not do what it seems to.
+const commandSubject = "health check command"
 
 // health is the state of a resource's health check. The check has its own goroutine, so that a slow
 // answer delays no poll.
@@ -32,17 +34,61 @@ type checker struct {
 	check  string
 	round  uint64
 	port   *healthcheck.Port
-	shown  types.TroubleKind // of the trouble that it has set
 	ctx    context.Context
 	cancel context.CancelFunc
 	done   chan struct{} // closed when it and all earlier checkers have ended
+}
+
+// startHealthCheck notes that the resource has come online. r.mu is held.
+func (r *resource) startHealthCheck() {
+	h := &r.health
+	h.check, _ = r.info.HealthCheckOf(r.spec.Properties)
+	h.judge.Start(time.Now())
+	r.setCheck(types.CheckStarting, types.Trouble{})
+}
+
+// setCheck publishes the state of the check, with its trouble. It keeps the first text of a state,
+// because the output of a command may differ each time. r.mu is held.
+func (r *resource) setCheck(state types.CheckState, t types.Trouble) {
+	var now *types.Check
+	if check := r.health.check; check != "" && r.phase == pb.Phase_ON {
+		plain := r.spec.Passwords(redact.Filter{}).Apply(check)
+		now = &types.Check{Run: r.number, State: state, Sum: crc32.ChecksumIEEE([]byte(plain)) | 1}
+	}
+	was := r.facts.Check
+	same := was == now || was != nil && now != nil && was.Run == now.Run && was.State == state && was.Sum == now.Sum
+	if same && r.facts.Troubles[types.HealthSubject].Kind == t.Kind {
+		return
+	}
+	if now != nil && t.Kind == types.CannotServe {
+		now.Why, now.Since = t.Text, r.health.judge.Down()
+	}
+	r.facts.Check = now
+	r.storeTrouble(types.HealthSubject, t)
+	r.changed()
+}
+
+// reportShellOperator reports a stored check that would be refused as a new one. r.mu is held.
+func (r *resource) reportShellOperator() {
+	var t types.Trouble
+	if target, err := healthcheck.Parse(r.health.check); err == nil {
+		if err = types.CheckNoShell(target.Command); err != nil {
+			t = types.Trouble{Kind: types.CannotCheck, Text: "its health check may never fail: " + err.Error(), Advice: "correct the property HealthCheck"}
+		}
+	}
+	r.storeTrouble(commandSubject, t)
 }
 
 // planHealthCheck starts, replaces or cancels the checker, as the state of the resource requires.
 // r.mu is held.
 func (r *resource) planHealthCheck() {
 	h := &r.health
-	check, _ := r.info.HealthCheckOf(r.spec.Properties)
+	var check string
+	check, h.judge.StartTime = r.info.HealthCheckOf(r.spec.Properties)
+	h.judge.FailTime = time.Duration(r.spec.Properties.Number(types.HealthCheckFailTime)) * time.Second
+	if h.judge.FailTime != 0 { // a client can write any value to the registry
+		h.judge.FailTime = max(h.judge.FailTime, healthcheck.MinFailTime)
+	}
 	old := h.latest
 	if old != nil && old.current() && check == old.check {
 		return
@@ -50,13 +96,14 @@ func (r *resource) planHealthCheck() {
 	if old != nil {
 		old.cancel()
 	}
-	if check != h.check {
+	changed := check != h.check
+	if h.check = check; changed {
 		h.judge.Forget()
 	}
-	if check != h.check || r.spec.Maintenance {
-		r.storeTrouble(healthSubject, types.Trouble{})
+	if changed || r.spec.Maintenance {
+		r.setCheck(types.CheckUnknown, types.Trouble{})
 	}
-	h.check = check
+	r.reportShellOperator()
 	if check == "" || !r.polled() {
 		return
 	}
@@ -102,22 +149,49 @@ func (c *checker) current() bool { return c.ctx.Err() == nil && c.r.round == c.r
 func (c *checker) run() {
 	for c.ctx.Err() == nil && c.r.inRound(c.round) {
 		began := time.Now()
-		err := c.attempt()
+		err := c.attemptInTime()
+		ended := time.Now()
 		var restarted time.Time
 		if err != nil && !errors.Is(err, healthcheck.ErrUnknown) {
 			restarted, err = c.lastStart(err)
 		}
 		select {
 		case <-c.ctx.Done():
-		case <-time.After(c.judge(began, restarted, err)):
+		case <-time.After(c.judge(began, ended, restarted, err)):
 		}
 	}
 }
 
-// attempt asks the service once.
-func (c *checker) attempt() error {
-	ctx, cancel := context.WithTimeout(c.ctx, healthcheck.Timeout)
+// attemptInTime makes an attempt within the judge's limit. It does not wait for the end of a second
+// attempt that hangs before it says that the service is failing.
+func (c *checker) attemptInTime() error {
+	r := c.r
+	r.mu.Lock()
+	judge := &r.health.judge
+	limit, timeout := judge.Limit(time.Now()), judge.Timeout()
+	if judge.InDoubt() {
+		defer time.AfterFunc(judge.Retry(), c.confirmDoubt).Stop()
+	}
+	r.mu.Unlock()
+	ctx, cancel := context.WithTimeout(c.ctx, limit)
 	defer cancel()
+	err := c.attempt(ctx)
+	if errors.Is(err, healthcheck.ErrTimeout) {
+		return fmt.Errorf("%w within %.0f s", err, timeout.Seconds())
+	}
+	return err
+}
+
+func (c *checker) confirmDoubt() {
+	c.r.mu.Lock()
+	defer c.r.mu.Unlock()
+	if c.current() && c.r.health.judge.InDoubt() {
+		c.r.setCheck(types.CheckFailing, failing(healthcheck.ErrTimeout.Error()))
+	}
+}
+
+// attempt asks the service once.
+func (c *checker) attempt(ctx context.Context) error {
 	target, err := healthcheck.Parse(c.check)
 	switch {
 	case err != nil:
@@ -179,11 +253,14 @@ func (c *checker) runCommand(ctx context.Context, line string) error {
 func (c *checker) awaitKilled(ended <-chan error) {
 	for {
 		began := time.Now()
+		c.r.mu.Lock()
+		timeout := c.r.health.judge.Timeout()
+		c.r.mu.Unlock()
 		select {
 		case <-ended: //nolint:errcheck // it was killed
 			return
-		case <-time.After(healthcheck.Timeout):
-			c.judge(began, time.Time{}, healthcheck.ErrTimeout)
+		case <-time.After(timeout):
+			c.judge(began, time.Now(), time.Time{}, healthcheck.ErrTimeout)
 		}
 	}
 }
@@ -197,7 +274,7 @@ func (c *checker) lastStart(failure error) (time.Time, error) {
 	if !ok {
 		return time.Time{}, failure
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, healthcheck.Timeout)
+	ctx, cancel := context.WithTimeout(c.ctx, healthcheck.MaxTimeout)
 	defer cancel()
 	start, err := observer.LastStart(ctx)
 	if err != nil {
@@ -207,7 +284,7 @@ func (c *checker) lastStart(failure error) (time.Time, error) {
 }
 
 // judge acts on the result of an attempt, and returns the pause before the next.
-func (c *checker) judge(began, restarted time.Time, err error) time.Duration {
+func (c *checker) judge(began, ended, restarted time.Time, err error) time.Duration {
 	r := c.r
 	cause := ""
 	if err != nil {
@@ -220,36 +297,37 @@ func (c *checker) judge(began, restarted time.Time, err error) time.Duration {
 	case !c.current():
 		return 0
 	case err == nil:
-		judge.Pass(time.Now())
-		c.show(types.Trouble{})
-		return healthcheck.Interval
+		judge.Pass(ended)
+		r.setCheck(types.CheckPassing, types.Trouble{})
+		return judge.Interval()
 	case errors.Is(err, healthcheck.ErrUnknown):
 		judge.Interrupt()
-		c.show(types.Trouble{Kind: types.CannotCheck, Text: cause, Advice: "repair what the property HealthCheck needs on this node, or correct it"})
-		return healthcheck.Interval
+		r.setCheck(types.CheckUnknown, types.Trouble{
+			Kind: types.CannotCheck, Text: cause, Advice: "repair what the property HealthCheck needs on this node, or correct it",
+		})
+		return judge.Interval()
 	}
-	_, startTime := r.info.HealthCheckOf(r.spec.Properties)
-	switch judge.Miss(began, time.Now(), restarted, startTime) {
+	verdict := judge.Miss(began, ended, restarted)
+	switch verdict {
 	case healthcheck.Wait:
-		return healthcheck.Retry
-	case healthcheck.Report:
-		c.show(types.Trouble{
+	case healthcheck.Starting:
+		r.setCheck(types.CheckStarting, types.Trouble{})
+	case healthcheck.Failing:
+		r.setCheck(types.CheckFailing, failing(cause))
+	case healthcheck.Overdue:
+		r.setCheck(types.CheckOverdue, types.Trouble{
 			Kind: types.CannotServe, Text: "the health check has not passed since the start or its last change: " + cause,
 			Advice: "repair the service, or correct the property HealthCheck; if the service starts slowly, raise HealthCheckStartTime",
 		})
 	case healthcheck.Fail:
+		r.setCheck(types.CheckFailing, failing(cause)) // it says since when
 		r.phase, r.reason = pb.Phase_FAILED, r.last.quote("the health check keeps failing: "+cause)
 		r.round++
 		r.changed()
 	}
-	return healthcheck.Interval
+	return judge.Pause(verdict, ended)
 }
 
-// show sets the check's trouble. It keeps the first text of a kind, because the output of a command
-// may differ each time. r.mu is held.
-func (c *checker) show(t types.Trouble) {
-	if t.Kind == "" || t.Kind != c.shown {
-		c.shown = t.Kind
-		c.r.storeTrouble(healthSubject, t)
-	}
+func failing(cause string) types.Trouble {
+	return types.Trouble{Kind: types.CannotServe, Text: "the health check fails: " + cause, Advice: "wait: the cluster restarts the resource if that lasts"}
 }

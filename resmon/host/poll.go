@@ -146,6 +146,8 @@ func (r *resource) poll(round, schedule uint64, is time.Duration) {
 	}
 	r.checkOwed = r.checkOwed && is > 0
 	instance, limit := r.instance, r.spec.DeadlockTimeout
+	r.polls++
+	listens := r.info.HealthChecked && (is == 0 || r.polls <= earlyPolls)
 	r.mu.Unlock()
 	if limit == 0 {
 		limit = types.DefaultDeadlockTimeout
@@ -161,6 +163,9 @@ func (r *resource) poll(round, schedule uint64, is time.Duration) {
 	if is == 0 || err != nil && r.inRound(round) {
 		is = 0
 		err = instance.IsAlive(ctx)
+	}
+	if listens && err == nil {
+		r.notePorts(ctx, instance, round)
 	}
 	done()
 	hung.Stop()

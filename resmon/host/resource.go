@@ -65,6 +65,7 @@ type resource struct {
 	checkOwed    bool   // maintenance has ended, and no IsAlive has begun since
 	round        uint64 // incremented to cancel scheduled polls and ignore the results of running ones
 	schedule     uint64 // incremented to replace the scheduled poll; a running one still counts
+	polls        int    // since it came online
 	health       health
 
 	suspended bool
@@ -122,9 +123,6 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 		return nil, nil, errStopping
 	case number <= r.floor:
 		return nil, nil, errTerminated // a later Terminate has overtaken this command
-	}
-	if r.phase == pb.Phase_ON { // an orderly stop, after which the service may be another
-		r.health.judge.Forget()
 	}
 	if migration.OrderFor(migration.Send, in) == nil { // a guest that is being sent may stay
 		r.reason = ""
@@ -195,7 +193,8 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 		return err
 	}
 	r.phase, r.number, r.checkOwed = pb.Phase_ON, number, false
-	r.health.judge.Start(time.Now())
+	r.polls = 0
+	r.startHealthCheck()
 	r.server.poller.plan(r, 0)
 	r.changed()
 	return nil
@@ -412,6 +411,7 @@ func (r *resource) setIdle() {
 	r.phase, r.reason, r.suspended = pb.Phase_IDLE, "", false
 	r.facts.Troubles = nil
 	r.facts.Pending = nil
+	r.facts.Check, r.facts.Ports = nil, nil
 	r.facts.Migration = nil
 	r.changed()
 }

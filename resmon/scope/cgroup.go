@@ -157,6 +157,9 @@ func (s *Scope) contained() ([]int, error) {
 	return within(s.dir())
 }
 
+// Processes returns the processes of the scope that need no search. Without a cgroup there are none.
+func (s *Scope) Processes() ([]int, error) { return s.contained() }
+
 // within returns the processes in dir and its child cgroups.
 func within(dir string) ([]int, error) { return collect(dir, func(string) bool { return true }) }
 

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"net/netip"
 	"time"
 
 	"clusd/internal/api/migration"
@@ -19,6 +20,10 @@ type Facts struct {
 	Lack string `json:"lack,omitempty"`
 	// Pending names the changed properties that take effect only at the next start.
 	Pending []string `json:"pending,omitempty"`
+	// Check is nil unless the resource is online and has a health check.
+	Check *Check `json:"check,omitempty"`
+	// Ports are the addresses on which the processes of a service listen.
+	Ports []netip.AddrPort `json:"ports,omitempty"`
 	// Migration is nil unless the resource is a running guest.
 	Migration *migration.Facts `json:"migration,omitempty"`
 }

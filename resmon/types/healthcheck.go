@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,12 +18,37 @@ import (
 const (
 	HealthCheck          = "HealthCheck"          // a URL, a port or a command
 	HealthCheckStartTime = "HealthCheckStartTime" // seconds in which a start need not pass it
+	HealthCheckFailTime  = "HealthCheckFailTime"  // seconds for which the service may fail it; 0 for the default timing
 )
 
-// The default and the limit of HealthCheckStartTime.
+// HealthSubject is the subject of the trouble that says why a health check does not pass.
+const HealthSubject = "health check"
+
+// Check is the state of a resource's health check.
+type Check struct {
+	Run   uint64     `json:"run"` // the number of the Online command
+	State CheckState `json:"state,omitempty"`
+	Sum   uint32     `json:"sum"`            // a checksum of the check without its passwords; never 0
+	Why   string     `json:"why,omitempty"`  // for CheckFailing and CheckOverdue
+	Since time.Time  `json:"since,omitzero"` // for those two: when the first failed attempt began
+}
+
+// CheckState says what the attempts of a health check have shown.
+type CheckState string
+
+// The states.
+const (
+	CheckUnknown  CheckState = "" // the check is new, is paused or cannot be made
+	CheckStarting CheckState = "starting"
+	CheckPassing  CheckState = "passing"
+	CheckFailing  CheckState = "failing"
+	CheckOverdue  CheckState = "overdue" // it has not passed within HealthCheckStartTime
+)
+
+// The default of HealthCheckStartTime, and the limit of both times.
 const (
 	defaultStartSeconds = 60
-	maxStartSeconds     = 24 * 60 * 60
+	maxCheckSeconds     = 24 * 60 * 60
 )
 
 // WithHealthCheck returns the description of a type whose resources can have a health check.
@@ -30,7 +56,8 @@ func WithHealthCheck(i Info) Info {
 	i.HealthChecked = true
 	i.Properties = append(i.Properties,
 		Property{Name: HealthCheck, Format: SZ, Default: "", Immediate: true},
-		Property{Name: HealthCheckStartTime, Format: DWORD, Default: uint32(defaultStartSeconds), Max: maxStartSeconds, Immediate: true},
+		Property{Name: HealthCheckStartTime, Format: DWORD, Default: uint32(defaultStartSeconds), Max: maxCheckSeconds, Immediate: true},
+		Property{Name: HealthCheckFailTime, Format: DWORD, Default: uint32(0), Max: maxCheckSeconds, Immediate: true},
 	)
 	return i
 }
@@ -51,6 +78,9 @@ func (i Info) HealthCheckOf(p Properties) (check string, startTime time.Duration
 // checkNewHealthCheck validates a value before it is stored. A start does not: a wrong check must
 // not keep a service down.
 func (i Info) checkNewHealthCheck(p Properties) error {
+	if limit := time.Duration(p.Number(HealthCheckFailTime)) * time.Second; i.HealthChecked && limit != 0 && limit < healthcheck.MinFailTime {
+		return fmt.Errorf("property %s: give at least %.0f seconds, or 0 for the default timing", HealthCheckFailTime, healthcheck.MinFailTime.Seconds())
+	}
 	check, _ := i.HealthCheckOf(p)
 	if check == "" {
 		return nil
@@ -61,6 +91,7 @@ func (i Info) checkNewHealthCheck(p Properties) error {
 		if args, err = SplitCommand(target.Command); err == nil && !path.IsAbs(args[0]) {
 			err = errors.New("give the full path of the program")
 		}
+		err = cmp.Or(err, CheckNoShell(target.Command))
 	}
 	if err != nil {
 		return fmt.Errorf("property %s: %w", HealthCheck, err)

@@ -17,8 +17,8 @@ import (
 // ErrUnknown is wrapped by the error of an attempt that says nothing about the service.
 var ErrUnknown = errors.New("the health check cannot be made")
 
-// ErrTimeout is the error of an attempt that has used up Timeout.
-var ErrTimeout = fmt.Errorf("no answer within %d s", int(Timeout.Seconds()))
+// ErrTimeout is the error of an attempt that has used up its time.
+var ErrTimeout = errors.New("no answer")
 
 var errLookup = fmt.Errorf("%w: its host name cannot be resolved", ErrUnknown)
 
@@ -41,8 +41,8 @@ func Get(ctx context.Context, url string) error {
 	client := http.Client{
 		Transport: &http.Transport{
 			DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxAnswer,
-			TLSHandshakeTimeout: 2 * Timeout, // a handshake outlives its request
-			DialContext:         (&net.Dialer{Timeout: 2 * Timeout}).DialContext,
+			TLSHandshakeTimeout: 2 * MaxTimeout, // a handshake outlives its request
+			DialContext:         (&net.Dialer{Timeout: 2 * MaxTimeout}).DialContext,
 			TLSClientConfig:     &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // see above
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
