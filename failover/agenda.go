@@ -116,7 +116,7 @@ func include(set map[string]bool, id string, in bool) map[string]bool {
 // unsettled reports whether the next action for a group depends on other groups or on nodes.
 func (l *GroupLive) unsettled() bool {
 	return l.Start != nil || l.Queued != nil || l.Move != nil || l.Failback != nil || l.Parked && !l.Unmet.nowhere() ||
-		l.watchesAttributes() || l.Outage != nil || l.Migration != nil
+		l.watchesAttributes() || l.Outage != nil || l.Migration != nil || l.Unserved.overdue()
 }
 
 // candidates returns, in order of priority, at least the groups that are on the agenda or that this

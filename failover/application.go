@@ -103,40 +103,59 @@ func (x *Inspector) Applications() (list []Application) {
 // InstanceGroups returns the groups of the instances of a clone.
 func (x *Inspector) InstanceGroups(clone string) []string { return x.s.groupsOfClone(clone, false) }
 
+// OtherOwners returns the names of the nodes that the configuration allows for a group, without its owner.
+func (x *Inspector) OtherOwners(g string) (names []string) {
+	s := &x.s
+	for _, n := range s.index.nodes {
+		if n != s.Live.Groups[g].Owner && s.couldHost(g, n) && s.againstAttributes(g, n) == "" {
+			names = append(names, s.nodeName(n))
+		}
+	}
+	return names
+}
+
 // Service returns State.Service.
 func (x *Inspector) Service(g string) Service { return x.s.Service(g) }
 
-// Service says which of the resources run that an administrator expects of a group.
+// Service says which of the resources serve that an administrator expects of a group.
 type Service struct {
-	Running []string
+	Running []string      // they are online, and serve
 	Missing []string      // without those that have a substitute
-	Since   time.Duration // when one of them last changed its state
+	Since   time.Duration // when one of them last changed its state, or began or ceased to serve
 	// Cutoff is set if clients certainly cannot reach the owner.
 	Cutoff *Outage
+	// Refusing is a missing resource that is online, and has failed to serve. It is empty if such
+	// resources are only starting.
+	Refusing string
 }
 
 // Wanted reports whether the group should serve.
 func (v Service) Wanted() bool { return len(v.Running)+len(v.Missing) > 0 }
 
-// Service returns the service of a group.
+// Serves reports whether the group serves its clients.
+func (v Service) Serves() bool { return v.Wanted() && len(v.Missing) == 0 && v.Cutoff == nil }
+
+// Service returns the service of a group. That includes the instances of the clones that it needs.
 func (s *State) Service(g string) (v Service) {
 	l := s.Live.Groups[g]
 	if l == nil || l.Deleting != "" || l.State == GroupOffline && l.Unmet != nil && l.Unmet.Excluded {
 		return v
 	}
-	for _, r := range s.members(g) {
-		live := s.Live.Resources[r]
+	for _, r := range s.servingParts(g) {
+		live, verdict := s.Live.Resources[r], s.presentVerdict(r)
+		migrates := live.Ticket != nil && live.Ticket.Kind == migration.Live // it only pauses briefly
 		switch {
-		case live == nil || !s.Config.Resources[r].Online && live.Wish != WishOnline:
-			continue
-		case live.State == ResourceOnline, live.Ticket != nil && live.Ticket.Kind == migration.Live: // it only pauses briefly
+		case live.State == ResourceOnline && verdict.Serves(), migrates:
 			v.Running = append(v.Running, r)
 		case s.spared(r):
 			continue
 		default:
 			v.Missing = append(v.Missing, r)
+			if v.Refusing == "" && !verdict.Serves() && verdict.State != VerdictStarting {
+				v.Refusing = r
+			}
 		}
-		v.Since = max(v.Since, live.Since)
+		v.Since = max(v.Since, live.Since, live.VerdictSince)
 	}
 	if l.Outage != nil && l.Outage.State == LinkDown {
 		v.Cutoff = l.Outage

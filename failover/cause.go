@@ -33,6 +33,8 @@ func (s *State) describe(e Event) string {
 		return "node " + node + " probed " + s.resourceName(e.Resource) + suffix(0, e.Text)
 	case EventReadiness:
 		return "node " + node + " checked whether " + s.resourceName(e.Resource) + " could start there"
+	case EventVerdict:
+		return "node " + node + " checked whether " + s.resourceName(e.Resource) + " serves"
 	case EventWork:
 		return "node " + node + " judged where " + s.resourceName(e.Resource) + " works"
 	case EventStopTook:

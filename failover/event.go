@@ -25,6 +25,8 @@ type Event struct {
 	// Expired means, for EventNodeDown, that lease expiry is the only evidence. Groups with a stop
 	// time may still be stopping.
 	Expired bool `json:"expired,omitempty"`
+	// Blameless means, for EventNodeDown, that the leader was stalled, so that no lease could be renewed.
+	Blameless bool `json:"blameless,omitempty"`
 	// FencesItself accompanies Expired if the node resets itself when a stop outlasts its lease.
 	FencesItself bool `json:"fencesItself,omitempty"`
 
@@ -50,6 +52,8 @@ type Event struct {
 	Stopping    bool   `json:"stopping,omitempty"`    // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 
+	Verdict Verdict `json:"verdict,omitzero"` // EventVerdict, and OutcomeOnline
+
 	Obstacle *health.Obstacle `json:"obstacle,omitempty"` // EventReadiness: nil if the node is ready
 
 	// Sent accompanies OutcomeStopped if the Offline of a ticket has handed the guest's memory over.
@@ -59,7 +63,7 @@ type Event struct {
 
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed, EventWork, EventStopTook
-	Ago      time.Duration `json:"ago,omitempty"`      // EventStopTook: since the end of a late stop
+	Ago      time.Duration `json:"ago,omitempty"`      // since the end of a late stop, or since a verdict holds
 
 	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
 	// Objections are, for EventScores, the reasons why instances have no score, by clone.
@@ -117,6 +121,8 @@ const (
 	EventFenced  EventKind = "fenced"  // the device named by Text has switched a lost incarnation off
 
 	EventReadiness EventKind = "readiness" // a node says whether a resource could start there
+	// EventVerdict says whether a resource serves. Number is that of its Online.
+	EventVerdict EventKind = "verdict"
 
 	// EventWork is the owner's verdict. With OK, the resource has work outside of its processes, and
 	// Duration may be the expected time of a forced stop.

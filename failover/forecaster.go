@@ -107,7 +107,10 @@ func (f *Forecaster) Settle(wait func() bool) bool {
 func always() bool { return true }
 
 // ForgetObstacles assumes that a resource could start on every node.
-func (f *Forecaster) ForgetObstacles(r string) { f.State.Live.Resources[r].Obstacles = nil }
+func (f *Forecaster) ForgetObstacles(r string) {
+	l := f.State.Live.Resources[r]
+	l.Obstacles, l.Setbacks = nil, nil
+}
 
 // results returns a result for each pending action, in the order of their numbers.
 func (f *Forecaster) results() (events []*Event) {

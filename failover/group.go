@@ -12,7 +12,9 @@ func (s *State) refresh(g string) {
 			m = s.editResource(r)
 			m.Recovery, m.Limit = "", ""
 		}
+		s.reviewSetbacks(r)
 	}
+	s.followSearch(g)
 	s.endMigration(g)
 	l := s.Live.Groups[g]
 	state, online := s.groupState(s.members(g)), s.groupOnline(g)
@@ -39,7 +41,7 @@ func (s *State) refresh(g string) {
 	if l.Started != 0 && state == GroupOffline {
 		s.editGroup(g).Started = 0
 	}
-	if (l.Tried != nil || l.ReturnTo != NodeNone) && l.Start == nil && l.Move == nil && s.satisfied(g) {
+	if (l.Tried != nil || l.ReturnTo != NodeNone) && l.Start == nil && l.Move == nil && l.Unserved == nil && s.satisfied(g) {
 		l = s.editGroup(g)
 		before := slices.DeleteFunc(slices.Clone(l.Earlier), func(n uint32) bool { return slices.Contains(l.Tried, n) })
 		l.Earlier, l.Tried, l.ReturnTo = append(before, l.Tried...), nil, NodeNone

@@ -62,9 +62,7 @@ func (x *Inspector) Groups() []string { return x.s.index.groups }
 func (x *Inspector) Members(g string) []string { return x.s.members(g) }
 
 // Expected reports whether an administrator expects a resource to be online.
-func (x *Inspector) Expected(r string) bool {
-	return x.s.Config.Resources[r].Online || x.s.Live.Resources[r].Wish == WishOnline
-}
+func (x *Inspector) Expected(r string) bool { return x.s.expected(r) }
 
 // Standing says whether a group runs what it should, and what keeps it from that.
 type Standing struct {

@@ -112,6 +112,8 @@ func (s *State) obstacle(g string, n uint32) (cause health.LossCause, chosen boo
 		return health.LossInstance, !slices.ContainsFunc(s.anchorGroups(g, n), func(a string) bool { return s.wantsOnline(a) && !s.anyOnline(a) })
 	case s.againstNetwork(g, n) != "":
 		return health.LossNetwork, false
+	case s.againstInstances(g, n) != "":
+		return health.LossInstance, false
 	}
 	return health.LossAffinity, true
 }

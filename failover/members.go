@@ -19,6 +19,7 @@ const terminateTimeout = 30 * time.Second
 // providers start before their dependents, and independent members proceed in parallel.
 func (s *State) planMembers(g string) {
 	s.expire(g)
+	s.planServing(g)
 	s.failWithInstances(g)
 	s.planStopTimes(g)
 	s.endRefusals(g)

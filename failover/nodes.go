@@ -46,6 +46,7 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 		return
 	}
 	s.noteNode(n, NodeCameUp, "it holds a lease")
+	s.forgetSetbacksOn(n)
 	for _, g := range s.index.groups {
 		if s.Live.Groups[g].Owner == n && s.stopped(g) {
 			s.transfer(g, n, &Move{Kind: MoveNodeLoss, Reason: s.reason("the group has not moved meanwhile, so it stays on this node", "")})
@@ -81,7 +82,7 @@ func (s *State) onNodeDown(e Event) {
 	}
 	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
 	s.noteDown(e)
-	if !e.Clean {
+	if !e.Clean && !e.Blameless {
 		s.countLoss(n)
 	}
 	if s.Config.Nodes[n] == nil {

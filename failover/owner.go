@@ -240,6 +240,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	l.Directed = m.Kind == MoveClient && m.Named && len(s.Config.Groups[g].PrefersAttributes) > 0
 	l.Anywhere = m.Flags&MoveIgnoreAffinity != 0
 	l.Parked = !s.hostable(g, to) || s.Config.Nodes[to].Paused
+	l.Search = l.Search.afterMove(m, to)
 	s.setReturn(l, m)
 	s.noteHandOver(l, m)
 	if m.Kind == MoveClient {

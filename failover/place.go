@@ -222,9 +222,10 @@ func (s *State) excluded(c choice, n uint32) string {
 	return ""
 }
 
-// unreachable returns why an interface or a connectivity check keeps a group off a node, or "".
+// unreachable returns why an interface, a connectivity check or the health check of an instance keeps
+// a group off a node, or "".
 func (s *State) unreachable(g string, n uint32) string {
-	return cmp.Or(s.againstNetwork(g, n), s.againstChecks(g, n))
+	return cmp.Or(s.againstNetwork(g, n), s.againstChecks(g, n), s.againstInstances(g, n))
 }
 
 // enforcedAgainst returns why ClusterEnforcedAntiAffinity rules out the node of another group.

@@ -111,6 +111,9 @@ type ResourceConfig struct {
 	// KeepTrying is ValueKeepTrying, or KeepTryingNever if other properties rule that out.
 	KeepTrying uint32 `json:"keepTrying"`
 
+	CheckPassed uint32 `json:"checkPassed,omitempty"` // ValueCheckPassed
+	Revision    string `json:"revision,omitempty"`    // digest of the private properties that clients can set
+
 	Network string `json:"network,omitempty"` // of an address: a key of Networks.ByID
 	Mount   Mount  `json:"mount,omitzero"`
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/health"
+	"clusd/internal/api/reason"
 )
 
 // This file holds the nodes' answers to the question whether a resource could start there. An
@@ -22,6 +23,9 @@ func (s *State) onReadiness(e Event) {
 	l := s.Live.Resources[e.Resource]
 	if l == nil || !s.current(Place{e.Node, e.Incarnation}) {
 		return
+	}
+	if e.Obstacle == nil && s.statedObstacle(e.Resource, e.Node) != "" { // the node has been repaired
+		s.dropSetbacks(e.Resource, func(b Setback) bool { return b.Node == e.Node })
 	}
 	list := slices.DeleteFunc(slices.Clone(l.Obstacles), func(o Obstacle) bool {
 		return o.Node == e.Node || s.Config.Nodes[o.Node] == nil
@@ -44,13 +48,17 @@ func (s *State) onReadiness(e Event) {
 	}
 }
 
-// cannotStart returns why a node has said that a resource could not start there, or "".
+// cannotStart returns why a resource is not expected to start on a node, or "".
 func (s *State) cannotStart(r string, n uint32) string {
-	l := s.Live.Resources[r]
-	if l == nil {
+	if s.Live.Resources[r] == nil {
 		return ""
 	}
-	for _, o := range l.Obstacles {
+	return cmp.Or(s.statedObstacle(r, n), s.setback(r, n))
+}
+
+// statedObstacle returns why a node has said that a resource could not start there, or "".
+func (s *State) statedObstacle(r string, n uint32) string {
+	for _, o := range s.Live.Resources[r].Obstacles {
 		if o.Node == n && !o.Doubt {
 			return o.Problem
 		}
@@ -65,7 +73,7 @@ func (s *State) unready(g string, n uint32) string {
 			return s.resourceName(r) + " could not start (" + why + ")"
 		}
 	}
-	return ""
+	return s.unservedInstance(g, n)
 }
 
 // readinessCriterion prefers the nodes that are ready. It comes after the criterion for recent
@@ -75,12 +83,22 @@ func (s *State) readinessCriterion(g string) criterion {
 }
 
 // Obstacles returns the obstacles of a resource on the nodes that are up and could own its group.
+// They include its setbacks on the standbys.
 func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
 	s := &x.s
 	g := s.Config.Resources[r].Group
+	add := func(o health.Obstacle, n uint32) {
+		if s.up(n) && s.possible(r, n) && s.couldHost(g, n) && s.againstAttributes(g, n) == "" {
+			list = append(list, health.NodeObstacle{Obstacle: o, Node: s.nodeName(n)})
+		}
+	}
 	for _, o := range s.Live.Resources[r].Obstacles {
-		if s.up(o.Node) && s.possible(r, o.Node) && s.couldHost(g, o.Node) && s.againstAttributes(g, o.Node) == "" {
-			list = append(list, health.NodeObstacle{Obstacle: o.Obstacle, Node: s.nodeName(o.Node)})
+		add(o.Obstacle, o.Node)
+	}
+	for _, b := range s.Live.Resources[r].Setbacks {
+		if b.Node != s.Live.Groups[g].Owner && s.statedObstacle(r, b.Node) == "" {
+			drill := "clusctl application drill " + reason.ShellQuote(s.groupName(g))
+			add(health.Obstacle{Problem: "its last start or check there failed: " + b.Why, Advice: "repair that, and prove it with " + drill}, b.Node)
 		}
 	}
 	return list

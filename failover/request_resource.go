@@ -245,7 +245,7 @@ func (s *State) above(id string, needs func(d, r string, gone map[string]bool) b
 func (s *State) failResource(id string, r *Request) answer {
 	switch s.Live.Resources[id].State {
 	case ResourceOnline, ResourceOnlinePending, ResourceOfflinePending:
-		s.fail(id, CodeResourceFailed, cmp.Or(r.Cause, "a client made it fail"))
+		s.markFailed(id, RetryHere, CodeResourceFailed, cmp.Or(r.Cause, "a client made it fail"))
 		return plain(CodeOK, "the resource is marked as failed")
 	}
 	return plain(CodeInvalidState, "resource %q does not run, so it cannot fail", s.resourceName(id))

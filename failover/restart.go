@@ -41,6 +41,12 @@ func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHer
 
 // failFor is like fail, for an Online action that says where a retry may succeed.
 func (s *State) failFor(r string, retry Retry, code uint32, text string) {
+	s.noteOwnFailure(r, text)
+	s.markFailed(r, retry, code, text)
+}
+
+// markFailed is like failFor, for a failure that says nothing about the node.
+func (s *State) markFailed(r string, retry Retry, code uint32, text string) {
 	if s.decline(r, text) {
 		return
 	}
@@ -159,6 +165,7 @@ func (s *State) recoveries() []recovery {
 				s.decide(f.g, s.resourceName(f.r)+" stays Failed", why)
 			},
 		},
+		{"the group does not serve on this node, so the failover goes on", "failover", s.searchOn, nil},
 		{
 			"a restart on this node cannot succeed, so the group fails over at once", "failover",
 			func(f *failure) bool { return f.retry == RetryElsewhere && s.failOver(f) }, nil,

@@ -16,7 +16,7 @@ func (s *State) onResult(e Event) {
 		if l.Op.Kind == ActionOnline {
 			first.Outcome = OutcomeOnline
 		}
-		first.Sent = false
+		first.Sent, first.Verdict = false, Verdict{}
 		first.RestartWish = s.Live.Resources[p] != nil && s.Live.Resources[p].RestartWish
 		s.onResult(first)
 	}
@@ -37,6 +37,7 @@ func (s *State) onResult(e Event) {
 	case OutcomeOnline:
 		if l.Op.Kind == ActionOnline {
 			s.cameOnline(e.Resource)
+			s.setVerdict(e.Resource, e.Verdict, 0)
 		}
 	case OutcomeStopped:
 		if l.Op.Kind == ActionOnline {
@@ -64,6 +65,7 @@ func or(a, b string) string {
 func (s *State) cameOnline(r string) {
 	l := s.editResource(r)
 	l.Op, l.Code, l.Retried, l.Input, l.FailedStarts = nil, CodeOK, false, nil, 0
+	l.Halted = false
 	if l.Probe != nil {
 		l.Probed, l.Probe = l.Probe.Identity, nil
 	}
@@ -78,6 +80,7 @@ func (s *State) markStopped(r string) {
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
 	l.StopTime, l.StopWait, l.StopVersion, l.Mount = 0, 0, 0, Mount{}
 	l.Unmounted = false
+	l.Verdict, l.VerdictSince = Verdict{}, 0
 	if l.State != ResourceFailed || l.Bounce {
 		s.setState(r, ResourceOffline)
 	}
@@ -118,6 +121,7 @@ func (s *State) halted(e Event) {
 		// A chained stop that has not begun may still be cancelled.
 		return // it is being stopped anyway
 	}
+	starting := l.Op != nil && l.Op.Kind == ActionOnline
 	l = s.dropOp(e.Resource)
 	l.Bounce, l.Force = true, true
 	if s.leftAlone(e.Resource) {
@@ -127,7 +131,10 @@ func (s *State) halted(e Event) {
 	if g := s.Live.Groups[l.Group]; g != nil && s.Config.Resources[e.Resource] != nil && (!s.active(g.Owner) || !s.possible(e.Resource, g.Owner)) {
 		g.Parked = true // it cannot start again here
 	}
-	s.note(l.Group, s.resourceName(e.Resource)+": restart", s.reason("the resource restarts, and this does not count as a failure", ""))
+	if !starting || !l.Halted { // a node without a lease refuses one start after the other
+		s.note(l.Group, s.resourceName(e.Resource)+": restart", s.reason("the resource restarts, and this does not count as a failure", ""))
+	}
+	l.Halted = true
 }
 
 // setFailed marks a resource as failed, without recovery.

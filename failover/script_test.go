@@ -31,6 +31,7 @@ import (
 // "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed|stopping]", "absent r n1" and
 // "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
 // "ready r n1", "unready r n1", "doubt r n1" and "by-hand r n1" are its answers as a standby.
+// "started r" is an Online whose health check is yet to pass. "passing r", "failing r" and "overdue r" are verdicts.
 // "why" prints reasons too. scriptguests_test.go has the lines for guests.
 type script struct {
 	s       *State
@@ -173,6 +174,8 @@ func (x *script) event(w []string) (Event, error) {
 		return x.strayEvent(w)
 	case "ready", "unready", "doubt", "by-hand":
 		return x.readinessEvent(w)
+	case "started", "passing", "failing", "overdue":
+		return x.verdictEvent(w)
 	case "offer", "admit", "refuse", "sent", "kept", "unspent":
 		return x.guestEvent(w)
 	case "outside", "inside", "took", "late":
@@ -400,6 +403,9 @@ func (s *State) summary() string {
 			b.WriteString(ticketText(m.Ticket))
 			if m.Limit != "" {
 				fmt.Fprintf(&b, "(%s)", m.Limit)
+			}
+			if v := m.PresentVerdict(); !v.Serves() {
+				fmt.Fprintf(&b, "(%s)", v.State)
 			}
 			if m.Blocked != "" {
 				b.WriteString("(blocked)")

@@ -546,7 +546,10 @@ func (c *checker) failsOver(g string, s *State) error {
 		limit = uint32(len(s.Config.Nodes) - 1)
 	}
 	used := recent(c.failovers[g], s.Now, time.Duration(cfg.FailoverPeriod)*time.Hour, false)
-	if uint32(len(used)) >= limit {
+	search := s.Live.Groups[g].Search // it may exceed the default, to reach each node once and to return
+	goesOn := cfg.FailoverThreshold == Infinite && search != nil && search.Origin != s.Live.Groups[g].Owner &&
+		(!slices.Contains(search.Tried, to) || to == search.Origin && !search.Returned)
+	if uint32(len(used)) >= limit && !goesOn {
 		return fmt.Errorf("%s: failover %d of %d", g, len(used)+1, limit)
 	}
 	c.failovers[g] = append(used, s.Now)

@@ -61,6 +61,8 @@ func (s *State) applyEvent(e Event) {
 		s.onAbsent(e)
 	case EventReadiness:
 		s.onReadiness(e)
+	case EventVerdict:
+		s.onVerdict(e)
 	case EventWork:
 		s.onWork(e)
 	case EventStopTook:

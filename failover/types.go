@@ -222,6 +222,10 @@ type GroupLive struct {
 	LeftNode uint32        `json:"leftNode,omitempty"`
 	LeftAt   time.Duration `json:"leftAt,omitempty"`
 
+	// Both are replaced, never modified. A leader of an earlier version drops them.
+	Unserved *Unserved `json:"unserved,omitempty"`
+	Search   *Search   `json:"search,omitempty"`
+
 	MoveRefused time.Duration `json:"moveRefused,omitempty"` // when its primary last refused a move
 	HandedOver  time.Duration `json:"handedOver,omitempty"`  // when a prepared move gave it to its owner
 
@@ -332,6 +336,8 @@ type ResourceLive struct {
 	// The starts that have failed since it was last online or a client asked for it. No safety rule
 	// depends on the count, so a leader of an earlier version may drop it.
 	FailedStarts int `json:"failedStarts,omitempty"`
+	// Halted means that the history has a halt of the resource since it was last online.
+	Halted bool `json:"halted,omitempty"`
 
 	// For ValueKeepTrying. A leader of an earlier version may drop them.
 	RestartWish bool    `json:"restartWish,omitempty"` // the service asks to be restarted
@@ -358,6 +364,11 @@ type ResourceLive struct {
 	Probed  string  `json:"probed,omitempty"`  // identity that needs no further probe
 
 	Obstacles []Obstacle `json:"obstacles,omitempty"` // in the order of the nodes; replaced, never modified
+	Setbacks  []Setback  `json:"setbacks,omitempty"`  // likewise
+
+	// Verdict is about the run at At. VerdictSince is when that began or ceased to serve.
+	Verdict      Verdict       `json:"verdict,omitzero"`
+	VerdictSince time.Duration `json:"verdictSince,omitempty"`
 
 	// These describe the run at At. Times are in milliseconds.
 	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node should use

@@ -120,7 +120,7 @@ func (w *waiter) see(class *client.Class, name string, r progress.Report) {
 	if r.Node != "" {
 		now += " on " + printable.String(r.Node)
 	}
-	if r.Group.ID != "" {
+	if r.Group.ID != "" || r.Unserved {
 		now += ", and " + printable.String(r.Cause)
 	}
 	if now != w.position {
@@ -140,7 +140,7 @@ func (w *waiter) poll(c *client.Client, o *client.Object) (r progress.Report, er
 		if r, err = w.verb.observe(o); err == nil {
 			r, err = w.moves.Observe(r, ops.GroupSource{Client: c}, time.Now())
 		}
-	} else if r, err = w.Observe(source, time.Now()); w.verb.always && progress.Instant(w.Goal, r.State) == health.Reached {
+	} else if r, err = w.Observe(source, time.Now()); w.verb.always && progress.Instant(w.Goal, r.State) == health.Reached && !r.Unserved {
 		r.Result = health.Reached // the verb wait has asked for nothing that needs confirming
 	}
 	if err != nil {
@@ -162,6 +162,8 @@ func (w *waiter) failure(c *client.Client, o *client.Object, r progress.Report) 
 		return movedGroupFailure(c, o, r)
 	case o.Class == client.Nodes:
 		return drainFailure(c, o, r)
+	case r.Unserved:
+		return exit.Errorf(exit.Failure, "%s is %s", subject, w.position)
 	case r.Cause != "":
 		return exit.Errorf(exit.Failure, "%s: it is %s, not on %s: clusctl why %s says why",
 			subject, w.position, cmp.Or(w.Move.To, "another node"), reason.ShellQuote(o.Name))

@@ -48,7 +48,7 @@ func (d *DryRun) noteChanges(tx *registry.Tx, after uint64) error {
 	for _, id := range slices.Sorted(maps.Keys(edits.resources)) {
 		d.units.noteEdit(id)
 		c, l := state.Config.Resources[id], state.Live.Resources[id]
-		if c == nil || l == nil || l.State != failover.ResourceOnline && l.Obstacles == nil {
+		if c == nil || l == nil || l.State != failover.ResourceOnline && l.Obstacles == nil && l.Setbacks == nil {
 			continue
 		}
 		names, err := d.changedProperties(tx, id, c.Type)

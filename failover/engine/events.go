@@ -17,6 +17,7 @@ func (x *executor) event(ev resmon.Event) {
 	x.halts(ev)
 	x.noteWork(ev)
 	x.noteOffer(ev)
+	x.noteServing(ev)
 	switch ev.Kind { //nolint:exhaustive // the others end commands or are about resources
 	case resmon.Suspended: // the guardian logs it, and the planner cannot be reached now
 		return
@@ -99,6 +100,7 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 	case resmon.Onlined:
 		if e.Outcome = failover.OutcomeOnline; r != nil {
 			r.halted = x.halting // an earlier halt does not explain later failures
+			e.Verdict = x.firstVerdict(r)
 		}
 	case resmon.OnlineFailed, resmon.OpenFailed:
 		e.Outcome, e.Code, e.Retry = failover.OutcomeFailed, failover.CodeResourceFailed, failover.Retry(ev.Retry)
@@ -130,8 +132,9 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 		x.reports.status(a.Resource, x.status(ev))
 	}
 	x.reports.add(e)
-	if e.Outcome == failover.OutcomeOnline {
+	if e.Outcome == failover.OutcomeOnline && r != nil {
 		x.signs(ev, r)
+		x.reportVerdict(a.Resource, r, false)
 	}
 	x.endSend(a)
 	x.row.End(a, a.Kind.Succeeded(e.Outcome))

@@ -98,6 +98,7 @@ type run struct {
 	stopVersion uint64          // of stopTime
 	configuring uint64          // the monitor's number of the Configure that has passed stopTime on
 	work        outsideWork
+	serving     serving
 	offer       guestOffer
 	kept        uint64 // the action number of the last Offline that has left its guest running
 }
@@ -160,6 +161,7 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			x.tickStandby()
 			x.reportObstacles()
 			x.reportOutside()
+			x.reportVerdicts()
 			x.tickMigrations(ctx)
 		case obstacles := <-x.readiness:
 			x.takeReadiness(obstacles)
@@ -452,6 +454,7 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	}
 	r.planned = l.Run == r.number && (l.State == failover.ResourceFailed || l.State == failover.ResourceOfflinePending)
 	r.work.planned, r.offer.planned = l.Outside, l.Offer
+	r.serving.planned = l.Verdict
 	if (l.Maintenance != 0) != r.maintenance {
 		r.maintenance = !r.maintenance
 		x.configure(id)
@@ -555,6 +558,7 @@ func (x *executor) begin(a failover.Action) {
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action
 		x.setConfiguration(r)
+		x.runs[a.Resource].serving.awaited = hasHealthCheck(&r)
 		x.clean[a.Resource] = identityOf(&r)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 		if a.Ticket != nil { // a received guest resumes with the properties of its reception

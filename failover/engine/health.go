@@ -63,7 +63,7 @@ func (e *Engine) health(ctx context.Context, predict bool) (health.Snapshot, err
 		m = nil // it may be half updated
 		return health.Snapshot{}, err
 	}
-	s.Applications = m.applications()
+	s.Applications = m.applications(predict)
 	maps.Copy(m.unsuspendable, e.unsuspendable(running))
 	for i := range s.Groups {
 		s.Groups[i].Unsuspendable = m.unsuspendable[s.Groups[i].ID]

@@ -9,13 +9,16 @@ import (
 	"clusd/internal/api/restypes"
 )
 
-// applications returns the facts about all applications.
-func (m *mirror) applications() (list []health.Application) {
+// applications returns the facts about all applications. Their standbys cost a check of each node.
+func (m *mirror) applications(withStandbys bool) (list []health.Application) {
 	c := m.inspector.Config()
 	for _, a := range m.inspector.Applications() {
 		facts := health.Application{ID: a.ID, Name: a.Name, Kind: application.Empty}
 		for _, g := range a.Fronts {
 			m.addFront(&facts, g)
+		}
+		if withStandbys && len(a.Fronts) == 1 {
+			facts.Standbys = m.inspector.OtherOwners(a.Fronts[0])
 		}
 		groups := slices.Clone(a.Fronts)
 		for _, clone := range a.Clones {
@@ -36,7 +39,7 @@ func (m *mirror) addFront(a *health.Application, g string) {
 	if !v.Wanted() {
 		return
 	}
-	front := health.Front{Group: groupName(m.inspector.Config(), g), Serves: len(v.Missing) == 0 && v.Cutoff == nil}
+	front := health.Front{Group: groupName(m.inspector.Config(), g), Serves: v.Serves(), Refuses: v.Refusing != ""}
 	if owner != failover.NodeNone && m.live.Nodes[owner] != nil && m.live.Nodes[owner].Up {
 		front.Node = nodeName(m.inspector.Config(), owner)
 	}

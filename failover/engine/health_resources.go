@@ -43,11 +43,25 @@ func (m *mirror) resourceReport(id string, facts types.Facts) health.ResourceRep
 		return r
 	}
 	r.Node, r.Troubles = nodeName(c, l.At.Node), troubles(facts)
+	if m.awaitsRecovery(l) {
+		r.Troubles = append(r.Troubles, health.Trouble{
+			Kind: health.CannotServe, Subject: types.HealthSubject, Text: "it has not passed its health check since a failure",
+			Advice: "wait for HealthCheckStartTime, or repair the service",
+		})
+	}
+	if u := m.live.Groups[l.Group].Unserved; u != nil && u.Resource == id && u.Stays != "" {
+		r.Stays = u.Stays
+	}
 	r.Device = l.Mount.Device
 	if !restypes.Find(c.Resources[id].Type).KeepsRecord { // such a type reports its own
 		r.Pending = facts.Pending
 	}
 	return r
+}
+
+// awaitsRecovery reports whether a resource was started after a failure, and is slow to serve.
+func (m *mirror) awaitsRecovery(l *failover.ResourceLive) bool {
+	return l.Verdict.State == failover.VerdictStarting && m.live.Groups[l.Group].Search != nil && m.now-l.Since >= troubleGrace
 }
 
 func troubles(f types.Facts) (list []health.Trouble) {

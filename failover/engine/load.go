@@ -146,6 +146,7 @@ func (o *read) readResource(b valueMap) {
 	}
 	r.RestartAction = b.dword("RestartAction", r.RestartAction)
 	r.RestartThreshold = b.dword("RestartThreshold", r.RestartThreshold)
+	r.CheckPassed = b.dword(failover.ValueCheckPassed, 0)
 	r.RestartPeriod = b.dword("RestartPeriod", r.RestartPeriod)
 	r.RestartDelay = b.dword("RestartDelay", r.RestartDelay)
 	r.RetryPeriodOnFailure = b.dword("RetryPeriodOnFailure", r.RetryPeriodOnFailure)

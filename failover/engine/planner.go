@@ -521,7 +521,9 @@ var lossCauses = map[lease.Reason]string{ //nolint:exhaustive // the others are 
 func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	var list []input
 	down := func(node uint32, inc uint64, clean bool, cause string) {
-		list = append(list, input{event: failover.Event{Kind: failover.EventNodeDown, Node: node, Incarnation: inc, Clean: clean, Text: cause}})
+		list = append(list, input{event: failover.Event{
+			Kind: failover.EventNodeDown, Node: node, Incarnation: inc, Clean: clean, Text: cause, Blameless: !clean && p.e.db.LeaderStalled(),
+		}})
 	}
 	present := map[uint32]bool{}
 	for _, s := range states {

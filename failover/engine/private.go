@@ -41,13 +41,23 @@ func builtIn(name string) (types.Info, bool) {
 // only the cluster can have started. Of a built-in type, only the declared properties that clients
 // can set count, except for those that apply to a running resource.
 func identity(typeName string, p resmon.Properties) string {
-	info, known := builtIn(typeName)
-	if info.Contained {
+	if info, _ := builtIn(typeName); info.Contained {
 		return ""
 	}
+	return digestOf(typeName, p, func(d types.Property) bool { return !d.ReadOnly && !d.Immediate })
+}
+
+// revision returns a digest of all properties of a resource that clients can set.
+func revision(typeName string, p resmon.Properties) string {
+	return digestOf(typeName, p, func(d types.Property) bool { return !d.ReadOnly })
+}
+
+// digestOf returns a digest of the declared properties that count, or of all if the type is not built in.
+func digestOf(typeName string, p resmon.Properties, counts func(types.Property) bool) string {
+	info, known := builtIn(typeName)
 	counted := resmon.Properties{"": registry.FoldName(typeName)}
 	for name, value := range p {
-		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && !d.Immediate && strings.EqualFold(d.Name, name) }) {
+		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return counts(d) && strings.EqualFold(d.Name, name) }) {
 			counted[strings.ToLower(name)] = value
 		}
 	}
@@ -69,6 +79,7 @@ type private struct {
 	values   valueMap // of a group
 	typeName string
 	identity string
+	revision string
 	mount    failover.Mount
 	guest    guestPolicy
 	promotes string           // the clone of a role
@@ -106,7 +117,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 			}
 			p.typeName, p.identity, p.defaults = r.Type, identity(r.Type, properties), defaults
 			p.promotes, p.mount = cloneKey(properties.Text(types.PromotionOf)), mountOf(r.Type, properties)
-			p.guest = guestPolicyOf(r.Type, properties)
+			p.guest, p.revision = guestPolicyOf(r.Type, properties), revision(r.Type, properties)
 			if p.address = nil; address.IsAddress(r.Type) {
 				p.address = properties
 			}
@@ -114,7 +125,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		}
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
-		r.Mount = p.mount
+		r.Mount, r.Revision = p.mount, p.revision
 		r.Guest = p.guest.is
 		r.Saves = p.guest.saves
 		r.Migration = p.guest.kind
@@ -164,16 +175,13 @@ func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	if strings.EqualFold(top, schema.KeyGroups) {
 		key.class = schema.ClassGroup
 	}
-	switch p, cached := l.private[key]; {
+	switch {
 	case strings.EqualFold(top, schema.KeyResourceTypes): // its resources inherit the values
 		if key.class = schema.ClassResourceType; l.private != nil {
 			l.private[key] = private{defaults: l.private[key].defaults + 1}
 		}
 		return true
 	case strings.EqualFold(top, schema.KeyGroups), strings.EqualFold(top, schema.KeyResources):
-		if cached && p.typeName != "" && p.identity == "" && !isRole(p.typeName) && o.Kind != registry.KeyDeleted {
-			return false // no probe depends on its properties
-		}
 		delete(l.private, key)
 		return true
 	}

@@ -45,7 +45,7 @@ func (e *Engine) checkReadiness(ctx context.Context) {
 			wait(ctx, readinessDelay) // more changes may follow
 		}
 		began := time.Now()
-		obstacles, err := e.readiness(ctx)
+		obstacles, err := e.findObstacles(ctx)
 		pause = min(readinessPauseFactor*time.Since(began), readinessInterval)
 		if err == nil && known != nil {
 			obstacles, err = e.confirmObstacles(ctx, known, obstacles)
@@ -77,7 +77,7 @@ func (e *Engine) confirmObstacles(ctx context.Context, known, found map[string]h
 		return found, nil
 	}
 	wait(ctx, readinessDelay)
-	again, err := e.readiness(ctx)
+	again, err := e.findObstacles(ctx)
 	confirmed := map[string]health.Obstacle{}
 	for id, o := range again {
 		if found[id].Problem != "" || !isNew(id) {

@@ -33,7 +33,7 @@ type recorder struct {
 	mu        sync.Mutex // guards the following
 	queueTerm uint64
 	queue     []sightings
-	news      refusalNews
+	news      bool // attributes have changed
 
 	// The following belong to run.
 	term     uint64
@@ -58,15 +58,14 @@ func (r *recorder) put(term uint64, s sightings) {
 
 // follow notes a change that may begin or end a refusal. It does not block.
 func (r *recorder) follow(c *registry.Change) {
-	news, relevant := refusalNewsIn(c)
-	if !relevant {
+	if !changesAttributes(c) {
 		return
 	}
 	if _, leads := r.e.db.Leads(); !leads {
 		return
 	}
 	r.mu.Lock()
-	r.news.add(news)
+	r.news = true
 	r.mu.Unlock()
 	r.poke()
 }
@@ -132,11 +131,10 @@ func (r *recorder) absorb(now time.Time) error {
 	if r.queueTerm == r.term {
 		queue, r.queue = r.queue, nil
 	}
-	r.refusals.news.add(r.news)
-	r.news = refusalNews{}
+	r.refusals.stale, r.news = r.refusals.stale || r.news, false
 	r.mu.Unlock()
 	if slices.ContainsFunc(queue, func(s sightings) bool { return s.all != nil }) { // changes may be lost
-		r.refusals.news.everything = true
+		r.refusals.stale = true
 	}
 	err := r.e.db.Local(r.refusals.read)
 	for _, s := range queue {

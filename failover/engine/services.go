@@ -86,11 +86,11 @@ func (w *serviceWatch) update(s *failover.State, g string) []string {
 	w.fronts[g] = f
 	v := s.Service(g)
 	stillServes := f.state == incidents.Serving && len(v.Running) > 0 &&
-		!slices.ContainsFunc(v.Missing, func(r string) bool { return slices.Contains(f.served, r) })
+		v.Refusing == "" && !slices.ContainsFunc(v.Missing, func(r string) bool { return slices.Contains(f.served, r) })
 	switch {
 	case !v.Wanted():
 		f.state = incidents.Idle
-	case v.Cutoff == nil && (len(v.Missing) == 0 || stillServes):
+	case v.Serves(), v.Cutoff == nil && stillServes:
 		f.state, f.served = incidents.Serving, v.Running
 		f.node = s.Live.Groups[g].Owner
 	default:
@@ -136,8 +136,7 @@ func (w *serviceWatch) judge(step stepFacts, id, changed string) incidents.Obser
 // note queues an observation if it is news. The first fault is the cause of an interruption.
 func (w *serviceWatch) note(o incidents.Observation) {
 	last, known := w.applications[o.ID]
-	turnsFault := last.Cause == application.Planned && o.Cause != application.Planned
-	if known && last.State == o.State && last.Name == o.Name && last.Node == o.Node && !turnsFault {
+	if known && last.State == o.State && last.Name == o.Name && last.Node == o.Node && !incidents.Explains(o.Cause, last.Cause) {
 		return
 	}
 	w.applications[o.ID] = o

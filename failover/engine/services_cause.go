@@ -33,6 +33,10 @@ func (f stepFacts) explain(o *incidents.Observation, g string, was *front) {
 		f.explainFailure(o, failed)
 	case f.isFailure():
 		f.explainFailure(o, e.Resource) // of a clone or a group that this one needs
+	case v.Refusing != "":
+		l := s.Live.Resources[v.Refusing]
+		o.Cause, o.At = application.CannotServe, f.wallTime(l.VerdictSince)
+		o.Why, _ = output.Split(l.Verdict.Why) // the output may hold secrets
 	default:
 		o.Cause, o.Why = f.decision(g, v.Missing)
 	}

@@ -143,6 +143,9 @@ func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 	clock := &wallClock{tx: tx, entries: r.plan.History}
 	d := &query.Detail{Since: clock.at(r.group.Since), BrokenRules: r.group.Breaks}
 	d.Cutoff = cmp.Or(r.group.Outage.Text(), r.group.Cutoff.Text())
+	if u := r.group.Unserved; u != nil {
+		d.Unserved = &query.Unserved{Why: u.Why, Overdue: u.Overdue, Stays: u.Stays}
+	}
 	if g := r.config.Groups[r.id]; g != nil {
 		d.Name = g.Name
 		if g.Maintenance {
@@ -159,6 +162,9 @@ func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 		m := query.Member{ID: id, Name: r.config.Resources[id].Name, State: l.State, Since: clock.at(l.Since), Blocked: l.Blocked}
 		m.Maintenance, m.Recovery, m.Limit = maintenanceScope(l.Maintenance), l.Recovery, l.Limit
 		m.Saved = Saved(l)
+		if v := l.PresentVerdict(); !v.Serves() {
+			m.Unserved = &query.Unserved{Why: v.Describe(m.Name), Overdue: v.State == failover.VerdictOverdue}
+		}
 		if l.Why != nil {
 			m.Decided = clock.at(l.Why.At)
 		}

@@ -18,6 +18,26 @@ type Detail struct {
 	NoFailoverLeft bool `json:"noFailoverLeft,omitempty"` // it runs, and has used up its FailoverThreshold
 
 	Cutoff string `json:"cutoff,omitempty"` // set while its owner fails a connectivity check, or its interface has failed
+
+	Unserved *Unserved `json:"unserved,omitempty"`
+}
+
+// Unserved says why a group or resource that is online does not serve its clients.
+type Unserved struct {
+	Why string `json:"why"`
+	// Overdue means that it has had its time, and that the cluster does nothing more about it.
+	Overdue bool   `json:"overdue,omitempty"`
+	Stays   string `json:"stays,omitempty"` // the reason for that, if it has a health check
+}
+
+// UnservedOf returns why a member does not serve, or for "" the group. It returns nil if it serves.
+func (d *Detail) UnservedOf(member string) *Unserved {
+	for i := range d.Members {
+		if d.Members[i].ID == member {
+			return d.Members[i].Unserved
+		}
+	}
+	return d.Unserved
 }
 
 // Member describes a resource of a group.
@@ -31,6 +51,8 @@ type Member struct {
 	Failure *LastFailure `json:"failure,omitempty"`
 	Stop    *Stop        `json:"stop,omitempty"`
 	Saved   bool         `json:"saved,omitempty"` // a guest that continues from its memory at its next start
+
+	Unserved *Unserved `json:"unserved,omitempty"`
 
 	// Maintenance is InResource, InGroup or InCluster if the resource is in maintenance mode.
 	Maintenance string `json:"maintenance,omitempty"`

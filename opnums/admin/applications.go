@@ -78,7 +78,10 @@ func (s *Session) healthAfterElection() (*health.Snapshot, error) {
 
 // addPast adds what is recorded of an application. The record lags behind its state by a moment.
 func addPast(a *application.Application, past incidents.Summary) {
-	a.Availability = past.Availability
+	a.Availability, a.MoveSeconds = past.Availability, past.MoveSeconds
+	for i := range a.Standbys {
+		a.Standbys[i].LastServed = past.Served[a.Standbys[i].Node]
+	}
 	i := past.Incident
 	switch {
 	case i == nil:

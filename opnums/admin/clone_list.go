@@ -225,6 +225,9 @@ func (l *cloneLister) cloneMember(r *entry) clones.Member {
 	if live.State == failover.ResourceFailed {
 		m.Reason, m.Retries = live.Failure, live.Bounce || live.RestartAt != 0 && !live.Retried
 	}
+	if v := live.PresentVerdict(); !v.Serves() {
+		m.Unserved, m.Overdue = v.Describe(r.name), v.State == failover.VerdictOverdue
+	}
 	if g, held, err := l.holder(l.tx, schema.ClassGroup, r.id); l.ok(err) && held {
 		owner, failed := l.owner(l.tx, g)
 		l.ok(failed)

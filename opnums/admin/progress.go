@@ -49,7 +49,7 @@ func (s *Session) Observe(w *Observer) (Progress, error) {
 	source := &observed{Session: s, object: o.Object}
 	w.judge.Goal, w.judge.Deadline, w.judge.Move = w.Goal, w.Deadline, w.Move
 	r, err := w.judge.Observe(source, time.Now())
-	if err == nil && r.Result == health.Failed && r.Cause != "" { // the group is not on its target
+	if err == nil && r.Result == health.Failed && r.Cause != "" && !r.Unserved { // the group is not on its target
 		r.Cause, err = s.explainStay(source.group, r)
 	}
 	r.Cause = cmp.Or(r.Cause, source.trouble)
@@ -74,7 +74,8 @@ func newProgress(r progress.Report, next reason.Step) Progress {
 type observed struct {
 	*Session
 	object  Object
-	group   string // set by Position
+	id      string // set by Position
+	group   string // likewise
 	trouble string // set by Work
 }
 
@@ -88,7 +89,7 @@ func (s *observed) Work() (work progress.Work, err error) {
 		return work, err
 	}
 	s.trouble = trouble(&why)
-	work.Busy = why.Detail.Busy
+	work.Busy, work.Unserved = why.Detail.Busy, why.Detail.UnservedOf(s.id)
 	for _, f := range why.Failed {
 		work.Retries = append(work.Retries, f.Again)
 	}
@@ -111,7 +112,7 @@ func (s *observed) Position() (p progress.Position, err error) {
 			return failed
 		}
 		n, failed := s.owner(tx, g)
-		s.group, p.Node = g.id, n.Name
+		s.id, s.group, p.Node = e.id, g.id, n.Name
 		return failed
 	})
 	return p, err

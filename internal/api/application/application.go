@@ -2,6 +2,8 @@
 // and their availability. An application is derived from groups and clones, and is never stored.
 package application
 
+import "time"
+
 // Application is a group, or a clone with the groups of its instances and its primary role. A
 // replicated disk is a part of the group that uses it.
 type Application struct {
@@ -15,12 +17,22 @@ type Application struct {
 	Health   Health   `json:"health"`
 	Problems []string `json:"problems"` // the findings of status that concern it
 	Failover Failover `json:"failover"`
+	// Standbys are the other nodes that may own it. A server of an earlier version sends nil.
+	Standbys []Standby `json:"standbys"`
+	// MoveSeconds is how long its last move or restart has interrupted it, or 0 if there was none.
+	MoveSeconds float64 `json:"moveSeconds,omitempty"`
 
 	Groups []Group  `json:"groups"` // those that clients use come first
 	Clones []string `json:"clones"`
 
 	Availability *Availability `json:"availability,omitempty"` // nil if it has never served
 	Incident     *Incident     `json:"incident,omitempty"`     // the one that has not ended
+}
+
+// Standby is a node that may own an application, and does not.
+type Standby struct {
+	Node       string    `json:"node"`
+	LastServed time.Time `json:"lastServed,omitzero"` // when the application stopped serving there
 }
 
 // ClonePrefix begins the ID of an application that is a clone.
@@ -64,6 +76,9 @@ const (
 	Down     Health = "down"     // it should serve, and does not
 	Offline  Health = "offline"  // an administrator has taken it offline, or has never started it
 )
+
+// Serves reports whether an application in this state serves its clients.
+func (h Health) Serves() bool { return h == Healthy || h == Warning || h == Critical }
 
 // Failover says whether an application would serve again if its node were lost now.
 type Failover struct {

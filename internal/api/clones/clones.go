@@ -42,6 +42,9 @@ type Member struct {
 	Wanted   bool   `json:"wanted"`
 	Reason   string `json:"reason,omitempty"`  // why it has failed, or does not start
 	Retries  bool   `json:"retries,omitempty"` // it has failed, and restarts soon
+
+	Unserved string `json:"unserved,omitempty"` // why it does not serve, although it is online
+	Overdue  bool   `json:"overdue,omitempty"`  // it has had its time for that
 }
 
 // Instance is the instance of a clone on one node.

@@ -25,6 +25,15 @@ func Started(c *Clone) (health.Progress, Failure) {
 	if state == Online && c.Preparing() {
 		state = Pending
 	}
+	for _, m := range c.Members() {
+		switch {
+		case m.Unserved == "" || c.State != Online:
+		case m.Overdue:
+			return health.Progress{Goal: health.GoalOnline, State: Failed}, Failure{Text: m.Unserved}
+		default:
+			state = Pending
+		}
+	}
 	return health.Progress{Goal: health.GoalOnline, State: state, Busy: !c.GivenUp()}, Failure{}
 }
 

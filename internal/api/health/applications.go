@@ -18,6 +18,7 @@ type Application struct {
 	Groups    []application.Group
 	Resources []Part
 	Clones    []string
+	Standbys  []string // the other nodes that may own its only front
 }
 
 // Front is a group that the clients of an application use.
@@ -25,6 +26,8 @@ type Front struct {
 	Group  string // its name
 	Node   string // empty unless its owner is up
 	Serves bool
+	// Refuses means that it is online, has had its start, and does not serve.
+	Refuses bool
 }
 
 // Part is a resource of an application.
@@ -46,7 +49,10 @@ func Applications(s Snapshot) []application.Application {
 		list[i] = application.Application{
 			ID: facts.ID, Name: facts.Name, Kind: facts.Kind, Addresses: []string{}, Nodes: facts.nodes(),
 			Health: facts.health(concerns), Problems: problemTexts(concerns), Failover: a.failover(facts, outlooks),
-			Groups: facts.Groups, Clones: append([]string{}, facts.Clones...),
+			Groups: facts.Groups, Clones: append([]string{}, facts.Clones...), Standbys: make([]application.Standby, len(facts.Standbys)),
+		}
+		for j, node := range facts.Standbys {
+			list[i].Standbys[j].Node = node
 		}
 	}
 	return list
@@ -125,7 +131,9 @@ func (f *Application) health(concerns []concern) application.Health {
 	switch {
 	case len(f.Fronts) == 0:
 		return application.Offline
-	case !f.serves() && critical, len(f.Fronts) == 1 && has(Kind.refusesClients):
+	case !f.serves() && (critical || slices.ContainsFunc(f.Fronts, func(front Front) bool { return front.Refuses })):
+		return application.Down
+	case len(f.Fronts) == 1 && has(Kind.refusesClients):
 		return application.Down
 	case !f.serves():
 		return application.Starting

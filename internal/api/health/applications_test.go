@@ -12,9 +12,9 @@ func withApplications() *Snapshot {
 	s := healthy()
 	s.Losses = []Loss{{Node: "N1"}, {Node: "N2"}, {Node: "N3"}}
 	s.Applications = []Application{
-		{Name: "Shop", Fronts: []Front{{"Shop", "N1", true}}, Groups: []application.Group{{ID: "Shop"}}, Resources: []Part{{ID: "web"}}},
+		{Name: "Shop", Fronts: []Front{{Group: "Shop", Node: "N1", Serves: true}}, Groups: []application.Group{{ID: "Shop"}}, Resources: []Part{{ID: "web"}}},
 		{
-			Name: "pg", Fronts: []Front{{"DB", "N1", true}}, Clones: []string{"pg"},
+			Name: "pg", Fronts: []Front{{Group: "DB", Node: "N1", Serves: true}}, Clones: []string{"pg"},
 			Groups: []application.Group{{ID: "DB"}, {ID: "pg-N1"}, {ID: "pg-N2"}, {ID: "pg-N3"}},
 		},
 	}
@@ -44,6 +44,9 @@ func TestApplications(t *testing.T) {
 			s.Applications[0].Fronts[0].Serves = false
 		}, [2]string{"down not-running 1", "healthy yes 0"}},
 		{"it cannot serve", trouble(CannotServe), [2]string{"down yes 1", "healthy yes 0"}},
+		{"an instance that it needs fails its check", func(s *Snapshot) {
+			s.Applications[0].Fronts[0] = Front{Group: "Shop", Node: "N1", Refuses: true}
+		}, [2]string{"down not-running 0", "healthy yes 0"}},
 		{"it is in danger", trouble(InDanger), [2]string{"warning yes 1", "healthy yes 0"}},
 		{"a standby is lost", func(s *Snapshot) {
 			s.loseN3()

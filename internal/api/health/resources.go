@@ -43,6 +43,7 @@ type ResourceReport struct {
 	Node      string // where it is online, or ""
 	Device    string // the device of DRBD that it has mounted, or ""
 	Troubles  []Trouble
+	Stays     string   // why the cluster does nothing about its overdue health check, or ""
 	Pending   []string // the changed properties that it does not use yet
 	Obstacles []NodeObstacle
 }
@@ -61,6 +62,9 @@ func (a *assessment) judgeResourceReports() {
 		for _, t := range r.Troubles {
 			if troubleTexts[t.Kind] == "" { // from a later release
 				t.Kind = InDanger
+			}
+			if t.Kind == CannotServe && r.Stays != "" {
+				t.Text += "; it keeps running and waits, because " + r.Stays
 			}
 			advice := join("; ", t.Advice, a.growthAdvice(r, t))
 			p := a.add(t.Kind, object, fmt.Sprintf(troubleTexts[t.Kind], r.Name, r.Node), t.Text, advice)

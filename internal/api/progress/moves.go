@@ -34,7 +34,8 @@ type Moves struct {
 
 type movedGroup struct {
 	Observer
-	from string
+	from   string
+	served bool // it has served on a new node
 }
 
 // Add follows a group that leaves a node, unless it is followed already.
@@ -43,7 +44,7 @@ func (m *Moves) Add(id, from string, move Move) {
 		m.groups = map[string]*movedGroup{}
 	}
 	if m.groups[id] == nil {
-		m.groups[id] = &movedGroup{Observer{Goal: health.GoalSettled, Move: move, Deadline: m.Deadline, Recovery: m.Recovery}, from}
+		m.groups[id] = &movedGroup{Observer: Observer{Goal: health.GoalSettled, Move: move, Deadline: m.Deadline, Recovery: m.Recovery}, from: from}
 	}
 }
 
@@ -107,13 +108,17 @@ func blame(node, r Report, g Group, move Move) Report {
 	if !move.Arrived(g.Node) {
 		node.Cause += " again"
 	}
+	if r.Unserved {
+		node.Cause += ", where " + r.Cause
+	}
 	return node
 }
 
-// observe asks nothing more about a group that is online on a new node, because a drain may move
+// observe asks nothing more about a group that has served on a new node, because a drain may move
 // thousands.
 func (m *movedGroup) observe(g Group, source GroupSource, now time.Time) (r Report, err error) {
-	if g.State == "Online" && !names.Equal(g.Node, m.from) {
+	m.served = m.served && g.Position == m.last
+	if m.served {
 		return m.Observe(idle(g.Position), now)
 	}
 	r.Result = health.Reached // if it has been deleted
@@ -121,6 +126,7 @@ func (m *movedGroup) observe(g Group, source GroupSource, now time.Time) (r Repo
 		seen, failed := m.Observe(s, now)
 		if failed == nil {
 			r = seen
+			m.served = r.State == "Online" && !names.Equal(r.Node, m.from) && (r.Confirming || r.Result != health.Pending) && !r.Unserved
 		}
 		return failed
 	})

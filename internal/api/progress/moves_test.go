@@ -64,7 +64,7 @@ func TestMovesOfDrain(t *testing.T) {
 		if r.Result != c.want || r.Cause != c.cause {
 			t.Errorf("%s: result %d, cause %q", name, r.Result, r.Cause)
 		}
-		if name == "started" && source.followed > 0 {
+		if name == "started" && source.followed != 1 {
 			t.Errorf("a group that runs on its new node has cost %d questions", source.followed)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/failover/query"
 	"clusd/internal/api/health"
 	"clusd/internal/api/names"
 	"clusd/opnums/win32"
@@ -22,6 +23,8 @@ type Work struct {
 	Busy    bool
 	Retries []time.Duration // the time until each failed resource is tried again; 0 for never
 	Since   time.Time       // the object's last change of state; zero if the source does not know it
+
+	Unserved *query.Unserved // nil unless the object is online and does not serve
 }
 
 // Source reads the facts about one group or resource.
@@ -61,6 +64,7 @@ type Observer struct {
 	// Recovery, if set, limits how long the wait goes on after the first failure. A wait without a
 	// deadline needs that, because a restart policy may have no end.
 	Recovery time.Duration
+	Confirm  time.Duration // see health.Progress
 
 	failedAt     time.Time
 	last         Position
@@ -109,9 +113,19 @@ func (o *Observer) judge(r *Report, work Work, now time.Time) {
 		limit = min(limit, left)
 	}
 	retries := slices.ContainsFunc(work.Retries, func(d time.Duration) bool { return 0 < d && d <= limit })
-	seen := health.Progress{Goal: o.Goal, State: r.State, Busy: r.State != "Online" && (work.Busy || retries)}
+	seen := health.Progress{Goal: o.Goal, State: r.State, Confirm: o.Confirm, Busy: r.State != "Online" && (work.Busy || retries)}
 	if work.Busy && o.Goal == health.GoalSettled { // it stays online until its dependents have stopped
 		seen.State = "Pending"
+	}
+	if u := work.Unserved; u != nil && o.Goal != health.GoalOffline && (r.State == "Online" || r.State == "PartialOnline") {
+		r.Cause, r.Unserved = u.Why, true
+		if u.Stays != "" {
+			r.Cause += "; it keeps running and waits, because " + u.Stays
+		}
+		seen.State, seen.Busy = "Pending", false
+		if u.Overdue {
+			seen.State = "Failed"
+		}
 	}
 	r.Result = o.confirmation.Judge(seen, now)
 	r.Confirming = o.confirmation.Final() != r.Result

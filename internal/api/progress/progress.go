@@ -16,6 +16,7 @@ type Report struct {
 	Cause       string // set if the state alone does not say why it has failed or waits
 	Busy        bool   // the cluster is working on the object
 	Confirming  bool   // the state is the outcome if it lasts
+	Unserved    bool   // the object is online and does not serve, as Cause says
 	Group       Group  // in the report on a node: the moved group that has failed, or is awaited
 }
 

@@ -20,10 +20,28 @@ type record struct {
 	State   State     `json:"state"`
 	Changed time.Time `json:"changed"` // when State last changed
 	Node    string    `json:"node"`    // where it last served
+	// Served says, by node, when the application last stopped serving there.
+	Served map[string]time.Time `json:"served,omitempty"`
+	// MoveSeconds is the length of the last planned interruption from which it has recovered.
+	MoveSeconds float64 `json:"moveSeconds,omitempty"`
 
 	// Current is the incident that has not settled. It lasts if and only if State is Down.
 	Current *application.Incident `json:"current,omitempty"`
 	Days    downtime              `json:"days,omitempty"` // of the interruptions that have ended
+}
+
+// maxServed limits record.Served to the size of a cluster. Evicted nodes would otherwise pile up.
+const maxServed = 64
+
+// noteServed records that the application has served on its node until a time.
+func (r *record) noteServed(until time.Time) {
+	served := map[string]time.Time{}
+	maps.Copy(served, r.Served)
+	served[r.Node] = until
+	if len(served) > maxServed {
+		delete(served, slices.MinFunc(slices.Sorted(maps.Keys(served)), func(a, b string) int { return served[a].Compare(served[b]) }))
+	}
+	r.Served = served
 }
 
 // downtime holds seconds by date in UTC.

@@ -73,6 +73,8 @@ type Summary struct {
 	State        State
 	Availability *application.Availability
 	Incident     *application.Incident // the one that lasts, or nil
+	Served       map[string]time.Time  // by node: when it last stopped serving there
+	MoveSeconds  float64               // the length of its last planned interruption
 }
 
 // Summaries returns, by ID, the applications that have served.
@@ -83,7 +85,7 @@ func Summaries(tx *registry.Tx, now time.Time) (map[string]Summary, error) {
 	}
 	summaries := make(map[string]Summary, len(records))
 	for id, r := range records {
-		s := Summary{Name: r.Name, State: r.State, Availability: r.availability(now)}
+		s := Summary{Name: r.Name, State: r.State, Availability: r.availability(now), Served: r.Served, MoveSeconds: r.MoveSeconds}
 		if r.State == Down {
 			s.Incident = r.current(now)
 		}

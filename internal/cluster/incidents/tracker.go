@@ -131,6 +131,9 @@ func (t *Tracker) serve(r *record, o Observation) {
 		t.started[o.ID] = true
 	}
 	if r.Node != o.Node {
+		if r.State == Serving {
+			r.noteServed(o.At)
+		}
 		r.Node = o.Node
 		t.changed[o.ID] = true
 	}
@@ -143,11 +146,17 @@ func (t *Tracker) endInterruption(r *record, o Observation, outcome application.
 		return
 	}
 	at := later(o.At, r.Changed) // the clocks of two leaders may differ
+	if r.State == Serving {
+		r.noteServed(at)
+	}
 	if i := r.Current; r.State == Down {
 		r.Days = r.Days.with(r.Changed, at)
 		i.DownSeconds += at.Sub(r.Changed).Seconds()
 		i.Ended, i.Outcome = at, outcome
 		i.To = o.Node
+		if i.Cause == application.Planned && outcome == application.Recovered && !o.FirstSight { // not across a stop of all nodes
+			r.MoveSeconds = i.DownSeconds
+		}
 		t.unsettled[o.ID] = true
 	}
 	r.State, r.Changed = o.State, at
@@ -160,15 +169,20 @@ func (t *Tracker) endInterruption(r *record, o Observation, outcome application.
 func (t *Tracker) interrupt(r *record, o Observation) {
 	why := t.reasonOf(o)
 	why.why = fmt.Sprintf("%.*s", maxWhyRunes, why.why)
-	if r.State == Down && r.Current.Cause == application.Planned && o.Cause != application.Planned {
-		r.Current.Cause = why.cause
-		r.Current.Why += ", and then " + why.why
+	if r.State == Down && Explains(o.Cause, r.Current.Cause) {
+		if r.Current.Cause == application.Planned {
+			why.why = r.Current.Why + ", and then " + why.why
+		}
+		r.Current.Cause, r.Current.Why = why.cause, why.why
 		t.changed[o.ID] = true
 	}
 	if r.State != Serving {
 		return
 	}
 	began := later(why.earliest, r.Changed).UTC().Truncate(time.Millisecond)
+	if why.cause == application.Planned || began.Sub(r.Changed) >= settleTime { // otherwise its start has failed
+		r.noteServed(began)
+	}
 	if i := r.Current; i != nil && (why.cause == application.Planned || began.Sub(i.Ended) >= settleTime) {
 		t.settle(o.ID)
 	}
@@ -187,6 +201,12 @@ func (t *Tracker) interrupt(r *record, o Observation) {
 	r.State, r.Changed = Down, began
 	t.changed[o.ID] = true
 	delete(t.unsettled, o.ID)
+}
+
+// Explains reports whether a later cause of an interruption replaces the first one. Any fault replaces
+// a plan, and the failure of a resource replaces the failing check that has announced it.
+func Explains(later, first application.Cause) bool {
+	return first == application.Planned && later != application.Planned || first == application.CannotServe && later == application.ResourceFailed
 }
 
 // settle moves the incident of a record, which must have ended, to the ring.

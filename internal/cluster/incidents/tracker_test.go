@@ -210,3 +210,27 @@ func TestLossEarlyInTerm(t *testing.T) {
 		}
 	}
 }
+
+// A node has served if the application left it in order, or had run there for a while.
+func TestLastServed(t *testing.T) {
+	tracker := firstTracker()
+	for _, o := range []Observation{
+		{State: Serving, At: at(0), Node: "N1"},
+		{State: Down, At: at(2), Cause: application.Planned},
+		{State: Serving, At: at(5), Node: "N2"},
+		{State: Down, At: at(6), Cause: application.ResourceFailed},
+		{State: Serving, At: at(7), Node: "N3"},
+		{State: Down, At: at(60), Cause: application.CannotServe, Why: "the check fails"},
+		{State: Down, At: at(62), Cause: application.ResourceFailed, Why: "the resource failed"},
+	} {
+		o.ID = "a"
+		tracker.Observe(o)
+	}
+	r := tracker.records["a"]
+	if len(r.Served) != 2 || !r.Served["N1"].Equal(at(2)) || !r.Served["N3"].Equal(at(60)) || r.MoveSeconds != 3 {
+		t.Errorf("%+v", r)
+	}
+	if i := r.Current; !i.Began.Equal(at(60)) || i.Why != "the resource failed" {
+		t.Errorf("%+v", i)
+	}
+}

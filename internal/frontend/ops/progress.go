@@ -65,9 +65,11 @@ func (s *Source) Work() (work progress.Work, err error) {
 	}
 	work.Busy, work.Since = answer.Detail.Busy, answer.Detail.Since
 	if s.Object.Class == client.Groups {
+		work.Unserved = answer.Detail.Unserved
 		return work, nil
 	}
 	id, err := s.Object.ID()
+	work.Unserved = answer.Detail.UnservedOf(id)
 	if i := slices.IndexFunc(answer.Detail.Members, func(m query.Member) bool { return m.ID == id }); i >= 0 {
 		work.Since = answer.Detail.Members[i].Since
 	}

@@ -16,6 +16,9 @@ import (
 // MoveIgnoreStatus is CLUSAPI_GROUP_MOVE_IGNORE_RESOURCE_STATUS ([MS-CMRP] 3.1.4.2.131).
 const MoveIgnoreStatus = 1
 
+// MoveReturnOnError is CLUSAPI_GROUP_MOVE_RETURN_TO_SOURCE_NODE_ON_ERROR ([MS-CMRP] 3.1.4.2.131).
+const MoveReturnOnError = 2
+
 // MoveIgnoreAffinity is CLUSAPI_GROUP_MOVE_IGNORE_AFFINITY_RULE ([MS-CMRP] 3.1.4.2.131).
 const MoveIgnoreAffinity = 0x20
 

@@ -1101,6 +1101,8 @@ components:
         wanted: {type: boolean, description: It should be online}
         reason: {type: string, description: 'Why it has failed, or does not start'}
         retries: {type: boolean, description: 'It has failed, and restarts soon'}
+        unserved: {type: string, description: 'Why it does not serve, although it is online'}
+        overdue: {type: boolean, description: It has had its time for that}
     CloneInstance:
       type: object
       required: [node, resource, group, state, wanted, available, promoted]
@@ -1112,6 +1114,8 @@ components:
         wanted: {type: boolean, description: It should be online}
         reason: {type: string, description: 'Why it has failed, or does not start'}
         retries: {type: boolean, description: 'It has failed, and restarts soon'}
+        unserved: {type: string, description: 'Why it does not serve, although it is online'}
+        overdue: {type: boolean, description: It has had its time for that}
         available: {type: boolean, description: 'Its node is up, not paused, and has the type'}
         promoted: {type: boolean}
         behind: {type: boolean, description: 'It may lack data, so it would not follow a lost primary'}

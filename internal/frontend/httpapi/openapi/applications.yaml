@@ -38,7 +38,7 @@ components:
     Application:
       description: A group, or a clone with all its groups. A replicated disk is a part of the group that uses it.
       type: object
-      required: [id, name, kind, addresses, nodes, health, problems, failover, groups, clones]
+      required: [id, name, kind, addresses, nodes, health, problems, failover, standbys, groups, clones]
       properties:
         id: {type: string, description: 'That of the group, or "clone:" and the name of the clone in lower case'}
         name: {type: string}
@@ -51,10 +51,18 @@ components:
           description: 'It serves if this is healthy, warning or critical'
         problems: {type: array, items: {type: string}, description: The first 5 problems that concern it}
         failover: {$ref: '#/components/schemas/ApplicationFailover'}
+        standbys: {type: array, items: {$ref: '#/components/schemas/ApplicationStandby'}, description: The other nodes that may own it}
+        moveSeconds: {type: number, description: How long its last move or restart has interrupted it; absent if there was none}
         groups: {type: array, items: {$ref: '#/components/schemas/ApplicationGroup'}, description: Those that clients use come first}
         clones: {type: array, items: {type: string}}
         availability: {$ref: '#/components/schemas/Availability'}
         incident: {$ref: '#/components/schemas/Incident'}
+    ApplicationStandby:
+      type: object
+      required: [node]
+      properties:
+        node: {type: string}
+        lastServed: {type: string, format: date-time, description: When the application stopped serving there; absent if it never has served there}
     ApplicationGroup:
       type: object
       required: [id, name]
