@@ -20,9 +20,10 @@ const shownIncidents = 5
 
 func (a *app) applicationCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "application", Aliases: []string{"app"}, Short: "List and show applications, with their health and availability", Args: noArgs,
+		Use: "application", Aliases: []string{"app"}, Short: "List, show and drill applications, with their health and availability", Args: noArgs,
 		Long: `An application is a group, or a clone with all its groups, such as a database. FAILOVER says whether
-it would serve again if its node were lost now. AVAILABILITY covers 30 days.`,
+it would serve again if its node were lost now. AVAILABILITY covers 30 days. LAST SERVED says how long
+ago it has served on each standby.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{Use: "list", Short: "List the applications", Args: noArgs}
@@ -30,7 +31,7 @@ it would serve again if its node were lost now. AVAILABILITY covers 30 days.`,
 		Use: "show NAME", Short: "Show an application with its problems, groups and latest incidents",
 		Args: takes("NAME"), ValidArgsFunction: a.completeApplication,
 	}
-	cmd.AddCommand(a.shows(list, listApplications), a.shows(show, a.showApplication))
+	cmd.AddCommand(a.shows(list, listApplications), a.shows(show, a.showApplication), a.drillCommand())
 	return cmd
 }
 
@@ -68,6 +69,7 @@ func listApplications(c *client.Client, _ []string) (view, error) {
 		{"HEALTH", "state", false},
 		{"FAILOVER", "failover", false},
 		{"AVAILABILITY", "availability", false},
+		{"LAST SERVED", "lastServed", false},
 		{"ID", "id", true},
 	}}
 	for i := range list {
@@ -79,9 +81,47 @@ func listApplications(c *client.Client, _ []string) (view, error) {
 		if a.Availability != nil {
 			availability = percentage(a.Availability.Ratio)
 		}
-		t.add(a.Name, string(a.Kind), listOr(a.Addresses, ",", "-"), listOr(a.Nodes, ",", "-"), string(a.Health), failover, availability, a.ID)
+		t.add(a.Name, string(a.Kind), listOr(a.Addresses, ",", "-"), listOr(a.Nodes, ",", "-"), string(a.Health), failover, availability,
+			listOr(briefStandbys(a.Standbys), ", ", "-"), a.ID)
 	}
 	return typedTable{t, list}, nil
+}
+
+// describeStandbys says when each standby has last served, in the words of when.
+func describeStandbys(list []application.Standby, when func(time.Time) string) (words []string) {
+	for _, standby := range list {
+		if standby.LastServed.IsZero() {
+			words = append(words, standby.Node+" never")
+		} else {
+			words = append(words, standby.Node+" "+when(standby.LastServed))
+		}
+	}
+	return words
+}
+
+// briefStandbys is describeStandbys for a table. Of many standbys it names those with the oldest proof.
+func briefStandbys(list []application.Standby) []string {
+	const most = 3
+	age := func(t time.Time) string { return briefAge(time.Since(t)) + " ago" }
+	if len(list) <= most {
+		return describeStandbys(list, age)
+	}
+	list = slices.SortedStableFunc(slices.Values(list), func(a, b application.Standby) int { return a.LastServed.Compare(b.LastServed) })
+	return append(describeStandbys(list[:most-1], age), fmt.Sprintf("%d more", len(list)-most+1))
+}
+
+// briefAge returns an age in its largest unit.
+func briefAge(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= day:
+		return fmt.Sprintf("%dd", d/day)
+	case d >= time.Hour:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d >= time.Minute:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	}
+	return fmt.Sprintf("%ds", max(d, 0)/time.Second)
 }
 
 // percentage returns a ratio with up to three decimals. It rounds down, so that only an application
@@ -131,6 +171,7 @@ func writeApplication(s *screen, a *client.Application, wide bool) {
 	fact("Node", strings.Join(a.Nodes, ", "))
 	fact("Health", string(a.Health))
 	fact("Failover", describeFailover(a.Failover))
+	fact("Last served", strings.Join(describeStandbys(a.Standbys, humanTime), ", "))
 	fact("Availability", describeAvailability(a.Availability))
 	fact("Groups", strings.Join(groups, ", "))
 	fact("Clones", strings.Join(a.Clones, ", "))

@@ -15,6 +15,7 @@ import { MigrationStatus } from "../parts/MigrationStatus";
 import { NodeLinks } from "../parts/NodeLinks";
 import { ProblemList } from "../parts/ProblemList";
 import { ResourceTable } from "../parts/ResourceTable";
+import { Standbys } from "../parts/Standbys";
 import { groups, overview, resources } from "../state/cluster";
 import { href } from "../state/route";
 import { useLoad } from "../state/useLoad";
@@ -66,6 +67,7 @@ function summary(a: Application) {
     Address: a.addresses.join(", "),
     [a.nodes.length > 1 ? "Nodes" : "Node"]: a.nodes.length > 0 && <NodeLinks names={a.nodes} />,
     "Can fail over": <FailoverState of={a} />,
+    "Last served": a.standbys.length > 0 && <Standbys of={a} />,
     [a.groups.length > 1 ? "Groups" : "Group"]: <GroupLinks names={groupNames} />,
   };
   return (

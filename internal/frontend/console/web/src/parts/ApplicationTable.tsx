@@ -8,6 +8,7 @@ import { urgency } from "../ui/tone";
 import { kindOf } from "./applicationKinds";
 import { FailoverState } from "./FailoverState";
 import { NodeLinks } from "./NodeLinks";
+import { oldestFirst, Standbys } from "./Standbys";
 
 const none = <span class="muted">None</span>;
 
@@ -61,6 +62,12 @@ const columns: Column<Application>[] = [
     class: "wide",
     sort: (a) => ["no", "unknown", "not-running", "yes"].indexOf(a.failover.verdict),
     cell: (a) => <FailoverState of={a} />,
+  },
+  {
+    title: "Last served",
+    class: "wide",
+    sort: (a) => oldestFirst(a)[0]?.lastServed ?? "",
+    cell: (a) => (a.standbys.length > 0 ? <Standbys of={a} max={2} /> : none),
   },
   {
     title: "Availability",
