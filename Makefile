@@ -48,7 +48,7 @@ QUEUE = exec .ci/run $(1) $(foreach job,$(JOBS),'$(job)')
 # The packages of PKG outside conformance.
 PRODUCT = $(filter-out clusd/conformance/%,$(shell go list -e -tags $(TIER) $(PKG)))
 # The directories of conformance that have a target of their own.
-SUITES := backup clients compat databases faults guests management postgresql powershell realms resources rpcfuzz sequences setup systemd witness
+SUITES := backup clients compat databases faults guests management postgresql powershell realms resources rpcfuzz sequences serving setup systemd witness
 
 ##@ Build and install
 

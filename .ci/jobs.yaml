@@ -104,7 +104,8 @@ split:
   - packages:
       [conformance/backup, conformance/bench, conformance/compat, conformance/console, conformance/databases, conformance/faults,
        conformance/guests, conformance/management, conformance/postgresql, conformance/powershell, conformance/realms,
-       conformance/resources, conformance/sequences, conformance/setup, conformance/systemd, conformance/twin, conformance/witness]
+       conformance/resources, conformance/sequences, conformance/serving, conformance/setup, conformance/systemd, conformance/twin,
+       conformance/witness]
   - {packages: [internal/testkit/clustersim], tests: ^Test(Seeds|NetworkSeeds$|Judge)}
   - {packages: [internal/workload/postgres/agent], tests: ^TestMutants$}
 
