@@ -140,7 +140,7 @@ smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and N
 conformance: build deps ## list the methods, run the conformance suite and regenerate docs/reference/conformance.md
 	bin/clusd coverage
 	UPDATE=1 $(SUITE_TEST) -run '^TestSuite$$' ./conformance/resources
-mutants fuzz-rpc soak twin test-vm bench bench-failover bench-migration bench-postgresql bench-console: TAGS := long
+mutants fuzz-rpc soak twin test-vm bench bench-failover bench-keepalived bench-migration bench-postgresql bench-console: TAGS := long
 mutants: build deps ## inject bugs into the server, and list the conformance case that detects each
 	MUTANTS=all $(SUITE_TEST) -v -run '^TestMutants$$' ./conformance/resources
 fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m)
@@ -170,6 +170,8 @@ bench: build pwsh ## run all benchmarks (BENCH=regexp) and the load generator
 	nice -n -10 go run ./conformance/loadgen -bin bin/clusd # at clusd's priority, or clusd would starve it
 bench-failover: build ## measure how long a group is down when its node is killed, cut off or drained
 	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x ./conformance/bench
+bench-keepalived: build deps ## measure how long the client of one address waits after a hang and a power loss, beside keepalived
+	$(SUITE_TEST) -run '^$$' -bench 'BenchmarkBesideKeepalived$$' -benchtime 1x -count $(or $(ROUNDS),5) ./conformance/serving
 bench-postgresql: build deps ## measure the type PostgreSQL beside Patroni (ROUNDS=3)
 	$(SUITE_TEST) -v -run '^$$' -bench 'BenchmarkBesidePatroni$$' -benchtime 1x ./conformance/postgresql
 bench-migration: build deps ## measure the pause of a guest's move beside plain virsh

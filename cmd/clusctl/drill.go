@@ -124,7 +124,7 @@ func (d *drill) announce() {
 	} else {
 		d.say("Expect %d interruptions, each as long as its stop and its start. None has been measured yet.", moves)
 	}
-	d.say("On a standby where it starts and does not answer, it stays down for its HealthCheckStartTime.")
+	d.say("If it has a health check that does not pass on a standby, it is down for its HealthCheckStartTime.")
 	for _, skipped := range d.skipped {
 		d.say("%s, so it is left out.", skipped)
 	}

@@ -120,3 +120,13 @@ func TestStatusDuringMigration(t *testing.T) {
 	l.ctl(t, "status")
 	g.Remove(t)
 }
+
+// A drill migrates a guest over all nodes, and does not reboot it.
+func TestDrillOfGuest(t *testing.T) {
+	l := startLab(t)
+	g := l.AddGuest(t, guestlab.GuestOptions{Name: "Web"})
+	t.Log(l.ctl(t, "application", "drill", g.Name, "--yes"))
+	l.wantMigrated(t, g, migration.Live, l.Nodes[0])
+	g.WantBoots(t, 1)
+	g.Remove(t)
+}

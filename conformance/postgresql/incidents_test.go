@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,4 +82,16 @@ func TestIncidentsOfDatabase(t *testing.T) {
 			c.check(m.Host.Drop("tcp sport 5432"))
 		}
 	}, func() { c.check(c.Cluster.Network.Heal()) })
+}
+
+// A drill makes each standby the primary once, and loses no row.
+func TestDrillOfDatabase(t *testing.T) {
+	c := start(t, options{})
+	c.verify()
+	before, standbys := c.roles()
+	out := c.must("application", "drill", name, "--yes")
+	if after, _ := c.roles(); after != before || strings.Count(out, ": serves\n") != len(standbys) {
+		t.Errorf("the drill began on %s, and ended on %s:\n%s", before.Name, after.Name, out)
+	}
+	c.verify()
 }

@@ -80,8 +80,8 @@ func (*keepalivedLab) kill(h *nodes.Host) error {
 }
 
 // suffer returns how long the client waits after a fault of the owner.
-func (k *keepalivedLab) suffer(hangs bool) time.Duration {
-	from := k.client.await(k.b, 3*time.Second).from
+func (k *keepalivedLab) suffer(hangs bool, phase time.Duration) time.Duration {
+	from := k.client.await(k.b, 3*time.Second+phase).from
 	owner := k.network.Hosts[slices.IndexFunc(k.network.Hosts, func(h *nodes.Host) bool { return h.Address(0).Addr().String() == from })]
 	began := time.Now()
 	pids, err := owner.Processes()
@@ -101,11 +101,11 @@ func (k *keepalivedLab) suffer(hangs bool) time.Duration {
 }
 
 // suffer returns how long the client waits after a fault of the owner, which does not lead.
-func (l *lab) suffer(hangs bool) time.Duration {
+func (l *lab) suffer(hangs bool, phase time.Duration) time.Duration {
 	l.check(l.ThreeVotes(l.tb.Context()))
 	owner := l.Next(l.WaitLeader(l.tb))
 	l.must("group", "move", name, owner.Name, "--wait", "--yes")
-	l.client.await(l.tb, 3*time.Second)
+	l.client.await(l.tb, 3*time.Second+phase)
 	began := time.Now()
 	if hangs {
 		l.signal(owner, syscall.SIGSTOP)
@@ -116,30 +116,36 @@ func (l *lab) suffer(hangs bool) time.Duration {
 	return l.client.longest(began).length()
 }
 
+// phaseStep spreads the faults of five rounds over the second between two of keepalived's checks or
+// advertisements. Its outage depends on that moment.
+const phaseStep = 200 * time.Millisecond
+
 // BenchmarkBesideKeepalived measures how long the client of one address waits. Each result is one
 // fault on new hosts, so run it with -benchtime 1x and -count.
 func BenchmarkBesideKeepalived(b *testing.B) {
 	for _, fault := range []string{"hang", "power"} {
-		for system, suffer := range map[string]func(*testing.B) time.Duration{
-			"keepalived": func(b *testing.B) time.Duration {
+		for system, suffer := range map[string]func(*testing.B, time.Duration) time.Duration{
+			"keepalived": func(b *testing.B, phase time.Duration) time.Duration {
 				b.Helper()
-				return newKeepalivedLab(b).suffer(fault == "hang")
+				return newKeepalivedLab(b).suffer(fault == "hang", phase)
 			},
-			"group": func(b *testing.B) time.Duration {
+			"group": func(b *testing.B, phase time.Duration) time.Duration {
 				b.Helper()
 				l := newLab(b, nodes.FaultOptions{})
 				l.create(quickCheck)
-				return l.suffer(fault == "hang")
+				return l.suffer(fault == "hang", phase)
 			},
-			"clone": func(b *testing.B) time.Duration {
+			"clone": func(b *testing.B, phase time.Duration) time.Duration {
 				b.Helper()
 				l := newLab(b, nodes.FaultOptions{})
 				l.createClone()
-				return l.suffer(fault == "hang")
+				return l.suffer(fault == "hang", phase)
 			},
 		} {
+			var phase time.Duration
 			b.Run(fault+"/"+system, func(b *testing.B) {
-				b.ReportMetric(suffer(b).Seconds(), "s/outage")
+				b.ReportMetric(suffer(b, phase).Seconds(), "s/outage")
+				phase = (phase + phaseStep) % time.Second
 				b.ReportMetric(0, "ns/op")
 			})
 		}
