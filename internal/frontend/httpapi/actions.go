@@ -69,8 +69,8 @@ func (c *call) target(name string) (*admin.Named, error) {
 
 func moveGroup(c *call, group admin.Named) (any, error) {
 	var in struct {
-		Node, Migration              string
-		Queue, IgnoreAffinity, Force bool
+		Node, Migration                             string
+		Queue, IgnoreAffinity, Force, ReturnOnError bool
 	}
 	if err := c.decode(&in); err != nil {
 		return nil, err
@@ -88,6 +88,9 @@ func moveGroup(c *call, group admin.Named) (any, error) {
 	}
 	if in.IgnoreAffinity {
 		how.Flags |= failover.MoveIgnoreAffinity
+	}
+	if in.ReturnOnError {
+		how.Flags |= failover.MoveReturnOnError
 	}
 	if in.Force {
 		how.Flags |= failover.MoveIgnoreLock

@@ -5,6 +5,7 @@ import (
 
 	"clusd/failover/engine/fakemon"
 	"clusd/internal/testkit/guestcluster"
+	"clusd/resmon"
 )
 
 // withGuest returns an administrator of a cluster whose group Web has the simulated guest vm, on N1.
@@ -23,6 +24,14 @@ func withGuest(t *testing.T) (*user, *guestcluster.Cluster) {
 	u.want(2, "POST /groups/Web/online", "")
 	guests.AwaitOffer(t)
 	return u, guests
+}
+
+// A program can drill an application: the group does not restart on a node where it fails.
+func TestMoveReturnsOnError(t *testing.T) {
+	u, guests := withGuest(t)
+	guests.Nodes[1].Monitor.Script(func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Fail: c.Kind == resmon.Online} })
+	u.want(409, "POST /groups/Web/move?wait=30", `{"node":"N2","migration":"none","returnOnError":true}`)
+	u.await("GET /history?group=Web", "the last move asked for a return on failure")
 }
 
 func TestMigration(t *testing.T) {

@@ -1299,6 +1299,7 @@ components:
         queue: {type: boolean, description: 'If the move is not possible now, queue it until it is'}
         ignoreAffinity: {type: boolean, description: 'Move this group alone, even if that violates an affinity rule'}
         force: {type: boolean, description: 'Move even if a resource is locked, or a database would lose a failover slot'}
+        returnOnError: {type: boolean, description: 'Move the group back at once if it fails on the new node, as a drill does'}
     Resume:
       type: object
       properties:
