@@ -97,9 +97,18 @@ func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
 	}
 	for _, b := range s.Live.Resources[r].Setbacks {
 		if b.Node != s.Live.Groups[g].Owner && s.statedObstacle(r, b.Node) == "" {
-			drill := "clusctl application drill " + reason.ShellQuote(s.groupName(g))
-			add(health.Obstacle{Problem: "its last start or check there failed: " + b.Why, Advice: "repair that, and prove it with " + drill}, b.Node)
+			add(health.Obstacle{Problem: "its last start or check there failed: " + b.Why, Advice: "repair that, and " + s.proofAdvice(g)}, b.Node)
 		}
 	}
 	return list
+}
+
+// proofAdvice says how to prove that a group can start on its standbys.
+func (s *State) proofAdvice(g string) string {
+	for _, id := range s.ApplicationsOf(g) {
+		if a, ok := s.Application(id); ok && len(a.Fronts) == 1 {
+			return "prove it with clusctl application drill " + reason.ShellQuote(a.Name)
+		}
+	}
+	return "prove it by moving the group there"
 }

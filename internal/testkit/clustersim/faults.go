@@ -115,11 +115,13 @@ func (w *world) excuseElection(term uint64) {
 	})
 }
 
+const crashCause = "its program has crashed"
+
 // failGroup crashes the first resource of a group. In maintenance mode nothing would notice that.
 func (w *world) failGroup(group int) {
 	name := resourceName(group, 0)
 	if m := w.runner(name); m != nil && !m.programNamed(name).Maintenance {
-		m.crash(m.programNamed(name).ID, "its program has crashed")
+		m.crash(m.programNamed(name).ID, crashCause)
 	}
 }
 

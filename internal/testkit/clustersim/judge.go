@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"clusd/clusdb/registry"
@@ -231,16 +232,14 @@ func follow(s *admin.Session, a health.Advice) error {
 
 // checkJudgedWell checks that each node calls a whole cluster well, and knows what its loss would do.
 // Repeated elections, crashes of resources and the lost memory of a guest are a problem for some time
-// after the last one.
+// after the last one. A crash just after a start counts against its node until the next start there.
 func (w *world) checkJudgedWell() {
 	var err error
 	for limit := time.Now().Add(w.healTime()); time.Now().Before(limit); time.Sleep(w.Lease() / 2) {
 		err = nil
 		for _, p := range w.serving() {
 			r, failed := w.report(p)
-			past := len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(x health.Problem) bool {
-				return x.Kind != health.Elections && x.Kind != health.MemoryLost && (x.Kind != health.RepeatedFailures || w.restartPolicy() == nil)
-			})
+			past := len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(x health.Problem) bool { return !w.remembersFault(x) })
 			if failed == nil && (!r.Well && !past || slices.ContainsFunc(r.Survives, func(s health.Survival) bool { return !s.Known })) {
 				failed = fmt.Errorf("%s reports %q, and %q", p.m.name, health.Lines(r.Problems), r.NextFailure)
 			}
@@ -251,4 +250,17 @@ func (w *world) checkJudgedWell() {
 		}
 	}
 	w.fail(JudgedWell, "%v", err)
+}
+
+// remembersFault reports whether a problem only recalls a fault of the sequence.
+func (w *world) remembersFault(p health.Problem) bool {
+	switch p.Kind { //nolint:exhaustive // the others end with their cause
+	case health.Elections, health.MemoryLost:
+		return true
+	case health.RepeatedFailures:
+		return w.restartPolicy() != nil
+	case health.CannotStart:
+		return strings.HasSuffix(p.Detail, crashCause)
+	}
+	return false
 }
