@@ -48,7 +48,7 @@ func socketsOf(pid int) (inodes []uint32) {
 	if err != nil {
 		return nil
 	}
-	defer dir.Close() //nolint:errcheck // nothing was written
+	defer dir.Close()                            //nolint:errcheck // nothing was written
 	names, _ := dir.Readdirnames(maxDescriptors) // a partial list is still useful
 	for _, name := range names {
 		var inode uint32
