@@ -83,7 +83,7 @@ func (s *State) readinessCriterion(g string) criterion {
 }
 
 // Obstacles returns the obstacles of a resource on the nodes that are up and could own its group.
-// They include its setbacks on the standbys.
+// They include its setbacks on the standbys, unless it fails on its owner too. That is the same problem.
 func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
 	s := &x.s
 	g := s.Config.Resources[r].Group
@@ -94,6 +94,9 @@ func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
 	}
 	for _, o := range s.Live.Resources[r].Obstacles {
 		add(o.Obstacle, o.Node)
+	}
+	if s.Live.Resources[r].State == ResourceFailed || s.Live.Groups[g].Unserved.overdue() {
+		return list
 	}
 	for _, b := range s.Live.Resources[r].Setbacks {
 		if b.Node != s.Live.Groups[g].Owner && s.statedObstacle(r, b.Node) == "" {

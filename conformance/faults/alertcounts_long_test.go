@@ -158,9 +158,17 @@ func TestMessagesForInterruptions(t *testing.T) {
 	noError(t, os.Rename(p.write("broken", "#!/bin/sh\necho SECRET >&2\nexit 1\n"), filepath.Join(p.dir, "program")))
 	kill()
 	p.match(p.next(), `problem: group "g0" is Failed; g0 is down`)
+	if status, _ := first.Clusctl(t.Context(), "status"); !strings.Contains(status, ": 1 problem\n") { // it exits with 1
+		t.Errorf("one cause is not one problem:\n%s", status)
+	}
+
+	// The standbys have yet to show that they are repaired too.
 	p.write("program", "#!/bin/sh\nexec sleep 100000\n")
 	p.clusctl("group", "online", "g0")
+	p.match(p.next(), `problem: resource "r0" could not start on NODE., NODE.`)
 	p.match(p.next(), `problem-ended: ended: group "g0" is Failed; g0 was down for .*, and now runs on .*`)
+	p.clusctl("application", "drill", "g0", "--yes")
+	p.match(p.next(), `problem-ended: ended: resource "r0" could not start on .*`)
 
 	p.clusctl("apply", "--yes", "-f", p.write("drill.yaml",
 		"groups: [{name: Drill, state: online, resources: [{name: drill, type: Generic Application, properties: {CommandLine: /bin/false}}]}]"))
