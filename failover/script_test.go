@@ -31,7 +31,8 @@ import (
 // "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed|stopping]", "absent r n1" and
 // "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
 // "ready r n1", "unready r n1", "doubt r n1" and "by-hand r n1" are its answers as a standby.
-// "started r" is an Online whose health check is yet to pass. "passing r", "failing r" and "overdue r" are verdicts.
+// "started r" is an Online whose health check is yet to pass.
+// "passing r", "failing r" and "overdue r" are verdicts.
 // "why" prints reasons too. scriptguests_test.go has the lines for guests.
 type script struct {
 	s       *State

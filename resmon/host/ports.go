@@ -15,7 +15,7 @@ const (
 	maxPorts = 16
 	// earlyPolls is how many polls after a start look for them. Later, only IsAlive does.
 	earlyPolls = 2
-	// firstEphemeralPort is Linux's default. A port from there on is probably chosen anew at each start.
+	// firstEphemeralPort is Linux's default. A higher port probably changes at each start.
 	firstEphemeralPort = 32768
 )
 
