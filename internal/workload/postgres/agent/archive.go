@@ -5,15 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"clusd/internal/api/postgres"
-	"clusd/internal/host/atomicfile"
 )
 
 // This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
@@ -29,7 +25,7 @@ const (
 
 // archivist is the state of the task that looks after archiving.
 type archivist struct {
-	s           *supervisor
+	s           *backups
 	state, work directory // beside the data directory, and in the run directory
 	own         ownArchiving
 	active      bool // WAL goes to a repository, or to the administrator's archive
@@ -47,7 +43,7 @@ type archivist struct {
 	relief    relief
 }
 
-func (s *supervisor) runArchivist(ctx context.Context) {
+func (s *backups) runArchivist(ctx context.Context) {
 	a := &archivist{s: s, state: s.dir.beside(archiveEnding), work: s.archiveWork()}
 	text, _ := a.state.read(ledgerFile) // the other members have it too
 	a.ledger = decodeLedger(text)
@@ -56,16 +52,16 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 	var limit time.Duration
 	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
 		limit = fileInterval
-		now, asked := s.situation.Load(), s.backups.handOver.Swap(nil)
+		now, asked := s.situation(), s.handOver.Swap(nil)
 		switch {
-		case s.suspended.Load():
+		case s.instance.Suspended():
 			a.watch = archiveWatch{}
 		case asked != nil:
 			a.ledger = a.ledger.withReceipt(a.state)
 			_ = a.shareLedger(ctx, now) // the next step reports a lasting failure
 			close(*asked)
 			limit = quickTick // the same wake-up may have been for a change
-		case !runsMember(now):
+		case !now.runsMember():
 			a.watch = archiveWatch{}
 			a.fillHoleWithoutServer(ctx, now)
 			a.relieve(ctx, now)
@@ -86,16 +82,16 @@ func (s *supervisor) runArchivist(ctx context.Context) {
 	}
 }
 
-func (s *supervisor) archiveWork() directory { return directory{s.run.path("archive"), s.dir.owner} }
+func (s *backups) archiveWork() directory { return directory{s.run.path("archive"), s.dir.owner} }
 
 // handOverArchive publishes what a primary has archived while it shut down, because an
 // administrator's command may refuse to archive that again.
-func (s *supervisor) handOverArchive(ctx context.Context) {
-	if !s.backups.ownCommand.Load() {
+func (s *backups) handOverArchive(ctx context.Context) {
+	if !s.ownCommand.Load() {
 		return
 	}
 	done := make(chan struct{})
-	s.backups.handOver.Store(&done)
+	s.handOver.Store(&done)
 	s.changes.notify()
 	select {
 	case <-done:
@@ -104,19 +100,9 @@ func (s *supervisor) handOverArchive(ctx context.Context) {
 	}
 }
 
-// runsMember reports whether a server runs in a directory of the recorded epoch.
-func runsMember(now *situation) bool {
-	return now != nil && now.record != nil && now.self.Epoch == now.record.Epoch && now.report.Run != "" &&
-		now.report.State != postgres.Copying && now.report.State != postgres.Rewinding
-}
-
-func runsPrimary(now *situation) bool {
-	return runsMember(now) && now.primary && now.report.State == postgres.Primary
-}
-
 // step returns the WAL that it has seen, or nil.
-func (a *archivist) step(ctx context.Context, now *situation) (*walListing, error) {
-	if runsPrimary(now) && a.forks != now.report.Run {
+func (a *archivist) step(ctx context.Context, now *backupView) (*walListing, error) {
+	if now.runsPrimary() && a.forks != now.report.Run {
 		a.forks = now.report.Run
 		if err := restoreForks(a.s.dir); err != nil {
 			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
@@ -126,7 +112,7 @@ func (a *archivist) step(ctx context.Context, now *situation) (*walListing, erro
 		return nil, err
 	}
 	if !a.active {
-		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); runsPrimary(now) {
+		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); now.runsPrimary() {
 			a.opened = now.report.Run // it has inherited nothing
 		}
 		a.plan(now, nil)
@@ -141,52 +127,36 @@ func (a *archivist) step(ctx context.Context, now *situation) (*walListing, erro
 	}
 	a.mergeLedgers(now)
 	a.fillHole(ctx, now, w) // before the server may remove those segments
-	if runsPrimary(now) {
+	if now.runsPrimary() {
 		return nil, a.open(ctx, now, w)
 	}
 	return nil, a.follow(ctx, now, w)
 }
 
 // refresh finds out whether and how WAL is archived.
-func (a *archivist) refresh(now *situation) error {
-	if err := a.own.refresh(a.s.dir, now, *a.s.backups.parameters.Load()); err != nil && a.own.source == "" {
+func (a *archivist) refresh(now *backupView) error {
+	if err := a.own.refresh(a.s.dir, now, *a.s.parameters.Load()); err != nil && a.own.source == "" {
 		return err
 	}
-	a.active = a.own.on || now.config.backup.Repository.Location != ""
-	a.s.backups.ownCommand.Store(a.own.command != "")
+	a.active = a.own.on || now.config.Repository.Location != ""
+	a.s.ownCommand.Store(a.own.command != "")
 	a.ledger = a.ledger.withReceipt(a.state).of(now.self)
 	return nil
 }
 
-func (a *archivist) mergeLedgers(now *situation) {
+func (a *archivist) mergeLedgers(now *backupView) {
 	for _, p := range now.view.Peers {
 		a.ledger = a.ledger.merged(ledgerOf(now, p))
 	}
 }
 
-// ensureDirectories creates those that are missing. Unlike renew, it never empties one.
-func ensureDirectories(list ...directory) error {
-	for _, d := range list {
-		if info, err := os.Lstat(d.path); err == nil && info.Sys().(*syscall.Stat_t).Uid == d.owner.Uid {
-			continue
-		}
-		if err := os.Mkdir(d.path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-			return err
-		}
-		if err := errors.Join(os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid)), atomicfile.SyncDir(filepath.Dir(d.path))); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // lead is the step of a primary whose archiver may work.
-func (a *archivist) lead(now *situation, w *walListing) error {
+func (a *archivist) lead(now *backupView, w *walListing) error {
 	before, l := a.ledger, &a.ledger
 	if now.record.Primary == now.self.Member {
 		l.Term = now.record.Term
 	}
-	if later := a.s.situation.Load(); later.report.Run != a.opened { // the marks may be those of a standby
+	if later := a.s.situation(); later.report.Run != a.opened { // the marks may be those of a standby
 		return nil
 	}
 	if err := a.skipGivenUp(w); err != nil {
@@ -197,7 +167,7 @@ func (a *archivist) lead(now *situation, w *walListing) error {
 	if !slices.ContainsFunc(w.ready, historyFileName.MatchString) {
 		l.Timeline = w.history.timeline
 	}
-	switch seen, place := a.s.backups.seen.Load(), now.config.backup.Repository.Place(); {
+	switch seen, place := a.s.seen.Load(), now.config.Repository.Place(); {
 	case place == "":
 		l.Place, l.Backup = "", backupAge{}
 	case seen != nil && seen.place == place && seen.run == a.opened:
@@ -217,10 +187,10 @@ func (a *archivist) lead(now *situation, w *walListing) error {
 }
 
 // follow is the step of a standby.
-func (a *archivist) follow(ctx context.Context, now *situation, w *walListing) error {
+func (a *archivist) follow(ctx context.Context, now *backupView, w *walListing) error {
 	a.searching = time.Time{}
 	a.plan(now, w)
-	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.backup.Repository.Location != "")
+	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
 	if now.report.State != postgres.Streaming || time.Now().Before(a.askAt) || standbysArchive(a.own.parameters) {
 		return err
 	}
@@ -249,7 +219,7 @@ func (a *archivist) follow(ctx context.Context, now *situation, w *walListing) e
 }
 
 // open marks the files of earlier timelines for the archiver of a new primary, and lets it begin.
-func (a *archivist) open(ctx context.Context, now *situation, w *walListing) error {
+func (a *archivist) open(ctx context.Context, now *backupView, w *walListing) error {
 	l, timeline := &a.ledger, w.history.timeline
 	if timelineOfFile(l.Archived) >= timeline { // that was another timeline of the same number
 		l.Archived = ""
@@ -287,7 +257,7 @@ func (a *archivist) open(ctx context.Context, now *situation, w *walListing) err
 
 // gather fetches the pending segments that a new primary lacks. It returns false while one may still
 // turn up, and then notes the hole.
-func (a *archivist) gather(ctx context.Context, now *situation, w *walListing, pending []string) bool {
+func (a *archivist) gather(ctx context.Context, now *backupView, w *walListing, pending []string) bool {
 	peers := a.s.walPeers(now)
 	defer peers.close()
 	var h hole

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"clusd/internal/api/postgres"
 )
 
 // This file archives WAL out of turn: segments that the primary lacks, and those that its archiver
@@ -20,17 +21,26 @@ const (
 )
 
 // asideDirectory is named after the epoch, because the timelines of two epochs may collide.
-func (s *supervisor) asideDirectory(epoch string) directory {
+func (s *backups) asideDirectory(epoch string) directory {
 	return s.dir.beside(archiveEnding + "/" + epoch)
+}
+
+// primaryWAL describes the primary from which a member is about to be rewound or copied.
+type primaryWAL struct {
+	attributes map[string]string // of its node
+	term       uint64
+	history    history
+	oldest     postgres.LSN // the start of its WAL
 }
 
 // saveUnarchived runs before a rewind or a copy, while no server runs. It sets aside the unarchived
 // segments that the primary lacks.
-func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
-	state, primary := s.dir.beside(archiveEnding), decodeLedger(from.peer.Attributes[ledgerAttribute(s.config.clone)])
+// epoch is that of the directory and of the record. beat is called for each segment.
+func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primaryWAL, beat func()) error {
+	state, primary := s.dir.beside(archiveEnding), decodeLedger(from.attributes[ledgerAttribute(s.instance.Settings().clone)])
 	text, _ := state.read(ledgerFile) // then the primary's ledger decides
 	own := decodeLedger(text).withReceipt(state)
-	if own.Epoch != s.record.Epoch || s.self.Epoch != s.record.Epoch { // nothing is archived, or the directory is kept
+	if own.Epoch != epoch { // nothing is archived
 		return nil
 	}
 	w, err := listWAL(s.dir)
@@ -41,7 +51,7 @@ func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
 	l := own.merged(primary)
 	w.history = from.history
 	s.setAside(ctx, w, l.Epoch, func(name string) bool {
-		s.beat()
+		beat()
 		if l.Term < from.term { // the primary is still searching
 			return name >= l.Archived && w.index(name)*w.size < uint64(from.oldest)
 		}
@@ -52,9 +62,9 @@ func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
 
 // setAside copies the complete segments of the history that are wanted, and returns those for which
 // that fails. It only logs the cause, because the primary reports the hole.
-func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, wanted func(name string) bool) (left []string) {
-	s.backups.settingAside.Lock()
-	defer s.backups.settingAside.Unlock()
+func (s *backups) setAside(ctx context.Context, w *walListing, epoch string, wanted func(name string) bool) (left []string) {
+	s.settingAside.Lock()
+	defer s.settingAside.Unlock()
 	aside, newest := s.asideDirectory(epoch), w.newest()
 	for _, name := range w.files {
 		if ctx.Err() != nil || name > newest || name != w.name(w.index(name)) || !wanted(name) || aside.has(name) {
@@ -69,9 +79,9 @@ func (s *supervisor) setAside(ctx context.Context, w *walListing, epoch string, 
 }
 
 // moveAside takes a segment out of the WAL. Within one file system, that needs no room.
-func (s *supervisor) moveAside(w *walListing, epoch, name string) error {
-	s.backups.settingAside.Lock()
-	defer s.backups.settingAside.Unlock()
+func (s *backups) moveAside(w *walListing, epoch, name string) error {
+	s.settingAside.Lock()
+	defer s.settingAside.Unlock()
 	aside := s.asideDirectory(epoch)
 	if err := ensureDirectories(s.dir.beside(archiveEnding), aside); err != nil {
 		return err
@@ -86,35 +96,20 @@ func (s *supervisor) moveAside(w *walListing, epoch, name string) error {
 	return errors.Join(w.statuses().remove(name+".ready"), w.statuses().remove(name+".done"))
 }
 
-func copySegment(to io.Writer, from directory, name string, length uint64) error {
-	root, err := from.open()
-	if err != nil {
-		return err
-	}
-	defer root.Close() //nolint:errcheck // a directory
-	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	_, err = io.CopyN(to, f, int64(length))
-	_, recycled := root.Stat(name)
-	return errors.Join(err, recycled, f.Close())
-}
-
 // runAside archives the files that were set aside.
-func (s *supervisor) runAside(ctx context.Context) {
+func (s *backups) runAside(ctx context.Context) {
 	for ; ctx.Err() == nil; pause(ctx, asidePause) {
 		var fault string
-		now, l := s.situation.Load(), s.backups.ledger.Load()
-		if runsMember(now) && l != nil && (l.Place != "" || s.backups.ownCommand.Load()) && !s.suspended.Load() {
+		now, l := s.situation(), s.ledger.Load()
+		if now.runsMember() && l != nil && (l.Place != "" || s.ownCommand.Load()) && !s.instance.Suspended() {
 			fault = s.archiveAside(ctx, s.asideDirectory(now.self.Epoch))
 		}
-		s.backups.asideFault.Store(&fault)
+		s.asideFault.Store(&fault)
 	}
 }
 
 // archiveAside tries each file, and describes the first failure.
-func (s *supervisor) archiveAside(ctx context.Context, aside directory) (fault string) {
+func (s *backups) archiveAside(ctx context.Context, aside directory) (fault string) {
 	names, _ := aside.names() // the archivist reports a broken directory
 	for _, name := range names {
 		if timelineOfFile(name) == 0 || ctx.Err() != nil {
@@ -132,14 +127,14 @@ func (s *supervisor) archiveAside(ctx context.Context, aside directory) (fault s
 }
 
 // archiveFile runs the archive_command for a file, as the archiver would.
-func (s *supervisor) archiveFile(ctx context.Context, from directory, name string) error {
+func (s *backups) archiveFile(ctx context.Context, from directory, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, asideTime)
 	defer cancel()
 	relative, _ := filepath.Rel(s.dir.path, from.path) // as %p is; both paths are absolute
-	p, err := s.launch("/usr/bin/env", []string{
+	p, err := s.instance.Launch("/usr/bin/env", []string{
 		"--chdir", s.dir.path, "/bin/sh",
 		filepath.Join(s.archiveWork().path, scriptFile), filepath.Join(relative, name), name, "kept",
-	}, "")
+	})
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 )
 
@@ -16,15 +15,15 @@ type walPeers struct {
 	current  func() bool         // reports whether the local server is still the same
 }
 
-func (s *supervisor) walPeers(now *situation) walPeers {
+func (s *backups) walPeers(now *backupView) walPeers {
 	peers := walPeers{map[string]*session{}, func() bool {
-		later := s.situation.Load()
-		return runsMember(later) && later.report.Run == now.report.Run && !s.suspended.Load()
+		later := s.situation()
+		return later.runsMember() && later.report.Run == now.report.Run && !s.instance.Suspended()
 	}}
 	for _, p := range now.view.Peers {
 		sameEpoch := p.Node == now.record.Primary.Node || ledgerOf(now, p).Epoch == now.record.Epoch
 		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.node && sameEpoch {
-			peers.sessions[p.Node] = s.sessionOn(p)
+			peers.sessions[p.Node] = s.instance.SessionOn(p)
 		}
 	}
 	return peers
@@ -38,7 +37,7 @@ func (p walPeers) close() {
 
 // boundWithoutLedger asks a primary that publishes no ledger, such as one of clusd 0.3, how far it
 // has archived. It does so only if this standby holds a segment for it. The bound is "" on failure.
-func (p walPeers) boundWithoutLedger(ctx context.Context, now *situation, holds bool) (bound string, asked bool) {
+func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds bool) (bound string, asked bool) {
 	for _, peer := range now.view.Peers {
 		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
 			row, err := c.row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",
@@ -81,20 +80,4 @@ func (p walPeers) download(ctx context.Context, c *session, name string, to io.W
 			return err
 		}
 	}
-}
-
-// storeSegment creates a segment atomically and durably. It leaves room for the server.
-func storeSegment(d directory, name string, size uint64, fill func(io.Writer) error) error {
-	if room, err := d.room(); err == nil && room < size+4*promotionRoom {
-		return fmt.Errorf("the disk of %s is nearly full", d.path)
-	}
-	return d.stream(name, "pgsql_tmp.segment", func(f *os.File) error {
-		if err := fill(f); err != nil {
-			return err
-		}
-		if length, _ := f.Seek(0, io.SeekCurrent); uint64(length) != size {
-			return fmt.Errorf("it has only %d bytes", length)
-		}
-		return nil
-	})
 }

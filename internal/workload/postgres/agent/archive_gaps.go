@@ -22,7 +22,7 @@ type gap struct{ lacked, refused []string }
 
 // passOver adds a segment that the archive has not got to a gap. It reports whether the round may
 // go on with the next one.
-func (a *archivist) passOver(now *situation, w *walListing, name string, g *gap) bool {
+func (a *archivist) passOver(now *backupView, w *walListing, name string, g *gap) bool {
 	if !inSorted(w.files, name) {
 		if a.relief.lacking.IsZero() {
 			a.relief.lacking = time.Now()
@@ -40,7 +40,7 @@ func (a *archivist) passOver(now *situation, w *walListing, name string, g *gap)
 
 // settleGap runs when the archive has taken the segment after a gap. It sets aside what the archive
 // still refuses, and notes what is lacking as a hole.
-func (a *archivist) settleGap(ctx context.Context, now *situation, w *walListing, g gap) error {
+func (a *archivist) settleGap(ctx context.Context, now *backupView, w *walListing, g gap) error {
 	for _, name := range g.refused {
 		if a.s.archiveFile(ctx, w.dir, name) == nil { // it has been repaired meanwhile
 			continue
@@ -74,7 +74,7 @@ func (a *archivist) passHole(h hole) {
 
 // fillHole sets aside what this member has of a hole that another has noted. If there is no room
 // for that, it offers each segment to the archive once. The segments may be deleted afterwards.
-func (a *archivist) fillHole(ctx context.Context, now *situation, w *walListing) {
+func (a *archivist) fillHole(ctx context.Context, now *backupView, w *walListing) {
 	h := a.ledger.Hole
 	if h == a.rescued {
 		return
@@ -89,9 +89,9 @@ func (a *archivist) fillHole(ctx context.Context, now *situation, w *walListing)
 		return
 	}
 	ctx, stop := while(ctx, func() bool { // an archive that hangs must not delay another cure
-		later := a.s.situation.Load()
+		later := a.s.situation()
 		same := later.self == now.self && later.config == now.config && later.primary == now.primary
-		return same && holdsEpoch(later) && !a.s.suspended.Load()
+		return same && later.holdsEpoch() && !a.s.instance.Suspended()
 	})
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, asideTime)
@@ -108,8 +108,8 @@ func (a *archivist) fillHole(ctx context.Context, now *situation, w *walListing)
 
 // fillHoleWithoutServer is fillHole for a member whose server does not run, such as one that waits
 // for its rewind. A failure is not logged, because the primary reports the hole.
-func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *situation) {
-	if !holdsEpoch(now) || a.s.backups.parameters.Load() == nil || a.s.env.InMaintenance() {
+func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *backupView) {
+	if !now.holdsEpoch() || a.s.parameters.Load() == nil || a.s.instance.InMaintenance() {
 		return
 	}
 	if a.refresh(now) != nil || !a.active {

@@ -67,7 +67,7 @@ func decodeLedger(text string) (l ledger) {
 	return l
 }
 
-func ledgerOf(now *situation, p types.PeerView) ledger {
+func ledgerOf(now *backupView, p types.PeerView) ledger {
 	return decodeLedger(p.Attributes[ledgerAttribute(now.config.clone)])
 }
 
@@ -121,14 +121,14 @@ func (l ledger) of(self marker) ledger {
 }
 
 // shareLedger publishes and stores the ledger, or removes it if nothing is archived.
-func (a *archivist) shareLedger(ctx context.Context, now *situation) error {
+func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
 	var text string
 	var value *string
 	if a.active {
 		encoded, _ := json.Marshal(a.ledger) //nolint:errchkjson // all fields can be encoded
 		text, value = string(encoded), &text
 	}
-	if old := a.s.backups.ledger.Swap(new(a.ledger)); old == nil || *old != a.ledger {
+	if old := a.s.ledger.Swap(new(a.ledger)); old == nil || *old != a.ledger {
 		a.s.changes.notify() // the scheduler's duty depends on it
 	}
 	name := ledgerAttribute(now.config.clone)
@@ -137,7 +137,7 @@ func (a *archivist) shareLedger(ctx context.Context, now *situation) error {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, askTime)
-		_ = a.s.env.RecordKeeper().SetAttributes(limited, a.s.id, map[string]*string{name: value}) // a later view shows a failure
+		_ = a.s.instance.SetAttribute(limited, name, value) // a later view shows a failure
 		cancel()
 		a.sent, a.sentAt = text, time.Now()
 	}

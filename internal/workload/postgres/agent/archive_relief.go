@@ -3,16 +3,12 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"sync"
 	"time"
 
-	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -31,9 +27,9 @@ type relief struct {
 }
 
 // relieve does nothing unless the disk of the WAL is short, or has been so lately.
-func (a *archivist) relieve(ctx context.Context, now *situation) {
+func (a *archivist) relieve(ctx context.Context, now *backupView) {
 	var wal disk
-	if holdsEpoch(now) && !now.primary && a.s.backups.parameters.Load() != nil && !a.s.env.InMaintenance() {
+	if now.holdsEpoch() && !now.primary && a.s.parameters.Load() != nil && !a.s.instance.InMaintenance() {
 		if disks := a.s.dir.disks(); len(disks) > 0 {
 			wal = disks[len(disks)-1]
 		}
@@ -55,7 +51,7 @@ func (a *archivist) relieve(ctx context.Context, now *situation) {
 	}
 }
 
-func (a *archivist) freeWAL(ctx context.Context, now *situation, wal disk) error {
+func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal disk) error {
 	if err := a.refresh(now); err != nil {
 		return err
 	}
@@ -86,7 +82,7 @@ func (a *archivist) freeWAL(ctx context.Context, now *situation, wal disk) error
 
 // archivesWithoutPrimary reports whether no node has the role, and this member is the first of the
 // record that lacks room. The WAL of each of them is a prefix of the last primary's.
-func archivesWithoutPrimary(now *situation) bool {
+func archivesWithoutPrimary(now *backupView) bool {
 	if slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Role }) {
 		return false
 	}
@@ -103,7 +99,7 @@ func archivesWithoutPrimary(now *situation) bool {
 
 // archiveBacklog archives up to count segments, and moves the ledger past them. It stops when a role
 // starts.
-func (a *archivist) archiveBacklog(ctx context.Context, now *situation, w *walListing, count int) error {
+func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *walListing, count int) error {
 	l := &a.ledger
 	a.relief.fault = ""
 	pending := slices.Collect(w.between(l.Archived, boundAfter(w.newest())))
@@ -144,33 +140,16 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *situation, w *walLi
 	return nil
 }
 
-// while returns a context that ends soon after a condition has become false. The condition runs on
-// another goroutine, which stop ends.
-func while(ctx context.Context, holds func() bool) (_ context.Context, stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for ctx.Err() == nil && holds() {
-			pause(ctx, slowTick)
-		}
-		cancel()
-	})
-	return ctx, func() {
-		cancel()
-		wg.Wait()
-	}
-}
-
 // mayGoOn reports whether archiving without a primary is still this member's task, with the same
 // configuration. Any goroutine may call it.
-func (a *archivist) mayGoOn(began *situation) bool {
-	now := a.s.situation.Load()
-	return holdsEpoch(now) && now.self == began.self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.suspended.Load()
+func (a *archivist) mayGoOn(began *backupView) bool {
+	now := a.s.situation()
+	return now.holdsEpoch() && now.self == began.self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.instance.Suspended()
 }
 
 // archiveWithHistory archives a segment after the history files that it needs. It reports whether
 // the archive has taken all.
-func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *walListing, segment string) bool {
+func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *walListing, segment string) bool {
 	l := &a.ledger
 	known := max(l.Timeline, timelineOfFile(l.Archived))
 	files := slices.DeleteFunc(slices.Clone(w.files), func(name string) bool {
@@ -179,7 +158,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *w
 	for _, name := range append(files, segment) {
 		if a.s.archiveFile(ctx, w.dir, name) != nil {
 			said, _ := a.work.read("kept") // the script may not have started
-			cause := cmp.Or(backRestCause(said, now.config.backup.Repository), "the archive has not taken it")
+			cause := cmp.Or(backRestCause(said, now.config.Repository), "the archive has not taken it")
 			a.relief.fault = cmp.Or(a.relief.fault, fmt.Sprintf("archiving fails at %s: %s", name, cause))
 			return false
 		}
@@ -192,7 +171,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *w
 
 // deleteOldWAL deletes the oldest segments that can be spared, until it has freed some bytes. It
 // disregards wal_keep_size and the slots of clusd, which only save a copy.
-func (a *archivist) deleteOldWAL(now *situation, w *walListing, bytes uint64) error {
+func (a *archivist) deleteOldWAL(now *backupView, w *walListing, bytes uint64) error {
 	needed, err := a.firstNeeded(now, w)
 	if err != nil {
 		return err
@@ -209,14 +188,14 @@ func (a *archivist) deleteOldWAL(now *situation, w *walListing, bytes uint64) er
 	}
 	if freed > 0 {
 		a.s.log("the disk of its WAL is full, so %d MiB of old WAL are deleted", freed>>20)
-		a.s.wake()
+		a.s.instance.Wake()
 	}
 	return nil
 }
 
 // firstNeeded returns the number of the oldest segment that must stay, for a server or for the
 // archive.
-func (a *archivist) firstNeeded(now *situation, w *walListing) (uint64, error) {
+func (a *archivist) firstNeeded(now *backupView, w *walListing) (uint64, error) {
 	used, err := a.firstUsed(now, w)
 	switch {
 	case err != nil:
@@ -232,7 +211,7 @@ func (a *archivist) firstNeeded(now *situation, w *walListing) (uint64, error) {
 // firstUsed returns the number of the oldest segment that a server may read. The member needs all
 // from the start of its last checkpoint, for its recovery and its position. The slots of users and
 // the synchronous standbys may need more.
-func (a *archivist) firstUsed(now *situation, w *walListing) (uint64, error) {
+func (a *archivist) firstUsed(now *backupView, w *walListing) (uint64, error) {
 	d := a.s.dir
 	if d.has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
@@ -241,7 +220,7 @@ func (a *archivist) firstUsed(now *situation, w *walListing) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	slots, err := d.userSlots()
+	slots, err := userSlots(d)
 	if err != nil {
 		return 0, err
 	}
@@ -253,42 +232,4 @@ func (a *archivist) firstUsed(now *situation, w *walListing) (uint64, error) {
 		}
 	}
 	return uint64(slices.Min(positions)) / w.size, nil
-}
-
-var ownSlot = regexp.MustCompile(`^clusd_[0-9]+$`)
-
-// userSlots returns the position from which each slot of a user keeps WAL. It reads their files,
-// which are never ahead of the server.
-func (d directory) userSlots() (map[string]postgres.LSN, error) {
-	names, err := d.below("pg_replslot").names()
-	if err != nil {
-		return nil, err
-	}
-	slots := map[string]postgres.LSN{}
-	for _, name := range slices.DeleteFunc(names, ownSlot.MatchString) {
-		state, unread := d.read("pg_replslot/" + name + "/state")
-		if unread != nil {
-			return nil, unread
-		}
-		start, ok := parseSlotStart(state)
-		if !ok {
-			return nil, fmt.Errorf("the file of the replication slot %s has an unknown format", name)
-		}
-		if start != 0 {
-			slots[name] = start
-		}
-	}
-	return slots, nil
-}
-
-// parseSlotStart returns the restart_lsn in the file of a slot. It is 0 if the slot keeps no WAL.
-func parseSlotStart(state string) (start postgres.LSN, ok bool) {
-	const (
-		magic = 0x1051CA1
-		at    = 16 + 64 + 16 // after the header, the name, and four numbers
-	)
-	if len(state) < at+8 || binary.NativeEndian.Uint32([]byte(state)) != magic {
-		return 0, false
-	}
-	return postgres.LSN(binary.NativeEndian.Uint64([]byte(state[at:]))), true
 }

@@ -35,12 +35,12 @@ type archiveWatch struct {
 }
 
 // report sets the findings. w is nil unless this is a primary that archives.
-func (a *archivist) report(now *situation, w *walListing, failed error) {
+func (a *archivist) report(now *backupView, w *walListing, failed error) {
 	if a.watch.looked = time.Now(); failed == nil || a.watch.sound.IsZero() {
 		a.watch.sound = time.Now()
 	}
 	var detail, advice string
-	l, aside := a.ledger, *cmp.Or(a.s.backups.asideFault.Load(), new(string))
+	l, aside := a.ledger, *cmp.Or(a.s.asideFault.Load(), new(string))
 	lacks := fmt.Sprintf("a failover has left a hole in the archive, from %s to %s", l.Hole.First, l.Hole.Last)
 	if l.Hole.GivenUp {
 		lacks = fmt.Sprintf("the backlog exceeded %s, so the archive has a hole from %s to %s", postgres.PropArchiveBacklogLimit, l.Hole.First, l.Hole.Last)
@@ -68,8 +68,8 @@ func (a *archivist) report(now *situation, w *walListing, failed error) {
 		detail, advice = lacks, "take a new base backup, unless a node has returned and archived those files"
 	}
 	a.s.findings.set(postgres.ArchiveFailing, detail, advice)
-	if detail = ""; a.opened == now.report.Run && now.config.backup.Repository.Location != "" {
-		detail = l.Backup.overdue(now.config.backup.Schedule, time.Now())
+	if detail = ""; a.opened == now.report.Run && now.config.Repository.Location != "" {
+		detail = l.Backup.overdue(now.config.Schedule, time.Now())
 	}
 	a.s.findings.set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.clone)
 }
@@ -108,22 +108,6 @@ func describeDelay(waited time.Duration) string {
 	return "the archive falls behind: the oldest segment of WAL has waited for more than " + age
 }
 
-// longestWait returns how long the oldest segment has waited for the archiver.
-func (w *walListing) longestWait(now time.Time) time.Duration {
-	waiting := w.waiting("")
-	if len(waiting) == 0 {
-		return 0
-	}
-	info, err := os.Lstat(w.statuses().below(waiting[0] + ".ready").path)
-	if err != nil && len(waiting) > 1 { // it has just been archived
-		info, err = os.Lstat(w.statuses().below(waiting[len(waiting)/2] + ".ready").path)
-	}
-	if err != nil {
-		return 0
-	}
-	return now.Sub(info.ModTime())
-}
-
 // overdue describes a backup whose successor should have ended by now, or returns "".
 func (b backupAge) overdue(schedule postgres.Schedule, now time.Time) string {
 	began := time.Unix(b.Began, 0).UTC()
@@ -138,7 +122,7 @@ func (b backupAge) overdue(schedule postgres.Schedule, now time.Time) string {
 }
 
 // stuck describes an archiver that makes no progress, or returns "".
-func (a *archivist) stuck(now *situation, w *walListing) string {
+func (a *archivist) stuck(now *backupView, w *walListing) string {
 	watch := &a.watch
 	if w == nil || len(w.ready) == 0 {
 		watch.file = ""
@@ -154,7 +138,7 @@ func (a *archivist) stuck(now *situation, w *walListing) string {
 	}
 	// A cause that differs only in its figures, such as a time, is the same one.
 	words := func(text string) []string { return strings.FieldsFunc(text, func(c rune) bool { return c <= '9' }) }
-	if said = backRestCause(said, now.config.backup.Repository); !slices.Equal(words(said), words(watch.cause)) {
+	if said = backRestCause(said, now.config.Repository); !slices.Equal(words(said), words(watch.cause)) {
 		watch.cause = said
 	}
 	switch waited := time.Since(watch.since); {

@@ -33,16 +33,16 @@ func (a *archivist) bypassesScript() bool {
 }
 
 // prepareScript lets clusd call the script itself. It needs no room on the disk of the data.
-func (a *archivist) prepareScript(now *situation, w *walListing) error {
+func (a *archivist) prepareScript(now *backupView, w *walListing) error {
 	if err := ensureDirectories(a.work); err != nil {
 		return err
 	}
-	return a.writeScript(now, w, a.ledger.Place != "" && now.config.backup.Repository.Location != "")
+	return a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
 }
 
 // writeScript brings the archive_command up to date. A database's first repository gets WAL only
 // once it has been set up, so that a mistake in its name fills no disk.
-func (a *archivist) writeScript(now *situation, w *walListing, toRepository bool) error {
+func (a *archivist) writeScript(now *backupView, w *walListing, toRepository bool) error {
 	repository, own := ":", ":"
 	if toRepository {
 		b := a.s.backRestOf(now, a.work)

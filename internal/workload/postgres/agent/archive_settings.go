@@ -20,25 +20,19 @@ type archivePlan struct {
 	settings   []postgres.Setting
 }
 
-// archiveSettings returns the settings of archiving and of a full disk. No copy of the directory
-// contains them.
-func (s *supervisor) archiveSettings() []postgres.Setting {
-	return append(s.plannedSettings(), s.spaceSettings()...)
-}
-
 // plannedSettings returns the archivist's settings. The mode is always on, so that archiving can
 // begin without a restart. Until the archivist has looked at a server, that keeps all WAL and
-// archives none.
-func (s *supervisor) plannedSettings() []postgres.Setting {
-	own := slices.DeleteFunc(slices.Clone(s.parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
-	if old := s.backups.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
+// archives none. run is the ID of the running server, or "".
+func (s *backups) plannedSettings(parameters []postgres.Setting, run string) []postgres.Setting {
+	own := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
+	if old := s.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
 		s.changes.notify()
 	}
 	if standbysArchive(own) {
 		return nil
 	}
 	settings := []postgres.Setting{{Name: "archive_mode", Value: "on"}, {Name: "archive_command"}}
-	if p := s.backups.plan.Load(); p != nil && slices.Equal(p.parameters, own) && (p.run == "" || s.server != nil && p.run == s.server.id) {
+	if p := s.plan.Load(); p != nil && slices.Equal(p.parameters, own) && (p.run == "" || p.run == run) {
 		return append(settings, p.settings...)
 	}
 	return append(settings, keepWAL(keepAllWAL))
@@ -66,8 +60,8 @@ type ownArchiving struct {
 }
 
 // refresh asks PostgreSQL for the settings if they may have changed.
-func (o *ownArchiving) refresh(d directory, now *situation, parameters []postgres.Setting) (err error) {
-	repository := now.config.backup.Repository.Location
+func (o *ownArchiving) refresh(d directory, now *backupView, parameters []postgres.Setting) (err error) {
+	repository := now.config.Repository.Location
 	next := ownArchiving{source: fmt.Sprint(parameters, repository), parameters: parameters}
 	for _, pattern := range []string{"*.conf", "conf.d/*.conf"} {
 		files, _ := filepath.Glob(filepath.Join(d.path, pattern)) // then only the parameters are watched
@@ -108,7 +102,7 @@ func (o *ownArchiving) refresh(d directory, now *situation, parameters []postgre
 }
 
 // plan passes settings to the loop. w is nil if nothing is archived.
-func (a *archivist) plan(now *situation, w *walListing) {
+func (a *archivist) plan(now *backupView, w *walListing) {
 	p := &archivePlan{parameters: a.own.parameters, run: now.report.Run}
 	add := func(name, value string) { p.settings = append(p.settings, postgres.Setting{Name: name, Value: value}) }
 	if !a.own.on && now.programs.major >= 15 {
@@ -128,13 +122,13 @@ func (a *archivist) plan(now *situation, w *walListing) {
 	case a.own.library == "": // pgBackRest insists on finding its name in the command
 		add("archive_command", "exec /bin/sh "+filepath.Join(a.work.path, scriptFile)+" %p %f # runs pgbackrest, or your own command")
 	}
-	if a.opened == now.report.Run && runsPrimary(now) { // its slots and marks keep the WAL that is needed
+	if a.opened == now.report.Run && now.runsPrimary() { // its slots and marks keep the WAL that is needed
 		if disks := a.s.dir.disks(); len(disks) > 0 && disks[len(disks)-1].released {
 			p.settings = append(p.settings, keepWAL(2*disks[0].unit>>20))
 		}
 	}
-	if old := a.s.backups.plan.Swap(p); old == nil || old.run != p.run || !slices.Equal(old.settings, p.settings) {
-		a.s.wake()
+	if old := a.s.plan.Swap(p); old == nil || old.run != p.run || !slices.Equal(old.settings, p.settings) {
+		a.s.instance.Wake()
 	}
 }
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -9,25 +10,6 @@ import (
 
 	"clusd/internal/api/postgres"
 )
-
-// segmentsNamed expands names such as 1.FE, which has the timeline and the number.
-func segmentsNamed(text string) (names []string) {
-	for word := range strings.FieldsSeq(text) {
-		names = append(names, "0000000"+strings.Replace(word, ".", "00000000000000", 1))
-	}
-	return names
-}
-
-func TestPendingSegmentsFollowTheHistory(t *testing.T) {
-	w := &walListing{size: 16 << 20, history: parseHistory(5, "1 0/5000100\n2 0/5000200\n4 0/8000000\n")}
-	for bound, want := range map[string]string{
-		"1.03": "1.03 1.04 4.05 4.06 4.07", "1.03+": "1.04 4.05 4.06 4.07", "1.09+": "4.05 4.06 4.07", "4.06+": "4.07", "4.0A": "",
-	} {
-		if got := slices.Collect(w.between(segmentsNamed(bound)[0], "00000005")); !slices.Equal(got, segmentsNamed(want)) {
-			t.Errorf("after %s: got %v, want %s", bound, got, want)
-		}
-	}
-}
 
 func TestArchivedStopsAtPendingSegment(t *testing.T) {
 	w := &walListing{size: 16 << 20, done: segmentsNamed("1.02 1.05"), ready: segmentsNamed("1.03 1.04 2.05 2.06")}
@@ -83,30 +65,82 @@ func TestBackupIsOverdue(t *testing.T) {
 	}
 }
 
-func TestBackRestVersion(t *testing.T) {
-	for printed, want := range map[string]bool{"": false, "pgBackRest 2.45": false, "pgBackRest 2.56.0": true, "pgBackRest 3.0": true} {
-		if err := checkBackRestVersion(printed, 18); (err == nil) != want {
-			t.Errorf("%q: got %v", printed, err)
+func TestMissingWAL(t *testing.T) {
+	w := &walListing{size: 16 << 20, history: parseHistory(2, "1 0/5000100\n")}
+	l := ledger{Archived: segmentsNamed("2.06+")[0], Timeline: 2}
+	for archived, want := range map[string]string{
+		"1.03 1.04 2.05 2.06": "", "1.03 1.04 1.05 2.06": "2.05", "1.04 2.05": "1.03 2.06", "1.03 1.04 1.04 2.05 2.06": "1.04",
+	} {
+		files := []string{"15-1/00000002.history"}
+		for i, name := range segmentsNamed(archived) {
+			files = append(files, fmt.Sprintf("15-1/%s/%s-%040d.zst", name[:16], name, i))
+		}
+		from := segmentsNamed("1.03")[0]
+		if got := missingWAL(w, from, l, files); !slices.Equal(got, segmentsNamed(want)) {
+			t.Errorf("%s: got %v, want %s", archived, got, want)
+		}
+		if got := missingWAL(w, from, l, files[1:]); !slices.Contains(got, "00000002.history") {
+			t.Errorf("%s without the history: got %v", archived, got)
 		}
 	}
 }
 
-func FuzzBackupOutputs(f *testing.F) {
-	f.Add(`[{"name":"clusd-1","db":[{"version":"15"}],"backup":[{"label":"F"}]}]`)
+func TestDelayOfArchive(t *testing.T) {
+	const prefix = "the archive falls behind: the oldest segment of WAL has waited for more than "
+	w := &walListing{dir: ownDirectory(t), size: 16 << 20}
+	succeed(t, w.dir.renew(), w.statuses().make())
+	for index := range uint64(100) {
+		w.ready = append(w.ready, segmentFile(1, index, w.size))
+	}
+	succeed(t, w.mark(w.ready[0], true))
+	for waited, want := range map[time.Duration]string{0: "", 30 * time.Second: "", 2 * time.Minute: prefix + "a minute", 2 * time.Hour: prefix + "an hour"} { //nolint:exhaustive // the keys are ages, not units
+		if got := describeDelay(w.longestWait(time.Now().Add(waited))); got != want {
+			t.Errorf("after %v: got %q", waited, got)
+		}
+	}
+}
+
+type silentInstance struct{ backupHost }
+
+func (silentInstance) Log(string) {}
+
+func TestBacklogLimit(t *testing.T) {
+	waiting := segmentsNamed("1.03 1.04 1.05 1.06 1.07")
+	for _, c := range []struct {
+		mib      uint64
+		segments int
+		want     bool
+	}{{0, 5, false}, {80, 5, false}, {79, 5, true}, {1, 4, false}} {
+		a := &archivist{s: &backups{instance: silentInstance{}}}
+		now := &backupView{config: &backupSettings{backlogLimit: c.mib << 20}}
+		got := a.limitBacklog(now, waiting[:c.segments], 16<<20)
+		if got != c.want || got != (a.ledger.Unbroken == boundAfter(waiting[4])) || a.ledger.Hole.has(waiting[0]) {
+			t.Errorf("%+v: got %t and %+v", c, got, a.ledger)
+		}
+	}
+}
+
+// An idle database runs no program for its properties.
+func TestUnchangedPropertiesAreNotStored(t *testing.T) {
+	own := &backupSettings{properties: "first"}
+	c := catalog{
+		backups: []postgres.Backup{{Label: "A", Kind: "full"}},
+		details: map[string]backupDetails{"A": {notes: map[string]string{noteProperties: own.properties}}},
+	}
+	unusable := backRest{work: ownDirectory(t).below("missing")}
+	keep := func() error { return keepProperties(t.Context(), &backupView{config: own}, unusable, c) }
+	succeed(t, keep())
+	own.properties = "second"
+	if keep() == nil {
+		t.Error("it has not tried to store a change")
+	}
+}
+
+func FuzzLedger(f *testing.F) {
 	f.Add(`{"archived":"000000010000000000000002+"}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		c, _ := parseCatalog(text)
-		for _, b := range c.backups {
-			if !ownStanza.MatchString(b.Stanza) {
-				t.Errorf("the stanza %q is not clusd's", b.Stanza)
-			}
-		}
 		if bound := decodeLedger(text).Archived; strings.Trim(bound, "0123456789ABCDEF+") != "" {
 			t.Errorf("%q is no bound", bound)
-		}
-		new(transcript).add(text)
-		if cause := backRestCause(text, postgres.Repository{}); strings.Contains(cause, "\n") {
-			t.Errorf("%q is no clause", cause)
 		}
 	})
 }

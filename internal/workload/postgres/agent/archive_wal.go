@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // This file reads and marks the files of pg_wal. Along one history, the names of segments sort in
@@ -212,4 +213,20 @@ func (w *walListing) mark(name string, ready bool) error {
 		err = w.statuses().write(to, "")
 	}
 	return errors.Join(err, root.Close())
+}
+
+// longestWait returns how long the oldest segment has waited for the archiver.
+func (w *walListing) longestWait(now time.Time) time.Duration {
+	waiting := w.waiting("")
+	if len(waiting) == 0 {
+		return 0
+	}
+	info, err := os.Lstat(w.statuses().below(waiting[0] + ".ready").path)
+	if err != nil && len(waiting) > 1 { // it has just been archived
+		info, err = os.Lstat(w.statuses().below(waiting[len(waiting)/2] + ".ready").path)
+	}
+	if err != nil {
+		return 0
+	}
+	return now.Sub(info.ModTime())
 }

@@ -7,22 +7,19 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/walltime"
-	"clusd/resmon/types"
 )
 
 // This file takes the backups. The primary reads from the repository which one is due, so the
 // schedule survives a failover.
 
 const (
-	// visitPause is the time between two looks at a repository, and visitTime limits one.
+	// visitPause is the time between two looks at a repository.
 	visitPause = time.Minute
-	visitTime  = 30 * time.Second
 	// After a failure the pause is firstBackupPause. It doubles for each backup that has begun and
 	// failed, because those load the server.
 	firstBackupPause = 5 * time.Second
@@ -31,52 +28,6 @@ const (
 	// replacement that is damaged too.
 	firstRepairPause = time.Minute
 )
-
-var backupProperties = func() []types.Property {
-	list := []types.Property{
-		{Name: postgres.PropBackupSchedule, Format: types.SZ, Default: postgres.DefaultBackupSchedule},
-		{Name: postgres.PropBackupFullSchedule, Format: types.SZ, Default: postgres.DefaultBackupFullSchedule},
-		{Name: postgres.PropBackupVerifySchedule, Format: types.SZ, Default: postgres.DefaultBackupVerifySchedule},
-		{Name: postgres.PropBackupKeep, Format: types.DWORD, Default: uint32(postgres.DefaultBackupKeep), Min: 1, Max: postgres.MaxBackupKeep},
-		types.Text(postgres.PropRestoreTime),
-	}
-	for _, field := range postgres.RepositoryFields {
-		for _, use := range []string{postgres.ForBackup, postgres.ForRestore} {
-			p := types.Text(use + field)
-			p.Lines = field == postgres.FieldCA
-			list = append(list, p)
-		}
-	}
-	return list
-}()
-
-// backupConfig is the part of the configuration that concerns backups.
-type backupConfig struct {
-	postgres.BackupConfig
-	keep uint32
-}
-
-func (c *config) parseBackup(p types.Properties) (err error) {
-	c.backup.keep = cmp.Or(p.Number(postgres.PropBackupKeep), postgres.DefaultBackupKeep)
-	c.backup.BackupConfig, err = postgres.ParseBackupConfig(p.Text)
-	return err
-}
-
-// backups is what the loop, the tasks of archiving and backups, and the controls tell each other.
-type backups struct {
-	parameters atomic.Pointer[[]postgres.Setting] // from the loop: those of archiving
-	handOver   atomic.Pointer[chan struct{}]      // from the loop
-	plan       atomic.Pointer[archivePlan]        // from the archivist
-	ledger     atomic.Pointer[ledger]             // from the archivist
-	ownCommand atomic.Bool                        // from the archivist
-	asideFault atomic.Pointer[string]             // from runAside
-	seen       atomic.Pointer[sighting]           // from the scheduler
-	order      atomic.Pointer[backupOrder]        // from a control, until the scheduler has answered
-	orders     sync.Map                           // of *backupOrder by token, until the answer is fetched
-
-	settingAside sync.Mutex
-	restore      restoreState
-}
 
 // sighting is what a primary has found in a repository that it has set up.
 type sighting struct {
@@ -101,18 +52,18 @@ type duty struct {
 	unbroken string
 }
 
-func (s *supervisor) duty() (*situation, duty) {
-	now, l := s.situation.Load(), s.backups.ledger.Load()
-	if !runsMember(now) || l == nil || now.config.backup.Repository.Location == "" {
+func (s *backups) duty() (*backupView, duty) {
+	now, l := s.situation(), s.ledger.Load()
+	if !now.runsMember() || l == nil || now.config.Repository.Location == "" {
 		return now, duty{}
 	}
-	c := now.config.backup
+	c := now.config.backupConfig
 	return now, duty{now.report.Run, now.primary && l.Term == now.record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
 }
 
 // scheduler is the state of the task that takes backups.
 type scheduler struct {
-	s        *supervisor
+	s        *backups
 	duty     duty
 	next     time.Time
 	failures int
@@ -125,7 +76,8 @@ type scheduler struct {
 
 var errNotPrimary = errors.New("this instance is not the primary of a database with a repository")
 
-func (s *supervisor) runBackups(ctx context.Context) {
+// runTasks archives WAL and takes backups until ctx ends.
+func (s *backups) runTasks(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.runArchivist(ctx) })
@@ -136,12 +88,12 @@ func (s *supervisor) runBackups(ctx context.Context) {
 		if d != k.duty {
 			k.begin(d)
 		}
-		switch order := s.backups.order.Load(); {
-		case s.suspended.Load():
-		case order != nil && (!now.primary || s.latest.Load().backup.Repository.Location == ""):
+		switch order := s.order.Load(); {
+		case s.instance.Suspended():
+		case order != nil && (!now.primary || s.instance.Settings().Repository.Location == ""):
 			k.answer(order, postgres.Backup{}, errNotPrimary)
 		case d.run == "":
-			s.backups.seen.Store(nil)
+			s.seen.Store(nil)
 		case order != nil && d.primary || !time.Now().Before(k.next):
 			k.step(ctx, now, order)
 		}
@@ -160,7 +112,7 @@ func (k *scheduler) begin(d duty) {
 // nextPause returns the time until the next step, unless the duty changes or an order arrives.
 func (k *scheduler) nextPause() time.Duration {
 	switch {
-	case k.s.backups.order.Load() != nil:
+	case k.s.order.Load() != nil:
 		return slowTick
 	case k.duty.run == "":
 		return untilChange
@@ -170,13 +122,13 @@ func (k *scheduler) nextPause() time.Duration {
 
 func (k *scheduler) answer(order *backupOrder, b postgres.Backup, err error) {
 	order.backup, order.err = b, err
-	k.s.backups.order.Store(nil)
+	k.s.order.Store(nil)
 	close(order.done)
 }
 
 // step visits the repository, and reports the result. It gives up when the server or the repository
 // changes.
-func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder) {
+func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrder) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -197,7 +149,7 @@ func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder
 	}
 	if leads && err == nil {
 		k.upkeep.propertiesFault = ""
-		if failed := k.s.keepProperties(ctx, now, b, c); failed != nil {
+		if failed := keepProperties(ctx, now, b, c); failed != nil {
 			k.upkeep.propertiesFault = failed.Error()
 		}
 	}
@@ -252,7 +204,7 @@ func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err er
 }
 
 // visit sets the repository up and lists it. A standby only checks that it could take over.
-func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c catalog, err error) {
+func (k *scheduler) visit(ctx context.Context, now *backupView, b backRest) (c catalog, err error) {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
 	self, err := k.s.tenancy(now)
@@ -273,13 +225,13 @@ func (k *scheduler) visit(ctx context.Context, now *situation, b backRest) (c ca
 			seen.last = backupAge{last.Began.Unix(), last.Ended.Unix(), last.FirstWAL}
 			k.next = time.Now().Add(min(time.Until(k.duty.config.Schedule.Next(last.Began)), visitPause))
 		}
-		k.s.backups.seen.Store(seen)
+		k.s.seen.Store(seen)
 	}
 	return c, nil
 }
 
 // backUpIfDue takes the backup that an order, the schedule or a fault asks for.
-func (k *scheduler) backUpIfDue(ctx context.Context, now *situation, b backRest, c catalog, order *backupOrder) (catalog, error) {
+func (k *scheduler) backUpIfDue(ctx context.Context, now *backupView, b backRest, c catalog, order *backupOrder) (catalog, error) {
 	c = k.checkArchive(ctx, b, c)
 	if c.failedKind(b.stanza) != "" { // the backup may need the room
 		c = k.maintain(ctx, now, b, c, order)
@@ -325,7 +277,7 @@ func repairPause(repairs uint64) time.Duration {
 }
 
 // backUp takes a backup. It expires none, because the new one is not verified yet.
-func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, c catalog, kind string) (catalog, error) {
+func (k *scheduler) backUp(ctx context.Context, now *backupView, b backRest, c catalog, kind string) (catalog, error) {
 	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + markerFile, "--no-expire-auto"}
 	args = append(args, annotation(noteExpires, "yes"))
 	last := c.last(b.stanza, "")
@@ -334,7 +286,7 @@ func (k *scheduler) backUp(ctx context.Context, now *situation, b backRest, c ca
 		args = append(args, annotation(noteRepairs, strconv.FormatUint(c.repairs(c.last(b.stanza, "full"))+1, 10)))
 	}
 	began := time.Now()
-	p, said, err := k.s.launchBackRest(b, args...)
+	p, said, err := b.launch(k.s.instance.Scope(), args...)
 	if err == nil {
 		err = said.explain(p.wait(ctx), b.repository)
 		p.Signal(syscall.SIGKILL)

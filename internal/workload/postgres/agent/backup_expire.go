@@ -129,18 +129,6 @@ func (b backRest) shortenStanza(ctx context.Context, stanza string, list []postg
 	return err
 }
 
-// releaseRoom removes what a failed backup has written if the repository is full, because the WAL
-// needs the room. Otherwise the next backup resumes from those files.
-func (k *scheduler) releaseRoom(ctx context.Context, b backRest, began time.Time) {
-	archiving, _ := k.s.archiveWork().read("failure") // it exists only while archiving fails
-	if !noRoom.MatchString(k.cause + archiving) {
-		return
-	}
-	if err := b.removeUnfinished(ctx, began); err != nil {
-		k.s.log("failed to remove the files of the unfinished backup: %v", err)
-	}
-}
-
 // removeUnfinished removes the backups that are not in the catalog. It spares one with a manifest
 // from before the failed backup began, which pgBackRest would list again.
 func (b backRest) removeUnfinished(ctx context.Context, began time.Time) error {

@@ -2,10 +2,7 @@ package agent
 
 import (
 	"cmp"
-	"context"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"clusd/internal/api/postgres"
@@ -23,10 +20,8 @@ const (
 	noteFailed     = "clusd-failed"      // the kind of the next backup, which has failed
 	noteRepairs    = "clusd-repairs"     // how many damaged backups in a row this one replaces
 	noteExpires    = "clusd-expires"     // "yes" on each backup, except those of release 0.4.0
+	noteProperties = "clusd-properties"  // the encoded properties of the clone
 )
-
-// note identifies an annotation.
-type note struct{ label, key string }
 
 // annotation returns the flag that sets an annotation. An empty value removes it.
 func annotation(key, value string) string { return "--annotation=" + key + "=" + value }
@@ -85,60 +80,12 @@ func (c catalog) unrepaired(stanza string, verifies bool) postgres.Backup {
 	return postgres.Backup{}
 }
 
-// note changes a note of a backup in the catalog. saveNotes makes it take effect.
-func (k *scheduler) note(c catalog, label, key, value string) {
-	if c.details[label].notes[key] != value {
-		k.unsaved[note{label, key}] = value
+// properties returns the newest properties, or "". A text that is too long is cut, but stays so.
+func (c catalog) properties() string {
+	for _, b := range slices.Backward(c.backups) {
+		if encoded := c.details[b.Label].notes[noteProperties]; encoded != "" {
+			return encoded[:min(len(encoded), postgres.MaxSavedProperties+1)]
+		}
 	}
-}
-
-// noteWAL replaces the notes of one key about the WAL of a stanza. files is sorted.
-func (k *scheduler) noteWAL(c catalog, stanza, key string, files []string) {
-	for _, b := range slices.Backward(c.of(stanza)) {
-		at, _ := slices.BinarySearch(files, b.FirstWAL)
-		var first string
-		if at < len(files) {
-			first = files[at]
-		}
-		k.note(c, b.Label, key, first)
-		files = files[:at]
-	}
-}
-
-// withUnsaved adds the unsaved notes to a catalog, and forgets those of backups that it lacks.
-func (k *scheduler) withUnsaved(c catalog) catalog {
-	maps.DeleteFunc(k.unsaved, func(n note, _ string) bool { return c.details[n.label].notes == nil })
-	for n, value := range k.unsaved {
-		c.details[n.label].notes[n.key] = value
-	}
-	return c.judged()
-}
-
-// saveNotes returns the catalog with the new notes, and tries to store them. A full repository takes
-// none, so a later call tries again. The time of a verification is stored after its results.
-func (k *scheduler) saveNotes(ctx context.Context, b backRest, c catalog) catalog {
-	c = k.withUnsaved(c)
-	for _, backup := range c.of(b.stanza) {
-		var flags []string
-		for n, value := range k.unsaved {
-			if n.label == backup.Label {
-				flags = append(flags, annotation(n.key, value))
-			}
-		}
-		if flags == nil {
-			continue
-		}
-		limited, cancel := context.WithTimeout(ctx, visitTime)
-		_, err := b.ask(limited, append(flags, "annotate", b.stanzaFlag(), "--set="+backup.Label)...)
-		cancel()
-		if err != nil && strings.Contains(err.Error(), "no backup set") { // it has vanished, and leaves the list soon
-			continue
-		}
-		if err != nil {
-			k.s.log("failed to annotate the backup %s: %v", backup.Label, err)
-			break
-		}
-		maps.DeleteFunc(k.unsaved, func(n note, _ string) bool { return n.label == backup.Label })
-	}
-	return c
+	return ""
 }

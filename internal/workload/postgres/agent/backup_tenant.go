@@ -32,12 +32,6 @@ type tenancy struct {
 	earlier []string // the epochs that it has succeeded
 }
 
-func (s *supervisor) tenancy(now *situation) (tenancy, error) {
-	origin, err := s.dir.read(originFile)
-	self := tenant{strings.ToLower(now.config.clone), now.record.System, origin, now.record.Epoch}
-	return tenancy{self, now.record.Earlier}, ignoreMissing(err)
-}
-
 // hasWritten reports whether a stanza is that of the database's epoch, or of an earlier one.
 func (t tenancy) hasWritten(stanza string) bool {
 	return stanza == stanzaOf(t.Epoch) || slices.ContainsFunc(t.earlier, func(epoch string) bool { return stanza == stanzaOf(epoch) })

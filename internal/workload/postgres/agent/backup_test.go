@@ -84,26 +84,6 @@ func TestExpiry(t *testing.T) {
 	}
 }
 
-func TestMissingWAL(t *testing.T) {
-	w := &walListing{size: 16 << 20, history: parseHistory(2, "1 0/5000100\n")}
-	l := ledger{Archived: segmentsNamed("2.06+")[0], Timeline: 2}
-	for archived, want := range map[string]string{
-		"1.03 1.04 2.05 2.06": "", "1.03 1.04 1.05 2.06": "2.05", "1.04 2.05": "1.03 2.06", "1.03 1.04 1.04 2.05 2.06": "1.04",
-	} {
-		files := []string{"15-1/00000002.history"}
-		for i, name := range segmentsNamed(archived) {
-			files = append(files, fmt.Sprintf("15-1/%s/%s-%040d.zst", name[:16], name, i))
-		}
-		from := segmentsNamed("1.03")[0]
-		if got := missingWAL(w, from, l, files); !slices.Equal(got, segmentsNamed(want)) {
-			t.Errorf("%s: got %v, want %s", archived, got, want)
-		}
-		if got := missingWAL(w, from, l, files[1:]); !slices.Contains(got, "00000002.history") {
-			t.Errorf("%s without the history: got %v", archived, got)
-		}
-	}
-}
-
 func TestUnknownVerdictIsNoSuccess(t *testing.T) {
 	for _, summary := range []string{
 		"", "status: error\n  No usable backup.info file",
@@ -165,4 +145,39 @@ func TestErrorsOfFullRepository(t *testing.T) {
 			t.Errorf("%s: got %t", message, got)
 		}
 	}
+}
+
+func TestBackRestVersion(t *testing.T) {
+	for printed, want := range map[string]bool{"": false, "pgBackRest 2.45": false, "pgBackRest 2.56.0": true, "pgBackRest 3.0": true} {
+		if err := checkBackRestVersion(printed, 18); (err == nil) != want {
+			t.Errorf("%q: got %v", printed, err)
+		}
+	}
+}
+
+func TestNewestPropertiesCount(t *testing.T) {
+	c, err := parseCatalog(`[
+{"name":"clusd-01","db":[{}],"backup":[
+	{"label":"B","timestamp":{"stop":2},"annotation":{"clusd-properties":"new"}},{"label":"C","timestamp":{"stop":3}}]},
+{"name":"clusd-02","db":[{}],"backup":[{"label":"A","timestamp":{"stop":1},"annotation":{"clusd-properties":"old"}}]},
+{"name":"foreign","db":[{}],"backup":[{"label":"D","timestamp":{"stop":4},"annotation":{"clusd-properties":"foreign"}}]}]`)
+	if found := c.properties(); err != nil || found != "new" {
+		t.Errorf("found %q: %v", found, err)
+	}
+}
+
+func FuzzBackupOutputs(f *testing.F) {
+	f.Add(`[{"name":"clusd-1","db":[{"version":"15"}],"backup":[{"label":"F"}]}]`)
+	f.Fuzz(func(t *testing.T, text string) {
+		c, _ := parseCatalog(text)
+		for _, b := range c.backups {
+			if !ownStanza.MatchString(b.Stanza) {
+				t.Errorf("the stanza %q is not clusd's", b.Stanza)
+			}
+		}
+		new(transcript).add(text)
+		if cause := backRestCause(text, postgres.Repository{}); strings.Contains(cause, "\n") {
+			t.Errorf("%q is no clause", cause)
+		}
+	})
 }

@@ -13,11 +13,15 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/text/redact"
 	"clusd/resmon/types"
 )
+
+// visitTime limits one look at a repository.
+const visitTime = 30 * time.Second
 
 // backRest runs pgBackRest on one repository. It reads neither the node's configuration of
 // pgBackRest nor its environment.
@@ -31,12 +35,6 @@ type backRest struct {
 // stanzaOf names a series of backups. Each epoch has its own, so no two databases share one, nor two
 // timelines of the same number.
 func stanzaOf(epoch string) string { return "clusd-" + epoch }
-
-func (s *supervisor) backRestOf(now *situation, work directory) backRest {
-	return backRest{work, now.config.backup.Repository, stanzaOf(now.record.Epoch), []string{
-		"pg1-path=" + s.dir.path, fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.sockets(), "pg1-user=" + postgres.Role,
-	}}
-}
 
 func (b backRest) stanzaFlag() string { return "--stanza=" + b.stanza }
 
@@ -192,15 +190,11 @@ func (t *transcript) explain(err error, r postgres.Repository) error {
 	return err
 }
 
-// launchBackRest starts a long command in the scope, so that it stops with the server.
-func (s *supervisor) launchBackRest(b backRest, args ...string) (p *process, t *transcript, err error) {
+// launch starts a long command in a scope, so that it stops with the server.
+func (b backRest) launch(scope types.Scope, args ...string) (*process, *transcript, error) {
 	words := b.command(append(args, b.stanzaFlag(), "--process-max=2")...)
-	p, t = &process{name: "pgbackrest", ended: make(chan struct{})}, &transcript{}
+	p, t := newProcess("pgbackrest"), &transcript{}
 	// Without the flag -i, the environment has only the tag by which the scope finds the process.
 	c := types.Command{Path: words[0], Args: words[2:], Dir: "/", Account: &b.work.owner.Credential, NoWait: true, Output: t.add}
-	p.Process, err = s.env.Scope().Start(c, func(how error) {
-		p.how = how
-		close(p.ended)
-	})
-	return p, t, err
+	return p, t, p.start(scope, c, func() {})
 }

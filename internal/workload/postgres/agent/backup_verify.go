@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -40,7 +39,7 @@ func (k *scheduler) verifies() bool { return k.duty.config.Verify.Every != 0 }
 
 // maintain verifies the backups if that is due, and removes those that are too old. It gives way to
 // any order but the one that is being served.
-func (k *scheduler) maintain(ctx context.Context, now *situation, b backRest, c catalog, serving *backupOrder) catalog {
+func (k *scheduler) maintain(ctx context.Context, now *backupView, b backRest, c catalog, serving *backupOrder) catalog {
 	u := &k.upkeep
 	if time.Now().Before(u.retryAt) {
 		return c
@@ -51,7 +50,7 @@ func (k *scheduler) maintain(ctx context.Context, now *situation, b backRest, c 
 	defer cancel()
 	wg.Go(func() {
 		for ; ctx.Err() == nil; pause(ctx, slowTick) {
-			if k.s.backups.order.Load() != serving {
+			if k.s.order.Load() != serving {
 				cancel()
 			}
 		}
@@ -82,7 +81,7 @@ func (k *scheduler) wakeAt(at time.Time) {
 }
 
 // verifyAndExpire removes a backup only right after it has verified those that remain.
-func (k *scheduler) verifyAndExpire(ctx context.Context, now *situation, b backRest, c catalog) (catalog, error) {
+func (k *scheduler) verifyAndExpire(ctx context.Context, now *backupView, b backRest, c catalog) (catalog, error) {
 	self, err := k.s.tenancy(now)
 	if err != nil {
 		return c, err
@@ -128,18 +127,9 @@ func (k *scheduler) nextVerification(c catalog, stanza string) (at time.Time, sc
 
 // verify reads all backups and WAL of the stanza, and notes the result.
 func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog, error) {
-	words := b.command("verify", b.stanzaFlag(), "--output=text", "--verbose", "--log-level-stderr=info")
-	out, log, err := b.execute(ctx, "", append([]string{"/usr/bin/nice"}, words...)...)
-	v, unclear := parseVerdict(out, log)
+	v, err := b.verify(ctx)
 	if err != nil {
-		_, cause, found := strings.Cut(log, "ERROR:")
-		if found {
-			err = errors.New(backRestCause("ERROR:"+cause, b.repository))
-		}
 		return c, err
-	}
-	if unclear != nil {
-		return c, unclear
 	}
 	w, err := listWAL(k.s.dir)
 	if err != nil {
@@ -167,40 +157,6 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 	return k.saveNotes(ctx, b, c), nil
 }
 
-// verdict is the result of pgbackrest verify, whose exit status ignores damage.
-type verdict struct {
-	valid      []string // the labels of the backups whose files are sound
-	damagedWAL []string // sorted
-}
-
-var (
-	verifiedBackup  = regexp.MustCompile(`(?m)^\s*backup: (\S+), status: ([^,]+),`)
-	verifiedArchive = regexp.MustCompile(`total WAL checked: (\d+), total valid WAL: (\d+)`)
-	invalidSegment  = regexp.MustCompile(`(?:invalid \w+|file missing) '?[\d.]+-\d+/[0-9A-F]{16}/([0-9A-F]{24})-`)
-)
-
-// parseVerdict reads the summary, and the log that alone names the damaged segments.
-func parseVerdict(summary, log string) (v verdict, err error) {
-	backups := verifiedBackup.FindAllStringSubmatch(summary, -1)
-	for _, match := range backups {
-		if match[2] == "valid" {
-			v.valid = append(v.valid, match[1])
-		}
-	}
-	for _, match := range invalidSegment.FindAllStringSubmatch(log, -1) {
-		v.damagedWAL = append(v.damagedWAL, match[1])
-	}
-	slices.Sort(v.damagedWAL)
-	unexplained := v.damagedWAL == nil && slices.ContainsFunc(verifiedArchive.FindAllStringSubmatch(summary, -1), func(match []string) bool {
-		return match[1] != match[2]
-	})
-	none := strings.Contains(summary, "backup: none found") || strings.Contains(summary, "no archives or backups")
-	if unexplained || backups == nil && !none {
-		return v, fmt.Errorf("unknown result of pgbackrest verify: %.200q", strings.Join(strings.Fields(summary), " "))
-	}
-	return v, nil
-}
-
 // checkArchive notes the WAL that the archive lacks, which pgbackrest verify does not look for. It
 // also stores the notes that are still unsaved.
 func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) catalog {
@@ -210,7 +166,7 @@ func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) cat
 	}
 	limited, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
-	l := k.s.backups.ledger.Load() // before the listing, which then has all that the ledger counts
+	l := k.s.ledger.Load() // before the listing, which then has all that the ledger counts
 	files, err := b.list(limited, "archive/"+b.stanza, "--recurse")
 	var w *walListing
 	if err == nil {
@@ -245,4 +201,16 @@ func missingWAL(w *walListing, from string, l ledger, archive []string) (missing
 	}
 	slices.Sort(needed)
 	return slices.DeleteFunc(needed, func(name string) bool { return copies[name] == 1 })
+}
+
+// releaseRoom removes what a failed backup has written if the repository is full, because the WAL
+// needs the room. Otherwise the next backup resumes from those files.
+func (k *scheduler) releaseRoom(ctx context.Context, b backRest, began time.Time) {
+	archiving, _ := k.s.archiveWork().read("failure") // it exists only while archiving fails
+	if !noRoom.MatchString(k.cause + archiving) {
+		return
+	}
+	if err := b.removeUnfinished(ctx, began); err != nil {
+		k.s.log("failed to remove the files of the unfinished backup: %v", err)
+	}
 }

@@ -13,7 +13,7 @@ func (s *supervisor) demote(ctx context.Context) error {
 		if err := ignoreDying(s.stop(ctx)); err != nil {
 			return err
 		}
-		s.handOverArchive(ctx)
+		s.backups.handOverArchive(ctx)
 		if err := s.storeFinal(ctx); err != nil {
 			s.log("the next primary must ask all standbys: %v", err)
 		}

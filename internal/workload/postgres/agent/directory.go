@@ -1,59 +1,23 @@
 package agent
 
 import (
-	"crypto/rand"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"clusd/internal/host/atomicfile"
-	"clusd/internal/workload/postgres/rule"
-)
-
-// The directories beside a data directory have its name and one of these endings.
-const (
-	stagedEnding   = "~copy"     // a copy or a new database that is not complete
-	oldEnding      = "~old"      // what the last copy replaced; the primary has all its commits
-	keptEnding     = "~kept-"    // and a time: may hold the only copy of something, so only an administrator deletes it
-	divergedEnding = "~diverged" // the WAL that the last rewind dropped
-	ownEnding      = "~own"      // the node's own files during a rewind
 )
 
 const (
 	markerFile  = "clusd.member"
 	maxFileSize = 16 << 20 // bytes of a configuration file
 )
-
-// marker is the file that makes a directory a member.
-type marker struct {
-	rule.Member
-	System string `json:"system"`
-	Epoch  string `json:"epoch"`
-}
-
-func newID() string {
-	var random [8]byte
-	rand.Read(random[:])
-	return hex.EncodeToString(random[:])
-}
-
-// A member's ID is the cluster_name of its server, and its name in synchronous_standby_names.
-var memberID = regexp.MustCompile(`^clusd_[0-9a-f]{16}$`)
-
-func newMember(node string) rule.Member {
-	return rule.Member{Node: node, ID: "clusd_" + newID()}
-}
 
 // directory is a directory of PostgreSQL's account. That account may put links into it, so root
 // never follows one to the outside.
@@ -209,23 +173,6 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// marker returns the marker, or a zero one if there is no valid one.
-func (d directory) marker() (m marker, err error) {
-	text, err := d.read(markerFile)
-	if err != nil || json.Unmarshal([]byte(text), &m) != nil {
-		return marker{}, ignoreMissing(err)
-	}
-	return m, nil
-}
-
-func (d directory) mark(m marker) error {
-	text, err := json.Marshal(m)
-	if err == nil {
-		err = d.write(markerFile, string(text)+"\n")
-	}
-	return err
-}
-
 // major returns the version of the database in the directory, or 0.
 func (d directory) major() int {
 	text, _ := d.read("PG_VERSION") // whoever needs the file reports its lack
@@ -241,13 +188,6 @@ func (d directory) names() (names []string, err error) {
 		names = append(names, e.Name())
 	}
 	return names, ignoreMissing(err)
-}
-
-var ownNames = regexp.MustCompile(`^(PG_VERSION|base|global|log|conf\.d|core|current_logfiles|promote|(pg_|pgsql_|postgresql\.|postmaster\.|clusd\.|backup_|standby\.).*)$`)
-
-// onlyOfPostgreSQL reports whether the names are those of a data directory.
-func onlyOfPostgreSQL(names []string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !ownNames.MatchString(name) })
 }
 
 // runningServer returns the ID of the postmaster that uses the directory, or 0. The ID in the lock
@@ -321,42 +261,32 @@ func makeReachable(path string) error {
 	return errors.Join(f.Chmod(0o755), f.Close(), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
-// install replaces the directory with the staged one. Its files move aside, and are kept for good
-// unless they are superseded.
-func (d directory) install(superseded bool) error {
-	names, err := d.names()
-	switch {
-	case err != nil:
-	case len(names) == 0:
-		err = ignoreMissing(syscall.Rmdir(d.path))
-	case superseded:
-		if err = d.beside(oldEnding).discard(); err == nil {
-			err = os.Rename(d.path, d.path+oldEnding)
-		}
-	default:
-		err = os.Rename(d.path, d.path+keptEnding+time.Now().UTC().Format("20060102T150405.000"))
-	}
-	if err == nil {
-		err = os.Rename(d.path+stagedEnding, d.path)
-	}
-	if err != nil {
-		return fmt.Errorf("replace %s: %w", d.path, err)
-	}
-	return atomicfile.SyncDir(filepath.Dir(d.path))
-}
-
-// kept returns the newest directory that is kept for good, or "".
-func (d directory) kept() string {
-	all := d.allKept()
-	if all == nil {
-		return ""
-	}
-	return all[len(all)-1].path
-}
-
 // room returns the bytes that PostgreSQL's account may still write there.
 func (d directory) room() (uint64, error) {
 	var s syscall.Statfs_t
 	err := syscall.Statfs(d.path, &s)
 	return s.Bavail * uint64(s.Bsize), err
+}
+
+func checkUnused(d directory) error {
+	if pid := d.runningServer(); pid != 0 {
+		return fmt.Errorf("%s is in use by a server that clusd has not started (process %d): stop it", d.path, pid)
+	}
+	return nil
+}
+
+// ensureDirectories creates those that are missing. Unlike renew, it never empties one.
+func ensureDirectories(list ...directory) error {
+	for _, d := range list {
+		if info, err := os.Lstat(d.path); err == nil && info.Sys().(*syscall.Stat_t).Uid == d.owner.Uid {
+			continue
+		}
+		if err := os.Mkdir(d.path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+			return err
+		}
+		if err := errors.Join(os.Lchown(d.path, int(d.owner.Uid), int(d.owner.Gid)), atomicfile.SyncDir(filepath.Dir(d.path))); err != nil {
+			return err
+		}
+	}
+	return nil
 }

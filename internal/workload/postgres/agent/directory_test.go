@@ -5,15 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+	"strings"
 	"testing"
 )
-
-func ownDirectory(t *testing.T) directory {
-	t.Helper()
-	me := &account{Credential: syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}}
-	return directory{filepath.Join(t.TempDir(), "parent", "shop"), me}
-}
 
 func TestInstallDeletesOnlyWhatIsSuperseded(t *testing.T) {
 	d := ownDirectory(t)
@@ -43,13 +37,13 @@ func TestInstallDeletesOnlyWhatIsSuperseded(t *testing.T) {
 func TestLinksDoNotLeadOutside(t *testing.T) {
 	d, outside := ownDirectory(t), filepath.Join(t.TempDir(), "private")
 	if err := errors.Join(d.renew(), os.WriteFile(outside, []byte("private"), 0o600), os.Symlink(outside, filepath.Join(d.path, "pg_hba.conf")),
-		os.Symlink(outside, filepath.Join(d.path, settingsFile))); err != nil {
+		os.Symlink(outside, filepath.Join(d.path, "clusd.conf"))); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.edit("pg_hba.conf", withBlock("")); err == nil {
+	if err := d.edit("pg_hba.conf", strings.ToUpper); err == nil {
 		t.Error("a file outside was read")
 	}
-	if err := d.write(settingsFile, "settings"); err != nil {
+	if err := d.write("clusd.conf", "settings"); err != nil {
 		t.Error(err)
 	}
 	if got, err := os.ReadFile(outside); string(got) != "private" {
@@ -71,5 +65,29 @@ func TestLockOfAnotherProcessIsNoServer(t *testing.T) {
 	t.Chdir(d.path)
 	if checkUnused(d) == nil {
 		t.Error("the directory counts as unused, although the process of its lock works there")
+	}
+}
+
+func TestInterruptedRewindReturnsOwnFiles(t *testing.T) {
+	d := ownDirectory(t)
+	succeed(t, d.renew(), d.below("certs").make())
+	files := map[string]string{
+		"server.key": "own", "certs/a.crt": "own", markerFile: "own", "pg_hba.conf": "own",
+		"postgresql.conf": "source", "clusd.origin": "source", "backup_label": "source",
+	}
+	for name := range files {
+		succeed(t, d.write(name, "own"))
+	}
+	succeed(t, os.Chmod(d.below("pg_hba.conf").path, 0o400), d.setOwnFilesAside(), d.below("certs").make())
+	files["certs/b.crt"] = "source"
+	for name := range files {
+		succeed(t, d.write(name, "source"))
+	}
+	// The first attempt to take them back is interrupted too.
+	succeed(t, between(d.beside(ownEnding), d, []string{"certs"}, overlay), d.takeOwnFilesBack())
+	for name, want := range files {
+		if got, err := d.read(name); got != want {
+			t.Errorf("%s has %q (%v), want %q", name, got, err, want)
+		}
 	}
 }

@@ -151,7 +151,7 @@ func (s *supervisor) muteEnd(ctx context.Context, from *source) point {
 	if from.streams || s.server == nil || time.Since(s.heard) < stallTime || began.Before(s.repair.readAt) {
 		return point{}
 	}
-	if start := s.dir.missingStart(from.segment); start != 0 {
+	if start := missingStart(s.dir, from.segment); start != 0 {
 		return point{lsn: start}
 	}
 	end, err := s.readWAL(ctx)
@@ -162,7 +162,7 @@ func (s *supervisor) muteEnd(ctx context.Context, from *source) point {
 }
 
 // missingStart returns where the replay after a rewind begins, if the directory lacks that WAL.
-func (d directory) missingStart(segment uint64) postgres.LSN {
+func missingStart(d directory, segment uint64) postgres.LSN {
 	label, _ := d.read("backup_label") // without it, there is no such position
 	position, _, _ := strings.Cut(strings.TrimPrefix(label, "START WAL LOCATION: "), " ")
 	start := parseLSN(position)

@@ -152,18 +152,18 @@ func (s *supervisor) checkDisks(ctx context.Context) error {
 
 // touchDisks writes once to each file system of the data and the WAL. It makes no file and no WAL.
 func (s *supervisor) touchDisks() error {
-	if err := s.dir.touch(); err != nil {
+	if err := touch(s.dir); err != nil {
 		return err
 	}
 	if wal := s.dir.below("pg_wal"); !sameFileSystem(s.dir.path, wal.path) {
-		return wal.touch()
+		return touch(wal)
 	}
 	return nil
 }
 
 // touch changes the time of the directory and syncs it. It returns only a failure of the disk: the
 // loop deals with a directory that is full, missing or another account's.
-func (d directory) touch() error {
+func touch(d directory) error {
 	root, err := d.open()
 	if err == nil {
 		err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.path))
@@ -174,12 +174,6 @@ func (d directory) touch() error {
 		}
 	}
 	return nil
-}
-
-// sameFileSystem reports whether two paths are known to lead to one file system.
-func sameFileSystem(a, b string) bool {
-	var first, second syscall.Stat_t
-	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
 // declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.

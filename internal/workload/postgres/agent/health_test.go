@@ -36,20 +36,3 @@ func TestRepeatedCheck(t *testing.T) {
 		})
 	}
 }
-
-func TestCrashIsNotExplainedByASession(t *testing.T) {
-	const old = "FATAL:  password authentication failed for user \"app\"\n"
-	for log, want := range map[string]string{
-		"": "",
-		"LOG:  server process (PID 7) was terminated by signal 9: Killed\n" + old:         "server process (PID 7) was terminated by signal 9: Killed",
-		"PANIC:  could not write\nLOG:  WAL writer was terminated by signal 6: Aborted\n": "could not write",
-		"FATAL:  invalid page\nLOG:  startup process (PID 7) exited with exit code 1\n":   "invalid page",
-	} {
-		var words lastWords
-		words.addAll(old)
-		words.serve()
-		if words.addAll(old + log); words.String() != want {
-			t.Errorf("%q is explained by %q, want %q", log, words.String(), want)
-		}
-	}
-}

@@ -3,9 +3,11 @@ package agent
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/rule"
 )
 
 // holding says what is in the data directory.
@@ -119,4 +121,18 @@ func (s *supervisor) discardStaged() {
 	if err := s.dir.beside(stagedEnding).discard(); err != nil {
 		s.log("failed to remove an incomplete copy: %v", err)
 	}
+}
+
+// A member's ID is the cluster_name of its server, and its name in synchronous_standby_names.
+var memberID = regexp.MustCompile(`^clusd_[0-9a-f]{16}$`)
+
+func newMember(node string) rule.Member {
+	return rule.Member{Node: node, ID: "clusd_" + newID()}
+}
+
+var ownNames = regexp.MustCompile(`^(PG_VERSION|base|global|log|conf\.d|core|current_logfiles|promote|(pg_|pgsql_|postgresql\.|postmaster\.|clusd\.|backup_|standby\.).*)$`)
+
+// onlyOfPostgreSQL reports whether the names are those of a data directory.
+func onlyOfPostgreSQL(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !ownNames.MatchString(name) })
 }

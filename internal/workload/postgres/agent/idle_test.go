@@ -116,11 +116,13 @@ func (f *standIn) startTasks(t *testing.T) *supervisor {
 	}
 	s := &supervisor{
 		env: unmaintained{}, run: f.run, dir: ownDirectory(t), output: func(line string) { t.Log(line) },
-		config: &config{clone: "shop", node: "b", port: f.port}, view: &types.CloneView{Peers: []types.PeerView{primary, {Node: "b"}}},
-		self: marker{Member: newMember("b")}, server: &server{process: &process{}, answered: true},
+		config: &config{clone: "shop", node: "b", port: f.port, backup: backupSettings{clone: "shop", node: "b", port: f.port}},
+		view:   &types.CloneView{Peers: []types.PeerView{primary, {Node: "b"}}},
+		self:   marker{Member: newMember("b")}, server: &server{process: &process{}, answered: true},
 	}
 	succeed(t, s.dir.renew(), s.dir.below("pg_wal").make())
 	s.voice.last.report = postgres.Report{State: postgres.Streaming, Run: "first"}
+	s.backups = backupsOf(s)
 	s.latest.Store(s.config)
 	s.beat()
 	s.share()

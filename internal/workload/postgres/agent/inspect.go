@@ -21,9 +21,6 @@ const (
 	inspectionInterval = 5 * time.Second
 	// localeInterval is how long a locale counts as present. Each check of one starts a process.
 	localeInterval = time.Minute
-	// A disk is low below leastRoom, or below both ampleRoom and a twentieth of its size.
-	leastRoom = 128 << 20
-	ampleRoom = 5 << 30
 )
 
 // remarks are the parts of one finding.
@@ -59,7 +56,7 @@ func (s *supervisor) runInspections(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.watchSpace(ctx) })
-	s.slots.synchronize.Store(s.dir.hasLogicalSlots())
+	s.slots.synchronize.Store(hasLogicalSlots(s.dir))
 	in := inspector{localesFound: map[string]time.Time{}}
 	changes := s.changes.subscribe()
 	var last postgres.Report
@@ -131,7 +128,7 @@ func (s *supervisor) slotsOnFullDisk() (r remarks) {
 	if err != nil {
 		return r
 	}
-	slots, _ := s.dir.userSlots() // the server reports a damaged slot
+	slots, _ := userSlots(s.dir) // the server reports a damaged slot
 	newest := w.index(w.newest())
 	var names []string
 	for name, start := range slots {

@@ -65,7 +65,7 @@ type config struct {
 	application application
 
 	storage storageConfig
-	backup  backupConfig
+	backup  backupSettings
 }
 
 func (c *config) adopts() bool { return c.adopter == c.node }

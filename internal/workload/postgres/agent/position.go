@@ -9,7 +9,6 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/rule"
-	"clusd/resmon/types"
 )
 
 // This file exchanges the positions of the members. Each publishes its own in its report when a
@@ -36,13 +35,6 @@ func (s *supervisor) known() *positions {
 		s.positions = positions{of: of, published: map[rule.Member]postgres.Point{}}
 	}
 	return &s.positions
-}
-
-func reportOf(p types.PeerView, clone string) *postgres.Report {
-	if r := postgres.DecodeReport(p.Attributes[postgres.ReportAttribute(clone)]); r != nil {
-		return r
-	}
-	return &postgres.Report{}
 }
 
 // publishedPositions returns the positions that other members have published for this term.

@@ -79,7 +79,7 @@ func FuzzSlotList(f *testing.F) {
 }
 
 func TestStampOfOwnFiles(t *testing.T) {
-	d := directory{path: t.TempDir()}
+	d := directory{t.TempDir(), nil}
 	c := choices{fromFiles + "ssl": "on", fromFiles + "ssl_ca_file": "ca", fromAlter + "ssl_crl_file": "crl", fromParameters + "ssl_crl_dir": "lists"}
 	succeed(t, os.Mkdir(filepath.Join(d.path, "lists"), 0o700))
 	stamp := func() string { return tlsConfig{}.stampOwnFiles(d, c) }

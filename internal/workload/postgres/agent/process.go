@@ -3,16 +3,10 @@ package agent
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
-	"golang.org/x/sys/unix"
-
-	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
 
@@ -100,29 +94,16 @@ type process struct {
 	how   error // set before ended is closed
 }
 
-// launch starts a program as PostgreSQL's account.
-func (s *supervisor) launch(path string, args []string, input string) (*process, error) {
-	p := &process{name: filepath.Base(path), ended: make(chan struct{})}
-	owner, keep := s.dir.owner, types.KeepOutput(s.env, p.name)
-	env := slices.DeleteFunc(s.env.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") && !strings.HasPrefix(v, "PGBACKREST_") })
-	c := types.Command{
-		Path: path, Args: args, Dir: "/", Account: &owner.Credential, NoWait: true,
-		Env:    types.Override(env, "HOME="+owner.home, "USER="+owner.name, "LOGNAME="+owner.name, "LC_ALL=", "LANGUAGE=", "LC_MESSAGES=C"),
-		Output: func(line string) { p.words.add(line); keep(line) },
-	}
-	if input != "" {
-		c.Input = []byte(input)
-	}
-	var err error
-	p.Process, err = s.env.Scope().Start(c, func(how error) {
+func newProcess(name string) *process { return &process{name: name, ended: make(chan struct{})} }
+
+// start starts the program in a scope, and calls then after its end.
+func (p *process) start(scope types.Scope, c types.Command, then func()) (err error) {
+	p.Process, err = scope.Start(c, func(how error) {
 		p.how = how
 		close(p.ended)
-		s.wake()
+		then()
 	})
-	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", p.name, err)
-	}
-	return p, nil
+	return err
 }
 
 func (p *process) running() bool {
@@ -145,47 +126,4 @@ func (p *process) wait(ctx context.Context) error {
 		return p.words.explain(p.name, p.how)
 	}
 	return nil
-}
-
-// server is one run of the postmaster.
-type server struct {
-	*process
-	id       string
-	answered bool         // it has answered a query
-	promoted bool         // it was told to promote itself
-	raised   bool         // it runs with higher limits than the configuration has
-	blind    bool         // it answers no query before its promotion
-	outdated bool         // it has yet to be told that its configuration has changed
-	replayed postgres.LSN // how far it has said that it has got as a standby
-
-	stopping  atomic.Bool           // it was told to shut down
-	condemned atomic.Pointer[error] // why it counts as hung
-}
-
-// end returns why the server has ended or must be killed, or nil. Any goroutine may call it.
-func (v *server) end() error {
-	if why := v.condemned.Load(); why != nil {
-		return *why
-	}
-	if v.running() {
-		return nil
-	}
-	return v.words.explain("the server has stopped", v.how)
-}
-
-// reload has the server read its configuration, if there is one.
-func (v *server) reload(d directory) {
-	if v != nil {
-		v.outdated = true
-		v.sendReload(d)
-	}
-}
-
-// sendReload signals a server whose configuration is outdated. The signal would kill a postmaster
-// that has not written its lock file yet, so a later call sends it then.
-func (v *server) sendReload(d directory) {
-	if v != nil && v.outdated && (v.answered || d.runningServer() != 0) {
-		v.outdated = false
-		v.Signal(unix.SIGHUP)
-	}
 }

@@ -150,3 +150,12 @@ func examinePrograms(a *account, dir string) (programs, error) {
 	p.major, err = strconv.Atoi(version[1])
 	return p, err
 }
+
+// number parses a decimal number. It returns 0 for other texts.
+func number(text string) uint64 {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}

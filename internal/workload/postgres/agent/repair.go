@@ -90,7 +90,7 @@ func (s *supervisor) watchProgress(p *process, limit time.Duration) func() error
 	return func() error {
 		// pg_basebackup has a child that receives WAL, even while the files make no progress.
 		done := progressLine.FindStringSubmatch(p.words.String())
-		work, onDisk := p.work(done == nil || done[2] == "100")
+		work, onDisk := workOf(p, done == nil || done[2] == "100")
 		if work != last || onDisk || s.suspended.Load() {
 			last, since = work, time.Now()
 		} else if time.Since(since) > limit {
@@ -100,9 +100,9 @@ func (s *supervisor) watchProgress(p *process, limit time.Duration) func() error
 	}
 }
 
-// work returns a text that changes when a program prints, reads, writes or computes. onDisk says
+// workOf returns a text that changes when a program prints, reads, writes or computes. onDisk says
 // that it waits for a local disk, as in a long fsync, which no signal would end.
-func (p *process) work(withChildren bool) (text string, onDisk bool) {
+func workOf(p *process, withChildren bool) (text string, onDisk bool) {
 	var pids []string
 	if known, ok := p.Process.(interface{ ID() int }); ok {
 		pids = []string{strconv.Itoa(known.ID())}

@@ -191,15 +191,14 @@ func (s *supervisor) makeData(ctx context.Context, order rule.Replacement) (newD
 // archiveRest sends to the repository what the last primary's archiver has left. No later primary
 // will do that.
 func (s *supervisor) archiveRest(ctx context.Context) error {
-	l := s.backups.ledger.Load()
-	if !s.isRecordedPrimary() || l == nil || l.Epoch != s.record.Epoch || l.Place == "" {
+	if !s.isRecordedPrimary() || !s.backups.hasRepository(s.record.Epoch) {
 		return nil
 	}
 	w, err := listWAL(s.dir)
 	if err != nil {
 		return err
 	}
-	b := s.backRestOf(s.situation.Load(), directory{s.run.path("rest"), s.dir.owner})
+	b := s.backups.tool(directory{s.run.path("rest"), s.dir.owner})
 	defer os.RemoveAll(b.work.path) //nolint:errcheck // it ends with the instance at the latest
 	for _, name := range w.ready {
 		if err = s.pushSegment(ctx, b, w.dir.below(name).path); err != nil {

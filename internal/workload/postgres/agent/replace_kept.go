@@ -5,32 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 
-	"clusd/internal/host/atomicfile"
 	"clusd/internal/workload/postgres/rule"
 )
 
 // This file returns to the directories that a replacement has kept, and deletes them.
-
-// disposableEnding and a random text name a directory that holds nothing of value.
-const disposableEnding = "~scratch-"
-
-// siblings returns the directories whose names add an ending and more to that of d, sorted.
-func (d directory) siblings(ending string) (list []directory) {
-	parent := directory{filepath.Dir(d.path), d.owner}
-	names, _ := parent.names() // then there are none
-	for _, name := range names {
-		if strings.HasPrefix(name, filepath.Base(d.path)+ending) {
-			list = append(list, parent.below(name))
-		}
-	}
-	return list
-}
-
-// allKept returns the directories that are kept for good, the oldest first.
-func (d directory) allKept() []directory { return d.siblings(keptEnding) }
 
 // findWayBack returns the kept directory that has every commit of an earlier record. Its path is ""
 // if this node has none. with are the programs of that record's version.
@@ -76,23 +55,6 @@ func (s *supervisor) takeBack(ctx context.Context) (newData, error) {
 	}, nil
 }
 
-// discardKept deletes the kept directories. Each loses its name first, so that no remains pass for
-// whole data.
-func (d directory) discardKept() error {
-	for _, kept := range d.allKept() {
-		if err := checkUnused(kept); err != nil {
-			return err
-		}
-		if err := os.Rename(kept.path, d.path+disposableEnding+newID()); err != nil {
-			return err
-		}
-	}
-	if err := atomicfile.SyncDir(filepath.Dir(d.path)); err != nil {
-		return ignoreMissing(err)
-	}
-	return d.discardDisposable()
-}
-
 // disposeOfStaged gives up what an interrupted restore, upgrade or copy has left beside a member. It
 // runs before the loop starts, and leaves the deletion to runErrands.
 func (s *supervisor) disposeOfStaged() {
@@ -102,13 +64,4 @@ func (s *supervisor) disposeOfStaged() {
 	if err := os.Rename(s.dir.path+stagedEnding, s.dir.path+disposableEnding+newID()); ignoreMissing(err) != nil {
 		s.log("failed to remove an incomplete copy: %v", err)
 	}
-}
-
-func (d directory) discardDisposable() error {
-	for _, scratch := range d.siblings(disposableEnding) {
-		if err := scratch.discard(); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -35,7 +35,7 @@ func (c *config) restores() bool { return c.backup.Source.Location != "" }
 
 // restoreFirst restores the first member of a new clone, as its properties say.
 func (s *supervisor) restoreFirst(ctx context.Context, staged directory) error {
-	last, c := &s.backups.restore.failure, s.config.backup
+	last, c := &s.restores.failure, s.config.backup.backupConfig
 	if last.config == c && time.Now().Before(last.until) {
 		return last.err
 	}
@@ -268,7 +268,7 @@ func (r *restoration) copyFiles(ctx context.Context) error {
 	if room, err := r.dir.room(); err == nil && room < need {
 		return finalError{fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", need>>20, r.dir.path, room>>20)}
 	}
-	p, said, err := r.s.launchBackRest(r.tool, "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.path,
+	p, said, err := r.tool.launch(r.s.env.Scope(), "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.path,
 		"--log-level-stderr=detail")
 	if err != nil {
 		return finalError{err}

@@ -13,43 +13,11 @@ import (
 
 // This file keeps the properties of a clone in its repository, as an annotation of a backup.
 
-const noteProperties = "clusd-properties"
-
-// savedProperties returns what a restore on another cluster needs of the configuration.
-func (c *config) savedProperties() *postgres.SavedProperties {
-	p := &postgres.SavedProperties{
-		AccessRules: c.rules, TLS: c.tls.mode, TLSNames: c.tls.names,
-		BackupSchedule: c.backup.Schedule.Text(), BackupFullSchedule: c.backup.Full.Text(), BackupKeep: c.backup.keep,
-		BackupVerifySchedule: postgres.VerifyOff,
-	}
-	if c.backup.Verify.Every != 0 {
-		p.BackupVerifySchedule = c.backup.Verify.Text()
-	}
-	if c.strict {
-		p.Durability = postgres.Strict
-	}
-	for _, network := range c.allow {
-		p.Allow = append(p.Allow, network.String())
-	}
-	for _, s := range c.parameters {
-		p.AddParameter(s)
-	}
-	for name, secret := range map[string]string{
-		postgres.PropPassword: c.password, postgres.PropOwnerPassword: c.application.password, postgres.PropTLSSecret: c.tls.secret,
-	} {
-		if secret != "" {
-			p.Secrets = append(p.Secrets, name)
-		}
-	}
-	slices.Sort(p.Secrets)
-	return p
-}
-
 // keepProperties notes the properties on the newest full backup, which expires last. It runs no
 // program if they are there. Only the scheduler may call it, because an annotation and a backup
 // exclude each other.
-func (*supervisor) keepProperties(ctx context.Context, now *situation, b backRest, c catalog) error {
-	label, encoded := c.last(b.stanza, "full").Label, now.config.savedProperties().Encode()
+func keepProperties(ctx context.Context, now *backupView, b backRest, c catalog) error {
+	label, encoded := c.last(b.stanza, "full").Label, now.config.properties
 	if label == "" || c.details[label].notes[noteProperties] == encoded {
 		return nil
 	}
@@ -69,16 +37,6 @@ func (*supervisor) keepProperties(ctx context.Context, now *situation, b backRes
 		return fmt.Errorf("it cannot keep its properties in the repository: %w", err)
 	}
 	return nil
-}
-
-// properties returns the newest properties, or "". A text that is too long is cut, but stays so.
-func (c catalog) properties() string {
-	for _, b := range slices.Backward(c.backups) {
-		if encoded := c.details[b.Label].notes[noteProperties]; encoded != "" {
-			return encoded[:min(len(encoded), postgres.MaxSavedProperties+1)]
-		}
-	}
-	return ""
 }
 
 // answerReadProperties carries out postgres.ReadProperties.

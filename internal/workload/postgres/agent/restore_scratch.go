@@ -66,7 +66,7 @@ func (s *supervisor) testRestore(call postgres.RestoreTest) postgres.RestoreTest
 	if s == nil {
 		return postgres.RestoreTestAnswer{Fault: "the instance is not running"}
 	}
-	test, err := s.backups.restore.tests.place(call)
+	test, err := s.restores.tests.place(call)
 	switch {
 	case err != nil:
 		return postgres.RestoreTestAnswer{Fault: err.Error()}
@@ -113,7 +113,7 @@ func (s *supervisor) runRestoreTests(ctx context.Context) {
 		s.log("failed to remove an earlier test of a restore: %v", err)
 	}
 	for ; ctx.Err() == nil; changes.wait(ctx, untilChange) {
-		test := s.backups.restore.tests.current()
+		test := s.restores.tests.current()
 		if test == nil || test.ended() {
 			continue
 		}
@@ -136,7 +136,7 @@ func (s *supervisor) restoreScratch(ctx context.Context, scratch directory, test
 	switch {
 	case c.backup.Repository.Location == "":
 		return restored{}, errors.New("the database has no repository")
-	case !runsMember(now):
+	case !now.runsMember():
 		return restored{}, errors.New("its server is not running")
 	}
 	if err := scratch.renew(); err != nil {

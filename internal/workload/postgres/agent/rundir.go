@@ -18,14 +18,17 @@ func (d runDirectory) path(names ...string) string {
 	return filepath.Join(string(d), filepath.Join(names...))
 }
 
-func (d runDirectory) sockets() string      { return d.path("server") }
-func (d runDirectory) passwordFile() string { return d.path("server", "pgpass") }
-func (d runDirectory) settings() string     { return d.path("server", settingsFile) }
-func (d runDirectory) requests() string     { return d.path("role", "requests") }
+func (d runDirectory) sockets() string { return d.path("server") }
 
-// The role creates the grant before it asks for a promotion, and the supervisor promotes only while
-// the grant exists. A role that ends by force renames it, and removes it when the server is dead.
-func (d runDirectory) grant() string   { return d.path("role", "granted") }
+func (d runDirectory) passwordFile() string { return d.path("server", "pgpass") }
+
+func (d runDirectory) requests() string { return d.path("role", "requests") }
+
+// grant returns the path of a file that the role creates before it asks for a promotion. The
+// supervisor promotes only while that exists. A role that ends by force renames it, and removes it
+// when the server is dead.
+func (d runDirectory) grant() string { return d.path("role", "granted") }
+
 func (d runDirectory) revoked() string { return d.path("role", "revoked") }
 
 func (d runDirectory) create(owner *account) error {
@@ -42,6 +45,5 @@ func (d runDirectory) granted() bool {
 
 func (d runDirectory) writePassword(owner *account, password string) error {
 	escaped := strings.NewReplacer(`\`, `\\`, `:`, `\:`).Replace(password)
-	err := directory{d.sockets(), owner}.write(filepath.Base(d.passwordFile()), "*:*:*:*:"+escaped+"\n")
-	return err
+	return directory{d.sockets(), owner}.write(filepath.Base(d.passwordFile()), "*:*:*:*:"+escaped+"\n")
 }

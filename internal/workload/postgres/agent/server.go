@@ -42,13 +42,6 @@ func checkPort(port int) error {
 	return l.Close()
 }
 
-func checkUnused(d directory) error {
-	if pid := d.runningServer(); pid != 0 {
-		return fmt.Errorf("%s is in use by a server that clusd has not started (process %d): stop it", d.path, pid)
-	}
-	return nil
-}
-
 // noteEnd cleans up after a server that has ended by itself, or hangs.
 func (s *supervisor) noteEnd(ctx context.Context) error {
 	if s.dying {

@@ -22,26 +22,8 @@ import (
 // the run directory, which alone has what belongs to this node or this cluster. The data directory
 // gets one included file, and one block each of pg_hba.conf and pg_ident.conf.
 
-const (
-	settingsFile = "clusd.conf"
-	includeLine  = "include '" + settingsFile + "' # written by clusd; keep it last\n"
-	blockBegin   = "# BEGIN clusd: the cluster rewrites this block\n"
-	blockEnd     = "# END clusd\n"
-	// systemSockets is where the programs of the distributions look for a server's socket.
-	systemSockets = "/run/postgresql"
-)
-
-// defaults are settings that the property Parameters may change.
-var defaults = []postgres.Setting{
-	{Name: "synchronous_commit", Value: "on"},
-	{Name: "max_wal_senders", Value: "70"},
-	{Name: "max_replication_slots", Value: "70"},
-	{Name: "max_slot_wal_keep_size", Value: "10GB"},
-	{Name: "wal_keep_size", Value: "256MB"}, // a new primary has no slots yet, and a rewind reads old WAL
-	{Name: "wal_sender_timeout", Value: "10s"},
-	{Name: "wal_receiver_timeout", Value: "10s"},
-	{Name: "wal_retrieve_retry_interval", Value: "500ms"},
-}
+// systemSockets is where the programs of the distributions look for a server's socket.
+const systemSockets = "/run/postgresql"
 
 // safeWrites also apply when pg_rewind recovers a directory.
 var safeWrites = []postgres.Setting{{Name: "fsync", Value: "on"}, {Name: "full_page_writes", Value: "on"}, {Name: "wal_log_hints", Value: "on"}}
@@ -119,60 +101,6 @@ func (s *supervisor) fixedSettings() []postgres.Setting {
 	return append(settings, safeWrites...)
 }
 
-func arguments(settings []postgres.Setting) (args []string) {
-	for _, s := range settings {
-		args = append(args, "-c", s.Name+"="+s.Value)
-	}
-	return args
-}
-
-func settingsText(settings []postgres.Setting) string {
-	var b strings.Builder
-	b.WriteString("# clusd rewrites this file. Set the property Parameters of the clone instead.\n")
-	for _, s := range settings {
-		b.WriteString(settingLine(s))
-	}
-	return b.String()
-}
-
-var settingQuoter = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`)
-
-func settingLine(s postgres.Setting) string {
-	return s.Name + " = '" + settingQuoter.Replace(s.Value) + "'\n"
-}
-
-// withInclude makes the included file the last word of postgresql.conf.
-func withInclude(text string) string {
-	text = strings.ReplaceAll(strings.ReplaceAll(text, strings.TrimSuffix(includeLine, "\n")+"\r\n", ""), includeLine, "")
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		text += "\n"
-	}
-	return text + includeLine
-}
-
-var oldBlock = regexp.MustCompile(`(?ms)^# BEGIN clusd:.*?^# END clusd\r?(\n|\z)`)
-
-// withBlock puts lines at the top of a file, in place of an earlier block.
-func withBlock(lines string) func(string) string {
-	return func(text string) string { return blockBegin + lines + blockEnd + oldBlock.ReplaceAllString(text, "") }
-}
-
-var assignment = regexp.MustCompile(`^\s*([A-Za-z_]+)[\s=]`)
-
-// without turns the lines that set some settings into comments.
-func without(unwanted func(name string) bool) func(string) string {
-	return func(text string) string {
-		var b strings.Builder
-		for line := range strings.Lines(text) {
-			if name := assignment.FindStringSubmatch(line); name != nil && unwanted(strings.ToLower(name[1])) {
-				b.WriteString("# clusd sets this: ")
-			}
-			b.WriteString(line)
-		}
-		return b.String()
-	}
-}
-
 // notAlterable reports whether clusd undoes an ALTER SYSTEM of a setting.
 func notAlterable(name string) bool {
 	return postgres.Reserved(name) || postgres.Overridden(name) != "" || name == "synchronous_commit"
@@ -215,7 +143,7 @@ var clientRule = regexp.MustCompile(`(?m)^host all all (\S+) scram-sha-256\r?$`)
 
 // allowedNetworks returns the networks that accessRules has admitted in the block of a pg_hba.conf.
 func allowedNetworks(text string) (networks []string) {
-	for _, rule := range clientRule.FindAllStringSubmatch(oldBlock.FindString(text), -1) {
+	for _, rule := range clientRule.FindAllStringSubmatch(blockOf(text), -1) {
 		if network, err := netip.ParsePrefix(rule[1]); err == nil {
 			networks = append(networks, network.String())
 		}

@@ -147,3 +147,15 @@ func groupChanges(keys []string) (changes [][]string) {
 	}
 	return changes
 }
+
+// defaults are settings that the property Parameters may change.
+var defaults = []postgres.Setting{
+	{Name: "synchronous_commit", Value: "on"},
+	{Name: "max_wal_senders", Value: "70"},
+	{Name: "max_replication_slots", Value: "70"},
+	{Name: "max_slot_wal_keep_size", Value: "10GB"},
+	{Name: "wal_keep_size", Value: "256MB"}, // a new primary has no slots yet, and a rewind reads old WAL
+	{Name: "wal_sender_timeout", Value: "10s"},
+	{Name: "wal_receiver_timeout", Value: "10s"},
+	{Name: "wal_retrieve_retry_interval", Value: "500ms"},
+}

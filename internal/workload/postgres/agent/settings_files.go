@@ -17,11 +17,14 @@ import (
 
 // This file reads the configuration files as PostgreSQL does.
 
+// The files of a data directory that an administrator edits.
 const (
 	mainFile    = "postgresql.conf"
 	alteredFile = "postgresql.auto.conf" // ALTER SYSTEM writes it
 	accessFile  = "pg_hba.conf"
+)
 
+const (
 	maxIncludeDepth = 10 // as in PostgreSQL
 
 	letters    = `A-Za-z_\x{80}-\x{10FFFF}`
@@ -62,11 +65,11 @@ func unescapeSetting(escape string) string {
 }
 
 // readAsOwner reads a file that the configuration names. It may be outside the directory.
-func (d directory) readAsOwner(path string) (string, error) {
+func readAsOwner(d directory, path string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", err
 	}
-	if name, inside := strings.CutPrefix(path, d.path+"/"); inside && d.ownerHas(path) {
+	if name, inside := strings.CutPrefix(path, d.path+"/"); inside && ownerHas(d, path) {
 		if text, err := d.read(name); err == nil {
 			return text, nil
 		}
@@ -75,7 +78,7 @@ func (d directory) readAsOwner(path string) (string, error) {
 }
 
 // ownerHas reports whether a file belongs to the directory's owner, who may read it.
-func (d directory) ownerHas(path string) bool {
+func ownerHas(d directory, path string) bool {
 	var info unix.Stat_t
 	return unix.Stat(path, &info) == nil && info.Uid == d.owner.Uid && info.Mode&unix.S_IRUSR != 0
 }
@@ -89,14 +92,14 @@ func absolute(dir, path string) string {
 
 // readSettings returns the settings of a file and of those that it includes, but for clusd's own.
 // It stops at the first error.
-func (d directory) readSettings(path string, depth int) (settings []postgres.Setting, err error) {
+func readSettings(d directory, path string, depth int) (settings []postgres.Setting, err error) {
 	switch {
 	case path == filepath.Join(d.path, settingsFile):
 		return nil, nil
 	case depth > maxIncludeDepth:
 		return nil, fmt.Errorf("%s includes itself, or is nested too deeply", path)
 	}
-	text, err := d.readAsOwner(path)
+	text, err := readAsOwner(d, path)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +108,7 @@ func (d directory) readSettings(path string, depth int) (settings []postgres.Set
 		if !ok {
 			return settings, fmt.Errorf("line %d of %s has a syntax error", i+1, path)
 		}
-		more, failed := d.expand(s, filepath.Dir(path), depth+1)
+		more, failed := expand(d, s, filepath.Dir(path), depth+1)
 		if settings = append(settings, more...); failed != nil {
 			return settings, failed
 		}
@@ -114,7 +117,7 @@ func (d directory) readSettings(path string, depth int) (settings []postgres.Set
 }
 
 // expand returns the settings for which a line of a file in dir stands.
-func (d directory) expand(s postgres.Setting, dir string, depth int) (settings []postgres.Setting, err error) {
+func expand(d directory, s postgres.Setting, dir string, depth int) (settings []postgres.Setting, err error) {
 	if s.Name == "" {
 		return nil, nil
 	}
@@ -123,13 +126,13 @@ func (d directory) expand(s postgres.Setting, dir string, depth int) (settings [
 		if _, err = os.Stat(path); errors.Is(err, fs.ErrNotExist) && s.Name != "include" {
 			return nil, nil
 		}
-		return d.readSettings(path, depth)
+		return readSettings(d, path, depth)
 	case "include_dir":
 		entries, failed := os.ReadDir(path)
 		for _, e := range entries {
 			if failed == nil && !e.IsDir() && strings.HasSuffix(e.Name(), ".conf") && !strings.HasPrefix(e.Name(), ".") {
 				var more []postgres.Setting
-				more, failed = d.readSettings(filepath.Join(path, e.Name()), depth)
+				more, failed = readSettings(d, filepath.Join(path, e.Name()), depth)
 				settings = append(settings, more...)
 			}
 		}

@@ -18,8 +18,6 @@ import (
 const (
 	// retrialTime is the pause before refused settings are tried again. A missing file may have come.
 	retrialTime = 15 * time.Second
-	// fileInterval is the time between two checks of the files that an administrator may edit.
-	fileInterval = 2 * time.Second
 )
 
 // proposal is what the properties and the files ask for.
@@ -54,7 +52,7 @@ type review struct {
 // propose reads what is wanted. If postgresql.conf is broken, earlier stands in for it.
 func propose(d directory, c *config, instances int, earlier choices) proposal {
 	p := proposal{config: c, wanted: choices{}, instances: instances}
-	settings, err := d.readSettings(filepath.Join(d.path, mainFile), 0)
+	settings, err := readSettings(d, filepath.Join(d.path, mainFile), 0)
 	if err != nil {
 		if p.fileFault = err.Error(); earlier != nil {
 			settings = earlier.from(fromFiles)
@@ -132,7 +130,7 @@ func (r *review) conduct(ctx context.Context, t *trial, working choices) error {
 func (s *supervisor) reviewForStart() {
 	last := s.review.Load()
 	if last == nil {
-		s.proven = s.dir.readProven()
+		s.proven = readProven(s.dir)
 		last = &review{accepted: s.proven.Tried}
 	}
 	r := newReview(propose(s.dir, s.config, len(s.view.Peers), last.accepted), last)
@@ -213,7 +211,7 @@ func (r *review) due() bool {
 // needsEdit reports whether an administrator's change of the files must be corrected at once.
 // access is the block that pg_hba.conf must begin with.
 func (r *review) needsEdit(access string) bool {
-	return r.garbled || slices.ContainsFunc(r.refused, refusal.blocksServer) || !strings.HasPrefix(r.access, blockBegin+access+blockEnd)
+	return r.garbled || slices.ContainsFunc(r.refused, blocksServer) || !beginsWithBlock(r.access, access)
 }
 
 // fileSettings returns the line that includes postgresql.conf, or else what is accepted of it.

@@ -26,7 +26,7 @@ type provenSettings struct {
 	Used  choices `json:"used"`  // the last that a server has had in full
 }
 
-func (d directory) readProven() (p provenSettings) {
+func readProven(d directory) (p provenSettings) {
 	text, err := d.read(provenFile)
 	if err != nil || json.Unmarshal([]byte(text), &p) != nil {
 		return provenSettings{}
@@ -82,7 +82,7 @@ func (s *supervisor) rollBack(cause error) {
 
 // blocksServer reports whether a refused line of postgresql.auto.conf harms a running server. The
 // others stay until the next start, because further statements may complete them.
-func (r refusal) blocksServer() bool {
+func blocksServer(r refusal) bool {
 	name := nameInKey(r.keys[0])
 	return !r.kept && strings.HasPrefix(r.keys[0], fromAlter) && (strings.HasPrefix(r.reason, "unrecognized") || r.reason == tlsIsRequired ||
 		slices.Contains(sessionLibraries, name) || strings.HasSuffix(name, "_auth_delay"))
@@ -95,7 +95,7 @@ func (r *review) withoutRefused(text string, running bool) string {
 	for line := range strings.Lines(text) {
 		s, ok := parseSettingLine(line)
 		key := fromAlter + s.Name
-		at := slices.IndexFunc(r.refused, func(f refusal) bool { return slices.Contains(f.keys, key) && (!running || f.blocksServer()) })
+		at := slices.IndexFunc(r.refused, func(f refusal) bool { return slices.Contains(f.keys, key) && (!running || blocksServer(f)) })
 		earlier, had := r.accepted[key]
 		switch {
 		case !ok:

@@ -20,29 +20,6 @@ func TestStandbyNames(t *testing.T) {
 	}
 }
 
-func TestValuesStayText(t *testing.T) {
-	got := settingsText([]postgres.Setting{{Name: "archive_command", Value: `cp '%p' x\'`}})
-	if want := `archive_command = 'cp ''%p'' x\\'''` + "\n"; !strings.HasSuffix(got, want) {
-		t.Errorf("got %q", got)
-	}
-}
-
-func TestEditsKeepTheAdministratorsLines(t *testing.T) {
-	for _, end := range []string{"\n", "\r\n"} {
-		saved := func(text string) string { return strings.ReplaceAll(text, "\n", end) }
-		if got := withInclude(saved("a = 1\n" + includeLine + "b = 2")); got != saved("a = 1\n")+"b = 2\n"+includeLine {
-			t.Errorf("postgresql.conf: %q", got)
-		}
-		if got := withBlock("new\n")(saved("first\n" + withBlock("old\n")("last\n"))); got != withBlock("new\n")(saved("first\nlast\n")) {
-			t.Errorf("pg_hba.conf: %q", got)
-		}
-	}
-	got := without(postgres.Reserved)("work_mem = '8MB'\n  Synchronous_Standby_Names ''\n")
-	if got != "work_mem = '8MB'\n# clusd sets this:   Synchronous_Standby_Names ''\n" {
-		t.Errorf("postgresql.auto.conf: %q", got)
-	}
-}
-
 func TestAllowedNetworksComeFromTheBlock(t *testing.T) {
 	allow := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")}
 	block := accessRules([]types.PeerView{{Addresses: []string{"198.51.100.1"}}}, sharedRules(true, "host all all 10.0.0.0/8 scram-sha-256"), allow)
@@ -52,24 +29,6 @@ func TestAllowedNetworksComeFromTheBlock(t *testing.T) {
 			t.Errorf("got %q from %q", got, saved)
 		}
 	}
-}
-
-func FuzzEdits(f *testing.F) {
-	f.Add("port = 1\n" + blockBegin + "x\n" + blockEnd + includeLine)
-	f.Fuzz(func(t *testing.T, text string) {
-		if !strings.HasSuffix("\n"+withInclude(text), "\n"+includeLine) {
-			t.Errorf("the included file is not last in %q", withInclude(text))
-		}
-		if !strings.HasPrefix(withBlock("rule\n")(text), blockBegin+"rule\n"+blockEnd) {
-			t.Error("the block is not first")
-		}
-		if got := allowedNetworks(withBlock(accessRules(nil, "", nil))(text)); got != nil {
-			t.Errorf("an empty block admits %q", got)
-		}
-		if once := without(postgres.Reserved)(text); without(postgres.Reserved)(once) != once {
-			t.Errorf("a reserved setting is left in %q", once)
-		}
-	})
 }
 
 func TestOnlyNodesLogOnAsTheSupervisor(t *testing.T) {
@@ -105,24 +64,6 @@ func TestBadProperties(t *testing.T) {
 	}
 }
 
-func FuzzParseSettingLine(f *testing.F) {
-	for line, want := range map[string]string{
-		" Work_Mem=4MB # x\r\n": "work_mem=4MB", `a.b 'it''s \'#\101\n'`: "a.b=it's '#A\n", "a = -.5e3": "a=-.5e3", "a = en_US.UTF-8": "a=en_US.UTF-8",
-		"# x": "=", "abc": "", "a = b.c": "", "a = 4 MB": "", "a = /x": "", "a = 'x": "", "\ufeff# x": "", "a\x00=\x001": "",
-	} {
-		f.Add(line)
-		if s, ok := parseSettingLine(line); ok != (want != "") || ok && s.Name+"="+s.Value != want {
-			f.Errorf("%q: got %q, %v", line, s, ok)
-		}
-	}
-	f.Fuzz(func(t *testing.T, line string) {
-		s, _ := parseSettingLine(line)
-		if again, _ := parseSettingLine(settingLine(s)); again != s {
-			t.Errorf("%q is read back as %q", s, again)
-		}
-	})
-}
-
 func FuzzTrialFailure(f *testing.F) {
 	f.Add("LOG:  a\nCONTEXT:  line 1 of x\nFATAL:  could not load pg_hba.conf\n")
 	f.Fuzz(func(t *testing.T, out string) {
@@ -132,16 +73,11 @@ func FuzzTrialFailure(f *testing.F) {
 	})
 }
 
-func TestApproachKeepsAllThatWorks(t *testing.T) {
-	working := choices{"b": "good", "gone": "1"}
-	wanted := choices{"a": "needs z", "b": "bad", "ssl_cert_file": "1", "ssl_key_file": "1", "z": "1"}
-	got, refused := approach(working, wanted, func(c choices) string {
-		if c["b"] == "bad" || c["a"] != "" && c["z"] == "" || c["ssl_cert_file"] != c["ssl_key_file"] {
-			return "no"
+func FuzzAllowedNetworks(f *testing.F) {
+	f.Add(withBlock("host all all 10.0.0.0/8 scram-sha-256\n")(""))
+	f.Fuzz(func(t *testing.T, text string) {
+		if got := allowedNetworks(withBlock(accessRules(nil, "", nil))(text)); got != nil {
+			t.Errorf("an empty block admits %q", got)
 		}
-		return ""
 	})
-	if len(got.differences(wanted)) != 1 || got["b"] != "good" || len(refused) != 1 || refused[0].String() != "b is not applied (no)" {
-		t.Errorf("got %v, %v", got, refused)
-	}
 }

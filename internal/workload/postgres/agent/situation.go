@@ -4,22 +4,14 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
-	"clusd/internal/workload/postgres/rule"
-	"clusd/resmon/types"
 )
 
-// situation is what the supervisor's loop knew after its last tick. The tasks that run beside the
-// loop read it, and must not change it.
+// situation is a snapshot with the parts that only the tasks of this package read.
 type situation struct {
+	snapshot
 	config   *config
-	programs programs
-	view     *types.CloneView
-	record   *rule.Record // nil if the clone has none
-	self     marker
-	report   postgres.Report // its Run is "" while no server runs
-	server   *server         // nil while none runs; its plain fields belong to the loop
-	answered bool            // the server has answered a query
-	primary  bool            // the server has been promoted
+	server   *server // nil while none runs; its plain fields belong to the loop
+	answered bool    // the server has answered a query
 }
 
 // outline is the part of a situation whose change the tasks must see at once.
@@ -48,9 +40,11 @@ func (now *situation) outline() outline {
 // share passes the state of the loop to the tasks, and wakes them if its outline has changed.
 func (s *supervisor) share() {
 	now := &situation{
-		config: s.config, programs: s.programs, view: s.view, record: s.record, self: s.self,
-		report: s.voice.last.report, primary: s.server != nil && s.server.promoted,
-		server: s.server, answered: s.server != nil && s.server.answered,
+		snapshot: snapshot{
+			programs: s.programs, view: s.view, record: s.record, self: s.self,
+			report: s.voice.last.report, primary: s.server != nil && s.server.promoted,
+		},
+		config: s.config, server: s.server, answered: s.server != nil && s.server.answered,
 	}
 	if old := s.situation.Swap(now); old == nil || old.outline() != now.outline() {
 		s.changes.notify()
@@ -61,6 +55,6 @@ func (s *supervisor) share() {
 // returns when its context ends.
 func (s *supervisor) tasks() []func(context.Context) {
 	return []func(context.Context){
-		s.checkHealth, s.checkPrimaryPort, s.runBackups, s.runInspections, s.runTrials, s.runApplication, s.runRestoreTests,
+		s.checkHealth, s.checkPrimaryPort, s.backups.runTasks, s.runInspections, s.runTrials, s.runApplication, s.runRestoreTests,
 	}
 }

@@ -60,19 +60,9 @@ func (s *supervisor) slotSettings() []postgres.Setting {
 	return append(settings, postgres.Setting{Name: "sync_replication_slots", Value: "off"})
 }
 
-// hasLogicalSlots reports whether the file of some slot names a database.
-func (d directory) hasLogicalSlots() bool {
-	const at = 16 + 64                         // after the header and the name
-	names, _ := d.below("pg_replslot").names() // the server reports its lack
-	return slices.ContainsFunc(names, func(name string) bool {
-		state, err := d.read("pg_replslot/" + name + "/state")
-		return err == nil && len(state) >= at+4 && state[at:at+4] != "\x00\x00\x00\x00"
-	})
-}
-
 // forbidsBlindStart reports whether the server would refuse to start without hot_standby.
 func (s *supervisor) forbidsBlindStart() bool {
-	return s.programs.major >= 16 && s.dir.hasLogicalSlots()
+	return s.programs.major >= 16 && hasLogicalSlots(s.dir)
 }
 
 // endSlotSync ends the process that copies slots. A promotion waits for it, and it may be waiting

@@ -143,6 +143,4 @@ func scoreOf(p types.PeerView, clone string) uint64 {
 	return number(p.Attributes[types.ScorePrefix+strings.ToLower(clone)])
 }
 
-func reportsFullDisk(p types.PeerView, clone string) bool {
-	return p.Up && hasFinding(reportOf(p, clone).Findings, postgres.DiskFull)
-}
+func isReleased(d disk) bool { return d.released }

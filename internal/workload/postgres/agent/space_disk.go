@@ -26,6 +26,12 @@ const (
 	aftercareTime = 10 * time.Minute
 )
 
+// A disk is low below leastRoom, or below both ampleRoom and a twentieth of its size.
+const (
+	leastRoom = 128 << 20
+	ampleRoom = 5 << 30
+)
+
 // disk is a file system of the data or of the WAL at one moment. Its figures are in bytes.
 type disk struct {
 	path       string
@@ -62,8 +68,6 @@ func (d disk) comfortable() uint64 {
 func (d disk) tight() bool {
 	return d.released || d.room < max(d.comfortable(), d.ample()+2*d.unit)+2*d.unit
 }
-
-func isReleased(d disk) bool { return d.released }
 
 // disks returns the file systems of the directory that answer. The last one has the WAL.
 func (d directory) disks() []disk {
@@ -189,3 +193,9 @@ func (d disk) lacksReserve() bool {
 
 // isShort reports whether any disk of the directory is short.
 func (d directory) isShort() bool { return slices.ContainsFunc(d.disks(), disk.short) }
+
+// sameFileSystem reports whether two paths are known to lead to one file system.
+func sameFileSystem(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
+}

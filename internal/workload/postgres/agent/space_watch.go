@@ -46,7 +46,7 @@ func (s *supervisor) watchSpace(ctx context.Context) {
 	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
 		limit = fileInterval
 		now := s.situation.Load()
-		if !holdsEpoch(now) {
+		if !now.holdsEpoch() {
 			s.reportSpace(nil)
 			continue
 		}
@@ -62,13 +62,6 @@ func (s *supervisor) watchSpace(ctx context.Context) {
 			limit = min(slowTick<<min(w.failures, 7), maxSpacePause)
 		}
 	}
-}
-
-// holdsEpoch reports whether the directory is a member of the recorded epoch, and is not being
-// repaired. Its server need not run.
-func holdsEpoch(now *situation) bool {
-	return now != nil && now.record != nil && now.self.ID != "" && now.self.Epoch == now.record.Epoch &&
-		now.report.State != postgres.Copying && now.report.State != postgres.Rewinding
 }
 
 func (w *spaceWatch) noteFailure(ctx context.Context, err error) {
@@ -97,7 +90,7 @@ func (w *spaceWatch) step(ctx context.Context, now *situation) error {
 	w.yield(now, slices.ContainsFunc(disks, isReleased))
 	switch {
 	case !now.answered || now.server.end() != nil:
-	case runsPrimary(now):
+	case now.runsPrimary():
 		err = errors.Join(err, w.freeWAL(ctx, now, disks[len(disks)-1]))
 	case slices.ContainsFunc(disks, disk.short):
 		c := s.localSession()
@@ -133,7 +126,7 @@ func (w *spaceWatch) yield(now *situation, released bool) {
 	w.yielded = w.yielded && released
 	heir := standbyWithRoom(now.record, now.view, now.config.clone)
 	switch {
-	case !released || w.yielded || heir == "" || !runsPrimary(now):
+	case !released || w.yielded || heir == "" || !now.runsPrimary():
 		w.outdone = time.Time{}
 	case w.outdone.IsZero():
 		w.outdone = time.Now()

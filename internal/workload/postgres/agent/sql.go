@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -15,16 +14,10 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
-	"clusd/resmon/types"
 )
 
-const (
-	// askTime limits a connection, and a query that does no work.
-	askTime = 2 * time.Second
-	// A source waits this long for a standby, or for a copy, that takes no data.
-	streamPatience = 10 * time.Second
-	copyPatience   = time.Minute
-)
+// askTime limits a connection, and a query that does no work.
+const askTime = 2 * time.Second
 
 // session is a connection of postgres.Role that opens when it is needed.
 type session struct {
@@ -37,35 +30,6 @@ type session struct {
 
 	conn     *pgconn.PgConn
 	detoured time.Time // when conn was opened, unless that went the usual way
-}
-
-// localSession returns a session with this node's server. Any goroutine may call it.
-func (s *supervisor) localSession() *session {
-	c := &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.latest.Load().port)}
-	if now := s.situation.Load(); now != nil {
-		c.major = now.programs.major
-	}
-	return c
-}
-
-// sessionOn returns a session with the server on another node, at its own address.
-func (s *supervisor) sessionOn(p types.PeerView) *session {
-	c := s.localSession()
-	c.target, c.password = s.target(p)+" require_auth=scram-sha-256", s.latest.Load().replicationPassword
-	return c
-}
-
-func (s *supervisor) target(p types.PeerView) string {
-	return fmt.Sprintf("host=%s port=%d sslmode=%s", p.Addresses[0], s.latest.Load().port, s.sslMode())
-}
-
-// connectionString is for the programs of PostgreSQL. They notice a dead source within 10 s. The
-// source gives up on them after patience: while it waits to send, it cannot release their slot, and
-// its checkpoints may wait for that.
-func (s *supervisor) connectionString(p types.PeerView, patience time.Duration) string {
-	return fmt.Sprintf("%s user=%s passfile=%s connect_timeout=2 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 "+
-		"tcp_user_timeout=10000 options=-ctcp_user_timeout=%d",
-		s.target(p), postgres.Role, s.run.passwordFile(), patience.Milliseconds())
 }
 
 // connect opens the connection. Users can take all ordinary connections, and can drop the database

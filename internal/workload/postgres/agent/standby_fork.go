@@ -2,12 +2,9 @@ package agent
 
 import (
 	"context"
-	"encoding/binary"
+	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
-	"syscall"
 
 	"clusd/internal/api/postgres"
 )
@@ -47,41 +44,20 @@ func (s *supervisor) passTornRecord(ctx context.Context, fork postgres.LSN) (kil
 	})
 }
 
-// tornAt returns the file of an old timeline that goes on from a fork to its last page, and the
-// missing file that replaces it. It returns "" if there is no such pair.
-func (w *walListing) tornAt(fork postgres.LSN) (from, to string) {
-	index := uint64(fork) / w.size
-	to = w.name(index)
-	for _, timeline := range slices.Sorted(maps.Keys(w.history.ends)) {
-		name := segmentFile(timeline, index, w.size)
-		if w.history.ends[timeline] == fork && !inSorted(w.files, to) && w.reachesLastPage(name) {
-			from = name
-		}
-	}
-	return from, to
-}
-
-func (w *walListing) reachesLastPage(name string) bool {
-	const page = 8 << 10
-	root, err := w.dir.open()
-	if err != nil {
-		return false
-	}
-	defer root.Close() //nolint:errcheck // a directory
-	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return false
-	}
-	defer f.Close() //nolint:errcheck // nothing is written
-	var header [16]byte
-	_, err = f.ReadAt(header[:], int64(w.size-page))
-	return err == nil && binary.NativeEndian.Uint64(header[8:]) == (w.index(name)+1)*w.size-page
-}
-
 // zeros is an endless reader of zero bytes.
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) {
 	clear(p)
 	return len(p), nil
+}
+
+// cannotSend reports whether the primary is known to lack the file for a position that it has passed.
+func (s *supervisor) cannotSend(ctx context.Context, from *source, at postgres.LSN) bool {
+	if at == 0 || from.segment == 0 {
+		return false
+	}
+	rows, err := s.onSource(ctx, from, fmt.Sprintf("select (pg_stat_file('pg_wal/%s', true)).size is null and pg_current_wal_flush_lsn() > pg_lsn(%d)",
+		from.history.sentFile(at, from.segment), at))
+	return err == nil && rows[0][0] == "t"
 }

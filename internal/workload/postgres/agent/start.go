@@ -37,7 +37,7 @@ func (s *supervisor) start(blind bool) error {
 	} else if s.failedStarts > 0 {
 		extra = s.raisedLimits()
 	}
-	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path, "--config-file=" + s.run.settings()}, arguments(append(s.fixedSettings(), extra...))...), "")
+	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path, "--config-file=" + filepath.Join(s.run.sockets(), settingsFile)}, arguments(append(s.fixedSettings(), extra...))...), "")
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (s *supervisor) correctMode() error {
 func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
 	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // the start reports the fault
 	for _, limit := range control.primaryLimits() {
-		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path, "--config-file="+s.run.settings())
+		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path, "--config-file="+filepath.Join(s.run.sockets(), settingsFile))
 		if err == nil && number(strings.TrimSpace(own)) < number(limit.Value) {
 			settings = append(settings, limit)
 		}
@@ -98,7 +98,7 @@ func (s *supervisor) misconfigured() bool {
 	if r.ruleFault != "" {
 		return true
 	}
-	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path, "--config-file="+s.run.settings())
+	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path, "--config-file="+filepath.Join(s.run.sockets(), settingsFile))
 	return err != nil
 }
 

@@ -2,10 +2,8 @@ package agent
 
 import (
 	"errors"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,80 +11,6 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/resmon/types"
 )
-
-const firstSegment = "000000010000000000000001"
-
-func succeed(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// linkNewWAL gives a directory a link to some WAL in a home.
-func linkNewWAL(t *testing.T, d, home directory, link string) directory {
-	t.Helper()
-	wal, err := newWAL(home, "shop")
-	succeed(t, err)
-	succeed(t, wal.write(firstSegment, "wal"), wal.below("archive_status").make(), os.Symlink(wal.path, d.below(link).path))
-	return wal
-}
-
-func TestWALLastsAsLongAsItsDirectory(t *testing.T) {
-	d, home := ownDirectory(t), ownDirectory(t)
-	var all []directory
-	for _, superseded := range []bool{false, false, true, true} {
-		staged := d.beside(stagedEnding)
-		succeed(t, staged.renew())
-		all = append(all, linkNewWAL(t, staged, home, walLink))
-		succeed(t, d.install(superseded))
-	}
-	all = append(all, linkNewWAL(t, d, home, spareLink)) // a move that was interrupted
-	twin := d.beside(stagedEnding)
-	succeed(t, d.removeSpareWAL(), twin.renew(), os.Symlink(d.linked(walLink), twin.below(walLink).path), twin.discard())
-	for i, want := range []bool{true, false, true, true, false} {
-		if got := all[i].has(firstSegment); got != want {
-			t.Errorf("WAL %d exists: %v, want %v", i, got, want)
-		}
-	}
-	succeed(t, os.RemoveAll(d.kept()))
-	if got := d.strayWAL("shop"); !slices.Equal(got, []string{all[0].path}) {
-		t.Errorf("the stray WAL is %q, want %s", got, all[0].path)
-	}
-}
-
-func TestAdoptedLinkLosesOnlyItsWAL(t *testing.T) {
-	d, home := ownDirectory(t), ownDirectory(t)
-	succeed(t, d.renew(), home.renew(), home.write(firstSegment, "wal"), home.write("notes", "mine"),
-		os.Symlink(home.path, d.below(walLink).path), d.discard())
-	if got, err := home.names(); !slices.Equal(got, []string{"notes"}) {
-		t.Errorf("%q remain (%v)", got, err)
-	}
-}
-
-func TestInterruptedRewindReturnsOwnFiles(t *testing.T) {
-	d := ownDirectory(t)
-	succeed(t, d.renew(), d.below("certs").make())
-	files := map[string]string{
-		"server.key": "own", "certs/a.crt": "own", markerFile: "own", "pg_hba.conf": "own",
-		"postgresql.conf": "source", "clusd.origin": "source", "backup_label": "source",
-	}
-	for name := range files {
-		succeed(t, d.write(name, "own"))
-	}
-	succeed(t, os.Chmod(d.below("pg_hba.conf").path, 0o400), d.setOwnFilesAside(), d.below("certs").make())
-	files["certs/b.crt"] = "source"
-	for name := range files {
-		succeed(t, d.write(name, "source"))
-	}
-	// The first attempt to take them back is interrupted too.
-	succeed(t, between(d.beside(ownEnding), d, []string{"certs"}, overlay), d.takeOwnFilesBack())
-	for name, want := range files {
-		if got, err := d.read(name); got != want {
-			t.Errorf("%s has %q (%v), want %q", name, got, err, want)
-		}
-	}
-}
 
 func TestOnlyALastingRefusalIsShown(t *testing.T) {
 	var r repairs

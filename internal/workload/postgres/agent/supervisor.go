@@ -15,10 +15,7 @@ import (
 )
 
 const (
-	// A supervisor looks at the cluster and at its server once in each tick. The ticks are quick
-	// for a while after its state has changed.
-	slowTick  = 500 * time.Millisecond
-	quickTick = 100 * time.Millisecond
+	// quickTime is how long the ticks are quick after the state has changed.
 	quickTime = 10 * time.Second
 	// stuckTime is how long a supervisor may be held up, as by a dead disk, before its instance
 	// fails.
@@ -72,7 +69,8 @@ type supervisor struct {
 	repair    repairs
 	voice     voice
 	slots     slots
-	backups   backups
+	backups   *backups
+	restores  restoreState
 	replacing replacing
 	errands   errands
 }
@@ -88,6 +86,7 @@ func newSupervisor(ctx context.Context, env instanceEnv, id string, c *config) (
 		requests: make(chan request, 1), woken: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	s.errands.queue = make(chan *errand, 1)
+	s.backups = backupsOf(s)
 	s.latest.Store(c)
 	s.local = s.localSession()
 	if err = errors.Join(s.dir.checkMovable(), checkUnused(s.dir), checkPort(c.port)); err != nil {
@@ -172,13 +171,6 @@ func (s *supervisor) interrupt() {
 }
 
 func (s *supervisor) log(format string, args ...any) { s.output(fmt.Sprintf(format, args...)) }
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
 
 func (s *supervisor) loop() {
 	for s.lifetime.Err() == nil {

@@ -71,7 +71,7 @@ func TestWhoseCertificate(t *testing.T) {
 		{required, choices{fromParameters + "ssl": "off"}, ours},
 		{required, choices{fromFiles + "ssl_cert_file": "own.crt"}, theirs},
 	} {
-		if got := fmt.Sprint(c.config.settings(directory{path: t.TempDir()}, c.set, "f")); got != c.want {
+		if got := fmt.Sprint(c.config.settings(directory{t.TempDir(), nil}, c.set, "f")); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

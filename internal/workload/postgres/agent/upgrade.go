@@ -119,7 +119,7 @@ func (u *upgrader) takeConfiguration() error {
 		if !u.from.has(name) {
 			continue
 		}
-		text, err := u.from.readAsOwner(u.from.below(name).path)
+		text, err := readAsOwner(u.from, u.from.below(name).path)
 		if err != nil {
 			return err
 		}

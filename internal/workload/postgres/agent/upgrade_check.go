@@ -130,11 +130,11 @@ func findUpgradePrograms(owner *account, c *config, major int) (programs, error)
 // build from source all keep them in lib beside bin, or in its subdirectory postgresql.
 func compareLibraries(old, next programs) (present, missing []string) {
 	for _, dir := range []string{"../lib", "../lib/postgresql"} {
-		names, _ := directory{path: old.path(dir)}.names() // one of the two is missing
+		names, _ := directory{old.path(dir), nil}.names() // one of the two is missing
 		for _, name := range names {
 			switch {
 			case filepath.Ext(name) != ".so":
-			case directory{path: next.path("../lib")}.has(name), directory{path: next.path("../lib/postgresql")}.has(name):
+			case directory{next.path("../lib"), nil}.has(name), directory{next.path("../lib/postgresql"), nil}.has(name):
 				present = append(present, name)
 			default:
 				missing = append(missing, name)

@@ -3,7 +3,6 @@ package agent
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -32,17 +31,6 @@ func recordEnd(flushed postgres.LSN) postgres.LSN {
 	}
 	return flushed
 }
-
-// number parses a decimal number. It returns 0 for other texts.
-func number(text string) uint64 {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return 0
-	}
-	return n
-}
-
-var segmentName = regexp.MustCompile(`^[0-9A-F]{8}([0-9A-F]{8})([0-9A-F]{8})$`)
 
 // segmentStart returns the position at which a file of WAL begins. ok is false for other files.
 func segmentStart(name string, size uint64) (start postgres.LSN, ok bool) {

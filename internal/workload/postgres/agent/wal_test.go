@@ -68,6 +68,5 @@ func FuzzServerTexts(f *testing.F) {
 			t.Error("the primary's own timeline has diverged")
 		}
 		segmentStart(text, 16<<20)
-		new(lastWords).addAll(text)
 	})
 }

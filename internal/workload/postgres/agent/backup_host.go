@@ -1,0 +1,59 @@
+package agent
+
+import (
+	"context"
+
+	"clusd/internal/api/postgres"
+	"clusd/resmon/types"
+)
+
+// This file connects the supervisor to archiving and backups.
+
+// backedUp is a supervisor as the tasks of archiving and backups see it. It has nothing that belongs
+// to the loop.
+type backedUp struct{ s *supervisor }
+
+func backupsOf(s *supervisor) *backups {
+	return newBackups(backupParts{dir: s.dir, run: s.run, findings: &s.findings, changes: &s.changes}, backedUp{s})
+}
+
+func (b backedUp) Snapshot() (*snapshot, *backupSettings) {
+	now := b.s.situation.Load()
+	return &now.snapshot, &now.config.backup
+}
+
+func (b backedUp) Settings() *backupSettings           { return &b.s.latest.Load().backup }
+func (b backedUp) Suspended() bool                     { return b.s.suspended.Load() }
+func (b backedUp) InMaintenance() bool                 { return b.s.env.InMaintenance() }
+func (b backedUp) Wake()                               { b.s.wake() }
+func (b backedUp) Log(line string)                     { b.s.output(line) }
+func (b backedUp) LocalSession() *session              { return b.s.localSession() }
+func (b backedUp) SessionOn(p types.PeerView) *session { return b.s.sessionOn(p) }
+func (b backedUp) Scope() types.Scope                  { return b.s.env.Scope() }
+
+func (b backedUp) Launch(path string, args []string) (*process, error) {
+	return b.s.launch(path, args, "")
+}
+
+func (b backedUp) SetAttribute(ctx context.Context, name string, value *string) error {
+	return b.s.env.RecordKeeper().SetAttributes(ctx, b.s.id, map[string]*string{name: value})
+}
+
+// archiveSettings returns the settings of archiving and of a full disk. No copy of the directory
+// contains them.
+func (s *supervisor) archiveSettings() []postgres.Setting {
+	var run string
+	if s.server != nil {
+		run = s.server.id
+	}
+	return append(s.backups.plannedSettings(s.parameters, run), s.spaceSettings()...)
+}
+
+// saveUnarchived runs before a rewind or a copy.
+func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
+	if s.self.Epoch != s.record.Epoch { // the directory is kept
+		return nil
+	}
+	primary := primaryWAL{attributes: from.peer.Attributes, term: from.term, history: from.history, oldest: from.oldest}
+	return s.backups.saveUnarchived(ctx, s.record.Epoch, primary, s.beat)
+}

@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"regexp"
+	"strings"
+
+	"clusd/internal/api/postgres"
+)
+
+// This file writes settings, and edits the files that clusd shares with the administrator.
+
+// settingsFile is the file that clusd owns.
+const settingsFile = "clusd.conf"
+
+const (
+	includeLine = "include '" + settingsFile + "' # written by clusd; keep it last\n"
+	blockBegin  = "# BEGIN clusd: the cluster rewrites this block\n"
+	blockEnd    = "# END clusd\n"
+)
+
+func arguments(settings []postgres.Setting) (args []string) {
+	for _, s := range settings {
+		args = append(args, "-c", s.Name+"="+s.Value)
+	}
+	return args
+}
+
+func settingsText(settings []postgres.Setting) string {
+	var b strings.Builder
+	b.WriteString("# clusd rewrites this file. Set the property Parameters of the clone instead.\n")
+	for _, s := range settings {
+		b.WriteString(settingLine(s))
+	}
+	return b.String()
+}
+
+var settingQuoter = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`)
+
+func settingLine(s postgres.Setting) string {
+	return s.Name + " = '" + settingQuoter.Replace(s.Value) + "'\n"
+}
+
+// withInclude makes the included file the last word of postgresql.conf.
+func withInclude(text string) string {
+	text = strings.ReplaceAll(strings.ReplaceAll(text, strings.TrimSuffix(includeLine, "\n")+"\r\n", ""), includeLine, "")
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text + includeLine
+}
+
+var oldBlock = regexp.MustCompile(`(?ms)^# BEGIN clusd:.*?^# END clusd\r?(\n|\z)`)
+
+// withBlock puts lines at the top of a file, in place of an earlier block.
+func withBlock(lines string) func(string) string {
+	return func(text string) string { return blockBegin + lines + blockEnd + oldBlock.ReplaceAllString(text, "") }
+}
+
+// blockOf returns the block that withBlock has put into a file, or "".
+func blockOf(text string) string { return oldBlock.FindString(text) }
+
+// beginsWithBlock reports whether withBlock has put these lines into a file.
+func beginsWithBlock(text, lines string) bool {
+	return strings.HasPrefix(text, blockBegin+lines+blockEnd)
+}
+
+var assignment = regexp.MustCompile(`^\s*([A-Za-z_]+)[\s=]`)
+
+// without turns the lines that set some settings into comments.
+func without(unwanted func(name string) bool) func(string) string {
+	return func(text string) string {
+		var b strings.Builder
+		for line := range strings.Lines(text) {
+			if name := assignment.FindStringSubmatch(line); name != nil && unwanted(strings.ToLower(name[1])) {
+				b.WriteString("# clusd sets this: ")
+			}
+			b.WriteString(line)
+		}
+		return b.String()
+	}
+}
