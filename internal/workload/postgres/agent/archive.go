@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
@@ -26,7 +27,7 @@ const (
 // archivist is the state of the task that looks after archiving.
 type archivist struct {
 	s           *backups
-	state, work directory // beside the data directory, and in the run directory
+	state, work pgdata.Directory // beside the data directory, and in the run directory
 	own         ownArchiving
 	active      bool // WAL goes to a repository, or to the administrator's archive
 	ledger      ledger
@@ -44,8 +45,8 @@ type archivist struct {
 }
 
 func (s *backups) runArchivist(ctx context.Context) {
-	a := &archivist{s: s, state: s.dir.beside(archiveEnding), work: s.archiveWork()}
-	text, _ := a.state.read(ledgerFile) // the other members have it too
+	a := &archivist{s: s, state: s.dir.Beside(archiveEnding), work: s.archiveWork()}
+	text, _ := a.state.Read(ledgerFile) // the other members have it too
 	a.ledger = decodeLedger(text)
 	a.rescued = a.ledger.Hole
 	changes := s.changes.subscribe()
@@ -82,7 +83,9 @@ func (s *backups) runArchivist(ctx context.Context) {
 	}
 }
 
-func (s *backups) archiveWork() directory { return directory{s.run.path("archive"), s.dir.owner} }
+func (s *backups) archiveWork() pgdata.Directory {
+	return pgdata.NewDirectory(s.run.Path("archive"), s.dir.Owner())
+}
 
 // handOverArchive publishes what a primary has archived while it shut down, because an
 // administrator's command may refuse to archive that again.
@@ -119,7 +122,7 @@ func (a *archivist) step(ctx context.Context, now *backupView) (*walListing, err
 		return nil, nil
 	}
 	w, err := listWAL(a.s.dir)
-	if err = errors.Join(err, ensureDirectories(a.work, a.state, a.s.asideDirectory(a.ledger.Epoch))); err != nil {
+	if err = errors.Join(err, pgdata.EnsureDirectories(a.work, a.state, a.s.asideDirectory(a.ledger.Epoch))); err != nil {
 		return nil, err
 	}
 	if a.opened == now.report.Run {
@@ -204,7 +207,7 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *walListing) 
 	}
 	began := time.Now()
 	for name := range w.between(a.ledger.Archived, boundAfter(w.newest())) {
-		if time.Since(began) > askTime || a.s.run.granted() { // the ledger may have changed, or the server may be promoted
+		if time.Since(began) > askTime || a.s.run.Granted() { // the ledger may have changed, or the server may be promoted
 			break
 		}
 		switch has := inSorted(w.files, name); {
@@ -248,7 +251,7 @@ func (a *archivist) open(ctx context.Context, now *backupView, w *walListing) er
 		}
 	}
 	marked, err := listWAL(a.s.dir)
-	if err = errors.Join(err, a.work.remove("failure")); err != nil {
+	if err = errors.Join(err, a.work.Remove("failure")); err != nil {
 		return err
 	}
 	a.opened, a.searching = now.report.Run, time.Time{}

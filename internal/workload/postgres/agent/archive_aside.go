@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file archives WAL out of turn: segments that the primary lacks, and those that its archiver
@@ -21,8 +22,8 @@ const (
 )
 
 // asideDirectory is named after the epoch, because the timelines of two epochs may collide.
-func (s *backups) asideDirectory(epoch string) directory {
-	return s.dir.beside(archiveEnding + "/" + epoch)
+func (s *backups) asideDirectory(epoch string) pgdata.Directory {
+	return s.dir.Beside(archiveEnding + "/" + epoch)
 }
 
 // primaryWAL describes the primary from which a member is about to be rewound or copied.
@@ -37,8 +38,8 @@ type primaryWAL struct {
 // segments that the primary lacks.
 // epoch is that of the directory and of the record. beat is called for each segment.
 func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primaryWAL, beat func()) error {
-	state, primary := s.dir.beside(archiveEnding), decodeLedger(from.attributes[ledgerAttribute(s.instance.Settings().clone)])
-	text, _ := state.read(ledgerFile) // then the primary's ledger decides
+	state, primary := s.dir.Beside(archiveEnding), decodeLedger(from.attributes[ledgerAttribute(s.instance.Settings().clone)])
+	text, _ := state.Read(ledgerFile) // then the primary's ledger decides
 	own := decodeLedger(text).withReceipt(state)
 	if own.Epoch != epoch { // nothing is archived
 		return nil
@@ -67,7 +68,7 @@ func (s *backups) setAside(ctx context.Context, w *walListing, epoch string, wan
 	defer s.settingAside.Unlock()
 	aside, newest := s.asideDirectory(epoch), w.newest()
 	for _, name := range w.files {
-		if ctx.Err() != nil || name > newest || name != w.name(w.index(name)) || !wanted(name) || aside.has(name) {
+		if ctx.Err() != nil || name > newest || name != w.name(w.index(name)) || !wanted(name) || aside.Has(name) {
 			continue
 		}
 		if err := storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) }); err != nil {
@@ -83,17 +84,17 @@ func (s *backups) moveAside(w *walListing, epoch, name string) error {
 	s.settingAside.Lock()
 	defer s.settingAside.Unlock()
 	aside := s.asideDirectory(epoch)
-	if err := ensureDirectories(s.dir.beside(archiveEnding), aside); err != nil {
+	if err := pgdata.EnsureDirectories(s.dir.Beside(archiveEnding), aside); err != nil {
 		return err
 	}
-	err := w.dir.move(name, aside)
+	err := w.dir.Move(name, aside)
 	if errors.Is(err, syscall.EXDEV) { // the original is deleted like any old segment
 		return storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) })
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(w.statuses().remove(name+".ready"), w.statuses().remove(name+".done"))
+	return errors.Join(w.statuses().Remove(name+".ready"), w.statuses().Remove(name+".done"))
 }
 
 // runAside archives the files that were set aside.
@@ -109,35 +110,35 @@ func (s *backups) runAside(ctx context.Context) {
 }
 
 // archiveAside tries each file, and describes the first failure.
-func (s *backups) archiveAside(ctx context.Context, aside directory) (fault string) {
-	names, _ := aside.names() // the archivist reports a broken directory
+func (s *backups) archiveAside(ctx context.Context, aside pgdata.Directory) (fault string) {
+	names, _ := aside.Names() // the archivist reports a broken directory
 	for _, name := range names {
 		if timelineOfFile(name) == 0 || ctx.Err() != nil {
 			continue
 		}
 		err := s.archiveFile(ctx, aside, name)
 		if err == nil {
-			err = aside.remove(name)
+			err = aside.Remove(name)
 		}
 		if err != nil && fault == "" {
-			fault = fmt.Sprintf("the archive does not take %s, which a former primary may have archived", filepath.Join(aside.path, name))
+			fault = fmt.Sprintf("the archive does not take %s, which a former primary may have archived", filepath.Join(aside.Path(), name))
 		}
 	}
 	return fault
 }
 
 // archiveFile runs the archive_command for a file, as the archiver would.
-func (s *backups) archiveFile(ctx context.Context, from directory, name string) error {
+func (s *backups) archiveFile(ctx context.Context, from pgdata.Directory, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, asideTime)
 	defer cancel()
-	relative, _ := filepath.Rel(s.dir.path, from.path) // as %p is; both paths are absolute
+	relative, _ := filepath.Rel(s.dir.Path(), from.Path()) // as %p is; both paths are absolute
 	p, err := s.instance.Launch("/usr/bin/env", []string{
-		"--chdir", s.dir.path, "/bin/sh",
-		filepath.Join(s.archiveWork().path, scriptFile), filepath.Join(relative, name), name, "kept",
+		"--chdir", s.dir.Path(), "/bin/sh",
+		filepath.Join(s.archiveWork().Path(), scriptFile), filepath.Join(relative, name), name, "kept",
 	})
 	if err != nil {
 		return err
 	}
 	defer p.Signal(syscall.SIGKILL)
-	return p.wait(ctx)
+	return p.Wait(ctx)
 }

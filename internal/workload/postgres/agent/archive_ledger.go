@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -61,7 +62,7 @@ func ledgerAttribute(clone string) string { return "wal-archive-" + strings.ToLo
 
 // decodeLedger returns a zero ledger for a text that is none.
 func decodeLedger(text string) (l ledger) {
-	if json.Unmarshal([]byte(text), &l) != nil || l.Archived != "" && !segmentName.MatchString(strings.TrimSuffix(l.Archived, "+")) {
+	if json.Unmarshal([]byte(text), &l) != nil || l.Archived != "" && !pgdata.SegmentName.MatchString(strings.TrimSuffix(l.Archived, "+")) {
 		return ledger{}
 	}
 	return l
@@ -97,9 +98,9 @@ func (l ledger) merged(other ledger) ledger {
 func (l ledger) receiptPrefix() string { return fmt.Sprintf("%s %d ", l.Epoch, l.Term) }
 
 // withReceipt adds what the archiver has delivered since the ledger was written, as in a shutdown.
-func (l ledger) withReceipt(state directory) ledger {
-	text, _ := state.read(receiptFile) // a standby has none
-	if name, ok := strings.CutPrefix(strings.TrimSpace(text), l.receiptPrefix()); ok && segmentName.MatchString(name) {
+func (l ledger) withReceipt(state pgdata.Directory) ledger {
+	text, _ := state.Read(receiptFile) // a standby has none
+	if name, ok := strings.CutPrefix(strings.TrimSpace(text), l.receiptPrefix()); ok && pgdata.SegmentName.MatchString(name) {
 		l.Archived = max(l.Archived, boundAfter(name))
 	}
 	return l
@@ -108,7 +109,7 @@ func (l ledger) withReceipt(state directory) ledger {
 // of returns the ledger as a member may use it. Only the directory whose promotion was forced takes
 // its position into the new epoch. All keep the place, so that an empty mount point does not pass for a
 // new repository.
-func (l ledger) of(self marker) ledger {
+func (l ledger) of(self pgdata.Marker) ledger {
 	switch {
 	case l.Epoch == self.Epoch:
 	case l.Member == self.ID:
@@ -143,9 +144,9 @@ func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
 	}
 	switch {
 	case a.active:
-		return a.state.write(ledgerFile, text)
-	case a.state.has(ledgerFile):
-		return a.state.remove(ledgerFile)
+		return a.state.Write(ledgerFile, text)
+	case a.state.Has(ledgerFile):
+		return a.state.Remove(ledgerFile)
 	}
 	return nil
 }

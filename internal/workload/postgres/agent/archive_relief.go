@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -28,30 +29,30 @@ type relief struct {
 
 // relieve does nothing unless the disk of the WAL is short, or has been so lately.
 func (a *archivist) relieve(ctx context.Context, now *backupView) {
-	var wal disk
+	var wal pgdata.Disk
 	if now.holdsEpoch() && !now.primary && a.s.parameters.Load() != nil && !a.s.instance.InMaintenance() {
-		if disks := a.s.dir.disks(); len(disks) > 0 {
+		if disks := a.s.dir.Disks(); len(disks) > 0 {
 			wal = disks[len(disks)-1]
 		}
 	}
-	if wal.short() {
+	if wal.Short() {
 		a.relief.short = time.Now()
 	}
-	if !wal.hasWAL || !wal.short() && time.Since(a.relief.short) > aftercareTime {
+	if !wal.HasWAL || !wal.Short() && time.Since(a.relief.short) > pgdata.AftercareTime {
 		a.relief = relief{}
 		return
 	}
-	if !wal.short() && wal.room >= wal.comfortable() {
+	if !wal.Short() && wal.Room >= wal.Comfortable() {
 		a.relief.fault = ""
 		return
 	}
 	if err := a.freeWAL(ctx, now, wal); err != nil && err.Error() != a.relief.logged && ctx.Err() == nil {
 		a.relief.logged = err.Error()
-		a.s.log("failed to free the disk of %s: %v", wal.path, err)
+		a.s.log("failed to free the disk of %s: %v", wal.Path, err)
 	}
 }
 
-func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal disk) error {
+func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Disk) error {
 	if err := a.refresh(now); err != nil {
 		return err
 	}
@@ -61,12 +62,12 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal disk) erro
 	}
 	a.mergeLedgers(now)
 	a.fillHole(ctx, now, w)
-	goal := wal.ample() + 2*wal.unit
-	if !wal.short() {
-		goal = wal.comfortable()
+	goal := wal.Ample() + 2*wal.Unit
+	if !wal.Short() {
+		goal = wal.Comfortable()
 	}
 	switch {
-	case !a.active || !wal.full() || !archivesWithoutPrimary(now):
+	case !a.active || !wal.Full() || !archivesWithoutPrimary(now):
 		a.relief.fault, a.relief.lacking = "", time.Time{}
 	case time.Now().After(a.relief.next):
 		err = a.archiveBacklog(ctx, now, w, int(goal/w.size)+1)
@@ -74,10 +75,10 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal disk) erro
 		// The pause also lets a member be promoted, whose archiver must not meet this one.
 		a.relief.next = time.Now().Add(archiveRetryPause)
 	}
-	if wal.room >= goal {
+	if wal.Room >= goal {
 		return err
 	}
-	return errors.Join(err, a.deleteOldWAL(now, w, goal-wal.room))
+	return errors.Join(err, a.deleteOldWAL(now, w, goal-wal.Room))
 }
 
 // archivesWithoutPrimary reports whether no node has the role, and this member is the first of the
@@ -157,7 +158,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *
 	})
 	for _, name := range append(files, segment) {
 		if a.s.archiveFile(ctx, w.dir, name) != nil {
-			said, _ := a.work.read("kept") // the script may not have started
+			said, _ := a.work.Read("kept") // the script may not have started
 			cause := cmp.Or(backRestCause(said, now.config.Repository), "the archive has not taken it")
 			a.relief.fault = cmp.Or(a.relief.fault, fmt.Sprintf("archiving fails at %s: %s", name, cause))
 			return false
@@ -178,10 +179,10 @@ func (a *archivist) deleteOldWAL(now *backupView, w *walListing, bytes uint64) e
 	}
 	var freed uint64
 	for _, name := range w.files {
-		if freed >= bytes || !segmentName.MatchString(name) || w.index(name) >= needed {
+		if freed >= bytes || !pgdata.SegmentName.MatchString(name) || w.index(name) >= needed {
 			continue
 		}
-		if err = errors.Join(w.dir.remove(name), w.statuses().remove(name+".ready"), w.statuses().remove(name+".done")); err != nil {
+		if err = errors.Join(w.dir.Remove(name), w.statuses().Remove(name+".ready"), w.statuses().Remove(name+".done")); err != nil {
 			return err
 		}
 		freed += w.size
@@ -213,10 +214,10 @@ func (a *archivist) firstNeeded(now *backupView, w *walListing) (uint64, error) 
 // the synchronous standbys may need more.
 func (a *archivist) firstUsed(now *backupView, w *walListing) (uint64, error) {
 	d := a.s.dir
-	if d.has("backup_label") { // the recovery begins before the checkpoint of the control file
+	if d.Has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
 	}
-	control, err := readControlFile(d.owner, now.programs, d.path)
+	control, err := readControlFile(d.Owner(), now.programs, d.Path())
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 const (
@@ -131,7 +132,7 @@ func (a *archivist) stuck(now *backupView, w *walListing) string {
 	if next := w.ready[max(slices.IndexFunc(w.ready, historyFileName.MatchString), 0)]; next != watch.file {
 		watch.file, watch.since, watch.cause = next, time.Now(), ""
 	}
-	said, unread := a.work.read("failure")
+	said, unread := a.work.Read("failure")
 	if unread == nil && time.Since(watch.woken) > archiveRetryPause {
 		watch.woken = time.Now()
 		a.wakeArchiver()
@@ -152,8 +153,8 @@ func (a *archivist) stuck(now *backupView, w *walListing) string {
 
 // wakeArchiver has the archiver try again. Its title proves that the process ID is still its own.
 func (a *archivist) wakeArchiver() {
-	text, _ := a.work.read("archiver") // no process has the ID 0
-	pid := number(strings.TrimSpace(text))
+	text, _ := a.work.Read("archiver") // no process has the ID 0
+	pid := pgdata.ParseNumber(strings.TrimSpace(text))
 	title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if strings.HasPrefix(string(title), "postgres: "+a.ledger.Member+": archiver") {
 		_ = syscall.Kill(int(pid), syscall.SIGUSR1) // it may have ended

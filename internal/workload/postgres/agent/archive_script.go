@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 const scriptFile = "archive"
@@ -34,7 +36,7 @@ func (a *archivist) bypassesScript() bool {
 
 // prepareScript lets clusd call the script itself. It needs no room on the disk of the data.
 func (a *archivist) prepareScript(now *backupView, w *walListing) error {
-	if err := ensureDirectories(a.work); err != nil {
+	if err := pgdata.EnsureDirectories(a.work); err != nil {
 		return err
 	}
 	return a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
@@ -57,8 +59,8 @@ func (a *archivist) writeScript(now *backupView, w *walListing, toRepository boo
 	case a.own.on && !toRepository:
 		own = "echo archive_mode is on, but archive_command is empty; false"
 	}
-	return a.work.write(scriptFile, fmt.Sprintf(
+	return a.work.Write(scriptFile, fmt.Sprintf(
 		"to_repository() { %s; }\nto_own_archive() { %s; }\ntimeline=%08X receipt_prefix=%s receipt=%s aside=%s work=%s\n%s",
-		repository, own, w.history.timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.path, receiptFile)),
-		shellWords(a.s.asideDirectory(a.ledger.Epoch).path), shellWords(a.work.path), archiveScript))
+		repository, own, w.history.timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.Path(), receiptFile)),
+		shellWords(a.s.asideDirectory(a.ledger.Epoch).Path()), shellWords(a.work.Path()), archiveScript))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // keepAllWAL is a wal_keep_size, in MiB, that no disk reaches.
@@ -60,11 +61,11 @@ type ownArchiving struct {
 }
 
 // refresh asks PostgreSQL for the settings if they may have changed.
-func (o *ownArchiving) refresh(d directory, now *backupView, parameters []postgres.Setting) (err error) {
+func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters []postgres.Setting) (err error) {
 	repository := now.config.Repository.Location
 	next := ownArchiving{source: fmt.Sprint(parameters, repository), parameters: parameters}
 	for _, pattern := range []string{"*.conf", "conf.d/*.conf"} {
-		files, _ := filepath.Glob(filepath.Join(d.path, pattern)) // then only the parameters are watched
+		files, _ := filepath.Glob(filepath.Join(d.Path(), pattern)) // then only the parameters are watched
 		for _, file := range files {
 			if info, missing := os.Stat(file); missing == nil {
 				next.source += info.ModTime().String()
@@ -82,18 +83,18 @@ func (o *ownArchiving) refresh(d directory, now *backupView, parameters []postgr
 		}
 		named := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return p.Name != name })
 		if err == nil {
-			args := []string{"-C", name, "-D", d.path, "-c", "log_min_messages=fatal"}
-			value, err = d.owner.query(now.programs.path("postgres"), append(args, arguments(named)...)...)
+			args := []string{"-C", name, "-D", d.Path(), "-c", "log_min_messages=fatal"}
+			value, err = d.Owner().Query(now.programs.Path("postgres"), append(args, arguments(named)...)...)
 		}
 		return strings.TrimSpace(value)
 	}
 	if next.on = get("archive_mode") != "off"; next.on {
-		if next.command = get("archive_command"); now.programs.major >= 15 {
+		if next.command = get("archive_command"); now.programs.Major >= 15 {
 			next.library = get("archive_library")
 		}
 	}
 	if next.on || repository != "" {
-		next.timeout, next.keep = number(get("archive_timeout")), number(get("wal_keep_size"))
+		next.timeout, next.keep = pgdata.ParseNumber(get("archive_timeout")), pgdata.ParseNumber(get("wal_keep_size"))
 	}
 	if err == nil {
 		*o = next
@@ -105,7 +106,7 @@ func (o *ownArchiving) refresh(d directory, now *backupView, parameters []postgr
 func (a *archivist) plan(now *backupView, w *walListing) {
 	p := &archivePlan{parameters: a.own.parameters, run: now.report.Run}
 	add := func(name, value string) { p.settings = append(p.settings, postgres.Setting{Name: name, Value: value}) }
-	if !a.own.on && now.programs.major >= 15 {
+	if !a.own.on && now.programs.Major >= 15 {
 		add("archive_library", "")
 	}
 	if a.ledger.Place != "" && a.own.timeout == 0 {
@@ -120,11 +121,11 @@ func (a *archivist) plan(now *backupView, w *walListing) {
 			p.settings = append(p.settings, keepWAL(need))
 		}
 	case a.own.library == "": // pgBackRest insists on finding its name in the command
-		add("archive_command", "exec /bin/sh "+filepath.Join(a.work.path, scriptFile)+" %p %f # runs pgbackrest, or your own command")
+		add("archive_command", "exec /bin/sh "+filepath.Join(a.work.Path(), scriptFile)+" %p %f # runs pgbackrest, or your own command")
 	}
 	if a.opened == now.report.Run && now.runsPrimary() { // its slots and marks keep the WAL that is needed
-		if disks := a.s.dir.disks(); len(disks) > 0 && disks[len(disks)-1].released {
-			p.settings = append(p.settings, keepWAL(2*disks[0].unit>>20))
+		if disks := a.s.dir.Disks(); len(disks) > 0 && disks[len(disks)-1].Released {
+			p.settings = append(p.settings, keepWAL(2*disks[0].Unit>>20))
 		}
 	}
 	if old := a.s.plan.Swap(p); old == nil || old.run != p.run || !slices.Equal(old.settings, p.settings) {

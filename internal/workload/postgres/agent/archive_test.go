@@ -88,7 +88,7 @@ func TestMissingWAL(t *testing.T) {
 func TestDelayOfArchive(t *testing.T) {
 	const prefix = "the archive falls behind: the oldest segment of WAL has waited for more than "
 	w := &walListing{dir: ownDirectory(t), size: 16 << 20}
-	succeed(t, w.dir.renew(), w.statuses().make())
+	succeed(t, w.dir.Renew(), w.statuses().Make())
 	for index := range uint64(100) {
 		w.ready = append(w.ready, segmentFile(1, index, w.size))
 	}
@@ -127,7 +127,7 @@ func TestUnchangedPropertiesAreNotStored(t *testing.T) {
 		backups: []postgres.Backup{{Label: "A", Kind: "full"}},
 		details: map[string]backupDetails{"A": {notes: map[string]string{noteProperties: own.properties}}},
 	}
-	unusable := backRest{work: ownDirectory(t).below("missing")}
+	unusable := backRest{work: ownDirectory(t).Below("missing")}
 	keep := func() error { return keepProperties(t.Context(), &backupView{config: own}, unusable, c) }
 	succeed(t, keep())
 	own.properties = "second"

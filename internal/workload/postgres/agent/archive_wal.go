@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file reads and marks the files of pg_wal. Along one history, the names of segments sort in
@@ -34,16 +36,16 @@ var historyFileName = regexp.MustCompile(`^[0-9A-F]{8}\.history$`)
 
 // walListing is the content of pg_wal at one moment. Its lists are sorted.
 type walListing struct {
-	dir         directory
+	dir         pgdata.Directory
 	files       []string
 	ready, done []string // the files with each status; a standby calls all that it receives done
 	history     history  // of the newest timeline
 	size        uint64   // of a segment
 }
 
-func listWAL(data directory) (*walListing, error) {
-	w := &walListing{dir: data.beside("/pg_wal"), history: history{timeline: 1}}
-	statuses, err := w.statuses().names()
+func listWAL(data pgdata.Directory) (*walListing, error) {
+	w := &walListing{dir: data.Beside("/pg_wal"), history: history{timeline: 1}}
+	statuses, err := w.statuses().Names()
 	if err != nil {
 		return nil, err
 	}
@@ -57,19 +59,19 @@ func listWAL(data directory) (*walListing, error) {
 	}
 	slices.Sort(w.ready)
 	slices.Sort(w.done)
-	if w.files, err = w.dir.names(); err != nil {
+	if w.files, err = w.dir.Names(); err != nil {
 		return nil, err
 	}
 	if name := lastMatch(w.files, historyFileName); name != "" {
-		text, unread := w.dir.read(name)
+		text, unread := w.dir.Read(name)
 		if unread != nil {
 			return nil, unread
 		}
 		w.history = parseHistory(timelineOfFile(name), text)
 	}
-	info, err := os.Stat(filepath.Join(w.dir.path, lastMatch(w.files, segmentName)))
+	info, err := os.Stat(filepath.Join(w.dir.Path(), lastMatch(w.files, pgdata.SegmentName)))
 	if err != nil || info.IsDir() || info.Size() < 1<<20 || info.Size() > 1<<30 {
-		return nil, cmp.Or(err, fmt.Errorf("%s has no valid segment", w.dir.path))
+		return nil, cmp.Or(err, fmt.Errorf("%s has no valid segment", w.dir.Path()))
 	}
 	w.size = uint64(info.Size())
 	return w, nil
@@ -89,7 +91,7 @@ func inSorted(names []string, name string) bool {
 	return found
 }
 
-func (w *walListing) statuses() directory { return w.dir.beside("/archive_status") }
+func (w *walListing) statuses() pgdata.Directory { return w.dir.Beside("/archive_status") }
 
 // index returns the number of the segment that a name or a bound has.
 func (w *walListing) index(name string) uint64 {
@@ -113,7 +115,7 @@ func (w *walListing) name(index uint64) string {
 // newest returns the last segment that is complete, or "". A copy or a crash may leave complete
 // segments without a status, so those count too whose successor has begun.
 func (w *walListing) newest() string {
-	last := max(lastMatch(w.ready, segmentName), lastMatch(w.done, segmentName))
+	last := max(lastMatch(w.ready, pgdata.SegmentName), lastMatch(w.done, pgdata.SegmentName))
 	for _, name := range w.files {
 		if index := w.index(name); name > last && index > 0 && name == w.name(index) {
 			if !w.begun(name) {
@@ -135,7 +137,7 @@ func (w *walListing) begun(name string) bool {
 // a lower address than its name. A file that cannot be read does not count.
 func (w *walListing) recycled() (names []string) {
 	for _, name := range slices.Backward(w.files) {
-		if !segmentName.MatchString(name) {
+		if !pgdata.SegmentName.MatchString(name) {
 			continue
 		}
 		var header bytes.Buffer
@@ -181,21 +183,21 @@ func (w *walListing) between(from, to string) iter.Seq[string] {
 
 // archived returns the bound before which a primary has archived all.
 func (w *walListing) archived() string {
-	if at := slices.IndexFunc(w.ready, segmentName.MatchString); at >= 0 {
+	if at := slices.IndexFunc(w.ready, pgdata.SegmentName.MatchString); at >= 0 {
 		// The listing is not atomic, so it may lack an earlier file that has just become ready.
 		before, _ := slices.BinarySearch(w.done, w.ready[at])
-		if last := lastMatch(w.done[:before], segmentName); last != "" {
+		if last := lastMatch(w.done[:before], pgdata.SegmentName); last != "" {
 			return boundAfter(last)
 		}
-	} else if last := lastMatch(w.done, segmentName); last != "" {
+	} else if last := lastMatch(w.done, pgdata.SegmentName); last != "" {
 		return boundAfter(last)
 	}
-	return w.files[slices.IndexFunc(w.files, segmentName.MatchString)]
+	return w.files[slices.IndexFunc(w.files, pgdata.SegmentName.MatchString)]
 }
 
 // waiting returns the segments after a bound that wait for the archiver.
 func (w *walListing) waiting(bound string) []string {
-	return slices.DeleteFunc(slices.Clone(w.ready), func(name string) bool { return name < bound || !segmentName.MatchString(name) })
+	return slices.DeleteFunc(slices.Clone(w.ready), func(name string) bool { return name < bound || !pgdata.SegmentName.MatchString(name) })
 }
 
 // mark tells the archiver whether it must archive a file. The mark need not be durable, because
@@ -205,12 +207,12 @@ func (w *walListing) mark(name string, ready bool) error {
 	if ready {
 		from, to = to, from
 	}
-	root, err := w.statuses().open()
+	root, err := w.statuses().Open()
 	if err != nil {
 		return err
 	}
 	if err = root.Rename(from, to); errors.Is(err, os.ErrNotExist) {
-		err = w.statuses().write(to, "")
+		err = w.statuses().Write(to, "")
 	}
 	return errors.Join(err, root.Close())
 }
@@ -221,9 +223,9 @@ func (w *walListing) longestWait(now time.Time) time.Duration {
 	if len(waiting) == 0 {
 		return 0
 	}
-	info, err := os.Lstat(w.statuses().below(waiting[0] + ".ready").path)
+	info, err := os.Lstat(w.statuses().Below(waiting[0] + ".ready").Path())
 	if err != nil && len(waiting) > 1 { // it has just been archived
-		info, err = os.Lstat(w.statuses().below(waiting[len(waiting)/2] + ".ready").path)
+		info, err = os.Lstat(w.statuses().Below(waiting[len(waiting)/2] + ".ready").Path())
 	}
 	if err != nil {
 		return 0

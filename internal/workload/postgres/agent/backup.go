@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/walltime"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file takes the backups. The primary reads from the repository which one is due, so the
@@ -141,7 +142,7 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 		}
 	})
 	k.next = time.Now().Add(visitPause)
-	b := k.s.backRestOf(now, directory{k.s.run.path("backup"), k.s.dir.owner})
+	b := k.s.backRestOf(now, pgdata.NewDirectory(k.s.run.Path("backup"), k.s.dir.Owner()))
 	c, err := k.visit(ctx, now, b)
 	leads := err == nil && k.duty.primary && k.duty.setUp
 	if leads {
@@ -278,7 +279,7 @@ func repairPause(repairs uint64) time.Duration {
 
 // backUp takes a backup. It expires none, because the new one is not verified yet.
 func (k *scheduler) backUp(ctx context.Context, now *backupView, b backRest, c catalog, kind string) (catalog, error) {
-	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + markerFile, "--no-expire-auto"}
+	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + pgdata.MarkerFile, "--no-expire-auto"}
 	args = append(args, annotation(noteExpires, "yes"))
 	last := c.last(b.stanza, "")
 	if last.Fault() != "" {
@@ -288,7 +289,7 @@ func (k *scheduler) backUp(ctx context.Context, now *backupView, b backRest, c c
 	began := time.Now()
 	p, said, err := b.launch(k.s.instance.Scope(), args...)
 	if err == nil {
-		err = said.explain(p.wait(ctx), b.repository)
+		err = said.explain(p.Wait(ctx), b.repository)
 		p.Signal(syscall.SIGKILL)
 	}
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file answers a postgres.BackupCall.
@@ -22,13 +23,13 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 	if call.Repository.Location == "" {
 		return answer, errors.New("the database has no repository")
 	}
-	owner, err := findAccount(cmp.Or(call.User, postgres.DefaultUser))
+	owner, err := pgdata.FindAccount(cmp.Or(call.User, postgres.DefaultUser))
 	if err != nil {
 		return answer, err
 	}
-	b := backRest{work: directory{string(runDirectoryOf("call-" + newID())), owner}, repository: call.Repository}
-	defer os.RemoveAll(b.work.path) //nolint:errcheck // it ends with a reboot at the latest
-	if err = cmp.Or(b.work.renew(), b.prepare(ctx, majorToProve(call, owner, s))); err != nil {
+	b := backRest{work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), repository: call.Repository}
+	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with a reboot at the latest
+	if err = cmp.Or(b.work.Renew(), b.prepare(ctx, majorToProve(call, owner, s))); err != nil {
 		return answer, err
 	}
 	switch call.Action { //nolint:exhaustive // only the type answers ReadProperties
@@ -53,15 +54,15 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 }
 
 // majorToProve returns the version of PostgreSQL that pgBackRest must know, or 0 for any.
-func majorToProve(call postgres.BackupCall, owner *account, s *backups) int {
+func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *backups) int {
 	switch {
 	case call.Action != postgres.WriteProof:
 		return 0
 	case s != nil:
-		return s.situation().programs.major
+		return s.situation().programs.Major
 	}
-	found, _ := findPrograms(owner, call.BinDirectory, 0) // the survey reports their lack
-	return found.major
+	found, _ := pgdata.FindPrograms(owner, call.BinDirectory, 0) // the survey reports their lack
+	return found.Major
 }
 
 // checkTenant refuses a repository that is another database's, or has vanished. s may be nil.

@@ -105,7 +105,7 @@ func (b backRest) deleteStanza(ctx context.Context, stanza string) error {
 	if _, err := b.ask(ctx, "stop", "--stanza="+stanza); err != nil { // stanza-delete requires it
 		return err
 	}
-	_, err := b.ask(ctx, "stanza-delete", "--stanza="+stanza, "--pg1-path="+b.work.path) // no server runs there
+	_, err := b.ask(ctx, "stanza-delete", "--stanza="+stanza, "--pg1-path="+b.work.Path()) // no server runs there
 	return err
 }
 

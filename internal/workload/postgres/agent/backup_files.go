@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file handles single files of a repository, by names relative to it. pgBackRest reads and
@@ -58,10 +60,10 @@ func (b backRest) write(ctx context.Context, name, text string) (err error) {
 	if bucket, dir := b.repository.Bucket(); bucket != "" {
 		err = requestS3(ctx, b.repository, http.MethodPut, name, text)
 	} else {
-		_, err = b.output(ctx, text, "/usr/bin/env", "PATH="+os.Getenv("PATH"), "sh", "-c", writeFileScript, "sh", dir, name, name+"."+newID())
+		_, err = b.output(ctx, text, "/usr/bin/env", "PATH="+os.Getenv("PATH"), "sh", "-c", writeFileScript, "sh", dir, name, name+"."+pgdata.NewID())
 	}
 	if err != nil {
-		return fmt.Errorf("the account %s cannot write to %s: %w", b.work.owner.name, b.repository.Location, err)
+		return fmt.Errorf("the account %s cannot write to %s: %w", b.work.Owner().Name, b.repository.Location, err)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -31,7 +32,7 @@ func (b backedUp) LocalSession() *session              { return b.s.localSession
 func (b backedUp) SessionOn(p types.PeerView) *session { return b.s.sessionOn(p) }
 func (b backedUp) Scope() types.Scope                  { return b.s.env.Scope() }
 
-func (b backedUp) Launch(path string, args []string) (*process, error) {
+func (b backedUp) Launch(path string, args []string) (*pgdata.Process, error) {
 	return b.s.launch(path, args, "")
 }
 

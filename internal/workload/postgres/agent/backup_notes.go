@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file keeps what a primary knows about the backups in their annotations. So the next primary
@@ -34,7 +35,7 @@ func (c catalog) judged() catalog {
 	for i := range slices.Backward(c.backups) {
 		b := &c.backups[i]
 		d := c.details[b.Label]
-		if at := time.Unix(int64(uint32(number(d.notes[noteVerified]))), 0).UTC(); at.Unix() > 0 && at.After(verified[b.Stanza]) {
+		if at := time.Unix(int64(uint32(pgdata.ParseNumber(d.notes[noteVerified]))), 0).UTC(); at.Unix() > 0 && at.After(verified[b.Stanza]) {
 			verified[b.Stanza] = at
 		}
 		gap := cmp.Or(firstOf(d.notes[noteMissingWAL], d.notes[noteDamagedWAL]), gaps[b.Stanza])
@@ -63,7 +64,7 @@ func (c catalog) failedKind(stanza string) string {
 }
 
 func (c catalog) repairs(full postgres.Backup) uint64 {
-	return number(c.details[full.Label].notes[noteRepairs])
+	return pgdata.ParseNumber(c.details[full.Label].notes[noteRepairs])
 }
 
 // unrepaired returns the newest damaged backup of a stanza, or a zero one if a sound backup follows

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // catalog is the content of a repository.
@@ -125,7 +126,7 @@ func parseCatalog(text string) (catalog, error) {
 			maps.Copy(details.notes, b.Annotation)
 			c.details[b.Label] = details
 			c.backups = append(c.backups, postgres.Backup{
-				Label: b.Label, Kind: b.Type, Stanza: s.Name, Major: int(number(s.DB[0].Version)),
+				Label: b.Label, Kind: b.Type, Stanza: s.Name, Major: int(pgdata.ParseNumber(s.DB[0].Version)),
 				Began: time.Unix(b.Timestamp.Start, 0).UTC(), Ended: time.Unix(b.Timestamp.Stop+1, 0).UTC(), // it was rounded down
 				Bytes: b.Info.Size, StoredBytes: b.Info.Repository.Delta, Damaged: b.Error, FirstWAL: b.Archive.Start,
 			})

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -30,14 +31,14 @@ type backupHost interface {
 	LocalSession() *session
 	SessionOn(p types.PeerView) *session
 	// Launch starts a program as PostgreSQL's account, and keeps its output.
-	Launch(path string, args []string) (*process, error)
+	Launch(path string, args []string) (*pgdata.Process, error)
 	Scope() types.Scope
 }
 
 // backupParts are the parts of an instance that stay the same while it runs.
 type backupParts struct {
-	dir      directory
-	run      runDirectory
+	dir      pgdata.Directory
+	run      pgdata.RunDirectory
 	findings *findings
 	changes  *notifier
 }
@@ -68,8 +69,8 @@ type backupView struct {
 // tasks and the controls tell each other.
 type backups struct {
 	instance backupHost
-	dir      directory
-	run      runDirectory
+	dir      pgdata.Directory
+	run      pgdata.RunDirectory
 	findings *findings
 	changes  *notifier
 
@@ -105,16 +106,16 @@ func (s *backups) hasRepository(epoch string) bool {
 }
 
 // tool returns pgBackRest for the present repository and epoch. work is a directory of its own.
-func (s *backups) tool(work directory) backRest { return s.backRestOf(s.situation(), work) }
+func (s *backups) tool(work pgdata.Directory) backRest { return s.backRestOf(s.situation(), work) }
 
-func (s *backups) backRestOf(now *backupView, work directory) backRest {
+func (s *backups) backRestOf(now *backupView, work pgdata.Directory) backRest {
 	return backRest{work, now.config.Repository, stanzaOf(now.record.Epoch), []string{
-		"pg1-path=" + s.dir.path, fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.sockets(), "pg1-user=" + postgres.Role,
+		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
 	}}
 }
 
 func (s *backups) tenancy(now *backupView) (tenancy, error) {
-	origin, err := s.dir.read(originFile)
+	origin, err := s.dir.Read(originFile)
 	self := tenant{strings.ToLower(now.config.clone), now.record.System, origin, now.record.Epoch}
-	return tenancy{self, now.record.Earlier}, ignoreMissing(err)
+	return tenancy{self, now.record.Earlier}, pgdata.IgnoreMissing(err)
 }

@@ -12,19 +12,20 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/testkit/need"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // repositoryWith returns a repository with a tenant file, unless that is "", and empty stanzas.
 func repositoryWith(t *testing.T, tenantText string, epochs ...string) backRest {
 	t.Helper()
 	need.Programs(t, "pgbackrest")
-	owner, err := findAccount(postgres.DefaultUser)
+	owner, err := pgdata.FindAccount(postgres.DefaultUser)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	b := backRest{work: directory{dir + "/work", owner}, repository: postgres.Repository{Location: dir + "/repository"}}
-	errs := []error{os.Chmod(filepath.Dir(dir), 0o755), ensureDirectories(directory{b.repository.Location, owner}), b.prepare(t.Context(), 0)}
+	b := backRest{work: pgdata.NewDirectory(dir+"/work", owner), repository: postgres.Repository{Location: dir + "/repository"}}
+	errs := []error{os.Chmod(filepath.Dir(dir), 0o755), pgdata.EnsureDirectories(pgdata.NewDirectory(b.repository.Location, owner)), b.prepare(t.Context(), 0)}
 	if tenantText != "" {
 		errs = append(errs, b.write(t.Context(), tenantFile, tenantText))
 	}
@@ -65,7 +66,7 @@ func TestRepositoryAdmitsOnlyItsDatabase(t *testing.T) {
 // A stanza without backups still tells which epoch has written last.
 func TestLastWriterWithoutTenantFile(t *testing.T) {
 	b := repositoryWith(t, "")
-	found, err := findPrograms(b.work.owner, "", 0)
+	found, err := pgdata.FindPrograms(b.work.Owner(), "", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +76,8 @@ func TestLastWriterWithoutTenantFile(t *testing.T) {
 			t.Fatal(failed)
 		}
 	}
-	data := b.work.path + "/data"
-	run(found.path("initdb"), "--no-sync", "--auth=reject", "--wal-segsize=1", data)
+	data := b.work.Path() + "/data"
+	run(found.Path("initdb"), "--no-sync", "--auth=reject", "--wal-segsize=1", data)
 	for epoch, created := range map[string]string{"a": "@1000", "b": "@3000", "c": "@2000"} {
 		run(b.command("stanza-create", "--no-online", "--stanza="+stanzaOf(epoch), "--pg1-path="+data)...)
 		run("/usr/bin/touch", "--date="+created, b.repository.Location+"/archive/"+stanzaOf(epoch)+"/archive.info")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // catalogOf expands words such as aF. Each has an epoch and a kind, and may end with ! for damaged
@@ -125,7 +126,7 @@ func FuzzVerdict(f *testing.F) {
 	f.Fuzz(func(t *testing.T, summary, log string) {
 		v, _ := parseVerdict(summary, log)
 		for _, segment := range v.damagedWAL {
-			if !segmentName.MatchString(segment) {
+			if !pgdata.SegmentName.MatchString(segment) {
 				t.Errorf("%q is no segment", segment)
 			}
 		}

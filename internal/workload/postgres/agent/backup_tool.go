@@ -17,6 +17,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/text/redact"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -26,7 +27,7 @@ const visitTime = 30 * time.Second
 // backRest runs pgBackRest on one repository. It reads neither the node's configuration of
 // pgBackRest nor its environment.
 type backRest struct {
-	work       directory // below /run, because the configuration has the keys
+	work       pgdata.Directory // below /run, because the configuration has the keys
 	repository postgres.Repository
 	stanza     string
 	options    []string // of the stanza, as NAME=VALUE
@@ -42,7 +43,7 @@ func (b backRest) configure() error {
 	r := b.repository
 	bucket, dir := r.Bucket()
 	lines := []string{
-		"[global]", "repo1-path=" + dir, "lock-path=" + b.work.path, "spool-path=" + b.work.path, "compress-type=zst",
+		"[global]", "repo1-path=" + dir, "lock-path=" + b.work.Path(), "spool-path=" + b.work.Path(), "compress-type=zst",
 		"log-level-file=off", "log-level-console=off", "log-level-stderr=error", "log-timestamp=n",
 	}
 	if bucket != "" {
@@ -58,7 +59,7 @@ func (b backRest) configure() error {
 		lines = append(lines, "repo1-cipher-type=aes-256-cbc", "repo1-cipher-pass="+r.Passphrase)
 	}
 	if r.CA != "" {
-		lines = append(lines, "repo1-storage-ca-file="+filepath.Join(b.work.path, "ca.pem"))
+		lines = append(lines, "repo1-storage-ca-file="+filepath.Join(b.work.Path(), "ca.pem"))
 	}
 	if b.stanza != "" {
 		lines = append(append(lines, "["+b.stanza+"]"), b.options...)
@@ -66,14 +67,14 @@ func (b backRest) configure() error {
 	if strings.ContainsAny(strings.Join(lines, ""), "\r\n") {
 		return errors.New("pgBackRest takes no path or key with a line break")
 	}
-	return errors.Join(b.work.write("ca.pem", r.CA+"\n"), b.work.write("pgbackrest.conf", strings.Join(lines, "\n")+"\n"))
+	return errors.Join(b.work.Write("ca.pem", r.CA+"\n"), b.work.Write("pgbackrest.conf", strings.Join(lines, "\n")+"\n"))
 }
 
 // command returns the program and its arguments. The session of a backup idles while it copies.
 func (b backRest) command(args ...string) []string {
 	return append([]string{
 		"/usr/bin/env", "-i", "PATH=" + os.Getenv("PATH"), "PGOPTIONS=-c statement_timeout=0 -c idle_session_timeout=0",
-		"pgbackrest", "--config=" + filepath.Join(b.work.path, "pgbackrest.conf"),
+		"pgbackrest", "--config=" + filepath.Join(b.work.Path(), "pgbackrest.conf"),
 	}, args...)
 }
 
@@ -106,7 +107,7 @@ func (b backRest) execute(ctx context.Context, input string, words ...string) (s
 	var out, said strings.Builder
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "/", []string{}, strings.NewReader(input), &out, &said
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &b.work.owner.Credential}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &b.work.Owner().Credential}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Run() }()
 	select {
@@ -133,7 +134,7 @@ func checkBackRestVersion(printed string, major int) error {
 	switch {
 	case version == nil:
 		return errors.New("pgBackRest is not installed: install the package pgbackrest")
-	case cmp.Or(cmp.Compare(number(version[1]), 2), cmp.Compare(number(version[2]), need)) < 0:
+	case cmp.Or(cmp.Compare(pgdata.ParseNumber(version[1]), 2), cmp.Compare(pgdata.ParseNumber(version[2]), need)) < 0:
 		return fmt.Errorf("%s is too old for PostgreSQL %d: install 2.%d or later", version[0], max(major, postgres.OldestMajor), need)
 	}
 	return nil
@@ -142,16 +143,16 @@ func checkBackRestVersion(printed string, major int) error {
 // prepare checks the program and the place, and writes the configuration. pgBackRest would create a
 // missing directory, which may be one that is not mounted.
 func (b backRest) prepare(ctx context.Context, major int) error {
-	printed, _ := b.work.owner.query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
+	printed, _ := b.work.Owner().Query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
 	if err := checkBackRestVersion(printed, major); err != nil {
 		return err
 	}
 	if bucket, dir := b.repository.Bucket(); bucket == "" {
 		if _, err := b.output(ctx, "", "/usr/bin/test", "-d", dir); errors.As(err, new(*exec.ExitError)) {
-			return fmt.Errorf("the account %s finds no directory %s: mount or create it", b.work.owner.name, dir)
+			return fmt.Errorf("the account %s finds no directory %s: mount or create it", b.work.Owner().Name, dir)
 		}
 	}
-	if err := ensureDirectories(b.work); err != nil {
+	if err := pgdata.EnsureDirectories(b.work); err != nil {
 		return err
 	}
 	return b.configure()
@@ -191,10 +192,10 @@ func (t *transcript) explain(err error, r postgres.Repository) error {
 }
 
 // launch starts a long command in a scope, so that it stops with the server.
-func (b backRest) launch(scope types.Scope, args ...string) (*process, *transcript, error) {
+func (b backRest) launch(scope types.Scope, args ...string) (*pgdata.Process, *transcript, error) {
 	words := b.command(append(args, b.stanzaFlag(), "--process-max=2")...)
-	p, t := newProcess("pgbackrest"), &transcript{}
+	p, t := pgdata.NewProcess("pgbackrest"), &transcript{}
 	// Without the flag -i, the environment has only the tag by which the scope finds the process.
-	c := types.Command{Path: words[0], Args: words[2:], Dir: "/", Account: &b.work.owner.Credential, NoWait: true, Output: t.add}
-	return p, t, p.start(scope, c, func() {})
+	c := types.Command{Path: words[0], Args: words[2:], Dir: "/", Account: &b.work.Owner().Credential, NoWait: true, Output: t.add}
+	return p, t, p.Start(scope, c, func() {})
 }

@@ -206,7 +206,7 @@ func missingWAL(w *walListing, from string, l ledger, archive []string) (missing
 // releaseRoom removes what a failed backup has written if the repository is full, because the WAL
 // needs the room. Otherwise the next backup resumes from those files.
 func (k *scheduler) releaseRoom(ctx context.Context, b backRest, began time.Time) {
-	archiving, _ := k.s.archiveWork().read("failure") // it exists only while archiving fails
+	archiving, _ := k.s.archiveWork().Read("failure") // it exists only while archiving fails
 	if !noRoom.MatchString(k.cause + archiving) {
 		return
 	}

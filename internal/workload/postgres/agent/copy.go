@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -22,8 +23,8 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 	if err := s.stop(ctx); err != nil {
 		return err
 	}
-	staged := s.dir.beside(stagedEnding)
-	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), staged.renew()); err != nil {
+	staged := s.dir.Beside(pgdata.StagedEnding)
+	if err := errors.Join(pgdata.CheckUnused(s.dir), s.saveUnarchived(ctx, from), staged.Renew()); err != nil {
 		return err
 	}
 	defer s.discardStaged()
@@ -33,16 +34,16 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 	if err := s.checkRoom(ctx, from, staged); err != nil {
 		return err
 	}
-	if !s.dir.lacksWAL() { // the new WAL should not lie inside the old, as it would with an adopted link
-		if err := s.placeWAL(ctx, s.dir.walHome()); err != nil {
+	if !s.dir.LacksWAL() { // the new WAL should not lie inside the old, as it would with an adopted link
+		if err := s.placeWAL(ctx, s.dir.WALHome()); err != nil {
 			s.log("failed to move the old WAL aside: %v", err)
 		}
 	}
-	m := marker{Member: newMember(s.config.node), System: s.record.System, Epoch: s.record.Epoch}
+	m := pgdata.Marker{Member: newMember(s.config.node), System: s.record.System, Epoch: s.record.Epoch}
 	if err := s.fetchSoundCopy(ctx, from); err != nil {
 		return err
 	}
-	if err := staged.mark(m); err != nil {
+	if err := staged.Mark(m); err != nil {
 		return err
 	}
 	// Check the directory again, because an administrator may have changed it during the copy.
@@ -50,12 +51,12 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(s.protectReceivedKeys(ctx, staged), s.dir.shareOwnFiles(staged)); err != nil {
+	if err = errors.Join(s.protectReceivedKeys(ctx, staged), s.dir.ShareOwnFiles(staged)); err != nil {
 		s.log("failed to put the node's own files into the copy, so the old directory alone has some: %v", err)
 	}
-	old, err := s.dir.marker()
+	old, err := s.dir.Marker()
 	if err == nil {
-		err = s.dir.install(old.Epoch == m.Epoch && (held == holdsMember || !s.mayBeAhead(old)))
+		err = s.dir.Install(old.Epoch == m.Epoch && (held == holdsMember || !s.mayBeAhead(old)))
 	}
 	if err == nil {
 		s.repair, s.failedStarts, s.nextStart = repairs{copied: true}, 0, time.Time{}
@@ -66,30 +67,30 @@ func (s *supervisor) copy(ctx context.Context, from *source) error {
 // emptyRemains frees the room of a directory that is no member, as after a failed rewind, if a disk is
 // nearly full. The primary has all its commits. The node's own files stay.
 func (s *supervisor) emptyRemains() error {
-	m, err := s.dir.marker()
-	if err != nil || m.ID != "" || m.Epoch != s.record.Epoch || !slices.ContainsFunc(s.dir.disks(), disk.tight) {
+	m, err := s.dir.Marker()
+	if err != nil || m.ID != "" || m.Epoch != s.record.Epoch || !slices.ContainsFunc(s.dir.Disks(), pgdata.Disk.Tight) {
 		return err
 	}
-	wal := s.dir.below(walLink)
-	names, err := wal.names()
+	wal := s.dir.Below(pgdata.WALLink)
+	names, err := wal.Names()
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !segmentName.MatchString(name) }) {
-		if err = wal.remove(name); err != nil {
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !pgdata.SegmentName.MatchString(name) }) {
+		if err = wal.Remove(name); err != nil {
 			return err
 		}
 	}
-	return s.dir.removeAll("base")
+	return s.dir.RemoveAll("base")
 }
 
 // mayBeAhead judges a member that has lost its WAL or its control file, and so has not met its fate.
 // Its tables may still have commits that the primary has lost.
-func (s *supervisor) mayBeAhead(m marker) bool {
+func (s *supervisor) mayBeAhead(m pgdata.Marker) bool {
 	if m.ID == "" {
 		return false
 	}
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return len(s.record.Resumed) > 0
 	}
@@ -98,14 +99,14 @@ func (s *supervisor) mayBeAhead(m marker) bool {
 
 // protectReceivedKeys closes the source's own files to other accounts. A key that belongs to root
 // may be open to its group, but the copy belongs to the server, which then refuses it.
-func (s *supervisor) protectReceivedKeys(ctx context.Context, staged directory) error {
-	names, err := staged.ownFiles()
+func (s *supervisor) protectReceivedKeys(ctx context.Context, staged pgdata.Directory) error {
+	names, err := staged.OwnFiles()
 	if len(names) == 0 {
 		return err
 	}
 	args := []string{"--recursive", "go="}
 	for _, name := range names {
-		args = append(args, staged.below(name).path)
+		args = append(args, staged.Below(name).Path())
 	}
 	return s.runTool(ctx, "/bin/chmod", "", args...)
 }
@@ -157,12 +158,12 @@ func (s *supervisor) forgetDamage(now *situation) {
 }
 
 func (s *supervisor) fetchCopy(ctx context.Context, from *source, peer types.PeerView, more ...string) error {
-	staged := s.dir.beside(stagedEnding)
-	if err := staged.renew(); err != nil {
+	staged := s.dir.Beside(pgdata.StagedEnding)
+	if err := staged.Renew(); err != nil {
 		return err
 	}
-	err := s.withNewWAL(cmp.Or(s.config.storage.wal, s.dir.walHome()), func(args ...string) error {
-		return s.runFrom(ctx, from, "pg_basebackup", append(append(args, more...), "--pgdata", staged.path, "--no-password", "--no-clean",
+	err := s.withNewWAL(cmp.Or(s.config.storage.wal, s.dir.WALHome()), func(args ...string) error {
+		return s.runFrom(ctx, from, "pg_basebackup", append(append(args, more...), "--pgdata", staged.Path(), "--no-password", "--no-clean",
 			"--dbname", s.connectionString(peer, copyPatience), "--checkpoint=fast", "--wal-method=stream", "--no-manifest")...)
 	})
 	if err != nil {
@@ -171,25 +172,25 @@ func (s *supervisor) fetchCopy(ctx context.Context, from *source, peer types.Pee
 	return nil
 }
 
-func (s *supervisor) checkRoom(ctx context.Context, from *source, staged directory) error {
+func (s *supervisor) checkRoom(ctx context.Context, from *source, staged pgdata.Directory) error {
 	rows, err := s.onSource(ctx, from, `select sum(pg_database_size(oid)), (select count(*) from pg_tablespace where spcname !~ '^pg_') from pg_database`)
 	if err != nil {
 		return err
 	}
-	if number(rows[0][1]) != 0 {
+	if pgdata.ParseNumber(rows[0][1]) != 0 {
 		return errors.New("the database has tablespaces, which a copy could not replace safely: move their tables into the default one")
 	}
-	size := number(rows[0][0])
+	size := pgdata.ParseNumber(rows[0][0])
 	need := size + size/10 + 2*from.segment
-	room, err := staged.room()
-	walRoom, noHome := directory{s.dir.walHome(), s.dir.owner}.room()
-	if err == nil && (room < need || noHome == nil && walRoom < ampleRoom) { // the primary has all that is in there
-		if err = s.dir.beside(oldEnding).discard(); err == nil {
-			room, err = staged.room()
+	room, err := staged.Room()
+	walRoom, noHome := pgdata.NewDirectory(s.dir.WALHome(), s.dir.Owner()).Room()
+	if err == nil && (room < need || noHome == nil && walRoom < pgdata.AmpleRoom) { // the primary has all that is in there
+		if err = s.dir.Beside(pgdata.OldEnding).Discard(); err == nil {
+			room, err = staged.Room()
 		}
 	}
 	if err == nil && room < need {
-		err = fmt.Errorf("a copy needs %d MiB in %s, but %d MiB are free: make room", need>>20, filepath.Dir(s.dir.path), room>>20)
+		err = fmt.Errorf("a copy needs %d MiB in %s, but %d MiB are free: make room", need>>20, filepath.Dir(s.dir.Path()), room>>20)
 	}
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // demote answers the role's Offline. The next step starts the server as a standby.
@@ -19,12 +21,12 @@ func (s *supervisor) demote(ctx context.Context) error {
 		}
 	}
 	s.leader.leads = false
-	return ignoreMissing(os.Remove(s.run.grant()))
+	return pgdata.IgnoreMissing(os.Remove(s.run.Grant()))
 }
 
 // storeFinal records where the WAL of a primary ends that has shut down cleanly.
 func (s *supervisor) storeFinal(ctx context.Context) error {
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -23,7 +24,7 @@ func (s *supervisor) meetFate(ctx context.Context) (changed bool, err error) {
 			return false, err
 		}
 	}
-	next := marker{System: s.self.System, Epoch: s.self.Epoch}
+	next := pgdata.Marker{System: s.self.System, Epoch: s.self.Epoch}
 	switch {
 	case fate == rule.Keep:
 		const cause = "its directory may have commits that the primary has lost, so it is kept aside"
@@ -39,9 +40,9 @@ func (s *supervisor) meetFate(ctx context.Context) (changed bool, err error) {
 		return false, nil
 	}
 	if err = s.stop(ctx); err == nil {
-		err = s.dir.mark(next)
+		err = s.dir.Mark(next)
 	}
-	s.self = marker{}
+	s.self = pgdata.Marker{}
 	s.wake()
 	return true, err
 }
@@ -58,9 +59,9 @@ func (s *supervisor) readFate(ctx context.Context) (rule.Fate, error) {
 	}
 	// A new copy lacks its WAL until it streams. Any other such directory does not start, and nobody
 	// knows how far it had got.
-	if s.failedStarts < 2 || s.dir.has("backup_label") {
+	if s.failedStarts < 2 || s.dir.Has("backup_label") {
 		return rule.Follow, nil
 	}
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	return s.record.Fate(s.self.Member, postgres.Point{Timeline: control.reached().timeline, LSN: math.MaxUint64}), err
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file deals with the segment in which a timeline ends. A sender of WAL reads it from the file
@@ -30,7 +31,7 @@ func (h history) sentFile(at postgres.LSN, size uint64) string {
 
 // restoreForks brings such files back on a new primary. It copies them, because PostgreSQL would
 // recycle two links to one file as two segments.
-func restoreForks(data directory) error {
+func restoreForks(data pgdata.Directory) error {
 	w, err := listWAL(data)
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func (w *walListing) tornAt(fork postgres.LSN) (from, to string) {
 
 func (w *walListing) reachesLastPage(name string) bool {
 	const page = 8 << 10
-	root, err := w.dir.open()
+	root, err := w.dir.Open()
 	if err != nil {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -36,13 +37,13 @@ func (s *supervisor) found(ctx context.Context, held holding) (statement, error)
 	case s.decoded.Replacement != nil:
 		return s.object(empty, s.replacementObjection()), nil
 	case held == holdsRemains:
-		return statement{}, cmp.Or(s.dir.checkWALDisk(), fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.path))
+		return statement{}, cmp.Or(s.dir.CheckWALDisk(), fmt.Errorf("%s is incomplete, so it waits for a primary to copy", s.dir.Path()))
 	case s.record == nil && s.view.HadData:
 		return s.object(empty, "it lacks the data that the database has had"), nil
 	case held == holdsAdoptable:
 		return s.founded(ctx, "adopting the database", s.adopt)
 	case s.config.adopts():
-		return statement{}, fmt.Errorf("there is no database to adopt in %s", s.dir.path)
+		return statement{}, fmt.Errorf("there is no database to adopt in %s", s.dir.Path())
 	case s.record != nil:
 		return s.founded(ctx, creating, s.create)
 	case s.config.adopter != "":
@@ -68,11 +69,11 @@ func (s *supervisor) founded(ctx context.Context, what string, way func(context.
 
 // create makes a new database beside the data directory, which is empty.
 func (s *supervisor) create(ctx context.Context) error {
-	staged := s.dir.beside(stagedEnding)
-	if m, err := staged.marker(); err == nil && s.record != nil && m.Member == s.record.Primary {
-		return s.dir.install(false)
+	staged := s.dir.Beside(pgdata.StagedEnding)
+	if m, err := staged.Marker(); err == nil && s.record != nil && m.Member == s.record.Primary {
+		return s.dir.Install(false)
 	}
-	if err := staged.renew(); err != nil {
+	if err := staged.Renew(); err != nil {
 		return err
 	}
 	if err := s.initialize(ctx, staged); err != nil {
@@ -80,7 +81,7 @@ func (s *supervisor) create(ctx context.Context) error {
 	}
 	m, err := s.newMarker(staged)
 	if err == nil {
-		err = staged.mark(m)
+		err = staged.Mark(m)
 	}
 	if err == nil {
 		err = s.storeFirst(ctx, m)
@@ -88,16 +89,16 @@ func (s *supervisor) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.dir.install(false)
+	return s.dir.Install(false)
 }
 
 // initialize fills an empty directory with a database that has postgres.Role.
-func (s *supervisor) initialize(ctx context.Context, d directory) error {
+func (s *supervisor) initialize(ctx context.Context, d pgdata.Directory) error {
 	if s.config.restores() {
 		return s.restoreFirst(ctx, d)
 	}
 	err := s.withNewWAL(s.config.storage.wal, func(args ...string) error {
-		return s.runTool(ctx, s.programs.path("initdb"), "", append(args, "--pgdata", d.path, "--username", postgres.Superuser,
+		return s.runTool(ctx, s.programs.Path("initdb"), "", append(args, "--pgdata", d.Path(), "--username", postgres.Superuser,
 			"--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=scram-sha-256")...)
 	})
 	if err != nil {
@@ -124,37 +125,37 @@ func (s *supervisor) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.dir.mark(m)
+	return s.dir.Mark(m)
 }
 
 // addRole creates postgres.Role in a database that no server runs.
-func (s *supervisor) addRole(ctx context.Context, d directory) error {
-	return s.runTool(ctx, s.programs.path("postgres"), createRole, "--single", "-D", d.path, "-c", "exit_on_error=on",
+func (s *supervisor) addRole(ctx context.Context, d pgdata.Directory) error {
+	return s.runTool(ctx, s.programs.Path("postgres"), createRole, "--single", "-D", d.Path(), "-c", "exit_on_error=on",
 		"-c", "synchronous_commit=local", "-c", "default_transaction_read_only=off", "postgres")
 }
 
 // newMarker returns a marker for the first member of a new epoch.
-func (s *supervisor) newMarker(d directory) (marker, error) {
-	control, err := readControlFile(d.owner, s.programs, d.path)
-	return marker{Member: newMember(s.config.node), System: control.system(), Epoch: newID()}, err
+func (s *supervisor) newMarker(d pgdata.Directory) (pgdata.Marker, error) {
+	control, err := readControlFile(d.Owner(), s.programs, d.Path())
+	return pgdata.Marker{Member: newMember(s.config.node), System: control.system(), Epoch: pgdata.NewID()}, err
 }
 
-func (s *supervisor) storeFirst(ctx context.Context, m marker) error {
+func (s *supervisor) storeFirst(ctx context.Context, m pgdata.Marker) error {
 	if s.record != nil && s.record.Term != 0 {
 		return errors.New("another instance has become the primary")
 	}
-	return s.store(ctx, rule.Record{System: m.System, Major: s.programs.major, Epoch: m.Epoch, Primary: m.Member})
+	return s.store(ctx, rule.Record{System: m.System, Major: s.programs.Major, Epoch: m.Epoch, Primary: m.Member})
 }
 
 var dataDirectoryLine = regexp.MustCompile(`(?m)^\s*data_directory\s*=?\s*'([^']*)'`)
 
 // debianConfiguration returns the directory in which Debian keeps the configuration of a database,
 // or "".
-func debianConfiguration(d directory) string {
-	files, _ := filepath.Glob(fmt.Sprintf("/etc/postgresql/%d/*/postgresql.conf", d.major())) // the pattern is valid
+func debianConfiguration(d pgdata.Directory) string {
+	files, _ := filepath.Glob(fmt.Sprintf("/etc/postgresql/%d/*/postgresql.conf", d.Major())) // the pattern is valid
 	for _, file := range files {
-		text, _ := directory{filepath.Dir(file), d.owner}.read("postgresql.conf") // then it is not this one
-		if line := dataDirectoryLine.FindStringSubmatch(text); line != nil && filepath.Clean(line[1]) == d.path {
+		text, _ := pgdata.NewDirectory(filepath.Dir(file), d.Owner()).Read("postgresql.conf") // then it is not this one
+		if line := dataDirectoryLine.FindStringSubmatch(text); line != nil && filepath.Clean(line[1]) == d.Path() {
 			return filepath.Dir(file)
 		}
 	}
@@ -164,53 +165,53 @@ func debianConfiguration(d directory) string {
 // takeConfiguration puts the configuration into the data directory, where copies include it. It
 // keeps Debian from starting a second server there.
 func (s *supervisor) takeConfiguration(ctx context.Context) error {
-	if from := (directory{debianConfiguration(s.dir), s.dir.owner}); from.path != "" {
+	if from := pgdata.NewDirectory(debianConfiguration(s.dir), s.dir.Owner()); from.Path() != "" {
 		args := []string{"--recursive", "--dereference"}
 		for _, name := range []string{"pg_hba.conf", "pg_ident.conf", "conf.d", "postgresql.conf"} {
-			if from.has(name) {
-				args = append(args, filepath.Join(from.path, name))
+			if from.Has(name) {
+				args = append(args, filepath.Join(from.Path(), name))
 			}
 		}
 		if err := s.copyInto(ctx, s.dir, args...); err != nil {
 			return err
 		}
-		if err := from.write("start.conf", "# clusd runs this database, with the configuration in its data directory.\ndisabled\n"); err != nil {
+		if err := from.Write("start.conf", "# clusd runs this database, with the configuration in its data directory.\ndisabled\n"); err != nil {
 			return err
 		}
-		if err := s.runTool(ctx, "/bin/chmod", "", "a+r", filepath.Join(from.path, "start.conf")); err != nil {
+		if err := s.runTool(ctx, "/bin/chmod", "", "a+r", filepath.Join(from.Path(), "start.conf")); err != nil {
 			return err
 		}
 	}
-	err := s.dir.edit("postgresql.conf", without(func(name string) bool {
+	err := s.dir.Edit("postgresql.conf", without(func(name string) bool {
 		return slices.Contains([]string{"data_directory", "hba_file", "ident_file", "external_pid_file"}, name) || strings.HasPrefix(name, "recovery_target")
 	}))
 	return err
 }
 
 // adoptionFaults says why a directory that never was a member cannot be adopted.
-func adoptionFaults(d directory, p programs) (faults []string) {
-	control, err := readControlFile(d.owner, p, d.path)
+func adoptionFaults(d pgdata.Directory, p pgdata.Programs) (faults []string) {
+	control, err := readControlFile(d.Owner(), p, d.Path())
 	if err != nil {
 		return []string{err.Error()}
 	}
 	add := func(fault bool, text string) {
 		if fault {
-			faults = append(faults, d.path+" "+text)
+			faults = append(faults, d.Path()+" "+text)
 		}
 	}
-	if err = checkUnused(d); err != nil {
+	if err = pgdata.CheckUnused(d); err != nil {
 		faults = append(faults, err.Error())
 	}
-	tablespaces, _ := os.ReadDir(filepath.Join(d.path, "pg_tblspc")) // the server reports its lack
-	add(p.major < postgres.OldestMajor, fmt.Sprintf("is of PostgreSQL %d: upgrade it to version %d or later", p.major, postgres.OldestMajor))
-	add(control.ofStandby() || d.has(standbyFile) || d.has("recovery.signal") || d.has("backup_label"),
+	tablespaces, _ := os.ReadDir(filepath.Join(d.Path(), "pg_tblspc")) // the server reports its lack
+	add(p.Major < postgres.OldestMajor, fmt.Sprintf("is of PostgreSQL %d: upgrade it to version %d or later", p.Major, postgres.OldestMajor))
+	add(control.ofStandby() || d.Has(standbyFile) || d.Has("recovery.signal") || d.Has("backup_label"),
 		"is a standby or a backup: adopt the directory of the primary")
-	add(d.lacksWAL(), "has no WAL in pg_wal: mount its disk")
-	if paths := d.unreadable(); paths != nil {
-		faults = append(faults, fmt.Sprintf("the account %s cannot read %s, so no standby could be copied: move it away", d.owner.name, paths[0]))
+	add(d.LacksWAL(), "has no WAL in pg_wal: mount its disk")
+	if paths := d.UnreadableFiles(); paths != nil {
+		faults = append(faults, fmt.Sprintf("the account %s cannot read %s, so no standby could be copied: move it away", d.Owner().Name, paths[0]))
 	}
 	add(len(tablespaces) > 0, "has tablespaces, which a copy could not replace safely: move their tables into the default one")
 	add(control["wal_level setting"] == "minimal", "has wal_level minimal: start it once with wal_level replica")
-	add(debianConfiguration(d) == "" && (!d.has("postgresql.conf") || !d.has("pg_hba.conf")), "lacks postgresql.conf or pg_hba.conf: copy them into it")
+	add(debianConfiguration(d) == "" && (!d.Has("postgresql.conf") || !d.Has("pg_hba.conf")), "lacks postgresql.conf or pg_hba.conf: copy them into it")
 	return faults
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -80,7 +81,7 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("it cannot use the primary on %s: %w", peer.Name, err)
 	}
-	from := &source{peer: peer, term: s.record.Term, history: parseHistory(number(row[1]), row[2]), segment: number(row[4])}
+	from := &source{peer: peer, term: s.record.Term, history: parseHistory(pgdata.ParseNumber(row[1]), row[2]), segment: pgdata.ParseNumber(row[4])}
 	from.oldest, _ = segmentStart(row[3], from.segment)
 	from.streams, from.database = row[5] == "t", row[6]
 	return from, nil
@@ -162,11 +163,11 @@ func (s *supervisor) muteEnd(ctx context.Context, from *source) point {
 }
 
 // missingStart returns where the replay after a rewind begins, if the directory lacks that WAL.
-func missingStart(d directory, segment uint64) postgres.LSN {
-	label, _ := d.read("backup_label") // without it, there is no such position
+func missingStart(d pgdata.Directory, segment uint64) postgres.LSN {
+	label, _ := d.Read("backup_label") // without it, there is no such position
 	position, _, _ := strings.Cut(strings.TrimPrefix(label, "START WAL LOCATION: "), " ")
 	start := parseLSN(position)
-	names, err := d.below(walLink).names()
+	names, err := d.Below(pgdata.WALLink).Names()
 	if err != nil || slices.ContainsFunc(names, func(name string) bool {
 		first, ok := segmentStart(name, segment)
 		return ok && first <= start && start < first+postgres.LSN(segment)
@@ -179,7 +180,7 @@ func missingStart(d directory, segment uint64) postgres.LSN {
 // reached returns how far the data files have got, or a zero point if that is unknown.
 func (s *supervisor) reached(ctx context.Context, p probe) point {
 	if p.id == "" {
-		control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+		control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 		if err != nil {
 			return point{}
 		}
@@ -191,7 +192,7 @@ func (s *supervisor) reached(ctx context.Context, p probe) point {
 	defer c.close()
 	row, err := c.row(ctx, 2, "IDENTIFY_SYSTEM")
 	if err == nil {
-		return point{number(row[1]), p.replayed}
+		return point{pgdata.ParseNumber(row[1]), p.replayed}
 	}
 	// A server that has diverged never receives the repair of postgres.Role.
 	if end, unread := s.readWAL(ctx); unread == nil && end.LSN == p.replayed {
@@ -202,13 +203,13 @@ func (s *supervisor) reached(ctx context.Context, p probe) point {
 
 // obtain is the step of an instance that needs a copy.
 func (s *supervisor) obtain(ctx context.Context, held holding) (statement, error) {
-	if err := s.dir.checkWALDisk(); err != nil {
+	if err := s.dir.CheckWALDisk(); err != nil {
 		return statement{}, err
 	}
 	why := "its directory is incomplete"
 	if held == holdsNothing {
 		why = "it has no data"
-	} else if s.dir.lacksWAL() {
+	} else if s.dir.LacksWAL() {
 		why = "its WAL is gone"
 	}
 	from, err := s.findSource(ctx)

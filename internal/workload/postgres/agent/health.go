@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/host/atomicfile"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -130,7 +131,7 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 }
 
 func (s *supervisor) silentDisk() error {
-	return fmt.Errorf("the disk of %s, or of its WAL, does not answer", s.dir.path)
+	return fmt.Errorf("the disk of %s, or of its WAL, does not answer", s.dir.Path())
 }
 
 // checkDisks refuses a disk on which a promotion would hang while no other member is eligible.
@@ -155,7 +156,7 @@ func (s *supervisor) touchDisks() error {
 	if err := touch(s.dir); err != nil {
 		return err
 	}
-	if wal := s.dir.below("pg_wal"); !sameFileSystem(s.dir.path, wal.path) {
+	if wal := s.dir.Below("pg_wal"); !pgdata.SameFileSystem(s.dir.Path(), wal.Path()) {
 		return touch(wal)
 	}
 	return nil
@@ -163,14 +164,14 @@ func (s *supervisor) touchDisks() error {
 
 // touch changes the time of the directory and syncs it. It returns only a failure of the disk: the
 // loop deals with a directory that is full, missing or another account's.
-func touch(d directory) error {
-	root, err := d.open()
+func touch(d pgdata.Directory) error {
+	root, err := d.Open()
 	if err == nil {
-		err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.path))
+		err = errors.Join(root.Chtimes(".", time.Time{}, time.Now()), root.Close(), atomicfile.SyncDir(d.Path()))
 	}
 	for _, cause := range []error{syscall.EIO, syscall.EROFS, syscall.ESTALE} {
 		if errors.Is(err, cause) {
-			return fmt.Errorf("the disk of %s has failed: %w", d.path, cause)
+			return fmt.Errorf("the disk of %s has failed: %w", d.Path(), cause)
 		}
 	}
 	return nil
@@ -179,7 +180,7 @@ func touch(d directory) error {
 // declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.
 func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	// No restart cures a disk, so that kills only a server whose role another member can take.
-	replaceable := s.run.granted() && (!now.primary || now.record != nil && len(now.record.Standbys) > 0)
+	replaceable := s.run.Granted() && (!now.primary || now.record != nil && len(now.record.Standbys) > 0)
 	if f != nil && (s.env.InMaintenance() || f.server == nil && !replaceable) {
 		f.final = false
 	}
@@ -195,7 +196,7 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	clone, report := strings.ToLower(now.config.clone), now.report
 	report.State, report.Detail = postgres.Broken, f.cause.Error()
 	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode()), types.PreparedPrefix + clone: nil}
-	if f.final || !s.run.granted() {
+	if f.final || !s.run.Granted() {
 		values[types.ScorePrefix+clone], values[types.ObjectionPrefix+clone] = nil, &report.Detail
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTime)

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file handles a lock on a catalog that keeps new sessions out. Open sessions still commit, and
@@ -79,7 +80,7 @@ func (s *supervisor) watchLocks(ctx context.Context) {
 	if lock == nil {
 		return
 	}
-	if pid := number(lock.pid); lock.overdue && !s.env.InMaintenance() && s.dir.usedBy(pid) {
+	if pid := pgdata.ParseNumber(lock.pid); lock.overdue && !s.env.InMaintenance() && s.dir.UsedBy(pid) {
 		signal := unix.SIGINT
 		if lock.granted {
 			signal = unix.SIGTERM

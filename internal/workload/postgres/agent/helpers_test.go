@@ -7,12 +7,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
-func ownDirectory(t *testing.T) directory {
+func ownDirectory(t *testing.T) pgdata.Directory {
 	t.Helper()
-	me := &account{Credential: syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}}
-	return directory{filepath.Join(t.TempDir(), "parent", "shop"), me}
+	me := &pgdata.Account{Credential: syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}}
+	return pgdata.NewDirectory(filepath.Join(t.TempDir(), "parent", "shop"), me)
 }
 
 func succeed(t *testing.T, errs ...error) {

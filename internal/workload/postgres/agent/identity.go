@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -23,12 +24,12 @@ const (
 // choosePrograms selects the programs that match the database and the property BinDirectory. No
 // server runs.
 func (s *supervisor) choosePrograms() (err error) {
-	major := s.dir.major()
+	major := s.dir.Major()
 	if s.record != nil {
 		major = s.record.Major
 	}
-	if s.programs.dir == "" || s.searched != s.config.bin || major != 0 && major != s.programs.major {
-		s.programs, err = findPrograms(s.dir.owner, s.config.bin, major)
+	if s.programs.Dir == "" || s.searched != s.config.bin || major != 0 && major != s.programs.Major {
+		s.programs, err = pgdata.FindPrograms(s.dir.Owner(), s.config.bin, major)
 		s.searched = s.config.bin
 	}
 	return err
@@ -36,18 +37,18 @@ func (s *supervisor) choosePrograms() (err error) {
 
 // runsOtherPrograms reports whether the server runs programs that BinDirectory does not name.
 func (s *supervisor) runsOtherPrograms() bool {
-	return s.server != nil && s.searched != s.config.bin && !slices.Contains(programDirectories(s.config.bin), s.programs.dir)
+	return s.server != nil && s.searched != s.config.bin && !slices.Contains(pgdata.ProgramDirectories(s.config.bin), s.programs.Dir)
 }
 
 // identifyRunning is identify for an instance that may have a server. It kills a server whose
 // directory was wiped or replaced.
 func (s *supervisor) identifyRunning(ctx context.Context) (holding, error) {
 	if s.server != nil {
-		m, err := s.dir.marker()
-		if err == nil && m == s.self && s.dir.reachesWAL() && (s.record == nil || s.record.System == m.System) {
+		m, err := s.dir.Marker()
+		if err == nil && m == s.self && s.dir.ReachesWAL() && (s.record == nil || s.record.System == m.System) {
 			return holdsMember, nil
 		}
-		s.log("%s is not the directory in which the server started, or has lost its WAL, so the server is killed", s.dir.path)
+		s.log("%s is not the directory in which the server started, or has lost its WAL, so the server is killed", s.dir.Path())
 		if err = s.kill(ctx); err != nil {
 			return holdsNothing, err
 		}
@@ -64,32 +65,32 @@ func (s *supervisor) identifyRunning(ctx context.Context) (holding, error) {
 
 // identify sets self. It refuses a directory that holds anything but this database.
 func (s *supervisor) identify() (holding, error) {
-	s.self = marker{}
+	s.self = pgdata.Marker{}
 	if err := s.endInterruptedRewind(); err != nil {
 		return holdsNothing, err
 	}
 	if err := s.installReplacement(); err != nil {
 		return holdsNothing, err
 	}
-	names, err := s.dir.names()
+	names, err := s.dir.Names()
 	if err != nil || len(names) == 0 {
 		return holdsNothing, err
 	}
-	m, err := s.dir.marker()
+	m, err := s.dir.Marker()
 	if err != nil {
 		return holdsNothing, err
 	}
 	if s.record != nil && m.Member != s.record.Primary && s.record.Supersedes(m.System, m.Epoch) {
 		return holdsRemains, nil
 	}
-	control, unread := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, unread := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	own := unread == nil && m.Node == s.config.node && memberID.MatchString(m.ID) && m.System == control.system()
 	founding := s.record == nil || s.record.Term == 0 && s.record.Primary.Node == s.config.node
 	switch {
 	case own && s.record != nil && s.record.System == m.System && m.Member != s.record.Primary && ranAlone(s.dir, control):
-		s.log("%s has run as a primary without the cluster, so it is kept aside", s.dir.path)
-		return holdsRemains, s.dir.mark(marker{System: m.System})
-	case own && (s.record == nil || s.record.System == m.System) && s.dir.lacksWAL(): // a member again if the WAL returns
+		s.log("%s has run as a primary without the cluster, so it is kept aside", s.dir.Path())
+		return holdsRemains, s.dir.Mark(pgdata.Marker{System: m.System})
+	case own && (s.record == nil || s.record.System == m.System) && s.dir.LacksWAL(): // a member again if the WAL returns
 		return holdsRemains, nil
 	case own && (s.record == nil || s.record.System == m.System):
 		s.self = m
@@ -98,27 +99,27 @@ func (s *supervisor) identify() (holding, error) {
 		return holdsAdoptable, nil
 	case s.record != nil && unread == nil && control.system() == s.record.System:
 		return holdsRemains, nil
-	case s.record != nil && !s.dir.has("global/pg_control") && onlyOfPostgreSQL(names):
+	case s.record != nil && !s.dir.Has("global/pg_control") && onlyOfPostgreSQL(names):
 		return holdsRemains, nil
 	case s.record != nil && unread != nil && m.System == s.record.System:
 		return holdsRemains, nil
 	case s.record == nil && unread == nil && m.System == control.system():
 		return holdsRemains, nil
-	case s.dir.has("global/pg_control"):
-		return holdsNothing, fmt.Errorf("%s holds another database: move it away, or set the property %s", s.dir.path, postgres.PropDataDirectory)
+	case s.dir.Has("global/pg_control"):
+		return holdsNothing, fmt.Errorf("%s holds another database: move it away, or set the property %s", s.dir.Path(), postgres.PropDataDirectory)
 	}
-	return holdsNothing, fmt.Errorf("%s is not empty: move it away, or set the property %s", s.dir.path, postgres.PropDataDirectory)
+	return holdsNothing, fmt.Errorf("%s is not empty: move it away, or set the property %s", s.dir.Path(), postgres.PropDataDirectory)
 }
 
 // ranAlone reports whether an administrator has started or promoted the server by hand. A primary
 // that clusd has promoted still has standby.signal.
-func ranAlone(d directory, control controlFile) bool {
-	return !control.ofStandby() && !d.has(standbyFile) && !d.has("backup_label")
+func ranAlone(d pgdata.Directory, control controlFile) bool {
+	return !control.ofStandby() && !d.Has(standbyFile) && !d.Has("backup_label")
 }
 
 // discardStaged frees the room of a copy that has failed.
 func (s *supervisor) discardStaged() {
-	if err := s.dir.beside(stagedEnding).discard(); err != nil {
+	if err := s.dir.Beside(pgdata.StagedEnding).Discard(); err != nil {
 		s.log("failed to remove an incomplete copy: %v", err)
 	}
 }
@@ -127,7 +128,7 @@ func (s *supervisor) discardStaged() {
 var memberID = regexp.MustCompile(`^clusd_[0-9a-f]{16}$`)
 
 func newMember(node string) rule.Member {
-	return rule.Member{Node: node, ID: "clusd_" + newID()}
+	return rule.Member{Node: node, ID: "clusd_" + pgdata.NewID()}
 }
 
 var ownNames = regexp.MustCompile(`^(PG_VERSION|base|global|log|conf\.d|core|current_logfiles|promote|(pg_|pgsql_|postgresql\.|postmaster\.|clusd\.|backup_|standby\.).*)$`)

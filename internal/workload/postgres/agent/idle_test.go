@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -24,7 +25,7 @@ import (
 // standIn answers the health check as a standby does, and any other query with no rows. It runs
 // outside the bubble of synctest, so the virtual clock stands still while it answers.
 type standIn struct {
-	run  runDirectory
+	run  pgdata.RunDirectory
 	port int // of the primary, and of its own socket
 
 	sessions, checks, dials atomic.Int64
@@ -39,10 +40,10 @@ func newStandIn(t *testing.T) *standIn {
 	t.Cleanup(func() { succeed(t, os.RemoveAll(dir)) })
 	primary, err := net.Listen("tcp", "127.0.0.1:0")
 	succeed(t, err)
-	f := &standIn{run: runDirectory(dir), port: primary.Addr().(*net.TCPAddr).Port}
+	f := &standIn{run: pgdata.RunDirectory(dir), port: primary.Addr().(*net.TCPAddr).Port}
 	acceptAll(t, primary, func(net.Conn) { f.dials.Add(1) })
-	succeed(t, os.Mkdir(f.run.sockets(), 0o700))
-	local, err := net.Listen("unix", filepath.Join(f.run.sockets(), fmt.Sprint(".s.PGSQL.", f.port)))
+	succeed(t, os.Mkdir(f.run.Sockets(), 0o700))
+	local, err := net.Listen("unix", filepath.Join(f.run.Sockets(), fmt.Sprint(".s.PGSQL.", f.port)))
 	succeed(t, err)
 	acceptAll(t, local, f.serve)
 	return f
@@ -118,9 +119,9 @@ func (f *standIn) startTasks(t *testing.T) *supervisor {
 		env: unmaintained{}, run: f.run, dir: ownDirectory(t), output: func(line string) { t.Log(line) },
 		config: &config{clone: "shop", node: "b", port: f.port, backup: backupSettings{clone: "shop", node: "b", port: f.port}},
 		view:   &types.CloneView{Peers: []types.PeerView{primary, {Node: "b"}}},
-		self:   marker{Member: newMember("b")}, server: &server{process: &process{}, answered: true},
+		self:   pgdata.Marker{Member: newMember("b")}, server: &server{Process: &pgdata.Process{}, answered: true},
 	}
-	succeed(t, s.dir.renew(), s.dir.below("pg_wal").make())
+	succeed(t, s.dir.Renew(), s.dir.Below("pg_wal").Make())
 	s.voice.last.report = postgres.Report{State: postgres.Streaming, Run: "first"}
 	s.backups = backupsOf(s)
 	s.latest.Store(s.config)
@@ -142,12 +143,12 @@ func (f *standIn) startTasks(t *testing.T) *supervisor {
 }
 
 // countSyncs lets a minute pass. It counts the syncs by the times that the check sets before each.
-func countSyncs(t *testing.T, d directory) (syncs int64) {
+func countSyncs(t *testing.T, d pgdata.Directory) (syncs int64) {
 	t.Helper()
 	times := map[string]time.Time{}
 	for end := time.Now().Add(time.Minute); !time.Now().After(end); time.Sleep(quickTick) {
 		synctest.Wait()
-		for _, path := range []string{d.path, d.below("pg_wal").path} {
+		for _, path := range []string{d.Path(), d.Below("pg_wal").Path()} {
 			info, err := os.Stat(path)
 			succeed(t, err)
 			if last, known := times[path]; known && !last.Equal(info.ModTime()) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file looks for what will cause trouble later. It connects to no database but postgres, so it
@@ -77,7 +78,7 @@ func (s *supervisor) runInspections(ctx context.Context) {
 
 func (s *supervisor) inspectDisks() {
 	var low []string
-	for _, path := range []string{s.dir.path, s.dir.walHome()} {
+	for _, path := range []string{s.dir.Path(), s.dir.WALHome()} {
 		var disk syscall.Statfs_t
 		if syscall.Statfs(path, &disk) == nil && runsLow(&disk) {
 			low = append(low, path)
@@ -94,7 +95,7 @@ func (s *supervisor) inspectDisks() {
 func runsLow(disk *syscall.Statfs_t) bool {
 	const leastFiles = 1000
 	room := disk.Bavail * uint64(disk.Bsize)
-	return disk.Blocks > 0 && (room < leastRoom || room < ampleRoom && disk.Bavail < disk.Blocks/20) || disk.Files > 0 && disk.Ffree < leastFiles
+	return disk.Blocks > 0 && (room < pgdata.LeastRoom || room < pgdata.AmpleRoom && disk.Bavail < disk.Blocks/20) || disk.Files > 0 && disk.Ffree < leastFiles
 }
 
 // inspectionQuery yields pairs of a topic and a name. The columns failover and synced are read
@@ -176,7 +177,7 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 	if retained.details == nil {
 		retained = s.slotsOnFullDisk()
 	}
-	retained.add(s.dir.strayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
+	retained.add(s.dir.StrayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
 	missing.add(s.missingLocales(in, now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
 		"install the locale, and restart the instance")
 	missing.add(in.lackingSlots, "the logical slot %s is not synchronized yet, so a promotion of this node would lose it",
@@ -192,7 +193,7 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 	if err := s.slots.unmoved.Load(); err != nil {
 		r.add([]string{(*err).Error()}, "the WAL was not moved (%s)", "remove the cause, and restart the instance")
 	}
-	r.add(s.dir.unreadable(), "the server cannot read %s, so no node can be repaired from it", "move that out of the data directory")
+	r.add(s.dir.UnreadableFiles(), "the server cannot read %s, so no node can be repaired from it", "move that out of the data directory")
 	if !now.primary {
 		return r
 	}
@@ -201,7 +202,7 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 		unlogged = append(unlogged, found[oid]...)
 	}
 	advice := "create the slot with the option failover"
-	if now.programs.major < syncMajor {
+	if now.programs.Major < syncMajor {
 		advice = fmt.Sprintf("only PostgreSQL %d and later can synchronize slots", syncMajor)
 	}
 	r.add(found["lowered"], "synchronous_commit is lowered for %s, so a failover can lose commits", "reset synchronous_commit")
@@ -212,12 +213,12 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 }
 
 // missingLocales returns the locales that PostgreSQL's programs cannot load on this node.
-func (s *supervisor) missingLocales(in *inspector, p programs, locales []string) (missing []string) {
+func (s *supervisor) missingLocales(in *inspector, p pgdata.Programs, locales []string) (missing []string) {
 	for _, name := range locales {
 		if name == "C" || name == "POSIX" || name == "C.UTF-8" || time.Since(in.localesFound[name]) < localeInterval {
 			continue
 		}
-		_, err := s.dir.owner.query(p.path("postgres"), "-C", "lc_time", "-D", s.dir.path, "--config-file="+os.DevNull, "--lc-time="+name)
+		_, err := s.dir.Owner().Query(p.Path("postgres"), "-C", "lc_time", "-D", s.dir.Path(), "--config-file="+os.DevNull, "--lc-time="+name)
 		if err == nil {
 			in.localesFound[name] = time.Now()
 		} else if strings.Contains(err.Error(), `"lc_time"`) {
@@ -237,17 +238,17 @@ type scannedDatabase struct {
 }
 
 // databases returns the OIDs of the databases that have unlogged tables or sequences.
-func (u *unloggedScan) databases(d directory) (oids []string) {
+func (u *unloggedScan) databases(d pgdata.Directory) (oids []string) {
 	next := unloggedScan{}
-	all, _ := d.below("base").names() // the server reports its lack
+	all, _ := d.Below("base").Names() // the server reports its lack
 	for _, oid := range all {
-		database, seen := d.below("base").below(oid), (*u)[oid]
-		info, err := os.Stat(database.path)
+		database, seen := d.Below("base").Below(oid), (*u)[oid]
+		info, err := os.Stat(database.Path())
 		if err != nil {
 			continue
 		}
 		if !info.ModTime().Equal(seen.changed) {
-			names, _ := database.names() // it was dropped
+			names, _ := database.Names() // it was dropped
 			seen = scannedDatabase{info.ModTime(), slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "_init") })}
 		}
 		if time.Since(seen.changed) > inspectionInterval { // otherwise the next change may get the same time

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -95,7 +96,7 @@ func (i *instance) Terminate(ctx context.Context) error {
 	defer i.mu.Unlock()
 	i.supervisor = nil
 	i.env.Status("", 0)
-	if err := os.RemoveAll(string(runDirectoryOf(i.resource.ID))); err != nil {
+	if err := os.RemoveAll(string(pgdata.RunDirectoryOf(i.resource.ID))); err != nil {
 		return fmt.Errorf("remove the sockets: %w", err)
 	}
 	return nil

@@ -22,9 +22,9 @@ func TestPendingSegmentsFollowTheHistory(t *testing.T) {
 // Only the renamed files after the last one with WAL count as recycled.
 func TestRecycledSegments(t *testing.T) {
 	w := &walListing{dir: ownDirectory(t), size: 16 << 20, files: segmentsNamed("1.03 1.04 1.05 1.06 1.07 1.08")}
-	succeed(t, w.dir.renew())
+	succeed(t, w.dir.Renew())
 	for i, written := range []uint64{1, 4, 5, 0, 2, 3} {
-		succeed(t, w.dir.write(w.files[i], string(binary.NativeEndian.AppendUint64(make([]byte, 8), written*w.size))))
+		succeed(t, w.dir.Write(w.files[i], string(binary.NativeEndian.AppendUint64(make([]byte, 8), written*w.size))))
 	}
 	if got := w.recycled(); !slices.Equal(got, segmentsNamed("1.08 1.07")) {
 		t.Errorf("got %v", got)

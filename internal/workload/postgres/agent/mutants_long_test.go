@@ -18,7 +18,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a forced promotion keeps the epoch", Test: "TestForcedPromotion", File: "promote.go",
-			Old: "Epoch: newID()}", New: "Epoch: s.self.Epoch}",
+			Old: "Epoch: pgdata.NewID()}", New: "Epoch: s.self.Epoch}",
 		},
 		{
 			Name: "a lagging standby is promoted without the WAL of the other", Test: "TestFailoverToLaggingStandby", File: "qualify.go",
@@ -42,7 +42,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a directory stays a member during its rewind", Test: "TestFailedRewindIsCopied", File: "rewind.go",
-			Old: "if err := s.dir.mark(m); err != nil {", New: "if err := ctx.Err(); err != nil {",
+			Old: "if err := s.dir.Mark(m); err != nil {", New: "if err := ctx.Err(); err != nil {",
 		},
 		{
 			Name: "a rewind skips the recovery from a crash", Test: "TestRewindOfServerThatCannotStart", File: "rewind.go",
@@ -78,7 +78,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a restart keeps the old programs", Test: "TestOtherProgramsTakeEffectAtRestart", File: "identity.go",
-			Old: `s.programs.dir == "" || s.searched != s.config.bin ||`, New: `s.programs.dir == "" ||`,
+			Old: `s.programs.Dir == "" || s.searched != s.config.bin ||`, New: `s.programs.Dir == "" ||`,
 		},
 	})
 }

@@ -83,7 +83,7 @@ func (s *supervisor) readPosition(ctx context.Context) (postgres.Point, error) {
 
 func (s *supervisor) readWAL(ctx context.Context) (walEnd, error) {
 	s.beat()
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return walEnd{}, err
 	}

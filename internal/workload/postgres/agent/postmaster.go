@@ -10,31 +10,32 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
 // launch starts a program as PostgreSQL's account.
-func (s *supervisor) launch(path string, args []string, input string) (*process, error) {
-	p := newProcess(filepath.Base(path))
-	owner, keep := s.dir.owner, types.KeepOutput(s.env, p.name)
+func (s *supervisor) launch(path string, args []string, input string) (*pgdata.Process, error) {
+	p := pgdata.NewProcess(filepath.Base(path))
+	owner, keep := s.dir.Owner(), types.KeepOutput(s.env, p.Name)
 	env := slices.DeleteFunc(s.env.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") && !strings.HasPrefix(v, "PGBACKREST_") })
 	c := types.Command{
 		Path: path, Args: args, Dir: "/", Account: &owner.Credential, NoWait: true,
-		Env:    types.Override(env, "HOME="+owner.home, "USER="+owner.name, "LOGNAME="+owner.name, "LC_ALL=", "LANGUAGE=", "LC_MESSAGES=C"),
-		Output: func(line string) { p.words.add(line); keep(line) },
+		Env:    types.Override(env, "HOME="+owner.Home, "USER="+owner.Name, "LOGNAME="+owner.Name, "LC_ALL=", "LANGUAGE=", "LC_MESSAGES=C"),
+		Output: func(line string) { p.Log.Add(line); keep(line) },
 	}
 	if input != "" {
 		c.Input = []byte(input)
 	}
-	if err := p.start(s.env.Scope(), c, s.wake); err != nil {
-		return nil, fmt.Errorf("start %s: %w", p.name, err)
+	if err := p.Start(s.env.Scope(), c, s.wake); err != nil {
+		return nil, fmt.Errorf("start %s: %w", p.Name, err)
 	}
 	return p, nil
 }
 
 // server is one run of the postmaster.
 type server struct {
-	*process
+	*pgdata.Process
 	id       string
 	answered bool         // it has answered a query
 	promoted bool         // it was told to promote itself
@@ -52,14 +53,14 @@ func (v *server) end() error {
 	if why := v.condemned.Load(); why != nil {
 		return *why
 	}
-	if v.running() {
+	if v.Running() {
 		return nil
 	}
-	return v.words.explain("the server has stopped", v.how)
+	return v.Log.Explain("the server has stopped", v.Err)
 }
 
 // reload has the server read its configuration, if there is one.
-func (v *server) reload(d directory) {
+func (v *server) reload(d pgdata.Directory) {
 	if v != nil {
 		v.outdated = true
 		v.sendReload(d)
@@ -68,8 +69,8 @@ func (v *server) reload(d directory) {
 
 // sendReload signals a server whose configuration is outdated. The signal would kill a postmaster
 // that has not written its lock file yet, so a later call sends it then.
-func (v *server) sendReload(d directory) {
-	if v != nil && v.outdated && (v.answered || d.runningServer() != 0) {
+func (v *server) sendReload(d pgdata.Directory) {
+	if v != nil && v.outdated && (v.answered || d.RunningServer() != 0) {
 		v.outdated = false
 		v.Signal(unix.SIGHUP)
 	}

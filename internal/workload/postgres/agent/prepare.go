@@ -82,7 +82,7 @@ func (s *supervisor) publishAnswer(ctx context.Context, answer string) {
 func (s *supervisor) beginPreparation(move types.MoveView) *preparation {
 	ctx, cancel := context.WithCancel(s.lifetime)
 	p := &preparation{move: move, cancel: cancel, done: make(chan struct{})}
-	m := mover{s: s, forced: move.Forced, target: s.peer(move.To), hasSlots: s.programs.major >= syncMajor}
+	m := mover{s: s, forced: move.Forced, target: s.peer(move.To), hasSlots: s.programs.Major >= syncMajor}
 	for _, standby := range s.record.Standbys {
 		if peer := s.peer(standby.Node); peer.Up && peer.Node != move.To {
 			m.others = append(m.others, peer)

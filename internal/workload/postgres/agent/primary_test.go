@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -79,9 +80,9 @@ func FuzzSlotList(f *testing.F) {
 }
 
 func TestStampOfOwnFiles(t *testing.T) {
-	d := directory{t.TempDir(), nil}
+	d := pgdata.NewDirectory(t.TempDir(), nil)
 	c := choices{fromFiles + "ssl": "on", fromFiles + "ssl_ca_file": "ca", fromAlter + "ssl_crl_file": "crl", fromParameters + "ssl_crl_dir": "lists"}
-	succeed(t, os.Mkdir(filepath.Join(d.path, "lists"), 0o700))
+	succeed(t, os.Mkdir(filepath.Join(d.Path(), "lists"), 0o700))
 	stamp := func() string { return tlsConfig{}.stampOwnFiles(d, c) }
 	for _, name := range []string{"server.crt", "server.key", "ca", "crl", "lists/1.r0"} {
 		for _, text := range []string{"old", "renewed"} {
@@ -89,7 +90,7 @@ func TestStampOfOwnFiles(t *testing.T) {
 			if stamp() != before {
 				t.Error("the stamp changes by itself")
 			}
-			succeed(t, os.WriteFile(filepath.Join(d.path, name), []byte(text), 0o600))
+			succeed(t, os.WriteFile(filepath.Join(d.Path(), name), []byte(text), 0o600))
 			if stamp() == before {
 				t.Errorf("the stamp ignores %s", name)
 			}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // signalLog is a process that records its signals.
@@ -17,8 +19,8 @@ func (*signalLog) Left() bool             { return false }
 
 func TestReloadWaitsForLockFile(t *testing.T) {
 	var got signalLog
-	d, v := ownDirectory(t), &server{process: &process{Process: &got}}
-	if err := d.renew(); err != nil {
+	d, v := ownDirectory(t), &server{Process: &pgdata.Process{Process: &got}}
+	if err := d.Renew(); err != nil {
 		t.Fatal(err)
 	}
 	v.reload(d)
@@ -26,8 +28,8 @@ func TestReloadWaitsForLockFile(t *testing.T) {
 		t.Fatalf("a server without a lock file got %v", got)
 	}
 
-	t.Chdir(d.path)
-	if err := d.write("postmaster.pid", fmt.Sprintln(os.Getpid())); err != nil {
+	t.Chdir(d.Path())
+	if err := d.Write("postmaster.pid", fmt.Sprintln(os.Getpid())); err != nil {
 		t.Fatal(err)
 	}
 	v.sendReload(d)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -47,7 +48,7 @@ func (s *supervisor) takeOver(ctx context.Context) error {
 	if failed := s.resign(s.lifetime); failed != nil {
 		return errors.Join(err, failed)
 	}
-	return errors.Join(err, ignoreMissing(os.Remove(s.run.grant())), s.publish(s.lifetime, s.object(s.voice.last.report, err.Error())))
+	return errors.Join(err, pgdata.IgnoreMissing(os.Remove(s.run.Grant())), s.publish(s.lifetime, s.object(s.voice.last.report, err.Error())))
 }
 
 // claim promotes this member if the rule or an administrator allows it.
@@ -95,7 +96,7 @@ func (s *supervisor) claim(ctx context.Context) error {
 		return objection(why)
 	}
 	s.log("an administrator has forced the promotion, although %v", err)
-	chosen := rule.Data{Member: s.self.Member, System: s.self.System, Major: s.programs.major, Epoch: newID()}
+	chosen := rule.Data{Member: s.self.Member, System: s.self.System, Major: s.programs.Major, Epoch: pgdata.NewID()}
 	if err = s.store(ctx, s.decoded.Forced(chosen)); err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func (s *supervisor) handOver(before rule.Record, all map[rule.Member]postgres.P
 	if err := ignoreDying(s.kill(ctx)); err != nil {
 		return err
 	}
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
@@ -198,7 +199,7 @@ func (s *supervisor) awaitPromotion(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case !s.run.granted():
+		case !s.run.Granted():
 			return errRevoked
 		case v.end() != nil:
 			return v.end()
@@ -232,18 +233,18 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	}
 	s.leader.began, s.voice.abstainUntil = began, time.Time{}
 	// The record that ends the recovery is flushed, and lies beyond the old floor.
-	err = errors.Join(s.dir.write(standbyFile, ""), s.store(ctx, s.record.WithFloor(s.record.Floor+1)))
-	return errors.Join(err, s.dir.remove("promote"))
+	err = errors.Join(s.dir.Write(standbyFile, ""), s.store(ctx, s.record.WithFloor(s.record.Floor+1)))
+	return errors.Join(err, s.dir.Remove("promote"))
 }
 
 // signalPromotion does what pg_ctl promote does. A postmaster handles the signal once it has
 // written its lock file.
 func (s *supervisor) signalPromotion() error {
-	if s.dir.runningServer() == 0 {
+	if s.dir.RunningServer() == 0 {
 		return nil
 	}
 	s.server.sendReload(s.dir)
-	err := s.dir.write("promote", "")
+	err := s.dir.Write("promote", "")
 	s.server.Signal(unix.SIGUSR1)
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -101,7 +102,7 @@ func (s *supervisor) requalify(ctx context.Context, lastResort bool) (map[rule.M
 	}
 	// With a lower score, the planner has already preferred this member to the standbys.
 	heir := standbyWithRoom(s.record, s.view, s.config.clone)
-	if heir != "" && !lastResort && s.voice.last.score == primaryScore && slices.ContainsFunc(s.dir.disks(), disk.tight) {
+	if heir != "" && !lastResort && s.voice.last.score == primaryScore && slices.ContainsFunc(s.dir.Disks(), pgdata.Disk.Tight) {
 		return nil, fmt.Errorf("its disk is nearly full, and %s has room", heir)
 	}
 	if err := s.prepareRoom(ctx); err != nil {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file runs the programs that create and repair a directory.
@@ -54,26 +56,26 @@ func (s *supervisor) runTool(ctx context.Context, path, input string, args ...st
 
 // copyInto copies files into a directory as PostgreSQL's account. args are the options and the
 // sources for cp. The copies and the directory survive a power loss.
-func (s *supervisor) copyInto(ctx context.Context, to directory, args ...string) error {
-	if err := s.runTool(ctx, "/bin/cp", "", append([]string{"--target-directory", to.path}, args...)...); err != nil {
+func (s *supervisor) copyInto(ctx context.Context, to pgdata.Directory, args ...string) error {
+	if err := s.runTool(ctx, "/bin/cp", "", append([]string{"--target-directory", to.Path()}, args...)...); err != nil {
 		return err
 	}
-	return s.runTool(ctx, "/bin/sync", "", "--file-system", to.path)
+	return s.runTool(ctx, "/bin/sync", "", "--file-system", to.Path())
 }
 
 // await waits for a program. It calls meanwhile in each tick, and kills the program if that fails.
-func (s *supervisor) await(ctx context.Context, p *process, meanwhile func() error) error {
+func (s *supervisor) await(ctx context.Context, p *pgdata.Process, meanwhile func() error) error {
 	tick := time.NewTicker(slowTick)
 	defer tick.Stop()
 	for {
 		s.beat()
 		select {
-		case <-p.ended:
-			return errors.Join(p.wait(ctx), s.kill(ctx))
+		case <-p.Ended:
+			return errors.Join(p.Wait(ctx), s.kill(ctx))
 		case <-ctx.Done():
 			return context.Cause(ctx) // the instance is stopping, and kills it
 		case r := <-s.requests:
-			r.done <- errors.Join(fmt.Errorf("the instance has no server while %s runs", p.name), ignoreMissing(os.Remove(s.run.grant())))
+			r.done <- errors.Join(fmt.Errorf("the instance has no server while %s runs", p.Name), pgdata.IgnoreMissing(os.Remove(s.run.Grant())))
 		case <-tick.C:
 			if err := meanwhile(); err != nil {
 				return errors.Join(err, s.kill(ctx))
@@ -85,16 +87,16 @@ func (s *supervisor) await(ctx context.Context, p *process, meanwhile func() err
 var progressLine = regexp.MustCompile(`^ *\d+/(\d+) kB \((\d+)%\)`)
 
 // watchProgress returns a function for await. It fails once a program has done nothing for a while.
-func (s *supervisor) watchProgress(p *process, limit time.Duration) func() error {
+func (s *supervisor) watchProgress(p *pgdata.Process, limit time.Duration) func() error {
 	last, since := "", time.Now()
 	return func() error {
 		// pg_basebackup has a child that receives WAL, even while the files make no progress.
-		done := progressLine.FindStringSubmatch(p.words.String())
+		done := progressLine.FindStringSubmatch(p.Log.String())
 		work, onDisk := workOf(p, done == nil || done[2] == "100")
 		if work != last || onDisk || s.suspended.Load() {
 			last, since = work, time.Now()
 		} else if time.Since(since) > limit {
-			return fmt.Errorf("%s has made no progress for %v", p.name, limit)
+			return fmt.Errorf("%s has made no progress for %v", p.Name, limit)
 		}
 		return nil
 	}
@@ -102,12 +104,12 @@ func (s *supervisor) watchProgress(p *process, limit time.Duration) func() error
 
 // workOf returns a text that changes when a program prints, reads, writes or computes. onDisk says
 // that it waits for a local disk, as in a long fsync, which no signal would end.
-func workOf(p *process, withChildren bool) (text string, onDisk bool) {
+func workOf(p *pgdata.Process, withChildren bool) (text string, onDisk bool) {
 	var pids []string
 	if known, ok := p.Process.(interface{ ID() int }); ok {
 		pids = []string{strconv.Itoa(known.ID())}
 	}
-	parts := []string{p.words.String()}
+	parts := []string{p.Log.String()}
 	for ; len(pids) > 0; pids = pids[1:] {
 		read := func(name string) string {
 			content, _ := os.ReadFile(filepath.Join("/proc", pids[0], name)) // it may have ended
@@ -138,18 +140,18 @@ func (s *supervisor) checkSource(ctx context.Context, from *source) error {
 
 // runFrom runs a program that reads from another node, and reports its progress.
 func (s *supervisor) runFrom(ctx context.Context, from *source, program string, args ...string) error {
-	if err := s.run.writePassword(s.dir.owner, s.config.replicationPassword); err != nil {
+	if err := s.run.WritePassword(s.dir.Owner(), s.config.replicationPassword); err != nil {
 		return err
 	}
-	p, err := s.launch(s.programs.path(program), append(args, "--progress"), "")
+	p, err := s.launch(s.programs.Path(program), append(args, "--progress"), "")
 	if err != nil {
 		return err
 	}
 	progress := s.watchProgress(p, toolPatience)
 	return s.await(ctx, p, func() error {
-		if done := progressLine.FindStringSubmatch(p.words.String()); done != nil && !s.suspended.Load() {
+		if done := progressLine.FindStringSubmatch(p.Log.String()); done != nil && !s.suspended.Load() {
 			now := s.voice.last
-			now.report.Detail = fmt.Sprintf("%s%% of %d MiB", done[2], number(done[1])>>10)
+			now.report.Detail = fmt.Sprintf("%s%% of %d MiB", done[2], pgdata.ParseNumber(done[1])>>10)
 			_ = s.publish(ctx, now) // the next tick repeats it
 		}
 		return cmp.Or(s.checkSource(ctx, from), progress())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -108,7 +109,7 @@ func (s *supervisor) replaceData(ctx context.Context) (statement, error) {
 	defer s.wake()
 	ctx = s.lifetime
 	made, failure := s.makeData(ctx, order)
-	s.self = marker{} // the next step identifies the directory again
+	s.self = pgdata.Marker{} // the next step identifies the directory again
 	if err := s.conclude(ctx, order, made, failure); err != nil {
 		return now, err
 	}
@@ -170,7 +171,7 @@ func (s *supervisor) makeData(ctx context.Context, order rule.Replacement) (newD
 	if err := s.stop(ctx); err != nil {
 		return newData{}, err
 	}
-	if err := checkUnused(s.dir); err != nil {
+	if err := pgdata.CheckUnused(s.dir); err != nil {
 		return newData{}, err
 	}
 	unarchived := s.archiveRest(ctx)
@@ -198,10 +199,10 @@ func (s *supervisor) archiveRest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b := s.backups.tool(directory{s.run.path("rest"), s.dir.owner})
-	defer os.RemoveAll(b.work.path) //nolint:errcheck // it ends with the instance at the latest
+	b := s.backups.tool(pgdata.NewDirectory(s.run.Path("rest"), s.dir.Owner()))
+	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with the instance at the latest
 	for _, name := range w.ready {
-		if err = s.pushSegment(ctx, b, w.dir.below(name).path); err != nil {
+		if err = s.pushSegment(ctx, b, w.dir.Below(name).Path()); err != nil {
 			return err
 		}
 	}
@@ -220,15 +221,15 @@ func (s *supervisor) pushSegment(ctx context.Context, b backRest, path string) e
 }
 
 // enroll makes the staged directory a member of a new epoch. s.programs are those of its version.
-func (s *supervisor) enroll(staged directory) (rule.Data, error) {
+func (s *supervisor) enroll(staged pgdata.Directory) (rule.Data, error) {
 	m, err := s.newMarker(staged)
 	if err != nil {
 		return rule.Data{}, err
 	}
-	if err = staged.mark(m); err != nil {
+	if err = staged.Mark(m); err != nil {
 		return rule.Data{}, err
 	}
-	return rule.Data{Member: m.Member, System: m.System, Major: s.programs.major, Epoch: m.Epoch}, nil
+	return rule.Data{Member: m.Member, System: m.System, Major: s.programs.Major, Epoch: m.Epoch}, nil
 }
 
 // installReplacement puts the directory in place that a replacement has recorded, and keeps the
@@ -237,25 +238,25 @@ func (s *supervisor) installReplacement() error {
 	if s.record == nil || !s.record.AwaitsFirstPromotion() || s.record.Primary.Node != s.config.node {
 		return nil
 	}
-	staged := s.dir.beside(stagedEnding)
-	isNew := func(d directory) bool {
-		m, err := d.marker()
+	staged := s.dir.Beside(pgdata.StagedEnding)
+	isNew := func(d pgdata.Directory) bool {
+		m, err := d.Marker()
 		return err == nil && m.Member == s.record.Primary
 	}
 	if isNew(s.dir) {
 		return nil
 	}
-	kept := s.dir.allKept()
+	kept := s.dir.AllKept()
 	if at := slices.IndexFunc(kept, isNew); at >= 0 {
-		if err := staged.discard(); err != nil {
+		if err := staged.Discard(); err != nil {
 			return err
 		}
-		if err := os.Rename(kept[at].path, staged.path); err != nil {
+		if err := os.Rename(kept[at].Path(), staged.Path()); err != nil {
 			return err
 		}
 	}
 	if !isNew(staged) { // it was wiped, so the database waits
 		return nil
 	}
-	return s.dir.install(false)
+	return s.dir.Install(false)
 }

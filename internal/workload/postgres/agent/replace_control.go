@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file answers what the server asks each instance before it orders a replacement. The answers
@@ -37,7 +38,7 @@ type errands struct {
 }
 
 func (s *supervisor) runErrands(ctx context.Context) {
-	if err := s.dir.discardDisposable(); err != nil {
+	if err := s.dir.DiscardDisposable(); err != nil {
 		s.log("failed to remove a scratch directory: %v", err)
 	}
 	for {
@@ -112,7 +113,7 @@ func (s *supervisor) replaceFacts(req postgres.ReplaceRequest) postgres.ReplaceF
 	}
 	switch req.Action {
 	case postgres.RestoreInPlace, postgres.Recreate:
-		room, _ := directory{filepath.Dir(s.dir.path), s.dir.owner}.room() // the restore checks it again
+		room, _ := pgdata.NewDirectory(filepath.Dir(s.dir.Path()), s.dir.Owner()).Room() // the restore checks it again
 		return postgres.ReplaceFacts{Room: room}
 	case postgres.Upgrade:
 		return s.errands.answer(req.Token, func(ctx context.Context) (postgres.ReplaceFacts, error) { return s.checkUpgrade(ctx, req) })
@@ -124,15 +125,15 @@ func (s *supervisor) replaceFacts(req postgres.ReplaceRequest) postgres.ReplaceF
 		}
 		return s.errands.answer(req.Token, func(context.Context) (postgres.ReplaceFacts, error) {
 			facts := s.listKept()
-			return facts, s.dir.discardKept()
+			return facts, s.dir.DiscardKept()
 		})
 	}
 	return postgres.ReplaceFacts{Fault: fmt.Sprintf("this version of clusd lacks the action %q", req.Action)}
 }
 
 func (s *supervisor) listKept() (facts postgres.ReplaceFacts) {
-	for _, kept := range s.dir.allKept() {
-		facts.Kept = append(facts.Kept, kept.path)
+	for _, kept := range s.dir.AllKept() {
+		facts.Kept = append(facts.Kept, kept.Path())
 	}
 	return facts
 }
@@ -142,12 +143,12 @@ func (s *supervisor) checkWayBack(ctx context.Context) (facts postgres.ReplaceFa
 	if now.record == nil || now.record.Before == nil {
 		return facts, errors.New("it knows of no replaced data")
 	}
-	with, err := findPrograms(s.dir.owner, now.config.bin, now.record.Before.Major)
+	with, err := pgdata.FindPrograms(s.dir.Owner(), now.config.bin, now.record.Before.Major)
 	if err != nil {
 		return facts, err
 	}
-	if kept, _ := findWayBack(ctx, s.dir, now.record.Before, with); kept.path != "" {
-		facts.Kept = []string{kept.path}
+	if kept, _ := findWayBack(ctx, s.dir, now.record.Before, with); kept.Path() != "" {
+		facts.Kept = []string{kept.Path()}
 	}
 	return facts, nil
 }

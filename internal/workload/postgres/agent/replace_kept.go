@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -13,13 +14,13 @@ import (
 
 // findWayBack returns the kept directory that has every commit of an earlier record. Its path is ""
 // if this node has none. with are the programs of that record's version.
-func findWayBack(ctx context.Context, data directory, before *rule.Record, with programs) (directory, rule.Member) {
-	for _, kept := range data.allKept() {
-		m, err := kept.marker()
+func findWayBack(ctx context.Context, data pgdata.Directory, before *rule.Record, with pgdata.Programs) (pgdata.Directory, rule.Member) {
+	for _, kept := range data.AllKept() {
+		m, err := kept.Marker()
 		if err != nil || m.Epoch != before.Epoch {
 			continue
 		}
-		control, err := readControlFile(kept.owner, with, kept.path)
+		control, err := readControlFile(kept.Owner(), with, kept.Path())
 		if err != nil {
 			continue
 		}
@@ -28,7 +29,7 @@ func findWayBack(ctx context.Context, data directory, before *rule.Record, with 
 			return kept, m.Member
 		}
 	}
-	return directory{}, rule.Member{}
+	return pgdata.Directory{}, rule.Member{}
 }
 
 // takeBack names a kept directory as the new data. It changes no file, so an interruption cannot
@@ -38,20 +39,20 @@ func (s *supervisor) takeBack(ctx context.Context) (newData, error) {
 	if before == nil {
 		return newData{}, errors.New("the replaced data has been discarded")
 	}
-	with, err := findPrograms(s.dir.owner, s.config.bin, before.Major)
+	with, err := pgdata.FindPrograms(s.dir.Owner(), s.config.bin, before.Major)
 	if err != nil {
 		return newData{}, err
 	}
 	kept, member := findWayBack(ctx, s.dir, before, with)
-	if kept.path == "" {
+	if kept.Path() == "" {
 		return newData{}, errors.New("the node lacks a complete directory of the replaced data")
 	}
-	if err = checkUnused(kept); err != nil {
+	if err = pgdata.CheckUnused(kept); err != nil {
 		return newData{}, err
 	}
 	return newData{
-		Data:   rule.Data{Member: member, System: before.System, Major: before.Major, Epoch: newID()},
-		detail: fmt.Sprintf("it has returned to %s, of PostgreSQL %d", kept.path, before.Major),
+		Data:   rule.Data{Member: member, System: before.System, Major: before.Major, Epoch: pgdata.NewID()},
+		detail: fmt.Sprintf("it has returned to %s, of PostgreSQL %d", kept.Path(), before.Major),
 	}, nil
 }
 
@@ -61,7 +62,7 @@ func (s *supervisor) disposeOfStaged() {
 	if s.self.ID == "" {
 		return
 	}
-	if err := os.Rename(s.dir.path+stagedEnding, s.dir.path+disposableEnding+newID()); ignoreMissing(err) != nil {
+	if err := os.Rename(s.dir.Path()+pgdata.StagedEnding, s.dir.Path()+pgdata.DisposableEnding+pgdata.NewID()); pgdata.IgnoreMissing(err) != nil {
 		s.log("failed to remove an incomplete copy: %v", err)
 	}
 }

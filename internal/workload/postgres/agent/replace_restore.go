@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -16,8 +17,8 @@ import (
 // This file restores a database from its own repository, and says when it needs that.
 
 func (s *supervisor) restoreInPlace(ctx context.Context, order rule.Replacement) (newData, error) {
-	staged := s.dir.beside(stagedEnding)
-	if err := staged.renew(); err != nil {
+	staged := s.dir.Beside(pgdata.StagedEnding)
+	if err := staged.Renew(); err != nil {
 		return newData{}, err
 	}
 	result, err := s.restore(ctx, staged, restoreOrder{
@@ -32,7 +33,7 @@ func (s *supervisor) restoreInPlace(ctx context.Context, order rule.Replacement)
 		}
 	}
 	if s.self.ID != "" {
-		if err = s.dir.shareOwnFiles(staged); err != nil {
+		if err = s.dir.ShareOwnFiles(staged); err != nil {
 			return newData{}, err
 		}
 	}
@@ -48,16 +49,16 @@ func (s *supervisor) restoreInPlace(ctx context.Context, order rule.Replacement)
 }
 
 // checkNotOlder refuses a restore to the end of the archive if a node may have later commits.
-func (s *supervisor) checkNotOlder(staged directory, result restored) error {
+func (s *supervisor) checkNotOlder(staged pgdata.Directory, result restored) error {
 	if s.record == nil || s.self.ID == "" && !slices.ContainsFunc(s.view.Peers, s.mayHaveData) {
 		return nil
 	}
-	control, err := readControlFile(s.dir.owner, s.programs, staged.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, staged.Path())
 	if err != nil {
 		return err
 	}
 	need := s.record.Floor
-	size := postgres.LSN(number(control["Bytes per WAL segment"]))
+	size := postgres.LSN(pgdata.ParseNumber(control["Bytes per WAL segment"]))
 	if s.record.Final != 0 && size != 0 {
 		need = s.record.Final - s.record.Final%size // an archiving primary ends its segment before its last checkpoint
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file makes a database from backups. It only reads the repository.
@@ -34,7 +35,7 @@ type failedRestore struct {
 func (c *config) restores() bool { return c.backup.Source.Location != "" }
 
 // restoreFirst restores the first member of a new clone, as its properties say.
-func (s *supervisor) restoreFirst(ctx context.Context, staged directory) error {
+func (s *supervisor) restoreFirst(ctx context.Context, staged pgdata.Directory) error {
 	last, c := &s.restores.failure, s.config.backup.backupConfig
 	if last.config == c && time.Now().Before(last.until) {
 		return last.err
@@ -74,12 +75,12 @@ type restored struct {
 
 // restore fills an empty directory with a primary that has shut down cleanly and has postgres.Role.
 // It selects the programs for it. It runs in the loop while no server runs.
-func (s *supervisor) restore(ctx context.Context, staged directory, o restoreOrder) (restored, error) {
+func (s *supervisor) restore(ctx context.Context, staged pgdata.Directory, o restoreOrder) (restored, error) {
 	var shown time.Time
 	r := &restoration{
 		restoreOrder: o, s: s, config: s.config, dir: staged, await: s.await,
-		tablespaces: s.dir.beside("~tablespaces-" + newID()),
-		tool:        backRest{work: directory{s.run.path("restore"), staged.owner}, repository: o.source},
+		tablespaces: s.dir.Beside("~tablespaces-" + pgdata.NewID()),
+		tool:        backRest{work: pgdata.NewDirectory(s.run.Path("restore"), staged.Owner()), repository: o.source},
 		show: func(progress string) {
 			if now := s.voice.last; time.Since(shown) > time.Second && !s.suspended.Load() {
 				now.report.Detail = "restoring: " + progress
@@ -93,12 +94,12 @@ func (s *supervisor) restore(ctx context.Context, staged directory, o restoreOrd
 		err = r.detach()
 	}
 	if err != nil {
-		if kept := errors.Join(staged.discard(), os.RemoveAll(r.tablespaces.path)); kept != nil {
+		if kept := errors.Join(staged.Discard(), os.RemoveAll(r.tablespaces.Path())); kept != nil {
 			s.log("failed to remove an incomplete restore: %v", kept)
 		}
 		return r.restored, fmt.Errorf("the restore has failed: %w", err)
 	}
-	_ = os.Remove(r.tablespaces.path) // it stays if it has any
+	_ = os.Remove(r.tablespaces.Path()) // it stays if it has any
 	s.programs = r.programs
 	return r.restored, nil
 }
@@ -109,16 +110,16 @@ type restoration struct {
 	restored
 	s           *supervisor // it uses nothing that belongs to the loop
 	config      *config
-	dir         directory
-	tablespaces directory // their own paths are the original's
+	dir         pgdata.Directory
+	tablespaces pgdata.Directory // their own paths are the original's
 	tool        backRest
 	// scratch says that the original runs on this node. Nothing may be written outside the two
 	// directories.
 	scratch bool
-	await   func(ctx context.Context, p *process, meanwhile func() error) error
+	await   func(ctx context.Context, p *pgdata.Process, meanwhile func() error) error
 	show    func(progress string)
 
-	programs  programs
+	programs  pgdata.Programs
 	lastWAL   string      // in the archive
 	earliest  time.Time   // when the newest backup for the target has ended
 	successor string      // a clause about the next epoch, or "" if the stanza is the newest
@@ -155,7 +156,7 @@ func (list backupFailures) clauses() (clauses []string) {
 
 // run restores the first backup from which the target can be reached, and opens the result once.
 func (r *restoration) run(ctx context.Context) error {
-	defer os.RemoveAll(r.tool.work.path) //nolint:errcheck // it ends with the instance at the latest
+	defer os.RemoveAll(r.tool.work.Path()) //nolint:errcheck // it ends with the instance at the latest
 	candidates, err := r.choose(ctx)
 	if err != nil {
 		return err
@@ -212,13 +213,13 @@ func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
 		return nil, err
 	}
 	first := plan.Backups[0]
-	r.programs, err = findPrograms(r.dir.owner, r.config.bin, first.Major)
+	r.programs, err = pgdata.FindPrograms(r.dir.Owner(), r.config.bin, first.Major)
 	if err != nil {
 		return nil, err
 	}
 	r.lastWAL = c.lastWAL[first.Stanza]
 	r.earliest, r.successor = plan.Earliest, plan.Successor
-	r.tool.stanza, r.tool.options = first.Stanza, []string{"pg1-path=" + r.dir.path}
+	r.tool.stanza, r.tool.options = first.Stanza, []string{"pg1-path=" + r.dir.Path()}
 	return plan.Backups, r.tool.prepare(ctx, first.Major)
 }
 
@@ -232,14 +233,14 @@ func (r *restoration) attempt(ctx context.Context) error {
 	if err := removeScratch(ctx, r.dir); err != nil {
 		return finalError{err}
 	}
-	if err := errors.Join(r.dir.renew(), r.tablespaces.renew()); err != nil {
+	if err := errors.Join(r.dir.Renew(), r.tablespaces.Renew()); err != nil {
 		return finalError{err}
 	}
 	if err := r.copyFiles(ctx); err != nil {
 		return err
 	}
 	if r.control == nil {
-		control, err := readControlFile(r.dir.owner, r.programs, r.dir.path)
+		control, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path())
 		if err != nil {
 			return err
 		}
@@ -247,11 +248,11 @@ func (r *restoration) attempt(ctx context.Context) error {
 	}
 	libraries := r.libraries()
 	// A server always reads this file, and the original's settings may not suit this node.
-	altered, err := r.dir.read(alteredFile)
-	if ignoreMissing(err) != nil {
+	altered, err := r.dir.Read(alteredFile)
+	if pgdata.IgnoreMissing(err) != nil {
 		return err
 	}
-	if err = r.dir.write(alteredFile, ""); err != nil {
+	if err = r.dir.Write(alteredFile, ""); err != nil {
 		return err
 	}
 	if err = r.replay(ctx, libraries); err != nil {
@@ -260,15 +261,15 @@ func (r *restoration) attempt(ctx context.Context) error {
 	if err = r.open(ctx); err != nil {
 		return finalError{fmt.Errorf("the result does not open: %w", err)}
 	}
-	return r.dir.write(alteredFile, altered)
+	return r.dir.Write(alteredFile, altered)
 }
 
 func (r *restoration) copyFiles(ctx context.Context) error {
-	need := r.backup.Bytes + max(promotionRoom, r.reserve())
-	if room, err := r.dir.room(); err == nil && room < need {
-		return finalError{fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", need>>20, r.dir.path, room>>20)}
+	need := r.backup.Bytes + max(pgdata.PromotionRoom, r.reserve())
+	if room, err := r.dir.Room(); err == nil && room < need {
+		return finalError{fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", need>>20, r.dir.Path(), room>>20)}
 	}
-	p, said, err := r.tool.launch(r.s.env.Scope(), "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.path,
+	p, said, err := r.tool.launch(r.s.env.Scope(), "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.Path(),
 		"--log-level-stderr=detail")
 	if err != nil {
 		return finalError{err}
@@ -285,7 +286,7 @@ func (r *restoration) copyFiles(ctx context.Context) error {
 
 // watch waits for a program, and reports its progress. It ends the program if the restore is not
 // wanted.
-func (r *restoration) watch(ctx context.Context, p *process, progress func() string) error {
+func (r *restoration) watch(ctx context.Context, p *pgdata.Process, progress func() string) error {
 	return r.await(ctx, p, func() error {
 		if err := r.wanted(); err != nil {
 			return finalError{err}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file prepares a database that has been replayed for its first start.
@@ -15,7 +16,7 @@ import (
 // open runs statements in the database, with nothing of the original's configuration. Its
 // subscriptions would take changes that the original needs, or go on from an outdated position.
 func (r *restoration) open(ctx context.Context) error {
-	prepared, err := r.dir.below("pg_twophase").names()
+	prepared, err := r.dir.Below("pg_twophase").Names()
 	if err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (r *restoration) detach() error {
 		if r.backup.Major >= 15 {
 			lasting = append(lasting, postgres.Setting{Name: "archive_library"})
 		}
-		if err := r.dir.write(originFile, newID()); err != nil {
+		if err := r.dir.Write(originFile, pgdata.NewID()); err != nil {
 			return err
 		}
 	}
@@ -71,7 +72,7 @@ func (r *restoration) detach() error {
 			slices.ContainsFunc(last, func(s postgres.Setting) bool { return s.Name == name })
 	}
 	return errors.Join(
-		r.dir.edit(mainFile, func(text string) string { return withInclude(text + lines.String()) }),
-		r.dir.edit(alteredFile, without(outdated)),
-		r.dir.write(settingsFile, settingsText(last))) // the first start replaces it
+		r.dir.Edit(mainFile, func(text string) string { return withInclude(text + lines.String()) }),
+		r.dir.Edit(alteredFile, without(outdated)),
+		r.dir.Write(settingsFile, settingsText(last))) // the first start replaces it
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file keeps the properties of a clone in its repository, as an annotation of a backup.
@@ -53,13 +54,13 @@ func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte 
 }
 
 func readCatalog(ctx context.Context, call postgres.BackupCall) (catalog, error) {
-	owner, err := findAccount(call.User)
+	owner, err := pgdata.FindAccount(call.User)
 	if err != nil {
 		return catalog{}, err
 	}
-	b := backRest{work: directory{string(runDirectoryOf("call-" + newID())), owner}, repository: call.Repository}
-	defer os.RemoveAll(b.work.path) //nolint:errcheck // it ends with a reboot at the latest
-	if err = b.work.renew(); err != nil {
+	b := backRest{work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), repository: call.Repository}
+	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with a reboot at the latest
+	if err = b.work.Renew(); err != nil {
 		return catalog{}, err
 	}
 	if err = b.prepare(ctx, 0); err != nil {

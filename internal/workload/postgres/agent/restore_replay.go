@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file recovers the files of a backup to the target, in a server that admits nobody.
@@ -36,10 +37,10 @@ type holeError struct {
 func (r *restoration) replay(ctx context.Context, libraries string) error {
 	work := r.tool.work
 	script := fmt.Sprintf("from_repository() { %s \"$@\"; }\nwaldump=%s controldata=%s work=%s scratch=%t\n%s",
-		shellWords(r.tool.command(r.tool.stanzaFlag(), "archive-get")...), shellWords(r.programs.path("pg_waldump")),
-		shellWords(r.programs.path("pg_controldata")), shellWords(work.path), r.scratch, restoreScript)
-	err := errors.Join(work.removeAll("replayed", "missed", "failed", "failure", "again", "control"),
-		work.write("restore", script), work.write("hba", "local all all reject\n"))
+		shellWords(r.tool.command(r.tool.stanzaFlag(), "archive-get")...), shellWords(r.programs.Path("pg_waldump")),
+		shellWords(r.programs.Path("pg_controldata")), shellWords(work.Path()), r.scratch, restoreScript)
+	err := errors.Join(work.RemoveAll("replayed", "missed", "failed", "failure", "again", "control"),
+		work.Write("restore", script), work.Write("hba", "local all all reject\n"))
 	if err != nil {
 		return finalError{err}
 	}
@@ -59,7 +60,7 @@ func (r *restoration) replay(ctx context.Context, libraries string) error {
 	}
 	// PostgreSQL knows that it has reached a time only when it meets a later commit.
 	if end.short() && r.endsAtTarget(end) {
-		if err = work.write("again", ""); err != nil {
+		if err = work.Write("again", ""); err != nil {
 			return finalError{err}
 		}
 		target = ""
@@ -73,7 +74,7 @@ func (r *restoration) replay(ctx context.Context, libraries string) error {
 func (r *restoration) libraries() string {
 	const name = "shared_preload_libraries"
 	var list []string
-	printed, _ := r.dir.owner.query(r.programs.path("postgres"), "-C", name, "-D", r.dir.path, "-c", "log_min_messages=fatal") // "" is none
+	printed, _ := r.dir.Owner().Query(r.programs.Path("postgres"), "-C", name, "-D", r.dir.Path(), "-c", "log_min_messages=fatal") // "" is none
 	for _, s := range append([]postgres.Setting{{Name: name, Value: printed}}, r.config.parameters...) {
 		for library := range strings.SplitSeq(s.Value, ",") {
 			library = strings.TrimSpace(library)
@@ -95,7 +96,7 @@ func (r *restoration) timeline(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
 	name := fmt.Sprintf("%08X.history", newest)
-	if _, err := r.tool.ask(ctx, r.tool.stanzaFlag(), "archive-get", name, filepath.Join(r.tool.work.path, "history")); err != nil {
+	if _, err := r.tool.ask(ctx, r.tool.stanzaFlag(), "archive-get", name, filepath.Join(r.tool.work.Path(), "history")); err != nil {
 		return "latest" // it may still reach the target
 	}
 	return fmt.Sprint(newest)
@@ -104,9 +105,9 @@ func (r *restoration) timeline(ctx context.Context) string {
 // plainSettings let a server run in the restored files on any node, without the original's
 // configuration.
 func (r *restoration) plainSettings() []string {
-	segment := max(number(r.control["Bytes per WAL segment"])>>20, 1) // in MiB
+	segment := max(pgdata.ParseNumber(r.control["Bytes per WAL segment"])>>20, 1) // in MiB
 	return []string{
-		"config_file=" + os.DevNull, "hba_file=" + filepath.Join(r.tool.work.path, "hba"), "ident_file=" + os.DevNull,
+		"config_file=" + os.DevNull, "hba_file=" + filepath.Join(r.tool.work.Path(), "hba"), "ident_file=" + os.DevNull,
 		fmt.Sprintf("min_wal_size=%dMB", 2*segment), fmt.Sprintf("max_wal_size=%dMB", max(1024, 4*segment)),
 		"huge_pages=off", "dynamic_shared_memory_type=mmap", "max_wal_senders=0", "max_worker_processes=0",
 		"wal_log_hints=on", "log_destination=stderr", "log_checkpoints=off", "lc_messages=C", "log_timezone=UTC", "timezone=UTC",
@@ -114,7 +115,7 @@ func (r *restoration) plainSettings() []string {
 }
 
 func (r *restoration) replaySettings() []string {
-	work := r.tool.work.path
+	work := r.tool.work.Path()
 	prepared, locks := replayLimits(r.control)
 	return append(r.plainSettings(),
 		"listen_addresses=", "unix_socket_directories="+work, "hot_standby=off", "autovacuum=off", "max_logical_replication_workers=0",
@@ -127,22 +128,22 @@ func (r *restoration) replaySettings() []string {
 // hot_standby, it needs room only for the prepared transactions and their locks.
 func replayLimits(original controlFile) (prepared, locks uint64) {
 	const leastPrepared, leastLocks = 1000, 64
-	own := number(original["max_prepared_xacts setting"])
+	own := pgdata.ParseNumber(original["max_prepared_xacts setting"])
 	if own == 0 {
 		return leastPrepared, leastLocks
 	}
 	prepared = max(own, leastPrepared)
-	holders := own + number(original["max_connections setting"]) + number(original["max_worker_processes setting"]) +
-		number(original["max_wal_senders setting"])
-	return prepared, max(leastLocks, holders*number(original["max_locks_per_xact setting"])/prepared+1)
+	holders := own + pgdata.ParseNumber(original["max_connections setting"]) + pgdata.ParseNumber(original["max_worker_processes setting"]) +
+		pgdata.ParseNumber(original["max_wal_senders setting"])
+	return prepared, max(leastLocks, holders*pgdata.ParseNumber(original["max_locks_per_xact setting"])/prepared+1)
 }
 
 // launchServer starts PostgreSQL with its log in the work directory. If memory runs out, the kernel
 // should end this server first.
-func (r *restoration) launchServer(mode, settings []string, input string) (*process, error) {
+func (r *restoration) launchServer(mode, settings []string, input string) (*pgdata.Process, error) {
 	const wrapper = `exec 2>"$0"; echo 1000 >/proc/self/oom_score_adj; exec "$@" >/dev/null`
-	args := slices.Concat([]string{"-c", wrapper, filepath.Join(r.tool.work.path, "log"), r.programs.path("postgres")}, mode)
-	args = append(args, "-D", r.dir.path)
+	args := slices.Concat([]string{"-c", wrapper, filepath.Join(r.tool.work.Path(), "log"), r.programs.Path("postgres")}, mode)
+	args = append(args, "-D", r.dir.Path())
 	for _, setting := range settings {
 		args = append(args, "-c", setting)
 	}
@@ -159,7 +160,7 @@ func (r *restoration) runServer(ctx context.Context, settings []string) replayEn
 		return replayEnd{err: finalError{err}}
 	}
 	err = r.watch(ctx, p, func() string {
-		if lock, _ := r.dir.read("postmaster.pid"); strings.Contains(lock, "\nready") {
+		if lock, _ := r.dir.Read("postmaster.pid"); strings.Contains(lock, "\nready") {
 			p.Signal(syscall.SIGINT)
 		}
 		return fmt.Sprintf("replaying the WAL at %s, which ends at %s", cmp.Or(r.lastListed("replayed"), r.backup.FirstWAL), r.lastWAL)
@@ -173,7 +174,7 @@ func (r *restoration) runServer(ctx context.Context, settings []string) replayEn
 
 // lastListed returns the highest name of a segment in a list of the script, or "".
 func (r *restoration) lastListed(list string) string {
-	text, _ := r.tool.work.read(list) // it is missing while it is empty
+	text, _ := r.tool.work.Read(list) // it is missing while it is empty
 	return slices.Max(append(strings.Fields(text), ""))
 }
 
@@ -194,11 +195,11 @@ type replayEnd struct {
 func (r *restoration) readEnd(err error) replayEnd {
 	work := r.tool.work
 	end := replayEnd{err: err, replayed: r.lastListed("replayed")}
-	end.log, _ = work.read("log") // without it, a failure is only explained less well
-	if said, unread := work.read("failure"); unread == nil {
+	end.log, _ = work.Read("log") // without it, a failure is only explained less well
+	if said, unread := work.Read("failure"); unread == nil {
 		end.failure = cmp.Or(backRestCause(said, r.source), "the repository cannot be read")
 	}
-	missed, _ := work.read("missed") // it is missing while it is empty
+	missed, _ := work.Read("missed") // it is missing while it is empty
 	for name := range strings.FieldsSeq(missed) {
 		if placeOfSegment(name) > placeOfSegment(end.replayed) {
 			end.missed = name
@@ -262,12 +263,12 @@ func (r *restoration) judge(end replayEnd) error {
 	case end.err != nil:
 		return r.explainFailure(end)
 	}
-	if text, err := r.tool.work.read("control"); err == nil {
+	if text, err := r.tool.work.Read("control"); err == nil {
 		if last, damaged := parseControlFile(text); damaged == nil {
 			r.control = last
 		}
 	}
-	control, err := readControlFile(r.dir.owner, r.programs, r.dir.path)
+	control, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path())
 	if err == nil && !control.stoppedAsPrimary() {
 		err = errors.New("the server has stopped before the end of its recovery")
 	}
@@ -298,7 +299,7 @@ func (r *restoration) explainHole(end replayEnd, hole string) error {
 }
 
 func (r *restoration) explainFailure(end replayEnd) error {
-	if last, err := readControlFile(r.dir.owner, r.programs, r.dir.path); err == nil {
+	if last, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path()); err == nil {
 		prepared, locks := replayLimits(last)
 		hadPrepared, hadLocks := replayLimits(r.control)
 		if prepared >= hadPrepared && prepared*locks > hadPrepared*hadLocks {

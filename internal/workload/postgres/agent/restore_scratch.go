@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -108,7 +109,7 @@ func (t *restoreTests) place(call postgres.RestoreTest) (*restoreTest, error) {
 // runRestoreTests carries out the tests. It first removes what a crash has left.
 func (s *supervisor) runRestoreTests(ctx context.Context) {
 	changes := s.changes.subscribe()
-	scratch := s.dir.beside(scratchEnding)
+	scratch := s.dir.Beside(scratchEnding)
 	if err := removeScratch(ctx, scratch); err != nil {
 		s.log("failed to remove an earlier test of a restore: %v", err)
 	}
@@ -131,7 +132,7 @@ func (s *supervisor) runRestoreTests(ctx context.Context) {
 	}
 }
 
-func (s *supervisor) restoreScratch(ctx context.Context, scratch directory, test *restoreTest) (restored, error) {
+func (s *supervisor) restoreScratch(ctx context.Context, scratch pgdata.Directory, test *restoreTest) (restored, error) {
 	now, c := s.situation.Load(), s.latest.Load()
 	switch {
 	case c.backup.Repository.Location == "":
@@ -139,25 +140,25 @@ func (s *supervisor) restoreScratch(ctx context.Context, scratch directory, test
 	case !now.runsMember():
 		return restored{}, errors.New("its server is not running")
 	}
-	if err := scratch.renew(); err != nil {
+	if err := scratch.Renew(); err != nil {
 		return restored{}, err
 	}
 	r := &restoration{
 		restoreOrder: restoreOrder{source: c.backup.Repository, target: test.target},
-		s:            s, config: c, scratch: true, dir: scratch.below("data"), tablespaces: scratch.below("tablespaces"),
-		tool:  backRest{work: directory{s.run.path("restore-test"), scratch.owner}, repository: c.backup.Repository},
+		s:            s, config: c, scratch: true, dir: scratch.Below("data"), tablespaces: scratch.Below("tablespaces"),
+		tool:  backRest{work: pgdata.NewDirectory(s.run.Path("restore-test"), scratch.Owner()), repository: c.backup.Repository},
 		await: awaitBeside, show: func(progress string) { test.progress.Store(&progress) },
 	}
-	granted := s.run.granted()
+	granted := s.run.Granted()
 	r.wanted = func() error {
-		if s.situation.Load().report.Run != now.report.Run || s.run.granted() != granted {
+		if s.situation.Load().report.Run != now.report.Run || s.run.Granted() != granted {
 			return errTestInterrupted
 		}
 		if time.Since(*test.asked.Load()) > abandonTime {
 			return errors.New("the test was ended, because no client has asked for its result")
 		}
-		if room, err := scratch.room(); err == nil && room < r.reserve() {
-			return fmt.Errorf("the test was ended, because only %d MiB are free in %s", room>>20, scratch.path)
+		if room, err := scratch.Room(); err == nil && room < r.reserve() {
+			return fmt.Errorf("the test was ended, because only %d MiB are free in %s", room>>20, scratch.Path())
 		}
 		return nil
 	}
@@ -173,22 +174,22 @@ func (r *restoration) reserve() uint64 {
 		return 0
 	}
 	var disk syscall.Statfs_t
-	_ = syscall.Statfs(r.dir.path, &disk) // then the least reserve applies
+	_ = syscall.Statfs(r.dir.Path(), &disk) // then the least reserve applies
 	return min(max(disk.Blocks*uint64(disk.Bsize)/10, minScratchReserve), maxScratchReserve)
 }
 
 // awaitBeside is supervisor.await for a task. It ends only its own program.
-func awaitBeside(ctx context.Context, p *process, meanwhile func() error) error {
+func awaitBeside(ctx context.Context, p *pgdata.Process, meanwhile func() error) error {
 	defer stopBeside(p)
 	for {
 		select {
 		case <-ctx.Done():
 			return finalError{context.Cause(ctx)}
-		case <-p.ended:
-			if exit, ok := errors.AsType[*types.Exit](p.how); ok && exit.Signal == syscall.SIGKILL {
+		case <-p.Ended:
+			if exit, ok := errors.AsType[*types.Exit](p.Err); ok && exit.Signal == syscall.SIGKILL {
 				return finalError{fmt.Errorf("the test was ended, because its program %w", exit)}
 			}
-			return p.wait(ctx)
+			return p.Wait(ctx)
 		case <-time.After(quickTick):
 			if err := meanwhile(); err != nil {
 				return err
@@ -198,15 +199,15 @@ func awaitBeside(ctx context.Context, p *process, meanwhile func() error) error 
 }
 
 // stopBeside ends a program and its children. SIGQUIT lets a postmaster free its shared memory.
-func stopBeside(p *process) {
+func stopBeside(p *pgdata.Process) {
 	signals := []syscall.Signal{syscall.SIGQUIT, syscall.SIGKILL}
-	if p.name == "pgbackrest" {
+	if p.Name == "pgbackrest" {
 		signals = signals[1:]
 	}
 	for _, signal := range signals {
 		p.Signal(signal)
 		select {
-		case <-p.ended:
+		case <-p.Ended:
 			return
 		case <-time.After(scratchGrace):
 		}
@@ -214,10 +215,10 @@ func stopBeside(p *process) {
 }
 
 // removeScratch deletes the directory. Soon after ctx has ended, it leaves the rest to the next start.
-func removeScratch(ctx context.Context, scratch directory) error {
-	root, err := scratch.open()
+func removeScratch(ctx context.Context, scratch pgdata.Directory) error {
+	root, err := scratch.Open()
 	if err != nil {
-		return ignoreMissing(err)
+		return pgdata.IgnoreMissing(err)
 	}
 	defer root.Close() //nolint:errcheck // a directory
 	lastWanted := time.Now()
@@ -229,12 +230,12 @@ func removeScratch(ctx context.Context, scratch directory) error {
 		case time.Since(lastWanted) > scratchGrace:
 			return context.Cause(ctx)
 		case unread != nil || entry.IsDir():
-			return ignoreMissing(unread)
+			return pgdata.IgnoreMissing(unread)
 		}
-		return ignoreMissing(root.Remove(name))
+		return pgdata.IgnoreMissing(root.Remove(name))
 	})
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(scratch.path)
+	return os.RemoveAll(scratch.Path())
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // readSourceFiles fails if the server cannot read a file that an administrator has put into its
@@ -27,14 +28,14 @@ var notConnected = regexp.MustCompile(`^pg_rewind: (connection to server (at|on)
 func (s *supervisor) awaitsRewind() bool {
 	failed := s.server == nil && s.failedStarts > 0
 	outside := s.record != nil && !s.isRecordedPrimary() && !s.isRecordedStandby()
-	if !failed || !outside || s.dir.has("backup_label") {
+	if !failed || !outside || s.dir.Has("backup_label") {
 		return false
 	}
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return false
 	}
-	h, err := newestHistory(s.dir.below(walLink), control.checkpoint().timeline)
+	h, err := newestHistory(s.dir.Below(pgdata.WALLink), control.checkpoint().timeline)
 	return err == nil && h.excludes(control.reached())
 }
 
@@ -49,44 +50,44 @@ func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
 	if err := s.stop(ctx); err != nil {
 		return err
 	}
-	m := marker{System: s.self.System, Epoch: s.self.Epoch}
-	if err := errors.Join(checkUnused(s.dir), s.saveUnarchived(ctx, from), s.keepDiverged(ctx, from, at)); err != nil {
+	m := pgdata.Marker{System: s.self.System, Epoch: s.self.Epoch}
+	if err := errors.Join(pgdata.CheckUnused(s.dir), s.saveUnarchived(ctx, from), s.keepDiverged(ctx, from, at)); err != nil {
 		return err
 	}
-	if err := s.dir.mark(m); err != nil {
+	if err := s.dir.Mark(m); err != nil {
 		return err
 	}
 	if err := s.recoverForRewind(ctx, from); err != nil {
 		return err
 	}
-	err := s.dir.setOwnFilesAside()
+	err := s.dir.SetOwnFilesAside()
 	if err == nil {
-		_ = s.runTool(ctx, "/bin/chmod", "", "--recursive", "u+w", s.dir.path) // pg_rewind names a file that it cannot write
-		err = s.runFrom(ctx, from, "pg_rewind", "--target-pgdata", s.dir.path, "--no-ensure-shutdown",
+		_ = s.runTool(ctx, "/bin/chmod", "", "--recursive", "u+w", s.dir.Path()) // pg_rewind names a file that it cannot write
+		err = s.runFrom(ctx, from, "pg_rewind", "--target-pgdata", s.dir.Path(), "--no-ensure-shutdown",
 			"--source-server", s.connectionString(from.peer, copyPatience)+" dbname="+from.database)
 	}
 	if ctx.Err() != nil { // pg_rewind may still run
 		return context.Cause(ctx)
 	}
-	if failed := errors.Join(s.dir.takeOwnFilesBack(), s.dir.write(standbyFile, "")); failed != nil {
+	if failed := errors.Join(s.dir.TakeOwnFilesBack(), s.dir.Write(standbyFile, "")); failed != nil {
 		return errors.Join(err, failed)
 	}
 	switch {
 	case err != nil && notConnected.MatchString(err.Error()):
-		return errors.Join(err, s.dir.mark(s.self))
+		return errors.Join(err, s.dir.Mark(s.self))
 	case err != nil:
 		return err
-	case !s.dir.has("backup_label"):
+	case !s.dir.Has("backup_label"):
 		return errors.New("pg_rewind found nothing to do, although the server cannot follow the primary")
 	}
 	m.Member, s.failedStarts, s.nextStart = newMember(s.config.node), 0, time.Time{}
-	return s.dir.mark(m)
+	return s.dir.Mark(m)
 }
 
 // recoverForRewind makes the control file show a clean shutdown after the fork. pg_rewind could
 // recover from a crash itself, but the checkpoint at the end would remove WAL that it needs.
 func (s *supervisor) recoverForRewind(ctx context.Context, from *source) error {
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
@@ -94,31 +95,31 @@ func (s *supervisor) recoverForRewind(ctx context.Context, from *source) error {
 	if stopped && from.history.excludes(control.reached()) {
 		return nil
 	}
-	if err = errors.Join(s.dir.remove(standbyFile), s.dir.remove("postmaster.pid")); err != nil {
+	if err = errors.Join(s.dir.Remove(standbyFile), s.dir.Remove("postmaster.pid")); err != nil {
 		return err
 	}
 	settings := append(control.primaryLimits(), []postgres.Setting{{Name: "wal_keep_size", Value: "1TB"}, {Name: "wal_log_hints", Value: "on"}}...)
-	args := append([]string{"--single", "-D", s.dir.path}, arguments(settings)...)
-	return s.runTool(ctx, s.programs.path("postgres"), "\n", append(args, from.database)...)
+	args := append([]string{"--single", "-D", s.dir.Path()}, arguments(settings)...)
+	return s.runTool(ctx, s.programs.Path("postgres"), "\n", append(args, from.database)...)
 }
 
 // endInterruptedRewind returns the node's own files to the directory, unless that has been replaced
 // with another database.
 func (s *supervisor) endInterruptedRewind() error {
-	if !s.dir.beside(ownEnding).has(".") {
+	if !s.dir.Beside(pgdata.OwnEnding).Has(".") {
 		return nil
 	}
-	if control, err := readControlFile(s.dir.owner, s.programs, s.dir.path); err == nil && s.record != nil && control.system() != s.record.System {
+	if control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()); err == nil && s.record != nil && control.system() != s.record.System {
 		return nil
 	}
-	return s.dir.takeOwnFilesBack()
+	return s.dir.TakeOwnFilesBack()
 }
 
 // keepDiverged copies the WAL that a rewind drops. It holds no acknowledged commit, so a lack of
 // room does not hold the rewind up.
 func (s *supervisor) keepDiverged(ctx context.Context, from *source, at point) error {
-	wal, kept := directory{filepath.Join(s.dir.path, "pg_wal"), s.dir.owner}, s.dir.beside(divergedEnding)
-	names, err := wal.names()
+	wal, kept := pgdata.NewDirectory(filepath.Join(s.dir.Path(), "pg_wal"), s.dir.Owner()), s.dir.Beside(pgdata.DivergedEnding)
+	names, err := wal.Names()
 	if err != nil {
 		return err
 	}
@@ -126,15 +127,15 @@ func (s *supervisor) keepDiverged(ctx context.Context, from *source, at point) e
 	var files []string
 	for _, name := range names {
 		if start, ok := segmentStart(name, from.segment); ok && start+size > fork && start <= at.lsn {
-			files = append(files, filepath.Join(wal.path, name))
+			files = append(files, filepath.Join(wal.Path(), name))
 		}
 	}
-	if err = kept.renew(); err == nil {
+	if err = kept.Renew(); err == nil {
 		err = s.copyInto(ctx, kept, files...)
 	}
 	if err != nil {
 		s.log("failed to keep the WAL that the rewind drops: %v", err)
-		return os.RemoveAll(kept.path)
+		return os.RemoveAll(kept.Path())
 	}
 	return nil
 }

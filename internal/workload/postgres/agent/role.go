@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -43,7 +44,7 @@ type roleEnv interface {
 type role struct {
 	env   types.Env
 	id    string // of the instance
-	run   runDirectory
+	run   pgdata.RunDirectory
 	scope types.Scope // of the instance
 }
 
@@ -58,12 +59,12 @@ func (code) OpenRole(plain types.Env, r types.Resource) (types.Instance, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &role{env, id, runDirectoryOf(id), scope}, nil
+	return &role{env, id, pgdata.RunDirectoryOf(id), scope}, nil
 }
 
 // Online promotes the instance, if the rule allows that.
 func (r *role) Online(ctx context.Context) error {
-	if err := os.WriteFile(r.run.grant(), nil, 0o600); err != nil {
+	if err := os.WriteFile(r.run.Grant(), nil, 0o600); err != nil {
 		return &types.Failure{Retry: types.RetryElsewhere, Err: errors.New("no instance of the clone is online on this node")}
 	}
 	defer types.KeepOn(ctx, r.env, "promoting the server", promoteTime)()
@@ -82,7 +83,7 @@ func (r *role) Offline(ctx context.Context) error {
 // Terminate kills a server that may be promoted. The supervisor checks the grant after a server has
 // started, and before it promotes that server. So a server that this misses is never promoted.
 func (r *role) Terminate(ctx context.Context) error {
-	if err := ignoreMissing(os.Rename(r.run.grant(), r.run.revoked())); err != nil {
+	if err := pgdata.IgnoreMissing(os.Rename(r.run.Grant(), r.run.Revoked())); err != nil {
 		return err
 	}
 	if active, err := r.Active(ctx); err != nil || !active {
@@ -91,12 +92,12 @@ func (r *role) Terminate(ctx context.Context) error {
 	if err := ignoreDying(killScope(ctx, r.scope)); err != nil {
 		return err
 	}
-	return ignoreMissing(os.Remove(r.run.revoked()))
+	return pgdata.IgnoreMissing(os.Remove(r.run.Revoked()))
 }
 
 // Active reports whether the server may be promoted.
 func (r *role) Active(context.Context) (bool, error) {
-	for _, path := range []string{r.run.grant(), r.run.revoked()} {
+	for _, path := range []string{r.run.Grant(), r.run.Revoked()} {
 		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 			return err == nil, err
 		}
@@ -106,7 +107,7 @@ func (r *role) Active(context.Context) (bool, error) {
 
 // LooksAlive checks that the instance still leads. A primary that cannot run withdraws its score.
 func (r *role) LooksAlive(context.Context) error {
-	if !r.run.granted() {
+	if !r.run.Granted() {
 		return errors.New("the instance has stopped being the primary")
 	}
 	return nil
@@ -124,7 +125,7 @@ func (r *role) Resume(context.Context) error  { return nil }
 func (r *role) Close() error                  { return nil }
 
 func (r *role) ask(ctx context.Context, op string) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", r.run.requests())
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", r.run.Requests())
 	if err != nil {
 		return fmt.Errorf("reach the instance: %w", err)
 	}

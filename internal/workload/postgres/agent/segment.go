@@ -6,10 +6,12 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
-func copySegment(to io.Writer, from directory, name string, length uint64) error {
-	root, err := from.open()
+func copySegment(to io.Writer, from pgdata.Directory, name string, length uint64) error {
+	root, err := from.Open()
 	if err != nil {
 		return err
 	}
@@ -24,11 +26,11 @@ func copySegment(to io.Writer, from directory, name string, length uint64) error
 }
 
 // storeSegment creates a segment atomically and durably. It leaves room for the server.
-func storeSegment(d directory, name string, size uint64, fill func(io.Writer) error) error {
-	if room, err := d.room(); err == nil && room < size+4*promotionRoom {
-		return fmt.Errorf("the disk of %s is nearly full", d.path)
+func storeSegment(d pgdata.Directory, name string, size uint64, fill func(io.Writer) error) error {
+	if room, err := d.Room(); err == nil && room < size+4*pgdata.PromotionRoom {
+		return fmt.Errorf("the disk of %s is nearly full", d.Path())
 	}
-	return d.stream(name, "pgsql_tmp.segment", func(f *os.File) error {
+	return d.Stream(name, "pgsql_tmp.segment", func(f *os.File) error {
 		if err := fill(f); err != nil {
 			return err
 		}

@@ -119,8 +119,8 @@ func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
 	var phase string
 	for since := time.Now(); v.condemned.Load() == nil; s.beat() {
 		limited, cancel := context.WithTimeout(ctx, slowTick)
-		err := v.wait(limited)
-		if cancel(); !v.running() || ctx.Err() != nil {
+		err := v.Wait(limited)
+		if cancel(); !v.Running() || ctx.Err() != nil {
 			return err
 		}
 		now, limit := s.stopLimit(v)
@@ -140,7 +140,7 @@ func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
 // stopLimit says what a shutdown waits for, and how long that may take. Killing a primary before
 // its checkpoint costs a recovery and a rewind. With standbys, no client waits for those.
 func (s *supervisor) stopLimit(v *server) (phase string, limit time.Duration) {
-	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // then the phase is unknown
+	control, _ := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // then the phase is unknown
 	replicated := s.record != nil && len(s.record.Standbys) > 0
 	switch state := control["Database cluster state"]; {
 	case state == "shut down" || state == "shut down in recovery":

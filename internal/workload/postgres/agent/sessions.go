@@ -18,9 +18,9 @@ const (
 
 // localSession returns a session with this node's server. Any goroutine may call it.
 func (s *supervisor) localSession() *session {
-	c := &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.sockets(), s.latest.Load().port)}
+	c := &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.Sockets(), s.latest.Load().port)}
 	if now := s.situation.Load(); now != nil {
-		c.major = now.programs.major
+		c.major = now.programs.Major
 	}
 	return c
 }
@@ -42,5 +42,5 @@ func (s *supervisor) target(p types.PeerView) string {
 func (s *supervisor) connectionString(p types.PeerView, patience time.Duration) string {
 	return fmt.Sprintf("%s user=%s passfile=%s connect_timeout=2 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 "+
 		"tcp_user_timeout=10000 options=-ctcp_user_timeout=%d",
-		s.target(p), postgres.Role, s.run.passwordFile(), patience.Milliseconds())
+		s.target(p), postgres.Role, s.run.PasswordFile(), patience.Milliseconds())
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -79,14 +80,14 @@ func standbyNames(told []rule.Member, strict bool) string {
 
 // fixedSettings are passed on the command line too, where no file can override them.
 func (s *supervisor) fixedSettings() []postgres.Setting {
-	sockets := s.run.sockets()
+	sockets := s.run.Sockets()
 	if _, err := os.Stat(systemSockets); err == nil {
 		sockets += "," + systemSockets
 	}
 	settings := []postgres.Setting{
-		{Name: "data_directory", Value: s.dir.path},
-		{Name: "hba_file", Value: filepath.Join(s.dir.path, "pg_hba.conf")},
-		{Name: "ident_file", Value: filepath.Join(s.dir.path, "pg_ident.conf")},
+		{Name: "data_directory", Value: s.dir.Path()},
+		{Name: "hba_file", Value: filepath.Join(s.dir.Path(), "pg_hba.conf")},
+		{Name: "ident_file", Value: filepath.Join(s.dir.Path(), "pg_ident.conf")},
 		{Name: "cluster_name", Value: s.self.ID},
 		{Name: "listen_addresses", Value: "*"},
 		{Name: "port", Value: strconv.Itoa(s.config.port)},
@@ -173,7 +174,7 @@ func (s *supervisor) configure(thorough bool) error {
 
 // serverSettings returns the settings of the file from which the server starts.
 func (s *supervisor) serverSettings(r *review) []postgres.Setting {
-	tls := s.config.tls.settings(s.dir, r.accepted, filepath.Join(s.run.sockets(), certificateFile))
+	tls := s.config.tls.settings(s.dir, r.accepted, filepath.Join(s.run.Sockets(), certificateFile))
 	return slices.Concat(r.fileSettings(s.dir), defaults, s.parameters, tls, s.archiveSettings(), s.slotSettings(), s.fixedSettings(),
 		[]postgres.Setting{
 			{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
@@ -188,7 +189,7 @@ func (s *supervisor) serverSettings(r *review) []postgres.Setting {
 func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
 	access = accessRules(s.view.Peers, sharedRules(s.config.tls.required(), r.accepted[rulesKey]), r.config.allow)
 	admit := func(role string) string {
-		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.owner.name))
+		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.Owner().Name))
 	}
 	accounts = admit(postgres.Role) // pgBackRest runs as the owner
 	superusers := []string{s.rescuer}
@@ -218,15 +219,15 @@ func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
 	}
 	s.written = ""
 	s.waitFlag.note(s.server, standbyNames(s.replication.told, s.config.strict))
-	run := directory{s.run.sockets(), s.dir.owner}
-	err := errors.Join(run.write(certificateFile, s.certificate.withKey), run.write(settingsFile, settings),
-		s.run.writePassword(s.dir.owner, s.config.replicationPassword))
+	run := pgdata.NewDirectory(s.run.Sockets(), s.dir.Owner())
+	err := errors.Join(run.Write(certificateFile, s.certificate.withKey), run.Write(settingsFile, settings),
+		s.run.WritePassword(s.dir.Owner(), s.config.replicationPassword))
 	if thorough || stored != s.stored {
-		err = errors.Join(err, s.dir.write(settingsFile, shared),
-			s.dir.edit(alteredFile, func(text string) string { return r.withoutRefused(without(notAlterable)(text), s.server != nil) }),
-			s.dir.edit(accessFile, withBlock(access)), s.dir.edit("pg_ident.conf", withBlock(accounts)))
+		err = errors.Join(err, s.dir.Write(settingsFile, shared),
+			s.dir.Edit(alteredFile, func(text string) string { return r.withoutRefused(without(notAlterable)(text), s.server != nil) }),
+			s.dir.Edit(accessFile, withBlock(access)), s.dir.Edit("pg_ident.conf", withBlock(accounts)))
 		if r.fileFault == "" {
-			err = errors.Join(err, s.dir.edit(mainFile, withInclude))
+			err = errors.Join(err, s.dir.Edit(mainFile, withInclude))
 		}
 	}
 	if s.server.reload(s.dir); err == nil {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file reads the configuration files as PostgreSQL does.
@@ -65,22 +66,22 @@ func unescapeSetting(escape string) string {
 }
 
 // readAsOwner reads a file that the configuration names. It may be outside the directory.
-func readAsOwner(d directory, path string) (string, error) {
+func readAsOwner(d pgdata.Directory, path string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", err
 	}
-	if name, inside := strings.CutPrefix(path, d.path+"/"); inside && ownerHas(d, path) {
-		if text, err := d.read(name); err == nil {
+	if name, inside := strings.CutPrefix(path, d.Path()+"/"); inside && ownerHas(d, path) {
+		if text, err := d.Read(name); err == nil {
 			return text, nil
 		}
 	}
-	return d.owner.query("/usr/bin/head", "-c", strconv.Itoa(maxFileSize), path)
+	return d.Owner().Query("/usr/bin/head", "-c", strconv.Itoa(pgdata.MaxFileSize), path)
 }
 
 // ownerHas reports whether a file belongs to the directory's owner, who may read it.
-func ownerHas(d directory, path string) bool {
+func ownerHas(d pgdata.Directory, path string) bool {
 	var info unix.Stat_t
-	return unix.Stat(path, &info) == nil && info.Uid == d.owner.Uid && info.Mode&unix.S_IRUSR != 0
+	return unix.Stat(path, &info) == nil && info.Uid == d.Owner().Uid && info.Mode&unix.S_IRUSR != 0
 }
 
 func absolute(dir, path string) string {
@@ -92,9 +93,9 @@ func absolute(dir, path string) string {
 
 // readSettings returns the settings of a file and of those that it includes, but for clusd's own.
 // It stops at the first error.
-func readSettings(d directory, path string, depth int) (settings []postgres.Setting, err error) {
+func readSettings(d pgdata.Directory, path string, depth int) (settings []postgres.Setting, err error) {
 	switch {
-	case path == filepath.Join(d.path, settingsFile):
+	case path == filepath.Join(d.Path(), settingsFile):
 		return nil, nil
 	case depth > maxIncludeDepth:
 		return nil, fmt.Errorf("%s includes itself, or is nested too deeply", path)
@@ -117,7 +118,7 @@ func readSettings(d directory, path string, depth int) (settings []postgres.Sett
 }
 
 // expand returns the settings for which a line of a file in dir stands.
-func expand(d directory, s postgres.Setting, dir string, depth int) (settings []postgres.Setting, err error) {
+func expand(d pgdata.Directory, s postgres.Setting, dir string, depth int) (settings []postgres.Setting, err error) {
 	if s.Name == "" {
 		return nil, nil
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file decides which of the wanted settings the server gets.
@@ -50,9 +51,9 @@ type review struct {
 }
 
 // propose reads what is wanted. If postgresql.conf is broken, earlier stands in for it.
-func propose(d directory, c *config, instances int, earlier choices) proposal {
+func propose(d pgdata.Directory, c *config, instances int, earlier choices) proposal {
 	p := proposal{config: c, wanted: choices{}, instances: instances}
-	settings, err := readSettings(d, filepath.Join(d.path, mainFile), 0)
+	settings, err := readSettings(d, filepath.Join(d.Path(), mainFile), 0)
 	if err != nil {
 		if p.fileFault = err.Error(); earlier != nil {
 			settings = earlier.from(fromFiles)
@@ -63,7 +64,7 @@ func propose(d directory, c *config, instances int, earlier choices) proposal {
 	if c.rules != nil {
 		p.wanted[rulesKey] = strings.Join(c.rules, "\n")
 	}
-	altered, _ := d.read(alteredFile) // it is optional
+	altered, _ := d.Read(alteredFile) // it is optional
 	for line := range strings.Lines(altered) {
 		s, ok := parseSettingLine(line)
 		if p.garbled = p.garbled || !ok; s.Name != "" && !notAlterable(s.Name) {
@@ -73,7 +74,7 @@ func propose(d directory, c *config, instances int, earlier choices) proposal {
 			p.disabled = strings.TrimSpace(why)
 		}
 	}
-	p.access, _ = d.read(accessFile) // the trial reports the fault
+	p.access, _ = d.Read(accessFile) // the trial reports the fault
 	p.tlsFiles = c.tls.stampOwnFiles(d, p.wanted)
 	return p
 }
@@ -87,10 +88,10 @@ func newReview(p proposal, last *review) *review {
 	return r
 }
 
-func (s *supervisor) newTrial(p proposal, with programs) *trial {
+func (s *supervisor) newTrial(p proposal, with pgdata.Programs) *trial {
 	t := &trial{dir: s.dir, run: s.run, programs: with, tls: p.config.tls, instances: p.instances}
 	t.environ = slices.DeleteFunc(s.env.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") })
-	t.control, t.err = s.dir.read("global/pg_control")
+	t.control, t.err = s.dir.Read("global/pg_control")
 	return t
 }
 
@@ -109,7 +110,7 @@ func (r *review) conduct(ctx context.Context, t *trial, working choices) error {
 		}
 		accepted, refused = approach(sound, accepted, try)
 	}
-	fault := t.start(ctx, accepted, filepath.Join(t.dir.path, accessFile))
+	fault := t.start(ctx, accepted, filepath.Join(t.dir.Path(), accessFile))
 	if t.err != nil {
 		return t.err
 	}
@@ -178,7 +179,7 @@ func (s *supervisor) runTrials(ctx context.Context) {
 
 // canTry reports whether a server runs, beside which settings can be tried.
 func (s *supervisor) canTry(now *situation, last *review) bool {
-	return now != nil && last != nil && now.report.Run != "" && !s.suspended.Load() && s.dir.runningServer() != 0
+	return now != nil && last != nil && now.report.Run != "" && !s.suspended.Load() && s.dir.RunningServer() != 0
 }
 
 // reviewBesideServer tries a proposal while the server runs with the outcome of the last review.
@@ -215,11 +216,11 @@ func (r *review) needsEdit(access string) bool {
 }
 
 // fileSettings returns the line that includes postgresql.conf, or else what is accepted of it.
-func (r *review) fileSettings(d directory) []postgres.Setting {
+func (r *review) fileSettings(d pgdata.Directory) []postgres.Setting {
 	if accepted := r.accepted.from(fromFiles); r.fileFault != "" || !slices.Equal(accepted, r.wanted.from(fromFiles)) {
 		return accepted
 	}
-	return []postgres.Setting{{Name: "include", Value: filepath.Join(d.path, mainFile)}}
+	return []postgres.Setting{{Name: "include", Value: filepath.Join(d.Path(), mainFile)}}
 }
 
 // complaints says what the server has not been given.

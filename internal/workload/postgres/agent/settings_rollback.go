@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file keeps the settings that have worked, and returns to them.
@@ -26,8 +27,8 @@ type provenSettings struct {
 	Used  choices `json:"used"`  // the last that a server has had in full
 }
 
-func readProven(d directory) (p provenSettings) {
-	text, err := d.read(provenFile)
+func readProven(d pgdata.Directory) (p provenSettings) {
+	text, err := d.Read(provenFile)
 	if err != nil || json.Unmarshal([]byte(text), &p) != nil {
 		return provenSettings{}
 	}
@@ -51,7 +52,7 @@ func (s *supervisor) keepProven(accepted choices, thorough bool) {
 	s.proven = next
 	text, err := json.Marshal(next)
 	if err == nil {
-		err = s.dir.write(provenFile, string(text)+"\n")
+		err = s.dir.Write(provenFile, string(text)+"\n")
 	}
 	if err != nil { // a full disk must not keep the server from starting
 		s.log("failed to keep the settings that work: %v", err)

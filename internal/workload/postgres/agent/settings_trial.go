@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -25,9 +26,9 @@ const trialTime = 30 * time.Second
 // directory that has only the control file. That loads the libraries, the certificate and the access
 // rules, and gets its shared memory. Then it ends, because it finds no WAL.
 type trial struct {
-	dir          directory
-	run          runDirectory
-	programs     programs
+	dir          pgdata.Directory
+	run          pgdata.RunDirectory
+	programs     pgdata.Programs
 	environ      []string
 	tls          tlsConfig
 	instances    int
@@ -56,8 +57,8 @@ func (t *trial) checkValues(c choices) string {
 			return err.Error()
 		}
 	}
-	slots, _ := t.dir.beside("/pg_replslot").names() // the server reports its lack
-	if limit := number(c.value("max_replication_slots")); limit > 0 && limit < uint64(len(slots)) {
+	slots, _ := t.dir.Beside("/pg_replslot").Names() // the server reports its lack
+	if limit := pgdata.ParseNumber(c.value("max_replication_slots")); limit > 0 && limit < uint64(len(slots)) {
 		return "the server has more replication slots than that"
 	}
 	if t.tls.required() && c[fromParameters+"ssl"]+c[fromAlter+"ssl"] != "" && !c.enables("ssl") {
@@ -71,13 +72,13 @@ func (t *trial) checkLogDirectory(c choices) string {
 	if !c.enables("logging_collector") {
 		return ""
 	}
-	path := absolute(t.dir.path, cmp.Or(c.value("log_directory"), "log"))
+	path := absolute(t.dir.Path(), cmp.Or(c.value("log_directory"), "log"))
 	needed := path
 	if _, err := os.Stat(path); err != nil { // the server creates one level
 		needed = filepath.Dir(path)
 	}
-	if _, err := t.dir.owner.query("/usr/bin/test", "-w", needed+"/."); err != nil {
-		return fmt.Sprintf("the account %s cannot write to %s", t.dir.owner.name, path)
+	if _, err := t.dir.Owner().Query("/usr/bin/test", "-w", needed+"/."); err != nil {
+		return fmt.Sprintf("the account %s cannot write to %s", t.dir.Owner().Name, path)
 	}
 	return ""
 }
@@ -118,7 +119,7 @@ func (t *trial) start(ctx context.Context, c choices, rules string) (reason stri
 	if t.err != nil {
 		return ""
 	}
-	scratch, err := os.MkdirTemp(t.run.path(), "trial")
+	scratch, err := os.MkdirTemp(t.run.Path(), "trial")
 	if err == nil {
 		if err = t.furnish(scratch, c); err == nil {
 			reason, err = t.runPostmaster(ctx, scratch, t.overrides(scratch, c, rules))
@@ -131,7 +132,7 @@ func (t *trial) start(ctx context.Context, c choices, rules string) (reason stri
 
 // furnish fills a directory of root, and then gives it to PostgreSQL's account.
 func (t *trial) furnish(scratch string, c choices) error {
-	issued, err := issueCertificate(newID(), nil, time.Now())
+	issued, err := issueCertificate(pgdata.NewID(), nil, time.Now())
 	if err != nil {
 		return err
 	}
@@ -141,16 +142,16 @@ func (t *trial) furnish(scratch string, c choices) error {
 		postgres.Setting{Name: "ssl_cert_file", Value: "server.crt"}, postgres.Setting{Name: "ssl_key_file", Value: "server.key"})
 	for i, s := range settings {
 		if strings.HasPrefix(s.Name, "ssl_") && (strings.HasSuffix(s.Name, "_file") || strings.HasSuffix(s.Name, "_dir")) && s.Value != "" {
-			settings[i].Value = absolute(t.dir.path, s.Value)
+			settings[i].Value = absolute(t.dir.Path(), s.Value)
 		}
 	}
-	give := func(path string) error { return os.Chown(path, int(t.dir.owner.Uid), int(t.dir.owner.Gid)) }
+	give := func(path string) error { return os.Chown(path, int(t.dir.Owner().Uid), int(t.dir.Owner().Gid)) }
 	for _, name := range []string{"global", "pg_notify", "pg_dynshmem", "pg_stat", "pg_stat_tmp"} {
 		path := filepath.Join(scratch, name)
 		err = cmp.Or(err, os.Mkdir(path, 0o700), give(path))
 	}
 	for name, text := range map[string]string{
-		"PG_VERSION": fmt.Sprintln(t.programs.major), "global/pg_control": t.control, certificateFile: issued.withKey,
+		"PG_VERSION": fmt.Sprintln(t.programs.Major), "global/pg_control": t.control, certificateFile: issued.withKey,
 		mainFile: settingsText(settings), alteredFile: "", accessFile: c[rulesKey] + "\nlocal all all reject\n",
 	} {
 		path := filepath.Join(scratch, name)
@@ -191,10 +192,10 @@ func (t *trial) runPostmaster(ctx context.Context, scratch string, args []string
 	ctx, cancel := context.WithTimeout(ctx, trialTime)
 	defer cancel()
 	var out strings.Builder
-	cmd := exec.CommandContext(ctx, t.programs.path("postgres"), args...)
+	cmd := exec.CommandContext(ctx, t.programs.Path("postgres"), args...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = "/", &out, time.Second
-	cmd.Env = types.Override(t.environ, "LC_ALL=C", "HOME="+t.dir.owner.home)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &t.dir.owner.Credential}
+	cmd.Env = types.Override(t.environ, "LC_ALL=C", "HOME="+t.dir.Owner().Home)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &t.dir.Owner().Credential}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it then frees its shared memory
 	if err = cmd.Start(); err != nil {
 		return "", err

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // situation is a snapshot with the parts that only the tasks of this package read.
@@ -17,7 +18,7 @@ type situation struct {
 // outline is the part of a situation whose change the tasks must see at once.
 type outline struct {
 	config            *config
-	self              marker
+	self              pgdata.Marker
 	state             postgres.State
 	run               string
 	answered, primary bool

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file reads the files of replication slots, for which no server need run.
@@ -15,14 +16,14 @@ var ownSlot = regexp.MustCompile(`^clusd_[0-9]+$`)
 
 // userSlots returns the position from which each slot of a user keeps WAL. It reads their files,
 // which are never ahead of the server.
-func userSlots(d directory) (map[string]postgres.LSN, error) {
-	names, err := d.below("pg_replslot").names()
+func userSlots(d pgdata.Directory) (map[string]postgres.LSN, error) {
+	names, err := d.Below("pg_replslot").Names()
 	if err != nil {
 		return nil, err
 	}
 	slots := map[string]postgres.LSN{}
 	for _, name := range slices.DeleteFunc(names, ownSlot.MatchString) {
-		state, unread := d.read("pg_replslot/" + name + "/state")
+		state, unread := d.Read("pg_replslot/" + name + "/state")
 		if unread != nil {
 			return nil, unread
 		}
@@ -50,11 +51,11 @@ func parseSlotStart(state string) (start postgres.LSN, ok bool) {
 }
 
 // hasLogicalSlots reports whether the file of some slot names a database.
-func hasLogicalSlots(d directory) bool {
+func hasLogicalSlots(d pgdata.Directory) bool {
 	const at = 16 + 64                         // after the header and the name
-	names, _ := d.below("pg_replslot").names() // the server reports its lack
+	names, _ := d.Below("pg_replslot").Names() // the server reports its lack
 	return slices.ContainsFunc(names, func(name string) bool {
-		state, err := d.read("pg_replslot/" + name + "/state")
+		state, err := d.Read("pg_replslot/" + name + "/state")
 		return err == nil && len(state) >= at+4 && state[at:at+4] != "\x00\x00\x00\x00"
 	})
 }

@@ -40,7 +40,7 @@ type slots struct {
 // The consumer of a failover slot gets only WAL that all told standbys have. That is more than a
 // commit waits for, and changes in the same reload. So every successor has what the consumer has.
 func (s *supervisor) slotSettings() []postgres.Setting {
-	if s.programs.major < syncMajor {
+	if s.programs.Major < syncMajor {
 		return nil
 	}
 	awaited := s.replication.told
@@ -62,7 +62,7 @@ func (s *supervisor) slotSettings() []postgres.Setting {
 
 // forbidsBlindStart reports whether the server would refuse to start without hot_standby.
 func (s *supervisor) forbidsBlindStart() bool {
-	return s.programs.major >= 16 && hasLogicalSlots(s.dir)
+	return s.programs.Major >= 16 && hasLogicalSlots(s.dir)
 }
 
 // endSlotSync ends the process that copies slots. A promotion waits for it, and it may be waiting
@@ -139,7 +139,7 @@ func (s *supervisor) followSlots(ctx context.Context, local *session, now *situa
 			return nil, err
 		}
 	}
-	if row[1] != "t" || now.programs.major < syncMajor {
+	if row[1] != "t" || now.programs.Major < syncMajor {
 		s.slots.synchronize.Store(false)
 		return nil, nil
 	}

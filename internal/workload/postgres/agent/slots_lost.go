@@ -58,7 +58,7 @@ const (
 
 // listSlots brings the list of a primary up to date, and reports the lost slots.
 func (s *supervisor) listSlots(ctx context.Context) error {
-	if s.programs.major < syncMajor {
+	if s.programs.Major < syncMajor {
 		return nil
 	}
 	row, err := s.local.row(ctx, 3, slotListQuery)

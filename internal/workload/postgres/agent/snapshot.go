@@ -2,6 +2,7 @@ package agent
 
 import (
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -9,10 +10,10 @@ import (
 // snapshot is what the supervisor's loop knew after its last tick. The tasks that run beside the
 // loop read it, and must not change it.
 type snapshot struct {
-	programs programs
+	programs pgdata.Programs
 	view     *types.CloneView
 	record   *rule.Record // nil if the clone has none
-	self     marker
+	self     pgdata.Marker
 	report   postgres.Report // its Run is "" while no server runs
 	primary  bool            // the server has been promoted
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -29,9 +30,9 @@ const (
 // checkSpace refuses a disk on which a promotion would fail. After that failure, no other member
 // could be promoted.
 func (s *supervisor) checkSpace() error {
-	for _, d := range s.dir.disks() {
-		if d.full() {
-			return fmt.Errorf("the disk of %s is full", d.path)
+	for _, d := range s.dir.Disks() {
+		if d.Full() {
+			return fmt.Errorf("the disk of %s is full", d.Path)
 		}
 	}
 	return nil
@@ -40,29 +41,29 @@ func (s *supervisor) checkSpace() error {
 // makeRoom frees what a member with a full disk can spare. Its server is not promoted. If mayKill is
 // set, the server may be gone afterwards. It reports whether a disk was short.
 func (s *supervisor) makeRoom(ctx context.Context, mayKill bool) bool {
-	if !s.dir.isShort() {
+	if !s.dir.IsShort() {
 		return false
 	}
-	err := s.dir.beside(oldEnding).discard()
+	err := s.dir.Beside(pgdata.OldEnding).Discard()
 	if s.checkSpace() != nil {
 		s.discardStaged()
 	}
 	if s.server == nil && !s.dying {
-		err = errors.Join(err, s.dir.removeAll("base/pgsql_tmp")) // the server would, if it could start
+		err = errors.Join(err, s.dir.RemoveAll("base/pgsql_tmp")) // the server would, if it could start
 	}
 	if mayKill || s.server == nil {
 		err = errors.Join(err, s.removeRecycledWAL(ctx))
 	}
-	for _, d := range s.dir.disks() {
-		if d.full() && d.reserved > 0 {
-			s.log("the disk of %s is full, so its reserve is released", d.path)
-			err = errors.Join(err, d.release())
+	for _, d := range s.dir.Disks() {
+		if d.Full() && d.Reserved > 0 {
+			s.log("the disk of %s is full, so its reserve is released", d.Path)
+			err = errors.Join(err, d.Release())
 		}
 	}
 	if err != nil {
 		s.log("failed to make room: %v", err)
 	}
-	s.reportSpace(s.dir.disks())
+	s.reportSpace(s.dir.Disks())
 	return true
 }
 
@@ -70,7 +71,7 @@ func (s *supervisor) makeRoom(ctx context.Context, mayKill bool) bool {
 // cannot use them. It kills the server first, which could begin to write one.
 func (s *supervisor) removeRecycledWAL(ctx context.Context) error {
 	w, err := listWAL(s.dir)
-	if err != nil || len(w.recycled()) == 0 || s.dir.has("backup_label") {
+	if err != nil || len(w.recycled()) == 0 || s.dir.Has("backup_label") {
 		return err
 	}
 	if err = s.kill(ctx); err != nil {
@@ -79,17 +80,17 @@ func (s *supervisor) removeRecycledWAL(ctx context.Context) error {
 	if w, err = listWAL(s.dir); err != nil {
 		return err
 	}
-	return w.dir.removeAll(w.recycled()...)
+	return w.dir.RemoveAll(w.recycled()...)
 }
 
 // reportSpace sets the finding about a full disk. Any goroutine may call it.
-func (s *supervisor) reportSpace(disks []disk) {
+func (s *supervisor) reportSpace(disks []pgdata.Disk) {
 	const cure = "repair the archive, drop what fills the disk, or enlarge it"
 	var detail, advice string
-	if at := slices.IndexFunc(disks, disk.full); at >= 0 {
-		detail, advice = "the disk of "+disks[at].path+" is full", cure
+	if at := slices.IndexFunc(disks, pgdata.Disk.Full); at >= 0 {
+		detail, advice = "the disk of "+disks[at].Path+" is full", cure
 	} else if at = slices.IndexFunc(disks, isReleased); at >= 0 {
-		detail = "the disk of " + disks[at].path + " is full except for its reserve, so a primary there is read-only"
+		detail = "the disk of " + disks[at].Path + " is full except for its reserve, so a primary there is read-only"
 		advice = cure + "; to drop a table, first run SET default_transaction_read_only = off"
 	}
 	s.findings.set(postgres.DiskFull, detail, advice)
@@ -98,8 +99,8 @@ func (s *supervisor) reportSpace(disks []disk) {
 // spaceSettings returns the settings with which a server spares a released reserve, and frees the
 // room of old WAL.
 func (s *supervisor) spaceSettings() []postgres.Setting {
-	disks := s.dir.disks()
-	if !slices.ContainsFunc(disks, func(d disk) bool { return d.released || d.room < d.comfortable() }) {
+	disks := s.dir.Disks()
+	if !slices.ContainsFunc(disks, func(d pgdata.Disk) bool { return d.Released || d.Room < d.Comfortable() }) {
 		return nil
 	}
 	settings := []postgres.Setting{{Name: "wal_recycle", Value: "off"}}
@@ -132,7 +133,7 @@ func (s *supervisor) prepareRoom(ctx context.Context) error {
 func standbyWithRoom(record *rule.Record, view *types.CloneView, clone string) string {
 	for _, p := range view.Peers {
 		recorded := slices.ContainsFunc(record.Standbys, func(m rule.Member) bool { return m.Node == p.Node })
-		if recorded && p.Up && scoreOf(p, clone) > number(shortPrimaryScore) {
+		if recorded && p.Up && scoreOf(p, clone) > pgdata.ParseNumber(shortPrimaryScore) {
 			return p.Name
 		}
 	}
@@ -140,7 +141,7 @@ func standbyWithRoom(record *rule.Record, view *types.CloneView, clone string) s
 }
 
 func scoreOf(p types.PeerView, clone string) uint64 {
-	return number(p.Attributes[types.ScorePrefix+strings.ToLower(clone)])
+	return pgdata.ParseNumber(p.Attributes[types.ScorePrefix+strings.ToLower(clone)])
 }
 
-func isReleased(d disk) bool { return d.released }
+func isReleased(d pgdata.Disk) bool { return d.Released }

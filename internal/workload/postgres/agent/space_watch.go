@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file keeps the reserves, and has a running server free WAL while its disk is short.
@@ -79,20 +80,20 @@ func (w *spaceWatch) noteFailure(ctx context.Context, err error) {
 func (w *spaceWatch) step(ctx context.Context, now *situation) error {
 	s := w.s
 	err := w.keepReserves()
-	disks := s.dir.disks()
+	disks := s.dir.Disks()
 	s.reportSpace(disks)
 	if s.env.InMaintenance() || len(disks) == 0 {
 		return err
 	}
-	if slices.ContainsFunc(disks, func(d disk) bool { return d.room < d.ample() }) {
-		err = errors.Join(err, s.dir.beside(oldEnding).discard())
+	if slices.ContainsFunc(disks, func(d pgdata.Disk) bool { return d.Room < d.Ample() }) {
+		err = errors.Join(err, s.dir.Beside(pgdata.OldEnding).Discard())
 	}
 	w.yield(now, slices.ContainsFunc(disks, isReleased))
 	switch {
 	case !now.answered || now.server.end() != nil:
 	case now.runsPrimary():
 		err = errors.Join(err, w.freeWAL(ctx, now, disks[len(disks)-1]))
-	case slices.ContainsFunc(disks, disk.short):
+	case slices.ContainsFunc(disks, pgdata.Disk.Short):
 		c := s.localSession()
 		defer c.close()
 		_, _ = c.run(ctx, "checkpoint") // a standby with a full disk may stop at any time
@@ -103,17 +104,17 @@ func (w *spaceWatch) step(ctx context.Context, now *situation) error {
 // keepReserves allocates the reserves for which there is room. A file system that cannot allocate
 // without writing gets none.
 func (w *spaceWatch) keepReserves() (err error) {
-	for _, d := range w.s.dir.disks() {
-		if w.noReserve[d.reserve] || !d.lacksReserve() {
+	for _, d := range w.s.dir.Disks() {
+		if w.noReserve[d.Reserve] || !d.LacksReserve() {
 			continue
 		}
-		if failed := d.allocate(); !errors.Is(failed, errors.ErrUnsupported) {
+		if failed := d.Allocate(); !errors.Is(failed, errors.ErrUnsupported) {
 			err = errors.Join(err, failed)
 		} else {
-			w.noReserve[d.reserve] = true
+			w.noReserve[d.Reserve] = true
 		}
-		if d.released {
-			w.s.log("the disk of %s has room again", d.path)
+		if d.Released {
+			w.s.log("the disk of %s has room again", d.Path)
 			w.s.wake()
 		}
 	}
@@ -150,7 +151,7 @@ const retentionQuery = `select concat_ws(' ', pg_walfile_name(pg_current_wal_lsn
 
 // freeWAL has a primary remove the WAL that it can spare. A standby can remove only the WAL before a
 // checkpoint of the primary, so a standby that runs out of room gets one too.
-func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal disk) error {
+func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal pgdata.Disk) error {
 	c := w.s.localSession()
 	defer c.close()
 	if w.swept != now.report.Run {
@@ -168,16 +169,16 @@ func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal disk) erro
 	room := w.s.roomForWAL(wal)
 	var dropped bool
 	var err error
-	if !wal.released && room >= wal.ample() {
+	if !wal.Released && room >= wal.Ample() {
 		w.hoarding = time.Time{}
 	} else if dropped, err = w.dropHoardingSlots(ctx, c, now, wal); err != nil {
 		return err
 	}
-	if wal.released {
+	if wal.Released {
 		w.released = time.Now()
 	}
-	recovers := wal.room < wal.comfortable() && time.Since(w.released) < aftercareTime
-	if dropped || wal.released || recovers || room < 3*wal.unit {
+	recovers := wal.Room < wal.Comfortable() && time.Since(w.released) < pgdata.AftercareTime
+	if dropped || wal.Released || recovers || room < 3*wal.Unit {
 		row, failed := c.row(ctx, 1, retentionQuery)
 		if failed != nil {
 			return failed
@@ -195,26 +196,26 @@ func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal disk) erro
 
 // roomForWAL returns the bytes of WAL that the server can still write. It counts the recycled
 // segments only if the disk is nearly full.
-func (s *supervisor) roomForWAL(wal disk) uint64 {
-	if wal.room >= wal.ample() {
-		return wal.room
+func (s *supervisor) roomForWAL(wal pgdata.Disk) uint64 {
+	if wal.Room >= wal.Ample() {
+		return wal.Room
 	}
 	w, err := listWAL(s.dir)
 	if err != nil {
-		return wal.room
+		return wal.Room
 	}
-	return wal.room + uint64(len(w.recycled()))*w.size
+	return wal.Room + uint64(len(w.recycled()))*w.size
 }
 
 // dropHoardingSlots gives up the archived WAL that a primary keeps only for nodes that do not
 // stream. The loop creates their slots again. Such a node is copied when it returns.
-func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *situation, wal disk) (dropped bool, err error) {
+func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *situation, wal pgdata.Disk) (dropped bool, err error) {
 	listing, err := listWAL(w.s.dir)
 	if err != nil {
 		return false, err
 	}
 	hoarders := fmt.Sprintf("from pg_replication_slots where %s and not active and pg_lsn(%d) - restart_lsn > %d",
-		isOwnSlot, listing.index(listing.archived())*listing.size, wal.reserveSize())
+		isOwnSlot, listing.index(listing.archived())*listing.size, wal.ReserveSize())
 	row, err := c.row(ctx, 1, "select count(*) > 0 "+hoarders)
 	if err != nil {
 		return false, err
@@ -240,7 +241,7 @@ func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *sit
 	}
 	rows, err := c.rows(ctx, "select slot_name, pg_drop_replication_slot(slot_name) "+hoarders)
 	for _, slot := range rows {
-		w.s.log("the disk of %s is nearly full, so the WAL for the slot %s is given up", wal.path, slot[0])
+		w.s.log("the disk of %s is nearly full, so the WAL for the slot %s is given up", wal.Path, slot[0])
 	}
 	return len(rows) > 0, err
 }

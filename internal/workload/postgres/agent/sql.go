@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // askTime limits a connection, and a query that does no work.
@@ -67,7 +68,7 @@ func (c *session) connectionConfig() (*pgconn.Config, error) {
 	config.User, config.Password, config.ConnectTimeout = cmp.Or(c.user, postgres.Role), c.password, cmp.Or(c.patience, askTime)
 	config.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 		f := pgproto3.NewFrontend(r, w)
-		f.SetMaxBodyLen(2 * maxFileSize)
+		f.SetMaxBodyLen(2 * pgdata.MaxFileSize)
 		return f
 	}
 	set := map[string]string{

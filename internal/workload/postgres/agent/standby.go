@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -68,7 +69,7 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 // acknowledged commits of its own, so its directory ceases to be a member and is kept.
 func (s *supervisor) leaveWrongState(ctx context.Context, p probe) error {
 	if !p.standby && !s.isRecordedPrimary() {
-		if err := s.dir.mark(marker{System: s.self.System}); err != nil {
+		if err := s.dir.Mark(pgdata.Marker{System: s.self.System}); err != nil {
 			return errors.Join(err, s.kill(ctx))
 		}
 	}
@@ -83,7 +84,7 @@ func (s *supervisor) aim() error {
 	case s.isRecordedPrimary() && s.self.Epoch != s.record.Epoch: // its forced promotion was cut short
 		next := s.self
 		next.Epoch = s.record.Epoch
-		if err := s.dir.mark(next); err != nil {
+		if err := s.dir.Mark(next); err != nil {
 			return err
 		}
 		s.self = next
@@ -132,7 +133,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 			return s.object(r, why)
 		}
 	}
-	short := s.dir.isShort()
+	short := s.dir.IsShort()
 	switch {
 	case !s.server.answered:
 		return s.offer(r, lastScore)

@@ -31,10 +31,10 @@ func (s *supervisor) passTornRecord(ctx context.Context, fork postgres.LSN) (kil
 		return false, nil //nolint:nilerr // likewise
 	}
 	s.log("its WAL ends with an incomplete record, so the server restarts on the new timeline")
-	if err = s.kill(ctx); err != nil || w.dir.has(to) {
+	if err = s.kill(ctx); err != nil || w.dir.Has(to) {
 		return true, err
 	}
-	return true, w.dir.stream(to, "pgsql_tmp.fork", func(f *os.File) error {
+	return true, w.dir.Stream(to, "pgsql_tmp.fork", func(f *os.File) error {
 		length := uint64(fork) % w.size
 		if failed := copySegment(f, w.dir, from, length); failed != nil {
 			return failed

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // start starts the server as a standby. Nothing runs in the scope.
 func (s *supervisor) start(blind bool) error {
-	if err := errors.Join(checkUnused(s.dir), checkPort(s.config.port), s.correctMode()); err != nil {
+	if err := errors.Join(pgdata.CheckUnused(s.dir), checkPort(s.config.port), s.correctMode()); err != nil {
 		return err
 	}
 	s.replication.told = nil
@@ -21,14 +22,14 @@ func (s *supervisor) start(blind bool) error {
 	if err := s.configure(true); err != nil {
 		return err
 	}
-	if err := s.dir.write(standbyFile, ""); err != nil {
+	if err := s.dir.Write(standbyFile, ""); err != nil {
 		return err
 	}
 	// No server has the directory or the port. PostgreSQL would believe a lock whose process ID is
 	// in use again.
 	lock := fmt.Sprintf(".s.PGSQL.%d.lock", s.config.port)
-	if err := errors.Join(s.dir.remove("postmaster.pid"), s.dir.remove("recovery.signal"),
-		ignoreMissing(os.Remove(filepath.Join(s.run.sockets(), lock))), ignoreMissing(os.Remove(filepath.Join(systemSockets, lock)))); err != nil {
+	if err := errors.Join(s.dir.Remove("postmaster.pid"), s.dir.Remove("recovery.signal"),
+		pgdata.IgnoreMissing(os.Remove(filepath.Join(s.run.Sockets(), lock))), pgdata.IgnoreMissing(os.Remove(filepath.Join(systemSockets, lock)))); err != nil {
 		return err
 	}
 	var extra []postgres.Setting
@@ -37,17 +38,17 @@ func (s *supervisor) start(blind bool) error {
 	} else if s.failedStarts > 0 {
 		extra = s.raisedLimits()
 	}
-	p, err := s.launch(s.programs.path("postgres"), append([]string{"-D", s.dir.path, "--config-file=" + filepath.Join(s.run.sockets(), settingsFile)}, arguments(append(s.fixedSettings(), extra...))...), "")
+	p, err := s.launch(s.programs.Path("postgres"), append([]string{"-D", s.dir.Path(), "--config-file=" + filepath.Join(s.run.Sockets(), settingsFile)}, arguments(append(s.fixedSettings(), extra...))...), "")
 	if err != nil {
 		return err
 	}
-	s.server, s.heard = &server{process: p, id: newID(), raised: !blind && extra != nil, blind: blind}, time.Now()
+	s.server, s.heard = &server{Process: p, id: pgdata.NewID(), raised: !blind && extra != nil, blind: blind}, time.Now()
 	return nil
 }
 
 // correctMode gives the data directory a mode with which PostgreSQL starts.
 func (s *supervisor) correctMode() error {
-	root, err := s.dir.open()
+	root, err := s.dir.Open()
 	if err != nil {
 		return err
 	}
@@ -60,17 +61,17 @@ func (s *supervisor) correctMode() error {
 	if mode == info.Mode() {
 		return nil
 	}
-	s.log("PostgreSQL refuses the mode %#o of %s, so it becomes %#o", info.Mode().Perm(), s.dir.path, mode.Perm())
+	s.log("PostgreSQL refuses the mode %#o of %s, so it becomes %#o", info.Mode().Perm(), s.dir.Path(), mode.Perm())
 	return root.Chmod(".", mode)
 }
 
 // raisedLimits returns the limits that the configuration has lower than the last primary had them.
 // A standby that answers queries refuses to start with those.
 func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
-	control, _ := readControlFile(s.dir.owner, s.programs, s.dir.path) // the start reports the fault
+	control, _ := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // the start reports the fault
 	for _, limit := range control.primaryLimits() {
-		own, err := s.dir.owner.query(s.programs.path("postgres"), "-C", limit.Name, "-D", s.dir.path, "--config-file="+filepath.Join(s.run.sockets(), settingsFile))
-		if err == nil && number(strings.TrimSpace(own)) < number(limit.Value) {
+		own, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", limit.Name, "-D", s.dir.Path(), "--config-file="+filepath.Join(s.run.Sockets(), settingsFile))
+		if err == nil && pgdata.ParseNumber(strings.TrimSpace(own)) < pgdata.ParseNumber(limit.Value) {
 			settings = append(settings, limit)
 		}
 	}
@@ -98,7 +99,7 @@ func (s *supervisor) misconfigured() bool {
 	if r.ruleFault != "" {
 		return true
 	}
-	_, err := s.dir.owner.query(s.programs.path("postgres"), "-C", "port", "-D", s.dir.path, "--config-file="+filepath.Join(s.run.sockets(), settingsFile))
+	_, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", "port", "-D", s.dir.Path(), "--config-file="+filepath.Join(s.run.Sockets(), settingsFile))
 	return err != nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
 
@@ -39,7 +40,7 @@ func TestSilentWorkIsProgress(t *testing.T) {
 	succeed(t, inErr, outErr, cmd.Start())
 	defer cmd.Wait()
 	defer in.Close()
-	progress := new(supervisor).watchProgress(&process{Process: processWithID{pid: cmd.Process.Pid}}, 0)
+	progress := new(supervisor).watchProgress(&pgdata.Process{Process: processWithID{pid: cmd.Process.Pid}}, 0)
 	for range 3 {
 		_, inErr = in.Write([]byte{0})
 		_, outErr = out.Read([]byte{0})
@@ -61,7 +62,7 @@ func FuzzWALDirectory(f *testing.F) {
 		if c.parseStorage(types.Properties{postgres.PropWALDirectory: text}) != nil || text == "" {
 			return
 		}
-		for _, pair := range [][2]string{{c.dir, c.storage.wal}, {c.dir + oldEnding, c.storage.wal}, {c.storage.wal, c.dir}} {
+		for _, pair := range [][2]string{{c.dir, c.storage.wal}, {c.dir + pgdata.OldEnding, c.storage.wal}, {c.storage.wal, c.dir}} {
 			if rel, err := filepath.Rel(pair[0], pair[1]); err != nil || !strings.HasPrefix(rel, "../") {
 				t.Errorf("%q is accepted, although %s is at %q from %s (%v)", text, pair[1], rel, pair[0], err)
 			}

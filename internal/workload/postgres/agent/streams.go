@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -99,7 +100,7 @@ func (s *supervisor) policeStreams(ctx context.Context) error {
 		exposed := slices.Contains(s.record.Exposed, st.name)
 		told := slices.ContainsFunc(s.replication.told, func(m rule.Member) bool { return m.ID == st.name })
 		if st.foreign() && (told || !exposed || !memberID.MatchString(st.name)) || !st.foreign() && st.stalled() {
-			_, err := s.local.rows(ctx, fmt.Sprint("select pg_terminate_backend(", number(st.pid), ")"))
+			_, err := s.local.rows(ctx, fmt.Sprint("select pg_terminate_backend(", pgdata.ParseNumber(st.pid), ")"))
 			errs = append(errs, err)
 		}
 		if st.foreign() {
@@ -122,7 +123,7 @@ func (s *supervisor) policeStreams(ctx context.Context) error {
 // A sender needs a second signal if it blocks while it reports the first to its standby.
 func (s *supervisor) endSenders() {
 	for _, st := range s.leader.streams {
-		if pid := number(st.pid); s.dir.usedBy(pid) {
+		if pid := pgdata.ParseNumber(st.pid); s.dir.UsedBy(pid) {
 			_ = unix.Kill(int(pid), unix.SIGTERM) // it may have ended
 		}
 	}

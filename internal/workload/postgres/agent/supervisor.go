@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -26,8 +27,8 @@ const (
 type supervisor struct {
 	env        instanceEnv
 	id         string // of the resource
-	run        runDirectory
-	dir        directory
+	run        pgdata.RunDirectory
+	dir        pgdata.Directory
 	latest     atomic.Pointer[config]
 	situation  atomic.Pointer[situation]
 	findings   findings
@@ -45,12 +46,12 @@ type supervisor struct {
 	output     func(line string)
 
 	config   *config
-	programs programs
+	programs pgdata.Programs
 	searched string // the BinDirectory in which the programs were found
 	view     *types.CloneView
-	decoded  rule.Record  // the stored record, or a zero one
-	record   *rule.Record // the same, or nil if it names no data
-	self     marker       // zero unless the directory is a member on this node
+	decoded  rule.Record   // the stored record, or a zero one
+	record   *rule.Record  // the same, or nil if it names no data
+	self     pgdata.Marker // zero unless the directory is a member on this node
 
 	server       *server // nil unless one may run
 	dying        bool    // see errDying
@@ -77,19 +78,19 @@ type supervisor struct {
 
 // newSupervisor checks that this node can run the database.
 func newSupervisor(ctx context.Context, env instanceEnv, id string, c *config) (*supervisor, error) {
-	owner, err := findAccount(c.user)
+	owner, err := pgdata.FindAccount(c.user)
 	if err != nil {
 		return nil, err
 	}
 	s := &supervisor{
-		env: env, id: id, run: runDirectoryOf(id), dir: directory{c.dir, owner}, config: c, output: types.KeepOutput(env, "clusd"),
+		env: env, id: id, run: pgdata.RunDirectoryOf(id), dir: pgdata.NewDirectory(c.dir, owner), config: c, output: types.KeepOutput(env, "clusd"),
 		requests: make(chan request, 1), woken: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	s.errands.queue = make(chan *errand, 1)
 	s.backups = backupsOf(s)
 	s.latest.Store(c)
 	s.local = s.localSession()
-	if err = errors.Join(s.dir.checkMovable(), checkUnused(s.dir), checkPort(c.port)); err != nil {
+	if err = errors.Join(s.dir.CheckMovable(), pgdata.CheckUnused(s.dir), checkPort(c.port)); err != nil {
 		return nil, err
 	}
 	if err = s.look(ctx); err != nil {
@@ -108,10 +109,10 @@ func newSupervisor(ctx context.Context, env instanceEnv, id string, c *config) (
 
 // begin starts the goroutines.
 func (s *supervisor) begin() error {
-	if err := s.run.create(s.dir.owner); err != nil {
+	if err := s.run.Create(s.dir.Owner()); err != nil {
 		return err
 	}
-	l, err := net.Listen("unix", s.run.requests())
+	l, err := net.Listen("unix", s.run.Requests())
 	if err != nil {
 		return err
 	}
@@ -151,7 +152,7 @@ func (s *supervisor) heldUp() bool { return time.Since(*s.lastBeat.Load()) > rep
 
 func (s *supervisor) alive() error {
 	if time.Since(*s.lastBeat.Load()) > stuckTime {
-		return fmt.Errorf("the supervisor of the server has been held up for %v: check the disk of %s", stuckTime, s.dir.path)
+		return fmt.Errorf("the supervisor of the server has been held up for %v: check the disk of %s", stuckTime, s.dir.Path())
 	}
 	return nil
 }
@@ -234,13 +235,13 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 	if err != nil {
 		return statement{}, err
 	}
-	if s.leader.leads && (!s.run.granted() || !s.isRecordedPrimary()) {
+	if s.leader.leads && (!s.run.Granted() || !s.isRecordedPrimary()) {
 		if err = s.resign(ctx); err != nil {
 			return statement{}, err
 		}
 		s.leader.resigned = true
 	}
-	s.leader.resigned = s.leader.resigned && s.run.granted()
+	s.leader.resigned = s.leader.resigned && s.run.Granted()
 	switch {
 	case s.leader.leads:
 		return s.lead(ctx)
@@ -258,11 +259,11 @@ func (s *supervisor) step(ctx context.Context) (statement, error) {
 // primary keeps its standbys, so that its commits do not wait for a lost one.
 func (s *supervisor) observe(ctx context.Context) (statement, error) {
 	s.heard = time.Now()
-	if s.server != nil && s.server.running() && s.server.promoted && s.isRecordedPrimary() {
+	if s.server != nil && s.server.Running() && s.server.promoted && s.isRecordedPrimary() {
 		return s.lead(ctx)
 	}
 	now := s.voice.last
-	if s.server == nil || !s.server.running() {
+	if s.server == nil || !s.server.Running() {
 		now.report = postgres.Report{State: postgres.Broken, Detail: "the server is not running, and maintenance mode prevents its start"}
 	}
 	return now, nil
@@ -285,11 +286,11 @@ func (s *supervisor) answer(r request) error {
 
 // ask probes the local server.
 func (s *supervisor) ask(ctx context.Context) (probe, error) {
-	s.local.major = s.programs.major
+	s.local.major = s.programs.Major
 	p, err := s.local.probe(ctx)
 	if v := s.server; err == nil && v != nil {
 		s.heard, v.answered, v.replayed, s.failedStarts = time.Now(), true, p.replayed, 0
-		v.words.serve()
+		v.Log.NoteServing()
 	}
 	return p, errors.Join(err, s.chooseRole(p, err))
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file gives the server a certificate. Every node derives the same authority from a secret of
@@ -48,18 +49,18 @@ func (t tlsConfig) switchesOn(c choices) bool {
 }
 
 // issues reports whether the server gets a certificate of clusd. An administrator's has precedence.
-func (t tlsConfig) issues(d directory, c choices) bool {
+func (t tlsConfig) issues(d pgdata.Directory, c choices) bool {
 	switch {
 	case !t.switchesOn(c):
 		return false
 	case c.value("ssl_cert_file") == debianPlaceholder && c[fromParameters+"ssl_cert_file"]+c[fromAlter+"ssl_cert_file"] == "":
 		return true
 	}
-	return c.value("ssl_cert_file")+c.value("ssl_key_file") == "" && (!c.enables("ssl") || !d.has("server.crt"))
+	return c.value("ssl_cert_file")+c.value("ssl_key_file") == "" && (!c.enables("ssl") || !d.Has("server.crt"))
 }
 
 // settings returns the settings of TLS. path is where the certificate of clusd would be.
-func (t tlsConfig) settings(d directory, c choices, path string) (settings []postgres.Setting) {
+func (t tlsConfig) settings(d pgdata.Directory, c choices, path string) (settings []postgres.Setting) {
 	if t.switchesOn(c) {
 		settings = append(settings, postgres.Setting{Name: "ssl", Value: "on"})
 	}

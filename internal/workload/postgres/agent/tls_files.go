@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // stampOwnFiles returns a text that changes whenever one of the administrator's files of TLS does.
 // PostgreSQL reads them only when it starts or reloads.
-func (t tlsConfig) stampOwnFiles(d directory, c choices) string {
+func (t tlsConfig) stampOwnFiles(d pgdata.Directory, c choices) string {
 	if !c.enables("ssl") && !t.switchesOn(c) {
 		return ""
 	}
@@ -21,7 +23,7 @@ func (t tlsConfig) stampOwnFiles(d directory, c choices) string {
 		names = append(names, cmp.Or(c.value("ssl_cert_file"), "server.crt"), cmp.Or(c.value("ssl_key_file"), "server.key"))
 	}
 	if dir := c.value("ssl_crl_dir"); dir != "" {
-		entries, _ := os.ReadDir(absolute(d.path, dir)) // the trial reports the fault
+		entries, _ := os.ReadDir(absolute(d.Path(), dir)) // the trial reports the fault
 		for _, e := range entries {
 			names = append(names, filepath.Join(dir, e.Name()))
 		}
@@ -29,7 +31,7 @@ func (t tlsConfig) stampOwnFiles(d directory, c choices) string {
 	var stamp strings.Builder
 	for _, name := range names {
 		var info unix.Stat_t
-		if name != "" && unix.Stat(absolute(d.path, name), &info) == nil {
+		if name != "" && unix.Stat(absolute(d.Path(), name), &info) == nil {
 			fmt.Fprintln(&stamp, name, info.Dev, info.Ino, info.Size, info.Ctim) // a corrected mode counts too
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 func TestRenewalKeepsTheAuthority(t *testing.T) {
@@ -71,7 +72,7 @@ func TestWhoseCertificate(t *testing.T) {
 		{required, choices{fromParameters + "ssl": "off"}, ours},
 		{required, choices{fromFiles + "ssl_cert_file": "own.crt"}, theirs},
 	} {
-		if got := fmt.Sprint(c.config.settings(directory{t.TempDir(), nil}, c.set, "f")); got != c.want {
+		if got := fmt.Sprint(c.config.settings(pgdata.NewDirectory(t.TempDir(), nil), c.set, "f")); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

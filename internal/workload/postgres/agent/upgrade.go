@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -26,9 +27,9 @@ type upgradePlan struct {
 // upgrader runs pg_upgrade once, for the check or for the upgrade itself.
 type upgrader struct {
 	upgradePlan
-	old, next programs
-	from, to  directory
-	work      directory // has the sockets, which only PostgreSQL's account can reach
+	old, next pgdata.Programs
+	from, to  pgdata.Directory
+	work      pgdata.Directory // has the sockets, which only PostgreSQL's account can reach
 	// run runs a program to its end.
 	run func(path string, args ...string) error
 }
@@ -42,13 +43,13 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 	if err := s.checkShutDown(ctx); err != nil {
 		return newData{}, err
 	}
-	next, err := findPrograms(s.dir.owner, s.config.bin, order.Major)
+	next, err := pgdata.FindPrograms(s.dir.Owner(), s.config.bin, order.Major)
 	if err != nil {
 		return newData{}, err
 	}
 	u := &upgrader{
 		upgradePlan: *plan, old: s.programs, next: next,
-		from: s.dir, to: s.dir.beside(stagedEnding), work: directory{s.run.path("upgrade"), s.dir.owner},
+		from: s.dir, to: s.dir.Beside(pgdata.StagedEnding), work: pgdata.NewDirectory(s.run.Path("upgrade"), s.dir.Owner()),
 		run: func(path string, args ...string) error {
 			p, failed := s.launch(path, args, "")
 			if failed != nil {
@@ -57,19 +58,19 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 			return s.await(ctx, p, s.whileOrdered(ctx, order))
 		},
 	}
-	defer os.RemoveAll(u.work.path) //nolint:errcheck // it ends with the instance at the latest
-	if err = s.withNewWAL(s.dir.walHome(), u.initialize); err != nil {
+	defer os.RemoveAll(u.work.Path()) //nolint:errcheck // it ends with the instance at the latest
+	if err = s.withNewWAL(s.dir.WALHome(), u.initialize); err != nil {
 		return newData{}, err
 	}
-	if err = s.dir.remove(standbyFile); err != nil {
+	if err = s.dir.Remove(standbyFile); err != nil {
 		return newData{}, err
 	}
 	err = u.execute("--jobs=2")
-	unmarked := s.dir.write(standbyFile, "")
+	unmarked := s.dir.Write(standbyFile, "")
 	if err = errors.Join(err, unmarked); err != nil {
 		return newData{}, err
 	}
-	made := newData{detail: fmt.Sprintf("it was upgraded from PostgreSQL %d to %d", u.old.major, next.major)}
+	made := newData{detail: fmt.Sprintf("it was upgraded from PostgreSQL %d to %d", u.old.Major, next.Major)}
 	s.programs = next
 	made.Data, err = s.enroll(u.to)
 	return made, err
@@ -77,7 +78,7 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 
 // checkShutDown refuses a directory that may lack a commit, or that pg_upgrade would have to recover.
 func (s *supervisor) checkShutDown(ctx context.Context) error {
-	control, err := readControlFile(s.dir.owner, s.programs, s.dir.path)
+	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
@@ -93,22 +94,22 @@ func (s *supervisor) checkShutDown(ctx context.Context) error {
 
 // initialize makes an empty database of the new version with the configuration of the old one.
 func (u *upgrader) initialize(args ...string) error {
-	control, err := readControlFile(u.from.owner, u.old, u.from.path)
+	control, err := readControlFile(u.from.Owner(), u.old, u.from.Path())
 	if err != nil {
 		return err
 	}
-	if err = u.to.renew(); err != nil {
+	if err = u.to.Renew(); err != nil {
 		return err
 	}
-	args = append(args, "--pgdata", u.to.path, "--username="+u.superuser, "--auth=reject", "--no-sync", "--encoding="+u.encoding,
-		"--locale=C", "--lc-collate="+u.collate, "--lc-ctype="+u.ctype, fmt.Sprint("--wal-segsize=", number(control["Bytes per WAL segment"])>>20))
+	args = append(args, "--pgdata", u.to.Path(), "--username="+u.superuser, "--auth=reject", "--no-sync", "--encoding="+u.encoding,
+		"--locale=C", "--lc-collate="+u.collate, "--lc-ctype="+u.ctype, fmt.Sprint("--wal-segsize=", pgdata.ParseNumber(control["Bytes per WAL segment"])>>20))
 	switch {
 	case control["Data page checksum version"] != "0":
 		args = append(args, "--data-checksums")
-	case u.next.major >= 18:
+	case u.next.Major >= 18:
 		args = append(args, "--no-data-checksums")
 	}
-	if err = u.run(u.next.path("initdb"), args...); err != nil {
+	if err = u.run(u.next.Path("initdb"), args...); err != nil {
 		return err
 	}
 	return u.takeConfiguration()
@@ -116,23 +117,23 @@ func (u *upgrader) initialize(args ...string) error {
 
 func (u *upgrader) takeConfiguration() error {
 	for _, name := range []string{mainFile, alteredFile, accessFile, "pg_ident.conf", settingsFile, originFile} {
-		if !u.from.has(name) {
+		if !u.from.Has(name) {
 			continue
 		}
-		text, err := readAsOwner(u.from, u.from.below(name).path)
+		text, err := readAsOwner(u.from, u.from.Below(name).Path())
 		if err != nil {
 			return err
 		}
-		if err = u.to.write(name, text); err != nil {
+		if err = u.to.Write(name, text); err != nil {
 			return err
 		}
 	}
-	if err := u.from.shareOwnFiles(u.to); err != nil {
+	if err := u.from.ShareOwnFiles(u.to); err != nil {
 		return err
 	}
-	out, err := u.to.owner.combinedOutput(u.next.path("postgres"), "-C", "port", "-D", u.to.path)
+	out, err := u.to.Owner().CombinedOutput(u.next.Path("postgres"), "-C", "port", "-D", u.to.Path())
 	if err != nil {
-		return fmt.Errorf("PostgreSQL %d refuses the settings: %s", u.next.major, refusedSettings(out, err))
+		return fmt.Errorf("PostgreSQL %d refuses the settings: %s", u.next.Major, refusedSettings(out, err))
 	}
 	return nil
 }
@@ -154,24 +155,24 @@ func refusedSettings(out string, failure error) string {
 // execute runs pg_upgrade. The servers that it starts admit only PostgreSQL's account, and archive
 // nothing. The old one removes no WAL, which it may still have to archive or send.
 func (u *upgrader) execute(more ...string) error {
-	if err := u.work.renew(); err != nil {
+	if err := u.work.Renew(); err != nil {
 		return err
 	}
-	if err := u.work.write("hba", "local all all trust\n"); err != nil {
+	if err := u.work.Write("hba", "local all all trust\n"); err != nil {
 		return err
 	}
-	options := "-c hba_file=" + u.work.below("hba").path + " -c ssl=off -c archive_mode=off -c logging_collector=off -c log_destination=stderr" +
+	options := "-c hba_file=" + u.work.Below("hba").Path() + " -c ssl=off -c archive_mode=off -c logging_collector=off -c log_destination=stderr" +
 		" -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"
 	args := []string{
-		"-c", `cd "$0" && exec "$@" >output 2>&1`, u.work.path, u.next.path("pg_upgrade"), "--username=" + u.superuser, "--socketdir=" + u.work.path,
-		"--old-bindir=" + u.old.dir, "--old-datadir=" + u.from.path, "--old-options=" + options + " -c wal_keep_size=1TB -c wal_log_hints=on",
-		"--new-bindir=" + u.next.dir, "--new-datadir=" + u.to.path, "--new-options=" + options,
+		"-c", `cd "$0" && exec "$@" >output 2>&1`, u.work.Path(), u.next.Path("pg_upgrade"), "--username=" + u.superuser, "--socketdir=" + u.work.Path(),
+		"--old-bindir=" + u.old.Dir, "--old-datadir=" + u.from.Path(), "--old-options=" + options + " -c wal_keep_size=1TB -c wal_log_hints=on",
+		"--new-bindir=" + u.next.Dir, "--new-datadir=" + u.to.Path(), "--new-options=" + options,
 	}
 	err := u.run("/bin/sh", append(args, more...)...)
 	if err == nil {
-		return u.to.removeAll("pg_upgrade_output.d")
+		return u.to.RemoveAll("pg_upgrade_output.d")
 	}
-	output, _ := u.work.read("output") // it only improves the message
+	output, _ := u.work.Read("output") // it only improves the message
 	if cause := upgradeFailure(output, u.readReport); cause != "" {
 		return errors.New("pg_upgrade: " + cause)
 	}
@@ -180,11 +181,11 @@ func (u *upgrader) execute(more ...string) error {
 
 // readReport reads a file that pg_upgrade has named. It is deleted afterwards.
 func (u *upgrader) readReport(path string) string {
-	if name, inside := strings.CutPrefix(path, u.to.path+"/"); inside {
-		text, _ := u.to.read(name) // it only improves the message
+	if name, inside := strings.CutPrefix(path, u.to.Path()+"/"); inside {
+		text, _ := u.to.Read(name) // it only improves the message
 		return text
 	}
-	text, _ := u.work.read(filepath.Base(path)) // likewise
+	text, _ := u.work.Read(filepath.Base(path)) // likewise
 	return text
 }
 

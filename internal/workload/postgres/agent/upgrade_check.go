@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file checks an upgrade while the database serves.
@@ -34,7 +35,7 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTime)
 	defer cancel()
 	now := s.situation.Load()
-	next, err := findUpgradePrograms(s.dir.owner, now.config, req.Major)
+	next, err := findUpgradePrograms(s.dir.Owner(), now.config, req.Major)
 	if err != nil {
 		return facts, err
 	}
@@ -48,23 +49,23 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 		return facts, errors.New("the database template0 is missing")
 	}
 	row := rows[0]
-	size, tablespaces := number(row[4]), number(row[5])
+	size, tablespaces := pgdata.ParseNumber(row[4]), pgdata.ParseNumber(row[5])
 	slots, subscriptions := row[6], row[7]
 	if tablespaces != 0 {
 		return facts, errors.New("the database has tablespaces: move their tables into the default one")
 	}
-	need := size + size/10 + 2*promotionRoom
-	if room, unknown := s.dir.room(); unknown == nil && room < need {
-		return facts, fmt.Errorf("the new data needs %d MiB beside %s, but %d MiB are free: make room", need>>20, s.dir.path, room>>20)
+	need := size + size/10 + 2*pgdata.PromotionRoom
+	if room, unknown := s.dir.Room(); unknown == nil && room < need {
+		return facts, fmt.Errorf("the new data needs %d MiB beside %s, but %d MiB are free: make room", need>>20, s.dir.Path(), room>>20)
 	}
 	facts.Present, facts.Missing = compareLibraries(now.programs, next)
 	if !now.primary {
 		return facts, nil
 	}
-	if slots != "" && now.programs.major < firstWithSlots {
+	if slots != "" && now.programs.Major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade drops these logical slots: "+slots)
 	}
-	if subscriptions != "" && now.programs.major < firstWithSlots {
+	if subscriptions != "" && now.programs.Major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade disables these subscriptions, and forgets their positions: "+subscriptions)
 	}
 	if err = s.checkTableNumbers(ctx, c); err != nil {
@@ -108,33 +109,33 @@ func (s *supervisor) checkTableNumbers(ctx context.Context, c *session) error {
 }
 
 // findUpgradePrograms returns the installation of the new version, if the backups can follow it.
-func findUpgradePrograms(owner *account, c *config, major int) (programs, error) {
-	next, err := findPrograms(owner, c.bin, major)
+func findUpgradePrograms(owner *pgdata.Account, c *config, major int) (pgdata.Programs, error) {
+	next, err := pgdata.FindPrograms(owner, c.bin, major)
 	if err != nil && c.bin != "" {
 		return next, fmt.Errorf("%w, and list both directories in %s, as OLD:NEW", err, postgres.PropBinDirectory)
 	}
 	if err != nil {
 		return next, err
 	}
-	if _, err = os.Stat(next.path("pg_upgrade")); err != nil {
-		return next, fmt.Errorf("%s lacks the program pg_upgrade: install it", next.dir)
+	if _, err = os.Stat(next.Path("pg_upgrade")); err != nil {
+		return next, fmt.Errorf("%s lacks the program pg_upgrade: install it", next.Dir)
 	}
 	if c.backup.Repository.Location == "" {
 		return next, nil
 	}
-	printed, _ := owner.query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
+	printed, _ := owner.Query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
 	return next, checkBackRestVersion(printed, major)
 }
 
 // compareLibraries says which libraries of the old version the new one has. Debian, the RPMs and a
 // build from source all keep them in lib beside bin, or in its subdirectory postgresql.
-func compareLibraries(old, next programs) (present, missing []string) {
+func compareLibraries(old, next pgdata.Programs) (present, missing []string) {
 	for _, dir := range []string{"../lib", "../lib/postgresql"} {
-		names, _ := directory{old.path(dir), nil}.names() // one of the two is missing
+		names, _ := pgdata.NewDirectory(old.Path(dir), nil).Names() // one of the two is missing
 		for _, name := range names {
 			switch {
 			case filepath.Ext(name) != ".so":
-			case directory{next.path("../lib"), nil}.has(name), directory{next.path("../lib/postgresql"), nil}.has(name):
+			case pgdata.NewDirectory(next.Path("../lib"), nil).Has(name), pgdata.NewDirectory(next.Path("../lib/postgresql"), nil).Has(name):
 				present = append(present, name)
 			default:
 				missing = append(missing, name)
@@ -145,24 +146,24 @@ func compareLibraries(old, next programs) (present, missing []string) {
 }
 
 // checkLive runs pg_upgrade --check on the running primary and a scratch database.
-func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next programs) (err error) {
+func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next pgdata.Programs) (err error) {
 	u := &upgrader{
 		upgradePlan: plan, old: now.programs, next: next,
-		from: s.dir, to: s.dir.beside(disposableEnding + newID()), work: directory{s.run.path("upgrade-check"), s.dir.owner},
+		from: s.dir, to: s.dir.Beside(pgdata.DisposableEnding + pgdata.NewID()), work: pgdata.NewDirectory(s.run.Path("upgrade-check"), s.dir.Owner()),
 		run: func(path string, args ...string) error {
 			p, failed := s.launch(path, args, "")
 			if failed != nil {
 				return failed
 			}
 			defer p.Signal(syscall.SIGKILL)
-			return p.wait(ctx)
+			return p.Wait(ctx)
 		},
 	}
 	defer func() {
-		if pid := u.to.runningServer(); pid != 0 { // pg_upgrade was killed
+		if pid := u.to.RunningServer(); pid != 0 { // pg_upgrade was killed
 			_ = syscall.Kill(int(pid), syscall.SIGQUIT) // it may just have ended
 		}
-		err = errors.Join(err, u.to.discard(), os.RemoveAll(u.work.path))
+		err = errors.Join(err, u.to.Discard(), os.RemoveAll(u.work.Path()))
 	}()
 	if err = u.initialize(); err != nil {
 		return err

@@ -93,7 +93,7 @@ func (c *config) withoutSecrets(text string) string {
 // publish stores a statement in the attributes of this node, unless they have it.
 func (s *supervisor) publish(ctx context.Context, now statement) error {
 	v, r := &s.voice, &now.report
-	r.Detail, r.Strict, r.Kept = s.clause(r.Detail), s.config.strict, s.dir.kept()
+	r.Detail, r.Strict, r.Kept = s.clause(r.Detail), s.config.strict, s.dir.NewestKept()
 	if r.Kept == "" && (r.State == postgres.Streaming || r.State == postgres.Primary) {
 		s.findings.set(postgres.CommitsMissing, "", "")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file reads what PostgreSQL says about its WAL.
@@ -34,7 +35,7 @@ func recordEnd(flushed postgres.LSN) postgres.LSN {
 
 // segmentStart returns the position at which a file of WAL begins. ok is false for other files.
 func segmentStart(name string, size uint64) (start postgres.LSN, ok bool) {
-	parts := segmentName.FindStringSubmatch(name)
+	parts := pgdata.SegmentName.FindStringSubmatch(name)
 	if parts == nil {
 		return 0, false
 	}
@@ -62,8 +63,8 @@ type history struct {
 func parseHistory(timeline uint64, file string) history {
 	h := history{timeline, map[uint64]postgres.LSN{}}
 	for line := range strings.Lines(file) {
-		if fields := strings.Fields(line); len(fields) >= 2 && number(fields[0]) != 0 {
-			h.ends[number(fields[0])] = parseLSN(fields[1])
+		if fields := strings.Fields(line); len(fields) >= 2 && pgdata.ParseNumber(fields[0]) != 0 {
+			h.ends[pgdata.ParseNumber(fields[0])] = parseLSN(fields[1])
 		}
 	}
 	return h
@@ -83,14 +84,14 @@ func parseControlFile(text string) (controlFile, error) {
 		label, value, _ := strings.Cut(line, ":")
 		c[label] = strings.TrimSpace(value)
 	}
-	if _, warned := c["WARNING"]; warned || number(c.system()) == 0 || c.checkpoint().lsn == 0 {
+	if _, warned := c["WARNING"]; warned || pgdata.ParseNumber(c.system()) == 0 || c.checkpoint().lsn == 0 {
 		return nil, errors.New("its control file is damaged, or of another version")
 	}
 	return c, nil
 }
 
-func readControlFile(a *account, p programs, dir string) (controlFile, error) {
-	text, err := a.query(p.path("pg_controldata"), "-D", dir)
+func readControlFile(a *pgdata.Account, p pgdata.Programs, dir string) (controlFile, error) {
+	text, err := a.Query(p.Path("pg_controldata"), "-D", dir)
 	if err != nil {
 		return nil, err
 	}
@@ -112,12 +113,12 @@ func (c controlFile) ofStandby() bool {
 }
 
 func (c controlFile) checkpoint() point {
-	return point{number(c["Latest checkpoint's TimeLineID"]), parseLSN(c["Latest checkpoint location"])}
+	return point{pgdata.ParseNumber(c["Latest checkpoint's TimeLineID"]), parseLSN(c["Latest checkpoint location"])}
 }
 
 // reached returns a point that the data files may reflect. The server may have got further.
 func (c controlFile) reached() point {
-	p := point{number(c["Min recovery ending loc's timeline"]), parseLSN(c["Minimum recovery ending location"])}
+	p := point{pgdata.ParseNumber(c["Min recovery ending loc's timeline"]), parseLSN(c["Minimum recovery ending location"])}
 	if start := c.checkpoint(); p.lsn <= start.lsn {
 		return point{start.timeline, start.lsn + 1}
 	}

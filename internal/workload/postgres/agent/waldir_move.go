@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/host/atomicfile"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file puts the WAL where the property WALDirectory says.
@@ -19,12 +20,12 @@ func (s *supervisor) withNewWAL(home string, run func(args ...string) error) err
 	if home == "" {
 		return run()
 	}
-	wal, err := newWAL(directory{home, s.dir.owner}, s.config.clone)
+	wal, err := pgdata.NewWAL(pgdata.NewDirectory(home, s.dir.Owner()), s.config.clone)
 	if err != nil {
 		return err
 	}
-	if err = run("--waldir", wal.path); err != nil {
-		_ = unix.Rmdir(wal.path) // if it has files, it has a link too, and is discarded with that
+	if err = run("--waldir", wal.Path()); err != nil {
+		_ = unix.Rmdir(wal.Path()) // if it has files, it has a link too, and is discarded with that
 	}
 	return err
 }
@@ -32,45 +33,45 @@ func (s *supervisor) withNewWAL(home string, run func(args ...string) error) err
 // placeWAL moves the WAL into a home, unless it is there. No server runs. After a failure or a loss
 // of power, pg_wal has either all the old files or all the new ones.
 func (s *supervisor) placeWAL(ctx context.Context, home string) error {
-	if err := s.dir.removeSpareWAL(); err != nil || home == "" || s.dir.walHome() == home && placedWAL.MatchString(s.dir.linked(walLink)) {
+	if err := s.dir.RemoveSpareWAL(); err != nil || home == "" || s.dir.WALHome() == home && pgdata.PlacedWAL.MatchString(s.dir.LinkTarget(pgdata.WALLink)) {
 		return err
 	}
-	if err := checkUnused(s.dir); err != nil {
+	if err := pgdata.CheckUnused(s.dir); err != nil {
 		return err
 	}
 	s.log("moving the WAL to %s", home)
-	wal, err := newWAL(directory{home, s.dir.owner}, s.config.clone)
+	wal, err := pgdata.NewWAL(pgdata.NewDirectory(home, s.dir.Owner()), s.config.clone)
 	if err != nil {
 		return err
 	}
-	if err = s.dir.removeWALReserve(); err == nil { // the next one is in the new home
+	if err = s.dir.RemoveWALReserve(); err == nil { // the next one is in the new home
 		err = s.fillSpareWAL(ctx, wal)
 	}
 	if err == nil {
 		err = os.NewSyscallError("exchange pg_wal",
-			unix.Renameat2(unix.AT_FDCWD, s.dir.below(spareLink).path, unix.AT_FDCWD, s.dir.below(walLink).path, unix.RENAME_EXCHANGE))
+			unix.Renameat2(unix.AT_FDCWD, s.dir.Below(pgdata.SpareLink).Path(), unix.AT_FDCWD, s.dir.Below(pgdata.WALLink).Path(), unix.RENAME_EXCHANGE))
 	}
-	return errors.Join(err, s.dir.removeSpareWAL())
+	return errors.Join(err, s.dir.RemoveSpareWAL())
 }
 
-func (s *supervisor) fillSpareWAL(ctx context.Context, wal directory) error {
-	// The link comes first, because removeSpareWAL finds the new directory through it.
-	if err := s.runTool(ctx, "/bin/ln", "", "-s", wal.path, s.dir.below(spareLink).path); err != nil {
+func (s *supervisor) fillSpareWAL(ctx context.Context, wal pgdata.Directory) error {
+	// The link comes first, because RemoveSpareWAL finds the new directory through it.
+	if err := s.runTool(ctx, "/bin/ln", "", "-s", wal.Path(), s.dir.Below(pgdata.SpareLink).Path()); err != nil {
 		return err
 	}
-	if err := atomicfile.SyncDir(s.dir.path); err != nil {
+	if err := atomicfile.SyncDir(s.dir.Path()); err != nil {
 		return err
 	}
-	names, err := s.dir.walNames(walLink)
+	names, err := s.dir.WALNames(pgdata.WALLink)
 	if err != nil {
 		return err
 	}
 	args := []string{"--archive"}
-	if s.dir.linked(walLink) == filepath.Dir(wal.path) { // the disk need not have room for both
+	if s.dir.LinkTarget(pgdata.WALLink) == filepath.Dir(wal.Path()) { // the disk need not have room for both
 		args = append(args, "--link")
 	}
 	for _, name := range names {
-		args = append(args, filepath.Join(s.dir.path, walLink, name))
+		args = append(args, filepath.Join(s.dir.Path(), pgdata.WALLink, name))
 	}
 	return s.copyInto(ctx, wal, args...)
 }

@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgdata"
 )
 
 // This file finds the end of the WAL in its files, because a server may admit no query. pg_waldump
@@ -64,9 +65,9 @@ type walReader struct {
 
 // readWALEnd returns the end of the WAL that a server would replay, and makes that WAL durable.
 // replayed is how far a running server has got, or 0. It saves reading from the last checkpoint.
-func readWALEnd(ctx context.Context, d directory, control controlFile, replayed postgres.LSN) (walEnd, error) {
-	wal := directory{filepath.Join(d.path, "pg_wal"), d.owner}
-	segment, page := number(control["Bytes per WAL segment"]), number(control["WAL block size"])
+func readWALEnd(ctx context.Context, d pgdata.Directory, control controlFile, replayed postgres.LSN) (walEnd, error) {
+	wal := pgdata.NewDirectory(filepath.Join(d.Path(), "pg_wal"), d.Owner())
+	segment, page := pgdata.ParseNumber(control["Bytes per WAL segment"]), pgdata.ParseNumber(control["WAL block size"])
 	if page < 1<<10 || page > 64<<10 || segment == 0 || segment > 1<<30 || segment%page != 0 {
 		return walEnd{}, errNoWAL
 	}
@@ -74,7 +75,7 @@ func readWALEnd(ctx context.Context, d directory, control controlFile, replayed 
 	if err != nil {
 		return walEnd{}, err
 	}
-	root, err := wal.open()
+	root, err := wal.Open()
 	if errors.Is(err, fs.ErrNotExist) {
 		err = errNoWAL
 	}
@@ -98,15 +99,15 @@ func readWALEnd(ctx context.Context, d directory, control controlFile, replayed 
 }
 
 // newestHistory returns the newest history that includes a timeline.
-func newestHistory(wal directory, timeline uint64) (history, error) {
-	names, err := wal.names()
+func newestHistory(wal pgdata.Directory, timeline uint64) (history, error) {
+	names, err := wal.Names()
 	for _, name := range slices.Backward(names) {
 		digits, isHistory := strings.CutSuffix(name, ".history")
 		own, invalid := strconv.ParseUint(digits, 16, 32)
 		if !isHistory || invalid != nil || own < timeline {
 			continue
 		}
-		text, failed := wal.read(name)
+		text, failed := wal.Read(name)
 		if h := parseHistory(own, text); failed != nil || own == timeline || h.ends[timeline] != 0 {
 			return h, failed
 		}

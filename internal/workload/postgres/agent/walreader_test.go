@@ -60,7 +60,7 @@ func (l testLog) end() postgres.LSN { return l.ends[len(l.ends)-1] }
 func endOf(t *testing.T, first, second []byte, fork, replayed postgres.LSN) (postgres.Point, error) {
 	t.Helper()
 	d := ownDirectory(t)
-	wal := filepath.Join(d.path, "pg_wal")
+	wal := filepath.Join(d.Path(), "pg_wal")
 	err := os.MkdirAll(wal, 0o700)
 	write := func(name string, data []byte) {
 		err = errors.Join(err, os.WriteFile(filepath.Join(wal, name), data, 0o600))

@@ -1,4 +1,4 @@
-package agent
+package pgdata
 
 import (
 	"strings"
@@ -13,9 +13,9 @@ func TestCrashIsNotExplainedByASession(t *testing.T) {
 		"PANIC:  could not write\nLOG:  WAL writer was terminated by signal 6: Aborted\n": "could not write",
 		"FATAL:  invalid page\nLOG:  startup process (PID 7) exited with exit code 1\n":   "invalid page",
 	} {
-		var words lastWords
+		var words FailureLog
 		words.addAll(old)
-		words.serve()
+		words.NoteServing()
 		if words.addAll(old + log); words.String() != want {
 			t.Errorf("%q is explained by %q, want %q", log, words.String(), want)
 		}
@@ -25,7 +25,7 @@ func TestCrashIsNotExplainedByASession(t *testing.T) {
 func FuzzLastWords(f *testing.F) {
 	f.Add("LOG:  starting\nFATAL:  invalid page\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		var words lastWords
+		var words FailureLog
 		if words.addAll(text); strings.Contains(words.String(), "\n") {
 			t.Errorf("%q is no line", words.String())
 		}

@@ -1,4 +1,4 @@
-package agent
+package pgdata
 
 import (
 	"context"
@@ -17,13 +17,14 @@ import (
 	"clusd/internal/host/accounts"
 )
 
-// account is the Linux account that runs PostgreSQL.
-type account struct {
+// Account is the Linux account that runs PostgreSQL.
+type Account struct {
 	syscall.Credential
-	name, home string
+	Name, Home string
 }
 
-func findAccount(name string) (*account, error) {
+// FindAccount looks an account up. It refuses root, and a caller that is not root.
+func FindAccount(name string) (*Account, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("clusd must run as root to run PostgreSQL")
 	}
@@ -43,25 +44,25 @@ func findAccount(name string) (*account, error) {
 	if u.UID == 0 {
 		return nil, fmt.Errorf("PostgreSQL does not run as root: set the property %s to another account", postgres.PropUser)
 	}
-	return &account{syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: groups}, name, u.Home}, nil
+	return &Account{syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: groups}, name, u.Home}, nil
 }
 
 // queryTime limits a program that only prints something.
 const queryTime = 10 * time.Second
 
-// query runs a program that changes nothing, and returns its output in English.
-func (a *account) query(path string, args ...string) (string, error) {
-	out, err := a.combinedOutput(path, args...)
+// Query runs a program that changes nothing, and returns its output in English.
+func (a *Account) Query(path string, args ...string) (string, error) {
+	out, err := a.CombinedOutput(path, args...)
 	if err != nil {
-		var last lastWords
+		var last FailureLog
 		last.addAll(out)
-		return "", last.explain(filepath.Base(path), err)
+		return "", last.Explain(filepath.Base(path), err)
 	}
 	return out, nil
 }
 
-// combinedOutput is query for a caller that reads the output of a failure itself.
-func (a *account) combinedOutput(path string, args ...string) (string, error) {
+// CombinedOutput is query for a caller that reads the output of a failure itself.
+func (a *Account) CombinedOutput(path string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
@@ -71,49 +72,51 @@ func (a *account) combinedOutput(path string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// programs is an installation of PostgreSQL.
-type programs struct {
-	dir   string
-	major int
+// Programs is an installation of PostgreSQL.
+type Programs struct {
+	Dir   string
+	Major int
 }
 
-func (p programs) path(name string) string { return filepath.Join(p.dir, name) }
+// Path returns the path of one program.
+func (p Programs) Path(name string) string { return filepath.Join(p.Dir, name) }
 
 var (
 	neededPrograms = []string{"postgres", "initdb", "pg_basebackup", "pg_controldata", "pg_rewind"}
 	versionLine    = regexp.MustCompile(`\(PostgreSQL\) (\d{1,4})`)
 )
 
-// findPrograms returns the installation with a major version, or the newest one if major is 0. It
+// FindPrograms returns the installation with a major version, or the newest one if major is 0. It
 // searches only the directories of bin if that is set.
-func findPrograms(a *account, bin string, major int) (programs, error) {
-	var found []programs
+func FindPrograms(a *Account, bin string, major int) (Programs, error) {
+	var found []Programs
 	var failed error
-	for _, dir := range programDirectories(bin) {
+	for _, dir := range ProgramDirectories(bin) {
 		p, err := examinePrograms(a, dir)
 		if err != nil {
 			failed = err
-		} else if found = append(found, p); p.major == major {
+		} else if found = append(found, p); p.Major == major {
 			return p, nil
 		}
 	}
 	switch {
 	case found == nil && failed != nil:
-		return programs{}, failed
+		return Programs{}, failed
 	case found == nil:
-		return programs{}, fmt.Errorf("PostgreSQL is not installed: install it, or set the property %s", postgres.PropBinDirectory)
+		return Programs{}, fmt.Errorf("PostgreSQL is not installed: install it, or set the property %s", postgres.PropBinDirectory)
 	}
-	newest := slices.MaxFunc(found, func(a, b programs) int { return a.major - b.major })
+	newest := slices.MaxFunc(found, func(a, b Programs) int { return a.Major - b.Major })
 	switch {
 	case major != 0:
-		return programs{}, fmt.Errorf("it has PostgreSQL %d, but the database needs %d: install that version", newest.major, major)
-	case newest.major < postgres.OldestMajor:
-		return programs{}, fmt.Errorf("it has PostgreSQL %d: install version %d or later", newest.major, postgres.OldestMajor)
+		return Programs{}, fmt.Errorf("it has PostgreSQL %d, but the database needs %d: install that version", newest.Major, major)
+	case newest.Major < postgres.OldestMajor:
+		return Programs{}, fmt.Errorf("it has PostgreSQL %d: install version %d or later", newest.Major, postgres.OldestMajor)
 	}
 	return newest, nil
 }
 
-func programDirectories(bin string) (dirs []string) {
+// ProgramDirectories returns the directories to search. bin is the property BinDirectory.
+func ProgramDirectories(bin string) (dirs []string) {
 	if _, err := os.Stat(bin); err == nil { // a name may contain a colon
 		return []string{bin}
 	}
@@ -132,27 +135,27 @@ func programDirectories(bin string) (dirs []string) {
 	return dirs
 }
 
-func examinePrograms(a *account, dir string) (programs, error) {
-	p := programs{dir: dir}
+func examinePrograms(a *Account, dir string) (Programs, error) {
+	p := Programs{Dir: dir}
 	for _, name := range neededPrograms {
-		if _, err := os.Stat(p.path(name)); err != nil {
+		if _, err := os.Stat(p.Path(name)); err != nil {
 			return p, fmt.Errorf("PostgreSQL is not installed in %s, which lacks the program %s: install it", dir, name)
 		}
 	}
-	out, err := a.query(p.path("pg_controldata"), "--version")
+	out, err := a.Query(p.Path("pg_controldata"), "--version")
 	if err != nil {
 		return p, err
 	}
 	version := versionLine.FindStringSubmatch(out)
 	if version == nil {
-		return p, fmt.Errorf("%s does not print a version of PostgreSQL", p.path("pg_controldata"))
+		return p, fmt.Errorf("%s does not print a version of PostgreSQL", p.Path("pg_controldata"))
 	}
-	p.major, err = strconv.Atoi(version[1])
+	p.Major, err = strconv.Atoi(version[1])
 	return p, err
 }
 
-// number parses a decimal number. It returns 0 for other texts.
-func number(text string) uint64 {
+// ParseNumber parses a decimal number. It returns 0 for other texts.
+func ParseNumber(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
 		return 0

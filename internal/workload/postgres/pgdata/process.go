@@ -1,4 +1,4 @@
-package agent
+package pgdata
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// lastWords keeps the line of a program that best explains its failure. It is only shown.
-type lastWords struct {
+// FailureLog keeps the line of a program that best explains its failure. It is only shown.
+type FailureLog struct {
 	mu      sync.Mutex // guards what follows
 	line    string
 	grave   bool
@@ -26,7 +26,8 @@ var (
 	harmless = regexp.MustCompile(`^(the database system is|(streaming replication receiver \S+ )?could not (connect to the primary|receive data|start WAL))`)
 )
 
-func (w *lastWords) add(line string) {
+// Add takes one line of output.
+func (w *FailureLog) Add(line string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	grave := graveLine.FindStringSubmatch(line)
@@ -41,7 +42,7 @@ func (w *lastWords) add(line string) {
 }
 
 // addCrash keeps the first line that says why a whole server ends.
-func (w *lastWords) addCrash(line string, grave []string) {
+func (w *FailureLog) addCrash(line string, grave []string) {
 	switch crash := crashLine.FindStringSubmatch(line); {
 	case w.line != "":
 	case crash != nil && !strings.Contains(line, "archive command"):
@@ -53,8 +54,8 @@ func (w *lastWords) addCrash(line string, grave []string) {
 	}
 }
 
-// serve forgets what a server has said before it answered.
-func (w *lastWords) serve() {
+// NoteServing forgets what a server has said before it answered.
+func (w *FailureLog) NoteServing() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.serving {
@@ -62,20 +63,20 @@ func (w *lastWords) serve() {
 	}
 }
 
-func (w *lastWords) addAll(text string) {
+func (w *FailureLog) addAll(text string) {
 	for line := range strings.Lines(text) {
-		w.add(line)
+		w.Add(line)
 	}
 }
 
-func (w *lastWords) String() string {
+func (w *FailureLog) String() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.line
 }
 
-// explain describes the end of a program. how is nil for exit status 0.
-func (w *lastWords) explain(program string, how error) error {
+// Explain describes the end of a program. how is nil for exit status 0.
+func (w *FailureLog) Explain(program string, how error) error {
 	if how == nil {
 		return fmt.Errorf("%s ended by itself", program)
 	}
@@ -85,45 +86,47 @@ func (w *lastWords) explain(program string, how error) error {
 	return fmt.Errorf("%s: %w", program, how)
 }
 
-// process is a program in the scope of the instance.
-type process struct {
+// Process is a program in the scope of the instance.
+type Process struct {
 	types.Process
-	name  string
-	words lastWords
-	ended chan struct{}
-	how   error // set before ended is closed
+	Name  string
+	Log   FailureLog
+	Ended chan struct{}
+	Err   error // set before ended is closed
 }
 
-func newProcess(name string) *process { return &process{name: name, ended: make(chan struct{})} }
+// NewProcess returns a process that has not started. name appears in its errors.
+func NewProcess(name string) *Process { return &Process{Name: name, Ended: make(chan struct{})} }
 
-// start starts the program in a scope, and calls then after its end.
-func (p *process) start(scope types.Scope, c types.Command, then func()) (err error) {
+// Start starts the program in a scope, and calls then after its end.
+func (p *Process) Start(scope types.Scope, c types.Command, then func()) (err error) {
 	p.Process, err = scope.Start(c, func(how error) {
-		p.how = how
-		close(p.ended)
+		p.Err = how
+		close(p.Ended)
 		then()
 	})
 	return err
 }
 
-func (p *process) running() bool {
+// Running reports whether the program has yet to end.
+func (p *Process) Running() bool {
 	select {
-	case <-p.ended:
+	case <-p.Ended:
 		return false
 	default:
 		return true
 	}
 }
 
-// wait returns when the program has ended, with its failure.
-func (p *process) wait(ctx context.Context) error {
+// Wait returns when the program has ended, with its failure.
+func (p *Process) Wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-p.ended:
+	case <-p.Ended:
 	}
-	if p.how != nil {
-		return p.words.explain(p.name, p.how)
+	if p.Err != nil {
+		return p.Log.Explain(p.Name, p.Err)
 	}
 	return nil
 }

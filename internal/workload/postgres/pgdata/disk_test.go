@@ -1,4 +1,4 @@
-package agent
+package pgdata
 
 import (
 	"os"
@@ -11,13 +11,13 @@ func TestReserveLeavesRoom(t *testing.T) {
 	for _, c := range []struct{ size, room, want uint64 }{
 		{100_000, 50_000, 128}, {700, 600, 87}, {200, 73, 25}, {200, 72, 0}, {64, 40, 0},
 	} {
-		d := disk{reserve: "file", hasWAL: true, size: c.size << 20, room: c.room << 20, unit: 16 << 20}
+		d := Disk{Reserve: "file", HasWAL: true, size: c.size << 20, Room: c.room << 20, Unit: 16 << 20}
 		var got uint64
-		if d.lacksReserve() {
-			got = d.reserveSize()
+		if d.LacksReserve() {
+			got = d.ReserveSize()
 		}
-		if d.room -= got; got>>20 != c.want || d.full() {
-			t.Errorf("%+v: the reserve has %d MiB, and %d MiB stay free", c, got>>20, d.room>>20)
+		if d.Room -= got; got>>20 != c.want || d.Full() {
+			t.Errorf("%+v: the reserve has %d MiB, and %d MiB stay free", c, got>>20, d.Room>>20)
 		}
 	}
 }
@@ -27,14 +27,14 @@ func TestReserveIsNoLink(t *testing.T) {
 	other := filepath.Join(dir, "other")
 	succeed(t, os.WriteFile(other, []byte("kept"), 0o600))
 	for name, link := range map[string]func(string, string) error{"soft": os.Symlink, "hard": os.Link} {
-		d := disk{reserve: filepath.Join(dir, name), size: 1 << 30, unit: 1 << 20}
-		succeed(t, link(other, d.reserve+".new"))
-		if d.allocate() == nil {
+		d := Disk{Reserve: filepath.Join(dir, name), size: 1 << 30, Unit: 1 << 20}
+		succeed(t, link(other, d.Reserve+".new"))
+		if d.Allocate() == nil {
 			t.Errorf("a %s link is taken for a new reserve", name)
 		}
-		succeed(t, link(other, d.reserve))
-		d.reserved = 4 // as disks measures it
-		if d.release() == nil || d.allocate() == nil {
+		succeed(t, link(other, d.Reserve))
+		d.Reserved = 4 // as disks measures it
+		if d.Release() == nil || d.Allocate() == nil {
 			t.Errorf("a %s link is taken for a reserve", name)
 		}
 	}

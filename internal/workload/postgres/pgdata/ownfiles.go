@@ -1,4 +1,4 @@
-package agent
+package pgdata
 
 import (
 	"cmp"
@@ -21,13 +21,13 @@ var (
 	configurationName = regexp.MustCompile(`^(postgresql|postgresql\.auto|pg_hba|pg_ident)\.conf$`)
 )
 
-// ownFiles lists the entries of the directory that belong to the node. PostgreSQL's files of
+// OwnFiles lists the entries of the directory that belong to the node. PostgreSQL's files of
 // configuration are among them only if they are protected from its account.
-func (d directory) ownFiles() ([]string, error) {
-	names, err := d.names()
+func (d Directory) OwnFiles() ([]string, error) {
+	names, err := d.Names()
 	return slices.DeleteFunc(names, func(name string) bool {
 		if configurationName.MatchString(name) {
-			info, missing := os.Lstat(d.below(name).path)
+			info, missing := os.Lstat(d.Below(name).path)
 			return missing != nil || info.Sys().(*syscall.Stat_t).Uid == d.owner.Uid && info.Mode()&0o200 != 0
 		}
 		return databaseName.MatchString(name) && name != "pg_log"
@@ -36,7 +36,7 @@ func (d directory) ownFiles() ([]string, error) {
 
 // between calls do for some entries of a directory, with their paths there and in a directory
 // beside it. The paths are relative to the parent of both.
-func between(from, to directory, names []string, do func(parent *os.Root, from, to string) error) error {
+func between(from, to Directory, names []string, do func(parent *os.Root, from, to string) error) error {
 	parent, err := os.OpenRoot(filepath.Dir(from.path))
 	if err != nil {
 		return err
@@ -84,32 +84,32 @@ func overlay(parent *os.Root, from, to string) error {
 	return cmp.Or(err, dir.Chown(int(owner.Uid), int(owner.Gid)), dir.Chmod(info.Mode()), dir.Sync(), dir.Close())
 }
 
-// shareOwnFiles puts the node's files into a copy.
-func (d directory) shareOwnFiles(staged directory) error {
-	names, err := d.ownFiles()
+// ShareOwnFiles puts the node's files into a copy.
+func (d Directory) ShareOwnFiles(staged Directory) error {
+	names, err := d.OwnFiles()
 	return cmp.Or(err, between(d, staged, names, overlay))
 }
 
-// setOwnFilesAside moves the node's files out of the reach of pg_rewind. The marker goes with them,
+// SetOwnFilesAside moves the node's files out of the reach of pg_rewind. The marker goes with them,
 // because it says that the remains of a failed rewind need not be kept.
-func (d directory) setOwnFilesAside() error {
-	aside := d.beside(ownEnding)
-	names, err := d.ownFiles()
-	if err = cmp.Or(err, aside.make()); err != nil {
+func (d Directory) SetOwnFilesAside() error {
+	aside := d.Beside(OwnEnding)
+	names, err := d.OwnFiles()
+	if err = cmp.Or(err, aside.Make()); err != nil {
 		return err
 	}
-	return between(d, aside, append(names, markerFile), (*os.Root).Rename)
+	return between(d, aside, append(names, MarkerFile), (*os.Root).Rename)
 }
 
-// takeOwnFilesBack undoes setOwnFilesAside, also if either was interrupted.
-func (d directory) takeOwnFilesBack() error {
-	aside := d.beside(ownEnding)
-	if !aside.has(".") {
+// TakeOwnFilesBack undoes SetOwnFilesAside, also if either was interrupted.
+func (d Directory) TakeOwnFilesBack() error {
+	aside := d.Beside(OwnEnding)
+	if !aside.Has(".") {
 		return nil
 	}
-	names, err := aside.names()
-	if err == nil && !d.has(".") {
-		err = d.make()
+	names, err := aside.Names()
+	if err == nil && !d.Has(".") {
+		err = d.Make()
 	}
 	if err = cmp.Or(err, between(aside, d, names, overlay)); err != nil {
 		return err
@@ -117,12 +117,12 @@ func (d directory) takeOwnFilesBack() error {
 	return cmp.Or(os.RemoveAll(aside.path), atomicfile.SyncDir(filepath.Dir(d.path)))
 }
 
-// unreadable returns the node's files that PostgreSQL's account cannot read. Each of them keeps
+// UnreadableFiles returns the node's files that PostgreSQL's account cannot read. Each of them keeps
 // pg_rewind and pg_basebackup from using this directory as their source.
-func (d directory) unreadable() (paths []string) {
-	names, _ := d.ownFiles() // the server reports a disk that fails
+func (d Directory) UnreadableFiles() (paths []string) {
+	names, _ := d.OwnFiles() // the server reports a disk that fails
 	for _, name := range names {
-		_ = filepath.WalkDir(d.below(name).path, func(path string, _ fs.DirEntry, _ error) error { // it returns no error
+		_ = filepath.WalkDir(d.Below(name).path, func(path string, _ fs.DirEntry, _ error) error { // it returns no error
 			if info, err := os.Stat(path); err == nil && !d.owner.mayRead(path, info) {
 				paths = append(paths, path)
 			}
@@ -133,7 +133,7 @@ func (d directory) unreadable() (paths []string) {
 }
 
 // mayRead takes a file with an access control list for readable.
-func (a *account) mayRead(path string, info fs.FileInfo) bool {
+func (a *Account) mayRead(path string, info fs.FileInfo) bool {
 	bit := fs.FileMode(0o004)
 	if owner := info.Sys().(*syscall.Stat_t); owner.Uid == a.Uid {
 		bit = 0o400
