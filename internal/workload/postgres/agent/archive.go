@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
@@ -104,10 +105,10 @@ func (s *backups) handOverArchive(ctx context.Context) {
 }
 
 // step returns the WAL that it has seen, or nil.
-func (a *archivist) step(ctx context.Context, now *backupView) (*walListing, error) {
+func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, error) {
 	if now.runsPrimary() && a.forks != now.report.Run {
 		a.forks = now.report.Run
-		if err := restoreForks(a.s.dir); err != nil {
+		if err := pgwal.RestoreForks(a.s.dir); err != nil {
 			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
 		}
 	}
@@ -121,7 +122,7 @@ func (a *archivist) step(ctx context.Context, now *backupView) (*walListing, err
 		a.plan(now, nil)
 		return nil, nil
 	}
-	w, err := listWAL(a.s.dir)
+	w, err := pgwal.List(a.s.dir)
 	if err = errors.Join(err, pgdata.EnsureDirectories(a.work, a.state, a.s.asideDirectory(a.ledger.Epoch))); err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (a *archivist) mergeLedgers(now *backupView) {
 }
 
 // lead is the step of a primary whose archiver may work.
-func (a *archivist) lead(now *backupView, w *walListing) error {
+func (a *archivist) lead(now *backupView, w *pgwal.Listing) error {
 	before, l := a.ledger, &a.ledger
 	if now.record.Primary == now.self.Member {
 		l.Term = now.record.Term
@@ -165,10 +166,10 @@ func (a *archivist) lead(now *backupView, w *walListing) error {
 	if err := a.skipGivenUp(w); err != nil {
 		return err
 	}
-	l.Archived = max(l.Archived, w.archived())
-	a.limitBacklog(now, w.waiting(l.Archived), w.size)
-	if !slices.ContainsFunc(w.ready, historyFileName.MatchString) {
-		l.Timeline = w.history.timeline
+	l.Archived = max(l.Archived, w.Archived())
+	a.limitBacklog(now, w.Waiting(l.Archived), w.Size)
+	if !slices.ContainsFunc(w.Ready, pgwal.HistoryFileName.MatchString) {
+		l.Timeline = w.History.Timeline
 	}
 	switch seen, place := a.s.seen.Load(), now.config.Repository.Place(); {
 	case place == "":
@@ -190,7 +191,7 @@ func (a *archivist) lead(now *backupView, w *walListing) error {
 }
 
 // follow is the step of a standby.
-func (a *archivist) follow(ctx context.Context, now *backupView, w *walListing) error {
+func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listing) error {
 	a.searching = time.Time{}
 	a.plan(now, w)
 	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
@@ -199,58 +200,58 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *walListing) 
 	}
 	peers := a.s.walPeers(now)
 	defer peers.close()
-	if bound, asked := peers.boundWithoutLedger(ctx, now, a.ledger.Archived <= w.newest()); asked {
+	if bound, asked := peers.boundWithoutLedger(ctx, now, a.ledger.Archived <= w.Newest()); asked {
 		a.askAt = time.Now().Add(time.Second)
 		if bound != "" {
 			a.ledger.Term, a.ledger.Archived = now.record.Term, bound
 		}
 	}
 	began := time.Now()
-	for name := range w.between(a.ledger.Archived, boundAfter(w.newest())) {
+	for name := range w.Between(a.ledger.Archived, pgwal.BoundAfter(w.Newest())) {
 		if time.Since(began) > askTime || a.s.run.Granted() { // the ledger may have changed, or the server may be promoted
 			break
 		}
-		switch has := inSorted(w.files, name); {
+		switch has := pgwal.InSorted(w.Files, name); {
 		case !has && peers.fetch(ctx, w, name) != nil: // it may just have been archived
 			a.askAt = time.Now().Add(searchTime / 2)
 			return err
-		case has && !inSorted(w.done, name) && !inSorted(w.ready, name): // the others fetch only what has a status
-			err = cmp.Or(err, w.mark(name, false))
+		case has && !pgwal.InSorted(w.Done, name) && !pgwal.InSorted(w.Ready, name): // the others fetch only what has a status
+			err = cmp.Or(err, w.Mark(name, false))
 		}
 	}
 	return err
 }
 
 // open marks the files of earlier timelines for the archiver of a new primary, and lets it begin.
-func (a *archivist) open(ctx context.Context, now *backupView, w *walListing) error {
-	l, timeline := &a.ledger, w.history.timeline
-	if timelineOfFile(l.Archived) >= timeline { // that was another timeline of the same number
+func (a *archivist) open(ctx context.Context, now *backupView, w *pgwal.Listing) error {
+	l, timeline := &a.ledger, w.History.Timeline
+	if pgwal.TimelineOfFile(l.Archived) >= timeline { // that was another timeline of the same number
 		l.Archived = ""
 	}
 	if l.Archived != "" && !standbysArchive(a.own.parameters) {
 		own := fmt.Sprintf("%08X", timeline)
-		pending := slices.Collect(w.between(l.Archived, own))
+		pending := slices.Collect(w.Between(l.Archived, own))
 		if !a.gather(ctx, now, w, pending) {
 			return nil
 		}
-		fresh, err := listWAL(a.s.dir)
+		fresh, err := pgwal.List(a.s.dir)
 		if err != nil {
 			return err
 		}
-		for _, name := range fresh.files {
-			switch of := timelineOfFile(name); {
+		for _, name := range fresh.Files {
+			switch of := pgwal.TimelineOfFile(name); {
 			case of == 0 || of >= timeline:
-			case historyFileName.MatchString(name):
-				err = cmp.Or(err, w.mark(name, of > max(l.Timeline, timelineOfFile(l.Archived))))
+			case pgwal.HistoryFileName.MatchString(name):
+				err = cmp.Or(err, w.Mark(name, of > max(l.Timeline, pgwal.TimelineOfFile(l.Archived))))
 			case !strings.HasSuffix(name, ".partial"):
-				err = cmp.Or(err, w.mark(name, inSorted(pending, name)))
+				err = cmp.Or(err, w.Mark(name, pgwal.InSorted(pending, name)))
 			}
 		}
 		if err != nil {
 			return err
 		}
 	}
-	marked, err := listWAL(a.s.dir)
+	marked, err := pgwal.List(a.s.dir)
 	if err = errors.Join(err, a.work.Remove("failure")); err != nil {
 		return err
 	}
@@ -260,12 +261,12 @@ func (a *archivist) open(ctx context.Context, now *backupView, w *walListing) er
 
 // gather fetches the pending segments that a new primary lacks. It returns false while one may still
 // turn up, and then notes the hole.
-func (a *archivist) gather(ctx context.Context, now *backupView, w *walListing, pending []string) bool {
+func (a *archivist) gather(ctx context.Context, now *backupView, w *pgwal.Listing, pending []string) bool {
 	peers := a.s.walPeers(now)
 	defer peers.close()
 	var h hole
 	for _, name := range pending {
-		if !inSorted(w.files, name) && peers.fetch(ctx, w, name) != nil {
+		if !pgwal.InSorted(w.Files, name) && peers.fetch(ctx, w, name) != nil {
 			h = hole{First: cmp.Or(h.First, name), Last: name, Found: time.Now().Unix()}
 		}
 	}
@@ -277,7 +278,7 @@ func (a *archivist) gather(ctx context.Context, now *backupView, w *walListing, 
 	}
 	if h.First != "" {
 		a.s.log("no running member has the unarchived WAL from %s to %s", h.First, h.Last)
-		a.ledger.Hole, a.ledger.Unbroken, a.rescued = h, boundAfter(h.Last), h
+		a.ledger.Hole, a.ledger.Unbroken, a.rescued = h, pgwal.BoundAfter(h.Last), h
 	}
 	return true
 }

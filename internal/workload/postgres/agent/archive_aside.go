@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file archives WAL out of turn: segments that the primary lacks, and those that its archiver
@@ -30,7 +31,7 @@ func (s *backups) asideDirectory(epoch string) pgdata.Directory {
 type primaryWAL struct {
 	attributes map[string]string // of its node
 	term       uint64
-	history    history
+	history    pgwal.History
 	oldest     postgres.LSN // the start of its WAL
 }
 
@@ -44,17 +45,17 @@ func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primary
 	if own.Epoch != epoch { // nothing is archived
 		return nil
 	}
-	w, err := listWAL(s.dir)
+	w, err := pgwal.List(s.dir)
 	if err != nil {
 		s.log("failed to look for unarchived WAL: %v", err)
 		return nil
 	}
 	l := own.merged(primary)
-	w.history = from.history
+	w.History = from.history
 	s.setAside(ctx, w, l.Epoch, func(name string) bool {
 		beat()
 		if l.Term < from.term { // the primary is still searching
-			return name >= l.Archived && w.index(name)*w.size < uint64(from.oldest)
+			return name >= l.Archived && w.Index(name)*w.Size < uint64(from.oldest)
 		}
 		return l.Hole != own.Hole && l.Hole.has(name) && name >= own.Archived
 	})
@@ -63,15 +64,15 @@ func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primary
 
 // setAside copies the complete segments of the history that are wanted, and returns those for which
 // that fails. It only logs the cause, because the primary reports the hole.
-func (s *backups) setAside(ctx context.Context, w *walListing, epoch string, wanted func(name string) bool) (left []string) {
+func (s *backups) setAside(ctx context.Context, w *pgwal.Listing, epoch string, wanted func(name string) bool) (left []string) {
 	s.settingAside.Lock()
 	defer s.settingAside.Unlock()
-	aside, newest := s.asideDirectory(epoch), w.newest()
-	for _, name := range w.files {
-		if ctx.Err() != nil || name > newest || name != w.name(w.index(name)) || !wanted(name) || aside.Has(name) {
+	aside, newest := s.asideDirectory(epoch), w.Newest()
+	for _, name := range w.Files {
+		if ctx.Err() != nil || name > newest || name != w.Name(w.Index(name)) || !wanted(name) || aside.Has(name) {
 			continue
 		}
-		if err := storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) }); err != nil {
+		if err := pgwal.StoreSegment(aside, name, w.Size, func(to io.Writer) error { return pgwal.CopySegment(to, w.Dir, name, w.Size) }); err != nil {
 			s.log("failed to keep the unarchived WAL %s: %v", name, err)
 			left = append(left, name)
 		}
@@ -80,21 +81,21 @@ func (s *backups) setAside(ctx context.Context, w *walListing, epoch string, wan
 }
 
 // moveAside takes a segment out of the WAL. Within one file system, that needs no room.
-func (s *backups) moveAside(w *walListing, epoch, name string) error {
+func (s *backups) moveAside(w *pgwal.Listing, epoch, name string) error {
 	s.settingAside.Lock()
 	defer s.settingAside.Unlock()
 	aside := s.asideDirectory(epoch)
 	if err := pgdata.EnsureDirectories(s.dir.Beside(archiveEnding), aside); err != nil {
 		return err
 	}
-	err := w.dir.Move(name, aside)
+	err := w.Dir.Move(name, aside)
 	if errors.Is(err, syscall.EXDEV) { // the original is deleted like any old segment
-		return storeSegment(aside, name, w.size, func(to io.Writer) error { return copySegment(to, w.dir, name, w.size) })
+		return pgwal.StoreSegment(aside, name, w.Size, func(to io.Writer) error { return pgwal.CopySegment(to, w.Dir, name, w.Size) })
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(w.statuses().Remove(name+".ready"), w.statuses().Remove(name+".done"))
+	return errors.Join(w.Statuses().Remove(name+".ready"), w.Statuses().Remove(name+".done"))
 }
 
 // runAside archives the files that were set aside.
@@ -113,7 +114,7 @@ func (s *backups) runAside(ctx context.Context) {
 func (s *backups) archiveAside(ctx context.Context, aside pgdata.Directory) (fault string) {
 	names, _ := aside.Names() // the archivist reports a broken directory
 	for _, name := range names {
-		if timelineOfFile(name) == 0 || ctx.Err() != nil {
+		if pgwal.TimelineOfFile(name) == 0 || ctx.Err() != nil {
 			continue
 		}
 		err := s.archiveFile(ctx, aside, name)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // walPeers are the other members, as sources of unarchived segments.
@@ -52,14 +54,14 @@ func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds
 }
 
 // fetch copies a segment from any member that has all of it.
-func (p walPeers) fetch(ctx context.Context, w *walListing, name string) error {
+func (p walPeers) fetch(ctx context.Context, w *pgwal.Listing, name string) error {
 	for node, c := range p.sessions {
 		row, err := c.row(ctx, 1, "select count(*) > 0 from pg_ls_archive_statusdir() where name in ('"+name+".ready', '"+name+".done')")
 		if err != nil {
 			c.close()
 			delete(p.sessions, node)
-		} else if row[0] == "t" && storeSegment(w.dir, name, w.size, func(to io.Writer) error { return p.download(ctx, c, name, to) }) == nil {
-			return w.mark(name, false)
+		} else if row[0] == "t" && pgwal.StoreSegment(w.Dir, name, w.Size, func(to io.Writer) error { return p.download(ctx, c, name, to) }) == nil {
+			return w.Mark(name, false)
 		}
 	}
 	return errors.New("no member has sent " + name)

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"time"
+
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file keeps single segments from blocking the backlog while there is no primary. Without room
@@ -22,8 +24,8 @@ type gap struct{ lacked, refused []string }
 
 // passOver adds a segment that the archive has not got to a gap. It reports whether the round may
 // go on with the next one.
-func (a *archivist) passOver(now *backupView, w *walListing, name string, g *gap) bool {
-	if !inSorted(w.files, name) {
+func (a *archivist) passOver(now *backupView, w *pgwal.Listing, name string, g *gap) bool {
+	if !pgwal.InSorted(w.Files, name) {
 		if a.relief.lacking.IsZero() {
 			a.relief.lacking = time.Now()
 		}
@@ -35,14 +37,14 @@ func (a *archivist) passOver(now *backupView, w *walListing, name string, g *gap
 	}
 	g.refused = append(g.refused, name)
 	used, err := a.firstUsed(now, w)
-	return err == nil && w.index(name) < used // deleteOldWAL reports the error
+	return err == nil && w.Index(name) < used // deleteOldWAL reports the error
 }
 
 // settleGap runs when the archive has taken the segment after a gap. It sets aside what the archive
 // still refuses, and notes what is lacking as a hole.
-func (a *archivist) settleGap(ctx context.Context, now *backupView, w *walListing, g gap) error {
+func (a *archivist) settleGap(ctx context.Context, now *backupView, w *pgwal.Listing, g gap) error {
 	for _, name := range g.refused {
-		if a.s.archiveFile(ctx, w.dir, name) == nil { // it has been repaired meanwhile
+		if a.s.archiveFile(ctx, w.Dir, name) == nil { // it has been repaired meanwhile
 			continue
 		}
 		a.s.log("the archive takes later WAL but not %s, so that is set aside", name)
@@ -69,12 +71,12 @@ func (a *archivist) passHole(h hole) {
 		h.First = min(h.First, l.Hole.First)
 	}
 	l.Hole, a.rescued = h, h
-	l.Archived, l.Unbroken = boundAfter(h.Last), boundAfter(h.Last)
+	l.Archived, l.Unbroken = pgwal.BoundAfter(h.Last), pgwal.BoundAfter(h.Last)
 }
 
 // fillHole sets aside what this member has of a hole that another has noted. If there is no room
 // for that, it offers each segment to the archive once. The segments may be deleted afterwards.
-func (a *archivist) fillHole(ctx context.Context, now *backupView, w *walListing) {
+func (a *archivist) fillHole(ctx context.Context, now *backupView, w *pgwal.Listing) {
 	h := a.ledger.Hole
 	if h == a.rescued {
 		return
@@ -100,7 +102,7 @@ func (a *archivist) fillHole(ctx context.Context, now *backupView, w *walListing
 		if ctx.Err() != nil {
 			return
 		}
-		if a.s.archiveFile(ctx, w.dir, name) == nil {
+		if a.s.archiveFile(ctx, w.Dir, name) == nil {
 			a.s.log("the archive has taken %s, which it lacked", name)
 		}
 	}
@@ -119,7 +121,7 @@ func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *backupView) 
 	if a.ledger.Hole == a.rescued {
 		return
 	}
-	if w, err := listWAL(a.s.dir); err == nil {
+	if w, err := pgwal.List(a.s.dir); err == nil {
 		a.fillHole(ctx, now, w)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
 
@@ -101,7 +102,7 @@ func (l ledger) receiptPrefix() string { return fmt.Sprintf("%s %d ", l.Epoch, l
 func (l ledger) withReceipt(state pgdata.Directory) ledger {
 	text, _ := state.Read(receiptFile) // a standby has none
 	if name, ok := strings.CutPrefix(strings.TrimSpace(text), l.receiptPrefix()); ok && pgdata.SegmentName.MatchString(name) {
-		l.Archived = max(l.Archived, boundAfter(name))
+		l.Archived = max(l.Archived, pgwal.BoundAfter(name))
 	}
 	return l
 }

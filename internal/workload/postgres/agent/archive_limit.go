@@ -1,6 +1,10 @@
 package agent
 
-import "time"
+import (
+	"time"
+
+	"clusd/internal/workload/postgres/pgwal"
+)
 
 // This file gives up the backlog of the archive when it exceeds the property ArchiveBacklogLimit.
 // The ledger then passes the backlog, so no member keeps it. The hole makes a new backup due.
@@ -24,16 +28,16 @@ func (a *archivist) limitBacklog(now *backupView, waiting []string, size uint64)
 
 // skipGivenUp tells the archiver to skip the segments that an earlier step has given up. The ledger
 // has been shared since, so a crash cannot hide the hole.
-func (a *archivist) skipGivenUp(w *walListing) error {
+func (a *archivist) skipGivenUp(w *pgwal.Listing) error {
 	h := a.ledger.Hole
 	if !h.GivenUp {
 		return nil
 	}
-	for _, name := range w.waiting(h.First) {
+	for _, name := range w.Waiting(h.First) {
 		if name > h.Last {
 			break
 		}
-		if err := w.mark(name, false); err != nil {
+		if err := w.Mark(name, false); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -56,7 +57,7 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Dis
 	if err := a.refresh(now); err != nil {
 		return err
 	}
-	w, err := listWAL(a.s.dir)
+	w, err := pgwal.List(a.s.dir)
 	if err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Dis
 	case !a.active || !wal.Full() || !archivesWithoutPrimary(now):
 		a.relief.fault, a.relief.lacking = "", time.Time{}
 	case time.Now().After(a.relief.next):
-		err = a.archiveBacklog(ctx, now, w, int(goal/w.size)+1)
+		err = a.archiveBacklog(ctx, now, w, int(goal/w.Size)+1)
 		_ = a.shareLedger(ctx, now) // the disk may have no room for its file
 		// The pause also lets a member be promoted, whose archiver must not meet this one.
 		a.relief.next = time.Now().Add(archiveRetryPause)
@@ -100,12 +101,12 @@ func archivesWithoutPrimary(now *backupView) bool {
 
 // archiveBacklog archives up to count segments, and moves the ledger past them. It stops when a role
 // starts.
-func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *walListing, count int) error {
+func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwal.Listing, count int) error {
 	l := &a.ledger
 	a.relief.fault = ""
-	pending := slices.Collect(w.between(l.Archived, boundAfter(w.newest())))
+	pending := slices.Collect(w.Between(l.Archived, pgwal.BoundAfter(w.Newest())))
 	// Only one member may raise the serial.
-	if now.record.Primary == now.self.Member && a.limitBacklog(now, pending, w.size) {
+	if now.record.Primary == now.self.Member && a.limitBacklog(now, pending, w.Size) {
 		l.Serial++
 		return nil
 	}
@@ -122,7 +123,7 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *walL
 		if count == 0 || !a.mayGoOn(now) {
 			return nil
 		}
-		if !inSorted(w.files, name) || !a.archiveWithHistory(ctx, now, w, name) {
+		if !pgwal.InSorted(w.Files, name) || !a.archiveWithHistory(ctx, now, w, name) {
 			if !a.passOver(now, w, name, &passed) {
 				return nil
 			}
@@ -131,7 +132,7 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *walL
 		if err := a.settleGap(ctx, now, w, passed); err != nil {
 			return err
 		}
-		l.Archived, a.relief.fault = boundAfter(name), ""
+		l.Archived, a.relief.fault = pgwal.BoundAfter(name), ""
 		if passed.lacked != nil { // the others can fill the hole in the pause, before a primary has them rewound
 			return nil
 		}
@@ -150,21 +151,21 @@ func (a *archivist) mayGoOn(began *backupView) bool {
 
 // archiveWithHistory archives a segment after the history files that it needs. It reports whether
 // the archive has taken all.
-func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *walListing, segment string) bool {
+func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *pgwal.Listing, segment string) bool {
 	l := &a.ledger
-	known := max(l.Timeline, timelineOfFile(l.Archived))
-	files := slices.DeleteFunc(slices.Clone(w.files), func(name string) bool {
-		return !historyFileName.MatchString(name) || timelineOfFile(name) <= known || timelineOfFile(name) > timelineOfFile(segment)
+	known := max(l.Timeline, pgwal.TimelineOfFile(l.Archived))
+	files := slices.DeleteFunc(slices.Clone(w.Files), func(name string) bool {
+		return !pgwal.HistoryFileName.MatchString(name) || pgwal.TimelineOfFile(name) <= known || pgwal.TimelineOfFile(name) > pgwal.TimelineOfFile(segment)
 	})
 	for _, name := range append(files, segment) {
-		if a.s.archiveFile(ctx, w.dir, name) != nil {
+		if a.s.archiveFile(ctx, w.Dir, name) != nil {
 			said, _ := a.work.Read("kept") // the script may not have started
 			cause := cmp.Or(backRestCause(said, now.config.Repository), "the archive has not taken it")
 			a.relief.fault = cmp.Or(a.relief.fault, fmt.Sprintf("archiving fails at %s: %s", name, cause))
 			return false
 		}
 		if name != segment {
-			l.Timeline = timelineOfFile(name)
+			l.Timeline = pgwal.TimelineOfFile(name)
 		}
 	}
 	return true
@@ -172,20 +173,20 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *
 
 // deleteOldWAL deletes the oldest segments that can be spared, until it has freed some bytes. It
 // disregards wal_keep_size and the slots of clusd, which only save a copy.
-func (a *archivist) deleteOldWAL(now *backupView, w *walListing, bytes uint64) error {
+func (a *archivist) deleteOldWAL(now *backupView, w *pgwal.Listing, bytes uint64) error {
 	needed, err := a.firstNeeded(now, w)
 	if err != nil {
 		return err
 	}
 	var freed uint64
-	for _, name := range w.files {
-		if freed >= bytes || !pgdata.SegmentName.MatchString(name) || w.index(name) >= needed {
+	for _, name := range w.Files {
+		if freed >= bytes || !pgdata.SegmentName.MatchString(name) || w.Index(name) >= needed {
 			continue
 		}
-		if err = errors.Join(w.dir.Remove(name), w.statuses().Remove(name+".ready"), w.statuses().Remove(name+".done")); err != nil {
+		if err = errors.Join(w.Dir.Remove(name), w.Statuses().Remove(name+".ready"), w.Statuses().Remove(name+".done")); err != nil {
 			return err
 		}
-		freed += w.size
+		freed += w.Size
 	}
 	if freed > 0 {
 		a.s.log("the disk of its WAL is full, so %d MiB of old WAL are deleted", freed>>20)
@@ -196,15 +197,15 @@ func (a *archivist) deleteOldWAL(now *backupView, w *walListing, bytes uint64) e
 
 // firstNeeded returns the number of the oldest segment that must stay, for a server or for the
 // archive.
-func (a *archivist) firstNeeded(now *backupView, w *walListing) (uint64, error) {
+func (a *archivist) firstNeeded(now *backupView, w *pgwal.Listing) (uint64, error) {
 	used, err := a.firstUsed(now, w)
 	switch {
 	case err != nil:
 		return 0, err
 	case standbysArchive(a.own.parameters):
-		return min(used, w.index(w.archived())), nil
+		return min(used, w.Index(w.Archived())), nil
 	case a.active:
-		return min(used, w.first(a.ledger.Archived)), nil
+		return min(used, w.First(a.ledger.Archived)), nil
 	}
 	return used, nil
 }
@@ -212,25 +213,25 @@ func (a *archivist) firstNeeded(now *backupView, w *walListing) (uint64, error) 
 // firstUsed returns the number of the oldest segment that a server may read. The member needs all
 // from the start of its last checkpoint, for its recovery and its position. The slots of users and
 // the synchronous standbys may need more.
-func (a *archivist) firstUsed(now *backupView, w *walListing) (uint64, error) {
+func (a *archivist) firstUsed(now *backupView, w *pgwal.Listing) (uint64, error) {
 	d := a.s.dir
 	if d.Has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
 	}
-	control, err := readControlFile(d.Owner(), now.programs, d.Path())
+	control, err := pgwal.ReadControlFile(d.Owner(), now.programs, d.Path())
 	if err != nil {
 		return 0, err
 	}
-	slots, err := userSlots(d)
+	slots, err := pgwal.UserSlots(d)
 	if err != nil {
 		return 0, err
 	}
-	positions := append(slices.Collect(maps.Values(slots)), parseLSN(control["Latest checkpoint's REDO location"]))
+	positions := append(slices.Collect(maps.Values(slots)), pgwal.ParseLSN(control["Latest checkpoint's REDO location"]))
 	for _, p := range now.view.Peers {
 		at := reportOf(p, now.config.clone).Position
 		if at != nil && slices.Contains(now.record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {
 			positions = append(positions, at.LSN)
 		}
 	}
-	return uint64(slices.Min(positions)) / w.size, nil
+	return uint64(slices.Min(positions)) / w.Size, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 const (
@@ -36,7 +37,7 @@ type archiveWatch struct {
 }
 
 // report sets the findings. w is nil unless this is a primary that archives.
-func (a *archivist) report(now *backupView, w *walListing, failed error) {
+func (a *archivist) report(now *backupView, w *pgwal.Listing, failed error) {
 	if a.watch.looked = time.Now(); failed == nil || a.watch.sound.IsZero() {
 		a.watch.sound = time.Now()
 	}
@@ -83,10 +84,10 @@ func (a *archivist) holeIsOpen() bool {
 }
 
 // reportDelay sets the finding about a slow archive. One that is stuck has its own finding.
-func (a *archivist) reportDelay(w *walListing, stuck bool) {
+func (a *archivist) reportDelay(w *pgwal.Listing, stuck bool) {
 	var detail string
 	if w != nil && !stuck {
-		detail = describeDelay(w.longestWait(time.Now()))
+		detail = describeDelay(w.LongestWait(time.Now()))
 	}
 	a.s.findings.set(postgres.ArchiveSlow, detail, "speed the archive up, because the waiting WAL cannot be restored and fills the disks")
 }
@@ -123,13 +124,13 @@ func (b backupAge) overdue(schedule postgres.Schedule, now time.Time) string {
 }
 
 // stuck describes an archiver that makes no progress, or returns "".
-func (a *archivist) stuck(now *backupView, w *walListing) string {
+func (a *archivist) stuck(now *backupView, w *pgwal.Listing) string {
 	watch := &a.watch
-	if w == nil || len(w.ready) == 0 {
+	if w == nil || len(w.Ready) == 0 {
 		watch.file = ""
 		return ""
 	}
-	if next := w.ready[max(slices.IndexFunc(w.ready, historyFileName.MatchString), 0)]; next != watch.file {
+	if next := w.Ready[max(slices.IndexFunc(w.Ready, pgwal.HistoryFileName.MatchString), 0)]; next != watch.file {
 		watch.file, watch.since, watch.cause = next, time.Now(), ""
 	}
 	said, unread := a.work.Read("failure")

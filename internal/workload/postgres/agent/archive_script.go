@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 const scriptFile = "archive"
@@ -35,7 +36,7 @@ func (a *archivist) bypassesScript() bool {
 }
 
 // prepareScript lets clusd call the script itself. It needs no room on the disk of the data.
-func (a *archivist) prepareScript(now *backupView, w *walListing) error {
+func (a *archivist) prepareScript(now *backupView, w *pgwal.Listing) error {
 	if err := pgdata.EnsureDirectories(a.work); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (a *archivist) prepareScript(now *backupView, w *walListing) error {
 
 // writeScript brings the archive_command up to date. A database's first repository gets WAL only
 // once it has been set up, so that a mistake in its name fills no disk.
-func (a *archivist) writeScript(now *backupView, w *walListing, toRepository bool) error {
+func (a *archivist) writeScript(now *backupView, w *pgwal.Listing, toRepository bool) error {
 	repository, own := ":", ":"
 	if toRepository {
 		b := a.s.backRestOf(now, a.work)
@@ -61,6 +62,6 @@ func (a *archivist) writeScript(now *backupView, w *walListing, toRepository boo
 	}
 	return a.work.Write(scriptFile, fmt.Sprintf(
 		"to_repository() { %s; }\nto_own_archive() { %s; }\ntimeline=%08X receipt_prefix=%s receipt=%s aside=%s work=%s\n%s",
-		repository, own, w.history.timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.Path(), receiptFile)),
+		repository, own, w.History.Timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.Path(), receiptFile)),
 		shellWords(a.s.asideDirectory(a.ledger.Epoch).Path()), shellWords(a.work.Path()), archiveScript))
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // keepAllWAL is a wal_keep_size, in MiB, that no disk reaches.
@@ -103,7 +104,7 @@ func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters [
 }
 
 // plan passes settings to the loop. w is nil if nothing is archived.
-func (a *archivist) plan(now *backupView, w *walListing) {
+func (a *archivist) plan(now *backupView, w *pgwal.Listing) {
 	p := &archivePlan{parameters: a.own.parameters, run: now.report.Run}
 	add := func(name, value string) { p.settings = append(p.settings, postgres.Setting{Name: name, Value: value}) }
 	if !a.own.on && now.programs.Major >= 15 {
@@ -135,13 +136,13 @@ func (a *archivist) plan(now *backupView, w *walListing) {
 
 // heldMiB returns the wal_keep_size with which a standby keeps all after a bound. It leaves room for
 // the WAL that arrives before the next look, and seldom changes.
-func heldMiB(w *walListing, bound string) uint64 {
+func heldMiB(w *pgwal.Listing, bound string) uint64 {
 	if bound == "" {
 		return keepAllWAL
 	}
-	segments, first, last := uint64(4), w.first(bound), w.index(w.newest())
+	segments, first, last := uint64(4), w.First(bound), w.Index(w.Newest())
 	for first+segments/2 < last {
 		segments *= 2
 	}
-	return segments * w.size >> 20
+	return segments * w.Size >> 20
 }

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 func TestArchivedStopsAtPendingSegment(t *testing.T) {
-	w := &walListing{size: 16 << 20, done: segmentsNamed("1.02 1.05"), ready: segmentsNamed("1.03 1.04 2.05 2.06")}
-	if got := w.archived(); got != segmentsNamed("1.02+")[0] || heldMiB(w, got) != 128 {
+	w := &pgwal.Listing{Size: 16 << 20, Done: segmentsNamed("1.02 1.05"), Ready: segmentsNamed("1.03 1.04 2.05 2.06")}
+	if got := w.Archived(); got != segmentsNamed("1.02+")[0] || heldMiB(w, got) != 128 {
 		t.Errorf("got %s and %d MiB", got, heldMiB(w, got))
 	}
 }
@@ -66,7 +67,7 @@ func TestBackupIsOverdue(t *testing.T) {
 }
 
 func TestMissingWAL(t *testing.T) {
-	w := &walListing{size: 16 << 20, history: parseHistory(2, "1 0/5000100\n")}
+	w := &pgwal.Listing{Size: 16 << 20, History: pgwal.ParseHistory(2, "1 0/5000100\n")}
 	l := ledger{Archived: segmentsNamed("2.06+")[0], Timeline: 2}
 	for archived, want := range map[string]string{
 		"1.03 1.04 2.05 2.06": "", "1.03 1.04 1.05 2.06": "2.05", "1.04 2.05": "1.03 2.06", "1.03 1.04 1.04 2.05 2.06": "1.04",
@@ -87,14 +88,14 @@ func TestMissingWAL(t *testing.T) {
 
 func TestDelayOfArchive(t *testing.T) {
 	const prefix = "the archive falls behind: the oldest segment of WAL has waited for more than "
-	w := &walListing{dir: ownDirectory(t), size: 16 << 20}
-	succeed(t, w.dir.Renew(), w.statuses().Make())
+	w := &pgwal.Listing{Dir: ownDirectory(t), Size: 16 << 20}
+	succeed(t, w.Dir.Renew(), w.Statuses().Make())
 	for index := range uint64(100) {
-		w.ready = append(w.ready, segmentFile(1, index, w.size))
+		w.Ready = append(w.Ready, pgwal.SegmentFile(1, index, w.Size))
 	}
-	succeed(t, w.mark(w.ready[0], true))
+	succeed(t, w.Mark(w.Ready[0], true))
 	for waited, want := range map[time.Duration]string{0: "", 30 * time.Second: "", 2 * time.Minute: prefix + "a minute", 2 * time.Hour: prefix + "an hour"} { //nolint:exhaustive // the keys are ages, not units
-		if got := describeDelay(w.longestWait(time.Now().Add(waited))); got != want {
+		if got := describeDelay(w.LongestWait(time.Now().Add(waited))); got != want {
 			t.Errorf("after %v: got %q", waited, got)
 		}
 	}
@@ -114,7 +115,7 @@ func TestBacklogLimit(t *testing.T) {
 		a := &archivist{s: &backups{instance: silentInstance{}}}
 		now := &backupView{config: &backupSettings{backlogLimit: c.mib << 20}}
 		got := a.limitBacklog(now, waiting[:c.segments], 16<<20)
-		if got != c.want || got != (a.ledger.Unbroken == boundAfter(waiting[4])) || a.ledger.Hole.has(waiting[0]) {
+		if got != c.want || got != (a.ledger.Unbroken == pgwal.BoundAfter(waiting[4])) || a.ledger.Hole.has(waiting[0]) {
 			t.Errorf("%+v: got %t and %+v", c, got, a.ledger)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/walltime"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file takes the backups. The primary reads from the repository which one is due, so the
@@ -248,13 +249,13 @@ func (k *scheduler) backUpIfDue(ctx context.Context, now *backupView, b backRest
 // due returns the kind of the backup to take now, or "".
 func (k *scheduler) due(c catalog, stanza string, order *backupOrder) string {
 	last, full, now := c.last(stanza, ""), c.last(stanza, "full"), time.Now()
-	w, unread := listWAL(k.s.dir)
+	w, unread := pgwal.List(k.s.dir)
 	wanted := order != nil || c.failedKind(stanza) != "" || last.FirstWAL < k.duty.unbroken ||
 		!now.Before(k.duty.config.Schedule.Next(last.Began)) || walltime.Postdated(last.Began, now)
 	switch {
 	case last.Label == "" || order != nil && order.full || c.failedKind(stanza) == "full":
 		return "full"
-	case unread == nil && w.history.excludes(c.ends[last.Label]): // it ended with WAL that a failover has dropped
+	case unread == nil && w.History.Excludes(c.ends[last.Label]): // it ended with WAL that a failover has dropped
 		return "full"
 	case last.Fault() != "" && (wanted || now.Sub(full.Began) >= repairPause(c.repairs(full))):
 		return "full"

@@ -16,12 +16,13 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // catalog is the content of a repository.
 type catalog struct {
 	backups []postgres.Backup        // the oldest first
-	ends    map[string]point         // of the WAL that each backup needs, by label
+	ends    map[string]pgwal.Point   // of the WAL that each backup needs, by label
 	lastWAL map[string]string        // by stanza
 	systems map[string]string        // by stanza; "" for a stanza that is partly deleted
 	details map[string]backupDetails // by label
@@ -94,7 +95,7 @@ var ownStanza = regexp.MustCompile(`^clusd-[0-9a-f]+$`)
 
 func parseCatalog(text string) (catalog, error) {
 	const statusUnreadable = 99
-	c := catalog{ends: map[string]point{}, lastWAL: map[string]string{}, systems: map[string]string{}, details: map[string]backupDetails{}}
+	c := catalog{ends: map[string]pgwal.Point{}, lastWAL: map[string]string{}, systems: map[string]string{}, details: map[string]backupDetails{}}
 	var stanzas []stanzaInfo
 	text = strings.Map(func(r rune) rune { // a message may quote encrypted bytes without escapes
 		if unicode.IsControl(r) {
@@ -121,7 +122,7 @@ func parseCatalog(text string) (catalog, error) {
 			c.lastWAL[s.Name] = s.Archive[0].Max
 		}
 		for _, b := range s.Backup {
-			c.ends[b.Label] = point{timelineOfFile(b.Archive.Stop), parseLSN(b.LSN.Stop)}
+			c.ends[b.Label] = pgwal.Point{Timeline: pgwal.TimelineOfFile(b.Archive.Stop), LSN: pgwal.ParseLSN(b.LSN.Stop)}
 			details := backupDetails{b.Archive.Stop, b.Reference, map[string]string{}}
 			maps.Copy(details.notes, b.Annotation)
 			c.details[b.Label] = details

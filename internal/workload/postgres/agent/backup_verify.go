@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/internal/api/walltime"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file finds damage in the stanza of the current epoch. It reads only the repository.
@@ -131,7 +132,7 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 	if err != nil {
 		return c, err
 	}
-	w, err := listWAL(k.s.dir)
+	w, err := pgwal.List(k.s.dir)
 	if err != nil {
 		return c, err
 	}
@@ -140,7 +141,7 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 	if k.upkeep.archiveFault != "" {
 		return c, errors.New(k.upkeep.archiveFault)
 	}
-	dropped := func(segment string) bool { return segment != w.name(w.index(segment)) } // by a failover
+	dropped := func(segment string) bool { return segment != w.Name(w.Index(segment)) } // by a failover
 	k.noteWAL(c, b.stanza, noteDamagedWAL, slices.DeleteFunc(v.damagedWAL, dropped))
 	for _, backup := range c.of(b.stanza) {
 		var state string
@@ -168,9 +169,9 @@ func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) cat
 	defer cancel()
 	l := k.s.ledger.Load() // before the listing, which then has all that the ledger counts
 	files, err := b.list(limited, "archive/"+b.stanza, "--recurse")
-	var w *walListing
+	var w *pgwal.Listing
 	if err == nil {
-		w, err = listWAL(k.s.dir)
+		w, err = pgwal.List(k.s.dir)
 	}
 	if err != nil {
 		k.upkeep.archiveFault = "it cannot check its archive: " + err.Error()
@@ -186,16 +187,16 @@ var archivedName = regexp.MustCompile(`^(?:([0-9A-F]{24})-[0-9a-f]{40}(?:\.\w+)?
 
 // missingWAL returns the sorted names of the files that a restore needs from a segment on, and that
 // the archive lacks. pgBackRest also refuses a segment of which it has two files.
-func missingWAL(w *walListing, from string, l ledger, archive []string) (missing []string) {
+func missingWAL(w *pgwal.Listing, from string, l ledger, archive []string) (missing []string) {
 	copies := map[string]int{}
 	for _, file := range archive {
 		if match := archivedName.FindStringSubmatch(path.Base(file)); match != nil {
 			copies[match[1]+match[2]]++
 		}
 	}
-	needed := slices.Collect(w.between(from, l.Archived))
-	for _, timeline := range append(slices.Collect(maps.Keys(w.history.ends)), w.history.timeline) {
-		if timeline > timelineOfFile(from) && timeline <= l.Timeline {
+	needed := slices.Collect(w.Between(from, l.Archived))
+	for _, timeline := range append(slices.Collect(maps.Keys(w.History.Ends)), w.History.Timeline) {
+		if timeline > pgwal.TimelineOfFile(from) && timeline <= l.Timeline {
 			needed = append(needed, fmt.Sprintf("%08X.history", timeline))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
 
@@ -114,7 +115,7 @@ func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, on
 	if err != nil {
 		return 0, err
 	}
-	return parseLSN(row[0]), nil
+	return pgwal.ParseLSN(row[0]), nil
 }
 
 // lockingCommit is a commit that waits for a standby, and changes no row.

@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -90,11 +91,11 @@ func (s *supervisor) mayBeAhead(m pgdata.Marker) bool {
 	if m.ID == "" {
 		return false
 	}
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return len(s.record.Resumed) > 0
 	}
-	return s.record.Fate(m.Member, postgres.Point{Timeline: control.reached().timeline, LSN: math.MaxUint64}) == rule.Keep
+	return s.record.Fate(m.Member, postgres.Point{Timeline: control.Reached().Timeline, LSN: math.MaxUint64}) == rule.Keep
 }
 
 // protectReceivedKeys closes the source's own files to other accounts. A key that belongs to root

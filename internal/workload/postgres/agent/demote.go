@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // demote answers the role's Offline. The next step starts the server as a standby.
@@ -26,11 +27,11 @@ func (s *supervisor) demote(ctx context.Context) error {
 
 // storeFinal records where the WAL of a primary ends that has shut down cleanly.
 func (s *supervisor) storeFinal(ctx context.Context) error {
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
-	if !control.stoppedAsPrimary() {
+	if !control.StoppedAsPrimary() {
 		return errors.New("the server has written no shutdown checkpoint")
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
@@ -39,7 +40,7 @@ func (s *supervisor) storeFinal(ctx context.Context) error {
 		return err
 	}
 	next := *s.record
-	next.Final = control.checkpoint().lsn + 1
+	next.Final = control.Checkpoint().LSN + 1
 	return s.store(ctx, next)
 }
 

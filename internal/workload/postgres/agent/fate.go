@@ -8,6 +8,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -54,7 +55,7 @@ func (s *supervisor) readFate(ctx context.Context) (rule.Fate, error) {
 		s.known().cleared = fate == rule.Follow
 		return fate, nil
 	}
-	if !errors.Is(err, errNoWAL) {
+	if !errors.Is(err, pgwal.ErrNoWAL) {
 		return rule.Follow, err
 	}
 	// A new copy lacks its WAL until it streams. Any other such directory does not start, and nobody
@@ -62,6 +63,6 @@ func (s *supervisor) readFate(ctx context.Context) (rule.Fate, error) {
 	if s.failedStarts < 2 || s.dir.Has("backup_label") {
 		return rule.Follow, nil
 	}
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
-	return s.record.Fate(s.self.Member, postgres.Point{Timeline: control.reached().timeline, LSN: math.MaxUint64}), err
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	return s.record.Fate(s.self.Member, postgres.Point{Timeline: control.Reached().Timeline, LSN: math.MaxUint64}), err
 }

@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -136,8 +137,8 @@ func (s *supervisor) addRole(ctx context.Context, d pgdata.Directory) error {
 
 // newMarker returns a marker for the first member of a new epoch.
 func (s *supervisor) newMarker(d pgdata.Directory) (pgdata.Marker, error) {
-	control, err := readControlFile(d.Owner(), s.programs, d.Path())
-	return pgdata.Marker{Member: newMember(s.config.node), System: control.system(), Epoch: pgdata.NewID()}, err
+	control, err := pgwal.ReadControlFile(d.Owner(), s.programs, d.Path())
+	return pgdata.Marker{Member: newMember(s.config.node), System: control.System(), Epoch: pgdata.NewID()}, err
 }
 
 func (s *supervisor) storeFirst(ctx context.Context, m pgdata.Marker) error {
@@ -190,7 +191,7 @@ func (s *supervisor) takeConfiguration(ctx context.Context) error {
 
 // adoptionFaults says why a directory that never was a member cannot be adopted.
 func adoptionFaults(d pgdata.Directory, p pgdata.Programs) (faults []string) {
-	control, err := readControlFile(d.Owner(), p, d.Path())
+	control, err := pgwal.ReadControlFile(d.Owner(), p, d.Path())
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -204,7 +205,7 @@ func adoptionFaults(d pgdata.Directory, p pgdata.Programs) (faults []string) {
 	}
 	tablespaces, _ := os.ReadDir(filepath.Join(d.Path(), "pg_tblspc")) // the server reports its lack
 	add(p.Major < postgres.OldestMajor, fmt.Sprintf("is of PostgreSQL %d: upgrade it to version %d or later", p.Major, postgres.OldestMajor))
-	add(control.ofStandby() || d.Has(standbyFile) || d.Has("recovery.signal") || d.Has("backup_label"),
+	add(control.OfStandby() || d.Has(standbyFile) || d.Has("recovery.signal") || d.Has("backup_label"),
 		"is a standby or a backup: adopt the directory of the primary")
 	add(d.LacksWAL(), "has no WAL in pg_wal: mount its disk")
 	if paths := d.UnreadableFiles(); paths != nil {

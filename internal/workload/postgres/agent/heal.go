@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
 
@@ -31,11 +32,11 @@ const (
 type repairs struct {
 	replayed   postgres.LSN // how far the server had got at since
 	since      time.Time
-	obstacle   string    // why the primary cannot be asked
-	refused    time.Time // since when
-	checkpoint point     // how far a server that does not answer had got at since
-	readAt     time.Time // when its WAL may be read again
-	copied     bool      // a server that does not start after a copy has another fault
+	obstacle   string      // why the primary cannot be asked
+	refused    time.Time   // since when
+	checkpoint pgwal.Point // how far a server that does not answer had got at since
+	readAt     time.Time   // when its WAL may be read again
+	copied     bool        // a server that does not start after a copy has another fault
 
 	failure  error // of the last attempt
 	failures int
@@ -46,7 +47,7 @@ type repairs struct {
 type source struct {
 	peer     types.PeerView
 	term     uint64
-	history  history
+	history  pgwal.History
 	oldest   postgres.LSN // the start of its WAL
 	segment  uint64       // bytes in a file of WAL
 	streams  bool         // it sends WAL to this node
@@ -81,8 +82,8 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("it cannot use the primary on %s: %w", peer.Name, err)
 	}
-	from := &source{peer: peer, term: s.record.Term, history: parseHistory(pgdata.ParseNumber(row[1]), row[2]), segment: pgdata.ParseNumber(row[4])}
-	from.oldest, _ = segmentStart(row[3], from.segment)
+	from := &source{peer: peer, term: s.record.Term, history: pgwal.ParseHistory(pgdata.ParseNumber(row[1]), row[2]), segment: pgdata.ParseNumber(row[4])}
+	from.oldest, _ = pgwal.SegmentStart(row[3], from.segment)
 	from.streams, from.database = row[5] == "t", row[6]
 	return from, nil
 }
@@ -120,21 +121,21 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 	if from.streams && p.id == "" || at != r.checkpoint {
 		r.checkpoint, r.since = at, time.Now()
 	}
-	end := point{lsn: p.position}
-	if p.id == "" && !from.history.excludes(at) {
+	end := pgwal.Point{LSN: p.position}
+	if p.id == "" && !from.history.Excludes(at) {
 		end = s.muteEnd(ctx, from)
 		at = end
 	}
 	switch stalled := time.Since(r.since); {
 	case s.self.Epoch != s.record.Epoch:
 		why = "a promotion was forced, or the data was replaced"
-	case from.history.excludes(at):
+	case from.history.Excludes(at):
 		now = s.object(postgres.Report{State: postgres.Rewinding}, "it is being rewound")
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })
 	case from.streams && s.failedStarts == 0: // it may admit no query, but it is sound
 		return now, false, nil
-	case stalled > stallTime && end.lsn != 0 && end.lsn < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest,
-		stalled > startingTime && s.cannotSend(ctx, from, end.lsn):
+	case stalled > stallTime && end.LSN != 0 && end.LSN < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest,
+		stalled > startingTime && s.cannotSend(ctx, from, end.LSN):
 		why = "the primary has removed WAL that it needs"
 	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.id == "" && stalled > muteTime) && !s.misconfigured():
 		why = "its server does not start"
@@ -147,29 +148,29 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 
 // muteEnd returns where the replay of a server that admits no query will end. Reading the WAL may
 // take long, so most calls return a zero point.
-func (s *supervisor) muteEnd(ctx context.Context, from *source) point {
+func (s *supervisor) muteEnd(ctx context.Context, from *source) pgwal.Point {
 	began := time.Now()
 	if from.streams || s.server == nil || time.Since(s.heard) < stallTime || began.Before(s.repair.readAt) {
-		return point{}
+		return pgwal.Point{}
 	}
 	if start := missingStart(s.dir, from.segment); start != 0 {
-		return point{lsn: start}
+		return pgwal.Point{LSN: start}
 	}
 	end, err := s.readWAL(ctx)
 	if s.repair.readAt = time.Now().Add(max(stallTime, 10*time.Since(began))); err != nil {
-		return point{}
+		return pgwal.Point{}
 	}
-	return point{end.Timeline, end.LSN}
+	return pgwal.Point{Timeline: end.Timeline, LSN: end.LSN}
 }
 
 // missingStart returns where the replay after a rewind begins, if the directory lacks that WAL.
 func missingStart(d pgdata.Directory, segment uint64) postgres.LSN {
 	label, _ := d.Read("backup_label") // without it, there is no such position
 	position, _, _ := strings.Cut(strings.TrimPrefix(label, "START WAL LOCATION: "), " ")
-	start := parseLSN(position)
+	start := pgwal.ParseLSN(position)
 	names, err := d.Below(pgdata.WALLink).Names()
 	if err != nil || slices.ContainsFunc(names, func(name string) bool {
-		first, ok := segmentStart(name, segment)
+		first, ok := pgwal.SegmentStart(name, segment)
 		return ok && first <= start && start < first+postgres.LSN(segment)
 	}) {
 		return 0
@@ -178,13 +179,13 @@ func missingStart(d pgdata.Directory, segment uint64) postgres.LSN {
 }
 
 // reached returns how far the data files have got, or a zero point if that is unknown.
-func (s *supervisor) reached(ctx context.Context, p probe) point {
+func (s *supervisor) reached(ctx context.Context, p probe) pgwal.Point {
 	if p.id == "" {
-		control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+		control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 		if err != nil {
-			return point{}
+			return pgwal.Point{}
 		}
-		return control.reached()
+		return control.Reached()
 	}
 	// The timeline is read after the position. Otherwise the server might cross a fork in between.
 	c := s.localSession()
@@ -192,13 +193,13 @@ func (s *supervisor) reached(ctx context.Context, p probe) point {
 	defer c.close()
 	row, err := c.row(ctx, 2, "IDENTIFY_SYSTEM")
 	if err == nil {
-		return point{pgdata.ParseNumber(row[1]), p.replayed}
+		return pgwal.Point{Timeline: pgdata.ParseNumber(row[1]), LSN: p.replayed}
 	}
 	// A server that has diverged never receives the repair of postgres.Role.
 	if end, unread := s.readWAL(ctx); unread == nil && end.LSN == p.replayed {
-		return point{end.Timeline, end.LSN}
+		return pgwal.Point{Timeline: end.Timeline, LSN: end.LSN}
 	}
-	return point{}
+	return pgwal.Point{}
 }
 
 // obtain is the step of an instance that needs a copy.

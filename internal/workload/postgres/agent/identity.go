@@ -8,6 +8,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -83,8 +84,8 @@ func (s *supervisor) identify() (holding, error) {
 	if s.record != nil && m.Member != s.record.Primary && s.record.Supersedes(m.System, m.Epoch) {
 		return holdsRemains, nil
 	}
-	control, unread := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
-	own := unread == nil && m.Node == s.config.node && memberID.MatchString(m.ID) && m.System == control.system()
+	control, unread := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	own := unread == nil && m.Node == s.config.node && memberID.MatchString(m.ID) && m.System == control.System()
 	founding := s.record == nil || s.record.Term == 0 && s.record.Primary.Node == s.config.node
 	switch {
 	case own && s.record != nil && s.record.System == m.System && m.Member != s.record.Primary && ranAlone(s.dir, control):
@@ -95,15 +96,15 @@ func (s *supervisor) identify() (holding, error) {
 	case own && (s.record == nil || s.record.System == m.System):
 		s.self = m
 		return holdsMember, nil
-	case unread == nil && founding && s.config.adopts() && m.System != control.system():
+	case unread == nil && founding && s.config.adopts() && m.System != control.System():
 		return holdsAdoptable, nil
-	case s.record != nil && unread == nil && control.system() == s.record.System:
+	case s.record != nil && unread == nil && control.System() == s.record.System:
 		return holdsRemains, nil
 	case s.record != nil && !s.dir.Has("global/pg_control") && onlyOfPostgreSQL(names):
 		return holdsRemains, nil
 	case s.record != nil && unread != nil && m.System == s.record.System:
 		return holdsRemains, nil
-	case s.record == nil && unread == nil && m.System == control.system():
+	case s.record == nil && unread == nil && m.System == control.System():
 		return holdsRemains, nil
 	case s.dir.Has("global/pg_control"):
 		return holdsNothing, fmt.Errorf("%s holds another database: move it away, or set the property %s", s.dir.Path(), postgres.PropDataDirectory)
@@ -113,8 +114,8 @@ func (s *supervisor) identify() (holding, error) {
 
 // ranAlone reports whether an administrator has started or promoted the server by hand. A primary
 // that clusd has promoted still has standby.signal.
-func ranAlone(d pgdata.Directory, control controlFile) bool {
-	return !control.ofStandby() && !d.Has(standbyFile) && !d.Has("backup_label")
+func ranAlone(d pgdata.Directory, control pgwal.ControlFile) bool {
+	return !control.OfStandby() && !d.Has(standbyFile) && !d.Has("backup_label")
 }
 
 // discardStaged frees the room of a copy that has failed.

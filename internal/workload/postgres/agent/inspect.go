@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file looks for what will cause trouble later. It connects to no database but postgres, so it
@@ -57,7 +58,7 @@ func (s *supervisor) runInspections(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.watchSpace(ctx) })
-	s.slots.synchronize.Store(hasLogicalSlots(s.dir))
+	s.slots.synchronize.Store(pgwal.HasLogicalSlots(s.dir))
 	in := inspector{localesFound: map[string]time.Time{}}
 	changes := s.changes.subscribe()
 	var last postgres.Report
@@ -125,15 +126,15 @@ func (s *supervisor) slotsOnFullDisk() (r remarks) {
 	if !hasFinding(s.findings.list(), postgres.DiskFull) {
 		return r
 	}
-	w, err := listWAL(s.dir)
+	w, err := pgwal.List(s.dir)
 	if err != nil {
 		return r
 	}
-	slots, _ := userSlots(s.dir) // the server reports a damaged slot
-	newest := w.index(w.newest())
+	slots, _ := pgwal.UserSlots(s.dir) // the server reports a damaged slot
+	newest := w.Index(w.Newest())
 	var names []string
 	for name, start := range slots {
-		if uint64(start)/w.size+4 < newest {
+		if uint64(start)/w.Size+4 < newest {
 			names = append(names, name)
 		}
 	}

@@ -26,7 +26,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a promotion that has accepted commits is handed over", Test: "TestFailedPromotionKeepsItsCommit", File: "promote.go",
-			Old: "if forked && !control.ofStandby() || end.transaction > own.LSN {", New: "if false {",
+			Old: "if forked && !control.OfStandby() || end.Transaction > own.LSN {", New: "if false {",
 		},
 		{
 			Name: "a demotion leaves the server running", Test: "TestSwitchover", File: "demote.go",
@@ -34,7 +34,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a demotion records the end of the WAL after an unclean shutdown", Test: "TestDemotionOfKilledServer", File: "demote.go",
-			Old: "if !control.stoppedAsPrimary() {", New: "if false {",
+			Old: "if !control.StoppedAsPrimary() {", New: "if false {",
 		},
 		{
 			Name: "a rewound directory keeps its ID", Test: "TestRewind", File: "rewind.go",
@@ -62,7 +62,7 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name: "a restore to the end may drop commits", Test: "TestRestoreToEndLosesNoCommit", File: "replace_restore.go",
-			Old: "case control.checkpoint().lsn < need:", New: "case need == 0:",
+			Old: "case control.Checkpoint().LSN < need:", New: "case need == 0:",
 		},
 		{
 			Name: "a replacement outlasts its node", Test: "TestReplacementOnLostNode", File: "replace.go",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -69,7 +70,7 @@ func (s *supervisor) notePosition(ctx context.Context) {
 func (s *supervisor) readPosition(ctx context.Context) (postgres.Point, error) {
 	k := s.known()
 	end, err := s.readWAL(ctx)
-	if errors.Is(err, errNoWAL) && s.server != nil { // a later PostgreSQL may have another format
+	if errors.Is(err, pgwal.ErrNoWAL) && s.server != nil { // a later PostgreSQL may have another format
 		if p, failed := s.ask(ctx); failed == nil && p.position != 0 && p.position == p.replayed {
 			end.Point, err = postgres.Point{LSN: p.position}, nil
 		}
@@ -81,17 +82,17 @@ func (s *supervisor) readPosition(ctx context.Context) (postgres.Point, error) {
 	return end.Point, err
 }
 
-func (s *supervisor) readWAL(ctx context.Context) (walEnd, error) {
+func (s *supervisor) readWAL(ctx context.Context) (pgwal.End, error) {
 	s.beat()
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
-		return walEnd{}, err
+		return pgwal.End{}, err
 	}
 	var replayed postgres.LSN
 	if s.server != nil {
 		replayed = s.server.replayed
 	}
-	return readWALEnd(ctx, s.dir, control, replayed)
+	return pgwal.ReadEnd(ctx, s.dir, control, replayed)
 }
 
 // gatherPositions returns the positions that are known now. It asks the servers of the members

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/candidacy"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
 
@@ -214,7 +215,7 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 		if err != nil {
 			return err
 		}
-		if parseLSN(row[0]) >= parseLSN(position) {
+		if pgwal.ParseLSN(row[0]) >= pgwal.ParseLSN(position) {
 			break
 		}
 	}

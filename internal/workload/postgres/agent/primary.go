@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -109,7 +110,7 @@ func (s *supervisor) raiseFloor(ctx context.Context) error {
 	var floor postgres.LSN
 	for _, st := range l.streams {
 		if !st.foreign() && slices.Contains(s.replication.told, rule.Member{Node: st.peer.Node, ID: st.name}) {
-			floor = max(floor, recordEnd(st.flushed))
+			floor = max(floor, pgwal.RecordEnd(st.flushed))
 		}
 	}
 	if len(s.replication.told) == 0 {
@@ -117,7 +118,7 @@ func (s *supervisor) raiseFloor(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		floor = recordEnd(parseLSN(row[0]))
+		floor = pgwal.RecordEnd(pgwal.ParseLSN(row[0]))
 	}
 	if floor <= s.record.Floor {
 		return nil

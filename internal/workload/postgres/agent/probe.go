@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // probe is what a server says of itself.
@@ -49,12 +50,12 @@ func (c *session) probe(ctx context.Context) (probe, error) {
 		return probe{}, err
 	}
 	p := probe{
-		id: row[0], standby: row[1] == "t", replayed: parseLSN(row[3]), streaming: row[5] != "", sent: parseLSN(row[5]),
+		id: row[0], standby: row[1] == "t", replayed: pgwal.ParseLSN(row[3]), streaming: row[5] != "", sent: pgwal.ParseLSN(row[5]),
 		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", standbyNames: row[9],
 		starved: row[2] == "starved", blocked: row[10] == "t", soundRole: row[11] == "t", superuser: row[12],
 	}
 	if p.standby && row[2] != "" {
-		p.position = max(p.replayed, parseLSN(row[4]))
+		p.position = max(p.replayed, pgwal.ParseLSN(row[4]))
 	}
 	return p, nil
 }

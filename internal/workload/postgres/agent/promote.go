@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -133,17 +134,17 @@ func (s *supervisor) handOver(before rule.Record, all map[rule.Member]postgres.P
 	if err := ignoreDying(s.kill(ctx)); err != nil {
 		return err
 	}
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
 	own := all[s.self.Member]
-	end, err := readWALEnd(ctx, s.dir, control, 0)
+	end, err := pgwal.ReadEnd(ctx, s.dir, control, 0)
 	if err != nil {
 		return err
 	}
-	forked := end.newest != own.Timeline
-	if forked && !control.ofStandby() || end.transaction > own.LSN {
+	forked := end.Newest != own.Timeline
+	if forked && !control.OfStandby() || end.Transaction > own.LSN {
 		return errors.New("the server may have accepted commits")
 	}
 	// No commit has been acknowledged since, so the positions of the failed term count too.
@@ -227,7 +228,7 @@ func (s *supervisor) beginTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	began := parseLSN(row[0])
+	began := pgwal.ParseLSN(row[0])
 	if began <= s.record.Floor {
 		return errors.New("the server has not replayed all of its WAL")
 	}

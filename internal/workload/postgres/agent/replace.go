@@ -11,6 +11,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -195,14 +196,14 @@ func (s *supervisor) archiveRest(ctx context.Context) error {
 	if !s.isRecordedPrimary() || !s.backups.hasRepository(s.record.Epoch) {
 		return nil
 	}
-	w, err := listWAL(s.dir)
+	w, err := pgwal.List(s.dir)
 	if err != nil {
 		return err
 	}
 	b := s.backups.tool(pgdata.NewDirectory(s.run.Path("rest"), s.dir.Owner()))
 	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with the instance at the latest
-	for _, name := range w.ready {
-		if err = s.pushSegment(ctx, b, w.dir.Below(name).Path()); err != nil {
+	for _, name := range w.Ready {
+		if err = s.pushSegment(ctx, b, w.Dir.Below(name).Path()); err != nil {
 			return err
 		}
 	}

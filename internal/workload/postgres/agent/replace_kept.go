@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -20,11 +21,11 @@ func findWayBack(ctx context.Context, data pgdata.Directory, before *rule.Record
 		if err != nil || m.Epoch != before.Epoch {
 			continue
 		}
-		control, err := readControlFile(kept.Owner(), with, kept.Path())
+		control, err := pgwal.ReadControlFile(kept.Owner(), with, kept.Path())
 		if err != nil {
 			continue
 		}
-		end, err := readWALEnd(ctx, kept, control, 0)
+		end, err := pgwal.ReadEnd(ctx, kept, control, 0)
 		if err == nil && before.HasAllAlone(m.Member, end.Point) {
 			return kept, m.Member
 		}

@@ -10,6 +10,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -53,7 +54,7 @@ func (s *supervisor) checkNotOlder(staged pgdata.Directory, result restored) err
 	if s.record == nil || s.self.ID == "" && !slices.ContainsFunc(s.view.Peers, s.mayHaveData) {
 		return nil
 	}
-	control, err := readControlFile(s.dir.Owner(), s.programs, staged.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, staged.Path())
 	if err != nil {
 		return err
 	}
@@ -65,7 +66,7 @@ func (s *supervisor) checkNotOlder(staged pgdata.Directory, result restored) err
 	switch {
 	case result.backup.Stanza != stanzaOf(s.record.Epoch):
 		return errors.New("the newest backup is not of the present data: give a time, or force the restore")
-	case control.checkpoint().lsn < need:
+	case control.Checkpoint().LSN < need:
 		return errors.New("the archive may lack commits that the present data has: repair the archive, give a time, or force the restore")
 	}
 	return nil

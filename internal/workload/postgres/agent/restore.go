@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file makes a database from backups. It only reads the repository.
@@ -120,10 +121,10 @@ type restoration struct {
 	show    func(progress string)
 
 	programs  pgdata.Programs
-	lastWAL   string      // in the archive
-	earliest  time.Time   // when the newest backup for the target has ended
-	successor string      // a clause about the next epoch, or "" if the stanza is the newest
-	control   controlFile // has the latest settings of the original that are known
+	lastWAL   string            // in the archive
+	earliest  time.Time         // when the newest backup for the target has ended
+	successor string            // a clause about the next epoch, or "" if the stanza is the newest
+	control   pgwal.ControlFile // has the latest settings of the original that are known
 }
 
 // finalError is a failure that no other backup cures.
@@ -240,7 +241,7 @@ func (r *restoration) attempt(ctx context.Context) error {
 		return err
 	}
 	if r.control == nil {
-		control, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path())
+		control, err := pgwal.ReadControlFile(r.dir.Owner(), r.programs, r.dir.Path())
 		if err != nil {
 			return err
 		}

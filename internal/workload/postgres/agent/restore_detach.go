@@ -24,7 +24,7 @@ func (r *restoration) open(ctx context.Context) error {
 	limits := []string{"max_connections=5", "max_locks_per_transaction=10"}
 	if len(prepared) > 0 {
 		limits = nil
-		for _, limit := range r.control.primaryLimits() {
+		for _, limit := range r.control.PrimaryLimits() {
 			limits = append(limits, limit.Name+"="+limit.Value)
 		}
 	}
@@ -41,7 +41,7 @@ func (r *restoration) open(ctx context.Context) error {
 // lastSettings returns what the WAL says about the original's configuration at the target. Its files
 // are as old as the backup.
 func (r *restoration) lastSettings() []postgres.Setting {
-	return append(r.control.primaryLimits(),
+	return append(r.control.PrimaryLimits(),
 		postgres.Setting{Name: "wal_level", Value: r.control["wal_level setting"]},
 		postgres.Setting{Name: "track_commit_timestamp", Value: r.control["track_commit_timestamp setting"]})
 }

@@ -16,6 +16,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file recovers the files of a backup to the target, in a server that admits nobody.
@@ -89,8 +90,8 @@ func (r *restoration) libraries() string {
 // timeline returns the recovery_target_timeline. PostgreSQL's own search ends at the first number
 // without a history file, which a promotion that has failed may leave.
 func (r *restoration) timeline(ctx context.Context) string {
-	newest := timelineOfFile(r.lastWAL)
-	if newest <= timelineOfFile(r.backup.FirstWAL)+1 {
+	newest := pgwal.TimelineOfFile(r.lastWAL)
+	if newest <= pgwal.TimelineOfFile(r.backup.FirstWAL)+1 {
 		return "latest"
 	}
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
@@ -126,7 +127,7 @@ func (r *restoration) replaySettings() []string {
 
 // replayLimits returns max_prepared_transactions and max_locks_per_transaction for a replay. Without
 // hot_standby, it needs room only for the prepared transactions and their locks.
-func replayLimits(original controlFile) (prepared, locks uint64) {
+func replayLimits(original pgwal.ControlFile) (prepared, locks uint64) {
 	const leastPrepared, leastLocks = 1000, 64
 	own := pgdata.ParseNumber(original["max_prepared_xacts setting"])
 	if own == 0 {
@@ -264,12 +265,12 @@ func (r *restoration) judge(end replayEnd) error {
 		return r.explainFailure(end)
 	}
 	if text, err := r.tool.work.Read("control"); err == nil {
-		if last, damaged := parseControlFile(text); damaged == nil {
+		if last, damaged := pgwal.ParseControlFile(text); damaged == nil {
 			r.control = last
 		}
 	}
-	control, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path())
-	if err == nil && !control.stoppedAsPrimary() {
+	control, err := pgwal.ReadControlFile(r.dir.Owner(), r.programs, r.dir.Path())
+	if err == nil && !control.StoppedAsPrimary() {
 		err = errors.New("the server has stopped before the end of its recovery")
 	}
 	return err
@@ -299,7 +300,7 @@ func (r *restoration) explainHole(end replayEnd, hole string) error {
 }
 
 func (r *restoration) explainFailure(end replayEnd) error {
-	if last, err := readControlFile(r.dir.Owner(), r.programs, r.dir.Path()); err == nil {
+	if last, err := pgwal.ReadControlFile(r.dir.Owner(), r.programs, r.dir.Path()); err == nil {
 		prepared, locks := replayLimits(last)
 		hadPrepared, hadLocks := replayLimits(r.control)
 		if prepared >= hadPrepared && prepared*locks > hadPrepared*hadLocks {

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // readSourceFiles fails if the server cannot read a file that an administrator has put into its
@@ -31,17 +32,17 @@ func (s *supervisor) awaitsRewind() bool {
 	if !failed || !outside || s.dir.Has("backup_label") {
 		return false
 	}
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return false
 	}
-	h, err := newestHistory(s.dir.Below(pgdata.WALLink), control.checkpoint().timeline)
-	return err == nil && h.excludes(control.reached())
+	h, err := pgwal.NewestHistory(s.dir.Below(pgdata.WALLink), control.Checkpoint().Timeline)
+	return err == nil && h.Excludes(control.Reached())
 }
 
 // rewind takes the directory back to where the primary's history left it. If that fails halfway,
 // the directory is no member, and the next step copies it.
-func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
+func (s *supervisor) rewind(ctx context.Context, from *source, at pgwal.Point) error {
 	s.log("rewinding to follow %s", from.peer.Name)
 	// pg_rewind reads the primary's timeline from its last checkpoint.
 	if _, err := s.onSource(ctx, from, readSourceFiles+"; checkpoint"); err != nil {
@@ -87,18 +88,18 @@ func (s *supervisor) rewind(ctx context.Context, from *source, at point) error {
 // recoverForRewind makes the control file show a clean shutdown after the fork. pg_rewind could
 // recover from a crash itself, but the checkpoint at the end would remove WAL that it needs.
 func (s *supervisor) recoverForRewind(ctx context.Context, from *source) error {
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
-	stopped := control.stoppedAsPrimary() || control["Database cluster state"] == "shut down in recovery"
-	if stopped && from.history.excludes(control.reached()) {
+	stopped := control.StoppedAsPrimary() || control["Database cluster state"] == "shut down in recovery"
+	if stopped && from.history.Excludes(control.Reached()) {
 		return nil
 	}
 	if err = errors.Join(s.dir.Remove(standbyFile), s.dir.Remove("postmaster.pid")); err != nil {
 		return err
 	}
-	settings := append(control.primaryLimits(), []postgres.Setting{{Name: "wal_keep_size", Value: "1TB"}, {Name: "wal_log_hints", Value: "on"}}...)
+	settings := append(control.PrimaryLimits(), []postgres.Setting{{Name: "wal_keep_size", Value: "1TB"}, {Name: "wal_log_hints", Value: "on"}}...)
 	args := append([]string{"--single", "-D", s.dir.Path()}, arguments(settings)...)
 	return s.runTool(ctx, s.programs.Path("postgres"), "\n", append(args, from.database)...)
 }
@@ -109,7 +110,7 @@ func (s *supervisor) endInterruptedRewind() error {
 	if !s.dir.Beside(pgdata.OwnEnding).Has(".") {
 		return nil
 	}
-	if control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()); err == nil && s.record != nil && control.system() != s.record.System {
+	if control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path()); err == nil && s.record != nil && control.System() != s.record.System {
 		return nil
 	}
 	return s.dir.TakeOwnFilesBack()
@@ -117,16 +118,16 @@ func (s *supervisor) endInterruptedRewind() error {
 
 // keepDiverged copies the WAL that a rewind drops. It holds no acknowledged commit, so a lack of
 // room does not hold the rewind up.
-func (s *supervisor) keepDiverged(ctx context.Context, from *source, at point) error {
+func (s *supervisor) keepDiverged(ctx context.Context, from *source, at pgwal.Point) error {
 	wal, kept := pgdata.NewDirectory(filepath.Join(s.dir.Path(), "pg_wal"), s.dir.Owner()), s.dir.Beside(pgdata.DivergedEnding)
 	names, err := wal.Names()
 	if err != nil {
 		return err
 	}
-	fork, size := from.history.ends[at.timeline], postgres.LSN(from.segment)
+	fork, size := from.history.Ends[at.Timeline], postgres.LSN(from.segment)
 	var files []string
 	for _, name := range names {
-		if start, ok := segmentStart(name, from.segment); ok && start+size > fork && start <= at.lsn {
+		if start, ok := pgwal.SegmentStart(name, from.segment); ok && start+size > fork && start <= at.LSN {
 			files = append(files, filepath.Join(wal.Path(), name))
 		}
 	}

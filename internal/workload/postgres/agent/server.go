@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
 
@@ -140,7 +141,7 @@ func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
 // stopLimit says what a shutdown waits for, and how long that may take. Killing a primary before
 // its checkpoint costs a recovery and a rewind. With standbys, no client waits for those.
 func (s *supervisor) stopLimit(v *server) (phase string, limit time.Duration) {
-	control, _ := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // then the phase is unknown
+	control, _ := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // then the phase is unknown
 	replicated := s.record != nil && len(s.record.Standbys) > 0
 	switch state := control["Database cluster state"]; {
 	case state == "shut down" || state == "shut down in recovery":

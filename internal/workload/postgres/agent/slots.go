@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -62,7 +63,7 @@ func (s *supervisor) slotSettings() []postgres.Setting {
 
 // forbidsBlindStart reports whether the server would refuse to start without hot_standby.
 func (s *supervisor) forbidsBlindStart() bool {
-	return s.programs.Major >= 16 && hasLogicalSlots(s.dir)
+	return s.programs.Major >= 16 && pgwal.HasLogicalSlots(s.dir)
 }
 
 // endSlotSync ends the process that copies slots. A promotion waits for it, and it may be waiting
@@ -156,7 +157,7 @@ func advanceReserve(ctx context.Context, local, primary *session) error {
 	}
 	_, err = local.rows(ctx, fmt.Sprintf(`select pg_replication_slot_advance(slot_name, goal) from pg_replication_slots,
 		(select least(pg_lsn(%d), case when pg_last_wal_replay_lsn() <= pg_lsn(%d) then redo_lsn end) goal from pg_control_checkpoint()) g
-		where slot_name = '%s' and goal > restart_lsn`, parseLSN(row[0]), parseLSN(row[1]), reserveSlot))
+		where slot_name = '%s' and goal > restart_lsn`, pgwal.ParseLSN(row[0]), pgwal.ParseLSN(row[1]), reserveSlot))
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -70,17 +71,17 @@ func (s *supervisor) makeRoom(ctx context.Context, mayKill bool) bool {
 // removeRecycledWAL deletes the files that the server has prepared for future WAL. A promotion
 // cannot use them. It kills the server first, which could begin to write one.
 func (s *supervisor) removeRecycledWAL(ctx context.Context) error {
-	w, err := listWAL(s.dir)
-	if err != nil || len(w.recycled()) == 0 || s.dir.Has("backup_label") {
+	w, err := pgwal.List(s.dir)
+	if err != nil || len(w.Recycled()) == 0 || s.dir.Has("backup_label") {
 		return err
 	}
 	if err = s.kill(ctx); err != nil {
 		return err
 	}
-	if w, err = listWAL(s.dir); err != nil {
+	if w, err = pgwal.List(s.dir); err != nil {
 		return err
 	}
-	return w.dir.RemoveAll(w.recycled()...)
+	return w.Dir.RemoveAll(w.Recycled()...)
 }
 
 // reportSpace sets the finding about a full disk. Any goroutine may call it.

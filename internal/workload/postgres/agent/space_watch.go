@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file keeps the reserves, and has a running server free WAL while its disk is short.
@@ -200,22 +201,22 @@ func (s *supervisor) roomForWAL(wal pgdata.Disk) uint64 {
 	if wal.Room >= wal.Ample() {
 		return wal.Room
 	}
-	w, err := listWAL(s.dir)
+	w, err := pgwal.List(s.dir)
 	if err != nil {
 		return wal.Room
 	}
-	return wal.Room + uint64(len(w.recycled()))*w.size
+	return wal.Room + uint64(len(w.Recycled()))*w.Size
 }
 
 // dropHoardingSlots gives up the archived WAL that a primary keeps only for nodes that do not
 // stream. The loop creates their slots again. Such a node is copied when it returns.
 func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *situation, wal pgdata.Disk) (dropped bool, err error) {
-	listing, err := listWAL(w.s.dir)
+	listing, err := pgwal.List(w.s.dir)
 	if err != nil {
 		return false, err
 	}
 	hoarders := fmt.Sprintf("from pg_replication_slots where %s and not active and pg_lsn(%d) - restart_lsn > %d",
-		isOwnSlot, listing.index(listing.archived())*listing.size, wal.ReserveSize())
+		isOwnSlot, listing.Index(listing.Archived())*listing.Size, wal.ReserveSize())
 	row, err := c.row(ctx, 1, "select count(*) > 0 "+hoarders)
 	if err != nil {
 		return false, err

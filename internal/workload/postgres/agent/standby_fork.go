@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // This file helps a standby across a fork that lies before an incomplete record.
@@ -19,11 +20,11 @@ import (
 // it: the WAL up to the fork, and then zeros. No existing file changes. It reports whether it has
 // killed the server, which reads the file only after a restart.
 func (s *supervisor) passTornRecord(ctx context.Context, fork postgres.LSN) (killed bool, err error) {
-	w, err := listWAL(s.dir)
+	w, err := pgwal.List(s.dir)
 	if err != nil {
 		return false, nil //nolint:nilerr // heal judges a directory without WAL
 	}
-	from, to := w.tornAt(fork)
+	from, to := w.TornAt(fork)
 	if from == "" {
 		return false, nil
 	}
@@ -31,15 +32,15 @@ func (s *supervisor) passTornRecord(ctx context.Context, fork postgres.LSN) (kil
 		return false, nil //nolint:nilerr // likewise
 	}
 	s.log("its WAL ends with an incomplete record, so the server restarts on the new timeline")
-	if err = s.kill(ctx); err != nil || w.dir.Has(to) {
+	if err = s.kill(ctx); err != nil || w.Dir.Has(to) {
 		return true, err
 	}
-	return true, w.dir.Stream(to, "pgsql_tmp.fork", func(f *os.File) error {
-		length := uint64(fork) % w.size
-		if failed := copySegment(f, w.dir, from, length); failed != nil {
+	return true, w.Dir.Stream(to, "pgsql_tmp.fork", func(f *os.File) error {
+		length := uint64(fork) % w.Size
+		if failed := pgwal.CopySegment(f, w.Dir, from, length); failed != nil {
 			return failed
 		}
-		_, failed := io.CopyN(f, zeros{}, int64(w.size-length))
+		_, failed := io.CopyN(f, zeros{}, int64(w.Size-length))
 		return failed
 	})
 }
@@ -58,6 +59,6 @@ func (s *supervisor) cannotSend(ctx context.Context, from *source, at postgres.L
 		return false
 	}
 	rows, err := s.onSource(ctx, from, fmt.Sprintf("select (pg_stat_file('pg_wal/%s', true)).size is null and pg_current_wal_flush_lsn() > pg_lsn(%d)",
-		from.history.sentFile(at, from.segment), at))
+		from.history.SentFile(at, from.segment), at))
 	return err == nil && rows[0][0] == "t"
 }

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 )
 
 // start starts the server as a standby. Nothing runs in the scope.
@@ -68,8 +69,8 @@ func (s *supervisor) correctMode() error {
 // raisedLimits returns the limits that the configuration has lower than the last primary had them.
 // A standby that answers queries refuses to start with those.
 func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
-	control, _ := readControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // the start reports the fault
-	for _, limit := range control.primaryLimits() {
+	control, _ := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // the start reports the fault
+	for _, limit := range control.PrimaryLimits() {
 		own, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", limit.Name, "-D", s.dir.Path(), "--config-file="+filepath.Join(s.run.Sockets(), settingsFile))
 		if err == nil && pgdata.ParseNumber(strings.TrimSpace(own)) < pgdata.ParseNumber(limit.Value) {
 			settings = append(settings, limit)

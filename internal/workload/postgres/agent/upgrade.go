@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
 
@@ -78,7 +79,7 @@ func (s *supervisor) upgrade(ctx context.Context, order rule.Replacement) (newDa
 
 // checkShutDown refuses a directory that may lack a commit, or that pg_upgrade would have to recover.
 func (s *supervisor) checkShutDown(ctx context.Context) error {
-	control, err := readControlFile(s.dir.Owner(), s.programs, s.dir.Path())
+	control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (s *supervisor) checkShutDown(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.record.Final == 0 || !control.stoppedAsPrimary() || !s.record.HasAllAlone(s.self.Member, end.Point) {
+	if s.record.Final == 0 || !control.StoppedAsPrimary() || !s.record.HasAllAlone(s.self.Member, end.Point) {
 		return errors.New("the primary has not shut down cleanly: try again")
 	}
 	return nil
@@ -94,7 +95,7 @@ func (s *supervisor) checkShutDown(ctx context.Context) error {
 
 // initialize makes an empty database of the new version with the configuration of the old one.
 func (u *upgrader) initialize(args ...string) error {
-	control, err := readControlFile(u.from.Owner(), u.old, u.from.Path())
+	control, err := pgwal.ReadControlFile(u.from.Owner(), u.old, u.from.Path())
 	if err != nil {
 		return err
 	}

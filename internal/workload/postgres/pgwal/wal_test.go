@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"testing"
@@ -8,28 +8,28 @@ import (
 
 func TestPositions(t *testing.T) {
 	for text, want := range map[string]postgres.LSN{"0/16B3748": 0x16B3748, "A/0": 0xA << 32, "": 0, "1": 0, "1/100000000": 0, "-1/0": 0} {
-		if got := parseLSN(text); got != want {
+		if got := ParseLSN(text); got != want {
 			t.Errorf("parseLSN(%q) = %X, want %X", text, got, want)
 		}
 	}
-	if start, ok := segmentStart("0000000300000002000000FF", 16<<20); !ok || start != 0x2FF000000 {
+	if start, ok := SegmentStart("0000000300000002000000FF", 16<<20); !ok || start != 0x2FF000000 {
 		t.Errorf("the segment starts at %X, %v", start, ok)
 	}
-	if _, ok := segmentStart("00000003.history", 16<<20); ok {
+	if _, ok := SegmentStart("00000003.history", 16<<20); ok {
 		t.Error("a history file counts as a segment")
 	}
 }
 
 func TestDivergence(t *testing.T) {
-	h := parseHistory(4, "1\t0/3000000\tno recovery target specified\n\n# a remark\n3\t0/5000000\tno recovery target specified\n")
-	for p, want := range map[point]bool{
+	h := ParseHistory(4, "1\t0/3000000\tno recovery target specified\n\n# a remark\n3\t0/5000000\tno recovery target specified\n")
+	for p, want := range map[Point]bool{
 		{1, 0x3000000}: false, {1, 0x3000008}: true,
 		{2, 0x3000008}: true, // a timeline that the primary never had
 		{3, 0x4000000}: false, {3, 0x5000001}: true,
 		{4, 0x9000000}: false, {5, 0x6000000}: true,
 		{}: false, // nothing is known
 	} {
-		if got := h.excludes(p); got != want {
+		if got := h.Excludes(p); got != want {
 			t.Errorf("excludes(%+v) = %v", p, got)
 		}
 	}
@@ -46,12 +46,12 @@ Min recovery ending loc's timeline:   2
 `
 
 func TestControlFile(t *testing.T) {
-	c, err := parseControlFile(controlSample)
-	if err != nil || c.system() != "7588476543210987654" || !c.ofStandby() || c.stoppedAsPrimary() || c.reached() != (point{2, 0x4000148}) {
+	c, err := ParseControlFile(controlSample)
+	if err != nil || c.System() != "7588476543210987654" || !c.OfStandby() || c.StoppedAsPrimary() || c.Reached() != (Point{2, 0x4000148}) {
 		t.Errorf("got %v, %v", c, err)
 	}
 	for _, text := range []string{"", "WARNING: Calculated CRC checksum does not match value stored in file.\n" + controlSample} {
-		if _, err = parseControlFile(text); err == nil {
+		if _, err = ParseControlFile(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
@@ -61,12 +61,12 @@ func FuzzServerTexts(f *testing.F) {
 	f.Add(controlSample)
 	f.Add("1\t0/3000000\treason\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		if c, err := parseControlFile(text); err == nil && c.checkpoint().lsn == 0 {
+		if c, err := ParseControlFile(text); err == nil && c.Checkpoint().LSN == 0 {
 			t.Errorf("a control file without a checkpoint is accepted: %q", text)
 		}
-		if parseHistory(7, text).excludes(point{7, parseLSN(text)}) {
+		if ParseHistory(7, text).Excludes(Point{7, ParseLSN(text)}) {
 			t.Error("the primary's own timeline has diverged")
 		}
-		segmentStart(text, 16<<20)
+		SegmentStart(text, 16<<20)
 	})
 }

@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"encoding/binary"
@@ -76,7 +76,7 @@ func endOf(t *testing.T, first, second []byte, fork, replayed postgres.LSN) (pos
 	if err != nil {
 		t.Fatal(err)
 	}
-	end, err := readWALEnd(t.Context(), d, controlFile{
+	end, err := ReadEnd(t.Context(), d, ControlFile{
 		"Bytes per WAL segment": "4096", "WAL block size": "1024", "Latest checkpoint's TimeLineID": "1",
 		"Latest checkpoint location": "0/1028", "Latest checkpoint's REDO location": "0/1028",
 	}, replayed)
@@ -110,7 +110,7 @@ func TestWALEnd(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want %v", name, got, err, want)
 		}
 	}
-	if _, err := endOf(t, old.bytes[:100], nil, 0, 0); !errors.Is(err, errNoWAL) {
+	if _, err := endOf(t, old.bytes[:100], nil, 0, 0); !errors.Is(err, ErrNoWAL) {
 		t.Errorf("without a checkpoint: got %v", err)
 	}
 }
@@ -119,7 +119,7 @@ func FuzzWALEnd(f *testing.F) {
 	f.Add(testLog{}.with(104, 5000, 48).bytes, uint16(0))
 	f.Fuzz(func(t *testing.T, log []byte, replayed uint16) {
 		end, err := endOf(t, log, nil, 0, postgres.LSN(replayed))
-		if err != nil && !errors.Is(err, errNoWAL) || end.LSN > roundUp(postgres.LSN(testSegment+len(log)), testSegment) {
+		if err != nil && !errors.Is(err, ErrNoWAL) || end.LSN > roundUp(postgres.LSN(testSegment+len(log)), testSegment) {
 			t.Errorf("got %v, %v", end, err)
 		}
 	})

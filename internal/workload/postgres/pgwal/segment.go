@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"errors"
@@ -10,7 +10,8 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 )
 
-func copySegment(to io.Writer, from pgdata.Directory, name string, length uint64) error {
+// CopySegment copies the first bytes of a segment. It fails if the file was recycled meanwhile.
+func CopySegment(to io.Writer, from pgdata.Directory, name string, length uint64) error {
 	root, err := from.Open()
 	if err != nil {
 		return err
@@ -25,8 +26,8 @@ func copySegment(to io.Writer, from pgdata.Directory, name string, length uint64
 	return errors.Join(err, recycled, f.Close())
 }
 
-// storeSegment creates a segment atomically and durably. It leaves room for the server.
-func storeSegment(d pgdata.Directory, name string, size uint64, fill func(io.Writer) error) error {
+// StoreSegment creates a segment atomically and durably. It leaves room for the server.
+func StoreSegment(d pgdata.Directory, name string, size uint64, fill func(io.Writer) error) error {
 	if room, err := d.Room(); err == nil && room < size+4*pgdata.PromotionRoom {
 		return fmt.Errorf("the disk of %s is nearly full", d.Path())
 	}

@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"encoding/binary"
@@ -9,11 +9,11 @@ import (
 )
 
 func TestPendingSegmentsFollowTheHistory(t *testing.T) {
-	w := &walListing{size: 16 << 20, history: parseHistory(5, "1 0/5000100\n2 0/5000200\n4 0/8000000\n")}
+	w := &Listing{Size: 16 << 20, History: ParseHistory(5, "1 0/5000100\n2 0/5000200\n4 0/8000000\n")}
 	for bound, want := range map[string]string{
 		"1.03": "1.03 1.04 4.05 4.06 4.07", "1.03+": "1.04 4.05 4.06 4.07", "1.09+": "4.05 4.06 4.07", "4.06+": "4.07", "4.0A": "",
 	} {
-		if got := slices.Collect(w.between(segmentsNamed(bound)[0], "00000005")); !slices.Equal(got, segmentsNamed(want)) {
+		if got := slices.Collect(w.Between(segmentsNamed(bound)[0], "00000005")); !slices.Equal(got, segmentsNamed(want)) {
 			t.Errorf("after %s: got %v, want %s", bound, got, want)
 		}
 	}
@@ -21,12 +21,12 @@ func TestPendingSegmentsFollowTheHistory(t *testing.T) {
 
 // Only the renamed files after the last one with WAL count as recycled.
 func TestRecycledSegments(t *testing.T) {
-	w := &walListing{dir: ownDirectory(t), size: 16 << 20, files: segmentsNamed("1.03 1.04 1.05 1.06 1.07 1.08")}
-	succeed(t, w.dir.Renew())
+	w := &Listing{Dir: ownDirectory(t), Size: 16 << 20, Files: segmentsNamed("1.03 1.04 1.05 1.06 1.07 1.08")}
+	succeed(t, w.Dir.Renew())
 	for i, written := range []uint64{1, 4, 5, 0, 2, 3} {
-		succeed(t, w.dir.Write(w.files[i], string(binary.NativeEndian.AppendUint64(make([]byte, 8), written*w.size))))
+		succeed(t, w.Dir.Write(w.Files[i], string(binary.NativeEndian.AppendUint64(make([]byte, 8), written*w.Size))))
 	}
-	if got := w.recycled(); !slices.Equal(got, segmentsNamed("1.08 1.07")) {
+	if got := w.Recycled(); !slices.Equal(got, segmentsNamed("1.08 1.07")) {
 		t.Errorf("got %v", got)
 	}
 }

@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"context"
@@ -34,24 +34,25 @@ const (
 )
 
 var (
-	errNoWAL   = errors.New("its WAL lacks the last checkpoint")
+	// ErrNoWAL says that a directory has no position.
+	ErrNoWAL   = errors.New("its WAL lacks the last checkpoint")
 	errEnd     = errors.New("the valid WAL ends")
 	errAborted = errors.New("the record was aborted")
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// walEnd describes the valid WAL of a directory.
-type walEnd struct {
+// End describes the valid WAL of a directory.
+type End struct {
 	postgres.Point
-	transaction postgres.LSN // the end of the last record that was read and belongs to a transaction
-	newest      uint64       // the highest timeline that has a history file
+	Transaction postgres.LSN // the end of the last record that was read and belongs to a transaction
+	Newest      uint64       // the highest timeline that has a history file
 }
 
-// walReader follows the chain of records.
-type walReader struct {
+// reader follows the chain of records.
+type reader struct {
 	root        *os.Root
 	segmentSize postgres.LSN
-	history     history
+	history     History
 	timelines   []uint64 // whose files it may read, the newest first
 
 	file         *os.File
@@ -63,27 +64,27 @@ type walReader struct {
 	at, previous postgres.LSN // the next byte, and the start of the last record
 }
 
-// readWALEnd returns the end of the WAL that a server would replay, and makes that WAL durable.
+// ReadEnd returns the end of the WAL that a server would replay, and makes that WAL durable.
 // replayed is how far a running server has got, or 0. It saves reading from the last checkpoint.
-func readWALEnd(ctx context.Context, d pgdata.Directory, control controlFile, replayed postgres.LSN) (walEnd, error) {
+func ReadEnd(ctx context.Context, d pgdata.Directory, control ControlFile, replayed postgres.LSN) (End, error) {
 	wal := pgdata.NewDirectory(filepath.Join(d.Path(), "pg_wal"), d.Owner())
 	segment, page := pgdata.ParseNumber(control["Bytes per WAL segment"]), pgdata.ParseNumber(control["WAL block size"])
 	if page < 1<<10 || page > 64<<10 || segment == 0 || segment > 1<<30 || segment%page != 0 {
-		return walEnd{}, errNoWAL
+		return End{}, ErrNoWAL
 	}
-	h, err := newestHistory(wal, control.checkpoint().timeline)
+	h, err := NewestHistory(wal, control.Checkpoint().Timeline)
 	if err != nil {
-		return walEnd{}, err
+		return End{}, err
 	}
 	root, err := wal.Open()
 	if errors.Is(err, fs.ErrNotExist) {
-		err = errNoWAL
+		err = ErrNoWAL
 	}
 	if err != nil {
-		return walEnd{}, err
+		return End{}, err
 	}
 	defer root.Close() //nolint:errcheck // a directory
-	r := &walReader{root: root, segmentSize: postgres.LSN(segment), history: h, page: make([]byte, page)}
+	r := &reader{root: root, segmentSize: postgres.LSN(segment), history: h, page: make([]byte, page)}
 	defer r.closeFile()
 	if replayed != 0 {
 		end, failed := r.walk(ctx, (replayed-1)-(replayed-1)%r.segmentSize)
@@ -91,15 +92,15 @@ func readWALEnd(ctx context.Context, d pgdata.Directory, control controlFile, re
 			return end, failed
 		}
 	}
-	end, err := r.walk(ctx, parseLSN(control["Latest checkpoint's REDO location"]))
-	if err == nil && (end.LSN <= control.checkpoint().lsn || end.LSN < replayed) {
-		err = errNoWAL
+	end, err := r.walk(ctx, ParseLSN(control["Latest checkpoint's REDO location"]))
+	if err == nil && (end.LSN <= control.Checkpoint().LSN || end.LSN < replayed) {
+		err = ErrNoWAL
 	}
 	return end, err
 }
 
-// newestHistory returns the newest history that includes a timeline.
-func newestHistory(wal pgdata.Directory, timeline uint64) (history, error) {
+// NewestHistory returns the newest history that includes a timeline.
+func NewestHistory(wal pgdata.Directory, timeline uint64) (History, error) {
 	names, err := wal.Names()
 	for _, name := range slices.Backward(names) {
 		digits, isHistory := strings.CutSuffix(name, ".history")
@@ -108,18 +109,18 @@ func newestHistory(wal pgdata.Directory, timeline uint64) (history, error) {
 			continue
 		}
 		text, failed := wal.Read(name)
-		if h := parseHistory(own, text); failed != nil || own == timeline || h.ends[timeline] != 0 {
+		if h := ParseHistory(own, text); failed != nil || own == timeline || h.Ends[timeline] != 0 {
 			return h, failed
 		}
 	}
-	return history{timeline: timeline}, err
+	return History{Timeline: timeline}, err
 }
 
 // walk reads from the first record that starts at or after a position. A standby may have only the
 // beginning of a new timeline's first file, so the files of older timelines are tried too.
-func (r *walReader) walk(ctx context.Context, from postgres.LSN) (walEnd, error) {
-	end := walEnd{newest: r.history.timeline}
-	r.timelines, r.previous = append(slices.Sorted(maps.Keys(r.history.ends)), r.history.timeline), 0
+func (r *reader) walk(ctx context.Context, from postgres.LSN) (End, error) {
+	end := End{Newest: r.history.Timeline}
+	r.timelines, r.previous = append(slices.Sorted(maps.Keys(r.history.Ends)), r.history.Timeline), 0
 	slices.Reverse(r.timelines)
 	for ; len(r.timelines) > 0 && r.timelines[0] >= end.Timeline; r.timelines = r.timelines[1:] {
 		r.closeFile()
@@ -132,7 +133,7 @@ func (r *walReader) walk(ctx context.Context, from postgres.LSN) (walEnd, error)
 			return end, errors.Join(err, ctx.Err())
 		}
 		// The first file of a timeline begins with a copy of older records.
-		for timeline, fork := range r.history.ends {
+		for timeline, fork := range r.history.Ends {
 			if end.LSN <= fork {
 				end.Timeline = min(end.Timeline, timeline)
 			}
@@ -148,7 +149,7 @@ func (r *walReader) walk(ctx context.Context, from postgres.LSN) (walEnd, error)
 }
 
 // record reads one record, and moves end behind it.
-func (r *walReader) record(end *walEnd) error {
+func (r *reader) record(end *End) error {
 	if err := r.findRecord(); err != nil {
 		return err
 	}
@@ -174,7 +175,7 @@ func (r *walReader) record(end *walEnd) error {
 	}
 	end.Point = postgres.Point{Timeline: r.fileTimeline, LSN: r.at}
 	if transaction != 0 {
-		end.transaction = r.at
+		end.Transaction = r.at
 	}
 	return nil
 }
@@ -182,7 +183,7 @@ func (r *walReader) record(end *walEnd) error {
 func roundUp(at, unit postgres.LSN) postgres.LSN { return (at + unit - 1) / unit * unit }
 
 // findRecord skips the header of a page. At the start of a walk, it also skips the rest of a record.
-func (r *walReader) findRecord() error {
+func (r *reader) findRecord() error {
 	for {
 		flags, err := r.load()
 		if err != nil || r.at != r.pageStart {
@@ -200,7 +201,7 @@ func (r *walReader) findRecord() error {
 }
 
 // read passes the next bytes of a record to use.
-func (r *walReader) read(count postgres.LSN, use func([]byte)) error {
+func (r *reader) read(count postgres.LSN, use func([]byte)) error {
 	for count > 0 {
 		flags, err := r.load()
 		switch {
@@ -222,7 +223,7 @@ func (r *walReader) read(count postgres.LSN, use func([]byte)) error {
 	return nil
 }
 
-func (r *walReader) headerSize() postgres.LSN {
+func (r *reader) headerSize() postgres.LSN {
 	if r.pageStart == r.fileStart {
 		return firstPageHeader
 	}
@@ -230,7 +231,7 @@ func (r *walReader) headerSize() postgres.LSN {
 }
 
 // load reads the page that holds the next byte, and returns its flags.
-func (r *walReader) load() (flags uint16, err error) {
+func (r *reader) load() (flags uint16, err error) {
 	if start := r.at - r.at%postgres.LSN(len(r.page)); r.file == nil || start != r.pageStart {
 		if err = r.openSegment(start - start%r.segmentSize); err != nil {
 			return 0, err
@@ -245,7 +246,7 @@ func (r *walReader) load() (flags uint16, err error) {
 	return binary.NativeEndian.Uint16(r.page[2:]), err
 }
 
-func (r *walReader) openSegment(start postgres.LSN) error {
+func (r *reader) openSegment(start postgres.LSN) error {
 	if r.file != nil && r.fileStart == start {
 		return nil
 	}
@@ -260,7 +261,7 @@ func (r *walReader) openSegment(start postgres.LSN) error {
 		if timeline < oldest {
 			break
 		}
-		name := segmentFile(timeline, uint64(start/r.segmentSize), uint64(r.segmentSize))
+		name := SegmentFile(timeline, uint64(start/r.segmentSize), uint64(r.segmentSize))
 		f, err := r.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if !errors.Is(err, fs.ErrNotExist) {
 			r.file, r.fileStart, r.fileTimeline = f, start, timeline
@@ -270,7 +271,7 @@ func (r *walReader) openSegment(start postgres.LSN) error {
 	return errEnd
 }
 
-func (r *walReader) closeFile() {
+func (r *reader) closeFile() {
 	if r.file != nil {
 		_ = r.file.Close() // nothing is written
 	}

@@ -1,4 +1,4 @@
-package agent
+package pgwal
 
 import (
 	"encoding/binary"
@@ -14,9 +14,9 @@ import (
 
 var ownSlot = regexp.MustCompile(`^clusd_[0-9]+$`)
 
-// userSlots returns the position from which each slot of a user keeps WAL. It reads their files,
+// UserSlots returns the position from which each slot of a user keeps WAL. It reads their files,
 // which are never ahead of the server.
-func userSlots(d pgdata.Directory) (map[string]postgres.LSN, error) {
+func UserSlots(d pgdata.Directory) (map[string]postgres.LSN, error) {
 	names, err := d.Below("pg_replslot").Names()
 	if err != nil {
 		return nil, err
@@ -50,8 +50,8 @@ func parseSlotStart(state string) (start postgres.LSN, ok bool) {
 	return postgres.LSN(binary.NativeEndian.Uint64([]byte(state[at:]))), true
 }
 
-// hasLogicalSlots reports whether the file of some slot names a database.
-func hasLogicalSlots(d pgdata.Directory) bool {
+// HasLogicalSlots reports whether the file of some slot names a database.
+func HasLogicalSlots(d pgdata.Directory) bool {
 	const at = 16 + 64                         // after the header and the name
 	names, _ := d.Below("pg_replslot").Names() // the server reports its lack
 	return slices.ContainsFunc(names, func(name string) bool {
