@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -85,7 +86,7 @@ func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters [
 		named := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return p.Name != name })
 		if err == nil {
 			args := []string{"-C", name, "-D", d.Path(), "-c", "log_min_messages=fatal"}
-			value, err = d.Owner().Query(now.programs.Path("postgres"), append(args, arguments(named)...)...)
+			value, err = d.Owner().Query(now.programs.Path("postgres"), append(args, pgconf.Arguments(named)...)...)
 		}
 		return strings.TrimSpace(value)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -183,7 +184,7 @@ func (s *supervisor) takeConfiguration(ctx context.Context) error {
 			return err
 		}
 	}
-	err := s.dir.Edit("postgresql.conf", without(func(name string) bool {
+	err := s.dir.Edit("postgresql.conf", pgconf.Without(func(name string) bool {
 		return slices.Contains([]string{"data_directory", "hba_file", "ident_file", "external_pid_file"}, name) || strings.HasPrefix(name, "recovery_target")
 	}))
 	return err

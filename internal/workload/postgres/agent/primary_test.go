@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
@@ -81,7 +82,7 @@ func FuzzSlotList(f *testing.F) {
 
 func TestStampOfOwnFiles(t *testing.T) {
 	d := pgdata.NewDirectory(t.TempDir(), nil)
-	c := choices{fromFiles + "ssl": "on", fromFiles + "ssl_ca_file": "ca", fromAlter + "ssl_crl_file": "crl", fromParameters + "ssl_crl_dir": "lists"}
+	c := pgconf.Choices{pgconf.FromFiles + "ssl": "on", pgconf.FromFiles + "ssl_ca_file": "ca", pgconf.FromAlter + "ssl_crl_file": "crl", pgconf.FromParameters + "ssl_crl_dir": "lists"}
 	succeed(t, os.Mkdir(filepath.Join(d.Path(), "lists"), 0o700))
 	stamp := func() string { return tlsConfig{}.stampOwnFiles(d, c) }
 	for _, name := range []string{"server.crt", "server.key", "ca", "crl", "lists/1.r0"} {

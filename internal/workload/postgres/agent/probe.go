@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgwal"
 )
 
@@ -35,7 +36,7 @@ const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
 	case when pg_is_in_recovery() then pg_is_wal_replay_paused() end,
 	bool_or(pending_restart),
 	bool_or(name in ('synchronous_standby_names', 'synchronous_commit', 'primary_conninfo', 'primary_slot_name')
-		and source = 'configuration file' and sourcefile not like '%/` + settingsFile + `'),
+		and source = 'configuration file' and sourcefile not like '%/` + pgconf.OwnFile + `'),
 	current_setting('synchronous_standby_names'),
 	exists (select from pg_stat_activity where backend_type = 'startup'
 		and (wait_event_type in ('Lock', 'BufferPin') or wait_event like 'RecoveryConflict%')),

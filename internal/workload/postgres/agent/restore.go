@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -249,11 +250,11 @@ func (r *restoration) attempt(ctx context.Context) error {
 	}
 	libraries := r.libraries()
 	// A server always reads this file, and the original's settings may not suit this node.
-	altered, err := r.dir.Read(alteredFile)
+	altered, err := r.dir.Read(pgconf.AlteredFile)
 	if pgdata.IgnoreMissing(err) != nil {
 		return err
 	}
-	if err = r.dir.Write(alteredFile, ""); err != nil {
+	if err = r.dir.Write(pgconf.AlteredFile, ""); err != nil {
 		return err
 	}
 	if err = r.replay(ctx, libraries); err != nil {
@@ -262,7 +263,7 @@ func (r *restoration) attempt(ctx context.Context) error {
 	if err = r.open(ctx); err != nil {
 		return finalError{fmt.Errorf("the result does not open: %w", err)}
 	}
-	return r.dir.Write(alteredFile, altered)
+	return r.dir.Write(pgconf.AlteredFile, altered)
 }
 
 func (r *restoration) copyFiles(ctx context.Context) error {

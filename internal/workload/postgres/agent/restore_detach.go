@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -65,14 +66,14 @@ func (r *restoration) detach() error {
 	var lines strings.Builder
 	fmt.Fprintf(&lines, "\n# Added by the restore of %q\n", r.backup.Label)
 	for _, s := range lasting {
-		lines.WriteString(settingLine(s))
+		lines.WriteString(pgconf.Line(s))
 	}
 	outdated := func(name string) bool {
 		return !r.inPlace && strings.HasPrefix(name, "archive_") || slices.Contains(postgres.ArchiveReaders, name) || postgres.Reserved(name) ||
 			slices.ContainsFunc(last, func(s postgres.Setting) bool { return s.Name == name })
 	}
 	return errors.Join(
-		r.dir.Edit(mainFile, func(text string) string { return withInclude(text + lines.String()) }),
-		r.dir.Edit(alteredFile, without(outdated)),
-		r.dir.Write(settingsFile, settingsText(last))) // the first start replaces it
+		r.dir.Edit(pgconf.MainFile, func(text string) string { return pgconf.WithInclude(text + lines.String()) }),
+		r.dir.Edit(pgconf.AlteredFile, pgconf.Without(outdated)),
+		r.dir.Write(pgconf.OwnFile, pgconf.Text(last))) // the first start replaces it
 }

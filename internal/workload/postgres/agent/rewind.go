@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -100,7 +101,7 @@ func (s *supervisor) recoverForRewind(ctx context.Context, from *source) error {
 		return err
 	}
 	settings := append(control.PrimaryLimits(), []postgres.Setting{{Name: "wal_keep_size", Value: "1TB"}, {Name: "wal_log_hints", Value: "on"}}...)
-	args := append([]string{"--single", "-D", s.dir.Path()}, arguments(settings)...)
+	args := append([]string{"--single", "-D", s.dir.Path()}, pgconf.Arguments(settings)...)
 	return s.runTool(ctx, s.programs.Path("postgres"), "\n", append(args, from.database)...)
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
@@ -144,7 +145,7 @@ var clientRule = regexp.MustCompile(`(?m)^host all all (\S+) scram-sha-256\r?$`)
 
 // allowedNetworks returns the networks that accessRules has admitted in the block of a pg_hba.conf.
 func allowedNetworks(text string) (networks []string) {
-	for _, rule := range clientRule.FindAllStringSubmatch(blockOf(text), -1) {
+	for _, rule := range clientRule.FindAllStringSubmatch(pgconf.BlockOf(text), -1) {
 		if network, err := netip.ParsePrefix(rule[1]); err == nil {
 			networks = append(networks, network.String())
 		}
@@ -159,7 +160,7 @@ func (s *supervisor) configure(thorough bool) error {
 		s.reviewForStart()
 	}
 	r := s.review.Load()
-	s.parameters = r.accepted.from(fromParameters)
+	s.parameters = r.accepted.From(pgconf.FromParameters)
 	if err := s.renewCertificate(r.accepted); err != nil {
 		return err
 	}
@@ -175,7 +176,7 @@ func (s *supervisor) configure(thorough bool) error {
 // serverSettings returns the settings of the file from which the server starts.
 func (s *supervisor) serverSettings(r *review) []postgres.Setting {
 	tls := s.config.tls.settings(s.dir, r.accepted, filepath.Join(s.run.Sockets(), certificateFile))
-	return slices.Concat(r.fileSettings(s.dir), defaults, s.parameters, tls, s.archiveSettings(), s.slotSettings(), s.fixedSettings(),
+	return slices.Concat(r.fileSettings(s.dir), pgconf.Defaults, s.parameters, tls, s.archiveSettings(), s.slotSettings(), s.fixedSettings(),
 		[]postgres.Setting{
 			{Name: "hot_standby", Value: strconv.FormatBool(s.server == nil || !s.server.blind)},
 			{Name: "primary_conninfo", Value: s.replication.upstream},
@@ -187,7 +188,7 @@ func (s *supervisor) serverSettings(r *review) []postgres.Setting {
 // accessBlocks returns clusd's lines of pg_hba.conf and of pg_ident.conf. A change of Allow waits
 // for the review of the rules that came with it.
 func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
-	access = accessRules(s.view.Peers, sharedRules(s.config.tls.required(), r.accepted[rulesKey]), r.config.allow)
+	access = accessRules(s.view.Peers, sharedRules(s.config.tls.required(), r.accepted[pgconf.RulesKey]), r.config.allow)
 	admit := func(role string) string {
 		return fmt.Sprintf("clusd root %[1]s\nclusd %[2]s %[1]s\n", role, quoteName(s.dir.Owner().Name))
 	}
@@ -207,7 +208,7 @@ func (s *supervisor) accessBlocks(r *review) (access, accounts string) {
 
 // writeConfiguration leaves the data disk alone if only the replication has changed.
 func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
-	settings, shared := settingsText(s.serverSettings(r)), settingsText(slices.Concat(defaults, portable(s.parameters), safeWrites))
+	settings, shared := pgconf.Text(s.serverSettings(r)), pgconf.Text(slices.Concat(pgconf.Defaults, portable(s.parameters), safeWrites))
 	access, accounts := s.accessBlocks(r)
 	stored := shared + access
 	// A corrected pg_hba.conf and a renewed certificate need a reload too.
@@ -220,14 +221,14 @@ func (s *supervisor) writeConfiguration(r *review, thorough bool) error {
 	s.written = ""
 	s.waitFlag.note(s.server, standbyNames(s.replication.told, s.config.strict))
 	run := pgdata.NewDirectory(s.run.Sockets(), s.dir.Owner())
-	err := errors.Join(run.Write(certificateFile, s.certificate.withKey), run.Write(settingsFile, settings),
+	err := errors.Join(run.Write(certificateFile, s.certificate.withKey), run.Write(pgconf.OwnFile, settings),
 		s.run.WritePassword(s.dir.Owner(), s.config.replicationPassword))
 	if thorough || stored != s.stored {
-		err = errors.Join(err, s.dir.Write(settingsFile, shared),
-			s.dir.Edit(alteredFile, func(text string) string { return r.withoutRefused(without(notAlterable)(text), s.server != nil) }),
-			s.dir.Edit(accessFile, withBlock(access)), s.dir.Edit("pg_ident.conf", withBlock(accounts)))
+		err = errors.Join(err, s.dir.Write(pgconf.OwnFile, shared),
+			s.dir.Edit(pgconf.AlteredFile, func(text string) string { return r.withoutRefused(pgconf.Without(notAlterable)(text), s.server != nil) }),
+			s.dir.Edit(pgconf.AccessFile, pgconf.WithBlock(access)), s.dir.Edit("pg_ident.conf", pgconf.WithBlock(accounts)))
 		if r.fileFault == "" {
-			err = errors.Join(err, s.dir.Edit(mainFile, withInclude))
+			err = errors.Join(err, s.dir.Edit(pgconf.MainFile, pgconf.WithInclude))
 		}
 	}
 	if s.server.reload(s.dir); err == nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -24,7 +25,7 @@ const (
 // proposal is what the properties and the files ask for.
 type proposal struct {
 	config    *config
-	wanted    choices
+	wanted    pgconf.Choices
 	instances int
 	access    string // the text of pg_hba.conf
 	tlsFiles  string // changes with the administrator's certificate, key and the like
@@ -41,8 +42,8 @@ func (p proposal) equals(q proposal) bool {
 // review is the outcome for a proposal. Nothing changes it once it is shared.
 type review struct {
 	proposal
-	accepted  choices
-	refused   []refusal
+	accepted  pgconf.Choices
+	refused   []pgconf.Refusal
 	rollback  *rollback
 	ruleFault string    // why PostgreSQL cannot load pg_hba.conf
 	failure   error     // why the trials had no outcome
@@ -51,30 +52,30 @@ type review struct {
 }
 
 // propose reads what is wanted. If postgresql.conf is broken, earlier stands in for it.
-func propose(d pgdata.Directory, c *config, instances int, earlier choices) proposal {
-	p := proposal{config: c, wanted: choices{}, instances: instances}
-	settings, err := readSettings(d, filepath.Join(d.Path(), mainFile), 0)
+func propose(d pgdata.Directory, c *config, instances int, earlier pgconf.Choices) proposal {
+	p := proposal{config: c, wanted: pgconf.Choices{}, instances: instances}
+	settings, err := pgconf.Read(d, filepath.Join(d.Path(), pgconf.MainFile), 0)
 	if err != nil {
 		if p.fileFault = err.Error(); earlier != nil {
-			settings = earlier.from(fromFiles)
+			settings = earlier.From(pgconf.FromFiles)
 		}
 	}
-	p.wanted.add(fromFiles, settings...)
-	p.wanted.add(fromParameters, c.parameters...)
+	p.wanted.Add(pgconf.FromFiles, settings...)
+	p.wanted.Add(pgconf.FromParameters, c.parameters...)
 	if c.rules != nil {
-		p.wanted[rulesKey] = strings.Join(c.rules, "\n")
+		p.wanted[pgconf.RulesKey] = strings.Join(c.rules, "\n")
 	}
-	altered, _ := d.Read(alteredFile) // it is optional
+	altered, _ := d.Read(pgconf.AlteredFile) // it is optional
 	for line := range strings.Lines(altered) {
-		s, ok := parseSettingLine(line)
+		s, ok := pgconf.ParseLine(line)
 		if p.garbled = p.garbled || !ok; s.Name != "" && !notAlterable(s.Name) {
-			p.wanted.add(fromAlter, s)
+			p.wanted.Add(pgconf.FromAlter, s)
 		}
 		if why, found := strings.CutPrefix(line, disabledMark); found {
 			p.disabled = strings.TrimSpace(why)
 		}
 	}
-	p.access, _ = d.Read(accessFile) // the trial reports the fault
+	p.access, _ = d.Read(pgconf.AccessFile) // the trial reports the fault
 	p.tlsFiles = c.tls.stampOwnFiles(d, p.wanted)
 	return p
 }
@@ -82,8 +83,8 @@ func propose(d pgdata.Directory, c *config, instances int, earlier choices) prop
 // newReview begins the review that follows last. It accepts all that is not rolled back.
 func newReview(p proposal, last *review) *review {
 	r := &review{proposal: p, accepted: p.wanted}
-	if b := last.rollback; b != nil && maps.Equal(p.wanted, p.wanted.taking(b.failed, b.keys...)) {
-		r.rollback, r.accepted, r.refused = b, p.wanted.taking(b.working, b.keys...), []refusal{b.refusal}
+	if b := last.rollback; b != nil && maps.Equal(p.wanted, p.wanted.Taking(b.failed, b.Keys...)) {
+		r.rollback, r.accepted, r.refused = b, p.wanted.Taking(b.working, b.Keys...), []pgconf.Refusal{b.Refusal}
 	}
 	return r
 }
@@ -96,30 +97,30 @@ func (s *supervisor) newTrial(p proposal, with pgdata.Programs) *trial {
 }
 
 // conduct takes back the accepted changes that fail a trial. After an error, it has changed nothing.
-func (r *review) conduct(ctx context.Context, t *trial, working choices) error {
-	try := func(c choices) string { return t.try(ctx, c) }
+func (r *review) conduct(ctx context.Context, t *trial, working pgconf.Choices) error {
+	try := func(c pgconf.Choices) string { return t.try(ctx, c) }
 	accepted := r.accepted
-	var refused []refusal
+	var refused []pgconf.Refusal
 	sound := working
 	if try(accepted) != "" {
 		if try(working) != "" { // the node has lost something that they need
 			if reason := try(nil); reason != "" {
 				return errors.New(reason)
 			}
-			sound, _ = approach(choices{}, working, try)
+			sound, _ = pgconf.Approach(pgconf.Choices{}, working, try)
 		}
-		accepted, refused = approach(sound, accepted, try)
+		accepted, refused = pgconf.Approach(sound, accepted, try)
 	}
-	fault := t.start(ctx, accepted, filepath.Join(t.dir.Path(), accessFile))
+	fault := t.start(ctx, accepted, filepath.Join(t.dir.Path(), pgconf.AccessFile))
 	if t.err != nil {
 		return t.err
 	}
 	// A server that has loaded a certificate goes on without its file, so a trial alone takes away
 	// nothing that has worked.
 	for i, f := range refused {
-		if !t.afterFailure && f.reason != tlsIsRequired && !slices.Contains(sessionLibraries, nameInKey(f.keys[0])) {
-			accepted = accepted.taking(working, f.keys...)
-			refused[i].kept = maps.Equal(accepted, accepted.taking(r.accepted, f.keys...))
+		if !t.afterFailure && f.Reason != tlsIsRequired && !slices.Contains(sessionLibraries, pgconf.NameInKey(f.Keys[0])) {
+			accepted = accepted.Taking(working, f.Keys...)
+			refused[i].Kept = maps.Equal(accepted, accepted.Taking(r.accepted, f.Keys...))
 		}
 	}
 	r.accepted, r.refused, r.ruleFault = accepted, append(r.refused, refused...), fault
@@ -141,11 +142,11 @@ func (s *supervisor) reviewForStart() {
 	defer s.review.Store(r)
 	t := s.newTrial(r.proposal, s.programs)
 	if last.accepted == nil { // there is nothing to return to, so the start itself is the trial
-		r.accepted, r.refused = approach(choices{}, r.wanted, t.checkValues)
+		r.accepted, r.refused = pgconf.Approach(pgconf.Choices{}, r.wanted, t.checkValues)
 		return
 	}
 	for _, name := range sessionLibraries { // a change waits for a server on which it can be tried
-		r.accepted = r.accepted.taking(last.accepted, fromFiles+name, fromParameters+name)
+		r.accepted = r.accepted.Taking(last.accepted, pgconf.FromFiles+name, pgconf.FromParameters+name)
 	}
 	if t.afterFailure = s.failedStarts > 0; !t.afterFailure && maps.Equal(r.accepted, last.accepted) {
 		return
@@ -212,15 +213,15 @@ func (r *review) due() bool {
 // needsEdit reports whether an administrator's change of the files must be corrected at once.
 // access is the block that pg_hba.conf must begin with.
 func (r *review) needsEdit(access string) bool {
-	return r.garbled || slices.ContainsFunc(r.refused, blocksServer) || !beginsWithBlock(r.access, access)
+	return r.garbled || slices.ContainsFunc(r.refused, blocksServer) || !pgconf.BeginsWithBlock(r.access, access)
 }
 
 // fileSettings returns the line that includes postgresql.conf, or else what is accepted of it.
 func (r *review) fileSettings(d pgdata.Directory) []postgres.Setting {
-	if accepted := r.accepted.from(fromFiles); r.fileFault != "" || !slices.Equal(accepted, r.wanted.from(fromFiles)) {
+	if accepted := r.accepted.From(pgconf.FromFiles); r.fileFault != "" || !slices.Equal(accepted, r.wanted.From(pgconf.FromFiles)) {
 		return accepted
 	}
-	return []postgres.Setting{{Name: "include", Value: filepath.Join(d.Path(), mainFile)}}
+	return []postgres.Setting{{Name: "include", Value: filepath.Join(d.Path(), pgconf.MainFile)}}
 }
 
 // complaints says what the server has not been given.
@@ -229,10 +230,10 @@ func (r *review) complaints() (list []string) {
 		list = append(list, refused.String())
 	}
 	if r.fileFault != "" {
-		list = append(list, fmt.Sprintf("changes of %s are not applied (%s)", mainFile, r.fileFault))
+		list = append(list, fmt.Sprintf("changes of %s are not applied (%s)", pgconf.MainFile, r.fileFault))
 	}
 	if r.ruleFault != "" {
-		list = append(list, fmt.Sprintf("%s is broken, so no access rule can change and the server cannot start again (%s)", accessFile, r.ruleFault))
+		list = append(list, fmt.Sprintf("%s is broken, so no access rule can change and the server cannot start again (%s)", pgconf.AccessFile, r.ruleFault))
 	}
 	if r.disabled != "" {
 		list = append(list, r.disabled)
@@ -249,7 +250,7 @@ func (r *review) ignored() (list []string) {
 		if why := postgres.Overridden(p.Name); why != "" && p.Value != "" {
 			list = append(list, "the parameter "+p.Name+" is ignored, because "+why)
 		}
-		if value, ok := r.accepted[fromAlter+p.Name]; ok && value != p.Value {
+		if value, ok := r.accepted[pgconf.FromAlter+p.Name]; ok && value != p.Value {
 			list = append(list, "the parameter "+p.Name+" is ignored, because ALTER SYSTEM overrides it")
 		}
 	}
@@ -268,7 +269,7 @@ func (s *supervisor) reportSettings(r *review) {
 		s.judged = r.config.digest
 	}
 	var names, values []string
-	for _, setting := range r.accepted.from(fromAlter) {
+	for _, setting := range r.accepted.From(pgconf.FromAlter) {
 		names, values = append(names, setting.Name), append(values, setting.Value)
 	}
 	if s.altered = ""; names != nil {

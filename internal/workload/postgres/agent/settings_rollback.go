@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -23,8 +24,8 @@ const (
 
 // provenSettings is the content of provenFile.
 type provenSettings struct {
-	Tried choices `json:"tried"` // the last that have passed a trial
-	Used  choices `json:"used"`  // the last that a server has had in full
+	Tried pgconf.Choices `json:"tried"` // the last that have passed a trial
+	Used  pgconf.Choices `json:"used"`  // the last that a server has had in full
 }
 
 func readProven(d pgdata.Directory) (p provenSettings) {
@@ -36,7 +37,7 @@ func readProven(d pgdata.Directory) (p provenSettings) {
 }
 
 // keepProven notes the settings that the server has been given.
-func (s *supervisor) keepProven(accepted choices, thorough bool) {
+func (s *supervisor) keepProven(accepted pgconf.Choices, thorough bool) {
 	next, v, report := provenSettings{Tried: accepted, Used: s.proven.Used}, s.server, s.voice.last.report
 	changed := !maps.Equal(accepted, s.proven.Tried)
 	if changed && v != nil {
@@ -62,8 +63,8 @@ func (s *supervisor) keepProven(accepted choices, thorough bool) {
 // rollback undoes changes that have passed a trial, but with which the real server did not start.
 // They may conflict with its data. It lasts until one of them is changed again.
 type rollback struct {
-	refusal
-	failed, working choices
+	pgconf.Refusal
+	failed, working pgconf.Choices
 }
 
 // rollBack has the next start use the settings with which a server ran last. If the failed start
@@ -74,18 +75,18 @@ func (s *supervisor) rollBack(cause error) {
 		return
 	}
 	next := *last
-	keys := slices.DeleteFunc(last.accepted.differences(s.proven.Used), func(key string) bool { return key == rulesKey })
+	keys := slices.DeleteFunc(last.accepted.Differences(s.proven.Used), func(key string) bool { return key == pgconf.RulesKey })
 	if next.rollback = nil; last.rollback == nil && len(keys) > 0 {
-		next.rollback = &rollback{refusal{keys: keys, reason: cause.Error()}, last.wanted, s.proven.Used}
+		next.rollback = &rollback{pgconf.Refusal{Keys: keys, Reason: cause.Error()}, last.wanted, s.proven.Used}
 	}
 	s.review.Store(&next)
 }
 
 // blocksServer reports whether a refused line of postgresql.auto.conf harms a running server. The
 // others stay until the next start, because further statements may complete them.
-func blocksServer(r refusal) bool {
-	name := nameInKey(r.keys[0])
-	return !r.kept && strings.HasPrefix(r.keys[0], fromAlter) && (strings.HasPrefix(r.reason, "unrecognized") || r.reason == tlsIsRequired ||
+func blocksServer(r pgconf.Refusal) bool {
+	name := pgconf.NameInKey(r.Keys[0])
+	return !r.Kept && strings.HasPrefix(r.Keys[0], pgconf.FromAlter) && (strings.HasPrefix(r.Reason, "unrecognized") || r.Reason == tlsIsRequired ||
 		slices.Contains(sessionLibraries, name) || strings.HasSuffix(name, "_auth_delay"))
 }
 
@@ -94,18 +95,18 @@ func blocksServer(r refusal) bool {
 func (r *review) withoutRefused(text string, running bool) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		s, ok := parseSettingLine(line)
-		key := fromAlter + s.Name
-		at := slices.IndexFunc(r.refused, func(f refusal) bool { return slices.Contains(f.keys, key) && (!running || blocksServer(f)) })
+		s, ok := pgconf.ParseLine(line)
+		key := pgconf.FromAlter + s.Name
+		at := slices.IndexFunc(r.refused, func(f pgconf.Refusal) bool { return slices.Contains(f.Keys, key) && (!running || blocksServer(f)) })
 		earlier, had := r.accepted[key]
 		switch {
 		case !ok:
-			b.WriteString(disabledMark + "a line of " + alteredFile + " is not applied (syntax error)\n# " + line)
+			b.WriteString(disabledMark + "a line of " + pgconf.AlteredFile + " is not applied (syntax error)\n# " + line)
 		case at < 0 || s.Value != r.wanted[key] || had && s.Value == earlier:
 			b.WriteString(line)
 		default:
 			if had {
-				b.WriteString(settingLine(postgres.Setting{Name: s.Name, Value: earlier}))
+				b.WriteString(pgconf.Line(postgres.Setting{Name: s.Name, Value: earlier}))
 			}
 			b.WriteString(disabledMark + strings.ReplaceAll(r.refused[at].String(), "\n", " ") + "\n# " + line)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
 )
@@ -23,7 +24,7 @@ func TestStandbyNames(t *testing.T) {
 func TestAllowedNetworksComeFromTheBlock(t *testing.T) {
 	allow := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")}
 	block := accessRules([]types.PeerView{{Addresses: []string{"198.51.100.1"}}}, sharedRules(true, "host all all 10.0.0.0/8 scram-sha-256"), allow)
-	text := withBlock(block)("host all all 203.0.113.0/24 scram-sha-256\n")
+	text := pgconf.WithBlock(block)("host all all 203.0.113.0/24 scram-sha-256\n")
 	for _, saved := range []string{text, strings.ReplaceAll(text, "\n", "\r\n")} {
 		if got := strings.Join(allowedNetworks(saved), " "); got != "192.0.2.0/24 2001:db8::/64" {
 			t.Errorf("got %q from %q", got, saved)
@@ -74,9 +75,9 @@ func FuzzTrialFailure(f *testing.F) {
 }
 
 func FuzzAllowedNetworks(f *testing.F) {
-	f.Add(withBlock("host all all 10.0.0.0/8 scram-sha-256\n")(""))
+	f.Add(pgconf.WithBlock("host all all 10.0.0.0/8 scram-sha-256\n")(""))
 	f.Fuzz(func(t *testing.T, text string) {
-		if got := allowedNetworks(withBlock(accessRules(nil, "", nil))(text)); got != nil {
+		if got := allowedNetworks(pgconf.WithBlock(accessRules(nil, "", nil))(text)); got != nil {
 			t.Errorf("an empty block admits %q", got)
 		}
 	})

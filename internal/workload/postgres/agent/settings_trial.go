@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
@@ -37,42 +38,42 @@ type trial struct {
 
 	// If the real server runs, these reach it and hold its settings.
 	session *session
-	current choices
+	current pgconf.Choices
 
 	err error // a trial has had no outcome, so that no result counts
 }
 
 // try returns why a server cannot run with some choices, or "".
-func (t *trial) try(ctx context.Context, c choices) string {
+func (t *trial) try(ctx context.Context, c pgconf.Choices) string {
 	if reason := cmp.Or(t.checkValues(c), t.checkLogDirectory(c), t.loadLibraries(ctx, c)); reason != "" {
 		return reason
 	}
-	return t.start(ctx, c, accessFile)
+	return t.start(ctx, c, pgconf.AccessFile)
 }
 
 // checkValues finds the values with which a server starts, but cannot do its work.
-func (t *trial) checkValues(c choices) string {
-	for _, s := range c.from(fromFiles, fromParameters, fromAlter) {
-		if err := postgres.CheckEffect(postgres.Setting{Name: s.Name, Value: c.value(s.Name)}, t.instances); err != nil {
+func (t *trial) checkValues(c pgconf.Choices) string {
+	for _, s := range c.From(pgconf.FromFiles, pgconf.FromParameters, pgconf.FromAlter) {
+		if err := postgres.CheckEffect(postgres.Setting{Name: s.Name, Value: c.Value(s.Name)}, t.instances); err != nil {
 			return err.Error()
 		}
 	}
 	slots, _ := t.dir.Beside("/pg_replslot").Names() // the server reports its lack
-	if limit := pgdata.ParseNumber(c.value("max_replication_slots")); limit > 0 && limit < uint64(len(slots)) {
+	if limit := pgdata.ParseNumber(c.Value("max_replication_slots")); limit > 0 && limit < uint64(len(slots)) {
 		return "the server has more replication slots than that"
 	}
-	if t.tls.required() && c[fromParameters+"ssl"]+c[fromAlter+"ssl"] != "" && !c.enables("ssl") {
+	if t.tls.required() && c[pgconf.FromParameters+"ssl"]+c[pgconf.FromAlter+"ssl"] != "" && !c.Enables("ssl") {
 		return tlsIsRequired
 	}
 	return ""
 }
 
 // checkLogDirectory stands in for the logging collector, which would put the trial into the log.
-func (t *trial) checkLogDirectory(c choices) string {
-	if !c.enables("logging_collector") {
+func (t *trial) checkLogDirectory(c pgconf.Choices) string {
+	if !c.Enables("logging_collector") {
 		return ""
 	}
-	path := absolute(t.dir.Path(), cmp.Or(c.value("log_directory"), "log"))
+	path := pgconf.Absolute(t.dir.Path(), cmp.Or(c.Value("log_directory"), "log"))
 	needed := path
 	if _, err := os.Stat(path); err != nil { // the server creates one level
 		needed = filepath.Dir(path)
@@ -87,8 +88,8 @@ func (t *trial) checkLogDirectory(c choices) string {
 var sessionLibraries = []string{"local_preload_libraries", "session_preload_libraries"}
 
 // loadLibraries logs on to the running server with the libraries that each session would load.
-func (t *trial) loadLibraries(ctx context.Context, c choices) string {
-	if t.session == nil || !slices.ContainsFunc(sessionLibraries, func(name string) bool { return c.value(name) != "" }) {
+func (t *trial) loadLibraries(ctx context.Context, c pgconf.Choices) string {
+	if t.session == nil || !slices.ContainsFunc(sessionLibraries, func(name string) bool { return c.Value(name) != "" }) {
 		return ""
 	}
 	err := t.logOn(ctx, c)
@@ -104,18 +105,18 @@ func (t *trial) loadLibraries(ctx context.Context, c choices) string {
 	return ""
 }
 
-func (t *trial) logOn(ctx context.Context, c choices) error {
+func (t *trial) logOn(ctx context.Context, c pgconf.Choices) error {
 	with := *t.session
 	with.asClient = true
 	for _, name := range sessionLibraries {
-		with.target += fmt.Sprintf(" %s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(c.value(name)))
+		with.target += fmt.Sprintf(" %s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(c.Value(name)))
 	}
 	defer with.close()
 	return with.connect(ctx)
 }
 
 // start runs the postmaster. rules is the path of its pg_hba.conf.
-func (t *trial) start(ctx context.Context, c choices, rules string) (reason string) {
+func (t *trial) start(ctx context.Context, c pgconf.Choices, rules string) (reason string) {
 	if t.err != nil {
 		return ""
 	}
@@ -131,18 +132,18 @@ func (t *trial) start(ctx context.Context, c choices, rules string) (reason stri
 }
 
 // furnish fills a directory of root, and then gives it to PostgreSQL's account.
-func (t *trial) furnish(scratch string, c choices) error {
+func (t *trial) furnish(scratch string, c pgconf.Choices) error {
 	issued, err := issueCertificate(pgdata.NewID(), nil, time.Now())
 	if err != nil {
 		return err
 	}
-	settings := slices.Concat(c.from(fromFiles), defaults, c.from(fromParameters),
-		t.tls.settings(t.dir, c, filepath.Join(scratch, certificateFile)), c.from(fromAlter))
+	settings := slices.Concat(c.From(pgconf.FromFiles), pgconf.Defaults, c.From(pgconf.FromParameters),
+		t.tls.settings(t.dir, c, filepath.Join(scratch, certificateFile)), c.From(pgconf.FromAlter))
 	settings = slices.Insert(settings, 0,
 		postgres.Setting{Name: "ssl_cert_file", Value: "server.crt"}, postgres.Setting{Name: "ssl_key_file", Value: "server.key"})
 	for i, s := range settings {
 		if strings.HasPrefix(s.Name, "ssl_") && (strings.HasSuffix(s.Name, "_file") || strings.HasSuffix(s.Name, "_dir")) && s.Value != "" {
-			settings[i].Value = absolute(t.dir.Path(), s.Value)
+			settings[i].Value = pgconf.Absolute(t.dir.Path(), s.Value)
 		}
 	}
 	give := func(path string) error { return os.Chown(path, int(t.dir.Owner().Uid), int(t.dir.Owner().Gid)) }
@@ -152,7 +153,7 @@ func (t *trial) furnish(scratch string, c choices) error {
 	}
 	for name, text := range map[string]string{
 		"PG_VERSION": fmt.Sprintln(t.programs.Major), "global/pg_control": t.control, certificateFile: issued.withKey,
-		mainFile: settingsText(settings), alteredFile: "", accessFile: c[rulesKey] + "\nlocal all all reject\n",
+		pgconf.MainFile: pgconf.Text(settings), pgconf.AlteredFile: "", pgconf.AccessFile: c[pgconf.RulesKey] + "\nlocal all all reject\n",
 	} {
 		path := filepath.Join(scratch, name)
 		err = cmp.Or(err, os.WriteFile(path, []byte(text), 0o600), give(path))
@@ -161,13 +162,13 @@ func (t *trial) furnish(scratch string, c choices) error {
 }
 
 // overrides returns the arguments that keep a trial apart from the real server.
-func (t *trial) overrides(scratch string, c choices, rules string) []string {
+func (t *trial) overrides(scratch string, c pgconf.Choices, rules string) []string {
 	args := []string{
-		"-D", scratch, "-k", scratch, "--listen_addresses=", "--hba_file=" + absolute(scratch, rules), "--ident_file=" + os.DevNull,
+		"-D", scratch, "-k", scratch, "--listen_addresses=", "--hba_file=" + pgconf.Absolute(scratch, rules), "--ident_file=" + os.DevNull,
 		"--logging_collector=off", "--log_destination=stderr", "--log_min_messages=warning", "--log_line_prefix=",
 		"--log_error_verbosity=default", "--lc_messages=C", "--restart_after_crash=off",
 	}
-	same := func(name string) bool { return c.value(name) == t.current.value(name) }
+	same := func(name string) bool { return c.Value(name) == t.current.Value(name) }
 	switch {
 	case t.session == nil:
 	case same("shared_buffers") && same("huge_pages") && same("huge_page_size"): // spare the node's memory

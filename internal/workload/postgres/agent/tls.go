@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -44,23 +45,23 @@ type tlsConfig struct {
 func (t tlsConfig) required() bool { return t.mode == postgres.TLSRequired }
 
 // switchesOn reports whether clusd sets ssl to on.
-func (t tlsConfig) switchesOn(c choices) bool {
-	return t.secret != "" && (t.required() || c.enables("ssl") || c[fromParameters+"ssl"]+c[fromAlter+"ssl"] == "")
+func (t tlsConfig) switchesOn(c pgconf.Choices) bool {
+	return t.secret != "" && (t.required() || c.Enables("ssl") || c[pgconf.FromParameters+"ssl"]+c[pgconf.FromAlter+"ssl"] == "")
 }
 
 // issues reports whether the server gets a certificate of clusd. An administrator's has precedence.
-func (t tlsConfig) issues(d pgdata.Directory, c choices) bool {
+func (t tlsConfig) issues(d pgdata.Directory, c pgconf.Choices) bool {
 	switch {
 	case !t.switchesOn(c):
 		return false
-	case c.value("ssl_cert_file") == debianPlaceholder && c[fromParameters+"ssl_cert_file"]+c[fromAlter+"ssl_cert_file"] == "":
+	case c.Value("ssl_cert_file") == debianPlaceholder && c[pgconf.FromParameters+"ssl_cert_file"]+c[pgconf.FromAlter+"ssl_cert_file"] == "":
 		return true
 	}
-	return c.value("ssl_cert_file")+c.value("ssl_key_file") == "" && (!c.enables("ssl") || !d.Has("server.crt"))
+	return c.Value("ssl_cert_file")+c.Value("ssl_key_file") == "" && (!c.Enables("ssl") || !d.Has("server.crt"))
 }
 
 // settings returns the settings of TLS. path is where the certificate of clusd would be.
-func (t tlsConfig) settings(d pgdata.Directory, c choices, path string) (settings []postgres.Setting) {
+func (t tlsConfig) settings(d pgdata.Directory, c pgconf.Choices, path string) (settings []postgres.Setting) {
 	if t.switchesOn(c) {
 		settings = append(settings, postgres.Setting{Name: "ssl", Value: "on"})
 	}
@@ -97,9 +98,9 @@ func (c certificate) suits(secret string, names []string, now time.Time) bool {
 }
 
 // renewCertificate brings s.certificate up to date.
-func (s *supervisor) renewCertificate(c choices) (err error) {
+func (s *supervisor) renewCertificate(c pgconf.Choices) (err error) {
 	t, own, lack := s.config.tls, s.peer(s.config.node), ""
-	if t.mode != "" && t.secret == "" && !c.enables("ssl") {
+	if t.mode != "" && t.secret == "" && !c.Enables("ssl") {
 		lack = "the server has no certificate, because the secret " + postgres.PropTLSSecret + " is missing"
 	}
 	s.findings.set(postgres.TLSFailing, lack, "set it to a long random text with clusctl clone secret set "+s.config.clone+" "+postgres.PropTLSSecret)

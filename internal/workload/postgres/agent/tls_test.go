@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -62,15 +63,15 @@ func TestWhoseCertificate(t *testing.T) {
 	const ours, theirs, nothing = "[{ssl on} {ssl_cert_file f} {ssl_key_file f}]", "[{ssl on}]", "[]"
 	for _, c := range []struct {
 		config tlsConfig
-		set    choices
+		set    pgconf.Choices
 		want   string
 	}{
-		{tlsConfig{}, choices{fromParameters + "ssl": "on"}, nothing},
+		{tlsConfig{}, pgconf.Choices{pgconf.FromParameters + "ssl": "on"}, nothing},
 		{offered, nil, ours},
-		{offered, choices{fromParameters + "ssl": "off"}, nothing},
-		{offered, choices{fromFiles + "ssl_cert_file": debianPlaceholder}, ours},
-		{required, choices{fromParameters + "ssl": "off"}, ours},
-		{required, choices{fromFiles + "ssl_cert_file": "own.crt"}, theirs},
+		{offered, pgconf.Choices{pgconf.FromParameters + "ssl": "off"}, nothing},
+		{offered, pgconf.Choices{pgconf.FromFiles + "ssl_cert_file": debianPlaceholder}, ours},
+		{required, pgconf.Choices{pgconf.FromParameters + "ssl": "off"}, ours},
+		{required, pgconf.Choices{pgconf.FromFiles + "ssl_cert_file": "own.crt"}, theirs},
 	} {
 		if got := fmt.Sprint(c.config.settings(pgdata.NewDirectory(t.TempDir(), nil), c.set, "f")); got != c.want {
 			t.Errorf("%+v: got %s", c, got)

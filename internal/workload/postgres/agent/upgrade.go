@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -117,11 +118,11 @@ func (u *upgrader) initialize(args ...string) error {
 }
 
 func (u *upgrader) takeConfiguration() error {
-	for _, name := range []string{mainFile, alteredFile, accessFile, "pg_ident.conf", settingsFile, originFile} {
+	for _, name := range []string{pgconf.MainFile, pgconf.AlteredFile, pgconf.AccessFile, "pg_ident.conf", pgconf.OwnFile, originFile} {
 		if !u.from.Has(name) {
 			continue
 		}
-		text, err := readAsOwner(u.from, u.from.Below(name).Path())
+		text, err := pgconf.ReadAsOwner(u.from, u.from.Below(name).Path())
 		if err != nil {
 			return err
 		}
@@ -147,7 +148,7 @@ func refusedSettings(out string, failure error) string {
 	switch {
 	case complaint == nil:
 		return failure.Error()
-	case complaint[2] == settingsFile:
+	case complaint[2] == pgconf.OwnFile:
 		return complaint[1] + " in the property " + postgres.PropParameters
 	}
 	return strings.TrimSuffix(complaint[1]+" in "+complaint[2], " in ")

@@ -1,4 +1,4 @@
-package agent
+package pgconf
 
 import (
 	"errors"
@@ -20,9 +20,9 @@ import (
 
 // The files of a data directory that an administrator edits.
 const (
-	mainFile    = "postgresql.conf"
-	alteredFile = "postgresql.auto.conf" // ALTER SYSTEM writes it
-	accessFile  = "pg_hba.conf"
+	MainFile    = "postgresql.conf"
+	AlteredFile = "postgresql.auto.conf" // ALTER SYSTEM writes it
+	AccessFile  = "pg_hba.conf"
 )
 
 const (
@@ -41,8 +41,8 @@ var (
 	settingEscape = regexp.MustCompile(`''|\\[0-7]{1,3}|\\.`)
 )
 
-// parseSettingLine parses a line of a configuration file. The setting is zero for a comment.
-func parseSettingLine(line string) (s postgres.Setting, ok bool) {
+// ParseLine parses a line of a configuration file. The setting is zero for a comment.
+func ParseLine(line string) (s postgres.Setting, ok bool) {
 	if line = strings.Trim(line, " \t\r\n"); line == "" || line[0] == '#' {
 		return s, true
 	}
@@ -65,8 +65,8 @@ func unescapeSetting(escape string) string {
 	return escape[1:]
 }
 
-// readAsOwner reads a file that the configuration names. It may be outside the directory.
-func readAsOwner(d pgdata.Directory, path string) (string, error) {
+// ReadAsOwner reads a file that the configuration names. It may be outside the directory.
+func ReadAsOwner(d pgdata.Directory, path string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", err
 	}
@@ -84,28 +84,29 @@ func ownerHas(d pgdata.Directory, path string) bool {
 	return unix.Stat(path, &info) == nil && info.Uid == d.Owner().Uid && info.Mode&unix.S_IRUSR != 0
 }
 
-func absolute(dir, path string) string {
+// Absolute resolves a path that a file in dir names.
+func Absolute(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
 	return filepath.Join(dir, path)
 }
 
-// readSettings returns the settings of a file and of those that it includes, but for clusd's own.
+// Read returns the settings of a file and of those that it includes, but for clusd's own.
 // It stops at the first error.
-func readSettings(d pgdata.Directory, path string, depth int) (settings []postgres.Setting, err error) {
+func Read(d pgdata.Directory, path string, depth int) (settings []postgres.Setting, err error) {
 	switch {
-	case path == filepath.Join(d.Path(), settingsFile):
+	case path == filepath.Join(d.Path(), OwnFile):
 		return nil, nil
 	case depth > maxIncludeDepth:
 		return nil, fmt.Errorf("%s includes itself, or is nested too deeply", path)
 	}
-	text, err := readAsOwner(d, path)
+	text, err := ReadAsOwner(d, path)
 	if err != nil {
 		return nil, err
 	}
 	for i, line := range strings.Split(text, "\n") {
-		s, ok := parseSettingLine(line)
+		s, ok := ParseLine(line)
 		if !ok {
 			return settings, fmt.Errorf("line %d of %s has a syntax error", i+1, path)
 		}
@@ -122,18 +123,18 @@ func expand(d pgdata.Directory, s postgres.Setting, dir string, depth int) (sett
 	if s.Name == "" {
 		return nil, nil
 	}
-	switch path := absolute(dir, s.Value); s.Name {
+	switch path := Absolute(dir, s.Value); s.Name {
 	case "include", "include_if_exists":
 		if _, err = os.Stat(path); errors.Is(err, fs.ErrNotExist) && s.Name != "include" {
 			return nil, nil
 		}
-		return readSettings(d, path, depth)
+		return Read(d, path, depth)
 	case "include_dir":
 		entries, failed := os.ReadDir(path)
 		for _, e := range entries {
 			if failed == nil && !e.IsDir() && strings.HasSuffix(e.Name(), ".conf") && !strings.HasPrefix(e.Name(), ".") {
 				var more []postgres.Setting
-				more, failed = readSettings(d, filepath.Join(path, e.Name()), depth)
+				more, failed = Read(d, filepath.Join(path, e.Name()), depth)
 				settings = append(settings, more...)
 			}
 		}

@@ -1,4 +1,4 @@
-package agent
+package pgconf
 
 import (
 	"regexp"
@@ -9,39 +9,42 @@ import (
 
 // This file writes settings, and edits the files that clusd shares with the administrator.
 
-// settingsFile is the file that clusd owns.
-const settingsFile = "clusd.conf"
+// OwnFile is the file that clusd owns.
+const OwnFile = "clusd.conf"
 
 const (
-	includeLine = "include '" + settingsFile + "' # written by clusd; keep it last\n"
+	includeLine = "include '" + OwnFile + "' # written by clusd; keep it last\n"
 	blockBegin  = "# BEGIN clusd: the cluster rewrites this block\n"
 	blockEnd    = "# END clusd\n"
 )
 
-func arguments(settings []postgres.Setting) (args []string) {
+// Arguments returns settings as flags of the server.
+func Arguments(settings []postgres.Setting) (args []string) {
 	for _, s := range settings {
 		args = append(args, "-c", s.Name+"="+s.Value)
 	}
 	return args
 }
 
-func settingsText(settings []postgres.Setting) string {
+// Text returns the text of a file that clusd owns.
+func Text(settings []postgres.Setting) string {
 	var b strings.Builder
 	b.WriteString("# clusd rewrites this file. Set the property Parameters of the clone instead.\n")
 	for _, s := range settings {
-		b.WriteString(settingLine(s))
+		b.WriteString(Line(s))
 	}
 	return b.String()
 }
 
 var settingQuoter = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`)
 
-func settingLine(s postgres.Setting) string {
+// Line returns a line of a configuration file.
+func Line(s postgres.Setting) string {
 	return s.Name + " = '" + settingQuoter.Replace(s.Value) + "'\n"
 }
 
-// withInclude makes the included file the last word of postgresql.conf.
-func withInclude(text string) string {
+// WithInclude makes the included file the last word of postgresql.conf.
+func WithInclude(text string) string {
 	text = strings.ReplaceAll(strings.ReplaceAll(text, strings.TrimSuffix(includeLine, "\n")+"\r\n", ""), includeLine, "")
 	if text != "" && !strings.HasSuffix(text, "\n") {
 		text += "\n"
@@ -51,23 +54,23 @@ func withInclude(text string) string {
 
 var oldBlock = regexp.MustCompile(`(?ms)^# BEGIN clusd:.*?^# END clusd\r?(\n|\z)`)
 
-// withBlock puts lines at the top of a file, in place of an earlier block.
-func withBlock(lines string) func(string) string {
+// WithBlock puts lines at the top of a file, in place of an earlier block.
+func WithBlock(lines string) func(string) string {
 	return func(text string) string { return blockBegin + lines + blockEnd + oldBlock.ReplaceAllString(text, "") }
 }
 
-// blockOf returns the block that withBlock has put into a file, or "".
-func blockOf(text string) string { return oldBlock.FindString(text) }
+// BlockOf returns the block that WithBlock has put into a file, or "".
+func BlockOf(text string) string { return oldBlock.FindString(text) }
 
-// beginsWithBlock reports whether withBlock has put these lines into a file.
-func beginsWithBlock(text, lines string) bool {
+// BeginsWithBlock reports whether WithBlock has put these lines into a file.
+func BeginsWithBlock(text, lines string) bool {
 	return strings.HasPrefix(text, blockBegin+lines+blockEnd)
 }
 
 var assignment = regexp.MustCompile(`^\s*([A-Za-z_]+)[\s=]`)
 
-// without turns the lines that set some settings into comments.
-func without(unwanted func(name string) bool) func(string) string {
+// Without turns the lines that set some settings into comments.
+func Without(unwanted func(name string) bool) func(string) string {
 	return func(text string) string {
 		var b strings.Builder
 		for line := range strings.Lines(text) {
