@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 )
 
 const (
@@ -61,13 +62,13 @@ func (s *supervisor) awaitsApplication() bool {
 
 // provide makes the owner and the database, and sets the password. A comment on postgres.Role says
 // that they were made, so that those which an administrator drops do not come back empty.
-func (a application) provide(ctx context.Context, c *session) error {
+func (a application) provide(ctx context.Context, c *pgclient.Session) error {
 	ctx, cancel := context.WithTimeout(ctx, applicationTime)
 	defer cancel()
-	defer c.close()
-	c.target += " client_encoding=UTF8"
+	defer c.Close()
+	c.Target += " client_encoding=UTF8"
 	mark := "has made the application " + postgres.Digest([]string{a.database}, []string{a.owner})
-	row, err := c.row(ctx, 3, fmt.Sprintf(`set synchronous_commit = local; select shobj_description('%s'::regrole, 'pg_authid'),
+	row, err := c.Row(ctx, 3, fmt.Sprintf(`set synchronous_commit = local; select shobj_description('%s'::regrole, 'pg_authid'),
 		exists (select from pg_roles where rolname = convert_from(decode('%x', 'hex'), 'UTF8')),
 		exists (select from pg_database where datname = convert_from(decode('%x', 'hex'), 'UTF8'))`, postgres.Role, a.owner, a.database))
 	if err != nil {
@@ -88,7 +89,7 @@ func (a application) provide(ctx context.Context, c *session) error {
 		{first, "comment on role " + postgres.Role + " is '" + mark + "'"},
 	} {
 		if step.needed && err == nil {
-			_, err = c.run(ctx, step.sql)
+			_, err = c.Run(ctx, step.sql)
 		}
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -208,7 +209,7 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listin
 	}
 	began := time.Now()
 	for name := range w.Between(a.ledger.Archived, pgwal.BoundAfter(w.Newest())) {
-		if time.Since(began) > askTime || a.s.run.Granted() { // the ledger may have changed, or the server may be promoted
+		if time.Since(began) > pgclient.AskTime || a.s.run.Granted() { // the ledger may have changed, or the server may be promoted
 			break
 		}
 		switch has := pgwal.InSorted(w.Files, name); {

@@ -8,17 +8,18 @@ import (
 	"io"
 	"strings"
 
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 )
 
 // walPeers are the other members, as sources of unarchived segments.
 type walPeers struct {
-	sessions map[string]*session // by node
-	current  func() bool         // reports whether the local server is still the same
+	sessions map[string]*pgclient.Session // by node
+	current  func() bool                  // reports whether the local server is still the same
 }
 
 func (s *backups) walPeers(now *backupView) walPeers {
-	peers := walPeers{map[string]*session{}, func() bool {
+	peers := walPeers{map[string]*pgclient.Session{}, func() bool {
 		later := s.situation()
 		return later.runsMember() && later.report.Run == now.report.Run && !s.instance.Suspended()
 	}}
@@ -33,7 +34,7 @@ func (s *backups) walPeers(now *backupView) walPeers {
 
 func (p walPeers) close() {
 	for _, c := range p.sessions {
-		c.close()
+		c.Close()
 	}
 }
 
@@ -42,7 +43,7 @@ func (p walPeers) close() {
 func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds bool) (bound string, asked bool) {
 	for _, peer := range now.view.Peers {
 		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
-			row, err := c.row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",
+			row, err := c.Row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",
 				(select min(left(name, 24) collate "C") from pg_ls_archive_statusdir() where name ~ '^[0-9A-F]{24}[.]ready$'))`)
 			if err != nil {
 				return "", true
@@ -56,9 +57,9 @@ func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds
 // fetch copies a segment from any member that has all of it.
 func (p walPeers) fetch(ctx context.Context, w *pgwal.Listing, name string) error {
 	for node, c := range p.sessions {
-		row, err := c.row(ctx, 1, "select count(*) > 0 from pg_ls_archive_statusdir() where name in ('"+name+".ready', '"+name+".done')")
+		row, err := c.Row(ctx, 1, "select count(*) > 0 from pg_ls_archive_statusdir() where name in ('"+name+".ready', '"+name+".done')")
 		if err != nil {
-			c.close()
+			c.Close()
 			delete(p.sessions, node)
 		} else if row[0] == "t" && pgwal.StoreSegment(w.Dir, name, w.Size, func(to io.Writer) error { return p.download(ctx, c, name, to) }) == nil {
 			return w.Mark(name, false)
@@ -68,10 +69,10 @@ func (p walPeers) fetch(ctx context.Context, w *pgwal.Listing, name string) erro
 }
 
 // download reads beyond the end, which proves that the file has not been recycled meanwhile.
-func (p walPeers) download(ctx context.Context, c *session, name string, to io.Writer) error {
+func (p walPeers) download(ctx context.Context, c *pgclient.Session, name string, to io.Writer) error {
 	const chunk = 512 << 10
 	for at := 0; ; at += chunk {
-		row, err := c.row(ctx, 1, fmt.Sprintf("select encode(pg_read_binary_file('pg_wal/%s', %d, %d), 'hex')", name, at, chunk))
+		row, err := c.Row(ctx, 1, fmt.Sprintf("select encode(pg_read_binary_file('pg_wal/%s', %d, %d), 'hex')", name, at, chunk))
 		switch {
 		case !p.current():
 			return errors.New("the local server has stopped")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
@@ -135,10 +136,10 @@ func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
 	}
 	name := ledgerAttribute(now.config.clone)
 	for _, p := range now.view.Peers {
-		if p.Node != now.config.node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < askTime {
+		if p.Node != now.config.node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < pgclient.AskTime {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, askTime)
+		limited, cancel := context.WithTimeout(ctx, pgclient.AskTime)
 		_ = a.s.instance.SetAttribute(limited, name, value) // a later view shows a failure
 		cancel()
 		a.sent, a.sentAt = text, time.Now()

@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 )
 
 // This file decodes a postgres.BackupCall, and encodes its answer.
@@ -52,7 +53,7 @@ func answerBackupCall(
 	if json.Unmarshal(in, &call) != nil || !callToken.MatchString(call.Token) {
 		return nil, statusBadParameter
 	}
-	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-askTime)
+	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-pgclient.AskTime)
 	defer cancel()
 	answer, err := serve(ctx, call)
 	if err != nil {

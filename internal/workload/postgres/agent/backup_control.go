@@ -135,8 +135,8 @@ func (s *backups) flushArchive(ctx context.Context) error {
 		return errNotPrimary
 	}
 	c := s.instance.LocalSession()
-	defer c.close()
-	row, err := c.row(ctx, 1, `begin; set local synchronous_commit = local; select txid_current(); commit;
+	defer c.Close()
+	row, err := c.Row(ctx, 1, `begin; set local synchronous_commit = local; select txid_current(); commit;
 		select pg_walfile_name(pg_switch_wal() - 1)`)
 	if err != nil {
 		return fmt.Errorf("end the current segment of WAL: %w", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
@@ -23,14 +24,14 @@ func (b backedUp) Snapshot() (*snapshot, *backupSettings) {
 	return &now.snapshot, &now.config.backup
 }
 
-func (b backedUp) Settings() *backupSettings           { return &b.s.latest.Load().backup }
-func (b backedUp) Suspended() bool                     { return b.s.suspended.Load() }
-func (b backedUp) InMaintenance() bool                 { return b.s.env.InMaintenance() }
-func (b backedUp) Wake()                               { b.s.wake() }
-func (b backedUp) Log(line string)                     { b.s.output(line) }
-func (b backedUp) LocalSession() *session              { return b.s.localSession() }
-func (b backedUp) SessionOn(p types.PeerView) *session { return b.s.sessionOn(p) }
-func (b backedUp) Scope() types.Scope                  { return b.s.env.Scope() }
+func (b backedUp) Settings() *backupSettings                    { return &b.s.latest.Load().backup }
+func (b backedUp) Suspended() bool                              { return b.s.suspended.Load() }
+func (b backedUp) InMaintenance() bool                          { return b.s.env.InMaintenance() }
+func (b backedUp) Wake()                                        { b.s.wake() }
+func (b backedUp) Log(line string)                              { b.s.output(line) }
+func (b backedUp) LocalSession() *pgclient.Session              { return b.s.localSession() }
+func (b backedUp) SessionOn(p types.PeerView) *pgclient.Session { return b.s.sessionOn(p) }
+func (b backedUp) Scope() types.Scope                           { return b.s.env.Scope() }
 
 func (b backedUp) Launch(path string, args []string) (*pgdata.Process, error) {
 	return b.s.launch(path, args, "")

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
@@ -28,8 +29,8 @@ type backupHost interface {
 	// SetAttribute publishes an attribute of this node, or removes it if value is nil.
 	SetAttribute(ctx context.Context, name string, value *string) error
 
-	LocalSession() *session
-	SessionOn(p types.PeerView) *session
+	LocalSession() *pgclient.Session
+	SessionOn(p types.PeerView) *pgclient.Session
 	// Launch starts a program as PostgreSQL's account, and keeps its output.
 	Launch(path string, args []string) (*pgdata.Process, error)
 	Scope() types.Scope

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
@@ -89,12 +90,12 @@ func (s *supervisor) endConfirmation() {
 // commit that waits is proof enough.
 func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, onlyRises bool) (postgres.LSN, error) {
 	c := s.localSession()
-	defer c.close()
+	defer c.Close()
 	query := fmt.Sprintf(`select current_setting('synchronous_standby_names') = '%[1]s' and not exists
 		(select from pg_stat_replication where sync_priority > 0 and strpos('%[1]s', application_name) = 0)`, names)
 	for began := time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
-		c.close()
-		row, err := c.row(ctx, 1, query)
+		c.Close()
+		row, err := c.Row(ctx, 1, query)
 		if err != nil {
 			return 0, err
 		}
@@ -107,11 +108,11 @@ func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, on
 	}
 	flagSet := !wasAlone || onlyRises && s.seeCommitWait(ctx, c)
 	for i := 0; !flagSet && i < 2; i++ {
-		if _, err := c.run(ctx, "checkpoint"); err != nil {
+		if _, err := c.Run(ctx, "checkpoint"); err != nil {
 			return 0, err
 		}
 	}
-	row, err := c.row(ctx, 1, "select pg_current_wal_flush_lsn()")
+	row, err := c.Row(ctx, 1, "select pg_current_wal_flush_lsn()")
 	if err != nil {
 		return 0, err
 	}
@@ -123,7 +124,7 @@ const lockingCommit = "set local synchronous_commit = on; select from pg_am limi
 
 // seeCommitWait reports whether a commit has waited for a standby. It commits until the observer
 // sees one wait, because the database may be idle.
-func (s *supervisor) seeCommitWait(ctx context.Context, observer *session) bool {
+func (s *supervisor) seeCommitWait(ctx context.Context, observer *pgclient.Session) bool {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	writing, cancel := context.WithCancel(ctx)
@@ -131,13 +132,13 @@ func (s *supervisor) seeCommitWait(ctx context.Context, observer *session) bool 
 	began := time.Now()
 	wg.Go(func() {
 		writer := s.localSession()
-		defer writer.close()
+		defer writer.Close()
 		for ; writing.Err() == nil; pause(writing, time.Millisecond) {
-			_, _ = writer.rows(ctx, lockingCommit) // after a failure, the observer sees nothing
+			_, _ = writer.Rows(ctx, lockingCommit) // after a failure, the observer sees nothing
 		}
 	})
 	for ; time.Since(began) < sightTime; pause(ctx, time.Millisecond) {
-		row, err := observer.row(ctx, 1, "select exists (select from pg_stat_get_activity(null) where wait_event = 'SyncRep')")
+		row, err := observer.Row(ctx, 1, "select exists (select from pg_stat_get_activity(null) where wait_event = 'SyncRep')")
 		if err != nil || row[0] == "t" {
 			return err == nil
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -34,7 +35,7 @@ func (s *supervisor) storeFinal(ctx context.Context) error {
 	if !control.StoppedAsPrimary() {
 		return errors.New("the server has written no shutdown checkpoint")
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, pgclient.AskTime)
 	defer cancel()
 	if err = s.look(ctx); err != nil || !s.isRecordedPrimary() {
 		return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
@@ -72,8 +73,8 @@ func (s *supervisor) findSource(ctx context.Context) (*source, error) {
 		return nil, errNoPrimary
 	}
 	c := s.sessionOn(peer)
-	defer c.close()
-	row, err := c.row(ctx, 7, fmt.Sprintf(sourceQuery, slotOf(s.peer(s.config.node))))
+	defer c.Close()
+	row, err := c.Row(ctx, 7, fmt.Sprintf(sourceQuery, slotOf(s.peer(s.config.node))))
 	if err == nil && row[0] != s.record.Primary.ID {
 		err = errors.New("another server answers there")
 	} else if err == nil && row[5] == "" {
@@ -104,12 +105,12 @@ func (r *repairs) noteSource(err error) {
 func (r *repairs) obstructed() bool { return r.obstacle != "" && time.Since(r.refused) > startingTime }
 
 // heal repairs a member that cannot follow the primary. acted is false if it only has to wait.
-func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bool, err error) {
+func (s *supervisor) heal(ctx context.Context, p pgclient.Probe) (now statement, acted bool, err error) {
 	r := &s.repair
-	if r.since.IsZero() || p.replayed != r.replayed {
-		r.replayed, r.since = p.replayed, time.Now()
+	if r.since.IsZero() || p.Replayed != r.replayed {
+		r.replayed, r.since = p.Replayed, time.Now()
 	}
-	if p.id == "" && s.server != nil && time.Since(s.heard) < time.Second { // it is about to answer
+	if p.ID == "" && s.server != nil && time.Since(s.heard) < time.Second { // it is about to answer
 		return now, false, nil
 	}
 	from, err := s.findSource(ctx)
@@ -118,11 +119,11 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 		return now, false, nil
 	}
 	at, why := s.reached(ctx, p), ""
-	if from.streams && p.id == "" || at != r.checkpoint {
+	if from.streams && p.ID == "" || at != r.checkpoint {
 		r.checkpoint, r.since = at, time.Now()
 	}
-	end := pgwal.Point{LSN: p.position}
-	if p.id == "" && !from.history.Excludes(at) {
+	end := pgwal.Point{LSN: p.Position}
+	if p.ID == "" && !from.history.Excludes(at) {
 		end = s.muteEnd(ctx, from)
 		at = end
 	}
@@ -134,10 +135,10 @@ func (s *supervisor) heal(ctx context.Context, p probe) (now statement, acted bo
 		return now, true, s.attempt(ctx, now, func(ctx context.Context) error { return s.rewind(ctx, from, at) })
 	case from.streams && s.failedStarts == 0: // it may admit no query, but it is sound
 		return now, false, nil
-	case stalled > stallTime && end.LSN != 0 && end.LSN < from.oldest, stalled > muteTime && p.position != 0 && p.replayed < from.oldest,
+	case stalled > stallTime && end.LSN != 0 && end.LSN < from.oldest, stalled > muteTime && p.Position != 0 && p.Replayed < from.oldest,
 		stalled > startingTime && s.cannotSend(ctx, from, end.LSN):
 		why = "the primary has removed WAL that it needs"
-	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.id == "" && stalled > muteTime) && !s.misconfigured():
+	case !r.copied && (s.failedStarts >= hopelessStarts || s.server != nil && p.ID == "" && stalled > muteTime) && !s.misconfigured():
 		why = "its server does not start"
 	default:
 		return now, false, nil
@@ -179,8 +180,8 @@ func missingStart(d pgdata.Directory, segment uint64) postgres.LSN {
 }
 
 // reached returns how far the data files have got, or a zero point if that is unknown.
-func (s *supervisor) reached(ctx context.Context, p probe) pgwal.Point {
-	if p.id == "" {
+func (s *supervisor) reached(ctx context.Context, p pgclient.Probe) pgwal.Point {
+	if p.ID == "" {
 		control, err := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path())
 		if err != nil {
 			return pgwal.Point{}
@@ -189,14 +190,14 @@ func (s *supervisor) reached(ctx context.Context, p probe) pgwal.Point {
 	}
 	// The timeline is read after the position. Otherwise the server might cross a fork in between.
 	c := s.localSession()
-	c.target += " replication=true"
-	defer c.close()
-	row, err := c.row(ctx, 2, "IDENTIFY_SYSTEM")
+	c.Target += " replication=true"
+	defer c.Close()
+	row, err := c.Row(ctx, 2, "IDENTIFY_SYSTEM")
 	if err == nil {
-		return pgwal.Point{Timeline: pgdata.ParseNumber(row[1]), LSN: p.replayed}
+		return pgwal.Point{Timeline: pgdata.ParseNumber(row[1]), LSN: p.Replayed}
 	}
 	// A server that has diverged never receives the repair of postgres.Role.
-	if end, unread := s.readWAL(ctx); unread == nil && end.LSN == p.replayed {
+	if end, unread := s.readWAL(ctx); unread == nil && end.LSN == p.Replayed {
 		return pgwal.Point{Timeline: end.Timeline, LSN: end.LSN}
 	}
 	return pgwal.Point{}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 )
 
 // clientCheck does what a client of one server does.
@@ -53,12 +54,12 @@ func (c *clientCheck) run(ctx context.Context) error {
 	defer cancel()
 	var seen obstacles
 	session := c.supervisor.localSession()
-	session.patience, session.asClient = hangTime, true
-	defer session.close()
-	err := session.connect(ctx)
-	if refused := refusalIn(err); refused != nil && !strings.HasPrefix(refused.Code, "57") {
-		session.asClient = false // a setting of the database may keep clients out
-		if err = session.connect(ctx); err == nil && !strings.HasPrefix(refused.Code, "53") && !isAboutRole(refused) {
+	session.Patience, session.AsClient = hangTime, true
+	defer session.Close()
+	err := session.Connect(ctx)
+	if refused := pgclient.RefusalIn(err); refused != nil && !strings.HasPrefix(refused.Code, "57") {
+		session.AsClient = false // a setting of the database may keep clients out
+		if err = session.Connect(ctx); err == nil && !strings.HasPrefix(refused.Code, "53") && !pgclient.IsAboutRole(refused) {
 			seen.refusal = "it refuses new sessions: " + refused.Message
 		}
 	}
@@ -66,7 +67,7 @@ func (c *clientCheck) run(ctx context.Context) error {
 	if loggedOn {
 		idle, err = c.examine(ctx, session, &seen)
 	}
-	switch refused := refusalIn(err); {
+	switch refused := pgclient.RefusalIn(err); {
 	case err == nil:
 	case errors.As(err, new(*pgproto3.ExceededMaxBodyLenErr)): // the postmaster says this in an old protocol
 		seen.busy, err = "it cannot start a process for a new session", nil
@@ -76,7 +77,7 @@ func (c *clientCheck) run(ctx context.Context) error {
 		err = fmt.Errorf("the server accepts no session: %w", err)
 	case strings.HasPrefix(refused.Code, "53"):
 		seen.busy, err = refused.Message, nil
-	case isAboutServer(refused):
+	case pgclient.IsAboutServer(refused):
 		err = errors.New("the server refuses new sessions: " + refused.Message)
 	case refused.Code == lockNotAvailable && !loggedOn:
 		err = errLocked
@@ -91,8 +92,8 @@ func (c *clientCheck) run(ctx context.Context) error {
 
 // examine finds out whether commits succeed, and whether the server is idle. It commits only if
 // writers wait while the WAL stands still, so an idle database gets no WAL to archive.
-func (c *clientCheck) examine(ctx context.Context, session *session, seen *obstacles) (idle bool, err error) {
-	rows, err := session.run(ctx, clientQuery)
+func (c *clientCheck) examine(ctx context.Context, session *pgclient.Session, seen *obstacles) (idle bool, err error) {
+	rows, err := session.Run(ctx, clientQuery)
 	if err != nil {
 		return false, err
 	}
@@ -124,7 +125,7 @@ func (c *clientCheck) examine(ctx context.Context, session *session, seen *obsta
 	case c.waits > 1 && (!report.Strict || !report.Alone):
 		seen.refusal = "its commits wait for a standby that does not confirm them"
 	case still && writersWait:
-		_, err = session.run(ctx, commitStatement)
+		_, err = session.Run(ctx, commitStatement)
 	}
 	return still && waiter == "" && !writersWait, err
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -59,12 +60,12 @@ func lockQueryFor(database string) string {
 // No session can log on while a shared catalog is locked, but that of the loop is open. A lock in the
 // loop's own database can block its query. Then a session in another database can log on.
 func (s *supervisor) findLock(ctx context.Context) *catalogLock {
-	rows, err := s.local.rows(ctx, lockQueryFor("(select datid from pg_stat_get_activity(pg_backend_pid()))"))
+	rows, err := s.local.Rows(ctx, lockQueryFor("(select datid from pg_stat_get_activity(pg_backend_pid()))"))
 	if err != nil {
 		other := s.localSession()
-		other.target += " dbname=template1"
-		defer other.close()
-		rows, _ = other.rows(ctx, lockQueryFor("(select oid from pg_database where datname = 'postgres')")) // then the server is silent
+		other.Target += " dbname=template1"
+		defer other.Close()
+		rows, _ = other.Rows(ctx, lockQueryFor("(select oid from pg_database where datname = 'postgres')")) // then the server is silent
 	}
 	if len(rows) == 0 {
 		return nil
@@ -127,6 +128,6 @@ func (w *lockWatch) report(f *findings) {
 }
 
 func isLockTimeout(err error) bool {
-	refused := refusalIn(err)
+	refused := pgclient.RefusalIn(err)
 	return refused != nil && refused.Code == lockNotAvailable
 }

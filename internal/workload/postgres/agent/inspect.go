@@ -156,14 +156,14 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 		return nil
 	}
 	c := s.localSession()
-	defer c.close()
+	defer c.Close()
 	if state == postgres.Streaming && !now.primary && now.record != nil {
 		var lacking []string
 		if lacking, failed = s.followSlots(ctx, c, now); failed == nil {
 			in.lackingSlots = lacking
 		}
 	}
-	rows, err := c.rows(ctx, inspectionQuery)
+	rows, err := c.Rows(ctx, inspectionQuery)
 	if err != nil {
 		return err
 	}

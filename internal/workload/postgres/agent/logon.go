@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/secure/precis"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 )
 
 // This file keeps what clusd needs to log on, whatever users do to it in SQL.
@@ -29,20 +30,20 @@ type rescue struct {
 
 // chooseRole switches the loop's session to another superuser while postgres.Role is unusable, and
 // back afterwards. p and err are the result of a probe.
-func (s *supervisor) chooseRole(p probe, err error) error {
-	r, refused := &s.rescue, refusalIn(err)
-	r.superuser = cmp.Or(p.superuser, r.superuser, postgres.Superuser)
-	locked := refused != nil && isAboutRole(refused) && time.Since(r.switched) > askTime
+func (s *supervisor) chooseRole(p pgclient.Probe, err error) error {
+	r, refused := &s.rescue, pgclient.RefusalIn(err)
+	r.superuser = cmp.Or(p.Superuser, r.superuser, postgres.Superuser)
+	locked := refused != nil && pgclient.IsAboutRole(refused) && time.Since(r.switched) > pgclient.AskTime
 	switch {
-	case s.rescuer != "" && (p.soundRole || locked):
+	case s.rescuer != "" && (p.SoundRole || locked):
 		s.rescuer = ""
 	case locked:
 		s.rescuer, r.switched = r.superuser, time.Now()
 	default:
 		return nil
 	}
-	s.local.close()
-	s.local.user = s.rescuer
+	s.local.Close()
+	s.local.User = s.rescuer
 	return s.configure(false)
 }
 
@@ -56,14 +57,14 @@ const restoreRole = `do $$ declare d name; begin
 end $$`
 
 // keepLogons applies the secrets, and restores postgres.Role and the database postgres.
-func (s *supervisor) keepLogons(ctx context.Context, p probe) error {
+func (s *supervisor) keepLogons(ctx context.Context, p pgclient.Probe) error {
 	l := &s.leader
-	row, err := s.local.row(ctx, 2, `select (select rolpassword from pg_authid where rolname = '`+postgres.Role+`'),
+	row, err := s.local.Row(ctx, 2, `select (select rolpassword from pg_authid where rolname = '`+postgres.Role+`'),
 		(select datallowconn from pg_database where datname = 'postgres')`)
 	if err != nil {
 		return err
 	}
-	if changed := !p.soundRole || row[0] != l.hash; changed || l.replicationPassword != s.config.replicationPassword {
+	if changed := !p.SoundRole || row[0] != l.hash; changed || l.replicationPassword != s.config.replicationPassword {
 		hash, failed := s.setPassword(ctx, restoreRole, postgres.Role, s.config.replicationPassword)
 		if failed != nil {
 			return failed
@@ -103,11 +104,11 @@ func (s *supervisor) setPassword(ctx context.Context, format, role, password str
 
 // commitLocally waits for no standby, which may need the change to log on.
 func (s *supervisor) commitLocally(ctx context.Context, sql string) error {
-	if _, err := s.local.rows(ctx, "set synchronous_commit = local"); err != nil {
+	if _, err := s.local.Rows(ctx, "set synchronous_commit = local"); err != nil {
 		return err
 	}
-	_, err := s.local.rows(ctx, sql)
-	_, reset := s.local.rows(ctx, "reset synchronous_commit") // the probe looks at its source
+	_, err := s.local.Rows(ctx, sql)
+	_, reset := s.local.Rows(ctx, "reset synchronous_commit") // the probe looks at its source
 	return cmp.Or(err, reset)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
@@ -71,8 +72,8 @@ func (s *supervisor) readPosition(ctx context.Context) (postgres.Point, error) {
 	k := s.known()
 	end, err := s.readWAL(ctx)
 	if errors.Is(err, pgwal.ErrNoWAL) && s.server != nil { // a later PostgreSQL may have another format
-		if p, failed := s.ask(ctx); failed == nil && p.position != 0 && p.position == p.replayed {
-			end.Point, err = postgres.Point{LSN: p.position}, nil
+		if p, failed := s.ask(ctx); failed == nil && p.Position != 0 && p.Position == p.Replayed {
+			end.Point, err = postgres.Point{LSN: p.Position}, nil
 		}
 	}
 	if k.own = nil; err == nil {
@@ -115,26 +116,26 @@ func (s *supervisor) gatherPositions(ctx context.Context) map[rule.Member]postgr
 	}
 	for m, p := range s.probeAll(ctx, silent) {
 		// What a server has received may end inside a record.
-		if p.position != 0 && (p.position == p.replayed || p.starved) {
-			all[m] = postgres.Point{LSN: p.replayed}
+		if p.Position != 0 && (p.Position == p.Replayed || p.Starved) {
+			all[m] = postgres.Point{LSN: p.Replayed}
 		}
 	}
 	return all
 }
 
 // probeAll returns the answers of the members on other nodes that are up.
-func (s *supervisor) probeAll(ctx context.Context, members []rule.Member) map[rule.Member]probe {
+func (s *supervisor) probeAll(ctx context.Context, members []rule.Member) map[rule.Member]pgclient.Probe {
 	ctx, cancel := context.WithTimeout(ctx, shortcutTime)
 	defer cancel()
-	answers := map[rule.Member]probe{}
+	answers := map[rule.Member]pgclient.Probe{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, m := range members {
 		if peer := s.peer(m.Node); peer.Up && m.Node != s.config.node {
 			wg.Go(func() {
 				c := s.sessionOn(peer)
-				defer c.close()
-				if p, err := c.probe(ctx); err == nil && p.id == m.ID {
+				defer c.Close()
+				if p, err := c.Probe(ctx); err == nil && p.ID == m.ID {
 					mu.Lock()
 					defer mu.Unlock()
 					answers[m] = p

@@ -144,14 +144,14 @@ func (m mover) awaitSlots(ctx context.Context, deadline time.Time) (refusal stri
 		return ""
 	}
 	local, target := m.s.localSession(), m.s.sessionOn(m.target)
-	defer local.close()
-	defer target.close()
+	defer local.Close()
+	defer target.Close()
 	for ; ctx.Err() == nil; pause(ctx, slowTick) {
-		row, err := local.row(ctx, 1, "select array("+usableSlots+")")
+		row, err := local.Row(ctx, 1, "select array("+usableSlots+")")
 		if err != nil || row[0] == "{}" {
 			return ""
 		}
-		row, err = target.row(ctx, 1, fmt.Sprintf(
+		row, err = target.Row(ctx, 1, fmt.Sprintf(
 			"select array_to_string(array(select unnest('%s'::name[]) except %s and synced order by 1), ', ')", row[0], usableSlots))
 		switch {
 		case err == nil && row[0] == "":
@@ -164,8 +164,8 @@ func (m mover) awaitSlots(ctx context.Context, deadline time.Time) (refusal stri
 		}
 		// A slot advances at such a record, which the server otherwise writes every 15 s. The reload
 		// wakes the process that copies slots, which sleeps for up to 30 s.
-		_, _ = local.rows(ctx, "select pg_log_standby_snapshot()")
-		_, _ = target.rows(ctx, "select pg_reload_conf()")
+		_, _ = local.Rows(ctx, "select pg_log_standby_snapshot()")
+		_, _ = target.Rows(ctx, "select pg_reload_conf()")
 	}
 	return ""
 }
@@ -179,8 +179,8 @@ func (m mover) flush(ctx context.Context) error {
 	defer cancel()
 	wg.Go(func() { m.endAutovacuum(ctx) })
 	local := m.s.localSession()
-	defer local.close()
-	rows, err := local.run(ctx, "checkpoint; select pg_current_wal_flush_lsn()")
+	defer local.Close()
+	rows, err := local.Run(ctx, "checkpoint; select pg_current_wal_flush_lsn()")
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (m mover) flush(ctx context.Context) error {
 	last := flushTime
 	for range maxRepeats {
 		began := time.Now()
-		_, err = local.run(ctx, "checkpoint")
+		_, err = local.Run(ctx, "checkpoint")
 		took := time.Since(began)
 		if err != nil || took < shortCheckpoint || took >= last {
 			break
@@ -209,9 +209,9 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 	ctx, cancel := context.WithTimeout(ctx, restartpointTime)
 	defer cancel()
 	standby := m.s.sessionOn(peer)
-	defer standby.close()
+	defer standby.Close()
 	for began := time.Now(); time.Since(began) < lagTime; pause(ctx, types.Pause(time.Since(began))) {
-		row, err := standby.row(ctx, 1, "select pg_last_wal_replay_lsn()")
+		row, err := standby.Row(ctx, 1, "select pg_last_wal_replay_lsn()")
 		if err != nil {
 			return err
 		}
@@ -219,7 +219,7 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 			break
 		}
 	}
-	_, err := standby.run(ctx, "checkpoint")
+	_, err := standby.Run(ctx, "checkpoint")
 	return err
 }
 
@@ -227,8 +227,8 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 // checkpoint writes them, and the shutdown would end them anyway.
 func (m mover) endAutovacuum(ctx context.Context) {
 	local := m.s.localSession()
-	defer local.close()
+	defer local.Close()
 	for ; ctx.Err() == nil; pause(ctx, slowTick) {
-		_, _ = local.rows(ctx, "select pg_terminate_backend(pid) from pg_stat_activity where backend_type = 'autovacuum worker'") // it only saves time
+		_, _ = local.Rows(ctx, "select pg_terminate_backend(pid) from pg_stat_activity where backend_type = 'autovacuum worker'") // it only saves time
 	}
 }

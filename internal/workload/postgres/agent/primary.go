@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 )
@@ -66,13 +67,13 @@ func (s *supervisor) lead(ctx context.Context) (statement, error) {
 	if isLockTimeout(err) {
 		s.watchLocks(ctx)
 	}
-	r := postgres.Report{State: postgres.Primary, Alone: s.alone(), PendingRestart: p.pendingRestart}
+	r := postgres.Report{State: postgres.Primary, Alone: s.alone(), PendingRestart: p.PendingRestart}
 	if err = cmp.Or(err, s.checkReload(p)); err != nil {
 		r.Detail = err.Error()
 	}
 	if f := s.fault.Load(); f != nil && s.env.InMaintenance() {
 		r.State, r.Detail = postgres.Broken, f.cause.Error()
-	} else if p.id == "" && time.Since(s.heard) > hangTime {
+	} else if p.ID == "" && time.Since(s.heard) > hangTime {
 		r.State = postgres.Broken // it cannot be supervised
 	}
 	if !s.env.InMaintenance() && s.portBlocked(ctx) {
@@ -93,11 +94,11 @@ func (s *supervisor) alone() bool {
 // promptStandbys writes one record of WAL when the server has taken other standbys. PostgreSQL
 // releases waiting commits only when a standby replies, and a standby without new WAL replies only
 // to a keepalive.
-func (s *supervisor) promptStandbys(ctx context.Context, p probe) {
-	changed := p.standbyNames != s.leader.prompted
-	s.leader.prompted = p.standbyNames
+func (s *supervisor) promptStandbys(ctx context.Context, p pgclient.Probe) {
+	changed := p.StandbyNames != s.leader.prompted
+	s.leader.prompted = p.StandbyNames
 	if changed && len(s.replication.told) > 0 {
-		_, _ = s.local.rows(ctx, "set local synchronous_commit = local; select txid_current()") // a keepalive follows anyway
+		_, _ = s.local.Rows(ctx, "set local synchronous_commit = local; select txid_current()") // a keepalive follows anyway
 	}
 }
 
@@ -114,7 +115,7 @@ func (s *supervisor) raiseFloor(ctx context.Context) error {
 		}
 	}
 	if len(s.replication.told) == 0 {
-		row, err := s.local.row(ctx, 1, "select pg_current_wal_flush_lsn()")
+		row, err := s.local.Row(ctx, 1, "select pg_current_wal_flush_lsn()")
 		if err != nil {
 			return err
 		}
@@ -128,8 +129,8 @@ func (s *supervisor) raiseFloor(ctx context.Context) error {
 }
 
 // checkReload reports a server that has not taken the told standbys for a while.
-func (s *supervisor) checkReload(p probe) error {
-	if l := &s.leader; p.standbyNames == standbyNames(s.replication.told, s.config.strict) || l.reloaded.IsZero() {
+func (s *supervisor) checkReload(p pgclient.Probe) error {
+	if l := &s.leader; p.StandbyNames == standbyNames(s.replication.told, s.config.strict) || l.reloaded.IsZero() {
 		l.reloaded = time.Now()
 	} else if time.Since(l.reloaded) > callTime {
 		return errNoReload
@@ -138,7 +139,7 @@ func (s *supervisor) checkReload(p probe) error {
 }
 
 // keepStandbys takes the steps that rule.Next names, until it has to wait.
-func (s *supervisor) keepStandbys(ctx context.Context, p probe) error {
+func (s *supervisor) keepStandbys(ctx context.Context, p pgclient.Probe) error {
 	l := &s.leader
 	if err := s.settle(ctx, p); err != nil {
 		return err
@@ -179,8 +180,8 @@ func (s *supervisor) keepStandbys(ctx context.Context, p probe) error {
 
 // settle restores what rule.Next takes for granted: the server was told what the supervisor
 // believes.
-func (s *supervisor) settle(ctx context.Context, p probe) error {
-	if p.overridden { // the server may have committed alone
+func (s *supervisor) settle(ctx context.Context, p pgclient.Probe) error {
+	if p.Overridden { // the server may have committed alone
 		s.log("another file overrides a setting of replication, so it is corrected")
 		if err := s.storeStandbys(ctx, nil); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -151,7 +152,7 @@ func (s *supervisor) handOver(before rule.Record, all map[rule.Member]postgres.P
 	if _, err = s.readPosition(ctx); err == nil {
 		err = s.publish(ctx, s.voice.last)
 	}
-	for began := time.Now(); err == nil && time.Since(began) < askTime; pause(ctx, quickTick) {
+	for began := time.Now(); err == nil && time.Since(began) < pgclient.AskTime; pause(ctx, quickTick) {
 		if err = s.look(ctx); err != nil || !s.isRecordedPrimary() {
 			break
 		}
@@ -207,7 +208,7 @@ func (s *supervisor) awaitPromotion(ctx context.Context) error {
 		}
 		replayed := v.replayed
 		switch p := s.unblockReplay(ctx); {
-		case p.id != "" && !p.standby:
+		case p.ID != "" && !p.Standby:
 			s.log("the server is the primary")
 			return s.beginTerm(ctx)
 		case v.replayed != replayed || !v.answered || s.suspended.Load():
@@ -224,7 +225,7 @@ func (s *supervisor) awaitPromotion(ctx context.Context) error {
 
 // beginTerm notes where the new timeline has begun.
 func (s *supervisor) beginTerm(ctx context.Context) error {
-	row, err := s.local.row(ctx, 1, "select pg_current_wal_flush_lsn()")
+	row, err := s.local.Row(ctx, 1, "select pg_current_wal_flush_lsn()")
 	if err != nil {
 		return err
 	}

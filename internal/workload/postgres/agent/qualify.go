@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
@@ -53,7 +54,7 @@ func (s *supervisor) qualify(ctx context.Context) (map[rule.Member]postgres.Poin
 		}
 		v := rule.Judge(*s.record, s.self.Member, all)
 		switch why := s.objectionTo(v); {
-		case v.Promote && own.LSN < s.record.Final && s.expects(s.record.Primary.Node) && time.Since(began) < askTime:
+		case v.Promote && own.LSN < s.record.Final && s.expects(s.record.Primary.Node) && time.Since(began) < pgclient.AskTime:
 		case v.Promote:
 			return all, nil
 		case v.Awaited != nil && s.isRecordedStandby() && s.expectsEnough(v.Awaited) && time.Since(began) < answerTime:
@@ -136,7 +137,7 @@ func (s *supervisor) patienceWith(all map[rule.Member]postgres.Point) time.Durat
 	case slices.ContainsFunc(r.Silent(all), func(m rule.Member) bool { return s.expects(m.Node) }):
 		return answerTime
 	case len(r.Standbys) == 0 && r.Began && slices.ContainsFunc(s.view.Peers, func(p types.PeerView) bool { return s.expects(p.Node) }):
-		return askTime // they may have streamed without being recorded
+		return pgclient.AskTime // they may have streamed without being recorded
 	}
 	return 0
 }
@@ -150,7 +151,7 @@ func (s *supervisor) awaitReplay(ctx context.Context) error {
 		if err := s.ensureServer(); err != nil {
 			return err
 		}
-		if p := s.unblockReplay(ctx); p.position != 0 {
+		if p := s.unblockReplay(ctx); p.Position != 0 {
 			return nil
 		}
 	}
@@ -159,10 +160,10 @@ func (s *supervisor) awaitReplay(ctx context.Context) error {
 
 // unblockReplay probes a server that is about to be promoted, and ends the sessions of its clients
 // if its replay waits for one of them.
-func (s *supervisor) unblockReplay(ctx context.Context) probe {
+func (s *supervisor) unblockReplay(ctx context.Context) pgclient.Probe {
 	p, _ := s.ask(ctx) // a silent server is restarted
-	if p.standby && (p.blocked || p.paused) {
-		_, _ = s.local.rows(ctx, `select pg_terminate_backend(pid) from pg_stat_activity
+	if p.Standby && (p.Blocked || p.Paused) {
+		_, _ = s.local.Rows(ctx, `select pg_terminate_backend(pid) from pg_stat_activity
 			where backend_type = 'client backend' and pid <> pg_backend_pid(); select pg_wal_replay_resume()`) // likewise
 	}
 	return p

@@ -163,10 +163,10 @@ func (s *supervisor) onSource(ctx context.Context, from *source, sql string) (ro
 	limited, cancel := context.WithTimeout(ctx, stopTime)
 	defer cancel()
 	c, done := s.sessionOn(from.peer), make(chan struct{})
-	defer c.close()
+	defer c.Close()
 	go func() {
 		defer close(done)
-		if rows, err = c.run(limited, sql); err != nil {
+		if rows, err = c.Run(limited, sql); err != nil {
 			err = fmt.Errorf("ask the primary on %s: %w", from.peer.Name, err)
 		}
 	}()

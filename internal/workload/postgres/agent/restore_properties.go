@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -42,7 +43,7 @@ func keepProperties(ctx context.Context, now *backupView, b backRest, c catalog)
 
 // answerReadProperties carries out postgres.ReadProperties.
 func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte {
-	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-askTime)
+	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-pgclient.AskTime)
 	defer cancel()
 	c, err := readCatalog(ctx, call)
 	answer := postgres.PropertiesAnswer{Saved: c.properties()}

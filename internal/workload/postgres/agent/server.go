@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/resmon/types"
 )
@@ -93,7 +94,7 @@ func (s *supervisor) kill(ctx context.Context) error {
 	s.endConfirmation()
 	s.endPreparation()
 	s.findings.set(postgres.SlotLost, "", "") // the next primary reports it
-	s.local.close()
+	s.local.Close()
 	err := killScope(ctx, s.env.Scope())
 	if ignoreDying(err) == nil {
 		s.server, s.dying = nil, err != nil
@@ -106,7 +107,7 @@ func (s *supervisor) stop(ctx context.Context) error {
 	if v := s.server; v != nil && v.end() == nil {
 		s.endConfirmation()
 		s.endPreparation()
-		s.local.close()
+		s.local.Close()
 		v.stopping.Store(true)
 		v.Signal(unix.SIGINT)
 		if err := s.awaitShutdown(ctx, v); err != nil {
@@ -145,7 +146,7 @@ func (s *supervisor) stopLimit(v *server) (phase string, limit time.Duration) {
 	replicated := s.record != nil && len(s.record.Standbys) > 0
 	switch state := control["Database cluster state"]; {
 	case state == "shut down" || state == "shut down in recovery":
-		return "its archiver or a replica", askTime
+		return "its archiver or a replica", pgclient.AskTime
 	case state == "shutting down" && replicated:
 		return "its checkpoint", checkpointTime
 	case state == "shutting down":

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/resmon/types"
 )
 
@@ -17,18 +18,18 @@ const (
 )
 
 // localSession returns a session with this node's server. Any goroutine may call it.
-func (s *supervisor) localSession() *session {
-	c := &session{target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.Sockets(), s.latest.Load().port)}
+func (s *supervisor) localSession() *pgclient.Session {
+	c := &pgclient.Session{Target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.Sockets(), s.latest.Load().port)}
 	if now := s.situation.Load(); now != nil {
-		c.major = now.programs.Major
+		c.Major = now.programs.Major
 	}
 	return c
 }
 
 // sessionOn returns a session with the server on another node, at its own address.
-func (s *supervisor) sessionOn(p types.PeerView) *session {
+func (s *supervisor) sessionOn(p types.PeerView) *pgclient.Session {
 	c := s.localSession()
-	c.target, c.password = s.target(p)+" require_auth=scram-sha-256", s.latest.Load().replicationPassword
+	c.Target, c.Password = s.target(p)+" require_auth=scram-sha-256", s.latest.Load().replicationPassword
 	return c
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
@@ -37,7 +38,7 @@ type trial struct {
 	control      string // the content of the control file
 
 	// If the real server runs, these reach it and hold its settings.
-	session *session
+	session *pgclient.Session
 	current pgconf.Choices
 
 	err error // a trial has had no outcome, so that no result counts
@@ -97,7 +98,7 @@ func (t *trial) loadLibraries(ctx context.Context, c pgconf.Choices) string {
 		return ""
 	}
 	// The classes 53 and 57 are those of a server that is full, starts or stops.
-	if answer := refusalIn(err); answer != nil &&
+	if answer := pgclient.RefusalIn(err); answer != nil &&
 		!strings.HasPrefix(answer.Code, "53") && !strings.HasPrefix(answer.Code, "57") && t.logOn(ctx, nil) == nil {
 		return answer.Message
 	}
@@ -107,12 +108,12 @@ func (t *trial) loadLibraries(ctx context.Context, c pgconf.Choices) string {
 
 func (t *trial) logOn(ctx context.Context, c pgconf.Choices) error {
 	with := *t.session
-	with.asClient = true
+	with.AsClient = true
 	for _, name := range sessionLibraries {
-		with.target += fmt.Sprintf(" %s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(c.Value(name)))
+		with.Target += fmt.Sprintf(" %s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(c.Value(name)))
 	}
-	defer with.close()
-	return with.connect(ctx)
+	defer with.Close()
+	return with.Connect(ctx)
 }
 
 // start runs the postmaster. rules is the path of its pg_hba.conf.

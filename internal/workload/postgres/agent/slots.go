@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
@@ -71,14 +72,14 @@ func (s *supervisor) forbidsBlindStart() bool {
 func (s *supervisor) endSlotSync(ctx context.Context) {
 	if s.slots.synchronize.Load() {
 		const end = "select pg_terminate_backend(pid) from pg_stat_activity where backend_type = 'slotsync worker'"
-		_, _ = s.local.rows(ctx, end) // its connection times out at the latest
+		_, _ = s.local.Rows(ctx, end) // its connection times out at the latest
 	}
 }
 
 // updateSlots makes a primary keep WAL for the other nodes, and for no former ones. It ends the
 // streams to nodes that are down, for which a shutdown would wait.
-func (s *supervisor) updateSlots(ctx context.Context, own probe) error {
-	if own.standby {
+func (s *supervisor) updateSlots(ctx context.Context, own pgclient.Probe) error {
+	if own.Standby {
 		return nil
 	}
 	var names, up []string
@@ -95,7 +96,7 @@ func (s *supervisor) updateSlots(ctx context.Context, own probe) error {
 			reserve = reserveSlot
 		}
 	}
-	_, err := s.local.rows(ctx, fmt.Sprintf(`select pg_terminate_backend(active_pid) from pg_replication_slots
+	_, err := s.local.Rows(ctx, fmt.Sprintf(`select pg_terminate_backend(active_pid) from pg_replication_slots
 		where %[3]s and active and slot_name <> all ('{%[2]s}');
 		select pg_drop_replication_slot(slot_name) from pg_replication_slots
 		where %[3]s and not active and (slot_name <> all ('{%[1]s}') and slot_name <> '%[4]s' or wal_status = 'lost');
@@ -124,8 +125,8 @@ const keepReserve = `select pg_drop_replication_slot(slot_name) from pg_replicat
 
 // followSlots brings the slots of a streaming standby up to date. It returns the failover slots
 // that its promotion would lose.
-func (s *supervisor) followSlots(ctx context.Context, local *session, now *situation) (lacking []string, err error) {
-	row, err := local.row(ctx, 2, keepReserve)
+func (s *supervisor) followSlots(ctx context.Context, local *pgclient.Session, now *situation) (lacking []string, err error) {
+	row, err := local.Row(ctx, 2, keepReserve)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +135,7 @@ func (s *supervisor) followSlots(ctx context.Context, local *session, now *situa
 		return nil, errNoPrimary
 	}
 	primary := s.sessionOn(now.view.Peers[at])
-	defer primary.close()
+	defer primary.Close()
 	if row[0] == "t" {
 		if err = advanceReserve(ctx, local, primary); err != nil {
 			return nil, err
@@ -149,13 +150,13 @@ func (s *supervisor) followSlots(ctx context.Context, local *session, now *situa
 
 // advanceReserve moves reserveSlot to the oldest slot of the primary, but not past the start of the
 // last checkpoint that both servers have.
-func advanceReserve(ctx context.Context, local, primary *session) error {
-	row, err := primary.row(ctx, 2, `select least(redo_lsn, (select min(restart_lsn) from pg_replication_slots
+func advanceReserve(ctx context.Context, local, primary *pgclient.Session) error {
+	row, err := primary.Row(ctx, 2, `select least(redo_lsn, (select min(restart_lsn) from pg_replication_slots
 		where `+isOwnSlot+` and wal_status <> 'lost')), checkpoint_lsn from pg_control_checkpoint() where not pg_is_in_recovery()`)
 	if err != nil {
 		return err
 	}
-	_, err = local.rows(ctx, fmt.Sprintf(`select pg_replication_slot_advance(slot_name, goal) from pg_replication_slots,
+	_, err = local.Rows(ctx, fmt.Sprintf(`select pg_replication_slot_advance(slot_name, goal) from pg_replication_slots,
 		(select least(pg_lsn(%d), case when pg_last_wal_replay_lsn() <= pg_lsn(%d) then redo_lsn end) goal from pg_control_checkpoint()) g
 		where slot_name = '%s' and goal > restart_lsn`, pgwal.ParseLSN(row[0]), pgwal.ParseLSN(row[1]), reserveSlot))
 	return err
@@ -163,13 +164,13 @@ func advanceReserve(ctx context.Context, local, primary *session) error {
 
 // followLogicalSlots has PostgreSQL copy the failover slots while there are any. The originals on
 // a former primary have the same names, so they must go first.
-func (s *supervisor) followLogicalSlots(ctx context.Context, local, primary *session) (lacking []string, err error) {
-	row, err := primary.row(ctx, 1, "select array("+usableSlots+") where not pg_is_in_recovery()")
+func (s *supervisor) followLogicalSlots(ctx context.Context, local, primary *pgclient.Session) (lacking []string, err error) {
+	row, err := primary.Row(ctx, 1, "select array("+usableSlots+") where not pg_is_in_recovery()")
 	if err != nil {
 		return nil, err
 	}
 	wanted := row[0] // the name of a slot has only letters, digits and underscores
-	row, err = local.row(ctx, 2, fmt.Sprintf(`select pg_drop_replication_slot(slot_name) from pg_replication_slots
+	row, err = local.Row(ctx, 2, fmt.Sprintf(`select pg_drop_replication_slot(slot_name) from pg_replication_slots
 		where slot_name = any ('%[1]s') and slot_type = 'logical' and not synced and not active and pg_is_in_recovery();
 		select exists (select from pg_replication_slots where synced),
 			array_to_string(array(select unnest('%[1]s'::name[]) except %[2]s and synced order by 1), ' ')`, wanted, usableSlots))

@@ -61,7 +61,7 @@ func (s *supervisor) listSlots(ctx context.Context) error {
 	if s.programs.Major < syncMajor {
 		return nil
 	}
-	row, err := s.local.row(ctx, 3, slotListQuery)
+	row, err := s.local.Row(ctx, 3, slotListQuery)
 	if err != nil {
 		return fmt.Errorf("list the failover slots: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -96,8 +97,8 @@ func (w *spaceWatch) step(ctx context.Context, now *situation) error {
 		err = errors.Join(err, w.freeWAL(ctx, now, disks[len(disks)-1]))
 	case slices.ContainsFunc(disks, pgdata.Disk.Short):
 		c := s.localSession()
-		defer c.close()
-		_, _ = c.run(ctx, "checkpoint") // a standby with a full disk may stop at any time
+		defer c.Close()
+		_, _ = c.Run(ctx, "checkpoint") // a standby with a full disk may stop at any time
 	}
 	return err
 }
@@ -154,9 +155,9 @@ const retentionQuery = `select concat_ws(' ', pg_walfile_name(pg_current_wal_lsn
 // checkpoint of the primary, so a standby that runs out of room gets one too.
 func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal pgdata.Disk) error {
 	c := w.s.localSession()
-	defer c.close()
+	defer c.Close()
 	if w.swept != now.report.Run {
-		if _, err := c.rows(ctx, dropUselessSlots); err != nil {
+		if _, err := c.Rows(ctx, dropUselessSlots); err != nil {
 			return err
 		}
 		w.swept = now.report.Run
@@ -180,14 +181,14 @@ func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal pgdata.Dis
 	}
 	recovers := wal.Room < wal.Comfortable() && time.Since(w.released) < pgdata.AftercareTime
 	if dropped || wal.Released || recovers || room < 3*wal.Unit {
-		row, failed := c.row(ctx, 1, retentionQuery)
+		row, failed := c.Row(ctx, 1, retentionQuery)
 		if failed != nil {
 			return failed
 		}
 		retention = append(retention, row[0])
 	}
 	if retention != nil && !slices.Equal(retention, w.retention) {
-		if _, err = c.run(ctx, "checkpoint"); err != nil {
+		if _, err = c.Run(ctx, "checkpoint"); err != nil {
 			return err
 		}
 	}
@@ -210,14 +211,14 @@ func (s *supervisor) roomForWAL(wal pgdata.Disk) uint64 {
 
 // dropHoardingSlots gives up the archived WAL that a primary keeps only for nodes that do not
 // stream. The loop creates their slots again. Such a node is copied when it returns.
-func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *situation, wal pgdata.Disk) (dropped bool, err error) {
+func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *pgclient.Session, now *situation, wal pgdata.Disk) (dropped bool, err error) {
 	listing, err := pgwal.List(w.s.dir)
 	if err != nil {
 		return false, err
 	}
 	hoarders := fmt.Sprintf("from pg_replication_slots where %s and not active and pg_lsn(%d) - restart_lsn > %d",
 		isOwnSlot, listing.Index(listing.Archived())*listing.Size, wal.ReserveSize())
-	row, err := c.row(ctx, 1, "select count(*) > 0 "+hoarders)
+	row, err := c.Row(ctx, 1, "select count(*) > 0 "+hoarders)
 	if err != nil {
 		return false, err
 	}
@@ -240,7 +241,7 @@ func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *session, now *sit
 	if time.Since(w.hoarding) < spareSlotTime {
 		hoarders += " and slot_name = any ('{" + strings.Join(absent, ",") + "}')"
 	}
-	rows, err := c.rows(ctx, "select slot_name, pg_drop_replication_slot(slot_name) "+hoarders)
+	rows, err := c.Rows(ctx, "select slot_name, pg_drop_replication_slot(slot_name) "+hoarders)
 	for _, slot := range rows {
 		w.s.log("the disk of %s is nearly full, so the WAL for the slot %s is given up", wal.Path, slot[0])
 	}

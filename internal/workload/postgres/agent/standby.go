@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 )
@@ -34,7 +35,7 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 	if !led && s.awaitsRewind() {
 		return statement{}, errors.New("it must be rewound, so it waits for the last primary, " + s.peer(s.record.Primary.Node).Name)
 	}
-	var p probe
+	var p pgclient.Probe
 	failed := s.ensureServer()
 	if failed == nil {
 		if err := s.configure(false); err != nil {
@@ -42,19 +43,19 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 		}
 		p, _ = s.ask(ctx) // checkHealth judges a server that stays silent
 	}
-	if p.id != "" && (!p.standby || p.paused) {
+	if p.ID != "" && (!p.Standby || p.Paused) {
 		s.log("the server was promoted by hand, or its replay is paused, so it is restarted")
 		return s.object(postgres.Report{State: postgres.Starting}, "its server is restarting"), s.leaveWrongState(ctx, p)
 	}
-	if p.overridden {
+	if p.Overridden {
 		s.written = ""
 	}
-	if led && p.id != "" && !p.streaming && s.checkSpace() == nil {
-		if killed, err := s.passTornRecord(ctx, p.replayed); killed {
+	if led && p.ID != "" && !p.Streaming && s.checkSpace() == nil {
+		if killed, err := s.passTornRecord(ctx, p.Replayed); killed {
 			return s.object(postgres.Report{State: postgres.Starting}, "its server is restarting"), err
 		}
 	}
-	if p.streaming && s.replication.upstream != "" {
+	if p.Streaming && s.replication.upstream != "" {
 		s.repair = repairs{}
 	} else if now, acted, err := s.heal(ctx, p); acted {
 		return now, err
@@ -67,8 +68,8 @@ func (s *supervisor) follow(ctx context.Context) (statement, error) {
 
 // leaveWrongState stops a server that does not replay. One that was promoted by hand may have
 // acknowledged commits of its own, so its directory ceases to be a member and is kept.
-func (s *supervisor) leaveWrongState(ctx context.Context, p probe) error {
-	if !p.standby && !s.isRecordedPrimary() {
+func (s *supervisor) leaveWrongState(ctx context.Context, p pgclient.Probe) error {
+	if !p.Standby && !s.isRecordedPrimary() {
 		if err := s.dir.Mark(pgdata.Marker{System: s.self.System}); err != nil {
 			return errors.Join(err, s.kill(ctx))
 		}
@@ -97,23 +98,23 @@ func (s *supervisor) aim() error {
 	return nil
 }
 
-func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
+func (s *supervisor) standbyStatement(ctx context.Context, p pgclient.Probe) statement {
 	primary, led := s.primaryPeer()
-	r := postgres.Report{State: postgres.Waiting, Synchronous: s.isRecordedStandby(), PendingRestart: p.pendingRestart}
+	r := postgres.Report{State: postgres.Waiting, Synchronous: s.isRecordedStandby(), PendingRestart: p.PendingRestart}
 	switch {
-	case p.id == "":
+	case p.ID == "":
 		r.State = postgres.Starting
 		if s.failedStarts > 1 {
 			r.State, r.Detail = postgres.Broken, s.lastEnd.Error()
 		} else if r.Synchronous && led && time.Since(s.heard) > blindTime {
 			r.Detail = "it confirms commits and can take over, but admits no query yet"
 		}
-	case p.streaming && led:
-		r.State, r.LagBytes = postgres.Streaming, uint64(max(p.sent, p.replayed)-p.replayed)
+	case p.Streaming && led:
+		r.State, r.LagBytes = postgres.Streaming, uint64(max(p.Sent, p.Replayed)-p.Replayed)
 	case led:
 		r.State, r.Detail = postgres.CatchingUp, s.repair.obstacle
-	case s.record == nil && p.position != 0:
-		r.Detail = fmt.Sprintf("its WAL ends at %X/%X", p.position>>32, uint32(p.position))
+	case s.record == nil && p.Position != 0:
+		r.Detail = fmt.Sprintf("its WAL ends at %X/%X", p.Position>>32, uint32(p.Position))
 	}
 	full := s.checkSpace()
 	if full != nil {
@@ -143,7 +144,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p probe) statement {
 		return s.offer(r, shortStandbyScore)
 	case s.isRecordedPrimary():
 		return s.offer(r, primaryScore)
-	case p.blocked || max(p.sent, p.position) > p.replayed+largeLag || hasFinding(s.findings.list(), postgres.MissingOnNode):
+	case p.Blocked || max(p.Sent, p.Position) > p.Replayed+largeLag || hasFinding(s.findings.list(), postgres.MissingOnNode):
 		return s.offer(r, lesserScore)
 	}
 	return s.offer(r, standbyScore)

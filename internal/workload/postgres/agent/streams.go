@@ -43,7 +43,7 @@ const streamsQuery = `select pid, lower(application_name), coalesce(host(client_
 	where application_name ~* '^clusd_([0-9a-f]{16}|nobody)$' order by pid`
 
 func (s *supervisor) readStreams(ctx context.Context) error {
-	rows, err := s.local.rows(ctx, streamsQuery)
+	rows, err := s.local.Rows(ctx, streamsQuery)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *supervisor) policeStreams(ctx context.Context) error {
 		exposed := slices.Contains(s.record.Exposed, st.name)
 		told := slices.ContainsFunc(s.replication.told, func(m rule.Member) bool { return m.ID == st.name })
 		if st.foreign() && (told || !exposed || !memberID.MatchString(st.name)) || !st.foreign() && st.stalled() {
-			_, err := s.local.rows(ctx, fmt.Sprint("select pg_terminate_backend(", pgdata.ParseNumber(st.pid), ")"))
+			_, err := s.local.Rows(ctx, fmt.Sprint("select pg_terminate_backend(", pgdata.ParseNumber(st.pid), ")"))
 			errs = append(errs, err)
 		}
 		if st.foreign() {

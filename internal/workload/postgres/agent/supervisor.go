@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
 	"clusd/resmon/types"
@@ -55,7 +56,7 @@ type supervisor struct {
 
 	server       *server // nil unless one may run
 	dying        bool    // see errDying
-	local        *session
+	local        *pgclient.Session
 	heard        time.Time // of the last answer of the server
 	lastEnd      error     // why the last server ended
 	failedStarts int
@@ -128,7 +129,7 @@ func (s *supervisor) begin() error {
 		}
 		s.loop()
 		s.endConfirmation()
-		s.local.close()
+		s.local.Close()
 		wg.Wait()
 	}()
 	return nil
@@ -285,11 +286,11 @@ func (s *supervisor) answer(r request) error {
 }
 
 // ask probes the local server.
-func (s *supervisor) ask(ctx context.Context) (probe, error) {
-	s.local.major = s.programs.Major
-	p, err := s.local.probe(ctx)
+func (s *supervisor) ask(ctx context.Context) (pgclient.Probe, error) {
+	s.local.Major = s.programs.Major
+	p, err := s.local.Probe(ctx)
 	if v := s.server; err == nil && v != nil {
-		s.heard, v.answered, v.replayed, s.failedStarts = time.Now(), true, p.replayed, 0
+		s.heard, v.answered, v.replayed, s.failedStarts = time.Now(), true, p.Replayed, 0
 		v.Log.NoteServing()
 	}
 	return p, errors.Join(err, s.chooseRole(p, err))

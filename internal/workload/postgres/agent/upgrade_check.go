@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -40,8 +41,8 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 		return facts, err
 	}
 	c := s.localSession()
-	defer c.close()
-	rows, err := c.run(ctx, upgradeQuery)
+	defer c.Close()
+	rows, err := c.Run(ctx, upgradeQuery)
 	if err != nil {
 		return facts, fmt.Errorf("ask its server: %w", err)
 	}
@@ -87,16 +88,16 @@ const earlyTableQuery = `select c.oid::regclass from pg_class c join pg_namespac
 var connectionQuoter = strings.NewReplacer(`\`, `\\`, `'`, `\'`)
 
 // checkTableNumbers refuses a table that pg_upgrade would leave empty without a word.
-func (s *supervisor) checkTableNumbers(ctx context.Context, c *session) error {
-	databases, err := c.run(ctx, "select datname from pg_database where datallowconn")
+func (s *supervisor) checkTableNumbers(ctx context.Context, c *pgclient.Session) error {
+	databases, err := c.Run(ctx, "select datname from pg_database where datallowconn")
 	if err != nil {
 		return fmt.Errorf("list the databases: %w", err)
 	}
 	for _, database := range databases {
 		inside := s.localSession()
-		inside.target += " dbname='" + connectionQuoter.Replace(database[0]) + "'"
-		tables, failed := inside.run(ctx, earlyTableQuery)
-		inside.close()
+		inside.Target += " dbname='" + connectionQuoter.Replace(database[0]) + "'"
+		tables, failed := inside.Run(ctx, earlyTableQuery)
+		inside.Close()
 		if failed != nil {
 			return fmt.Errorf("look into the database %q: %w", database[0], failed)
 		}
@@ -180,10 +181,10 @@ func (s *supervisor) admitChecker(ctx context.Context, superuser string) (err er
 	s.errands.checker.Store(&superuser)
 	s.wake()
 	c := s.localSession()
-	c.user = superuser
-	defer c.close()
+	c.User = superuser
+	defer c.Close()
 	for began := time.Now(); ctx.Err() == nil; pause(ctx, quickTick) {
-		_, err = c.rows(ctx, "select")
+		_, err = c.Rows(ctx, "select")
 		if err == nil || time.Since(began) > callTime {
 			break
 		}

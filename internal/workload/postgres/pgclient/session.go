@@ -1,4 +1,4 @@
-package agent
+package pgclient
 
 import (
 	"cmp"
@@ -17,36 +17,36 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 )
 
-// askTime limits a connection, and a query that does no work.
-const askTime = 2 * time.Second
+// AskTime limits a connection, and a query that does no work.
+const AskTime = 2 * time.Second
 
-// session is a connection of postgres.Role that opens when it is needed.
-type session struct {
-	target   string // a connection string
-	password string
-	user     string        // "" for postgres.Role
-	major    int           // of the server, or 0
-	patience time.Duration // with a new connection; 0 for askTime
-	asClient bool          // the settings of the database apply as they do to clients
+// Session is a connection of postgres.Role that opens when it is needed.
+type Session struct {
+	Target   string // a connection string
+	Password string
+	User     string        // "" for postgres.Role
+	Major    int           // of the server, or 0
+	Patience time.Duration // with a new connection; 0 for AskTime
+	AsClient bool          // the settings of the database apply as they do to clients
 
 	conn     *pgconn.PgConn
 	detoured time.Time // when conn was opened, unless that went the usual way
 }
 
-// connect opens the connection. Users can take all ordinary connections, and can drop the database
+// Connect opens the connection. Users can take all ordinary connections, and can drop the database
 // postgres. So it takes a detour if it must, but only for a while.
-func (c *session) connect(ctx context.Context) error {
-	if c.conn != nil && !c.conn.IsClosed() && (c.detoured.IsZero() || time.Since(c.detoured) < askTime) {
+func (c *Session) Connect(ctx context.Context) error {
+	if c.conn != nil && !c.conn.IsClosed() && (c.detoured.IsZero() || time.Since(c.detoured) < AskTime) {
 		return nil
 	}
-	c.close()
+	c.Close()
 	config, err := c.connectionConfig()
 	if err != nil {
 		return err
 	}
 	for c.detoured = (time.Time{}); ; c.detoured = time.Now() {
 		c.conn, err = pgconn.ConnectConfig(ctx, config)
-		switch refused := refusalIn(err); {
+		switch refused := RefusalIn(err); {
 		case refused == nil:
 			return err
 		case refused.Code == "53300" && config.RuntimeParams["replication"] == "":
@@ -60,12 +60,12 @@ func (c *session) connect(ctx context.Context) error {
 }
 
 // connectionConfig overrides the settings with which users could disturb the session.
-func (c *session) connectionConfig() (*pgconn.Config, error) {
-	config, err := pgconn.ParseConfig("dbname=postgres " + c.target)
+func (c *Session) connectionConfig() (*pgconn.Config, error) {
+	config, err := pgconn.ParseConfig("dbname=postgres " + c.Target)
 	if err != nil {
 		return nil, err
 	}
-	config.User, config.Password, config.ConnectTimeout = cmp.Or(c.user, postgres.Role), c.password, cmp.Or(c.patience, askTime)
+	config.User, config.Password, config.ConnectTimeout = cmp.Or(c.User, postgres.Role), c.Password, cmp.Or(c.Patience, AskTime)
 	config.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 		f := pgproto3.NewFrontend(r, w)
 		f.SetMaxBodyLen(2 * pgdata.MaxFileSize)
@@ -76,10 +76,10 @@ func (c *session) connectionConfig() (*pgconn.Config, error) {
 		"default_transaction_isolation": "read committed", "statement_timeout": "0", "idle_session_timeout": "0",
 		"lock_timeout": "1s", "log_statement": "none", "standard_conforming_strings": "on", "jit": "off",
 	}
-	if c.major >= 17 {
+	if c.Major >= 17 {
 		set["transaction_timeout"], set["event_triggers"] = "0", "off" // a trigger on logons may write
 	}
-	if !c.asClient {
+	if !c.AsClient {
 		set["default_transaction_read_only"], set["session_preload_libraries"], set["local_preload_libraries"] = "off", "", ""
 	}
 	maps.Copy(set, config.RuntimeParams) // those of the target
@@ -87,36 +87,37 @@ func (c *session) connectionConfig() (*pgconn.Config, error) {
 	return config, nil
 }
 
-// refusalIn returns the error that the server has sent, or nil.
-func refusalIn(err error) *pgconn.PgError {
+// RefusalIn returns the error that the server has sent, or nil.
+func RefusalIn(err error) *pgconn.PgError {
 	refused, _ := errors.AsType[*pgconn.PgError](err)
 	return refused
 }
 
-// isAboutRole reports whether a role is missing, may not log on, or lacks a right. A file that the
+// IsAboutRole reports whether a role is missing, may not log on, or lacks a right. A file that the
 // server may not read has the same code as a missing right, but another source reports it.
-func isAboutRole(e *pgconn.PgError) bool {
+func IsAboutRole(e *pgconn.PgError) bool {
 	checksRights := slices.Contains([]string{"aclchk.c", "guc.c", "guc_funcs.c", "miscinit.c", "postinit.c"}, e.File)
 	return strings.HasPrefix(e.Code, "28") || e.Code == "42501" && checksRights || e.Code == "42704"
 }
 
-// isAboutServer reports whether a server is shutting down, or its files are damaged.
-func isAboutServer(e *pgconn.PgError) bool {
-	return e.Code == "57P03" || strings.HasPrefix(e.Code, "58") || strings.HasPrefix(e.Code, "XX") || e.Code == "42501" && !isAboutRole(e)
+// IsAboutServer reports whether a server is shutting down, or its files are damaged.
+func IsAboutServer(e *pgconn.PgError) bool {
+	return e.Code == "57P03" || strings.HasPrefix(e.Code, "58") || strings.HasPrefix(e.Code, "XX") || e.Code == "42501" && !IsAboutRole(e)
 }
 
-func (c *session) close() {
+// Close ends the connection. The next query opens another.
+func (c *Session) Close() {
 	if c.conn != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), askTime)
+		ctx, cancel := context.WithTimeout(context.Background(), AskTime)
 		defer cancel()
 		_ = c.conn.Close(ctx) // the server may be gone
 		c.conn = nil
 	}
 }
 
-// run runs statements for as long as they take, and returns the rows of the last. NULL is "".
-func (c *session) run(ctx context.Context, sql string) (rows [][]string, err error) {
-	if err = c.connect(ctx); err != nil {
+// Run runs statements for as long as they take, and returns the rows of the last. NULL is "".
+func (c *Session) Run(ctx context.Context, sql string) (rows [][]string, err error) {
+	if err = c.Connect(ctx); err != nil {
 		return nil, err
 	}
 	results, err := c.conn.Exec(ctx, sql).ReadAll()
@@ -133,16 +134,16 @@ func (c *session) run(ctx context.Context, sql string) (rows [][]string, err err
 	return rows, nil
 }
 
-// rows is run for quick statements.
-func (c *session) rows(ctx context.Context, sql string) ([][]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*askTime)
+// Rows is run for quick statements.
+func (c *Session) Rows(ctx context.Context, sql string) ([][]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*AskTime)
 	defer cancel()
-	return c.run(ctx, sql)
+	return c.Run(ctx, sql)
 }
 
-// row is rows for a query with one row of some columns.
-func (c *session) row(ctx context.Context, columns int, sql string) ([]string, error) {
-	rows, err := c.rows(ctx, sql)
+// Row is rows for a query with one row of some columns.
+func (c *Session) Row(ctx context.Context, columns int, sql string) ([]string, error) {
+	rows, err := c.Rows(ctx, sql)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package agent
+package pgclient
 
 import (
 	"fmt"
@@ -11,15 +11,15 @@ import (
 
 func TestSessionOverridesUsersSettings(t *testing.T) {
 	for _, c := range []struct {
-		session    session
+		session    Session
 		name, want string
 	}{
-		{session{}, "search_path", "pg_catalog"},
-		{session{}, "default_transaction_read_only", "off"},
-		{session{asClient: true}, "default_transaction_read_only", ""},
-		{session{major: 16}, "event_triggers", ""}, // that version would refuse it
-		{session{major: 17}, "event_triggers", "off"},
-		{session{target: "lock_timeout=5s"}, "lock_timeout", "5s"},
+		{Session{}, "search_path", "pg_catalog"},
+		{Session{}, "default_transaction_read_only", "off"},
+		{Session{AsClient: true}, "default_transaction_read_only", ""},
+		{Session{Major: 16}, "event_triggers", ""}, // that version would refuse it
+		{Session{Major: 17}, "event_triggers", "off"},
+		{Session{Target: "lock_timeout=5s"}, "lock_timeout", "5s"},
 	} {
 		config, err := c.session.connectionConfig()
 		if err != nil || config.RuntimeParams[c.name] != c.want || config.User != postgres.Role {
@@ -40,8 +40,8 @@ func TestSourceOfRefusal(t *testing.T) {
 		{"57P03", "postmaster.c", false, true},
 		{"53300", "proc.c", false, false},
 	} {
-		refused := refusalIn(fmt.Errorf("connect: %w", &pgconn.PgError{Code: c.code, File: c.file}))
-		if isAboutRole(refused) != c.role || isAboutServer(refused) != c.server {
+		refused := RefusalIn(fmt.Errorf("connect: %w", &pgconn.PgError{Code: c.code, File: c.file}))
+		if IsAboutRole(refused) != c.role || IsAboutServer(refused) != c.server {
 			t.Errorf("%+v is judged otherwise", c)
 		}
 	}

@@ -1,4 +1,4 @@
-package agent
+package pgclient
 
 import (
 	"context"
@@ -8,22 +8,22 @@ import (
 	"clusd/internal/workload/postgres/pgwal"
 )
 
-// probe is what a server says of itself.
-type probe struct {
-	id                 string
-	standby, streaming bool
-	replayed           postgres.LSN
-	// position is the end of a standby's WAL. It is 0 until the server has read all that it has.
-	position       postgres.LSN
-	sent           postgres.LSN // the end of the WAL of the server from which it streams
-	starved        bool         // it has replayed every complete record, and has no stream
-	blocked        bool         // its replay waits for a session
-	paused         bool
-	pendingRestart bool
-	standbyNames   string
-	overridden     bool   // another file overrides a setting of replication
-	soundRole      bool   // postgres.Role has its rights
-	superuser      string // another one that may log on
+// Probe is what a server says of itself.
+type Probe struct {
+	ID                 string
+	Standby, Streaming bool
+	Replayed           postgres.LSN
+	// Position is the end of a standby's WAL. It is 0 until the server has read all that it has.
+	Position       postgres.LSN
+	Sent           postgres.LSN // the end of the WAL of the server from which it streams
+	Starved        bool         // it has replayed every complete record, and has no stream
+	Blocked        bool         // its replay waits for a session
+	Paused         bool
+	PendingRestart bool
+	StandbyNames   string
+	Overridden     bool   // another file overrides a setting of replication
+	SoundRole      bool   // postgres.Role has its rights
+	Superuser      string // another one that may log on
 }
 
 // The server asks for a stream, or waits for more, only when it has read its own WAL to the end.
@@ -45,18 +45,19 @@ const probeQuery = `select current_setting('cluster_name'), pg_is_in_recovery(),
 	(select rolname from pg_authid where rolname <> '` + postgres.Role + `' and rolsuper and rolcanlogin order by oid limit 1)
 	from pg_settings`
 
-func (c *session) probe(ctx context.Context) (probe, error) {
-	row, err := c.row(ctx, 13, probeQuery)
+// Probe asks the server for its state.
+func (c *Session) Probe(ctx context.Context) (Probe, error) {
+	row, err := c.Row(ctx, 13, probeQuery)
 	if err != nil {
-		return probe{}, err
+		return Probe{}, err
 	}
-	p := probe{
-		id: row[0], standby: row[1] == "t", replayed: pgwal.ParseLSN(row[3]), streaming: row[5] != "", sent: pgwal.ParseLSN(row[5]),
-		paused: row[6] == "t", pendingRestart: row[7] == "t", overridden: row[8] == "t", standbyNames: row[9],
-		starved: row[2] == "starved", blocked: row[10] == "t", soundRole: row[11] == "t", superuser: row[12],
+	p := Probe{
+		ID: row[0], Standby: row[1] == "t", Replayed: pgwal.ParseLSN(row[3]), Streaming: row[5] != "", Sent: pgwal.ParseLSN(row[5]),
+		Paused: row[6] == "t", PendingRestart: row[7] == "t", Overridden: row[8] == "t", StandbyNames: row[9],
+		Starved: row[2] == "starved", Blocked: row[10] == "t", SoundRole: row[11] == "t", Superuser: row[12],
 	}
-	if p.standby && row[2] != "" {
-		p.position = max(p.replayed, pgwal.ParseLSN(row[4]))
+	if p.Standby && row[2] != "" {
+		p.Position = max(p.Replayed, pgwal.ParseLSN(row[4]))
 	}
 	return p, nil
 }

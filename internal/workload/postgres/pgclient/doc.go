@@ -1,0 +1,2 @@
+// Package pgclient has the sessions in which clusd talks to a server of PostgreSQL.
+package pgclient
