@@ -26,7 +26,7 @@ var mayReadMessages = map[string]string{
 	"internal/workload/postgres/agent/rewind.go":  "pg_rewind has one exit status for all failures",
 	"internal/workload/postgres/agent/inspect.go": "postgres has one exit status for all failures",
 
-	"internal/workload/postgres/agent/backup_expire.go":   "pgBackRest has no exit status for a full repository",
+	"internal/workload/postgres/backrest/expire.go":       "pgBackRest has no exit status for a full repository",
 	"internal/workload/postgres/agent/backup_annotate.go": "pgBackRest has no exit status for a missing backup",
 	"internal/workload/fileserver/serverdomain.go":        "net has one exit status for all failures of a join",
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -160,7 +161,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *
 	for _, name := range append(files, segment) {
 		if a.s.archiveFile(ctx, w.Dir, name) != nil {
 			said, _ := a.work.Read("kept") // the script may not have started
-			cause := cmp.Or(backRestCause(said, now.config.Repository), "the archive has not taken it")
+			cause := cmp.Or(backrest.Cause(said, now.config.Repository), "the archive has not taken it")
 			a.relief.fault = cmp.Or(a.relief.fault, fmt.Sprintf("archiving fails at %s: %s", name, cause))
 			return false
 		}

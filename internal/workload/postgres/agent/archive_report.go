@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -140,7 +141,7 @@ func (a *archivist) stuck(now *backupView, w *pgwal.Listing) string {
 	}
 	// A cause that differs only in its figures, such as a time, is the same one.
 	words := func(text string) []string { return strings.FieldsFunc(text, func(c rune) bool { return c <= '9' }) }
-	if said = backRestCause(said, now.config.Repository); !slices.Equal(words(said), words(watch.cause)) {
+	if said = backrest.Cause(said, now.config.Repository); !slices.Equal(words(said), words(watch.cause)) {
 		watch.cause = said
 	}
 	switch waited := time.Since(watch.since); {

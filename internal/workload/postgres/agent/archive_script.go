@@ -49,10 +49,10 @@ func (a *archivist) writeScript(now *backupView, w *pgwal.Listing, toRepository 
 	repository, own := ":", ":"
 	if toRepository {
 		b := a.s.backRestOf(now, a.work)
-		if err := b.configure(); err != nil {
+		if err := b.Configure(); err != nil {
 			return err
 		}
-		repository = shellWords(b.command(b.stanzaFlag(), "archive-push")...) + ` "$1"`
+		repository = shellWords(b.Command(b.StanzaFlag(), "archive-push")...) + ` "$1"`
 	}
 	switch {
 	case a.own.command != "":

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgwal"
 )
 
@@ -124,11 +125,11 @@ func TestBacklogLimit(t *testing.T) {
 // An idle database runs no program for its properties.
 func TestUnchangedPropertiesAreNotStored(t *testing.T) {
 	own := &backupSettings{properties: "first"}
-	c := catalog{
-		backups: []postgres.Backup{{Label: "A", Kind: "full"}},
-		details: map[string]backupDetails{"A": {notes: map[string]string{noteProperties: own.properties}}},
+	c := backrest.Catalog{
+		Backups: []postgres.Backup{{Label: "A", Kind: "full"}},
+		Details: map[string]backrest.Details{"A": {Notes: map[string]string{backrest.NoteProperties: own.properties}}},
 	}
-	unusable := backRest{work: ownDirectory(t).Below("missing")}
+	unusable := backrest.Tool{Work: ownDirectory(t).Below("missing")}
 	keep := func() error { return keepProperties(t.Context(), &backupView{config: own}, unusable, c) }
 	succeed(t, keep())
 	own.properties = "second"

@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/walltime"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -158,9 +159,9 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	k.report(ctx, c, b.stanza, err)
+	k.report(ctx, c, b.Stanza, err)
 	if order != nil && k.duty.primary && (err != nil || k.duty.setUp) {
-		last := c.last(b.stanza, "")
+		last := c.Last(b.Stanza, "")
 		pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
 		k.answer(order, last, err)
 	}
@@ -170,17 +171,17 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 	}
 	if leads {
 		c = k.maintain(ctx, now, b, c, nil)
-		k.report(ctx, c, b.stanza, nil)
-		if c.last(b.stanza, "").Fault() != "" && k.due(c, b.stanza, nil) != "" {
+		k.report(ctx, c, b.Stanza, nil)
+		if c.Last(b.Stanza, "").Fault() != "" && k.due(c, b.Stanza, nil) != "" {
 			k.next = time.Now()
 		}
 	}
 }
 
 // report sets the finding. err is the failure of the current step.
-func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err error) {
+func (k *scheduler) report(ctx context.Context, c backrest.Catalog, stanza string, err error) {
 	var detail, advice string
-	last, damaged := c.last(stanza, ""), c.unrepaired(stanza, k.verifies())
+	last, damaged := c.Last(stanza, ""), c.Unrepaired(stanza, k.verifies())
 	switch {
 	case ctx.Err() != nil:
 		return
@@ -191,7 +192,7 @@ func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err er
 	case damaged.Label != "":
 		detail = fmt.Sprintf("the backup %s is damaged: %s", damaged.Label, damaged.Fault())
 		advice = "check the storage of the repository, while clusd takes a full backup"
-	case c.failedKind(stanza) != "" || last.Label == "" && k.cause != "":
+	case c.FailedKind(stanza) != "" || last.Label == "" && k.cause != "":
 		detail = cmp.Or(k.cause, "its last backup has failed")
 	case last.Damaged:
 		detail = "the backup " + last.Label + " has pages with wrong checksums"
@@ -199,31 +200,31 @@ func (k *scheduler) report(ctx context.Context, c catalog, stanza string, err er
 	default:
 		detail = cmp.Or(k.upkeep.archiveFault, k.upkeep.fault, k.upkeep.propertiesFault)
 	}
-	if noRoom.MatchString(detail) {
+	if backrest.NoRoom.MatchString(detail) {
 		advice = "make room in the repository, or lower " + postgres.PropBackupKeep
 	}
 	k.s.findings.set(postgres.BackupFailing, detail, advice)
 }
 
 // visit sets the repository up and lists it. A standby only checks that it could take over.
-func (k *scheduler) visit(ctx context.Context, now *backupView, b backRest) (c catalog, err error) {
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
+func (k *scheduler) visit(ctx context.Context, now *backupView, b backrest.Tool) (c backrest.Catalog, err error) {
+	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
 	self, err := k.s.tenancy(now)
-	switch err = cmp.Or(err, b.prepare(ctx, now.record.Major)); {
+	switch err = cmp.Or(err, b.Prepare(ctx, now.record.Major)); {
 	case err != nil:
 	case k.duty.primary:
-		c, err = b.setUp(ctx, self, k.duty.setUp)
+		c, err = b.SetUp(ctx, self, k.duty.setUp)
 	case k.duty.setUp:
-		_, err = b.admit(ctx, self, true)
+		_, err = b.Admit(ctx, self, true)
 	}
 	if err != nil {
 		return c, fmt.Errorf("it cannot use its repository: %w", err)
 	}
 	if k.duty.primary {
 		c = k.withUnsaved(c)
-		seen := &sighting{run: k.duty.run, place: b.repository.Place()}
-		if last := c.last(b.stanza, ""); last.Label != "" {
+		seen := &sighting{run: k.duty.run, place: b.Repository.Place()}
+		if last := c.Last(b.Stanza, ""); last.Label != "" {
 			seen.last = backupAge{last.Began.Unix(), last.Ended.Unix(), last.FirstWAL}
 			k.next = time.Now().Add(min(time.Until(k.duty.config.Schedule.Next(last.Began)), visitPause))
 		}
@@ -233,31 +234,31 @@ func (k *scheduler) visit(ctx context.Context, now *backupView, b backRest) (c c
 }
 
 // backUpIfDue takes the backup that an order, the schedule or a fault asks for.
-func (k *scheduler) backUpIfDue(ctx context.Context, now *backupView, b backRest, c catalog, order *backupOrder) (catalog, error) {
+func (k *scheduler) backUpIfDue(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, order *backupOrder) (backrest.Catalog, error) {
 	c = k.checkArchive(ctx, b, c)
-	if c.failedKind(b.stanza) != "" { // the backup may need the room
+	if c.FailedKind(b.Stanza) != "" { // the backup may need the room
 		c = k.maintain(ctx, now, b, c, order)
 	}
-	kind := k.due(c, b.stanza, order)
+	kind := k.due(c, b.Stanza, order)
 	if kind == "" {
 		return c, nil
 	}
-	k.report(ctx, c, b.stanza, nil)
+	k.report(ctx, c, b.Stanza, nil)
 	return k.backUp(ctx, now, b, c, kind)
 }
 
 // due returns the kind of the backup to take now, or "".
-func (k *scheduler) due(c catalog, stanza string, order *backupOrder) string {
-	last, full, now := c.last(stanza, ""), c.last(stanza, "full"), time.Now()
+func (k *scheduler) due(c backrest.Catalog, stanza string, order *backupOrder) string {
+	last, full, now := c.Last(stanza, ""), c.Last(stanza, "full"), time.Now()
 	w, unread := pgwal.List(k.s.dir)
-	wanted := order != nil || c.failedKind(stanza) != "" || last.FirstWAL < k.duty.unbroken ||
+	wanted := order != nil || c.FailedKind(stanza) != "" || last.FirstWAL < k.duty.unbroken ||
 		!now.Before(k.duty.config.Schedule.Next(last.Began)) || walltime.Postdated(last.Began, now)
 	switch {
-	case last.Label == "" || order != nil && order.full || c.failedKind(stanza) == "full":
+	case last.Label == "" || order != nil && order.full || c.FailedKind(stanza) == "full":
 		return "full"
-	case unread == nil && w.History.Excludes(c.ends[last.Label]): // it ended with WAL that a failover has dropped
+	case unread == nil && w.History.Excludes(c.Ends[last.Label]): // it ended with WAL that a failover has dropped
 		return "full"
-	case last.Fault() != "" && (wanted || now.Sub(full.Began) >= repairPause(c.repairs(full))):
+	case last.Fault() != "" && (wanted || now.Sub(full.Began) >= repairPause(c.Repairs(full))):
 		return "full"
 	case !wanted:
 		return ""
@@ -279,18 +280,18 @@ func repairPause(repairs uint64) time.Duration {
 }
 
 // backUp takes a backup. It expires none, because the new one is not verified yet.
-func (k *scheduler) backUp(ctx context.Context, now *backupView, b backRest, c catalog, kind string) (catalog, error) {
+func (k *scheduler) backUp(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, kind string) (backrest.Catalog, error) {
 	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + pgdata.MarkerFile, "--no-expire-auto"}
-	args = append(args, annotation(noteExpires, "yes"))
-	last := c.last(b.stanza, "")
+	args = append(args, backrest.Annotation(backrest.NoteExpires, "yes"))
+	last := c.Last(b.Stanza, "")
 	if last.Fault() != "" {
 		k.s.log("replacing the backup %s: %s", last.Label, last.Fault())
-		args = append(args, annotation(noteRepairs, strconv.FormatUint(c.repairs(c.last(b.stanza, "full"))+1, 10)))
+		args = append(args, backrest.Annotation(backrest.NoteRepairs, strconv.FormatUint(c.Repairs(c.Last(b.Stanza, "full"))+1, 10)))
 	}
 	began := time.Now()
-	p, said, err := b.launch(k.s.instance.Scope(), args...)
+	p, said, err := b.Launch(k.s.instance.Scope(), args...)
 	if err == nil {
-		err = said.explain(p.Wait(ctx), b.repository)
+		err = said.Explain(p.Wait(ctx), b.Repository)
 		p.Signal(syscall.SIGKILL)
 	}
 	if err == nil {
@@ -307,7 +308,7 @@ func (k *scheduler) backUp(ctx context.Context, now *backupView, b backRest, c c
 	k.cause = err.Error()
 	k.releaseRoom(ctx, b, began)
 	if last.Label != "" {
-		k.note(c, last.Label, noteFailed, kind)
+		k.note(c, last.Label, backrest.NoteFailed, kind)
 	}
 	return k.saveNotes(ctx, b, c), err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 )
 
@@ -27,9 +28,9 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 	if err != nil {
 		return answer, err
 	}
-	b := backRest{work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), repository: call.Repository}
-	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with a reboot at the latest
-	if err = cmp.Or(b.work.Renew(), b.prepare(ctx, majorToProve(call, owner, s))); err != nil {
+	b := backrest.Tool{Work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), Repository: call.Repository}
+	defer os.RemoveAll(b.Work.Path()) //nolint:errcheck // it ends with a reboot at the latest
+	if err = cmp.Or(b.Work.Renew(), b.Prepare(ctx, majorToProve(call, owner, s))); err != nil {
 		return answer, err
 	}
 	switch call.Action { //nolint:exhaustive // only the type answers ReadProperties
@@ -38,13 +39,13 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 	case postgres.ReadProofs:
 		return answer, readProofs(ctx, b, call)
 	case postgres.RemoveProofs:
-		return answer, b.removeTree(ctx, proofDirectory(call))
+		return answer, b.RemoveTree(ctx, proofDirectory(call))
 	case postgres.ListBackups:
-		c, unread := b.catalog(ctx)
-		if unread == nil && c.backups == nil {
+		c, unread := b.Catalog(ctx)
+		if unread == nil && c.Backups == nil {
 			unread = s.checkTenant(ctx, b)
 		}
-		return postgres.BackupAnswer{Backups: c.backups}, unread
+		return postgres.BackupAnswer{Backups: c.Backups}, unread
 	case postgres.BackUpNow:
 		return s.orderBackup(call)
 	case postgres.FlushArchive:
@@ -66,7 +67,7 @@ func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *backups) i
 }
 
 // checkTenant refuses a repository that is another database's, or has vanished. s may be nil.
-func (s *backups) checkTenant(ctx context.Context, b backRest) error {
+func (s *backups) checkTenant(ctx context.Context, b backrest.Tool) error {
 	if s == nil {
 		return nil
 	}
@@ -75,8 +76,8 @@ func (s *backups) checkTenant(ctx context.Context, b backRest) error {
 		return nil
 	}
 	self, err := s.tenancy(now)
-	if place := b.repository.Place(); err == nil {
-		_, err = b.admit(ctx, self, l != nil && l.Place == place && s.instance.Settings().Repository.Place() == place)
+	if place := b.Repository.Place(); err == nil {
+		_, err = b.Admit(ctx, self, l != nil && l.Place == place && s.instance.Settings().Repository.Place() == place)
 	}
 	return err
 }
@@ -88,20 +89,20 @@ func proofFile(call postgres.BackupCall, node string) string {
 	return fmt.Sprintf("%s/%x", proofDirectory(call), strings.ToLower(node))
 }
 
-func writeProof(ctx context.Context, b backRest, call postgres.BackupCall, s *backups) error {
+func writeProof(ctx context.Context, b backrest.Tool, call postgres.BackupCall, s *backups) error {
 	if err := s.checkTenant(ctx, b); err != nil {
 		return err
 	}
-	if _, err := b.catalog(ctx); err != nil { // it needs the right passphrase
+	if _, err := b.Catalog(ctx); err != nil { // it needs the right passphrase
 		return err
 	}
-	return b.write(ctx, proofFile(call, call.Node), "proof")
+	return b.Write(ctx, proofFile(call, call.Node), "proof")
 }
 
-func readProofs(ctx context.Context, b backRest, call postgres.BackupCall) error {
+func readProofs(ctx context.Context, b backrest.Tool, call postgres.BackupCall) error {
 	for _, node := range call.Nodes {
-		if text, err := b.read(ctx, proofFile(call, node)); err != nil || text == "" {
-			return cmp.Or(err, fmt.Errorf("it does not see what %s has written to %s: all nodes must share it", node, b.repository.Location))
+		if text, err := b.Read(ctx, proofFile(call, node)); err != nil || text == "" {
+			return cmp.Or(err, fmt.Errorf("it does not see what %s has written to %s: all nodes must share it", node, b.Repository.Location))
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
@@ -107,16 +108,16 @@ func (s *backups) hasRepository(epoch string) bool {
 }
 
 // tool returns pgBackRest for the present repository and epoch. work is a directory of its own.
-func (s *backups) tool(work pgdata.Directory) backRest { return s.backRestOf(s.situation(), work) }
+func (s *backups) tool(work pgdata.Directory) backrest.Tool { return s.backRestOf(s.situation(), work) }
 
-func (s *backups) backRestOf(now *backupView, work pgdata.Directory) backRest {
-	return backRest{work, now.config.Repository, stanzaOf(now.record.Epoch), []string{
+func (s *backups) backRestOf(now *backupView, work pgdata.Directory) backrest.Tool {
+	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: backrest.StanzaOf(now.record.Epoch), Options: []string{
 		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
 	}}
 }
 
-func (s *backups) tenancy(now *backupView) (tenancy, error) {
-	origin, err := s.dir.Read(originFile)
-	self := tenant{strings.ToLower(now.config.clone), now.record.System, origin, now.record.Epoch}
-	return tenancy{self, now.record.Earlier}, pgdata.IgnoreMissing(err)
+func (s *backups) tenancy(now *backupView) (backrest.Identity, error) {
+	origin, err := s.dir.Read(backrest.OriginFile)
+	self := backrest.RepositoryOwner{Clone: strings.ToLower(now.config.clone), System: now.record.System, Origin: origin, Epoch: now.record.Epoch}
+	return backrest.Identity{RepositoryOwner: self, Earlier: now.record.Earlier}, pgdata.IgnoreMissing(err)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/internal/api/walltime"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgwal"
 )
 
@@ -40,7 +41,7 @@ func (k *scheduler) verifies() bool { return k.duty.config.Verify.Every != 0 }
 
 // maintain verifies the backups if that is due, and removes those that are too old. It gives way to
 // any order but the one that is being served.
-func (k *scheduler) maintain(ctx context.Context, now *backupView, b backRest, c catalog, serving *backupOrder) catalog {
+func (k *scheduler) maintain(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, serving *backupOrder) backrest.Catalog {
 	u := &k.upkeep
 	if time.Now().Before(u.retryAt) {
 		return c
@@ -67,7 +68,7 @@ func (k *scheduler) maintain(ctx context.Context, now *backupView, b backRest, c
 		k.wakeAt(u.retryAt)
 	default:
 		u.fault, u.failures = "", 0
-		if at, scheduled := k.nextVerification(c, b.stanza); scheduled {
+		if at, scheduled := k.nextVerification(c, b.Stanza); scheduled {
 			k.wakeAt(at)
 		}
 	}
@@ -82,22 +83,22 @@ func (k *scheduler) wakeAt(at time.Time) {
 }
 
 // verifyAndExpire removes a backup only right after it has verified those that remain.
-func (k *scheduler) verifyAndExpire(ctx context.Context, now *backupView, b backRest, c catalog) (catalog, error) {
+func (k *scheduler) verifyAndExpire(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog) (backrest.Catalog, error) {
 	self, err := k.s.tenancy(now)
 	if err != nil {
 		return c, err
 	}
-	at, scheduled := k.nextVerification(c, b.stanza)
-	if scheduled && (!time.Now().Before(at) || len(c.expiry(self, k.duty.config.keep)) > 0) {
+	at, scheduled := k.nextVerification(c, b.Stanza)
+	if scheduled && (!time.Now().Before(at) || len(c.Expiry(self, k.duty.config.keep)) > 0) {
 		if c, err = k.verify(ctx, b, c); err != nil {
 			return c, fmt.Errorf("it cannot verify its backups: %w", err)
 		}
 	}
-	plan := c.expiry(self, k.duty.config.keep)
+	plan := c.Expiry(self, k.duty.config.keep)
 	if len(plan) == 0 {
 		return c, nil
 	}
-	if err = b.expire(ctx, c, plan); err != nil {
+	if err = b.Expire(ctx, c, plan); err != nil {
 		return c, fmt.Errorf("it cannot remove its old backups: %w", err)
 	}
 	k.s.log("the backups that were too old are removed")
@@ -110,8 +111,8 @@ func (k *scheduler) verifyAndExpire(ctx context.Context, now *backupView, b back
 
 // nextVerification returns when the stanza is to be verified, if ever. The schedule counts from the
 // last verification, or else from the oldest backup.
-func (k *scheduler) nextVerification(c catalog, stanza string) (at time.Time, scheduled bool) {
-	list := c.of(stanza)
+func (k *scheduler) nextVerification(c backrest.Catalog, stanza string) (at time.Time, scheduled bool) {
+	list := c.Of(stanza)
 	if len(list) == 0 || !k.verifies() {
 		return at, false
 	}
@@ -119,7 +120,7 @@ func (k *scheduler) nextVerification(c catalog, stanza string) (at time.Time, sc
 	if since.IsZero() {
 		since = list[0].Began
 	}
-	replaces := newest.Fault() == "" && c.unrepaired(stanza, true).Label != ""
+	replaces := newest.Fault() == "" && c.Unrepaired(stanza, true).Label != ""
 	if replaces || walltime.Postdated(since, time.Now()) && !list[0].Verified.IsZero() {
 		return time.Now(), true
 	}
@@ -127,8 +128,8 @@ func (k *scheduler) nextVerification(c catalog, stanza string) (at time.Time, sc
 }
 
 // verify reads all backups and WAL of the stanza, and notes the result.
-func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog, error) {
-	v, err := b.verify(ctx)
+func (k *scheduler) verify(ctx context.Context, b backrest.Tool, c backrest.Catalog) (backrest.Catalog, error) {
+	v, err := b.Verify(ctx)
 	if err != nil {
 		return c, err
 	}
@@ -142,33 +143,33 @@ func (k *scheduler) verify(ctx context.Context, b backRest, c catalog) (catalog,
 		return c, errors.New(k.upkeep.archiveFault)
 	}
 	dropped := func(segment string) bool { return segment != w.Name(w.Index(segment)) } // by a failover
-	k.noteWAL(c, b.stanza, noteDamagedWAL, slices.DeleteFunc(v.damagedWAL, dropped))
-	for _, backup := range c.of(b.stanza) {
+	k.noteWAL(c, b.Stanza, backrest.NoteDamagedWAL, slices.DeleteFunc(v.DamagedWAL, dropped))
+	for _, backup := range c.Of(b.Stanza) {
 		var state string
-		if !slices.Contains(v.valid, backup.Label) { // older releases leave out a backup that has vanished
+		if !slices.Contains(v.Valid, backup.Label) { // older releases leave out a backup that has vanished
 			state = "damaged"
 			k.s.log("the backup %s has files that are missing or damaged", backup.Label)
 		}
-		k.note(c, backup.Label, noteFiles, state)
+		k.note(c, backup.Label, backrest.NoteFiles, state)
 		if walltime.Postdated(backup.Verified, time.Now()) { // it would hide this verification
-			k.note(c, backup.Label, noteVerified, "")
+			k.note(c, backup.Label, backrest.NoteVerified, "")
 		}
 	}
-	k.unsaved[note{c.last(b.stanza, "").Label, noteVerified}] = strconv.FormatInt(time.Now().Unix(), 10)
+	k.unsaved[note{c.Last(b.Stanza, "").Label, backrest.NoteVerified}] = strconv.FormatInt(time.Now().Unix(), 10)
 	return k.saveNotes(ctx, b, c), nil
 }
 
 // checkArchive notes the WAL that the archive lacks, which pgbackrest verify does not look for. It
 // also stores the notes that are still unsaved.
-func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) catalog {
-	list, began := c.of(b.stanza), time.Now()
+func (k *scheduler) checkArchive(ctx context.Context, b backrest.Tool, c backrest.Catalog) backrest.Catalog {
+	list, began := c.Of(b.Stanza), time.Now()
 	if len(list) == 0 || began.Before(k.upkeep.listAt) {
 		return k.saveNotes(ctx, b, c)
 	}
 	limited, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
 	l := k.s.ledger.Load() // before the listing, which then has all that the ledger counts
-	files, err := b.list(limited, "archive/"+b.stanza, "--recurse")
+	files, err := b.List(limited, "archive/"+b.Stanza, "--recurse")
 	var w *pgwal.Listing
 	if err == nil {
 		w, err = pgwal.List(k.s.dir)
@@ -179,7 +180,7 @@ func (k *scheduler) checkArchive(ctx context.Context, b backRest, c catalog) cat
 	}
 	k.upkeep.archiveFault = ""
 	k.upkeep.listAt = began.Add(time.Duration(len(files)) * listPausePerFile)
-	k.noteWAL(c, b.stanza, noteMissingWAL, missingWAL(w, list[0].FirstWAL, *l, slices.Collect(maps.Keys(files))))
+	k.noteWAL(c, b.Stanza, backrest.NoteMissingWAL, missingWAL(w, list[0].FirstWAL, *l, slices.Collect(maps.Keys(files))))
 	return k.saveNotes(ctx, b, c)
 }
 
@@ -206,12 +207,12 @@ func missingWAL(w *pgwal.Listing, from string, l ledger, archive []string) (miss
 
 // releaseRoom removes what a failed backup has written if the repository is full, because the WAL
 // needs the room. Otherwise the next backup resumes from those files.
-func (k *scheduler) releaseRoom(ctx context.Context, b backRest, began time.Time) {
+func (k *scheduler) releaseRoom(ctx context.Context, b backrest.Tool, began time.Time) {
 	archiving, _ := k.s.archiveWork().Read("failure") // it exists only while archiving fails
-	if !noRoom.MatchString(k.cause + archiving) {
+	if !backrest.NoRoom.MatchString(k.cause + archiving) {
 		return
 	}
-	if err := b.removeUnfinished(ctx, began); err != nil {
+	if err := b.RemoveUnfinished(ctx, began); err != nil {
 		k.s.log("failed to remove the files of the unfinished backup: %v", err)
 	}
 }

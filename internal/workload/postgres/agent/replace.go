@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -201,7 +202,7 @@ func (s *supervisor) archiveRest(ctx context.Context) error {
 		return err
 	}
 	b := s.backups.tool(pgdata.NewDirectory(s.run.Path("rest"), s.dir.Owner()))
-	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with the instance at the latest
+	defer os.RemoveAll(b.Work.Path()) //nolint:errcheck // it ends with the instance at the latest
 	for _, name := range w.Ready {
 		if err = s.pushSegment(ctx, b, w.Dir.Below(name).Path()); err != nil {
 			return err
@@ -210,14 +211,14 @@ func (s *supervisor) archiveRest(ctx context.Context) error {
 	return nil
 }
 
-func (s *supervisor) pushSegment(ctx context.Context, b backRest, path string) error {
+func (s *supervisor) pushSegment(ctx context.Context, b backrest.Tool, path string) error {
 	s.beat()
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
-	if err := b.prepare(ctx, s.record.Major); err != nil {
+	if err := b.Prepare(ctx, s.record.Major); err != nil {
 		return err
 	}
-	_, err := b.ask(ctx, b.stanzaFlag(), "archive-push", path)
+	_, err := b.Ask(ctx, b.StanzaFlag(), "archive-push", path)
 	return err
 }
 

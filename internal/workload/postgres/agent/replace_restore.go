@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/api/reason"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
@@ -64,7 +65,7 @@ func (s *supervisor) checkNotOlder(staged pgdata.Directory, result restored) err
 		need = s.record.Final - s.record.Final%size // an archiving primary ends its segment before its last checkpoint
 	}
 	switch {
-	case result.backup.Stanza != stanzaOf(s.record.Epoch):
+	case result.backup.Stanza != backrest.StanzaOf(s.record.Epoch):
 		return errors.New("the newest backup is not of the present data: give a time, or force the restore")
 	case control.Checkpoint().LSN < need:
 		return errors.New("the archive may lack commits that the present data has: repair the archive, give a time, or force the restore")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
@@ -82,7 +83,7 @@ func (s *supervisor) restore(ctx context.Context, staged pgdata.Directory, o res
 	r := &restoration{
 		restoreOrder: o, s: s, config: s.config, dir: staged, await: s.await,
 		tablespaces: s.dir.Beside("~tablespaces-" + pgdata.NewID()),
-		tool:        backRest{work: pgdata.NewDirectory(s.run.Path("restore"), staged.Owner()), repository: o.source},
+		tool:        backrest.Tool{Work: pgdata.NewDirectory(s.run.Path("restore"), staged.Owner()), Repository: o.source},
 		show: func(progress string) {
 			if now := s.voice.last; time.Since(shown) > time.Second && !s.suspended.Load() {
 				now.report.Detail = "restoring: " + progress
@@ -114,7 +115,7 @@ type restoration struct {
 	config      *config
 	dir         pgdata.Directory
 	tablespaces pgdata.Directory // their own paths are the original's
-	tool        backRest
+	tool        backrest.Tool
 	// scratch says that the original runs on this node. Nothing may be written outside the two
 	// directories.
 	scratch bool
@@ -158,7 +159,7 @@ func (list backupFailures) clauses() (clauses []string) {
 
 // run restores the first backup from which the target can be reached, and opens the result once.
 func (r *restoration) run(ctx context.Context) error {
-	defer os.RemoveAll(r.tool.work.Path()) //nolint:errcheck // it ends with the instance at the latest
+	defer os.RemoveAll(r.tool.Work.Path()) //nolint:errcheck // it ends with the instance at the latest
 	candidates, err := r.choose(ctx)
 	if err != nil {
 		return err
@@ -190,27 +191,27 @@ func (r *restoration) run(ctx context.Context) error {
 
 // choose returns the backups to try, and finds the programs for them.
 func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
-	if err := r.tool.prepare(ctx, 0); err != nil {
+	if err := r.tool.Prepare(ctx, 0); err != nil {
 		return nil, err
 	}
-	c, err := r.tool.catalog(ctx)
+	c, err := r.tool.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, stanza := range slices.Sorted(maps.Keys(c.lastWAL)) {
-		r.epochs = append(r.epochs, strings.TrimPrefix(stanza, stanzaOf("")))
+	for _, stanza := range slices.Sorted(maps.Keys(c.LastWAL)) {
+		r.epochs = append(r.epochs, strings.TrimPrefix(stanza, backrest.StanzaOf("")))
 	}
-	writer, err := r.tool.readTenant(ctx)
+	writer, err := r.tool.ReadOwner(ctx)
 	if err != nil {
 		return nil, err
 	}
 	newest := ""
 	if writer.Epoch != "" {
-		newest = stanzaOf(writer.Epoch)
+		newest = backrest.StanzaOf(writer.Epoch)
 	}
-	plan, err := postgres.PlanRestore(c.backups, newest, r.target, time.Now())
+	plan, err := postgres.PlanRestore(c.Backups, newest, r.target, time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -219,10 +220,10 @@ func (r *restoration) choose(ctx context.Context) ([]postgres.Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.lastWAL = c.lastWAL[first.Stanza]
+	r.lastWAL = c.LastWAL[first.Stanza]
 	r.earliest, r.successor = plan.Earliest, plan.Successor
-	r.tool.stanza, r.tool.options = first.Stanza, []string{"pg1-path=" + r.dir.Path()}
-	return plan.Backups, r.tool.prepare(ctx, first.Major)
+	r.tool.Stanza, r.tool.Options = first.Stanza, []string{"pg1-path=" + r.dir.Path()}
+	return plan.Backups, r.tool.Prepare(ctx, first.Major)
 }
 
 // attempt restores r.backup.
@@ -271,19 +272,19 @@ func (r *restoration) copyFiles(ctx context.Context) error {
 	if room, err := r.dir.Room(); err == nil && room < need {
 		return finalError{fmt.Errorf("it needs %d MiB in %s, but %d MiB are free", need>>20, r.dir.Path(), room>>20)}
 	}
-	p, said, err := r.tool.launch(r.s.env.Scope(), "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.Path(),
+	p, said, err := r.tool.Launch(r.s.env.Scope(), "restore", "--set="+r.backup.Label, "--tablespace-map-all="+r.tablespaces.Path(),
 		"--log-level-stderr=detail")
 	if err != nil {
 		return finalError{err}
 	}
 	err = r.watch(ctx, p, func() string {
-		share, _ := said.read()
+		share, _ := said.Read()
 		return fmt.Sprintf("%s%% of %d MiB", cmp.Or(share, "0"), r.backup.Bytes>>20)
 	})
 	if errors.As(err, new(finalError)) {
 		return err
 	}
-	return said.explain(err, r.source)
+	return said.Explain(err, r.source)
 }
 
 // watch waits for a program, and reports its progress. It ends the program if the restore is not

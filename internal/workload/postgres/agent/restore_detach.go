@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 )
@@ -59,7 +60,7 @@ func (r *restoration) detach() error {
 		if r.backup.Major >= 15 {
 			lasting = append(lasting, postgres.Setting{Name: "archive_library"})
 		}
-		if err := r.dir.Write(originFile, pgdata.NewID()); err != nil {
+		if err := r.dir.Write(backrest.OriginFile, pgdata.NewID()); err != nil {
 			return err
 		}
 	}

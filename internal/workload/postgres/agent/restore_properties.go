@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 )
@@ -18,24 +19,24 @@ import (
 // keepProperties notes the properties on the newest full backup, which expires last. It runs no
 // program if they are there. Only the scheduler may call it, because an annotation and a backup
 // exclude each other.
-func keepProperties(ctx context.Context, now *backupView, b backRest, c catalog) error {
-	label, encoded := c.last(b.stanza, "full").Label, now.config.properties
-	if label == "" || c.details[label].notes[noteProperties] == encoded {
+func keepProperties(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog) error {
+	label, encoded := c.Last(b.Stanza, "full").Label, now.config.properties
+	if label == "" || c.Details[label].Notes[backrest.NoteProperties] == encoded {
 		return nil
 	}
 	if len(encoded) > postgres.MaxSavedProperties {
 		return fmt.Errorf("its properties are not in the repository, because they have more than %d KiB", postgres.MaxSavedProperties*3/4>>10)
 	}
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
 	// All accounts could read a command line, and a parameter may be confidential.
 	with := b
-	with.options = append(slices.Clip(b.options), "annotation="+noteProperties+"="+encoded)
-	err := with.configure()
+	with.Options = append(slices.Clip(b.Options), "annotation="+backrest.NoteProperties+"="+encoded)
+	err := with.Configure()
 	if err == nil {
-		_, err = with.ask(ctx, b.stanzaFlag(), "annotate", "--set="+label)
+		_, err = with.Ask(ctx, b.StanzaFlag(), "annotate", "--set="+label)
 	}
-	if err = errors.Join(err, b.configure()); err != nil {
+	if err = errors.Join(err, b.Configure()); err != nil {
 		return fmt.Errorf("it cannot keep its properties in the repository: %w", err)
 	}
 	return nil
@@ -46,7 +47,7 @@ func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte 
 	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-pgclient.AskTime)
 	defer cancel()
 	c, err := readCatalog(ctx, call)
-	answer := postgres.PropertiesAnswer{Saved: c.properties()}
+	answer := postgres.PropertiesAnswer{Saved: c.Properties()}
 	if err != nil {
 		answer = postgres.PropertiesAnswer{Fault: err.Error()}
 	}
@@ -54,18 +55,18 @@ func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte 
 	return out
 }
 
-func readCatalog(ctx context.Context, call postgres.BackupCall) (catalog, error) {
+func readCatalog(ctx context.Context, call postgres.BackupCall) (backrest.Catalog, error) {
 	owner, err := pgdata.FindAccount(call.User)
 	if err != nil {
-		return catalog{}, err
+		return backrest.Catalog{}, err
 	}
-	b := backRest{work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), repository: call.Repository}
-	defer os.RemoveAll(b.work.Path()) //nolint:errcheck // it ends with a reboot at the latest
-	if err = b.work.Renew(); err != nil {
-		return catalog{}, err
+	b := backrest.Tool{Work: pgdata.NewDirectory(string(pgdata.RunDirectoryOf("call-"+pgdata.NewID())), owner), Repository: call.Repository}
+	defer os.RemoveAll(b.Work.Path()) //nolint:errcheck // it ends with a reboot at the latest
+	if err = b.Work.Renew(); err != nil {
+		return backrest.Catalog{}, err
 	}
-	if err = b.prepare(ctx, 0); err != nil {
-		return catalog{}, err
+	if err = b.Prepare(ctx, 0); err != nil {
+		return backrest.Catalog{}, err
 	}
-	return b.catalog(ctx)
+	return b.Catalog(ctx)
 }

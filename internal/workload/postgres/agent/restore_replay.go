@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -36,9 +37,9 @@ type holeError struct {
 
 // replay runs the server. libraries is its shared_preload_libraries.
 func (r *restoration) replay(ctx context.Context, libraries string) error {
-	work := r.tool.work
+	work := r.tool.Work
 	script := fmt.Sprintf("from_repository() { %s \"$@\"; }\nwaldump=%s controldata=%s work=%s scratch=%t\n%s",
-		shellWords(r.tool.command(r.tool.stanzaFlag(), "archive-get")...), shellWords(r.programs.Path("pg_waldump")),
+		shellWords(r.tool.Command(r.tool.StanzaFlag(), "archive-get")...), shellWords(r.programs.Path("pg_waldump")),
 		shellWords(r.programs.Path("pg_controldata")), shellWords(work.Path()), r.scratch, restoreScript)
 	err := errors.Join(work.RemoveAll("replayed", "missed", "failed", "failure", "again", "control"),
 		work.Write("restore", script), work.Write("hba", "local all all reject\n"))
@@ -94,10 +95,10 @@ func (r *restoration) timeline(ctx context.Context) string {
 	if newest <= pgwal.TimelineOfFile(r.backup.FirstWAL)+1 {
 		return "latest"
 	}
-	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
 	name := fmt.Sprintf("%08X.history", newest)
-	if _, err := r.tool.ask(ctx, r.tool.stanzaFlag(), "archive-get", name, filepath.Join(r.tool.work.Path(), "history")); err != nil {
+	if _, err := r.tool.Ask(ctx, r.tool.StanzaFlag(), "archive-get", name, filepath.Join(r.tool.Work.Path(), "history")); err != nil {
 		return "latest" // it may still reach the target
 	}
 	return fmt.Sprint(newest)
@@ -108,7 +109,7 @@ func (r *restoration) timeline(ctx context.Context) string {
 func (r *restoration) plainSettings() []string {
 	segment := max(pgdata.ParseNumber(r.control["Bytes per WAL segment"])>>20, 1) // in MiB
 	return []string{
-		"config_file=" + os.DevNull, "hba_file=" + filepath.Join(r.tool.work.Path(), "hba"), "ident_file=" + os.DevNull,
+		"config_file=" + os.DevNull, "hba_file=" + filepath.Join(r.tool.Work.Path(), "hba"), "ident_file=" + os.DevNull,
 		fmt.Sprintf("min_wal_size=%dMB", 2*segment), fmt.Sprintf("max_wal_size=%dMB", max(1024, 4*segment)),
 		"huge_pages=off", "dynamic_shared_memory_type=mmap", "max_wal_senders=0", "max_worker_processes=0",
 		"wal_log_hints=on", "log_destination=stderr", "log_checkpoints=off", "lc_messages=C", "log_timezone=UTC", "timezone=UTC",
@@ -116,7 +117,7 @@ func (r *restoration) plainSettings() []string {
 }
 
 func (r *restoration) replaySettings() []string {
-	work := r.tool.work.Path()
+	work := r.tool.Work.Path()
 	prepared, locks := replayLimits(r.control)
 	return append(r.plainSettings(),
 		"listen_addresses=", "unix_socket_directories="+work, "hot_standby=off", "autovacuum=off", "max_logical_replication_workers=0",
@@ -143,7 +144,7 @@ func replayLimits(original pgwal.ControlFile) (prepared, locks uint64) {
 // should end this server first.
 func (r *restoration) launchServer(mode, settings []string, input string) (*pgdata.Process, error) {
 	const wrapper = `exec 2>"$0"; echo 1000 >/proc/self/oom_score_adj; exec "$@" >/dev/null`
-	args := slices.Concat([]string{"-c", wrapper, filepath.Join(r.tool.work.Path(), "log"), r.programs.Path("postgres")}, mode)
+	args := slices.Concat([]string{"-c", wrapper, filepath.Join(r.tool.Work.Path(), "log"), r.programs.Path("postgres")}, mode)
 	args = append(args, "-D", r.dir.Path())
 	for _, setting := range settings {
 		args = append(args, "-c", setting)
@@ -175,7 +176,7 @@ func (r *restoration) runServer(ctx context.Context, settings []string) replayEn
 
 // lastListed returns the highest name of a segment in a list of the script, or "".
 func (r *restoration) lastListed(list string) string {
-	text, _ := r.tool.work.Read(list) // it is missing while it is empty
+	text, _ := r.tool.Work.Read(list) // it is missing while it is empty
 	return slices.Max(append(strings.Fields(text), ""))
 }
 
@@ -194,11 +195,11 @@ type replayEnd struct {
 }
 
 func (r *restoration) readEnd(err error) replayEnd {
-	work := r.tool.work
+	work := r.tool.Work
 	end := replayEnd{err: err, replayed: r.lastListed("replayed")}
 	end.log, _ = work.Read("log") // without it, a failure is only explained less well
 	if said, unread := work.Read("failure"); unread == nil {
-		end.failure = cmp.Or(backRestCause(said, r.source), "the repository cannot be read")
+		end.failure = cmp.Or(backrest.Cause(said, r.source), "the repository cannot be read")
 	}
 	missed, _ := work.Read("missed") // it is missing while it is empty
 	for name := range strings.FieldsSeq(missed) {
@@ -264,7 +265,7 @@ func (r *restoration) judge(end replayEnd) error {
 	case end.err != nil:
 		return r.explainFailure(end)
 	}
-	if text, err := r.tool.work.Read("control"); err == nil {
+	if text, err := r.tool.Work.Read("control"); err == nil {
 		if last, damaged := pgwal.ParseControlFile(text); damaged == nil {
 			r.control = last
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/resmon/types"
 )
@@ -146,7 +147,7 @@ func (s *supervisor) restoreScratch(ctx context.Context, scratch pgdata.Director
 	r := &restoration{
 		restoreOrder: restoreOrder{source: c.backup.Repository, target: test.target},
 		s:            s, config: c, scratch: true, dir: scratch.Below("data"), tablespaces: scratch.Below("tablespaces"),
-		tool:  backRest{work: pgdata.NewDirectory(s.run.Path("restore-test"), scratch.Owner()), repository: c.backup.Repository},
+		tool:  backrest.Tool{Work: pgdata.NewDirectory(s.run.Path("restore-test"), scratch.Owner()), Repository: c.backup.Repository},
 		await: awaitBeside, show: func(progress string) { test.progress.Store(&progress) },
 	}
 	granted := s.run.Granted()

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
@@ -118,7 +119,7 @@ func (u *upgrader) initialize(args ...string) error {
 }
 
 func (u *upgrader) takeConfiguration() error {
-	for _, name := range []string{pgconf.MainFile, pgconf.AlteredFile, pgconf.AccessFile, "pg_ident.conf", pgconf.OwnFile, originFile} {
+	for _, name := range []string{pgconf.MainFile, pgconf.AlteredFile, pgconf.AccessFile, "pg_ident.conf", pgconf.OwnFile, backrest.OriginFile} {
 		if !u.from.Has(name) {
 			continue
 		}

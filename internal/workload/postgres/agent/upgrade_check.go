@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 )
@@ -125,7 +126,7 @@ func findUpgradePrograms(owner *pgdata.Account, c *config, major int) (pgdata.Pr
 		return next, nil
 	}
 	printed, _ := owner.Query("/usr/bin/env", "PATH="+os.Getenv("PATH"), "pgbackrest", "version") // "" is refused
-	return next, checkBackRestVersion(printed, major)
+	return next, backrest.CheckVersion(printed, major)
 }
 
 // compareLibraries says which libraries of the old version the new one has. Debian, the RPMs and a

@@ -1,4 +1,4 @@
-package agent
+package backrest
 
 import (
 	"context"
@@ -9,23 +9,23 @@ import (
 	"strings"
 )
 
-// verdict is the result of pgbackrest verify, whose exit status ignores damage.
-type verdict struct {
-	valid      []string // the labels of the backups whose files are sound
-	damagedWAL []string // sorted
+// Verdict is the result of pgbackrest verify, whose exit status ignores damage.
+type Verdict struct {
+	Valid      []string // the labels of the backups whose files are sound
+	DamagedWAL []string // sorted
 }
 
-// verify reads all backups and WAL of the stanza.
-func (b backRest) verify(ctx context.Context) (verdict, error) {
-	words := b.command("verify", b.stanzaFlag(), "--output=text", "--verbose", "--log-level-stderr=info")
+// Verify reads all backups and WAL of the stanza.
+func (b Tool) Verify(ctx context.Context) (Verdict, error) {
+	words := b.Command("verify", b.StanzaFlag(), "--output=text", "--verbose", "--log-level-stderr=info")
 	out, log, err := b.execute(ctx, "", append([]string{"/usr/bin/nice"}, words...)...)
 	if err == nil {
 		return parseVerdict(out, log)
 	}
 	if _, cause, found := strings.Cut(log, "ERROR:"); found {
-		err = errors.New(backRestCause("ERROR:"+cause, b.repository))
+		err = errors.New(Cause("ERROR:"+cause, b.Repository))
 	}
-	return verdict{}, err
+	return Verdict{}, err
 }
 
 var (
@@ -35,18 +35,18 @@ var (
 )
 
 // parseVerdict reads the summary, and the log that alone names the damaged segments.
-func parseVerdict(summary, log string) (v verdict, err error) {
+func parseVerdict(summary, log string) (v Verdict, err error) {
 	backups := verifiedBackup.FindAllStringSubmatch(summary, -1)
 	for _, match := range backups {
 		if match[2] == "valid" {
-			v.valid = append(v.valid, match[1])
+			v.Valid = append(v.Valid, match[1])
 		}
 	}
 	for _, match := range invalidSegment.FindAllStringSubmatch(log, -1) {
-		v.damagedWAL = append(v.damagedWAL, match[1])
+		v.DamagedWAL = append(v.DamagedWAL, match[1])
 	}
-	slices.Sort(v.damagedWAL)
-	unexplained := v.damagedWAL == nil && slices.ContainsFunc(verifiedArchive.FindAllStringSubmatch(summary, -1), func(match []string) bool {
+	slices.Sort(v.DamagedWAL)
+	unexplained := v.DamagedWAL == nil && slices.ContainsFunc(verifiedArchive.FindAllStringSubmatch(summary, -1), func(match []string) bool {
 		return match[1] != match[2]
 	})
 	none := strings.Contains(summary, "backup: none found") || strings.Contains(summary, "no archives or backups")

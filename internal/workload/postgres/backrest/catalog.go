@@ -1,4 +1,4 @@
-package agent
+package backrest
 
 import (
 	"cmp"
@@ -19,30 +19,31 @@ import (
 	"clusd/internal/workload/postgres/pgwal"
 )
 
-// catalog is the content of a repository.
-type catalog struct {
-	backups []postgres.Backup        // the oldest first
-	ends    map[string]pgwal.Point   // of the WAL that each backup needs, by label
-	lastWAL map[string]string        // by stanza
-	systems map[string]string        // by stanza; "" for a stanza that is partly deleted
-	details map[string]backupDetails // by label
+// Catalog is the content of a repository.
+type Catalog struct {
+	Backups []postgres.Backup      // the oldest first
+	Ends    map[string]pgwal.Point // of the WAL that each backup needs, by label
+	LastWAL map[string]string      // by stanza
+	systems map[string]string      // by stanza; "" for a stanza that is partly deleted
+	Details map[string]Details     // by label
 }
 
-// backupDetails is what only the scheduler must know of a backup.
-type backupDetails struct {
+// Details is what only the scheduler must know of a backup.
+type Details struct {
 	lastWAL    string   // that it needs
 	references []string // the labels of the backups whose files it needs
-	notes      map[string]string
+	Notes      map[string]string
 }
 
-func (b backRest) catalog(ctx context.Context) (catalog, error) {
-	text, err := b.ask(ctx, "info", "--output=json")
+// Catalog lists the backups of all stanzas that clusd has made.
+func (b Tool) Catalog(ctx context.Context) (Catalog, error) {
+	text, err := b.Ask(ctx, "info", "--output=json")
 	if err != nil {
-		return catalog{}, err
+		return Catalog{}, err
 	}
 	c, err := parseCatalog(text)
 	if err != nil {
-		return c, explainCatalog(err.Error(), b.repository)
+		return c, explainCatalog(err.Error(), b.Repository)
 	}
 	return c, nil
 }
@@ -60,7 +61,7 @@ func explainCatalog(said string, r postgres.Repository) error {
 	case r.Passphrase != "" && undecrypted.MatchString(said):
 		return fmt.Errorf("the passphrase does not decrypt %s: give the right one; %s", r.Location, fixed)
 	}
-	return errors.New(backRestCause(said, r))
+	return errors.New(Cause(said, r))
 }
 
 // stanzaInfo is an element of the output of pgbackrest info.
@@ -93,9 +94,9 @@ type stanzaInfo struct {
 
 var ownStanza = regexp.MustCompile(`^clusd-[0-9a-f]+$`)
 
-func parseCatalog(text string) (catalog, error) {
+func parseCatalog(text string) (Catalog, error) {
 	const statusUnreadable = 99
-	c := catalog{ends: map[string]pgwal.Point{}, lastWAL: map[string]string{}, systems: map[string]string{}, details: map[string]backupDetails{}}
+	c := Catalog{Ends: map[string]pgwal.Point{}, LastWAL: map[string]string{}, systems: map[string]string{}, Details: map[string]Details{}}
 	var stanzas []stanzaInfo
 	text = strings.Map(func(r rune) rune { // a message may quote encrypted bytes without escapes
 		if unicode.IsControl(r) {
@@ -118,33 +119,33 @@ func parseCatalog(text string) (catalog, error) {
 			continue
 		}
 		c.systems[s.Name] = strconv.FormatUint(s.DB[0].System, 10)
-		if c.lastWAL[s.Name] = ""; len(s.Archive) > 0 {
-			c.lastWAL[s.Name] = s.Archive[0].Max
+		if c.LastWAL[s.Name] = ""; len(s.Archive) > 0 {
+			c.LastWAL[s.Name] = s.Archive[0].Max
 		}
 		for _, b := range s.Backup {
-			c.ends[b.Label] = pgwal.Point{Timeline: pgwal.TimelineOfFile(b.Archive.Stop), LSN: pgwal.ParseLSN(b.LSN.Stop)}
-			details := backupDetails{b.Archive.Stop, b.Reference, map[string]string{}}
-			maps.Copy(details.notes, b.Annotation)
-			c.details[b.Label] = details
-			c.backups = append(c.backups, postgres.Backup{
+			c.Ends[b.Label] = pgwal.Point{Timeline: pgwal.TimelineOfFile(b.Archive.Stop), LSN: pgwal.ParseLSN(b.LSN.Stop)}
+			details := Details{b.Archive.Stop, b.Reference, map[string]string{}}
+			maps.Copy(details.Notes, b.Annotation)
+			c.Details[b.Label] = details
+			c.Backups = append(c.Backups, postgres.Backup{
 				Label: b.Label, Kind: b.Type, Stanza: s.Name, Major: int(pgdata.ParseNumber(s.DB[0].Version)),
 				Began: time.Unix(b.Timestamp.Start, 0).UTC(), Ended: time.Unix(b.Timestamp.Stop+1, 0).UTC(), // it was rounded down
 				Bytes: b.Info.Size, StoredBytes: b.Info.Repository.Delta, Damaged: b.Error, FirstWAL: b.Archive.Start,
 			})
 		}
 	}
-	slices.SortStableFunc(c.backups, func(a, b postgres.Backup) int { return a.Ended.Compare(b.Ended) })
-	return c.judged(), nil
+	slices.SortStableFunc(c.Backups, func(a, b postgres.Backup) int { return a.Ended.Compare(b.Ended) })
+	return c.Judged(), nil
 }
 
-// of returns the backups of a stanza, the oldest first.
-func (c catalog) of(stanza string) []postgres.Backup {
-	return slices.DeleteFunc(slices.Clone(c.backups), func(b postgres.Backup) bool { return b.Stanza != stanza })
+// Of returns the backups of a stanza, the oldest first.
+func (c Catalog) Of(stanza string) []postgres.Backup {
+	return slices.DeleteFunc(slices.Clone(c.Backups), func(b postgres.Backup) bool { return b.Stanza != stanza })
 }
 
-// last returns the newest backup of a stanza, or a zero one. The kind "" matches all.
-func (c catalog) last(stanza, kind string) postgres.Backup {
-	for _, b := range slices.Backward(c.backups) {
+// Last returns the newest backup of a stanza, or a zero one. The kind "" matches all.
+func (c Catalog) Last(stanza, kind string) postgres.Backup {
+	for _, b := range slices.Backward(c.Backups) {
 		if b.Stanza == stanza && cmp.Or(kind, b.Kind) == b.Kind {
 			return b
 		}

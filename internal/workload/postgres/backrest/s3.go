@@ -1,4 +1,4 @@
-package agent
+package backrest
 
 import (
 	"context"
@@ -50,7 +50,7 @@ func requestS3(ctx context.Context, r postgres.Repository, method, name, body st
 	}
 	var refusal struct{ Code string }
 	_ = xml.NewDecoder(io.LimitReader(answer.Body, maxS3Error)).Decode(&refusal) // the status is enough
-	return errors.New(backRestCause(fmt.Sprintf("the request %s failed with %d %.64s", method, answer.StatusCode, refusal.Code), r))
+	return errors.New(Cause(fmt.Sprintf("the request %s failed with %d %.64s", method, answer.StatusCode, refusal.Code), r))
 }
 
 func signedRequest(ctx context.Context, r postgres.Repository, method, name, body string) (*http.Request, error) {

@@ -1,4 +1,4 @@
-package agent
+package backrest
 
 import (
 	"context"
@@ -16,24 +16,24 @@ import (
 // This file handles single files of a repository, by names relative to it. pgBackRest reads and
 // lists them. It has no documented command that writes or removes one, so clusd does that itself.
 
-// read returns a small file that clusd has written, or "" if it is missing.
-func (b backRest) read(ctx context.Context, name string) (string, error) {
-	text, err := b.ask(ctx, "repo-get", "--raw", "--ignore-missing", name)
+// Read returns a small file that clusd has written, or "" if it is missing.
+func (b Tool) Read(ctx context.Context, name string) (string, error) {
+	text, err := b.Ask(ctx, "repo-get", "--raw", "--ignore-missing", name)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
 		return "", nil
 	}
 	return text, err
 }
 
-// repositoryFile is an element of the output of pgbackrest repo-ls.
-type repositoryFile struct {
+// File is an element of the output of pgbackrest repo-ls.
+type File struct {
 	Type string // such as file or path
 	Time int64  // of the last change, in Unix time
 }
 
-// list returns the entries of a directory by name. A missing directory has none.
-func (b backRest) list(ctx context.Context, dir string, flags ...string) (files map[string]repositoryFile, err error) {
-	text, err := b.ask(ctx, append([]string{"repo-ls", "--output=json", dir}, flags...)...)
+// List returns the entries of a directory by name. A missing directory has none.
+func (b Tool) List(ctx context.Context, dir string, flags ...string) (files map[string]File, err error) {
+	text, err := b.Ask(ctx, append([]string{"repo-ls", "--output=json", dir}, flags...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -55,29 +55,29 @@ sync "$3"
 mv -f "$3" "$2"
 sync . 2>/dev/null || true # some network file systems cannot sync a directory`
 
-// write creates or replaces a small file, which is not encrypted.
-func (b backRest) write(ctx context.Context, name, text string) (err error) {
-	if bucket, dir := b.repository.Bucket(); bucket != "" {
-		err = requestS3(ctx, b.repository, http.MethodPut, name, text)
+// Write creates or replaces a small file, which is not encrypted.
+func (b Tool) Write(ctx context.Context, name, text string) (err error) {
+	if bucket, dir := b.Repository.Bucket(); bucket != "" {
+		err = requestS3(ctx, b.Repository, http.MethodPut, name, text)
 	} else {
 		_, err = b.output(ctx, text, "/usr/bin/env", "PATH="+os.Getenv("PATH"), "sh", "-c", writeFileScript, "sh", dir, name, name+"."+pgdata.NewID())
 	}
 	if err != nil {
-		return fmt.Errorf("the account %s cannot write to %s: %w", b.work.Owner().Name, b.repository.Location, err)
+		return fmt.Errorf("the account %s cannot write to %s: %w", b.Work.Owner().Name, b.Repository.Location, err)
 	}
 	return nil
 }
 
-// removeTree removes a directory with all its files, if it exists.
-func (b backRest) removeTree(ctx context.Context, name string) error {
-	if bucket, dir := b.repository.Bucket(); bucket == "" {
+// RemoveTree removes a directory with all its files, if it exists.
+func (b Tool) RemoveTree(ctx context.Context, name string) error {
+	if bucket, dir := b.Repository.Bucket(); bucket == "" {
 		_, err := b.output(ctx, "", "/bin/rm", "-rf", "--one-file-system", path.Join(dir, name))
 		return err
 	}
-	files, err := b.list(ctx, name, "--recurse")
+	files, err := b.List(ctx, name, "--recurse")
 	for file, about := range files {
 		if err == nil && about.Type == "file" {
-			err = requestS3(ctx, b.repository, http.MethodDelete, path.Join(name, file), "")
+			err = requestS3(ctx, b.Repository, http.MethodDelete, path.Join(name, file), "")
 		}
 	}
 	return err

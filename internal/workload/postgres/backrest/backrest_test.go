@@ -1,4 +1,4 @@
-package agent
+package backrest
 
 import (
 	"crypto/x509"
@@ -20,33 +20,33 @@ import (
 // catalogOf expands words such as aF. Each has an epoch and a kind, and may end with ! for damaged
 // files or ? for missing WAL after the backup. The epoch f belongs to another system, and
 // release 0.4.0 has written the epoch o.
-func catalogOf(text string) catalog {
-	c := catalog{systems: map[string]string{}, details: map[string]backupDetails{}}
+func catalogOf(text string) Catalog {
+	c := Catalog{systems: map[string]string{}, Details: map[string]Details{}}
 	var full string
 	for i, word := range strings.Fields(text) {
-		stanza := stanzaOf(word[:1])
+		stanza := StanzaOf(word[:1])
 		c.systems[stanza] = fmt.Sprint(word[0] == 'f')
 		if len(word) == 1 {
 			continue
 		}
 		b := postgres.Backup{Label: fmt.Sprint(i), Stanza: stanza, Kind: "incr", Began: time.Unix(int64(i), 0)}
-		d := backupDetails{lastWAL: fmt.Sprint(i), references: []string{full}, notes: map[string]string{}}
+		d := Details{lastWAL: fmt.Sprint(i), references: []string{full}, Notes: map[string]string{}}
 		if word[1] == 'F' {
 			b.Kind, full = "full", b.Label
 			d.references = nil
 		}
 		if word[1] == 'F' && word[0] != 'o' {
-			d.notes[noteExpires] = "yes"
+			d.Notes[NoteExpires] = "yes"
 		}
 		switch word[2:] {
 		case "!":
-			d.notes[noteFiles] = "damaged"
+			d.Notes[NoteFiles] = "damaged"
 		case "?":
-			d.notes[noteMissingWAL] = fmt.Sprint(i, "+")
+			d.Notes[NoteMissingWAL] = fmt.Sprint(i, "+")
 		}
-		c.backups, c.details[b.Label] = append(c.backups, b), d
+		c.Backups, c.Details[b.Label] = append(c.Backups, b), d
 	}
-	return c.judged()
+	return c.Judged()
 }
 
 func TestExpiry(t *testing.T) {
@@ -74,10 +74,10 @@ func TestExpiry(t *testing.T) {
 		{"fF cF cF", 2, nil, ""},
 		{"fF cF cF", 2, []string{"f"}, "f:0"},
 	} {
-		plan := catalogOf(c.backups).expiry(tenancy{tenant{System: "false", Epoch: "c"}, c.earlier}, c.keep)
+		plan := catalogOf(c.backups).Expiry(Identity{RepositoryOwner{System: "false", Epoch: "c"}, c.earlier}, c.keep)
 		var got []string
 		for _, stanza := range slices.Sorted(maps.Keys(plan)) {
-			got = append(got, fmt.Sprint(strings.TrimPrefix(stanza, stanzaOf("")), ":", plan[stanza]))
+			got = append(got, fmt.Sprint(strings.TrimPrefix(stanza, StanzaOf("")), ":", plan[stanza]))
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s, keeping %d: got %q, want %q", c.backups, c.keep, got, c.want)
@@ -125,7 +125,7 @@ func FuzzVerdict(f *testing.F) {
 	f.Add("  backup: 1F, status: valid, total", "INFO: invalid checksum '15-1/0000000100000000/00000001000000000000000B-e1.zst'")
 	f.Fuzz(func(t *testing.T, summary, log string) {
 		v, _ := parseVerdict(summary, log)
-		for _, segment := range v.damagedWAL {
+		for _, segment := range v.DamagedWAL {
 			if !pgdata.SegmentName.MatchString(segment) {
 				t.Errorf("%q is no segment", segment)
 			}
@@ -142,7 +142,7 @@ func TestErrorsOfFullRepository(t *testing.T) {
 		"unable to write '/r/1': [116] Stale file handle":                                     false,
 		"unable to open file '/r/1' for write: [2] No such file or directory":                 false,
 	} {
-		if got := noRoom.MatchString(message); got != want {
+		if got := NoRoom.MatchString(message); got != want {
 			t.Errorf("%s: got %t", message, got)
 		}
 	}
@@ -150,7 +150,7 @@ func TestErrorsOfFullRepository(t *testing.T) {
 
 func TestBackRestVersion(t *testing.T) {
 	for printed, want := range map[string]bool{"": false, "pgBackRest 2.45": false, "pgBackRest 2.56.0": true, "pgBackRest 3.0": true} {
-		if err := checkBackRestVersion(printed, 18); (err == nil) != want {
+		if err := CheckVersion(printed, 18); (err == nil) != want {
 			t.Errorf("%q: got %v", printed, err)
 		}
 	}
@@ -162,7 +162,7 @@ func TestNewestPropertiesCount(t *testing.T) {
 	{"label":"B","timestamp":{"stop":2},"annotation":{"clusd-properties":"new"}},{"label":"C","timestamp":{"stop":3}}]},
 {"name":"clusd-02","db":[{}],"backup":[{"label":"A","timestamp":{"stop":1},"annotation":{"clusd-properties":"old"}}]},
 {"name":"foreign","db":[{}],"backup":[{"label":"D","timestamp":{"stop":4},"annotation":{"clusd-properties":"foreign"}}]}]`)
-	if found := c.properties(); err != nil || found != "new" {
+	if found := c.Properties(); err != nil || found != "new" {
 		t.Errorf("found %q: %v", found, err)
 	}
 }
@@ -171,13 +171,13 @@ func FuzzBackupOutputs(f *testing.F) {
 	f.Add(`[{"name":"clusd-1","db":[{"version":"15"}],"backup":[{"label":"F"}]}]`)
 	f.Fuzz(func(t *testing.T, text string) {
 		c, _ := parseCatalog(text)
-		for _, b := range c.backups {
+		for _, b := range c.Backups {
 			if !ownStanza.MatchString(b.Stanza) {
 				t.Errorf("the stanza %q is not clusd's", b.Stanza)
 			}
 		}
-		new(transcript).add(text)
-		if cause := backRestCause(text, postgres.Repository{}); strings.Contains(cause, "\n") {
+		new(Transcript).add(text)
+		if cause := Cause(text, postgres.Repository{}); strings.Contains(cause, "\n") {
 			t.Errorf("%q is no clause", cause)
 		}
 	})
