@@ -7,6 +7,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
+	"clusd/internal/workload/postgres/task"
 )
 
 const (
@@ -24,29 +25,29 @@ type application struct{ database, owner, password string }
 func (s *supervisor) runApplication(ctx context.Context) {
 	var done application
 	var run string
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	var limit time.Duration
-	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
-		limit = untilChange
+	for ; ctx.Err() == nil; changes.Wait(ctx, limit) {
+		limit = task.UntilChange
 		now := s.situation.Load()
-		if now == nil || now.report.State != postgres.Primary || now.config.application.database == "" {
-			s.findings.set(postgres.ApplicationMissing, "", "")
+		if now == nil || now.Report.State != postgres.Primary || now.config.application.database == "" {
+			s.findings.Set(postgres.ApplicationMissing, "", "")
 			continue
 		}
 		a := now.config.application
-		if a == done && run == now.report.Run {
+		if a == done && run == now.Report.Run {
 			continue
 		}
 		if s.suspended.Load() || s.env.InMaintenance() {
-			limit = slowTick // the end of maintenance mode wakes no task
+			limit = task.SlowTick // the end of maintenance mode wakes no task
 			continue
 		}
 		err := a.provide(ctx, s.localSession())
 		detail := ""
-		if done, run = a, now.report.Run; err != nil {
+		if done, run = a, now.Report.Run; err != nil {
 			run, detail = "", fmt.Sprintf("the database %q or its owner cannot be set up: %v", a.database, err)
 		}
-		s.findings.set(postgres.ApplicationMissing, detail, "remove the cause, and clusd tries again")
+		s.findings.Set(postgres.ApplicationMissing, detail, "remove the cause, and clusd tries again")
 		s.attempted.Store(&a)
 		if s.wake(); err != nil {
 			limit = applicationPause

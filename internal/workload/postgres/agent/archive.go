@@ -13,6 +13,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file keeps holes out of the archive. Only the primary archives, and its ledger says how far
@@ -51,10 +52,10 @@ func (s *backups) runArchivist(ctx context.Context) {
 	text, _ := a.state.Read(ledgerFile) // the other members have it too
 	a.ledger = decodeLedger(text)
 	a.rescued = a.ledger.Hole
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	var limit time.Duration
-	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
-		limit = fileInterval
+	for ; ctx.Err() == nil; changes.Wait(ctx, limit) {
+		limit = task.FileInterval
 		now, asked := s.situation(), s.handOver.Swap(nil)
 		switch {
 		case s.instance.Suspended():
@@ -63,23 +64,23 @@ func (s *backups) runArchivist(ctx context.Context) {
 			a.ledger = a.ledger.withReceipt(a.state)
 			_ = a.shareLedger(ctx, now) // the next step reports a lasting failure
 			close(*asked)
-			limit = quickTick // the same wake-up may have been for a change
-		case !now.runsMember():
+			limit = task.QuickTick // the same wake-up may have been for a change
+		case !now.RunsMember():
 			a.watch = archiveWatch{}
 			a.fillHoleWithoutServer(ctx, now)
 			a.relieve(ctx, now)
-			s.findings.set(postgres.ArchiveFailing, a.relief.fault, repairArchive)
-			s.findings.set(postgres.ArchiveSlow, "", "")
-			s.findings.set(postgres.BackupOld, "", "")
-		case time.Since(a.watch.looked) < slowTick:
-			limit = slowTick - time.Since(a.watch.looked)
+			s.findings.Set(postgres.ArchiveFailing, a.relief.fault, repairArchive)
+			s.findings.Set(postgres.ArchiveSlow, "", "")
+			s.findings.Set(postgres.BackupOld, "", "")
+		case time.Since(a.watch.looked) < task.SlowTick:
+			limit = task.SlowTick - time.Since(a.watch.looked)
 		default:
 			w, err := a.step(ctx, now)
 			err = errors.Join(err, a.shareLedger(ctx, now))
 			a.relieve(ctx, now)
 			a.report(now, w, err)
 			if a.active || err != nil { // otherwise it only waits for an edit that turns archiving on
-				limit = slowTick
+				limit = task.SlowTick
 			}
 		}
 	}
@@ -97,7 +98,7 @@ func (s *backups) handOverArchive(ctx context.Context) {
 	}
 	done := make(chan struct{})
 	s.handOver.Store(&done)
-	s.changes.notify()
+	s.changes.Notify()
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -107,8 +108,8 @@ func (s *backups) handOverArchive(ctx context.Context) {
 
 // step returns the WAL that it has seen, or nil.
 func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, error) {
-	if now.runsPrimary() && a.forks != now.report.Run {
-		a.forks = now.report.Run
+	if now.RunsPrimary() && a.forks != now.Report.Run {
+		a.forks = now.Report.Run
 		if err := pgwal.RestoreForks(a.s.dir); err != nil {
 			a.s.log("a standby that has missed two promotions may need a copy: %v", err)
 		}
@@ -117,8 +118,8 @@ func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, 
 		return nil, err
 	}
 	if !a.active {
-		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); now.runsPrimary() {
-			a.opened = now.report.Run // it has inherited nothing
+		if a.ledger = (ledger{Epoch: a.ledger.Epoch, Serial: a.ledger.Serial}); now.RunsPrimary() {
+			a.opened = now.Report.Run // it has inherited nothing
 		}
 		a.plan(now, nil)
 		return nil, nil
@@ -127,12 +128,12 @@ func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, 
 	if err = errors.Join(err, pgdata.EnsureDirectories(a.work, a.state, a.s.asideDirectory(a.ledger.Epoch))); err != nil {
 		return nil, err
 	}
-	if a.opened == now.report.Run {
+	if a.opened == now.Report.Run {
 		return w, a.lead(now, w)
 	}
 	a.mergeLedgers(now)
 	a.fillHole(ctx, now, w) // before the server may remove those segments
-	if now.runsPrimary() {
+	if now.RunsPrimary() {
 		return nil, a.open(ctx, now, w)
 	}
 	return nil, a.follow(ctx, now, w)
@@ -145,12 +146,12 @@ func (a *archivist) refresh(now *backupView) error {
 	}
 	a.active = a.own.on || now.config.Repository.Location != ""
 	a.s.ownCommand.Store(a.own.command != "")
-	a.ledger = a.ledger.withReceipt(a.state).of(now.self)
+	a.ledger = a.ledger.withReceipt(a.state).of(now.Self)
 	return nil
 }
 
 func (a *archivist) mergeLedgers(now *backupView) {
-	for _, p := range now.view.Peers {
+	for _, p := range now.View.Peers {
 		a.ledger = a.ledger.merged(ledgerOf(now, p))
 	}
 }
@@ -158,10 +159,10 @@ func (a *archivist) mergeLedgers(now *backupView) {
 // lead is the step of a primary whose archiver may work.
 func (a *archivist) lead(now *backupView, w *pgwal.Listing) error {
 	before, l := a.ledger, &a.ledger
-	if now.record.Primary == now.self.Member {
-		l.Term = now.record.Term
+	if now.Record.Primary == now.Self.Member {
+		l.Term = now.Record.Term
 	}
-	if later := a.s.situation(); later.report.Run != a.opened { // the marks may be those of a standby
+	if later := a.s.situation(); later.Report.Run != a.opened { // the marks may be those of a standby
 		return nil
 	}
 	if err := a.skipGivenUp(w); err != nil {
@@ -196,7 +197,7 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listin
 	a.searching = time.Time{}
 	a.plan(now, w)
 	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
-	if now.report.State != postgres.Streaming || time.Now().Before(a.askAt) || standbysArchive(a.own.parameters) {
+	if now.Report.State != postgres.Streaming || time.Now().Before(a.askAt) || standbysArchive(a.own.parameters) {
 		return err
 	}
 	peers := a.s.walPeers(now)
@@ -204,7 +205,7 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listin
 	if bound, asked := peers.boundWithoutLedger(ctx, now, a.ledger.Archived <= w.Newest()); asked {
 		a.askAt = time.Now().Add(time.Second)
 		if bound != "" {
-			a.ledger.Term, a.ledger.Archived = now.record.Term, bound
+			a.ledger.Term, a.ledger.Archived = now.Record.Term, bound
 		}
 	}
 	began := time.Now()
@@ -256,7 +257,7 @@ func (a *archivist) open(ctx context.Context, now *backupView, w *pgwal.Listing)
 	if err = errors.Join(err, a.work.Remove("failure")); err != nil {
 		return err
 	}
-	a.opened, a.searching = now.report.Run, time.Time{}
+	a.opened, a.searching = now.Report.Run, time.Time{}
 	return a.lead(now, marked)
 }
 

@@ -12,6 +12,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file archives WAL out of turn: segments that the primary lacks, and those that its archiver
@@ -100,11 +101,11 @@ func (s *backups) moveAside(w *pgwal.Listing, epoch, name string) error {
 
 // runAside archives the files that were set aside.
 func (s *backups) runAside(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, asidePause) {
+	for ; ctx.Err() == nil; task.Pause(ctx, asidePause) {
 		var fault string
 		now, l := s.situation(), s.ledger.Load()
-		if now.runsMember() && l != nil && (l.Place != "" || s.ownCommand.Load()) && !s.instance.Suspended() {
-			fault = s.archiveAside(ctx, s.asideDirectory(now.self.Epoch))
+		if now.RunsMember() && l != nil && (l.Place != "" || s.ownCommand.Load()) && !s.instance.Suspended() {
+			fault = s.archiveAside(ctx, s.asideDirectory(now.Self.Epoch))
 		}
 		s.asideFault.Store(&fault)
 	}

@@ -21,10 +21,10 @@ type walPeers struct {
 func (s *backups) walPeers(now *backupView) walPeers {
 	peers := walPeers{map[string]*pgclient.Session{}, func() bool {
 		later := s.situation()
-		return later.runsMember() && later.report.Run == now.report.Run && !s.instance.Suspended()
+		return later.RunsMember() && later.Report.Run == now.Report.Run && !s.instance.Suspended()
 	}}
-	for _, p := range now.view.Peers {
-		sameEpoch := p.Node == now.record.Primary.Node || ledgerOf(now, p).Epoch == now.record.Epoch
+	for _, p := range now.View.Peers {
+		sameEpoch := p.Node == now.Record.Primary.Node || ledgerOf(now, p).Epoch == now.Record.Epoch
 		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.node && sameEpoch {
 			peers.sessions[p.Node] = s.instance.SessionOn(p)
 		}
@@ -41,8 +41,8 @@ func (p walPeers) close() {
 // boundWithoutLedger asks a primary that publishes no ledger, such as one of clusd 0.3, how far it
 // has archived. It does so only if this standby holds a segment for it. The bound is "" on failure.
 func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds bool) (bound string, asked bool) {
-	for _, peer := range now.view.Peers {
-		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
+	for _, peer := range now.View.Peers {
+		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.Record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
 			row, err := c.Row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",
 				(select min(left(name, 24) collate "C") from pg_ls_archive_statusdir() where name ~ '^[0-9A-F]{24}[.]ready$'))`)
 			if err != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file keeps single segments from blocking the backlog while there is no primary. Without room
@@ -58,7 +59,7 @@ func (a *archivist) settleGap(ctx context.Context, now *backupView, w *pgwal.Lis
 	h := hole{First: g.lacked[0], Last: g.lacked[len(g.lacked)-1], Found: time.Now().Unix()}
 	a.s.log("it lacks the unarchived WAL from %s to %s, so it archives the rest", h.First, h.Last)
 	a.passHole(h)
-	if now.record.Primary == now.self.Member {
+	if now.Record.Primary == now.Self.Member {
 		a.ledger.Serial++
 	}
 	return nil
@@ -90,10 +91,10 @@ func (a *archivist) fillHole(ctx context.Context, now *backupView, w *pgwal.List
 		a.s.log("failed to fill the hole in the archive: %v", err)
 		return
 	}
-	ctx, stop := while(ctx, func() bool { // an archive that hangs must not delay another cure
+	ctx, stop := task.While(ctx, func() bool { // an archive that hangs must not delay another cure
 		later := a.s.situation()
-		same := later.self == now.self && later.config == now.config && later.primary == now.primary
-		return same && later.holdsEpoch() && !a.s.instance.Suspended()
+		same := later.Self == now.Self && later.config == now.config && later.Primary == now.Primary
+		return same && later.HoldsEpoch() && !a.s.instance.Suspended()
 	})
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, asideTime)
@@ -111,7 +112,7 @@ func (a *archivist) fillHole(ctx context.Context, now *backupView, w *pgwal.List
 // fillHoleWithoutServer is fillHole for a member whose server does not run, such as one that waits
 // for its rewind. A failure is not logged, because the primary reports the hole.
 func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *backupView) {
-	if !now.holdsEpoch() || a.s.parameters.Load() == nil || a.s.instance.InMaintenance() {
+	if !now.HoldsEpoch() || a.s.parameters.Load() == nil || a.s.instance.InMaintenance() {
 		return
 	}
 	if a.refresh(now) != nil || !a.active {

@@ -132,10 +132,10 @@ func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
 		text, value = string(encoded), &text
 	}
 	if old := a.s.ledger.Swap(new(a.ledger)); old == nil || *old != a.ledger {
-		a.s.changes.notify() // the scheduler's duty depends on it
+		a.s.changes.Notify() // the scheduler's duty depends on it
 	}
 	name := ledgerAttribute(now.config.clone)
-	for _, p := range now.view.Peers {
+	for _, p := range now.View.Peers {
 		if p.Node != now.config.node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < pgclient.AskTime {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -32,7 +33,7 @@ type relief struct {
 // relieve does nothing unless the disk of the WAL is short, or has been so lately.
 func (a *archivist) relieve(ctx context.Context, now *backupView) {
 	var wal pgdata.Disk
-	if now.holdsEpoch() && !now.primary && a.s.parameters.Load() != nil && !a.s.instance.InMaintenance() {
+	if now.HoldsEpoch() && !now.Primary && a.s.parameters.Load() != nil && !a.s.instance.InMaintenance() {
 		if disks := a.s.dir.Disks(); len(disks) > 0 {
 			wal = disks[len(disks)-1]
 		}
@@ -86,14 +87,14 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Dis
 // archivesWithoutPrimary reports whether no node has the role, and this member is the first of the
 // record that lacks room. The WAL of each of them is a prefix of the last primary's.
 func archivesWithoutPrimary(now *backupView) bool {
-	if slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Role }) {
+	if slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Role }) {
 		return false
 	}
-	for _, m := range slices.Concat([]rule.Member{now.record.Primary}, now.record.Standbys) {
-		if m == now.self.Member {
+	for _, m := range slices.Concat([]rule.Member{now.Record.Primary}, now.Record.Standbys) {
+		if m == now.Self.Member {
 			return true
 		}
-		if slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Node == m.Node && reportsFullDisk(p, now.config.clone) }) {
+		if slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Node == m.Node && task.ReportsFullDisk(p, now.config.clone) }) {
 			return false
 		}
 	}
@@ -107,7 +108,7 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwa
 	a.relief.fault = ""
 	pending := slices.Collect(w.Between(l.Archived, pgwal.BoundAfter(w.Newest())))
 	// Only one member may raise the serial.
-	if now.record.Primary == now.self.Member && a.limitBacklog(now, pending, w.Size) {
+	if now.Record.Primary == now.Self.Member && a.limitBacklog(now, pending, w.Size) {
 		l.Serial++
 		return nil
 	}
@@ -117,7 +118,7 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwa
 	if err := a.prepareScript(now, w); err != nil {
 		return err
 	}
-	ctx, stop := while(ctx, func() bool { return a.mayGoOn(now) }) // an archive that hangs must not delay another cure
+	ctx, stop := task.While(ctx, func() bool { return a.mayGoOn(now) }) // an archive that hangs must not delay another cure
 	defer stop()
 	var passed gap
 	for _, name := range pending {
@@ -147,7 +148,7 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwa
 // configuration. Any goroutine may call it.
 func (a *archivist) mayGoOn(began *backupView) bool {
 	now := a.s.situation()
-	return now.holdsEpoch() && now.self == began.self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.instance.Suspended()
+	return now.HoldsEpoch() && now.Self == began.Self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.instance.Suspended()
 }
 
 // archiveWithHistory archives a segment after the history files that it needs. It reports whether
@@ -219,7 +220,7 @@ func (a *archivist) firstUsed(now *backupView, w *pgwal.Listing) (uint64, error)
 	if d.Has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
 	}
-	control, err := pgwal.ReadControlFile(d.Owner(), now.programs, d.Path())
+	control, err := pgwal.ReadControlFile(d.Owner(), now.Programs, d.Path())
 	if err != nil {
 		return 0, err
 	}
@@ -228,9 +229,9 @@ func (a *archivist) firstUsed(now *backupView, w *pgwal.Listing) (uint64, error)
 		return 0, err
 	}
 	positions := append(slices.Collect(maps.Values(slots)), pgwal.ParseLSN(control["Latest checkpoint's REDO location"]))
-	for _, p := range now.view.Peers {
-		at := reportOf(p, now.config.clone).Position
-		if at != nil && slices.Contains(now.record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {
+	for _, p := range now.View.Peers {
+		at := task.ReportOf(p, now.config.clone).Position
+		if at != nil && slices.Contains(now.Record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {
 			positions = append(positions, at.LSN)
 		}
 	}

@@ -70,11 +70,11 @@ func (a *archivist) report(now *backupView, w *pgwal.Listing, failed error) {
 	default:
 		detail, advice = lacks, "take a new base backup, unless a node has returned and archived those files"
 	}
-	a.s.findings.set(postgres.ArchiveFailing, detail, advice)
-	if detail = ""; a.opened == now.report.Run && now.config.Repository.Location != "" {
+	a.s.findings.Set(postgres.ArchiveFailing, detail, advice)
+	if detail = ""; a.opened == now.Report.Run && now.config.Repository.Location != "" {
 		detail = l.Backup.overdue(now.config.Schedule, time.Now())
 	}
-	a.s.findings.set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.clone)
+	a.s.findings.Set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.clone)
 }
 
 // holeIsOpen reports whether there is a hole after which no backup is known to have begun.
@@ -90,7 +90,7 @@ func (a *archivist) reportDelay(w *pgwal.Listing, stuck bool) {
 	if w != nil && !stuck {
 		detail = describeDelay(w.LongestWait(time.Now()))
 	}
-	a.s.findings.set(postgres.ArchiveSlow, detail, "speed the archive up, because the waiting WAL cannot be restored and fills the disks")
+	a.s.findings.Set(postgres.ArchiveSlow, detail, "speed the archive up, because the waiting WAL cannot be restored and fills the disks")
 }
 
 // describeDelay returns "" for a short wait. It rounds down, so that the finding seldom changes.

@@ -29,7 +29,7 @@ type archivePlan struct {
 func (s *backups) plannedSettings(parameters []postgres.Setting, run string) []postgres.Setting {
 	own := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
 	if old := s.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
-		s.changes.notify()
+		s.changes.Notify()
 	}
 	if standbysArchive(own) {
 		return nil
@@ -86,12 +86,12 @@ func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters [
 		named := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return p.Name != name })
 		if err == nil {
 			args := []string{"-C", name, "-D", d.Path(), "-c", "log_min_messages=fatal"}
-			value, err = d.Owner().Query(now.programs.Path("postgres"), append(args, pgconf.Arguments(named)...)...)
+			value, err = d.Owner().Query(now.Programs.Path("postgres"), append(args, pgconf.Arguments(named)...)...)
 		}
 		return strings.TrimSpace(value)
 	}
 	if next.on = get("archive_mode") != "off"; next.on {
-		if next.command = get("archive_command"); now.programs.Major >= 15 {
+		if next.command = get("archive_command"); now.Programs.Major >= 15 {
 			next.library = get("archive_library")
 		}
 	}
@@ -106,9 +106,9 @@ func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters [
 
 // plan passes settings to the loop. w is nil if nothing is archived.
 func (a *archivist) plan(now *backupView, w *pgwal.Listing) {
-	p := &archivePlan{parameters: a.own.parameters, run: now.report.Run}
+	p := &archivePlan{parameters: a.own.parameters, run: now.Report.Run}
 	add := func(name, value string) { p.settings = append(p.settings, postgres.Setting{Name: name, Value: value}) }
-	if !a.own.on && now.programs.Major >= 15 {
+	if !a.own.on && now.Programs.Major >= 15 {
 		add("archive_library", "")
 	}
 	if a.ledger.Place != "" && a.own.timeout == 0 {
@@ -125,7 +125,7 @@ func (a *archivist) plan(now *backupView, w *pgwal.Listing) {
 	case a.own.library == "": // pgBackRest insists on finding its name in the command
 		add("archive_command", "exec /bin/sh "+filepath.Join(a.work.Path(), scriptFile)+" %p %f # runs pgbackrest, or your own command")
 	}
-	if a.opened == now.report.Run && now.runsPrimary() { // its slots and marks keep the WAL that is needed
+	if a.opened == now.Report.Run && now.RunsPrimary() { // its slots and marks keep the WAL that is needed
 		if disks := a.s.dir.Disks(); len(disks) > 0 && disks[len(disks)-1].Released {
 			p.settings = append(p.settings, keepWAL(2*disks[0].Unit>>20))
 		}

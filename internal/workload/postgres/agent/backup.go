@@ -15,6 +15,7 @@ import (
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file takes the backups. The primary reads from the repository which one is due, so the
@@ -57,11 +58,11 @@ type duty struct {
 
 func (s *backups) duty() (*backupView, duty) {
 	now, l := s.situation(), s.ledger.Load()
-	if !now.runsMember() || l == nil || now.config.Repository.Location == "" {
+	if !now.RunsMember() || l == nil || now.config.Repository.Location == "" {
 		return now, duty{}
 	}
 	c := now.config.backupConfig
-	return now, duty{now.report.Run, now.primary && l.Term == now.record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
+	return now, duty{now.Report.Run, now.Primary && l.Term == now.Record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
 }
 
 // scheduler is the state of the task that takes backups.
@@ -85,15 +86,15 @@ func (s *backups) runTasks(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { s.runArchivist(ctx) })
 	wg.Go(func() { s.runAside(ctx) })
-	changes := s.changes.subscribe()
-	for k := (scheduler{s: s, unsaved: map[note]string{}}); ctx.Err() == nil; changes.wait(ctx, k.nextPause()) {
+	changes := s.changes.Subscribe()
+	for k := (scheduler{s: s, unsaved: map[note]string{}}); ctx.Err() == nil; changes.Wait(ctx, k.nextPause()) {
 		now, d := s.duty()
 		if d != k.duty {
 			k.begin(d)
 		}
 		switch order := s.order.Load(); {
 		case s.instance.Suspended():
-		case order != nil && (!now.primary || s.instance.Settings().Repository.Location == ""):
+		case order != nil && (!now.Primary || s.instance.Settings().Repository.Location == ""):
 			k.answer(order, postgres.Backup{}, errNotPrimary)
 		case d.run == "":
 			s.seen.Store(nil)
@@ -107,7 +108,7 @@ func (s *backups) runTasks(ctx context.Context) {
 func (k *scheduler) begin(d duty) {
 	if !d.primary || d.config.Repository.Place() != k.duty.config.Repository.Place() {
 		k.cause = ""
-		k.s.findings.set(postgres.BackupFailing, "", "")
+		k.s.findings.Set(postgres.BackupFailing, "", "")
 	}
 	*k = scheduler{s: k.s, duty: d, unsaved: k.unsaved, cause: k.cause}
 }
@@ -116,11 +117,11 @@ func (k *scheduler) begin(d duty) {
 func (k *scheduler) nextPause() time.Duration {
 	switch {
 	case k.s.order.Load() != nil:
-		return slowTick
+		return task.SlowTick
 	case k.duty.run == "":
-		return untilChange
+		return task.UntilChange
 	}
-	return max(time.Until(k.next), slowTick)
+	return max(time.Until(k.next), task.SlowTick)
 }
 
 func (k *scheduler) answer(order *backupOrder, b postgres.Backup, err error) {
@@ -137,7 +138,7 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 	defer wg.Wait()
 	defer cancel(nil)
 	wg.Go(func() {
-		for ; ctx.Err() == nil; pause(ctx, slowTick) {
+		for ; ctx.Err() == nil; task.Pause(ctx, task.SlowTick) {
 			if _, d := k.s.duty(); d.run != k.duty.run || d.primary != k.duty.primary || d.config.Repository != k.duty.config.Repository {
 				cancel(errors.New("the primary or the repository has changed"))
 			}
@@ -162,7 +163,7 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 	k.report(ctx, c, b.Stanza, err)
 	if order != nil && k.duty.primary && (err != nil || k.duty.setUp) {
 		last := c.Last(b.Stanza, "")
-		pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
+		task.Pause(ctx, min(time.Until(last.Ended), time.Second)) // so that any later time can be restored
 		k.answer(order, last, err)
 	}
 	if err != nil {
@@ -203,7 +204,7 @@ func (k *scheduler) report(ctx context.Context, c backrest.Catalog, stanza strin
 	if backrest.NoRoom.MatchString(detail) {
 		advice = "make room in the repository, or lower " + postgres.PropBackupKeep
 	}
-	k.s.findings.set(postgres.BackupFailing, detail, advice)
+	k.s.findings.Set(postgres.BackupFailing, detail, advice)
 }
 
 // visit sets the repository up and lists it. A standby only checks that it could take over.
@@ -211,7 +212,7 @@ func (k *scheduler) visit(ctx context.Context, now *backupView, b backrest.Tool)
 	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
 	self, err := k.s.tenancy(now)
-	switch err = cmp.Or(err, b.Prepare(ctx, now.record.Major)); {
+	switch err = cmp.Or(err, b.Prepare(ctx, now.Record.Major)); {
 	case err != nil:
 	case k.duty.primary:
 		c, err = b.SetUp(ctx, self, k.duty.setUp)

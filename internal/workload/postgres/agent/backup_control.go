@@ -12,6 +12,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file answers a postgres.BackupCall.
@@ -60,7 +61,7 @@ func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *backups) i
 	case call.Action != postgres.WriteProof:
 		return 0
 	case s != nil:
-		return s.situation().programs.Major
+		return s.situation().Programs.Major
 	}
 	found, _ := pgdata.FindPrograms(owner, call.BinDirectory, 0) // the survey reports their lack
 	return found.Major
@@ -72,7 +73,7 @@ func (s *backups) checkTenant(ctx context.Context, b backrest.Tool) error {
 		return nil
 	}
 	now, l := s.situation(), s.ledger.Load()
-	if !now.runsMember() {
+	if !now.RunsMember() {
 		return nil
 	}
 	self, err := s.tenancy(now)
@@ -118,7 +119,7 @@ func (s *backups) orderBackup(call postgres.BackupCall) (postgres.BackupAnswer, 
 		order = placed.(*backupOrder)
 	} else if s.order.CompareAndSwap(nil, order) { // otherwise a later call places it
 		s.orders.Store(call.Token, order)
-		s.changes.notify()
+		s.changes.Notify()
 	}
 	select {
 	case <-order.done:
@@ -132,7 +133,7 @@ func (s *backups) orderBackup(call postgres.BackupCall) (postgres.BackupAnswer, 
 // flushArchive commits and archives a transaction. A recovery knows that it has reached a time only
 // when it meets a later commit.
 func (s *backups) flushArchive(ctx context.Context) error {
-	if s == nil || !s.situation().primary {
+	if s == nil || !s.situation().Primary {
 		return errNotPrimary
 	}
 	c := s.instance.LocalSession()
@@ -142,7 +143,7 @@ func (s *backups) flushArchive(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("end the current segment of WAL: %w", err)
 	}
-	for ; ctx.Err() == nil; pause(ctx, quickTick) {
+	for ; ctx.Err() == nil; task.Pause(ctx, task.QuickTick) {
 		if l := s.ledger.Load(); l != nil && l.Archived > row[0] {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -19,9 +20,9 @@ func backupsOf(s *supervisor) *backups {
 	return newBackups(backupParts{dir: s.dir, run: s.run, findings: &s.findings, changes: &s.changes}, backedUp{s})
 }
 
-func (b backedUp) Snapshot() (*snapshot, *backupSettings) {
+func (b backedUp) Snapshot() (*task.Snapshot, *backupSettings) {
 	now := b.s.situation.Load()
-	return &now.snapshot, &now.config.backup
+	return &now.Snapshot, &now.config.backup
 }
 
 func (b backedUp) Settings() *backupSettings                    { return &b.s.latest.Load().backup }

@@ -11,13 +11,14 @@ import (
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
 // backupHost is the instance whose WAL and data are saved. Any goroutine may call its methods.
 type backupHost interface {
 	// Snapshot returns what the loop knew after its last tick, and the settings of that time.
-	Snapshot() (*snapshot, *backupSettings)
+	Snapshot() (*task.Snapshot, *backupSettings)
 	// Settings returns the newest settings.
 	Settings() *backupSettings
 	// Suspended reports whether the guardian has frozen the server.
@@ -41,8 +42,8 @@ type backupHost interface {
 type backupParts struct {
 	dir      pgdata.Directory
 	run      pgdata.RunDirectory
-	findings *findings
-	changes  *notifier
+	findings *task.Findings
+	changes  *task.Notifier
 }
 
 // backupSettings are the properties of an instance that concern archiving and backups. A change of any
@@ -63,7 +64,7 @@ type backupConfig struct {
 
 // backupView is a snapshot with the settings of its time.
 type backupView struct {
-	*snapshot
+	*task.Snapshot
 	config *backupSettings
 }
 
@@ -73,8 +74,8 @@ type backups struct {
 	instance backupHost
 	dir      pgdata.Directory
 	run      pgdata.RunDirectory
-	findings *findings
-	changes  *notifier
+	findings *task.Findings
+	changes  *task.Notifier
 
 	parameters atomic.Pointer[[]postgres.Setting] // from the loop: those of archiving
 	handOver   atomic.Pointer[chan struct{}]      // from the loop
@@ -111,13 +112,13 @@ func (s *backups) hasRepository(epoch string) bool {
 func (s *backups) tool(work pgdata.Directory) backrest.Tool { return s.backRestOf(s.situation(), work) }
 
 func (s *backups) backRestOf(now *backupView, work pgdata.Directory) backrest.Tool {
-	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: backrest.StanzaOf(now.record.Epoch), Options: []string{
+	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: backrest.StanzaOf(now.Record.Epoch), Options: []string{
 		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
 	}}
 }
 
 func (s *backups) tenancy(now *backupView) (backrest.Identity, error) {
 	origin, err := s.dir.Read(backrest.OriginFile)
-	self := backrest.RepositoryOwner{Clone: strings.ToLower(now.config.clone), System: now.record.System, Origin: origin, Epoch: now.record.Epoch}
-	return backrest.Identity{RepositoryOwner: self, Earlier: now.record.Earlier}, pgdata.IgnoreMissing(err)
+	self := backrest.RepositoryOwner{Clone: strings.ToLower(now.config.clone), System: now.Record.System, Origin: origin, Epoch: now.Record.Epoch}
+	return backrest.Identity{RepositoryOwner: self, Earlier: now.Record.Earlier}, pgdata.IgnoreMissing(err)
 }

@@ -15,6 +15,7 @@ import (
 	"clusd/internal/api/walltime"
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file finds damage in the stanza of the current epoch. It reads only the repository.
@@ -51,7 +52,7 @@ func (k *scheduler) maintain(ctx context.Context, now *backupView, b backrest.To
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() {
-		for ; ctx.Err() == nil; pause(ctx, slowTick) {
+		for ; ctx.Err() == nil; task.Pause(ctx, task.SlowTick) {
 			if k.s.order.Load() != serving {
 				cancel()
 			}

@@ -10,6 +10,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -93,7 +94,7 @@ func (s *supervisor) readBarrier(ctx context.Context, names string, wasAlone, on
 	defer c.Close()
 	query := fmt.Sprintf(`select current_setting('synchronous_standby_names') = '%[1]s' and not exists
 		(select from pg_stat_replication where sync_priority > 0 and strpos('%[1]s', application_name) = 0)`, names)
-	for began := time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
+	for began := time.Now(); ; task.Pause(ctx, types.Pause(time.Since(began))) {
 		c.Close()
 		row, err := c.Row(ctx, 1, query)
 		if err != nil {
@@ -133,11 +134,11 @@ func (s *supervisor) seeCommitWait(ctx context.Context, observer *pgclient.Sessi
 	wg.Go(func() {
 		writer := s.localSession()
 		defer writer.Close()
-		for ; writing.Err() == nil; pause(writing, time.Millisecond) {
+		for ; writing.Err() == nil; task.Pause(writing, time.Millisecond) {
 			_, _ = writer.Rows(ctx, lockingCommit) // after a failure, the observer sees nothing
 		}
 	})
-	for ; time.Since(began) < sightTime; pause(ctx, time.Millisecond) {
+	for ; time.Since(began) < sightTime; task.Pause(ctx, time.Millisecond) {
 		row, err := observer.Row(ctx, 1, "select exists (select from pg_stat_get_activity(null) where wait_event = 'SyncRep')")
 		if err != nil || row[0] == "t" {
 			return err == nil

@@ -15,6 +15,7 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -123,13 +124,13 @@ func (s *supervisor) fetchSoundCopy(ctx context.Context, from *source) error {
 	if err == nil || !strings.Contains(err.Error(), "checksum error occurred") {
 		return err
 	}
-	s.findings.set(postgres.DataDamaged, "a copy has found pages with wrong checksums on "+from.peer.Name,
+	s.findings.Set(postgres.DataDamaged, "a copy has found pages with wrong checksums on "+from.peer.Name,
 		fmt.Sprintf("make another node the primary, check the disk of %s, and move its data directory away", from.peer.Name))
 	s.slots.damaged.Store(&primary)
 	err = fmt.Errorf("the primary on %s has pages with wrong checksums, and no standby could be copied", from.peer.Name)
 	for _, m := range standbys {
 		peer := s.peer(m.Node)
-		r := reportOf(peer, s.config.clone)
+		r := task.ReportOf(peer, s.config.clone)
 		if !peer.Up || m.Node == s.config.node || r.State != postgres.Streaming || !r.Synchronous {
 			continue
 		}
@@ -151,10 +152,10 @@ func (s *supervisor) forgetDamage(now *situation) {
 		return
 	}
 	replaces := func(m rule.Member) bool { return m.Node == damaged.Node && m != *damaged }
-	if now == nil || now.record == nil || replaces(now.record.Primary) || slices.ContainsFunc(now.record.Standbys, replaces) ||
-		!slices.ContainsFunc(now.view.Peers, func(p types.PeerView) bool { return p.Node == damaged.Node }) {
+	if now == nil || now.Record == nil || replaces(now.Record.Primary) || slices.ContainsFunc(now.Record.Standbys, replaces) ||
+		!slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Node == damaged.Node }) {
 		s.slots.damaged.Store(nil)
-		s.findings.set(postgres.DataDamaged, "", "")
+		s.findings.Set(postgres.DataDamaged, "", "")
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *supervisor) meetFate(ctx context.Context) (changed bool, err error) {
 	case fate == rule.Keep:
 		const cause = "its directory may have commits that the primary has lost, so it is kept aside"
 		s.log(cause)
-		s.findings.set(postgres.CommitsMissing, cause, "save the missing rows from the kept directory, and delete it")
+		s.findings.Set(postgres.CommitsMissing, cause, "save the missing rows from the kept directory, and delete it")
 		next.Epoch = ""
 	case fate == rule.Replace:
 		s.log("the directory has lost WAL, or its promotion has failed halfway, so it is replaced")

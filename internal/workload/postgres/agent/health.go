@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/host/atomicfile"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -70,9 +71,9 @@ func (t *repeatedCheck) tick(paused, interval time.Duration, check func() error,
 // nextPause returns the time until the check needs its next tick.
 func (t *repeatedCheck) nextPause(interval time.Duration) time.Duration {
 	if t.result != nil || t.failure != nil {
-		return slowTick
+		return task.SlowTick
 	}
-	return max(interval-t.age, slowTick)
+	return max(interval-t.age, task.SlowTick)
 }
 
 // healthInterval returns the present time between two checks.
@@ -93,7 +94,7 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 	var disk, session repeatedCheck
 	client := &clientCheck{}
 	errDisk := s.silentDisk()
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	for paused := time.Duration(0); ctx.Err() == nil; {
 		now := s.situation.Load()
 		v := now.server
@@ -103,7 +104,7 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 		}
 		s.idle.Store(client.foundIdle() && disk.failing == 0 && session.failing == 0)
 		interval := s.healthInterval()
-		if s.suspended.Load() || now.self.ID == "" || now.report.State == postgres.Copying || now.report.State == postgres.Rewinding {
+		if s.suspended.Load() || now.Self.ID == "" || now.Report.State == postgres.Copying || now.Report.State == postgres.Rewinding {
 			disk.failing = 0
 		} else {
 			disk.tick(paused, interval, s.touchDisks, errDisk)
@@ -126,7 +127,7 @@ func (s *supervisor) checkHealth(ctx context.Context) {
 			f = &fault{cause: session.failure, server: v, final: session.failing >= hangTime}
 		}
 		s.declare(ctx, now, f)
-		paused = changes.wait(ctx, min(disk.nextPause(interval), session.nextPause(interval)))
+		paused = changes.Wait(ctx, min(disk.nextPause(interval), session.nextPause(interval)))
 	}
 }
 
@@ -180,7 +181,7 @@ func touch(d pgdata.Directory) error {
 // declare passes a fault, or its end, to the loop. If that is held up, it publishes the fault.
 func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	// No restart cures a disk, so that kills only a server whose role another member can take.
-	replaceable := s.run.Granted() && (!now.primary || now.record != nil && len(now.record.Standbys) > 0)
+	replaceable := s.run.Granted() && (!now.Primary || now.Record != nil && len(now.Record.Standbys) > 0)
 	if f != nil && (s.env.InMaintenance() || f.server == nil && !replaceable) {
 		f.final = false
 	}
@@ -193,7 +194,7 @@ func (s *supervisor) declare(ctx context.Context, now *situation, f *fault) {
 	if f == nil || f.server != nil || !s.heldUp() {
 		return
 	}
-	clone, report := strings.ToLower(now.config.clone), now.report
+	clone, report := strings.ToLower(now.config.clone), now.Report
 	report.State, report.Detail = postgres.Broken, f.cause.Error()
 	values := map[string]*string{postgres.ReportAttribute(clone): new(report.Encode()), types.PreparedPrefix + clone: nil}
 	if f.final || !s.run.Granted() {

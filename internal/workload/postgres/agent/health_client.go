@@ -12,6 +12,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
+	"clusd/internal/workload/postgres/task"
 )
 
 // clientCheck does what a client of one server does.
@@ -113,7 +114,7 @@ func (c *clientCheck) examine(ctx context.Context, session *pgclient.Session, se
 	if full {
 		seen.busy = noConnection
 	}
-	report := c.supervisor.situation.Load().report
+	report := c.supervisor.situation.Load().Report
 	switch {
 	case standby:
 	case readOnly:
@@ -143,16 +144,16 @@ func (c *clientCheck) progresses() bool {
 	return time.Since(c.progressed) < reportTime
 }
 
-func (c *clientCheck) report(f *findings, slowDisk bool) {
+func (c *clientCheck) report(f *task.Findings, slowDisk bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f.set(postgres.NoCommits, c.seen.refusal, "")
+	f.Set(postgres.NoCommits, c.seen.refusal, "")
 	switch {
 	case slowDisk:
-		f.set(postgres.Busy, "its disk is very slow", "")
+		f.Set(postgres.Busy, "its disk is very slow", "")
 	case c.seen.busy == noConnection:
-		f.set(postgres.Busy, noConnection, "end idle sessions, or raise max_connections")
+		f.Set(postgres.Busy, noConnection, "end idle sessions, or raise max_connections")
 	default:
-		f.set(postgres.Busy, c.seen.busy, "")
+		f.Set(postgres.Busy, c.seen.busy, "")
 	}
 }

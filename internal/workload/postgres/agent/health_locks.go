@@ -11,6 +11,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file handles a lock on a catalog that keeps new sessions out. Open sessions still commit, and
@@ -119,12 +120,12 @@ func (w *lockWatch) explainsSilence() bool {
 	return lock != nil && time.Since(lock.seen) < lockMemory
 }
 
-func (w *lockWatch) report(f *findings) {
+func (w *lockWatch) report(f *task.Findings) {
 	var detail, advice string
 	if lock := w.last.Load(); lock != nil && (w.explainsSilence() || lock.ended && time.Since(lock.seen) < cureShown) {
 		detail, advice = lock.describe()
 	}
-	f.set(postgres.CatalogLocked, detail, advice)
+	f.Set(postgres.CatalogLocked, detail, advice)
 }
 
 func isLockTimeout(err error) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -28,20 +29,20 @@ func dialPort(ctx context.Context, peer types.PeerView, port int) error {
 func (s *supervisor) checkPrimaryPort(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		now, detail := s.situation.Load(), ""
-		at := slices.IndexFunc(now.view.Peers, func(p types.PeerView) bool {
-			return p.Up && p.Role && p.Node != now.config.node && len(p.Addresses) > 0 && reportOf(p, now.config.clone).State == postgres.Primary
+		at := slices.IndexFunc(now.View.Peers, func(p types.PeerView) bool {
+			return p.Up && p.Role && p.Node != now.config.node && len(p.Addresses) > 0 && task.ReportOf(p, now.config.clone).State == postgres.Primary
 		})
-		if failures++; at < 0 || s.suspended.Load() || dialPort(ctx, now.view.Peers[at], now.config.port) == nil {
+		if failures++; at < 0 || s.suspended.Load() || dialPort(ctx, now.View.Peers[at], now.config.port) == nil {
 			failures = 0
 		}
 		if failures >= 3 {
-			detail = fmt.Sprintf("it cannot connect to port %d of %s", now.config.port, now.view.Peers[at].Name)
+			detail = fmt.Sprintf("it cannot connect to port %d of %s", now.config.port, now.View.Peers[at].Name)
 		}
-		s.findings.set(postgres.PrimaryUnreachable, detail, "check the firewalls of both nodes")
+		s.findings.Set(postgres.PrimaryUnreachable, detail, "check the firewalls of both nodes")
 		if failures > 0 {
-			pause(ctx, slowTick)
+			task.Pause(ctx, task.SlowTick)
 		} else {
-			pause(ctx, max(time.Duration(len(now.view.Peers)-1)*time.Second, s.healthInterval()))
+			task.Pause(ctx, max(time.Duration(len(now.View.Peers)-1)*time.Second, s.healthInterval()))
 		}
 	}
 }
@@ -50,7 +51,7 @@ func (s *supervisor) checkPrimaryPort(ctx context.Context) {
 // One side alone proves nothing about the clients.
 func (s *supervisor) portBlocked(ctx context.Context) bool {
 	for _, m := range s.record.Standbys {
-		if !hasFinding(reportOf(s.peer(m.Node), s.config.clone).Findings, postgres.PrimaryUnreachable) {
+		if !task.HasFinding(task.ReportOf(s.peer(m.Node), s.config.clone).Findings, postgres.PrimaryUnreachable) {
 			return false
 		}
 	}

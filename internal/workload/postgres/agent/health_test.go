@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"clusd/internal/workload/postgres/task"
 )
 
 func TestRepeatedCheck(t *testing.T) {
@@ -23,12 +25,12 @@ func TestRepeatedCheck(t *testing.T) {
 			var check repeatedCheck
 			var cause error
 			var longest time.Duration
-			for range 3 * hangTime / slowTick {
-				check.tick(slowTick, checkInterval, func() error { pause(t.Context(), c.takes); return c.result }, errSilent)
+			for range 3 * hangTime / task.SlowTick {
+				check.tick(task.SlowTick, checkInterval, func() error { task.Pause(t.Context(), c.takes); return c.result }, errSilent)
 				if longest = max(longest, check.failing); check.failing >= reportTime {
 					cause = check.failure
 				}
-				time.Sleep(slowTick)
+				time.Sleep(task.SlowTick)
 			}
 			if !errors.Is(cause, c.cause) || (longest >= hangTime) != c.final {
 				t.Errorf("%s: reported %v, and failed for %v", name, cause, longest)

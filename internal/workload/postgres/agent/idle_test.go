@@ -16,6 +16,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -146,7 +147,7 @@ func (f *standIn) startTasks(t *testing.T) *supervisor {
 func countSyncs(t *testing.T, d pgdata.Directory) (syncs int64) {
 	t.Helper()
 	times := map[string]time.Time{}
-	for end := time.Now().Add(time.Minute); !time.Now().After(end); time.Sleep(quickTick) {
+	for end := time.Now().Add(time.Minute); !time.Now().After(end); time.Sleep(task.QuickTick) {
 		synctest.Wait()
 		for _, path := range []string{d.Path(), d.Below("pg_wal").Path()} {
 			info, err := os.Stat(path)

@@ -14,6 +14,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file looks for what will cause trouble later. It connects to no database but postgres, so it
@@ -42,7 +43,7 @@ func (r *remarks) add(subjects []string, format, advice string) {
 }
 
 func (s *supervisor) remark(kind postgres.FindingKind, r remarks) {
-	s.findings.set(kind, strings.Join(r.details, "; "), strings.Join(r.advice, "; "))
+	s.findings.Set(kind, strings.Join(r.details, "; "), strings.Join(r.advice, "; "))
 }
 
 // inspector is the state of the inspections.
@@ -60,14 +61,14 @@ func (s *supervisor) runInspections(ctx context.Context) {
 	wg.Go(func() { s.watchSpace(ctx) })
 	s.slots.synchronize.Store(pgwal.HasLogicalSlots(s.dir))
 	in := inspector{localesFound: map[string]time.Time{}}
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	var last postgres.Report
-	for due := time.Now(); ctx.Err() == nil; changes.wait(ctx, max(time.Until(due), slowTick)) {
+	for due := time.Now(); ctx.Err() == nil; changes.Wait(ctx, max(time.Until(due), task.SlowTick)) {
 		now := s.situation.Load()
-		if s.suspended.Load() || time.Now().Before(due) && now.report.State == last.State && now.report.Run == last.Run {
+		if s.suspended.Load() || time.Now().Before(due) && now.Report.State == last.State && now.Report.Run == last.Run {
 			continue
 		}
-		last, due = now.report, time.Now().Add(inspectionInterval)
+		last, due = now.Report, time.Now().Add(inspectionInterval)
 		s.inspectDisks()
 		s.forgetDamage(now)
 		if err := s.inspectServer(ctx, &in, now); err != nil && err.Error() != in.failure && ctx.Err() == nil {
@@ -85,7 +86,7 @@ func (s *supervisor) inspectDisks() {
 			low = append(low, path)
 		}
 	}
-	if hasFinding(s.findings.list(), postgres.DiskFull) { // that says more
+	if task.HasFinding(s.findings.List(), postgres.DiskFull) { // that says more
 		low = nil
 	}
 	var r remarks
@@ -123,7 +124,7 @@ const (
 
 // slotsOnFullDisk names the slots that keep the WAL of a full disk. It needs no server.
 func (s *supervisor) slotsOnFullDisk() (r remarks) {
-	if !hasFinding(s.findings.list(), postgres.DiskFull) {
+	if !task.HasFinding(s.findings.List(), postgres.DiskFull) {
 		return r
 	}
 	w, err := pgwal.List(s.dir)
@@ -145,11 +146,11 @@ func (s *supervisor) slotsOnFullDisk() (r remarks) {
 
 // inspectServer leaves the findings as they are while the server cannot be asked.
 func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situation) (failed error) {
-	if now.primary {
+	if now.Primary {
 		in.lackingSlots = nil
 		s.slots.synchronize.Store(false)
 	}
-	state := now.report.State
+	state := now.Report.State
 	if !slices.Contains([]postgres.State{postgres.Primary, postgres.Streaming, postgres.CatchingUp, postgres.Waiting}, state) {
 		s.remark(postgres.Unsupported, remarks{})
 		s.remark(postgres.WALRetained, s.slotsOnFullDisk())
@@ -157,7 +158,7 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 	}
 	c := s.localSession()
 	defer c.Close()
-	if state == postgres.Streaming && !now.primary && now.record != nil {
+	if state == postgres.Streaming && !now.Primary && now.Record != nil {
 		var lacking []string
 		if lacking, failed = s.followSlots(ctx, c, now); failed == nil {
 			in.lackingSlots = lacking
@@ -179,7 +180,7 @@ func (s *supervisor) inspectServer(ctx context.Context, in *inspector, now *situ
 		retained = s.slotsOnFullDisk()
 	}
 	retained.add(s.dir.StrayWAL(now.config.clone), "no data directory uses the WAL in %s", "delete that WAL unless you have moved its data away")
-	missing.add(s.missingLocales(in, now.programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
+	missing.add(s.missingLocales(in, now.Programs, found["locale"]), "the node lacks the locale %s, so databases with it refuse logons there",
 		"install the locale, and restart the instance")
 	missing.add(in.lackingSlots, "the logical slot %s is not synchronized yet, so a promotion of this node would lose it",
 		"keep its consumer running")
@@ -195,7 +196,7 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 		r.add([]string{(*err).Error()}, "the WAL was not moved (%s)", "remove the cause, and restart the instance")
 	}
 	r.add(s.dir.UnreadableFiles(), "the server cannot read %s, so no node can be repaired from it", "move that out of the data directory")
-	if !now.primary {
+	if !now.Primary {
 		return r
 	}
 	var unlogged []string
@@ -203,7 +204,7 @@ func (s *supervisor) unsupported(in *inspector, now *situation, found map[string
 		unlogged = append(unlogged, found[oid]...)
 	}
 	advice := "create the slot with the option failover"
-	if now.programs.Major < syncMajor {
+	if now.Programs.Major < syncMajor {
 		advice = fmt.Sprintf("only PostgreSQL %d and later can synchronize slots", syncMajor)
 	}
 	r.add(found["lowered"], "synchronous_commit is lowered for %s, so a failover can lose commits", "reset synchronous_commit")

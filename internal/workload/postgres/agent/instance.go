@@ -146,7 +146,7 @@ func (i *instance) Resume(context.Context) error {
 	if s := i.current(); s != nil {
 		s.beat()
 		s.suspended.Store(false)
-		s.changes.notify()
+		s.changes.Notify()
 		s.wake()
 	}
 	return nil

@@ -9,7 +9,7 @@
 // The supervisor's loop takes one step in each tick: found.go and restore.go make the first member,
 // standby.go follows, heal.go repairs, and primary.go leads. promote.go and demote.go answer the
 // role. replace.go restores or upgrades an existing database. Health checks, archiving, backups,
-// trials of settings and inspections run beside the loop; see situation.go and notifier.go.
+// trials of settings and inspections run beside the loop; see situation.go and the package task.
 package agent
 
 import (

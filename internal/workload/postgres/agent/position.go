@@ -11,6 +11,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file exchanges the positions of the members. Each publishes its own in its report when a
@@ -43,7 +44,7 @@ func (s *supervisor) known() *positions {
 func (s *supervisor) publishedPositions() map[rule.Member]postgres.Point {
 	k := s.known()
 	for _, peer := range s.view.Peers {
-		p := reportOf(peer, s.config.clone).Position
+		p := task.ReportOf(peer, s.config.clone).Position
 		if p != nil && p.Epoch == k.of.Epoch && p.Term == k.of.Term && peer.Node != s.config.node {
 			k.published[rule.Member{Node: peer.Node, ID: p.Member}] = p.Point
 		}

@@ -10,6 +10,7 @@ import (
 
 	"clusd/internal/workload/candidacy"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -146,7 +147,7 @@ func (m mover) awaitSlots(ctx context.Context, deadline time.Time) (refusal stri
 	local, target := m.s.localSession(), m.s.sessionOn(m.target)
 	defer local.Close()
 	defer target.Close()
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	for ; ctx.Err() == nil; task.Pause(ctx, task.SlowTick) {
 		row, err := local.Row(ctx, 1, "select array("+usableSlots+")")
 		if err != nil || row[0] == "{}" {
 			return ""
@@ -210,7 +211,7 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 	defer cancel()
 	standby := m.s.sessionOn(peer)
 	defer standby.Close()
-	for began := time.Now(); time.Since(began) < lagTime; pause(ctx, types.Pause(time.Since(began))) {
+	for began := time.Now(); time.Since(began) < lagTime; task.Pause(ctx, types.Pause(time.Since(began))) {
 		row, err := standby.Row(ctx, 1, "select pg_last_wal_replay_lsn()")
 		if err != nil {
 			return err
@@ -228,7 +229,7 @@ func (m mover) restartpoint(ctx context.Context, peer types.PeerView, position s
 func (m mover) endAutovacuum(ctx context.Context) {
 	local := m.s.localSession()
 	defer local.Close()
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	for ; ctx.Err() == nil; task.Pause(ctx, task.SlowTick) {
 		_, _ = local.Rows(ctx, "select pg_terminate_backend(pid) from pg_stat_activity where backend_type = 'autovacuum worker'") // it only saves time
 	}
 }

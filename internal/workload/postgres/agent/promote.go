@@ -15,6 +15,7 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -152,7 +153,7 @@ func (s *supervisor) handOver(before rule.Record, all map[rule.Member]postgres.P
 	if _, err = s.readPosition(ctx); err == nil {
 		err = s.publish(ctx, s.voice.last)
 	}
-	for began := time.Now(); err == nil && time.Since(began) < pgclient.AskTime; pause(ctx, quickTick) {
+	for began := time.Now(); err == nil && time.Since(began) < pgclient.AskTime; task.Pause(ctx, task.QuickTick) {
 		if err = s.look(ctx); err != nil || !s.isRecordedPrimary() {
 			break
 		}
@@ -196,7 +197,7 @@ func (s *supervisor) promote(ctx context.Context) error {
 func (s *supervisor) awaitPromotion(ctx context.Context) error {
 	v := s.server
 	v.promoted = true
-	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
+	for began, progressed := time.Now(), time.Now(); ; task.Pause(ctx, types.Pause(time.Since(began))) {
 		s.beat()
 		switch {
 		case ctx.Err() != nil:

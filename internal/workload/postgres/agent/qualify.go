@@ -13,6 +13,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -42,7 +43,7 @@ func (s *supervisor) qualify(ctx context.Context) (map[rule.Member]postgres.Poin
 	}
 	var reached postgres.LSN
 	usePrimary := true
-	for began, progressed := time.Now(), time.Now(); ; pause(ctx, types.Pause(time.Since(began))) {
+	for began, progressed := time.Now(), time.Now(); ; task.Pause(ctx, types.Pause(time.Since(began))) {
 		_ = s.unblockReplay(ctx) // a standby receives nothing new while its replay waits
 		own, err := s.readPosition(ctx)
 		if err != nil {
@@ -79,7 +80,7 @@ func (s *supervisor) qualify(ctx context.Context) (map[rule.Member]postgres.Poin
 // expects reports whether the instance on a node may yet publish a position.
 func (s *supervisor) expects(node string) bool {
 	peer := s.peer(node)
-	r := reportOf(peer, s.config.clone)
+	r := task.ReportOf(peer, s.config.clone)
 	answered := r.Position != nil && r.Position.Term == s.record.Term
 	return peer.Up && !answered && !slices.Contains([]postgres.State{postgres.Empty, postgres.Copying, postgres.Rewinding}, r.State)
 }
@@ -114,7 +115,7 @@ func (s *supervisor) requalify(ctx context.Context, lastResort bool) (map[rule.M
 			return nil, err
 		}
 	}
-	for ; ; pause(ctx, types.Pause(time.Since(began))) {
+	for ; ; task.Pause(ctx, types.Pause(time.Since(began))) {
 		if err := s.look(ctx); err != nil {
 			return nil, err
 		}
@@ -144,7 +145,7 @@ func (s *supervisor) patienceWith(all map[rule.Member]postgres.Point) time.Durat
 
 // awaitReplay returns when the server has replayed its own WAL.
 func (s *supervisor) awaitReplay(ctx context.Context) error {
-	for began := time.Now(); time.Since(began) < blindTime && ctx.Err() == nil; pause(ctx, types.Pause(time.Since(began))) {
+	for began := time.Now(); time.Since(began) < blindTime && ctx.Err() == nil; task.Pause(ctx, types.Pause(time.Since(began))) {
 		if err := s.noteEnd(ctx); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"clusd/internal/workload/candidacy"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -52,7 +53,7 @@ func (s *supervisor) store(ctx context.Context, next rule.Record) error {
 			s.takeRecord(next)
 			return nil
 		}
-		if pause(ctx, quickTick); errors.Is(err, types.ErrRecordChanged) || ctx.Err() != nil {
+		if task.Pause(ctx, task.QuickTick); errors.Is(err, types.ErrRecordChanged) || ctx.Err() != nil {
 			return fmt.Errorf("store the record of the database: %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file runs the programs that create and repair a directory.
@@ -65,7 +66,7 @@ func (s *supervisor) copyInto(ctx context.Context, to pgdata.Directory, args ...
 
 // await waits for a program. It calls meanwhile in each tick, and kills the program if that fails.
 func (s *supervisor) await(ctx context.Context, p *pgdata.Process, meanwhile func() error) error {
-	tick := time.NewTicker(slowTick)
+	tick := time.NewTicker(task.SlowTick)
 	defer tick.Stop()
 	for {
 		s.beat()
@@ -174,7 +175,7 @@ func (s *supervisor) onSource(ctx context.Context, from *source, sql string) (ro
 		select {
 		case <-done:
 			return rows, err
-		case <-time.After(slowTick):
+		case <-time.After(task.SlowTick):
 		}
 		if gone := s.checkSource(ctx, from); gone != nil {
 			cancel()

@@ -14,6 +14,7 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -67,7 +68,7 @@ func (s *supervisor) watchReplacement(ctx context.Context) error {
 		return nil
 	}
 	peer := s.peer(order.Node)
-	report := reportOf(peer, s.config.clone)
+	report := task.ReportOf(peer, s.config.clone)
 	switch {
 	case !peer.Up:
 		return s.abandon(ctx, peer.Name+" has gone down")
@@ -150,7 +151,7 @@ func (s *supervisor) stillOrdered(order rule.Replacement) bool {
 
 // awaitRecord reads the record. It waits out a reload of clusd, which must not cost hours of work.
 func (s *supervisor) awaitRecord(ctx context.Context) error {
-	for ; ctx.Err() == nil; pause(ctx, slowTick) {
+	for ; ctx.Err() == nil; task.Pause(ctx, task.SlowTick) {
 		s.beat()
 		if !s.suspended.Load() && s.look(ctx) == nil {
 			return nil

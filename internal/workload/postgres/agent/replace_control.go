@@ -140,14 +140,14 @@ func (s *supervisor) listKept() (facts postgres.ReplaceFacts) {
 
 func (s *supervisor) checkWayBack(ctx context.Context) (facts postgres.ReplaceFacts, err error) {
 	now := s.situation.Load()
-	if now.record == nil || now.record.Before == nil {
+	if now.Record == nil || now.Record.Before == nil {
 		return facts, errors.New("it knows of no replaced data")
 	}
-	with, err := pgdata.FindPrograms(s.dir.Owner(), now.config.bin, now.record.Before.Major)
+	with, err := pgdata.FindPrograms(s.dir.Owner(), now.config.bin, now.Record.Before.Major)
 	if err != nil {
 		return facts, err
 	}
-	if kept, _ := findWayBack(ctx, s.dir, now.record.Before, with); kept.Path() != "" {
+	if kept, _ := findWayBack(ctx, s.dir, now.Record.Before, with); kept.Path() != "" {
 		facts.Kept = []string{kept.Path()}
 	}
 	return facts, nil

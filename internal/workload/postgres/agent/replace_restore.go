@@ -13,6 +13,7 @@ import (
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -75,7 +76,7 @@ func (s *supervisor) checkNotOlder(staged pgdata.Directory, result restored) err
 
 // mayHaveData reports whether another node has not shown that its directory is empty.
 func (s *supervisor) mayHaveData(p types.PeerView) bool {
-	return p.Node != s.config.node && reportOf(p, s.config.clone).State != postgres.Empty
+	return p.Node != s.config.node && task.ReportOf(p, s.config.clone).State != postgres.Empty
 }
 
 // noteLoss sets the finding of a database that has no data on any node. now is the statement of
@@ -83,14 +84,14 @@ func (s *supervisor) mayHaveData(p types.PeerView) bool {
 func (s *supervisor) noteLoss(now statement) {
 	hadData := s.record == nil && s.view.HadData || s.record != nil && s.record.Term > 0
 	if !hadData || s.decoded.Replacement != nil || now.report.State != postgres.Empty || slices.ContainsFunc(s.view.Peers, s.mayHaveData) {
-		s.findings.set(postgres.NeedsRestore, "", "")
+		s.findings.Set(postgres.NeedsRestore, "", "")
 		return
 	}
 	detail := "no node has its data"
 	if last := s.decoded.Outcome; last != nil && last.Fault != "" {
 		detail += ", and " + last.Fault
 	}
-	s.findings.set(postgres.NeedsRestore, detail, s.lossAdvice())
+	s.findings.Set(postgres.NeedsRestore, detail, s.lossAdvice())
 }
 
 func (s *supervisor) lossAdvice() string {

@@ -14,6 +14,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -75,7 +76,7 @@ func (s *supervisor) testRestore(call postgres.RestoreTest) postgres.RestoreTest
 	case test == nil:
 		return postgres.RestoreTestAnswer{Unknown: true}
 	case call.Begin:
-		s.changes.notify()
+		s.changes.Notify()
 	}
 	select {
 	case <-test.done:
@@ -109,12 +110,12 @@ func (t *restoreTests) place(call postgres.RestoreTest) (*restoreTest, error) {
 
 // runRestoreTests carries out the tests. It first removes what a crash has left.
 func (s *supervisor) runRestoreTests(ctx context.Context) {
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	scratch := s.dir.Beside(scratchEnding)
 	if err := removeScratch(ctx, scratch); err != nil {
 		s.log("failed to remove an earlier test of a restore: %v", err)
 	}
-	for ; ctx.Err() == nil; changes.wait(ctx, untilChange) {
+	for ; ctx.Err() == nil; changes.Wait(ctx, task.UntilChange) {
 		test := s.restores.tests.current()
 		if test == nil || test.ended() {
 			continue
@@ -138,7 +139,7 @@ func (s *supervisor) restoreScratch(ctx context.Context, scratch pgdata.Director
 	switch {
 	case c.backup.Repository.Location == "":
 		return restored{}, errors.New("the database has no repository")
-	case !now.runsMember():
+	case !now.RunsMember():
 		return restored{}, errors.New("its server is not running")
 	}
 	if err := scratch.Renew(); err != nil {
@@ -152,7 +153,7 @@ func (s *supervisor) restoreScratch(ctx context.Context, scratch pgdata.Director
 	}
 	granted := s.run.Granted()
 	r.wanted = func() error {
-		if s.situation.Load().report.Run != now.report.Run || s.run.Granted() != granted {
+		if s.situation.Load().Report.Run != now.Report.Run || s.run.Granted() != granted {
 			return errTestInterrupted
 		}
 		if time.Since(*test.asked.Load()) > abandonTime {
@@ -191,7 +192,7 @@ func awaitBeside(ctx context.Context, p *pgdata.Process, meanwhile func() error)
 				return finalError{fmt.Errorf("the test was ended, because its program %w", exit)}
 			}
 			return p.Wait(ctx)
-		case <-time.After(quickTick):
+		case <-time.After(task.QuickTick):
 			if err := meanwhile(); err != nil {
 				return err
 			}

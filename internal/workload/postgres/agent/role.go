@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -155,7 +156,7 @@ func (s *supervisor) listen(ctx context.Context, l net.Listener) {
 		if conn, err := l.Accept(); err == nil {
 			wg.Go(func() { s.serve(ctx, conn) })
 		} else {
-			pause(ctx, quickTick) // out of descriptors
+			task.Pause(ctx, task.QuickTick) // out of descriptors
 		}
 	}
 }
@@ -193,7 +194,7 @@ func (s *supervisor) forward(r request) error {
 			return err
 		case <-r.ctx.Done():
 			return r.ctx.Err()
-		case <-time.After(slowTick):
+		case <-time.After(task.SlowTick):
 			if fault := s.fault.Load(); fault != nil && fault.final && s.heldUp() {
 				err := (&role{run: s.run, scope: s.env.Scope()}).Terminate(r.ctx)
 				if r.op == opPromote {

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -93,7 +94,7 @@ func killScope(ctx context.Context, scope types.Scope) error {
 func (s *supervisor) kill(ctx context.Context) error {
 	s.endConfirmation()
 	s.endPreparation()
-	s.findings.set(postgres.SlotLost, "", "") // the next primary reports it
+	s.findings.Set(postgres.SlotLost, "", "") // the next primary reports it
 	s.local.Close()
 	err := killScope(ctx, s.env.Scope())
 	if ignoreDying(err) == nil {
@@ -120,7 +121,7 @@ func (s *supervisor) stop(ctx context.Context) error {
 func (s *supervisor) awaitShutdown(ctx context.Context, v *server) error {
 	var phase string
 	for since := time.Now(); v.condemned.Load() == nil; s.beat() {
-		limited, cancel := context.WithTimeout(ctx, slowTick)
+		limited, cancel := context.WithTimeout(ctx, task.SlowTick)
 		err := v.Wait(limited)
 		if cancel(); !v.Running() || ctx.Err() != nil {
 			return err

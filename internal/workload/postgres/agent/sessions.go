@@ -21,7 +21,7 @@ const (
 func (s *supervisor) localSession() *pgclient.Session {
 	c := &pgclient.Session{Target: fmt.Sprintf("host=%s port=%d sslmode=disable", s.run.Sockets(), s.latest.Load().port)}
 	if now := s.situation.Load(); now != nil {
-		c.Major = now.programs.Major
+		c.Major = now.Programs.Major
 	}
 	return c
 }

@@ -45,7 +45,7 @@ func (s *supervisor) trySettings(ctx context.Context, asked postgres.SettingsTri
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.lifetime, cancel)()
-	r := s.reviewBesideServer(ctx, propose(s.dir, &c, len(now.view.Peers), last.accepted), now, last)
+	r := s.reviewBesideServer(ctx, propose(s.dir, &c, len(now.View.Peers), last.accepted), now, last)
 	if r.failure != nil {
 		return nil, r.failure
 	}

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file decides which of the wanted settings the server gets.
@@ -160,32 +161,32 @@ func (s *supervisor) reviewForStart() {
 
 // runTrials reviews each change of the properties or the files while a server runs.
 func (s *supervisor) runTrials(ctx context.Context) {
-	changes := s.changes.subscribe()
-	for ; ctx.Err() == nil; changes.wait(ctx, s.trialPause()) {
+	changes := s.changes.Subscribe()
+	for ; ctx.Err() == nil; changes.Wait(ctx, s.trialPause()) {
 		now, last := s.situation.Load(), s.review.Load()
 		if !s.canTry(now, last) {
 			continue
 		}
-		p := propose(s.dir, s.latest.Load(), len(now.view.Peers), last.accepted)
+		p := propose(s.dir, s.latest.Load(), len(now.View.Peers), last.accepted)
 		if p.equals(last.proposal) && !last.due() {
 			continue
 		}
 		r := s.reviewBesideServer(ctx, p, now, last)
 		if r.tried = time.Now(); s.review.CompareAndSwap(last, r) { // a start has precedence
 			s.wake()
-			s.changes.notify() // an edit may have turned archiving on
+			s.changes.Notify() // an edit may have turned archiving on
 		}
 	}
 }
 
 // canTry reports whether a server runs, beside which settings can be tried.
 func (s *supervisor) canTry(now *situation, last *review) bool {
-	return now != nil && last != nil && now.report.Run != "" && !s.suspended.Load() && s.dir.RunningServer() != 0
+	return now != nil && last != nil && now.Report.Run != "" && !s.suspended.Load() && s.dir.RunningServer() != 0
 }
 
 // reviewBesideServer tries a proposal while the server runs with the outcome of the last review.
 func (s *supervisor) reviewBesideServer(ctx context.Context, p proposal, now *situation, last *review) *review {
-	r, t := newReview(p, last), s.newTrial(p, now.programs)
+	r, t := newReview(p, last), s.newTrial(p, now.Programs)
 	t.session, t.current = s.localSession(), last.accepted
 	if r.failure = r.conduct(ctx, t, last.accepted); r.failure != nil {
 		r.accepted, r.failures = last.accepted, last.failures+1
@@ -197,15 +198,15 @@ func (s *supervisor) reviewBesideServer(ctx context.Context, p proposal, now *si
 // while the last review has no outcome.
 func (s *supervisor) trialPause() time.Duration {
 	if last := s.review.Load(); last != nil && (last.failure != nil || last.tried.IsZero()) {
-		return slowTick
+		return task.SlowTick
 	}
-	return fileInterval
+	return task.FileInterval
 }
 
 // due reports whether the same proposal should be tried again.
 func (r *review) due() bool {
 	if r.failure != nil {
-		return time.Since(r.tried) > min(time.Duration(r.failures)*slowTick, retrialTime)
+		return time.Since(r.tried) > min(time.Duration(r.failures)*task.SlowTick, retrialTime)
 	}
 	return r.tried.IsZero() || (r.refused != nil || r.ruleFault != "") && time.Since(r.tried) > retrialTime
 }
@@ -263,8 +264,8 @@ func (s *supervisor) reportSettings(r *review) {
 	if r.disabled != "" {
 		advice += "; any ALTER SYSTEM RESET on that node clears a line that clusd has disabled"
 	}
-	s.findings.set(postgres.SettingRefused, strings.Join(r.complaints(), "; "), advice)
-	s.findings.set(postgres.SettingIgnored, strings.Join(r.ignored(), "; "), "remove the parameter, or what overrides it")
+	s.findings.Set(postgres.SettingRefused, strings.Join(r.complaints(), "; "), advice)
+	s.findings.Set(postgres.SettingIgnored, strings.Join(r.ignored(), "; "), "remove the parameter, or what overrides it")
 	if !r.tried.IsZero() && r.failure == nil && !s.awaitsApplication() {
 		s.judged = r.config.digest
 	}
@@ -285,5 +286,5 @@ func (s *supervisor) reportSettings(r *review) {
 			differs = "ALTER SYSTEM has set " + strings.Join(names, ", ") + ", and another node differs, so a failover would change settings"
 		}
 	}
-	s.findings.set(postgres.SettingsDiffer, differs, "use clusctl postgres set, and run ALTER SYSTEM RESET on that node")
+	s.findings.Set(postgres.SettingsDiffer, differs, "use clusctl postgres set, and run ALTER SYSTEM RESET on that node")
 }

@@ -5,11 +5,12 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // situation is a snapshot with the parts that only the tasks of this package read.
 type situation struct {
-	snapshot
+	task.Snapshot
 	config   *config
 	server   *server // nil while none runs; its plain fields belong to the loop
 	answered bool    // the server has answered a query
@@ -29,11 +30,11 @@ type outline struct {
 
 func (now *situation) outline() outline {
 	o := outline{
-		config: now.config, self: now.self, state: now.report.State, run: now.report.Run,
-		answered: now.answered, primary: now.primary, instances: len(now.view.Peers),
+		config: now.config, self: now.Self, state: now.Report.State, run: now.Report.Run,
+		answered: now.answered, primary: now.Primary, instances: len(now.View.Peers),
 	}
-	if now.record != nil {
-		o.epoch, o.term = now.record.Epoch, now.record.Term
+	if now.Record != nil {
+		o.epoch, o.term = now.Record.Epoch, now.Record.Term
 	}
 	return o
 }
@@ -41,14 +42,14 @@ func (now *situation) outline() outline {
 // share passes the state of the loop to the tasks, and wakes them if its outline has changed.
 func (s *supervisor) share() {
 	now := &situation{
-		snapshot: snapshot{
-			programs: s.programs, view: s.view, record: s.record, self: s.self,
-			report: s.voice.last.report, primary: s.server != nil && s.server.promoted,
+		Snapshot: task.Snapshot{
+			Programs: s.programs, View: s.view, Record: s.record, Self: s.self,
+			Report: s.voice.last.report, Primary: s.server != nil && s.server.promoted,
 		},
 		config: s.config, server: s.server, answered: s.server != nil && s.server.answered,
 	}
 	if old := s.situation.Swap(now); old == nil || old.outline() != now.outline() {
-		s.changes.notify()
+		s.changes.Notify()
 	}
 }
 

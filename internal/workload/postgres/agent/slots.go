@@ -130,18 +130,18 @@ func (s *supervisor) followSlots(ctx context.Context, local *pgclient.Session, n
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(now.view.Peers, func(p types.PeerView) bool { return p.Node == now.record.Primary.Node && len(p.Addresses) > 0 })
+	at := slices.IndexFunc(now.View.Peers, func(p types.PeerView) bool { return p.Node == now.Record.Primary.Node && len(p.Addresses) > 0 })
 	if at < 0 {
 		return nil, errNoPrimary
 	}
-	primary := s.sessionOn(now.view.Peers[at])
+	primary := s.sessionOn(now.View.Peers[at])
 	defer primary.Close()
 	if row[0] == "t" {
 		if err = advanceReserve(ctx, local, primary); err != nil {
 			return nil, err
 		}
 	}
-	if row[1] != "t" || now.programs.Major < syncMajor {
+	if row[1] != "t" || now.Programs.Major < syncMajor {
 		s.slots.synchronize.Store(false)
 		return nil, nil
 	}

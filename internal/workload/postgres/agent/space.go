@@ -94,7 +94,7 @@ func (s *supervisor) reportSpace(disks []pgdata.Disk) {
 		detail = "the disk of " + disks[at].Path + " is full except for its reserve, so a primary there is read-only"
 		advice = cure + "; to drop a table, first run SET default_transaction_read_only = off"
 	}
-	s.findings.set(postgres.DiskFull, detail, advice)
+	s.findings.Set(postgres.DiskFull, detail, advice)
 }
 
 // spaceSettings returns the settings with which a server spares a released reserve, and frees the

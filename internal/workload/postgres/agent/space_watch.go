@@ -12,6 +12,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file keeps the reserves, and has a running server free WAL while its disk is short.
@@ -44,12 +45,12 @@ type spaceWatch struct {
 
 func (s *supervisor) watchSpace(ctx context.Context) {
 	w := &spaceWatch{s: s, noReserve: map[string]bool{}}
-	changes := s.changes.subscribe()
+	changes := s.changes.Subscribe()
 	var limit time.Duration
-	for ; ctx.Err() == nil; changes.wait(ctx, limit) {
-		limit = fileInterval
+	for ; ctx.Err() == nil; changes.Wait(ctx, limit) {
+		limit = task.FileInterval
 		now := s.situation.Load()
-		if !now.holdsEpoch() {
+		if !now.HoldsEpoch() {
 			s.reportSpace(nil)
 			continue
 		}
@@ -57,12 +58,12 @@ func (s *supervisor) watchSpace(ctx context.Context) {
 			continue
 		}
 		err := w.step(ctx, now)
-		if hasFinding(s.findings.list(), postgres.DiskFull) {
-			limit = slowTick
+		if task.HasFinding(s.findings.List(), postgres.DiskFull) {
+			limit = task.SlowTick
 		}
 		w.noteFailure(ctx, err)
 		if w.failures > 0 {
-			limit = min(slowTick<<min(w.failures, 7), maxSpacePause)
+			limit = min(task.SlowTick<<min(w.failures, 7), maxSpacePause)
 		}
 	}
 }
@@ -93,7 +94,7 @@ func (w *spaceWatch) step(ctx context.Context, now *situation) error {
 	w.yield(now, slices.ContainsFunc(disks, isReleased))
 	switch {
 	case !now.answered || now.server.end() != nil:
-	case now.runsPrimary():
+	case now.RunsPrimary():
 		err = errors.Join(err, w.freeWAL(ctx, now, disks[len(disks)-1]))
 	case slices.ContainsFunc(disks, pgdata.Disk.Short):
 		c := s.localSession()
@@ -127,9 +128,9 @@ func (w *spaceWatch) keepReserves() (err error) {
 // standby may be barred from the role.
 func (w *spaceWatch) yield(now *situation, released bool) {
 	w.yielded = w.yielded && released
-	heir := standbyWithRoom(now.record, now.view, now.config.clone)
+	heir := standbyWithRoom(now.Record, now.View, now.config.clone)
 	switch {
-	case !released || w.yielded || heir == "" || !now.runsPrimary():
+	case !released || w.yielded || heir == "" || !now.RunsPrimary():
 		w.outdone = time.Time{}
 	case w.outdone.IsZero():
 		w.outdone = time.Now()
@@ -156,15 +157,15 @@ const retentionQuery = `select concat_ws(' ', pg_walfile_name(pg_current_wal_lsn
 func (w *spaceWatch) freeWAL(ctx context.Context, now *situation, wal pgdata.Disk) error {
 	c := w.s.localSession()
 	defer c.Close()
-	if w.swept != now.report.Run {
+	if w.swept != now.Report.Run {
 		if _, err := c.Rows(ctx, dropUselessSlots); err != nil {
 			return err
 		}
-		w.swept = now.report.Run
+		w.swept = now.Report.Run
 	}
 	var retention []string
-	for _, p := range now.view.Peers {
-		if reportsFullDisk(p, now.config.clone) {
+	for _, p := range now.View.Peers {
+		if task.ReportsFullDisk(p, now.config.clone) {
 			retention = append(retention, p.Node)
 		}
 	}
@@ -224,8 +225,8 @@ func (w *spaceWatch) dropHoardingSlots(ctx context.Context, c *pgclient.Session,
 	}
 	var rewinds bool
 	var absent []string
-	for _, p := range now.view.Peers {
-		state := reportOf(p, now.config.clone).State
+	for _, p := range now.View.Peers {
+		state := task.ReportOf(p, now.config.clone).State
 		rewinds = rewinds || p.Up && state == postgres.Rewinding
 		if !p.Up || state == "" {
 			absent = append(absent, slotOf(p), reserveSlot)

@@ -11,6 +11,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 
 // follow is the step of a member that does not lead.
 func (s *supervisor) follow(ctx context.Context) (statement, error) {
-	s.findings.set(postgres.ForeignStream, "", "")
+	s.findings.Set(postgres.ForeignStream, "", "")
 	if changed, err := s.meetFate(ctx); changed || err != nil {
 		return s.object(postgres.Report{State: postgres.Starting}, "its server is restarting"), err
 	}
@@ -144,7 +145,7 @@ func (s *supervisor) standbyStatement(ctx context.Context, p pgclient.Probe) sta
 		return s.offer(r, shortStandbyScore)
 	case s.isRecordedPrimary():
 		return s.offer(r, primaryScore)
-	case p.Blocked || max(p.Sent, p.Position) > p.Replayed+largeLag || hasFinding(s.findings.list(), postgres.MissingOnNode):
+	case p.Blocked || max(p.Sent, p.Position) > p.Replayed+largeLag || task.HasFinding(s.findings.List(), postgres.MissingOnNode):
 		return s.offer(r, lesserScore)
 	}
 	return s.offer(r, standbyScore)

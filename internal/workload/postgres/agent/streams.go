@@ -113,7 +113,7 @@ func (s *supervisor) policeStreams(ctx context.Context) error {
 			s.server.condemned.CompareAndSwap(nil, &errStuckSender)
 		}
 	}
-	s.findings.set(postgres.ForeignStream, detail, "change its cluster_name and application_name")
+	s.findings.Set(postgres.ForeignStream, detail, "change its cluster_name and application_name")
 	return errors.Join(errs...)
 }
 

@@ -13,6 +13,7 @@ import (
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
+	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
 )
 
@@ -32,10 +33,10 @@ type supervisor struct {
 	dir        pgdata.Directory
 	latest     atomic.Pointer[config]
 	situation  atomic.Pointer[situation]
-	findings   findings
+	findings   task.Findings
 	fault      atomic.Pointer[fault] // set by the health check
 	idle       atomic.Bool           // likewise
-	changes    notifier              // wakes the tasks
+	changes    task.Notifier         // wakes the tasks
 	suspended  atomic.Bool
 	lastBeat   atomic.Pointer[time.Time]
 	cancelTick atomic.Pointer[context.CancelFunc]
@@ -183,9 +184,9 @@ func (s *supervisor) loop() {
 		}
 		cancel()
 		s.beat()
-		interval := slowTick
+		interval := task.SlowTick
 		if s.voice.unsettled() {
-			interval = quickTick
+			interval = task.QuickTick
 		}
 		select {
 		case r := <-s.requests:

@@ -103,7 +103,7 @@ func (s *supervisor) renewCertificate(c pgconf.Choices) (err error) {
 	if t.mode != "" && t.secret == "" && !c.Enables("ssl") {
 		lack = "the server has no certificate, because the secret " + postgres.PropTLSSecret + " is missing"
 	}
-	s.findings.set(postgres.TLSFailing, lack, "set it to a long random text with clusctl clone secret set "+s.config.clone+" "+postgres.PropTLSSecret)
+	s.findings.Set(postgres.TLSFailing, lack, "set it to a long random text with clusctl clone secret set "+s.config.clone+" "+postgres.PropTLSSecret)
 	issues := t.issues(s.dir, c)
 	s.ownCertificate.Store(!issues)
 	names := slices.Concat(s.view.Names, t.names, own.Addresses, []string{own.Node, "localhost", "127.0.0.1", "::1"})

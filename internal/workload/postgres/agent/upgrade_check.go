@@ -14,6 +14,7 @@ import (
 	"clusd/internal/workload/postgres/backrest"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
+	"clusd/internal/workload/postgres/task"
 )
 
 // This file checks an upgrade while the database serves.
@@ -60,14 +61,14 @@ func (s *supervisor) checkUpgrade(ctx context.Context, req postgres.ReplaceReque
 	if room, unknown := s.dir.Room(); unknown == nil && room < need {
 		return facts, fmt.Errorf("the new data needs %d MiB beside %s, but %d MiB are free: make room", need>>20, s.dir.Path(), room>>20)
 	}
-	facts.Present, facts.Missing = compareLibraries(now.programs, next)
-	if !now.primary {
+	facts.Present, facts.Missing = compareLibraries(now.Programs, next)
+	if !now.Primary {
 		return facts, nil
 	}
-	if slots != "" && now.programs.Major < firstWithSlots {
+	if slots != "" && now.Programs.Major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade drops these logical slots: "+slots)
 	}
-	if subscriptions != "" && now.programs.Major < firstWithSlots {
+	if subscriptions != "" && now.Programs.Major < firstWithSlots {
 		facts.Notes = append(facts.Notes, "the upgrade disables these subscriptions, and forgets their positions: "+subscriptions)
 	}
 	if err = s.checkTableNumbers(ctx, c); err != nil {
@@ -150,7 +151,7 @@ func compareLibraries(old, next pgdata.Programs) (present, missing []string) {
 // checkLive runs pg_upgrade --check on the running primary and a scratch database.
 func (s *supervisor) checkLive(ctx context.Context, now *situation, plan upgradePlan, next pgdata.Programs) (err error) {
 	u := &upgrader{
-		upgradePlan: plan, old: now.programs, next: next,
+		upgradePlan: plan, old: now.Programs, next: next,
 		from: s.dir, to: s.dir.Beside(pgdata.DisposableEnding + pgdata.NewID()), work: pgdata.NewDirectory(s.run.Path("upgrade-check"), s.dir.Owner()),
 		run: func(path string, args ...string) error {
 			p, failed := s.launch(path, args, "")
@@ -184,7 +185,7 @@ func (s *supervisor) admitChecker(ctx context.Context, superuser string) (err er
 	c := s.localSession()
 	c.User = superuser
 	defer c.Close()
-	for began := time.Now(); ctx.Err() == nil; pause(ctx, quickTick) {
+	for began := time.Now(); ctx.Err() == nil; task.Pause(ctx, task.QuickTick) {
 		_, err = c.Rows(ctx, "select")
 		if err == nil || time.Since(began) > callTime {
 			break

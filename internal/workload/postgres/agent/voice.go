@@ -95,12 +95,12 @@ func (s *supervisor) publish(ctx context.Context, now statement) error {
 	v, r := &s.voice, &now.report
 	r.Detail, r.Strict, r.Kept = s.clause(r.Detail), s.config.strict, s.dir.NewestKept()
 	if r.Kept == "" && (r.State == postgres.Streaming || r.State == postgres.Primary) {
-		s.findings.set(postgres.CommitsMissing, "", "")
+		s.findings.Set(postgres.CommitsMissing, "", "")
 	}
 	r.Position, r.Authority, r.Settings, r.Altered = s.known().own, s.authority, s.judged, s.altered
 	r.Obstructed = s.repair.obstructed() && (r.State == postgres.Empty || r.State == postgres.CatchingUp)
 	r.PendingRestart = r.PendingRestart || s.runsOtherPrograms()
-	r.Findings = s.findings.list()
+	r.Findings = s.findings.List()
 	for i := range r.Findings {
 		r.Findings[i].Detail = s.clause(r.Findings[i].Detail)
 	}

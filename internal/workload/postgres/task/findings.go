@@ -1,4 +1,4 @@
-package agent
+package task
 
 import (
 	"cmp"
@@ -9,15 +9,15 @@ import (
 	"clusd/internal/api/postgres"
 )
 
-// findings holds at most one finding of each kind. Any goroutine may use it. Each change costs a
+// Findings holds at most one finding of each kind. Any goroutine may use it. Each change costs a
 // write to the cluster database, so a detail must not hold a figure that keeps changing.
-type findings struct {
+type Findings struct {
 	mu     sync.Mutex // guards byKind
 	byKind map[postgres.FindingKind]postgres.Finding
 }
 
-// set replaces the finding of a kind. An empty detail removes it.
-func (f *findings) set(kind postgres.FindingKind, detail, advice string) {
+// Set replaces the finding of a kind. An empty detail removes it.
+func (f *Findings) Set(kind postgres.FindingKind, detail, advice string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if detail == "" {
@@ -30,12 +30,14 @@ func (f *findings) set(kind postgres.FindingKind, detail, advice string) {
 	f.byKind[kind] = postgres.Finding{Kind: kind, Detail: detail, Advice: advice}
 }
 
-func (f *findings) list() []postgres.Finding {
+// List returns the findings, sorted by kind.
+func (f *Findings) List() []postgres.Finding {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.SortedFunc(maps.Values(f.byKind), func(a, b postgres.Finding) int { return cmp.Compare(a.Kind, b.Kind) })
 }
 
-func hasFinding(list []postgres.Finding, kind postgres.FindingKind) bool {
+// HasFinding reports whether a list has a finding of a kind.
+func HasFinding(list []postgres.Finding, kind postgres.FindingKind) bool {
 	return slices.ContainsFunc(list, func(f postgres.Finding) bool { return f.Kind == kind })
 }
