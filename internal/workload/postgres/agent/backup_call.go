@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgclient"
 )
 
@@ -29,9 +30,9 @@ func (i *instance) answerBackupCall(ctx context.Context, in []byte) ([]byte, uin
 		}
 		call.User, call.BinDirectory = c.user, c.bin
 		if s == nil {
-			return serveBackupCall(ctx, call, nil)
+			return backup.Serve(ctx, call, nil)
 		}
-		return serveBackupCall(ctx, call, s.backups)
+		return backup.Serve(ctx, call, s.backups)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/resmon/types"
 )
 
@@ -28,12 +29,12 @@ var backupProperties = func() []types.Property {
 
 // parseBackup needs the rest of the configuration.
 func (c *config) parseBackup(p types.Properties) (err error) {
-	c.backup = backupSettings{clone: c.clone, node: c.node, port: c.port, backlogLimit: c.storage.backlogLimit}
-	c.backup.keep = cmp.Or(p.Number(postgres.PropBackupKeep), postgres.DefaultBackupKeep)
+	c.backup = backup.Settings{Clone: c.clone, Node: c.node, Port: c.port, BacklogLimit: c.storage.backlogLimit}
+	c.backup.Keep = cmp.Or(p.Number(postgres.PropBackupKeep), postgres.DefaultBackupKeep)
 	if c.backup.BackupConfig, err = postgres.ParseBackupConfig(p.Text); err != nil {
 		return err
 	}
-	c.backup.properties = c.savedProperties().Encode()
+	c.backup.Properties = c.savedProperties().Encode()
 	return nil
 }
 
@@ -41,7 +42,7 @@ func (c *config) parseBackup(p types.Properties) (err error) {
 func (c *config) savedProperties() *postgres.SavedProperties {
 	p := &postgres.SavedProperties{
 		AccessRules: c.rules, TLS: c.tls.mode, TLSNames: c.tls.names,
-		BackupSchedule: c.backup.Schedule.Text(), BackupFullSchedule: c.backup.Full.Text(), BackupKeep: c.backup.keep,
+		BackupSchedule: c.backup.Schedule.Text(), BackupFullSchedule: c.backup.Full.Text(), BackupKeep: c.backup.Keep,
 		BackupVerifySchedule: postgres.VerifyOff,
 	}
 	if c.backup.Verify.Every != 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/task"
@@ -16,16 +17,16 @@ import (
 // to the loop.
 type backedUp struct{ s *supervisor }
 
-func backupsOf(s *supervisor) *backups {
-	return newBackups(backupParts{dir: s.dir, run: s.run, findings: &s.findings, changes: &s.changes}, backedUp{s})
+func backupsOf(s *supervisor) *backup.Service {
+	return backup.New(backup.Config{Dir: s.dir, Run: s.run, Findings: &s.findings, Changes: &s.changes}, backedUp{s})
 }
 
-func (b backedUp) Snapshot() (*task.Snapshot, *backupSettings) {
+func (b backedUp) Snapshot() (*task.Snapshot, *backup.Settings) {
 	now := b.s.situation.Load()
 	return &now.Snapshot, &now.config.backup
 }
 
-func (b backedUp) Settings() *backupSettings                    { return &b.s.latest.Load().backup }
+func (b backedUp) Settings() *backup.Settings                   { return &b.s.latest.Load().backup }
 func (b backedUp) Suspended() bool                              { return b.s.suspended.Load() }
 func (b backedUp) InMaintenance() bool                          { return b.s.env.InMaintenance() }
 func (b backedUp) Wake()                                        { b.s.wake() }
@@ -49,7 +50,7 @@ func (s *supervisor) archiveSettings() []postgres.Setting {
 	if s.server != nil {
 		run = s.server.id
 	}
-	return append(s.backups.plannedSettings(s.parameters, run), s.spaceSettings()...)
+	return append(s.backups.PlannedSettings(s.parameters, run), s.spaceSettings()...)
 }
 
 // saveUnarchived runs before a rewind or a copy.
@@ -57,6 +58,6 @@ func (s *supervisor) saveUnarchived(ctx context.Context, from *source) error {
 	if s.self.Epoch != s.record.Epoch { // the directory is kept
 		return nil
 	}
-	primary := primaryWAL{attributes: from.peer.Attributes, term: from.term, history: from.history, oldest: from.oldest}
-	return s.backups.saveUnarchived(ctx, s.record.Epoch, primary, s.beat)
+	primary := backup.Primary{Attributes: from.peer.Attributes, Term: from.term, History: from.history, Oldest: from.oldest}
+	return s.backups.SaveUnarchived(ctx, s.record.Epoch, primary, s.beat)
 }

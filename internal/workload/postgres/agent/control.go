@@ -6,6 +6,7 @@ import (
 
 	"clusd/internal/api/control"
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )
@@ -21,10 +22,10 @@ func (code) TypeControl(ctx context.Context, sent uint32, in []byte) ([]byte, ui
 	if sent == control.CallPostgreSQLRepository {
 		var asked postgres.BackupCall
 		if json.Unmarshal(in, &asked) == nil && asked.Action == postgres.ReadProperties {
-			return answerReadProperties(ctx, asked), 0
+			return backup.AnswerReadProperties(ctx, asked), 0
 		}
 		return answerBackupCall(ctx, in, func(ctx context.Context, call postgres.BackupCall) (postgres.BackupAnswer, error) {
-			return serveBackupCall(ctx, call, nil)
+			return backup.Serve(ctx, call, nil)
 		})
 	}
 	if sent != control.SurveyPostgreSQL {

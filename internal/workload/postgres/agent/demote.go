@@ -17,7 +17,7 @@ func (s *supervisor) demote(ctx context.Context) error {
 		if err := ignoreDying(s.stop(ctx)); err != nil {
 			return err
 		}
-		s.backups.handOverArchive(ctx)
+		s.backups.HandOverArchive(ctx)
 		if err := s.storeFinal(ctx); err != nil {
 			s.log("the next primary must ask all standbys: %v", err)
 		}

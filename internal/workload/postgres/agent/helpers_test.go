@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -22,12 +21,4 @@ func succeed(t *testing.T, errs ...error) {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
-}
-
-// segmentsNamed expands names such as 1.FE, which has the timeline and the number.
-func segmentsNamed(text string) (names []string) {
-	for word := range strings.FieldsSeq(text) {
-		names = append(names, "0000000"+strings.Replace(word, ".", "00000000000000", 1))
-	}
-	return names
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
@@ -118,7 +119,7 @@ func (f *standIn) startTasks(t *testing.T) *supervisor {
 	}
 	s := &supervisor{
 		env: unmaintained{}, run: f.run, dir: ownDirectory(t), output: func(line string) { t.Log(line) },
-		config: &config{clone: "shop", node: "b", port: f.port, backup: backupSettings{clone: "shop", node: "b", port: f.port}},
+		config: &config{clone: "shop", node: "b", port: f.port, backup: backup.Settings{Clone: "shop", Node: "b", Port: f.port}},
 		view:   &types.CloneView{Peers: []types.PeerView{primary, {Node: "b"}}},
 		self:   pgdata.Marker{Member: newMember("b")}, server: &server{Process: &pgdata.Process{}, answered: true},
 	}

@@ -23,6 +23,7 @@ import (
 	"strings"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/resmon/types"
 )
 
@@ -65,7 +66,7 @@ type config struct {
 	application application
 
 	storage storageConfig
-	backup  backupSettings
+	backup  backup.Settings
 }
 
 func (c *config) adopts() bool { return c.adopter == c.node }

@@ -195,14 +195,14 @@ func (s *supervisor) makeData(ctx context.Context, order rule.Replacement) (newD
 // archiveRest sends to the repository what the last primary's archiver has left. No later primary
 // will do that.
 func (s *supervisor) archiveRest(ctx context.Context) error {
-	if !s.isRecordedPrimary() || !s.backups.hasRepository(s.record.Epoch) {
+	if !s.isRecordedPrimary() || !s.backups.HasRepository(s.record.Epoch) {
 		return nil
 	}
 	w, err := pgwal.List(s.dir)
 	if err != nil {
 		return err
 	}
-	b := s.backups.tool(pgdata.NewDirectory(s.run.Path("rest"), s.dir.Owner()))
+	b := s.backups.Tool(pgdata.NewDirectory(s.run.Path("rest"), s.dir.Owner()))
 	defer os.RemoveAll(b.Work.Path()) //nolint:errcheck // it ends with the instance at the latest
 	for _, name := range w.Ready {
 		if err = s.pushSegment(ctx, b, w.Dir.Below(name).Path()); err != nil {

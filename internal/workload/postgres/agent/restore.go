@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgconf"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
@@ -30,7 +31,7 @@ type restoreState struct {
 }
 
 type failedRestore struct {
-	config backupConfig
+	config backup.Policy
 	err    error
 	until  time.Time
 }
@@ -39,7 +40,7 @@ func (c *config) restores() bool { return c.backup.Source.Location != "" }
 
 // restoreFirst restores the first member of a new clone, as its properties say.
 func (s *supervisor) restoreFirst(ctx context.Context, staged pgdata.Directory) error {
-	last, c := &s.restores.failure, s.config.backup.backupConfig
+	last, c := &s.restores.failure, s.config.backup.Policy
 	if last.config == c && time.Now().Before(last.until) {
 		return last.err
 	}

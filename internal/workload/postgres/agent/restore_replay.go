@@ -16,6 +16,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/pgwal"
 )
@@ -39,8 +40,8 @@ type holeError struct {
 func (r *restoration) replay(ctx context.Context, libraries string) error {
 	work := r.tool.Work
 	script := fmt.Sprintf("from_repository() { %s \"$@\"; }\nwaldump=%s controldata=%s work=%s scratch=%t\n%s",
-		shellWords(r.tool.Command(r.tool.StanzaFlag(), "archive-get")...), shellWords(r.programs.Path("pg_waldump")),
-		shellWords(r.programs.Path("pg_controldata")), shellWords(work.Path()), r.scratch, restoreScript)
+		backup.ShellWords(r.tool.Command(r.tool.StanzaFlag(), "archive-get")...), backup.ShellWords(r.programs.Path("pg_waldump")),
+		backup.ShellWords(r.programs.Path("pg_controldata")), backup.ShellWords(work.Path()), r.scratch, restoreScript)
 	err := errors.Join(work.RemoveAll("replayed", "missed", "failed", "failure", "again", "control"),
 		work.Write("restore", script), work.Write("hba", "local all all reject\n"))
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"clusd/internal/api/postgres"
 	"clusd/internal/workload/postgres/backrest"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/task"
 	"clusd/resmon/types"
@@ -81,7 +82,7 @@ func (s *supervisor) testRestore(call postgres.RestoreTest) postgres.RestoreTest
 	select {
 	case <-test.done:
 		return test.answer
-	case <-time.After(orderWait):
+	case <-time.After(backup.OrderWait):
 		return postgres.RestoreTestAnswer{Pending: true, Progress: *test.progress.Load()}
 	}
 }

@@ -15,7 +15,7 @@ func TestSavedPropertiesHoldNoSecret(t *testing.T) {
 		postgres.PropDurability: "STRICT", postgres.PropBackupSchedule: "sunday 2:30",
 	})
 	succeed(t, err)
-	p, err := postgres.DecodeProperties(c.backup.properties)
+	p, err := postgres.DecodeProperties(c.backup.Properties)
 	succeed(t, err)
 	if !slices.Equal(p.Parameters, []string{"log_line_prefix='%m '"}) || !slices.Equal(p.Omitted, []string{"archive_command"}) ||
 		!slices.Equal(p.Secrets, []string{postgres.PropPassword, postgres.PropTLSSecret}) ||

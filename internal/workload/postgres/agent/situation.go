@@ -57,6 +57,6 @@ func (s *supervisor) share() {
 // returns when its context ends.
 func (s *supervisor) tasks() []func(context.Context) {
 	return []func(context.Context){
-		s.checkHealth, s.checkPrimaryPort, s.backups.runTasks, s.runInspections, s.runTrials, s.runApplication, s.runRestoreTests,
+		s.checkHealth, s.checkPrimaryPort, s.backups.Run, s.runInspections, s.runTrials, s.runApplication, s.runRestoreTests,
 	}
 }

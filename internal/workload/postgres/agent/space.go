@@ -19,7 +19,7 @@ import (
 //  1. A member that does not lead releases its reserve. That is enough for a promotion and a
 //     checkpoint. The primary is read-only by default until the reserve is back. space_watch.go
 //     frees the WAL when the cause ends.
-//  2. Clients can use that room up too. archive_relief.go then archives and deletes WAL without a
+//  2. Clients can use that room up too. The package backup then archives and deletes WAL without a
 //     primary, which needs no room.
 
 // The promotion scores of members that have released a reserve. They yield to all members with room.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/internal/api/postgres"
+	"clusd/internal/workload/postgres/backup"
 	"clusd/internal/workload/postgres/pgclient"
 	"clusd/internal/workload/postgres/pgdata"
 	"clusd/internal/workload/postgres/rule"
@@ -72,7 +73,7 @@ type supervisor struct {
 	repair    repairs
 	voice     voice
 	slots     slots
-	backups   *backups
+	backups   *backup.Service
 	restores  restoreState
 	replacing replacing
 	errands   errands

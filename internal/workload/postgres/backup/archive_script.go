@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	_ "embed" // for the script
@@ -15,8 +15,8 @@ const scriptFile = "archive"
 //go:embed archive.sh
 var archiveScript string
 
-// shellWords quotes words for sh.
-func shellWords(words ...string) string {
+// ShellWords quotes words for sh.
+func ShellWords(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
 		quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
@@ -27,7 +27,7 @@ func shellWords(words ...string) string {
 // ownCommandLine returns a line of sh that runs an archive_command as PostgreSQL would, for the path
 // $1 and the name $2.
 func ownCommandLine(command string) string {
-	return "/bin/sh -c " + strings.NewReplacer("%%", "%", "%p", `'"$1"'`, "%f", `'"$2"'`).Replace(shellWords(command))
+	return "/bin/sh -c " + strings.NewReplacer("%%", "%", "%p", `'"$1"'`, "%f", `'"$2"'`).Replace(ShellWords(command))
 }
 
 // bypassesScript reports whether the servers archive in a way that clusd cannot.
@@ -36,7 +36,7 @@ func (a *archivist) bypassesScript() bool {
 }
 
 // prepareScript lets clusd call the script itself. It needs no room on the disk of the data.
-func (a *archivist) prepareScript(now *backupView, w *pgwal.Listing) error {
+func (a *archivist) prepareScript(now *situation, w *pgwal.Listing) error {
 	if err := pgdata.EnsureDirectories(a.work); err != nil {
 		return err
 	}
@@ -45,14 +45,14 @@ func (a *archivist) prepareScript(now *backupView, w *pgwal.Listing) error {
 
 // writeScript brings the archive_command up to date. A database's first repository gets WAL only
 // once it has been set up, so that a mistake in its name fills no disk.
-func (a *archivist) writeScript(now *backupView, w *pgwal.Listing, toRepository bool) error {
+func (a *archivist) writeScript(now *situation, w *pgwal.Listing, toRepository bool) error {
 	repository, own := ":", ":"
 	if toRepository {
-		b := a.s.backRestOf(now, a.work)
+		b := a.s.toolOf(now, a.work)
 		if err := b.Configure(); err != nil {
 			return err
 		}
-		repository = shellWords(b.Command(b.StanzaFlag(), "archive-push")...) + ` "$1"`
+		repository = ShellWords(b.Command(b.StanzaFlag(), "archive-push")...) + ` "$1"`
 	}
 	switch {
 	case a.own.command != "":
@@ -62,6 +62,6 @@ func (a *archivist) writeScript(now *backupView, w *pgwal.Listing, toRepository 
 	}
 	return a.work.Write(scriptFile, fmt.Sprintf(
 		"to_repository() { %s; }\nto_own_archive() { %s; }\ntimeline=%08X receipt_prefix=%s receipt=%s aside=%s work=%s\n%s",
-		repository, own, w.History.Timeline, shellWords(a.ledger.receiptPrefix()), shellWords(filepath.Join(a.state.Path(), receiptFile)),
-		shellWords(a.s.asideDirectory(a.ledger.Epoch).Path()), shellWords(a.work.Path()), archiveScript))
+		repository, own, w.History.Timeline, ShellWords(a.ledger.receiptPrefix()), ShellWords(filepath.Join(a.state.Path(), receiptFile)),
+		ShellWords(a.s.asideDirectory(a.ledger.Epoch).Path()), ShellWords(a.work.Path()), archiveScript))
 }

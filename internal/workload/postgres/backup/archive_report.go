@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ type archiveWatch struct {
 }
 
 // report sets the findings. w is nil unless this is a primary that archives.
-func (a *archivist) report(now *backupView, w *pgwal.Listing, failed error) {
+func (a *archivist) report(now *situation, w *pgwal.Listing, failed error) {
 	if a.watch.looked = time.Now(); failed == nil || a.watch.sound.IsZero() {
 		a.watch.sound = time.Now()
 	}
@@ -74,7 +74,7 @@ func (a *archivist) report(now *backupView, w *pgwal.Listing, failed error) {
 	if detail = ""; a.opened == now.Report.Run && now.config.Repository.Location != "" {
 		detail = l.Backup.overdue(now.config.Schedule, time.Now())
 	}
-	a.s.findings.Set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.clone)
+	a.s.findings.Set(postgres.BackupOld, detail, "run clusctl postgres backup now "+now.config.Clone)
 }
 
 // holeIsOpen reports whether there is a hole after which no backup is known to have begun.
@@ -125,7 +125,7 @@ func (b backupAge) overdue(schedule postgres.Schedule, now time.Time) string {
 }
 
 // stuck describes an archiver that makes no progress, or returns "".
-func (a *archivist) stuck(now *backupView, w *pgwal.Listing) string {
+func (a *archivist) stuck(now *situation, w *pgwal.Listing) string {
 	watch := &a.watch
 	if w == nil || len(w.Ready) == 0 {
 		watch.file = ""

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -51,23 +51,23 @@ type backupOrder struct {
 type duty struct {
 	run      string // "" if there is nothing to do
 	primary  bool
-	config   backupConfig
+	config   Policy
 	setUp    bool
 	unbroken string
 }
 
-func (s *backups) duty() (*backupView, duty) {
+func (s *Service) duty() (*situation, duty) {
 	now, l := s.situation(), s.ledger.Load()
 	if !now.RunsMember() || l == nil || now.config.Repository.Location == "" {
 		return now, duty{}
 	}
-	c := now.config.backupConfig
+	c := now.config.Policy
 	return now, duty{now.Report.Run, now.Primary && l.Term == now.Record.Term, c, l.Place == c.Repository.Place(), l.Unbroken}
 }
 
 // scheduler is the state of the task that takes backups.
 type scheduler struct {
-	s        *backups
+	s        *Service
 	duty     duty
 	next     time.Time
 	failures int
@@ -80,8 +80,8 @@ type scheduler struct {
 
 var errNotPrimary = errors.New("this instance is not the primary of a database with a repository")
 
-// runTasks archives WAL and takes backups until ctx ends.
-func (s *backups) runTasks(ctx context.Context) {
+// Run archives WAL and takes backups until ctx ends.
+func (s *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.runArchivist(ctx) })
@@ -132,7 +132,7 @@ func (k *scheduler) answer(order *backupOrder, b postgres.Backup, err error) {
 
 // step visits the repository, and reports the result. It gives up when the server or the repository
 // changes.
-func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrder) {
+func (k *scheduler) step(ctx context.Context, now *situation, order *backupOrder) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -145,7 +145,7 @@ func (k *scheduler) step(ctx context.Context, now *backupView, order *backupOrde
 		}
 	})
 	k.next = time.Now().Add(visitPause)
-	b := k.s.backRestOf(now, pgdata.NewDirectory(k.s.run.Path("backup"), k.s.dir.Owner()))
+	b := k.s.toolOf(now, pgdata.NewDirectory(k.s.run.Path("backup"), k.s.dir.Owner()))
 	c, err := k.visit(ctx, now, b)
 	leads := err == nil && k.duty.primary && k.duty.setUp
 	if leads {
@@ -208,10 +208,10 @@ func (k *scheduler) report(ctx context.Context, c backrest.Catalog, stanza strin
 }
 
 // visit sets the repository up and lists it. A standby only checks that it could take over.
-func (k *scheduler) visit(ctx context.Context, now *backupView, b backrest.Tool) (c backrest.Catalog, err error) {
+func (k *scheduler) visit(ctx context.Context, now *situation, b backrest.Tool) (c backrest.Catalog, err error) {
 	ctx, cancel := context.WithTimeout(ctx, backrest.VisitTime)
 	defer cancel()
-	self, err := k.s.tenancy(now)
+	self, err := k.s.identity(now)
 	switch err = cmp.Or(err, b.Prepare(ctx, now.Record.Major)); {
 	case err != nil:
 	case k.duty.primary:
@@ -235,7 +235,7 @@ func (k *scheduler) visit(ctx context.Context, now *backupView, b backrest.Tool)
 }
 
 // backUpIfDue takes the backup that an order, the schedule or a fault asks for.
-func (k *scheduler) backUpIfDue(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, order *backupOrder) (backrest.Catalog, error) {
+func (k *scheduler) backUpIfDue(ctx context.Context, now *situation, b backrest.Tool, c backrest.Catalog, order *backupOrder) (backrest.Catalog, error) {
 	c = k.checkArchive(ctx, b, c)
 	if c.FailedKind(b.Stanza) != "" { // the backup may need the room
 		c = k.maintain(ctx, now, b, c, order)
@@ -281,7 +281,7 @@ func repairPause(repairs uint64) time.Duration {
 }
 
 // backUp takes a backup. It expires none, because the new one is not verified yet.
-func (k *scheduler) backUp(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, kind string) (backrest.Catalog, error) {
+func (k *scheduler) backUp(ctx context.Context, now *situation, b backrest.Tool, c backrest.Catalog, kind string) (backrest.Catalog, error) {
 	args := []string{"backup", "--type=" + kind, "--start-fast", "--repo1-bundle", "--exclude=" + pgdata.MarkerFile, "--no-expire-auto"}
 	args = append(args, backrest.Annotation(backrest.NoteExpires, "yes"))
 	last := c.Last(b.Stanza, "")

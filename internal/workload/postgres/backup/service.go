@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -15,12 +15,12 @@ import (
 	"clusd/resmon/types"
 )
 
-// backupHost is the instance whose WAL and data are saved. Any goroutine may call its methods.
-type backupHost interface {
+// Instance is the instance whose WAL and data are saved. Any goroutine may call its methods.
+type Instance interface {
 	// Snapshot returns what the loop knew after its last tick, and the settings of that time.
-	Snapshot() (*task.Snapshot, *backupSettings)
+	Snapshot() (*task.Snapshot, *Settings)
 	// Settings returns the newest settings.
-	Settings() *backupSettings
+	Settings() *Settings
 	// Suspended reports whether the guardian has frozen the server.
 	Suspended() bool
 	InMaintenance() bool
@@ -38,40 +38,40 @@ type backupHost interface {
 	Scope() types.Scope
 }
 
-// backupParts are the parts of an instance that stay the same while it runs.
-type backupParts struct {
-	dir      pgdata.Directory
-	run      pgdata.RunDirectory
-	findings *task.Findings
-	changes  *task.Notifier
+// Config has the parts of an instance that stay the same while it runs.
+type Config struct {
+	Dir      pgdata.Directory
+	Run      pgdata.RunDirectory
+	Findings *task.Findings
+	Changes  *task.Notifier
 }
 
-// backupSettings are the properties of an instance that concern archiving and backups. A change of any
+// Settings are the properties of an instance that concern archiving and backups. A change of any
 // property makes new ones, so two pointers are equal while nothing has changed.
-type backupSettings struct {
-	backupConfig
-	clone, node  string // the node is in lower case
-	port         int
-	backlogLimit uint64 // in bytes, or 0
-	properties   string // encoded, for a restore on another cluster
+type Settings struct {
+	Policy
+	Clone, Node  string // the node is in lower case
+	Port         int
+	BacklogLimit uint64 // in bytes, or 0
+	Properties   string // encoded, for a restore on another cluster
 }
 
-// backupConfig says when and where backups are taken, and how many stay.
-type backupConfig struct {
+// Policy says when and where backups are taken, and how many stay.
+type Policy struct {
 	postgres.BackupConfig
-	keep uint32
+	Keep uint32
 }
 
-// backupView is a snapshot with the settings of its time.
-type backupView struct {
+// situation is a snapshot with the settings of its time.
+type situation struct {
 	*task.Snapshot
-	config *backupSettings
+	config *Settings
 }
 
-// backups archives the WAL of an instance and takes its backups. Its fields are what the loop, the
+// Service archives the WAL of an instance and takes its backups. Its fields are what the loop, the
 // tasks and the controls tell each other.
-type backups struct {
-	instance backupHost
+type Service struct {
+	instance Instance
 	dir      pgdata.Directory
 	run      pgdata.RunDirectory
 	findings *task.Findings
@@ -90,35 +90,35 @@ type backups struct {
 	settingAside sync.Mutex
 }
 
-// newBackups returns the service of an instance. It starts nothing.
-func newBackups(c backupParts, instance backupHost) *backups {
-	return &backups{instance: instance, dir: c.dir, run: c.run, findings: c.findings, changes: c.changes}
+// New returns the service of an instance. It starts nothing.
+func New(c Config, instance Instance) *Service {
+	return &Service{instance: instance, dir: c.Dir, run: c.Run, findings: c.Findings, changes: c.Changes}
 }
 
-func (s *backups) situation() *backupView {
+func (s *Service) situation() *situation {
 	now, settings := s.instance.Snapshot()
-	return &backupView{now, settings}
+	return &situation{now, settings}
 }
 
-func (s *backups) log(format string, args ...any) { s.instance.Log(fmt.Sprintf(format, args...)) }
+func (s *Service) log(format string, args ...any) { s.instance.Log(fmt.Sprintf(format, args...)) }
 
-// hasRepository reports whether a repository has been set up for the WAL of an epoch.
-func (s *backups) hasRepository(epoch string) bool {
+// HasRepository reports whether a repository has been set up for the WAL of an epoch.
+func (s *Service) HasRepository(epoch string) bool {
 	l := s.ledger.Load()
 	return l != nil && l.Epoch == epoch && l.Place != ""
 }
 
-// tool returns pgBackRest for the present repository and epoch. work is a directory of its own.
-func (s *backups) tool(work pgdata.Directory) backrest.Tool { return s.backRestOf(s.situation(), work) }
+// Tool returns pgBackRest for the present repository and epoch. work is a directory of its own.
+func (s *Service) Tool(work pgdata.Directory) backrest.Tool { return s.toolOf(s.situation(), work) }
 
-func (s *backups) backRestOf(now *backupView, work pgdata.Directory) backrest.Tool {
+func (s *Service) toolOf(now *situation, work pgdata.Directory) backrest.Tool {
 	return backrest.Tool{Work: work, Repository: now.config.Repository, Stanza: backrest.StanzaOf(now.Record.Epoch), Options: []string{
-		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
+		"pg1-path=" + s.dir.Path(), fmt.Sprint("pg1-port=", now.config.Port), "pg1-socket-path=" + s.run.Sockets(), "pg1-user=" + postgres.Role,
 	}}
 }
 
-func (s *backups) tenancy(now *backupView) (backrest.Identity, error) {
+func (s *Service) identity(now *situation) (backrest.Identity, error) {
 	origin, err := s.dir.Read(backrest.OriginFile)
-	self := backrest.RepositoryOwner{Clone: strings.ToLower(now.config.clone), System: now.Record.System, Origin: origin, Epoch: now.Record.Epoch}
+	self := backrest.RepositoryOwner{Clone: strings.ToLower(now.config.Clone), System: now.Record.System, Origin: origin, Epoch: now.Record.Epoch}
 	return backrest.Identity{RepositoryOwner: self, Earlier: now.Record.Earlier}, pgdata.IgnoreMissing(err)
 }

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func (k *scheduler) verifies() bool { return k.duty.config.Verify.Every != 0 }
 
 // maintain verifies the backups if that is due, and removes those that are too old. It gives way to
 // any order but the one that is being served.
-func (k *scheduler) maintain(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog, serving *backupOrder) backrest.Catalog {
+func (k *scheduler) maintain(ctx context.Context, now *situation, b backrest.Tool, c backrest.Catalog, serving *backupOrder) backrest.Catalog {
 	u := &k.upkeep
 	if time.Now().Before(u.retryAt) {
 		return c
@@ -84,18 +84,18 @@ func (k *scheduler) wakeAt(at time.Time) {
 }
 
 // verifyAndExpire removes a backup only right after it has verified those that remain.
-func (k *scheduler) verifyAndExpire(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog) (backrest.Catalog, error) {
-	self, err := k.s.tenancy(now)
+func (k *scheduler) verifyAndExpire(ctx context.Context, now *situation, b backrest.Tool, c backrest.Catalog) (backrest.Catalog, error) {
+	self, err := k.s.identity(now)
 	if err != nil {
 		return c, err
 	}
 	at, scheduled := k.nextVerification(c, b.Stanza)
-	if scheduled && (!time.Now().Before(at) || len(c.Expiry(self, k.duty.config.keep)) > 0) {
+	if scheduled && (!time.Now().Before(at) || len(c.Expiry(self, k.duty.config.Keep)) > 0) {
 		if c, err = k.verify(ctx, b, c); err != nil {
 			return c, fmt.Errorf("it cannot verify its backups: %w", err)
 		}
 	}
-	plan := c.Expiry(self, k.duty.config.keep)
+	plan := c.Expiry(self, k.duty.config.Keep)
 	if len(plan) == 0 {
 		return c, nil
 	}

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -17,11 +17,11 @@ import (
 
 // This file answers a postgres.BackupCall.
 
-// orderWait is how long a call waits for a backup before it answers that the backup is pending.
-const orderWait = 5 * time.Second
+// OrderWait is how long a call waits for a backup before it answers that the backup is pending.
+const OrderWait = 5 * time.Second
 
-// serveBackupCall carries out a call. s is nil unless a running instance is asked.
-func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) (answer postgres.BackupAnswer, err error) {
+// Serve carries out a call. s is nil unless a running instance is asked.
+func Serve(ctx context.Context, call postgres.BackupCall, s *Service) (answer postgres.BackupAnswer, err error) {
 	if call.Repository.Location == "" {
 		return answer, errors.New("the database has no repository")
 	}
@@ -44,7 +44,7 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 	case postgres.ListBackups:
 		c, unread := b.Catalog(ctx)
 		if unread == nil && c.Backups == nil {
-			unread = s.checkTenant(ctx, b)
+			unread = s.checkOwner(ctx, b)
 		}
 		return postgres.BackupAnswer{Backups: c.Backups}, unread
 	case postgres.BackUpNow:
@@ -56,7 +56,7 @@ func serveBackupCall(ctx context.Context, call postgres.BackupCall, s *backups) 
 }
 
 // majorToProve returns the version of PostgreSQL that pgBackRest must know, or 0 for any.
-func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *backups) int {
+func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *Service) int {
 	switch {
 	case call.Action != postgres.WriteProof:
 		return 0
@@ -67,8 +67,8 @@ func majorToProve(call postgres.BackupCall, owner *pgdata.Account, s *backups) i
 	return found.Major
 }
 
-// checkTenant refuses a repository that is another database's, or has vanished. s may be nil.
-func (s *backups) checkTenant(ctx context.Context, b backrest.Tool) error {
+// checkOwner refuses a repository that is another database's, or has vanished. s may be nil.
+func (s *Service) checkOwner(ctx context.Context, b backrest.Tool) error {
 	if s == nil {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (s *backups) checkTenant(ctx context.Context, b backrest.Tool) error {
 	if !now.RunsMember() {
 		return nil
 	}
-	self, err := s.tenancy(now)
+	self, err := s.identity(now)
 	if place := b.Repository.Place(); err == nil {
 		_, err = b.Admit(ctx, self, l != nil && l.Place == place && s.instance.Settings().Repository.Place() == place)
 	}
@@ -90,8 +90,8 @@ func proofFile(call postgres.BackupCall, node string) string {
 	return fmt.Sprintf("%s/%x", proofDirectory(call), strings.ToLower(node))
 }
 
-func writeProof(ctx context.Context, b backrest.Tool, call postgres.BackupCall, s *backups) error {
-	if err := s.checkTenant(ctx, b); err != nil {
+func writeProof(ctx context.Context, b backrest.Tool, call postgres.BackupCall, s *Service) error {
+	if err := s.checkOwner(ctx, b); err != nil {
 		return err
 	}
 	if _, err := b.Catalog(ctx); err != nil { // it needs the right passphrase
@@ -110,7 +110,7 @@ func readProofs(ctx context.Context, b backrest.Tool, call postgres.BackupCall) 
 }
 
 // orderBackup asks the scheduler for a backup, or for the result of the order with the same token.
-func (s *backups) orderBackup(call postgres.BackupCall) (postgres.BackupAnswer, error) {
+func (s *Service) orderBackup(call postgres.BackupCall) (postgres.BackupAnswer, error) {
 	if s == nil {
 		return postgres.BackupAnswer{}, errNotPrimary
 	}
@@ -125,14 +125,14 @@ func (s *backups) orderBackup(call postgres.BackupCall) (postgres.BackupAnswer, 
 	case <-order.done:
 		s.orders.Delete(call.Token)
 		return postgres.BackupAnswer{Backups: []postgres.Backup{order.backup}}, order.err
-	case <-time.After(orderWait):
+	case <-time.After(OrderWait):
 		return postgres.BackupAnswer{Pending: true}, nil
 	}
 }
 
 // flushArchive commits and archives a transaction. A recovery knows that it has reached a time only
 // when it meets a later commit.
-func (s *backups) flushArchive(ctx context.Context) error {
+func (s *Service) flushArchive(ctx context.Context) error {
 	if s == nil || !s.situation().Primary {
 		return errNotPrimary
 	}

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ type relief struct {
 }
 
 // relieve does nothing unless the disk of the WAL is short, or has been so lately.
-func (a *archivist) relieve(ctx context.Context, now *backupView) {
+func (a *archivist) relieve(ctx context.Context, now *situation) {
 	var wal pgdata.Disk
 	if now.HoldsEpoch() && !now.Primary && a.s.parameters.Load() != nil && !a.s.instance.InMaintenance() {
 		if disks := a.s.dir.Disks(); len(disks) > 0 {
@@ -55,7 +55,7 @@ func (a *archivist) relieve(ctx context.Context, now *backupView) {
 	}
 }
 
-func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Disk) error {
+func (a *archivist) freeWAL(ctx context.Context, now *situation, wal pgdata.Disk) error {
 	if err := a.refresh(now); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (a *archivist) freeWAL(ctx context.Context, now *backupView, wal pgdata.Dis
 
 // archivesWithoutPrimary reports whether no node has the role, and this member is the first of the
 // record that lacks room. The WAL of each of them is a prefix of the last primary's.
-func archivesWithoutPrimary(now *backupView) bool {
+func archivesWithoutPrimary(now *situation) bool {
 	if slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Role }) {
 		return false
 	}
@@ -94,7 +94,7 @@ func archivesWithoutPrimary(now *backupView) bool {
 		if m == now.Self.Member {
 			return true
 		}
-		if slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Node == m.Node && task.ReportsFullDisk(p, now.config.clone) }) {
+		if slices.ContainsFunc(now.View.Peers, func(p types.PeerView) bool { return p.Node == m.Node && task.ReportsFullDisk(p, now.config.Clone) }) {
 			return false
 		}
 	}
@@ -103,7 +103,7 @@ func archivesWithoutPrimary(now *backupView) bool {
 
 // archiveBacklog archives up to count segments, and moves the ledger past them. It stops when a role
 // starts.
-func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwal.Listing, count int) error {
+func (a *archivist) archiveBacklog(ctx context.Context, now *situation, w *pgwal.Listing, count int) error {
 	l := &a.ledger
 	a.relief.fault = ""
 	pending := slices.Collect(w.Between(l.Archived, pgwal.BoundAfter(w.Newest())))
@@ -146,14 +146,14 @@ func (a *archivist) archiveBacklog(ctx context.Context, now *backupView, w *pgwa
 
 // mayGoOn reports whether archiving without a primary is still this member's task, with the same
 // configuration. Any goroutine may call it.
-func (a *archivist) mayGoOn(began *backupView) bool {
+func (a *archivist) mayGoOn(began *situation) bool {
 	now := a.s.situation()
 	return now.HoldsEpoch() && now.Self == began.Self && now.config == began.config && archivesWithoutPrimary(now) && !a.s.instance.Suspended()
 }
 
 // archiveWithHistory archives a segment after the history files that it needs. It reports whether
 // the archive has taken all.
-func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *pgwal.Listing, segment string) bool {
+func (a *archivist) archiveWithHistory(ctx context.Context, now *situation, w *pgwal.Listing, segment string) bool {
 	l := &a.ledger
 	known := max(l.Timeline, pgwal.TimelineOfFile(l.Archived))
 	files := slices.DeleteFunc(slices.Clone(w.Files), func(name string) bool {
@@ -175,7 +175,7 @@ func (a *archivist) archiveWithHistory(ctx context.Context, now *backupView, w *
 
 // deleteOldWAL deletes the oldest segments that can be spared, until it has freed some bytes. It
 // disregards wal_keep_size and the slots of clusd, which only save a copy.
-func (a *archivist) deleteOldWAL(now *backupView, w *pgwal.Listing, bytes uint64) error {
+func (a *archivist) deleteOldWAL(now *situation, w *pgwal.Listing, bytes uint64) error {
 	needed, err := a.firstNeeded(now, w)
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (a *archivist) deleteOldWAL(now *backupView, w *pgwal.Listing, bytes uint64
 
 // firstNeeded returns the number of the oldest segment that must stay, for a server or for the
 // archive.
-func (a *archivist) firstNeeded(now *backupView, w *pgwal.Listing) (uint64, error) {
+func (a *archivist) firstNeeded(now *situation, w *pgwal.Listing) (uint64, error) {
 	used, err := a.firstUsed(now, w)
 	switch {
 	case err != nil:
@@ -215,7 +215,7 @@ func (a *archivist) firstNeeded(now *backupView, w *pgwal.Listing) (uint64, erro
 // firstUsed returns the number of the oldest segment that a server may read. The member needs all
 // from the start of its last checkpoint, for its recovery and its position. The slots of users and
 // the synchronous standbys may need more.
-func (a *archivist) firstUsed(now *backupView, w *pgwal.Listing) (uint64, error) {
+func (a *archivist) firstUsed(now *situation, w *pgwal.Listing) (uint64, error) {
 	d := a.s.dir
 	if d.Has("backup_label") { // the recovery begins before the checkpoint of the control file
 		return 0, nil
@@ -230,7 +230,7 @@ func (a *archivist) firstUsed(now *backupView, w *pgwal.Listing) (uint64, error)
 	}
 	positions := append(slices.Collect(maps.Values(slots)), pgwal.ParseLSN(control["Latest checkpoint's REDO location"]))
 	for _, p := range now.View.Peers {
-		at := task.ReportOf(p, now.config.clone).Position
+		at := task.ReportOf(p, now.config.Clone).Position
 		if at != nil && slices.Contains(now.Record.Standbys, rule.Member{Node: p.Node, ID: at.Member}) {
 			positions = append(positions, at.LSN)
 		}

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"fmt"
@@ -23,10 +23,10 @@ type archivePlan struct {
 	settings   []postgres.Setting
 }
 
-// plannedSettings returns the archivist's settings. The mode is always on, so that archiving can
+// PlannedSettings returns the archivist's settings. The mode is always on, so that archiving can
 // begin without a restart. Until the archivist has looked at a server, that keeps all WAL and
 // archives none. run is the ID of the running server, or "".
-func (s *backups) plannedSettings(parameters []postgres.Setting, run string) []postgres.Setting {
+func (s *Service) PlannedSettings(parameters []postgres.Setting, run string) []postgres.Setting {
 	own := slices.DeleteFunc(slices.Clone(parameters), func(p postgres.Setting) bool { return !strings.HasPrefix(p.Name, "archive_") })
 	if old := s.parameters.Swap(&own); old == nil || !slices.Equal(*old, own) {
 		s.changes.Notify()
@@ -63,7 +63,7 @@ type ownArchiving struct {
 }
 
 // refresh asks PostgreSQL for the settings if they may have changed.
-func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters []postgres.Setting) (err error) {
+func (o *ownArchiving) refresh(d pgdata.Directory, now *situation, parameters []postgres.Setting) (err error) {
 	repository := now.config.Repository.Location
 	next := ownArchiving{source: fmt.Sprint(parameters, repository), parameters: parameters}
 	for _, pattern := range []string{"*.conf", "conf.d/*.conf"} {
@@ -105,7 +105,7 @@ func (o *ownArchiving) refresh(d pgdata.Directory, now *backupView, parameters [
 }
 
 // plan passes settings to the loop. w is nil if nothing is archived.
-func (a *archivist) plan(now *backupView, w *pgwal.Listing) {
+func (a *archivist) plan(now *situation, w *pgwal.Listing) {
 	p := &archivePlan{parameters: a.own.parameters, run: now.Report.Run}
 	add := func(name, value string) { p.settings = append(p.settings, postgres.Setting{Name: name, Value: value}) }
 	if !a.own.on && now.Programs.Major >= 15 {

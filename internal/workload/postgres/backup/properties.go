@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 // keepProperties notes the properties on the newest full backup, which expires last. It runs no
 // program if they are there. Only the scheduler may call it, because an annotation and a backup
 // exclude each other.
-func keepProperties(ctx context.Context, now *backupView, b backrest.Tool, c backrest.Catalog) error {
-	label, encoded := c.Last(b.Stanza, "full").Label, now.config.properties
+func keepProperties(ctx context.Context, now *situation, b backrest.Tool, c backrest.Catalog) error {
+	label, encoded := c.Last(b.Stanza, "full").Label, now.config.Properties
 	if label == "" || c.Details[label].Notes[backrest.NoteProperties] == encoded {
 		return nil
 	}
@@ -42,8 +42,8 @@ func keepProperties(ctx context.Context, now *backupView, b backrest.Tool, c bac
 	return nil
 }
 
-// answerReadProperties carries out postgres.ReadProperties.
-func answerReadProperties(ctx context.Context, call postgres.BackupCall) []byte {
+// AnswerReadProperties carries out postgres.ReadProperties.
+func AnswerReadProperties(ctx context.Context, call postgres.BackupCall) []byte {
 	ctx, cancel := context.WithTimeout(ctx, postgres.BackupCallTime-pgclient.AskTime)
 	defer cancel()
 	c, err := readCatalog(ctx, call)

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type gap struct{ lacked, refused []string }
 
 // passOver adds a segment that the archive has not got to a gap. It reports whether the round may
 // go on with the next one.
-func (a *archivist) passOver(now *backupView, w *pgwal.Listing, name string, g *gap) bool {
+func (a *archivist) passOver(now *situation, w *pgwal.Listing, name string, g *gap) bool {
 	if !pgwal.InSorted(w.Files, name) {
 		if a.relief.lacking.IsZero() {
 			a.relief.lacking = time.Now()
@@ -43,7 +43,7 @@ func (a *archivist) passOver(now *backupView, w *pgwal.Listing, name string, g *
 
 // settleGap runs when the archive has taken the segment after a gap. It sets aside what the archive
 // still refuses, and notes what is lacking as a hole.
-func (a *archivist) settleGap(ctx context.Context, now *backupView, w *pgwal.Listing, g gap) error {
+func (a *archivist) settleGap(ctx context.Context, now *situation, w *pgwal.Listing, g gap) error {
 	for _, name := range g.refused {
 		if a.s.archiveFile(ctx, w.Dir, name) == nil { // it has been repaired meanwhile
 			continue
@@ -77,7 +77,7 @@ func (a *archivist) passHole(h hole) {
 
 // fillHole sets aside what this member has of a hole that another has noted. If there is no room
 // for that, it offers each segment to the archive once. The segments may be deleted afterwards.
-func (a *archivist) fillHole(ctx context.Context, now *backupView, w *pgwal.Listing) {
+func (a *archivist) fillHole(ctx context.Context, now *situation, w *pgwal.Listing) {
 	h := a.ledger.Hole
 	if h == a.rescued {
 		return
@@ -111,7 +111,7 @@ func (a *archivist) fillHole(ctx context.Context, now *backupView, w *pgwal.List
 
 // fillHoleWithoutServer is fillHole for a member whose server does not run, such as one that waits
 // for its rewind. A failure is not logged, because the primary reports the hole.
-func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *backupView) {
+func (a *archivist) fillHoleWithoutServer(ctx context.Context, now *situation) {
 	if !now.HoldsEpoch() || a.s.parameters.Load() == nil || a.s.instance.InMaintenance() {
 		return
 	}

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"time"
@@ -15,8 +15,8 @@ const minBacklog = 4
 
 // limitBacklog notes a hole in the ledger if the waiting segments exceed the limit. It reports
 // whether it has done so.
-func (a *archivist) limitBacklog(now *backupView, waiting []string, size uint64) bool {
-	limit := now.config.backlogLimit
+func (a *archivist) limitBacklog(now *situation, waiting []string, size uint64) bool {
+	limit := now.config.BacklogLimit
 	if limit == 0 || len(waiting) <= minBacklog || uint64(len(waiting))*size <= limit {
 		return false
 	}

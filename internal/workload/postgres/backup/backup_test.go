@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"fmt"
@@ -102,7 +102,7 @@ func TestDelayOfArchive(t *testing.T) {
 	}
 }
 
-type silentInstance struct{ backupHost }
+type silentInstance struct{ Instance }
 
 func (silentInstance) Log(string) {}
 
@@ -113,8 +113,8 @@ func TestBacklogLimit(t *testing.T) {
 		segments int
 		want     bool
 	}{{0, 5, false}, {80, 5, false}, {79, 5, true}, {1, 4, false}} {
-		a := &archivist{s: &backups{instance: silentInstance{}}}
-		now := &backupView{config: &backupSettings{backlogLimit: c.mib << 20}}
+		a := &archivist{s: &Service{instance: silentInstance{}}}
+		now := &situation{config: &Settings{BacklogLimit: c.mib << 20}}
 		got := a.limitBacklog(now, waiting[:c.segments], 16<<20)
 		if got != c.want || got != (a.ledger.Unbroken == pgwal.BoundAfter(waiting[4])) || a.ledger.Hole.has(waiting[0]) {
 			t.Errorf("%+v: got %t and %+v", c, got, a.ledger)
@@ -124,15 +124,15 @@ func TestBacklogLimit(t *testing.T) {
 
 // An idle database runs no program for its properties.
 func TestUnchangedPropertiesAreNotStored(t *testing.T) {
-	own := &backupSettings{properties: "first"}
+	own := &Settings{Properties: "first"}
 	c := backrest.Catalog{
 		Backups: []postgres.Backup{{Label: "A", Kind: "full"}},
-		Details: map[string]backrest.Details{"A": {Notes: map[string]string{backrest.NoteProperties: own.properties}}},
+		Details: map[string]backrest.Details{"A": {Notes: map[string]string{backrest.NoteProperties: own.Properties}}},
 	}
 	unusable := backrest.Tool{Work: ownDirectory(t).Below("missing")}
-	keep := func() error { return keepProperties(t.Context(), &backupView{config: own}, unusable, c) }
+	keep := func() error { return keepProperties(t.Context(), &situation{config: own}, unusable, c) }
 	succeed(t, keep())
-	own.properties = "second"
+	own.Properties = "second"
 	if keep() == nil {
 		t.Error("it has not tried to store a change")
 	}

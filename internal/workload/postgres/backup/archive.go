@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ const (
 
 // archivist is the state of the task that looks after archiving.
 type archivist struct {
-	s           *backups
+	s           *Service
 	state, work pgdata.Directory // beside the data directory, and in the run directory
 	own         ownArchiving
 	active      bool // WAL goes to a repository, or to the administrator's archive
@@ -47,7 +47,7 @@ type archivist struct {
 	relief    relief
 }
 
-func (s *backups) runArchivist(ctx context.Context) {
+func (s *Service) runArchivist(ctx context.Context) {
 	a := &archivist{s: s, state: s.dir.Beside(archiveEnding), work: s.archiveWork()}
 	text, _ := a.state.Read(ledgerFile) // the other members have it too
 	a.ledger = decodeLedger(text)
@@ -86,13 +86,13 @@ func (s *backups) runArchivist(ctx context.Context) {
 	}
 }
 
-func (s *backups) archiveWork() pgdata.Directory {
+func (s *Service) archiveWork() pgdata.Directory {
 	return pgdata.NewDirectory(s.run.Path("archive"), s.dir.Owner())
 }
 
-// handOverArchive publishes what a primary has archived while it shut down, because an
+// HandOverArchive publishes what a primary has archived while it shut down, because an
 // administrator's command may refuse to archive that again.
-func (s *backups) handOverArchive(ctx context.Context) {
+func (s *Service) HandOverArchive(ctx context.Context) {
 	if !s.ownCommand.Load() {
 		return
 	}
@@ -107,7 +107,7 @@ func (s *backups) handOverArchive(ctx context.Context) {
 }
 
 // step returns the WAL that it has seen, or nil.
-func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, error) {
+func (a *archivist) step(ctx context.Context, now *situation) (*pgwal.Listing, error) {
 	if now.RunsPrimary() && a.forks != now.Report.Run {
 		a.forks = now.Report.Run
 		if err := pgwal.RestoreForks(a.s.dir); err != nil {
@@ -140,7 +140,7 @@ func (a *archivist) step(ctx context.Context, now *backupView) (*pgwal.Listing, 
 }
 
 // refresh finds out whether and how WAL is archived.
-func (a *archivist) refresh(now *backupView) error {
+func (a *archivist) refresh(now *situation) error {
 	if err := a.own.refresh(a.s.dir, now, *a.s.parameters.Load()); err != nil && a.own.source == "" {
 		return err
 	}
@@ -150,14 +150,14 @@ func (a *archivist) refresh(now *backupView) error {
 	return nil
 }
 
-func (a *archivist) mergeLedgers(now *backupView) {
+func (a *archivist) mergeLedgers(now *situation) {
 	for _, p := range now.View.Peers {
 		a.ledger = a.ledger.merged(ledgerOf(now, p))
 	}
 }
 
 // lead is the step of a primary whose archiver may work.
-func (a *archivist) lead(now *backupView, w *pgwal.Listing) error {
+func (a *archivist) lead(now *situation, w *pgwal.Listing) error {
 	before, l := a.ledger, &a.ledger
 	if now.Record.Primary == now.Self.Member {
 		l.Term = now.Record.Term
@@ -193,7 +193,7 @@ func (a *archivist) lead(now *backupView, w *pgwal.Listing) error {
 }
 
 // follow is the step of a standby.
-func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listing) error {
+func (a *archivist) follow(ctx context.Context, now *situation, w *pgwal.Listing) error {
 	a.searching = time.Time{}
 	a.plan(now, w)
 	err := a.writeScript(now, w, a.ledger.Place != "" && now.config.Repository.Location != "")
@@ -225,7 +225,7 @@ func (a *archivist) follow(ctx context.Context, now *backupView, w *pgwal.Listin
 }
 
 // open marks the files of earlier timelines for the archiver of a new primary, and lets it begin.
-func (a *archivist) open(ctx context.Context, now *backupView, w *pgwal.Listing) error {
+func (a *archivist) open(ctx context.Context, now *situation, w *pgwal.Listing) error {
 	l, timeline := &a.ledger, w.History.Timeline
 	if pgwal.TimelineOfFile(l.Archived) >= timeline { // that was another timeline of the same number
 		l.Archived = ""
@@ -263,7 +263,7 @@ func (a *archivist) open(ctx context.Context, now *backupView, w *pgwal.Listing)
 
 // gather fetches the pending segments that a new primary lacks. It returns false while one may still
 // turn up, and then notes the hole.
-func (a *archivist) gather(ctx context.Context, now *backupView, w *pgwal.Listing, pending []string) bool {
+func (a *archivist) gather(ctx context.Context, now *situation, w *pgwal.Listing, pending []string) bool {
 	peers := a.s.walPeers(now)
 	defer peers.close()
 	var h hole

@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -18,14 +18,14 @@ type walPeers struct {
 	current  func() bool                  // reports whether the local server is still the same
 }
 
-func (s *backups) walPeers(now *backupView) walPeers {
+func (s *Service) walPeers(now *situation) walPeers {
 	peers := walPeers{map[string]*pgclient.Session{}, func() bool {
 		later := s.situation()
 		return later.RunsMember() && later.Report.Run == now.Report.Run && !s.instance.Suspended()
 	}}
 	for _, p := range now.View.Peers {
 		sameEpoch := p.Node == now.Record.Primary.Node || ledgerOf(now, p).Epoch == now.Record.Epoch
-		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.node && sameEpoch {
+		if p.Up && len(p.Addresses) > 0 && p.Node != now.config.Node && sameEpoch {
 			peers.sessions[p.Node] = s.instance.SessionOn(p)
 		}
 	}
@@ -40,7 +40,7 @@ func (p walPeers) close() {
 
 // boundWithoutLedger asks a primary that publishes no ledger, such as one of clusd 0.3, how far it
 // has archived. It does so only if this standby holds a segment for it. The bound is "" on failure.
-func (p walPeers) boundWithoutLedger(ctx context.Context, now *backupView, holds bool) (bound string, asked bool) {
+func (p walPeers) boundWithoutLedger(ctx context.Context, now *situation, holds bool) (bound string, asked bool) {
 	for _, peer := range now.View.Peers {
 		if c := p.sessions[peer.Node]; holds && c != nil && peer.Node == now.Record.Primary.Node && ledgerOf(now, peer).Epoch == "" {
 			row, err := c.Row(ctx, 1, `select least(pg_walfile_name(pg_current_wal_flush_lsn() + 1) collate "C",

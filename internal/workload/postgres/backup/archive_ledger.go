@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"cmp"
@@ -70,8 +70,8 @@ func decodeLedger(text string) (l ledger) {
 	return l
 }
 
-func ledgerOf(now *backupView, p types.PeerView) ledger {
-	return decodeLedger(p.Attributes[ledgerAttribute(now.config.clone)])
+func ledgerOf(now *situation, p types.PeerView) ledger {
+	return decodeLedger(p.Attributes[ledgerAttribute(now.config.Clone)])
 }
 
 // merged returns the newer of two ledgers.
@@ -124,7 +124,7 @@ func (l ledger) of(self pgdata.Marker) ledger {
 }
 
 // shareLedger publishes and stores the ledger, or removes it if nothing is archived.
-func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
+func (a *archivist) shareLedger(ctx context.Context, now *situation) error {
 	var text string
 	var value *string
 	if a.active {
@@ -134,9 +134,9 @@ func (a *archivist) shareLedger(ctx context.Context, now *backupView) error {
 	if old := a.s.ledger.Swap(new(a.ledger)); old == nil || *old != a.ledger {
 		a.s.changes.Notify() // the scheduler's duty depends on it
 	}
-	name := ledgerAttribute(now.config.clone)
+	name := ledgerAttribute(now.config.Clone)
 	for _, p := range now.View.Peers {
-		if p.Node != now.config.node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < pgclient.AskTime {
+		if p.Node != now.config.Node || p.Attributes[name] == text || a.sent == text && time.Since(a.sentAt) < pgclient.AskTime {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, pgclient.AskTime)

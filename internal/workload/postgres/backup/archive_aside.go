@@ -1,4 +1,4 @@
-package agent
+package backup
 
 import (
 	"context"
@@ -24,23 +24,23 @@ const (
 )
 
 // asideDirectory is named after the epoch, because the timelines of two epochs may collide.
-func (s *backups) asideDirectory(epoch string) pgdata.Directory {
+func (s *Service) asideDirectory(epoch string) pgdata.Directory {
 	return s.dir.Beside(archiveEnding + "/" + epoch)
 }
 
-// primaryWAL describes the primary from which a member is about to be rewound or copied.
-type primaryWAL struct {
-	attributes map[string]string // of its node
-	term       uint64
-	history    pgwal.History
-	oldest     postgres.LSN // the start of its WAL
+// Primary describes the primary from which a member is about to be rewound or copied.
+type Primary struct {
+	Attributes map[string]string // of its node
+	Term       uint64
+	History    pgwal.History
+	Oldest     postgres.LSN // the start of its WAL
 }
 
-// saveUnarchived runs before a rewind or a copy, while no server runs. It sets aside the unarchived
+// SaveUnarchived runs before a rewind or a copy, while no server runs. It sets aside the unarchived
 // segments that the primary lacks.
 // epoch is that of the directory and of the record. beat is called for each segment.
-func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primaryWAL, beat func()) error {
-	state, primary := s.dir.Beside(archiveEnding), decodeLedger(from.attributes[ledgerAttribute(s.instance.Settings().clone)])
+func (s *Service) SaveUnarchived(ctx context.Context, epoch string, from Primary, beat func()) error {
+	state, primary := s.dir.Beside(archiveEnding), decodeLedger(from.Attributes[ledgerAttribute(s.instance.Settings().Clone)])
 	text, _ := state.Read(ledgerFile) // then the primary's ledger decides
 	own := decodeLedger(text).withReceipt(state)
 	if own.Epoch != epoch { // nothing is archived
@@ -52,11 +52,11 @@ func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primary
 		return nil
 	}
 	l := own.merged(primary)
-	w.History = from.history
+	w.History = from.History
 	s.setAside(ctx, w, l.Epoch, func(name string) bool {
 		beat()
-		if l.Term < from.term { // the primary is still searching
-			return name >= l.Archived && w.Index(name)*w.Size < uint64(from.oldest)
+		if l.Term < from.Term { // the primary is still searching
+			return name >= l.Archived && w.Index(name)*w.Size < uint64(from.Oldest)
 		}
 		return l.Hole != own.Hole && l.Hole.has(name) && name >= own.Archived
 	})
@@ -65,7 +65,7 @@ func (s *backups) saveUnarchived(ctx context.Context, epoch string, from primary
 
 // setAside copies the complete segments of the history that are wanted, and returns those for which
 // that fails. It only logs the cause, because the primary reports the hole.
-func (s *backups) setAside(ctx context.Context, w *pgwal.Listing, epoch string, wanted func(name string) bool) (left []string) {
+func (s *Service) setAside(ctx context.Context, w *pgwal.Listing, epoch string, wanted func(name string) bool) (left []string) {
 	s.settingAside.Lock()
 	defer s.settingAside.Unlock()
 	aside, newest := s.asideDirectory(epoch), w.Newest()
@@ -82,7 +82,7 @@ func (s *backups) setAside(ctx context.Context, w *pgwal.Listing, epoch string, 
 }
 
 // moveAside takes a segment out of the WAL. Within one file system, that needs no room.
-func (s *backups) moveAside(w *pgwal.Listing, epoch, name string) error {
+func (s *Service) moveAside(w *pgwal.Listing, epoch, name string) error {
 	s.settingAside.Lock()
 	defer s.settingAside.Unlock()
 	aside := s.asideDirectory(epoch)
@@ -100,7 +100,7 @@ func (s *backups) moveAside(w *pgwal.Listing, epoch, name string) error {
 }
 
 // runAside archives the files that were set aside.
-func (s *backups) runAside(ctx context.Context) {
+func (s *Service) runAside(ctx context.Context) {
 	for ; ctx.Err() == nil; task.Pause(ctx, asidePause) {
 		var fault string
 		now, l := s.situation(), s.ledger.Load()
@@ -112,7 +112,7 @@ func (s *backups) runAside(ctx context.Context) {
 }
 
 // archiveAside tries each file, and describes the first failure.
-func (s *backups) archiveAside(ctx context.Context, aside pgdata.Directory) (fault string) {
+func (s *Service) archiveAside(ctx context.Context, aside pgdata.Directory) (fault string) {
 	names, _ := aside.Names() // the archivist reports a broken directory
 	for _, name := range names {
 		if pgwal.TimelineOfFile(name) == 0 || ctx.Err() != nil {
@@ -130,7 +130,7 @@ func (s *backups) archiveAside(ctx context.Context, aside pgdata.Directory) (fau
 }
 
 // archiveFile runs the archive_command for a file, as the archiver would.
-func (s *backups) archiveFile(ctx context.Context, from pgdata.Directory, name string) error {
+func (s *Service) archiveFile(ctx context.Context, from pgdata.Directory, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, asideTime)
 	defer cancel()
 	relative, _ := filepath.Rel(s.dir.Path(), from.Path()) // as %p is; both paths are absolute
