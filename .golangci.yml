@@ -67,6 +67,28 @@ linters:
             - {pkg: clusd/internal/host, desc: rules do no I/O}
             - {pkg: clusd/internal/workload/postgres/agent, desc: an agent imports its rule}
             - {pkg: clusd/internal/workload/drbd/agent, desc: an agent imports its rule}
+        # A package of PostgreSQL imports only those above it in its DESIGN.md.
+        postgres-pgwal:
+          files: ["**/internal/workload/postgres/pgdata/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/pgwal, desc: that package is below this one}]
+        postgres-pgconf:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/pgconf, desc: that package is below this one}]
+        postgres-pgclient:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal,pgconf}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/pgclient, desc: that package is below this one}]
+        postgres-backrest:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal,pgconf,pgclient}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/backrest, desc: that package is below this one}]
+        postgres-task:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal,pgconf,pgclient,backrest}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/task, desc: that package is below this one}]
+        postgres-backup:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal,pgconf,pgclient,backrest,task}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/backup, desc: that package is below this one}]
+        postgres-agent:
+          files: ["**/internal/workload/postgres/{pgdata,pgwal,pgconf,pgclient,backrest,task,backup}/*.go"]
+          deny: [{pkg: clusd/internal/workload/postgres/agent, desc: that package is below this one}]
         workload-agents:
           files: ["$all", "!**/internal/workload/**", "!**/resmon/types/{all,storage,postgresql}/**", "!$test"]
           deny:
