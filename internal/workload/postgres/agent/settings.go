@@ -30,6 +30,11 @@ const systemSockets = "/run/postgresql"
 // safeWrites also apply when pg_rewind recovers a directory.
 var safeWrites = []postgres.Setting{{Name: "fsync", Value: "on"}, {Name: "full_page_writes", Value: "on"}, {Name: "wal_log_hints", Value: "on"}}
 
+// configFlag names the file from which the server starts.
+func configFlag(run pgdata.RunDirectory) string {
+	return "--config-file=" + filepath.Join(run.Sockets(), pgconf.OwnFile)
+}
+
 // portable returns the settings that suit a copy of the directory outside the cluster.
 func portable(settings []postgres.Setting) []postgres.Setting {
 	return slices.DeleteFunc(slices.Clone(settings), func(s postgres.Setting) bool {

@@ -40,7 +40,7 @@ func (s *supervisor) start(blind bool) error {
 	} else if s.failedStarts > 0 {
 		extra = s.raisedLimits()
 	}
-	p, err := s.launch(s.programs.Path("postgres"), append([]string{"-D", s.dir.Path(), "--config-file=" + filepath.Join(s.run.Sockets(), pgconf.OwnFile)}, pgconf.Arguments(append(s.fixedSettings(), extra...))...), "")
+	p, err := s.launch(s.programs.Path("postgres"), append([]string{"-D", s.dir.Path(), configFlag(s.run)}, pgconf.Arguments(append(s.fixedSettings(), extra...))...), "")
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *supervisor) correctMode() error {
 func (s *supervisor) raisedLimits() (settings []postgres.Setting) {
 	control, _ := pgwal.ReadControlFile(s.dir.Owner(), s.programs, s.dir.Path()) // the start reports the fault
 	for _, limit := range control.PrimaryLimits() {
-		own, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", limit.Name, "-D", s.dir.Path(), "--config-file="+filepath.Join(s.run.Sockets(), pgconf.OwnFile))
+		own, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", limit.Name, "-D", s.dir.Path(), configFlag(s.run))
 		if err == nil && pgdata.ParseNumber(strings.TrimSpace(own)) < pgdata.ParseNumber(limit.Value) {
 			settings = append(settings, limit)
 		}
@@ -101,7 +101,7 @@ func (s *supervisor) misconfigured() bool {
 	if r.ruleFault != "" {
 		return true
 	}
-	_, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", "port", "-D", s.dir.Path(), "--config-file="+filepath.Join(s.run.Sockets(), pgconf.OwnFile))
+	_, err := s.dir.Owner().Query(s.programs.Path("postgres"), "-C", "port", "-D", s.dir.Path(), configFlag(s.run))
 	return err != nil
 }
 
