@@ -29,8 +29,8 @@ const (
 )
 
 var (
-	// A directory in a home is named CLONE.wal-DEPTH-RANDOM. DEPTH is the mountDepth that the home
-	// had, which tells a disk that is not mounted from one that was wiped.
+	// PlacedWAL matches a directory in a home, which is named CLONE.wal-DEPTH-RANDOM. DEPTH is the
+	// mountDepth that the home had, which tells a disk that is not mounted from one that was wiped.
 	PlacedWAL = regexp.MustCompile(`\.wal-(\d+)-[0-9a-f]{16}$`)
 	walEntry  = regexp.MustCompile(`^([0-9A-F]{24}(\..*)?|[0-9A-F]{8}\.history|archive_status|summaries)$`)
 )
