@@ -33,7 +33,8 @@ func (w *cutWatch) conditions() (list []health.Condition) {
 	since := map[uint64]time.Time{}
 	for _, p := range db.members.Load().List {
 		present := nodes[lease.NodeID(p.Node)].Up || p.Witness && slices.Contains(voters, p.Copy)
-		if !present || p.Leaving || !db.cannotReach(p.Copy) || !db.HasLeader() {
+		expected := present && !p.Leaving
+		if !expected || !db.cannotReach(p.Copy) || !db.HasLeader() {
 			continue
 		}
 		if since[p.Copy] = w.since[p.Copy]; since[p.Copy].IsZero() {

@@ -41,7 +41,9 @@ func (s *State) refresh(g string) {
 	if l.Started != 0 && state == GroupOffline {
 		s.editGroup(g).Started = 0
 	}
-	if (l.Tried != nil || l.ReturnTo != NodeNone) && l.Start == nil && l.Move == nil && l.Unserved == nil && s.satisfied(g) {
+	travelled := l.Tried != nil || l.ReturnTo != NodeNone
+	settled := l.Start == nil && l.Move == nil && l.Unserved == nil
+	if travelled && settled && s.satisfied(g) {
 		l = s.editGroup(g)
 		before := slices.DeleteFunc(slices.Clone(l.Earlier), func(n uint32) bool { return slices.Contains(l.Tried, n) })
 		l.Earlier, l.Tried, l.ReturnTo = append(before, l.Tried...), nil, NodeNone

@@ -88,7 +88,8 @@ func (x *Inspector) Obstacles(r string) (list []health.NodeObstacle) {
 	s := &x.s
 	g := s.Config.Resources[r].Group
 	add := func(o health.Obstacle, n uint32) {
-		if s.up(n) && s.possible(r, n) && s.couldHost(g, n) && s.againstAttributes(g, n) == "" {
+		available := s.up(n) && s.possible(r, n)
+		if available && s.couldHost(g, n) && s.againstAttributes(g, n) == "" {
 			list = append(list, health.NodeObstacle{Obstacle: o, Node: s.nodeName(n)})
 		}
 	}

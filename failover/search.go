@@ -150,7 +150,10 @@ func (s *State) againstSearch(r string) string {
 // usual rules decide about a resource that has failed by itself.
 func (s *State) searchOn(f *failure) bool {
 	search := f.group.Search
-	if search == nil || !s.persists(f.r) || s.setback(f.r, f.group.Owner) == "" || f.cfg.Clone != "" {
+	if search == nil || f.cfg.Clone != "" {
+		return false
+	}
+	if !s.persists(f.r) || s.setback(f.r, f.group.Owner) == "" {
 		return false
 	}
 	if f.retry == RetryHere && (s.restartsLeft(f) || f.group.Owner == search.Origin) {
@@ -197,7 +200,8 @@ func (s *State) recoverOverdue(r string) (stays string) {
 	s.beginSearch(r)
 	s.noteSetback(r, l.Verdict.Why)
 	// A restart rarely helps on a node where the service has never answered.
-	worthRestart := c.RestartThreshold > DefaultResource().RestartThreshold || c.Clone != "" || group.Owner == group.Search.Origin && !group.Search.Returned
+	hasWorkedHere := group.Owner == group.Search.Origin && !group.Search.Returned
+	worthRestart := c.RestartThreshold > DefaultResource().RestartThreshold || c.Clone != "" || hasWorkedHere
 	retry := RetryHere
 	if !worthRestart || group.Unserved.stays() || c.RestartAllowance(l, s.Now).Left == 0 {
 		to, why := s.nextTrial(r)
@@ -213,7 +217,8 @@ func (s *State) recoverOverdue(r string) (stays string) {
 // leaveInstance moves a group away from an instance that has failed its check, to one that passes.
 func (s *State) leaveInstance(g string, u *Unserved) {
 	owner := s.Live.Groups[g].Owner
-	moves := s.wantsOnline(g) && !s.pinned(g) && !s.isBound(g) && !s.migrating(g) && len(s.Config.Groups[g].Follows) == 0
+	tied := s.pinned(g) || s.isBound(g) || len(s.Config.Groups[g].Follows) > 0
+	moves := s.wantsOnline(g) && !tied && !s.migrating(g)
 	if !moves || !s.failsCheck(u.Resource) {
 		return
 	}
@@ -234,7 +239,10 @@ func (s *State) leaveInstance(g string, u *Unserved) {
 // failsCheck reports whether an instance is overdue, or has yet to pass its check after a failure.
 func (s *State) failsCheck(r string) bool {
 	v := s.presentVerdict(r)
-	return v.Check != 0 && (v.State == VerdictOverdue || v.State == VerdictStarting && s.Live.Resources[r].Setbacks != nil)
+	if v.Check == 0 {
+		return false
+	}
+	return v.State == VerdictOverdue || v.State == VerdictStarting && s.Live.Resources[r].Setbacks != nil
 }
 
 // unservedInstance returns why an instance that a group needs on a node does not serve, or "".
@@ -254,7 +262,8 @@ func (s *State) againstInstances(g string, n uint32) string {
 	if !slices.ContainsFunc(s.neededInstances(g, n), s.failsCheck) {
 		return ""
 	}
-	if !s.active(owner) || !s.available(owner) || s.unmet(g, owner) != "" || s.unservedInstance(g, owner) != "" {
+	canStay := s.active(owner) && s.available(owner) && s.unmet(g, owner) == ""
+	if !canStay || s.unservedInstance(g, owner) != "" {
 		return ""
 	}
 	return s.unservedInstance(g, n)

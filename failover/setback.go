@@ -29,7 +29,8 @@ func (s *State) noteOwnFailure(r, text string) {
 		return
 	}
 	l := s.Live.Groups[c.Group]
-	excused := s.holdsDown(c.Group) || s.unmanaged(r) || s.unmet(c.Group, l.Owner) != "" || s.disconnected(r, l.Owner).state == LinkDown
+	leftAlone := s.holdsDown(c.Group) || s.unmanaged(r)
+	excused := leftAlone || s.unmet(c.Group, l.Owner) != "" || s.disconnected(r, l.Owner).state == LinkDown
 	if excused {
 		return
 	}
@@ -80,7 +81,8 @@ func (s *State) dropSetbacks(r string, ended func(Setback) bool) {
 func (s *State) reviewSetbacks(r string) {
 	l := s.Live.Resources[r]
 	s.dropSetbacks(r, func(b Setback) bool {
-		serves := l.State == ResourceOnline && l.At != nil && l.At.Node == b.Node && l.Verdict.Serves()
+		runsThere := l.State == ResourceOnline && l.At != nil && l.At.Node == b.Node
+		serves := runsThere && l.Verdict.Serves()
 		return serves || b.Revision != s.Config.Resources[r].Revision || s.Config.Nodes[b.Node] == nil
 	})
 }

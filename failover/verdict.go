@@ -45,7 +45,8 @@ type Unserved struct {
 // onVerdict records the owner's verdict on the present run of a resource.
 func (s *State) onVerdict(e Event) {
 	l, c := s.Live.Resources[e.Resource], s.Config.Resources[e.Resource]
-	if l == nil || c == nil || l.At == nil || *l.At != (Place{e.Node, e.Incarnation}) || l.Run != e.Number {
+	placed := l != nil && c != nil && l.At != nil
+	if !placed || *l.At != (Place{e.Node, e.Incarnation}) || l.Run != e.Number {
 		return
 	}
 	s.setVerdict(e.Resource, e.Verdict, e.Ago)
@@ -121,7 +122,8 @@ func (s *State) findUnserved(g string) (worst *Unserved) {
 	for _, r := range s.servingParts(g) {
 		v := s.presentVerdict(r)
 		overdue := v.State == VerdictOverdue
-		if !v.Serves() && !s.spared(r) && (worst == nil || overdue && !worst.Overdue) {
+		worse := worst == nil || overdue && !worst.Overdue
+		if !v.Serves() && !s.spared(r) && worse {
 			worst = &Unserved{Resource: r, Why: v.Describe(s.resourceName(r)), Overdue: overdue}
 		}
 	}
@@ -143,7 +145,7 @@ func (s *State) setUnserved(g string, u *Unserved) {
 		return
 	}
 	s.editGroup(g).Unserved = u
-	if u != nil && u.Stays != "" && (was == nil || was.Stays == "") {
+	if u.stays() && !was.stays() {
 		s.note(g, "stays, although it does not serve", Reason{Rule: u.Stays, Cause: u.Why})
 	}
 }

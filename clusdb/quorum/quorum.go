@@ -86,7 +86,8 @@ func (q Quorum) SurvivesDown(node uint32) bool {
 	}
 	return slices.ContainsFunc(q.Votes, func(leader Vote) bool {
 		votes, cast := q.count(func(v Vote) bool { return v.Node == node || q.isCut(leader.Node, v.Node) }, none)
-		return leader.Node != node && leader.Votes && leader.Live && !leader.Witness && cast > votes/2
+		canLead := leader.Votes && leader.Live && !leader.Witness
+		return leader.Node != node && canLead && cast > votes/2
 	})
 }
 

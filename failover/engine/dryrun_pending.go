@@ -48,7 +48,11 @@ func (d *DryRun) noteChanges(tx *registry.Tx, after uint64) error {
 	for _, id := range slices.Sorted(maps.Keys(edits.resources)) {
 		d.units.noteEdit(id)
 		c, l := state.Config.Resources[id], state.Live.Resources[id]
-		if c == nil || l == nil || l.State != failover.ResourceOnline && l.Obstacles == nil && l.Setbacks == nil {
+		if c == nil || l == nil {
+			continue
+		}
+		hindered := l.Obstacles != nil || l.Setbacks != nil
+		if l.State != failover.ResourceOnline && !hindered {
 			continue
 		}
 		names, err := d.changedProperties(tx, id, c.Type)

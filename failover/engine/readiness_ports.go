@@ -77,7 +77,9 @@ func (e *Engine) portsElsewhere(tx *registry.Tx) (map[string][]netip.AddrPort, e
 		if err != nil {
 			return nil, err
 		}
-		if l != nil && l.State == failover.ResourceOnline && l.Clone == nil && l.At != nil && l.At.Node != e.node && s.Facts != nil {
+		online := l != nil && l.State == failover.ResourceOnline
+		elsewhere := online && l.At != nil && l.At.Node != e.node
+		if elsewhere && l.Clone == nil && s.Facts != nil {
 			ports[id] = s.Facts.Ports
 		}
 	}

@@ -136,7 +136,8 @@ func (w *serviceWatch) judge(step stepFacts, id, changed string) incidents.Obser
 // note queues an observation if it is news. The first fault is the cause of an interruption.
 func (w *serviceWatch) note(o incidents.Observation) {
 	last, known := w.applications[o.ID]
-	if known && last.State == o.State && last.Name == o.Name && last.Node == o.Node && !incidents.Explains(o.Cause, last.Cause) {
+	same := last.State == o.State && last.Name == o.Name && last.Node == o.Node
+	if known && same && !incidents.Explains(o.Cause, last.Cause) {
 		return
 	}
 	w.applications[o.ID] = o

@@ -99,7 +99,8 @@ func (x *executor) reportVerdict(id string, r *run, repeat bool) {
 	now, s := time.Now(), &r.serving
 	v, ago := r.verdict(now)
 	lacking := repeat && v != s.planned && now.Sub(s.sentAt).Abs() >= verdictRepeat
-	if _, starting := x.given[r.local]; starting || r.told || v == s.sent && !lacking {
+	isNews := v != s.sent || lacking
+	if _, starting := x.given[r.local]; starting || r.told || !isNews {
 		return
 	}
 	if x.send(failover.Event{Kind: failover.EventVerdict, Resource: id, Number: r.number, Verdict: v, Ago: ago}) {

@@ -49,7 +49,8 @@ func (s *Session) Observe(w *Observer) (Progress, error) {
 	source := &observed{Session: s, object: o.Object}
 	w.judge.Goal, w.judge.Deadline, w.judge.Move = w.Goal, w.Deadline, w.Move
 	r, err := w.judge.Observe(source, time.Now())
-	if err == nil && r.Result == health.Failed && r.Cause != "" && !r.Unserved { // the group is not on its target
+	missedTarget := r.Result == health.Failed && r.Cause != "" && !r.Unserved
+	if err == nil && missedTarget {
 		r.Cause, err = s.explainStay(source.group, r)
 	}
 	r.Cause = cmp.Or(r.Cause, source.trouble)
@@ -112,7 +113,8 @@ func (s *observed) Position() (p progress.Position, err error) {
 			return failed
 		}
 		n, failed := s.owner(tx, g)
-		s.id, s.group, p.Node = e.id, g.id, n.Name
+		s.id, s.group = e.id, g.id
+		p.Node = n.Name
 		return failed
 	})
 	return p, err

@@ -56,7 +56,10 @@ func (r *resource) setCheck(state types.CheckState, t types.Trouble) {
 		now = &types.Check{Run: r.number, State: state, Sum: crc32.ChecksumIEEE([]byte(plain)) | 1}
 	}
 	was := r.facts.Check
-	same := was == now || was != nil && now != nil && was.Run == now.Run && was.State == state && was.Sum == now.Sum
+	same := was == now
+	if was != nil && now != nil {
+		same = was.Run == now.Run && was.State == state && was.Sum == now.Sum
+	}
 	if same && r.facts.Troubles[types.HealthSubject].Kind == t.Kind {
 		return
 	}

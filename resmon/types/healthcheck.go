@@ -1,7 +1,6 @@
 package types
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,7 +90,9 @@ func (i Info) checkNewHealthCheck(p Properties) error {
 		if args, err = SplitCommand(target.Command); err == nil && !path.IsAbs(args[0]) {
 			err = errors.New("give the full path of the program")
 		}
-		err = cmp.Or(err, CheckNoShell(target.Command))
+		if err == nil {
+			err = CheckNoShell(target.Command)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("property %s: %w", HealthCheck, err)

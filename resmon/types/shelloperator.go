@@ -34,7 +34,10 @@ func operatorAt(line string, i int) string {
 			return operator
 		}
 	}
-	isEdge := func(at int) bool { return at < 0 || at == len(line) || line[at] == ' ' || line[at] == '\t' }
+	isEdge := func(at int) bool {
+		outside := at < 0 || at == len(line)
+		return outside || line[at] == ' ' || line[at] == '\t'
+	}
 	if line[i] == '&' && (isEdge(i-1) || isEdge(i+1)) {
 		return "&"
 	}

@@ -73,7 +73,11 @@ func follows(kind Kind, reporter, peer *Node) bool {
 	case ConnectionsBlocked:
 		return outOfFiles(reporter) || peer != nil && (peer.Unreachable || outOfFiles(peer))
 	case OutOfReach: // a witness has its own finding, and a lost node is about to be Down
-		return peer == nil || peer.State == "" || reporter.State == "" || peer.State == "Down" || peer.Unreachable || reporter.Unreachable
+		ofWitness := peer == nil || peer.State == "" || reporter.State == ""
+		if ofWitness {
+			return true
+		}
+		return peer.State == "Down" || peer.Unreachable || reporter.Unreachable
 	case TaskFailing, BackupFailing, FailoverImpaired, SlowDisk:
 		return outOfFiles(reporter) || reporter.Disk == DiskStalled || reporter.Disk == DiskFull
 	}

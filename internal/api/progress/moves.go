@@ -126,7 +126,9 @@ func (m *movedGroup) observe(g Group, source GroupSource, now time.Time) (r Repo
 		seen, failed := m.Observe(s, now)
 		if failed == nil {
 			r = seen
-			m.served = r.State == "Online" && !names.Equal(r.Node, m.from) && (r.Confirming || r.Result != health.Pending) && !r.Unserved
+			arrived := r.State == "Online" && !names.Equal(r.Node, m.from)
+			started := r.Confirming || r.Result != health.Pending
+			m.served = arrived && started && !r.Unserved
 		}
 		return failed
 	})

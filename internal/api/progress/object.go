@@ -117,7 +117,8 @@ func (o *Observer) judge(r *Report, work Work, now time.Time) {
 	if work.Busy && o.Goal == health.GoalSettled { // it stays online until its dependents have stopped
 		seen.State = "Pending"
 	}
-	if u := work.Unserved; u != nil && o.Goal != health.GoalOffline && (r.State == "Online" || r.State == "PartialOnline") {
+	runs := r.State == "Online" || r.State == "PartialOnline"
+	if u := work.Unserved; u != nil && o.Goal != health.GoalOffline && runs {
 		r.Cause, r.Unserved = u.Why, true
 		if u.Stays != "" {
 			r.Cause += "; it keeps running and waits, because " + u.Stays

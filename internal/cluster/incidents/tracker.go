@@ -206,7 +206,10 @@ func (t *Tracker) interrupt(r *record, o Observation) {
 // Explains reports whether a later cause of an interruption replaces the first one. Any fault replaces
 // a plan, and the failure of a resource replaces the failing check that has announced it.
 func Explains(later, first application.Cause) bool {
-	return first == application.Planned && later != application.Planned || first == application.CannotServe && later == application.ResourceFailed
+	if first == application.Planned {
+		return later != application.Planned
+	}
+	return first == application.CannotServe && later == application.ResourceFailed
 }
 
 // settle moves the incident of a record, which must have ended, to the ring.

@@ -64,11 +64,13 @@ func (m *monitor) floatingIn(tx *registry.Tx) (func(netip.Addr) bool, error) {
 	self := m.db.NodeID()
 	runsHere := func(id string) bool {
 		l, unread := m.live(tx, id)
-		return unread == nil && l != nil && l.State == failover.ResourceOnline && l.At != nil && l.At.Node == self
+		online := unread == nil && l != nil && l.State == failover.ResourceOnline
+		return online && l.At != nil && l.At.Node == self
 	}
 	return func(a netip.Addr) bool {
 		holders := view.ResourcesWithAddress(a)
 		recorded := slices.ContainsFunc(interfaces, func(i schema.NetworkInterface) bool { return i.Node == self && slices.Contains(i.Addresses, a) })
-		return a != m.c.Address && len(holders) > 0 && (!recorded || slices.ContainsFunc(holders, runsHere))
+		ofResource := a != m.c.Address && len(holders) > 0
+		return ofResource && (!recorded || slices.ContainsFunc(holders, runsHere))
 	}, nil
 }

@@ -63,5 +63,6 @@ func socketsOf(pid int) (inodes []uint32) {
 // Collide reports whether a listener keeps a program from listening on another address.
 func Collide(a, b netip.AddrPort) bool {
 	covers := func(wide, other netip.Addr) bool { return wide.IsUnspecified() && (wide.Is6() || other.Is4()) }
-	return a.Port() == b.Port() && (a.Addr() == b.Addr() || covers(a.Addr(), b.Addr()) || covers(b.Addr(), a.Addr()))
+	overlap := a.Addr() == b.Addr() || covers(a.Addr(), b.Addr()) || covers(b.Addr(), a.Addr())
+	return a.Port() == b.Port() && overlap
 }
