@@ -26,6 +26,8 @@ var mayReadMessages = map[string]string{
 	"internal/workload/postgres/agent/rewind.go":  "pg_rewind has one exit status for all failures",
 	"internal/workload/postgres/agent/inspect.go": "postgres has one exit status for all failures",
 
+	"internal/workload/postgres/agent/settings_rollback.go": "postgres has one exit status for all refused settings",
+
 	"internal/workload/postgres/backrest/expire.go": "pgBackRest has no exit status for a full repository",
 	"internal/workload/postgres/backup/notes.go":    "pgBackRest has no exit status for a missing backup",
 	"internal/workload/fileserver/serverdomain.go":  "net has one exit status for all failures of a join",
