@@ -51,7 +51,7 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 	for {
 		conn, err := dialGuardian(m.o.Dir)
 		if err != nil {
-			return m.newGuardian(ctx)
+			return m.firstGuardian(ctx)
 		}
 		g := &guardian{link: link.New(conn)}
 		m.wg.Go(func() { m.listen(g) })
@@ -61,7 +61,7 @@ func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 		}
 		if err == nil {
 			g.link.Close()
-			return m.newGuardian(ctx) // it waits for the old one to exit
+			return m.firstGuardian(ctx) // it waits for the old one to exit
 		}
 		select {
 		case <-g.link.Done(): // it has exited; the next iteration finds no socket
@@ -91,6 +91,17 @@ func (m *Monitor) takeOver(ctx context.Context, conn *net.UnixConn, g *guardian)
 	return false, err
 }
 
+// firstGuardian is newGuardian, but replaces one guardian that dies before it answers. A second death
+// has a lasting cause.
+func (m *Monitor) firstGuardian(ctx context.Context) (*guardian, error) {
+	g, err := m.newGuardian(ctx)
+	if !errors.Is(err, link.ErrClosed) {
+		return g, err
+	}
+	m.o.Log("error", "the guardian has died while it started, so another is started", nil)
+	return m.newGuardian(ctx)
+}
+
 // newGuardian starts a guardian and sends it the hello. The new guardian waits for an earlier one
 // that is still exiting.
 func (m *Monitor) newGuardian(ctx context.Context) (*guardian, error) {
@@ -99,16 +110,18 @@ func (m *Monitor) newGuardian(ctx context.Context) (*guardian, error) {
 		return nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	ours, theirs := os.NewFile(uintptr(fds[0]), "link"), os.NewFile(uintptr(fds[1]), "link")
-	defer ours.Close()   //nolint:errcheck // a socket, which FileConn duplicates
-	defer theirs.Close() //nolint:errcheck // a socket, which the child has
+	defer ours.Close() //nolint:errcheck // a socket, which FileConn duplicates
 	conn, err := net.FileConn(ours)
 	if err != nil {
+		_ = theirs.Close() // a socket without data
 		return nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	cmd := exec.Command(m.o.Program[0], append(m.o.Program[1:len(m.o.Program):len(m.o.Program)], "guardian")...)
 	cmd.ExtraFiles = []*os.File{theirs} // guard.LinkFD
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
+	err = cmd.Start()
+	_ = theirs.Close() // now, so that the link ends if the guardian dies
+	if err != nil {
 		conn.Close()
 		return nil, err
 	}
