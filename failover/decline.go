@@ -2,6 +2,7 @@ package failover
 
 import (
 	"slices"
+	"time"
 
 	"clusd/internal/api/reason"
 )
@@ -95,9 +96,31 @@ func (s *State) forceText(r string) string {
 	if !s.needsChoice(name) || slices.ContainsFunc(s.index.nodes, func(n uint32) bool { return s.unfit(r, n) == "" }) {
 		return ""
 	}
-	return "; to name an instance, and lose the writes that it lacks: " + s.promoteCommand(name)
+	return s.promotionAdvice(name, "an")
 }
 
-func (s *State) promoteCommand(name string) string {
-	return "clusctl clone promote " + reason.ShellQuote(s.Config.Clones[name].Name) + " NODE"
+// nextOfAdvice calls add with each time at which promotionAdvice changes.
+func (s *State) nextOfAdvice(add func(time.Duration)) {
+	for _, n := range s.index.nodes {
+		if s.up(n) {
+			continue
+		}
+		for name, c := range s.Config.Clones {
+			if c.PromotedMax > 0 && len(s.cloneLive(name).Roles) == 0 {
+				add(rebootEnd(s.Live.Nodes[n], s.Live.Cluster))
+			}
+		}
+	}
+}
+
+// promotionAdvice says how to force a promotion. While a node may only be rebooting, it says that
+// instead.
+func (s *State) promotionAdvice(name, article string) string {
+	for _, n := range s.index.nodes {
+		if s.instanceOn(name, n) != "" && !s.up(n) && MayReboot(s.Live.Nodes[n], s.Live.Cluster, s.Now) {
+			return "; " + s.nodeName(n) + " may only be rebooting"
+		}
+	}
+	command := "clusctl clone promote " + reason.ShellQuote(s.Config.Clones[name].Name) + " NODE"
+	return "; to name " + article + " instance, and lose the writes that it lacks: " + command
 }

@@ -53,9 +53,10 @@ var recordCases = map[string]func(c *cloneCase){
 		for range 20 {
 			c.step(c.score(3, 100))
 			c.want("online:role@3 terminate:role@3")
-			c.wantNoPrimary("(n1: it is being copied; n2: down; n3: it waits for a member); " +
-				"to name an instance, and lose the writes that it lacks: clusctl clone promote db NODE")
+			c.wantNoPrimary("(n1: it is being copied; n2: down; n3: it waits for a member); n2 may only be rebooting")
 		}
+		c.wait(rebootTime)
+		c.wantNoPrimary("to name an instance, and lose the writes that it lacks: clusctl clone promote db NODE")
 		c.step(c.score(3, 100))
 		c.wantPrimary(3)
 		c.wantNoFailure()

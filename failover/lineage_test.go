@@ -72,6 +72,11 @@ var lineageCases = map[string]func(c *cloneCase){
 	"a replica that was away waits for the last primary": func(c *cloneCase) {
 		c.down(1, 3, 2)
 		c.up(3)
+		c.wantNoPrimary("it waits for n2 (the last primary: keep its data); n1 may only be rebooting")
+		if at, _ := c.s.Next(); at > c.s.Now+rebootTime || at == 0 {
+			c.t.Fatalf("the next tick is at %v", at)
+		}
+		c.wait(rebootTime)
 		c.wantNoPrimary("it waits for n2 (the last primary: keep its data); to name another instance, and lose the writes that it lacks: clusctl clone promote db NODE")
 		c.up(2)
 		c.wantPrimary(2)

@@ -138,5 +138,5 @@ func (s *State) awaitedText(r string) string {
 	if words != nil {
 		text = "it waits for " + strings.Join(words, " or ")
 	}
-	return "; " + text + "; to name another instance, and lose the writes that it lacks: " + s.promoteCommand(name)
+	return "; " + text + s.promotionAdvice(name, "another")
 }

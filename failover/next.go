@@ -38,6 +38,7 @@ func (s *State) eachTimer(f func(at time.Duration, of timerOwner)) {
 			add(l.Vacate.Since + holdTime)
 		}
 	}
+	s.nextOfAdvice(add)
 	if d := s.Live.Cluster.Shutdown; d != nil && !d.Done {
 		add(s.shutdownDeadline())
 	}

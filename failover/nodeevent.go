@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // NodeEvent names what happened to a node, in an ActionNote.
@@ -57,6 +58,21 @@ func (s *State) noteDown(e Event) {
 	if s.Config.Nodes[e.Node] != nil { // otherwise its eviction is in the history
 		s.recordNode(e.Node, event, why)
 	}
+}
+
+// rebootTime is how long a large machine may take to boot.
+const rebootTime = 10 * time.Minute
+
+// MayReboot reports whether a node that is down may still return by itself. l may be nil.
+func MayReboot(l *NodeLive, cluster ClusterLive, now time.Duration) bool {
+	return now < rebootEnd(l, cluster)
+}
+
+func rebootEnd(l *NodeLive, cluster ClusterLive) time.Duration {
+	if l == nil {
+		return cluster.Started + rebootTime
+	}
+	return max(cluster.Started, l.DownSince) + rebootTime
 }
 
 // noteMembers records the nodes that the next configuration adds or removes. A planner that has

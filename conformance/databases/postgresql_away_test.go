@@ -95,7 +95,7 @@ func (x *away) finish(since time.Time) {
 		return err
 	}))
 	for _, command := range []string{"clusctl clone show pg", "clusctl status"} {
-		x.until(command+" | tr -s ' \n' ' '", "it waits for "+x.primary.Name+" (the last primary", "clusctl clone promote pg NODE", "PGSQL.lock")
+		x.until(command+" | tr -s ' \n' ' '", "it waits for "+x.primary.Name+" (the last primary", "may only be rebooting", "PGSQL.lock")
 	}
 	state, _ := x.pg.shell(x.primary, "clusctl clone show -o wide pg; clusctl status")
 	x.t.Log(state)

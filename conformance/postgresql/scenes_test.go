@@ -50,14 +50,15 @@ func (c *cluster) awaitState(m *rig.Member, want postgres.State) {
 	c.awaitInstance(m, func(i clones.Instance) bool { return i.Database.State == want })
 }
 
-// awaitWaiting waits until `why` says for which node the database waits, and how to force a
-// promotion.
+// awaitWaiting waits until `why` says for which node the database waits. The node may be
+// rebooting or up, so that either is said or the command that forces a promotion.
 func (c *cluster) awaitWaiting(awaited *rig.Member) {
 	c.tb.Helper()
 	c.await(func() error {
 		out, err := c.Output(rig.CheckTimeout, "", "why", role)
+		advises := strings.Contains(out, "clone promote") || strings.Contains(out, "rebooting")
 		for line := range strings.Lines(out) { // other lines have the history, which names many nodes
-			if strings.Contains(line, "wait") && strings.Contains(strings.ToUpper(line), awaited.Name) && strings.Contains(out, "clone promote") {
+			if strings.Contains(line, "wait") && strings.Contains(strings.ToUpper(line), awaited.Name) && advises {
 				return nil
 			}
 		}

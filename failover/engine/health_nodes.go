@@ -73,7 +73,8 @@ func (e *Engine) addNodes(tx *registry.Tx, s *health.Snapshot, status *clusdb.St
 	now, errTime := tx.ClusterTime()
 	u, errNodes := netmon.LoadSnapshot(tx)
 	refused, errRefused := schema.Refusals(tx)
-	if err := errors.Join(errTime, errNodes, errRefused); err != nil {
+	planned, errPlan := peek[plan](tx, planRecord)
+	if err := errors.Join(errTime, errNodes, errRefused, errPlan); err != nil {
 		return err
 	}
 	if e != nil {
@@ -95,6 +96,7 @@ func (e *Engine) addNodes(tx *registry.Tx, s *health.Snapshot, status *clusdb.St
 		}
 		if !u.Active[n.ID] {
 			node.State = "Down"
+			node.MayReboot = failover.MayReboot(live, cmp.Or(planned, &plan{}).Cluster, now)
 		} else if n.Paused {
 			node.State = "Paused"
 		}

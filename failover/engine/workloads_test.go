@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,6 +94,11 @@ func TestHealthOfReplicatedDisk(t *testing.T) {
 		three.untilJudged("on NODE1 is resyncing: 40% done")
 		w.report(0, drbd.Report{State: drbd.Stale})
 		w.list[1].die()
+		three.untilJudged(`NODE2 may only be rebooting; clone "Db" lacks its primary`, "let it connect")
+		if text := strings.Join(health.Lines(w.judged().Problems), "\n"); strings.Contains(text, "clone promote") {
+			t.Errorf("during a reboot, status says: %s", text)
+		}
+		time.Sleep(10 * time.Minute)
 		three.untilJudged(`clone "Db" lacks its primary`, "clusctl clone promote Db NODE1")
 	})
 }

@@ -67,9 +67,12 @@ func (d *ReplicatedDisk) replacement(node string) string {
 }
 
 // promotion returns the advice to go on with a copy that is not known to be current. It is ""
-// if the copy cannot be promoted, or may be one that was replaced.
-func (d *ReplicatedDisk) promotion(c DiskCopy) string {
-	if c.Report.Incomplete || d.other(c).ranLater() {
+// if the copy cannot be promoted or may be one that was replaced, and while the other's node may be
+// rebooting.
+func (a *assessment) promotion(d *ReplicatedDisk, c DiskCopy) string {
+	other := d.other(c)
+	reboots := slices.ContainsFunc(a.Nodes, func(n Node) bool { return n.Name == other.Node && n.MayReboot })
+	if c.Report.Incomplete || other.ranLater() || reboots {
 		return ""
 	}
 	return fmt.Sprintf("to use this copy, lose the writes that it lacks and overwrite the other: clusctl clone promote %s %s",
@@ -170,7 +173,7 @@ func (a *assessment) judgeUnusableCopy(d *ReplicatedDisk, c DiskCopy) *Problem {
 	case d.usableOn() != "", r.Connecting, slices.ContainsFunc(d.Copies, func(other DiskCopy) bool { return a.starts(other.Group) }):
 		detail, advice = join("; ", detail, "it is not connected"), checkLink
 	default:
-		advice = join("; or, ", "let it connect to the other copy", d.promotion(c))
+		advice = join("; or, ", "let it connect to the other copy", a.promotion(d, c))
 	}
 	p := a.addCopy(kind, d, c.Node, "is "+string(r.State), detail, advice)
 	p.Output = lines

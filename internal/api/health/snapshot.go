@@ -56,6 +56,7 @@ type Node struct {
 
 	Unreachable  bool   // Snapshot.Node has no contact with it
 	Isolated     bool   // it has no lease, but gossip lists it
+	MayReboot    bool   // it has gone down so recently that it may only be rebooting
 	Incompatible bool   // gossip says that its version does not fit
 	Disk         string // of its database: DiskLow, DiskFull, DiskStalled or empty
 	Store        Kind   // StoreDamaged, FileDamaged, StoreDisputed, StoreRepaired or empty
