@@ -1,19 +1,14 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"clusd/internal/api/forecast"
-	"clusd/internal/frontend/exit"
 	"clusd/internal/frontend/ops"
 	"clusd/internal/text/printable"
 	"clusd/opnums/client"
@@ -109,39 +104,4 @@ func predict(cmd *cobra.Command, c *client.Client, send func(*client.Client) err
 		err = nil
 	}
 	return f, err
-}
-
-// ask shows the forecast of a change, and asks whether to make it. It does nothing with --yes, or
-// without a question.
-func (a *app) ask(cmd *cobra.Command, question string, send func(*client.Client) error) error {
-	if question == "" || isSet(cmd, "yes") {
-		return nil
-	}
-	err := a.run(cmd.Context(), func(c *client.Client) error {
-		f, failed := predict(cmd, c, send)
-		if failed != nil {
-			return failed
-		}
-		return forecastView{Forecast: f, notes: io.Discard}.print(&screen{Writer: cmd.ErrOrStderr(), width: stderrWidth()}, "table")
-	})
-	if err != nil && term.IsTerminal(stdin()) { // a script learns first that it lacks --yes
-		return err
-	}
-	return confirm(cmd.Context(), question)
-}
-
-// confirm asks the user before an operation that interrupts service. It fails without a terminal.
-func confirm(ctx context.Context, question string) error {
-	if !term.IsTerminal(stdin()) {
-		return exit.Usagef("%s Pass --yes, because there is no terminal to ask on", question)
-	}
-	fmt.Fprint(os.Stderr, question, " [y/N] ")
-	answer, err := readTerminal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
-	if err != nil && ctx.Err() == nil {
-		return fmt.Errorf("read the answer: %w", err)
-	}
-	if s := strings.ToLower(strings.TrimSpace(answer)); s != "y" && s != "yes" {
-		return exit.Usagef("not done")
-	}
-	return nil
 }

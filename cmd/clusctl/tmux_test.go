@@ -64,7 +64,11 @@ func TestTerminal(t *testing.T) {
 		term.wait("\nand that is all")
 		if !narrow {
 			checkColours(t, term)
-			answerQuestions(t, term)
+			answerQuestions(t, term, func(args ...string) {
+				if out, err := run(args...); err != nil {
+					t.Fatalf("%v: %v\n%s", args, err, out)
+				}
+			})
 		}
 	}
 }
@@ -84,7 +88,7 @@ func checkColours(t *testing.T, term *terminal) {
 
 // answerQuestions answers a confirmation prompt and a password prompt. The password must not be
 // echoed.
-func answerQuestions(t *testing.T, term *terminal) {
+func answerQuestions(t *testing.T, term *terminal, meanwhile func(args ...string)) {
 	t.Helper()
 	term.send("clear; clusctl group create Gone")
 	for _, answer := range []string{"", "no"} {
@@ -101,6 +105,12 @@ func answerQuestions(t *testing.T, term *terminal) {
 		term.send("echo and this")
 		term.wait(" echo and this", "\nand this") // echo is on again
 	}
+	term.send("clear; clusctl group rm Gone")
+	term.wait(`Delete group "Gone"? [y/N]`)
+	meanwhile("node", "pause", "NODE3")
+	term.send("y")
+	term.wait(`not done, because node "NODE3" is now Paused`)
+	meanwhile("node", "resume", "NODE3")
 	term.send("clear; clusctl group rm Gone; clusctl group show Gone")
 	term.wait(`Delete group "Gone"? [y/N]`)
 	term.send("y")

@@ -5,6 +5,7 @@ package forecast
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,6 +55,15 @@ func New() *Forecast { return &Forecast{Groups: []Group{}, KeepsQuorum: true} }
 // Empty reports whether the forecast names no effect.
 func (f *Forecast) Empty() bool {
 	return len(f.Groups) == 0 && len(f.Warnings) == 0 && f.KeepsQuorum && f.Refused == nil
+}
+
+// SameEffects reports whether two forecasts name the same effects, whatever reasons they give.
+func (f *Forecast) SameEffects(other *Forecast) bool {
+	same := func(a, b Group) bool {
+		a.Why, a.NotOnline, a.Guests = b.Why, b.NotOnline, b.Guests
+		return a == b
+	}
+	return f.KeepsQuorum == other.KeepsQuorum && slices.EqualFunc(f.Groups, other.Groups, same) && slices.Equal(f.Warnings, other.Warnings)
 }
 
 // NoteReply takes the planner's reply to a supposed request, which may be a refusal.
