@@ -105,7 +105,7 @@ func (v agentView) ViewClone(ctx context.Context, resource string) (view *types.
 		return v.e.db.View(ctx, func(tx *registry.Tx) error {
 			c, failed := v.cloneOf(tx, resource)
 			if failed == nil {
-				view, failed = describePeers(tx, c)
+				view, failed = describePeers(tx, c, v.e.node)
 			}
 			return failed
 		})
@@ -116,8 +116,9 @@ func (v agentView) ViewClone(ctx context.Context, resource string) (view *types.
 	return view, nil
 }
 
-// describePeers reads the view of a clone. Its cost does not depend on other clones or groups.
-func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, error) {
+// describePeers reads the view of a clone for a node. Its cost does not depend on other clones or
+// groups.
+func describePeers(tx *registry.Tx, c *clonestore.Clone, self uint32) (*types.CloneView, error) {
 	record, recordErr := c.Record(tx)
 	live, liveErr := ViewClone(tx, c.Name)
 	roles, rolesErr := roleNodes(tx, live)
@@ -127,7 +128,7 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 		_, at := c.On(n.ID)
 		return at < 0
 	})
-	addresses, addressesErr := netmon.ReplicationAddresses(tx, nodes)
+	routes, addressesErr := netmon.ReplicationRoutes(tx, nodes, self)
 	names, floating, namesErr := clientNames(tx, live)
 	move, moveErr := preparedMove(tx, live, nodes)
 	stop, stopErr := stoppingGroup(tx, live)
@@ -137,7 +138,9 @@ func describePeers(tx *registry.Tx, c *clonestore.Clone) (*types.CloneView, erro
 	view := &types.CloneView{Record: record, HadData: c.HadData, Names: names, Addresses: floating, Move: move, Stop: stop}
 	suffix := strings.ToLower(c.Name)
 	for _, n := range nodes {
-		peer := types.PeerView{ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: addresses[n.ID], Role: roles[n.ID]}
+		peer := types.PeerView{
+			ID: n.ID, Node: strings.ToLower(n.Name), Name: n.Name, Addresses: routes.Addresses[n.ID], Failed: routes.Failed[n.ID], Role: roles[n.ID],
+		}
 		if at := slices.IndexFunc(states, func(s registry.NodeState) bool { return s.Node == n.ID && s.Up }); at >= 0 {
 			all, err := rebootAttributes(tx, states[at].Incarnation)
 			if err != nil {

@@ -88,6 +88,8 @@ type PeerView struct {
 	Name      string   `json:"name"`      // of the node, in its own letter case
 	Addresses []string `json:"addresses"` // IP addresses of the node; replication uses the first
 	Up        bool     `json:"up"`
+	// Failed are those of Addresses whose network does not work between that node and this one.
+	Failed []string `json:"failed,omitempty"`
 	// Role says that the primary role has been ordered to start on the node, and is not proved
 	// stopped.
 	Role bool `json:"role,omitempty"`

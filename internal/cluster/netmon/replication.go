@@ -8,25 +8,43 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/failover/detect"
 )
 
-// ReplicationAddresses returns the IP addresses of some nodes that replicate data to each other.
-// PostgreSQL and DRBD try only the first address of a node, so all these nodes must be able to
-// reach it. It is on the best network that they share, or else it is node.address. The metric alone
-// would prefer the bridge of a container or a guest, which is fast and has no gateway.
-func ReplicationAddresses(tx *registry.Tx, nodes []schema.Node) (map[uint32][]string, error) {
+// Routes is how one node reaches the nodes with which it replicates data.
+type Routes struct {
+	// Addresses has the IP addresses of each node. PostgreSQL and DRBD try only the first.
+	Addresses map[uint32][]string
+	// Failed has those of each node that are on a network over which the two cannot talk at
+	// present.
+	Failed map[uint32][]string
+}
+
+// ReplicationRoutes returns the routes of one of some nodes. A first address is on the best network
+// that they all share, or else it is node.address. The metric alone would prefer the bridge of a
+// container or a guest, which is fast and has no gateway. A failed network is passed over if
+// another works.
+func ReplicationRoutes(tx *registry.Tx, nodes []schema.Node, self uint32) (Routes, error) {
 	members, membersErr := tx.Members()
 	interfaces, err := schema.NetworkInterfaces(tx)
 	if err = errors.Join(membersErr, err); err != nil {
-		return nil, err
+		return Routes{}, err
 	}
-	shared, all := sharedAddresses(nodes, interfaces), map[uint32][]string{}
+	failures, err := failedInterfaces(tx, nodes, interfaces)
+	if err != nil {
+		return Routes{}, err
+	}
+	shared, r := sharedAddresses(nodes, interfaces), Routes{map[uint32][]string{}, map[uint32][]string{}}
 	for _, n := range nodes {
 		list := hosts(members.Find(members.ReplicaOf(lease.NodeID(n.ID))).GetAddresses())
-		first := slices.IndexFunc(list, func(a netip.Addr) bool { return shared[a] })
+		failed := failedAddresses(interfaces, failures, self, n.ID)
+		first := slices.IndexFunc(list, func(a netip.Addr) bool { return shared[a] && !slices.Contains(failed, a) })
+		if first < 0 {
+			first = slices.IndexFunc(list, func(a netip.Addr) bool { return shared[a] })
+		}
 		if first < 0 {
 			if first, err = indexOfConfigured(tx, n, list); err != nil {
-				return nil, err
+				return Routes{}, err
 			}
 		}
 		if first > 0 {
@@ -37,9 +55,52 @@ func ReplicationAddresses(tx *registry.Tx, nodes []schema.Node) (map[uint32][]st
 				list = append(list, i.Addresses...)
 			}
 		}
-		all[n.ID] = distinctTexts(list)
+		r.Addresses[n.ID], r.Failed[n.ID] = distinctTexts(list), distinctTexts(failed)
 	}
-	return all, nil
+	return r, nil
+}
+
+// failedInterfaces returns the interfaces of some nodes that do not work, although their nodes are
+// up. It leaves out tunnels, which have no MAC address: another network would not encrypt the data.
+func failedInterfaces(tx *registry.Tx, nodes []schema.Node, interfaces []schema.NetworkInterface) (failed []schema.NetworkInterface, _ error) {
+	for _, i := range interfaces {
+		if !slices.ContainsFunc(nodes, func(n schema.Node) bool { return n.ID == i.Node }) {
+			continue
+		}
+		state, err := volatile(tx, schema.VolatileInterface+i.ID)
+		if err != nil {
+			return nil, err
+		}
+		if len(state) == 1 && detect.InterfaceState(state[0]) < detect.InterfaceUnavailable {
+			failed = append(failed, i)
+		}
+	}
+	if failed == nil {
+		return nil, nil
+	}
+	reports, err := readReports(tx, nodes)
+	isTunnel := func(network string) bool {
+		return slices.ContainsFunc(interfaces, func(i schema.NetworkInterface) bool {
+			adapter := adapterOf(reports[i.Node].Adapters, i)
+			return i.Network == network && adapter.Name != "" && adapter.MAC == ""
+		})
+	}
+	return slices.DeleteFunc(failed, func(i schema.NetworkInterface) bool { return isTunnel(i.Network) }), err
+}
+
+// failedAddresses returns the addresses of a node on the networks where it or self has a failure.
+// For self, the failure of any node counts, so that both nodes of a pair choose the same network.
+func failedAddresses(interfaces, failures []schema.NetworkInterface, self, node uint32) (list []netip.Addr) {
+	for _, i := range interfaces {
+		separates := func(f schema.NetworkInterface) bool {
+			concerned := node == self || f.Node == self || f.Node == node
+			return concerned && f.Network == i.Network
+		}
+		if i.Node == node && slices.ContainsFunc(failures, separates) {
+			list = append(list, i.Addresses...)
+		}
+	}
+	return list
 }
 
 // sharedAddresses returns the nodes' addresses on the networks to which all of them are connected.

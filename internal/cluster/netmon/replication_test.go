@@ -48,11 +48,28 @@ func TestReplicationAddresses(t *testing.T) {
 	n.updateNetworks()
 	for want, nodes := range map[string][]schema.Node{"10.1.0.1 10.0.0.1": {{ID: 1}}, "10.0.0.1 10.1.0.1": {{ID: 1}, {ID: 2}}} {
 		n.update(func(tx *registry.Tx) error {
-			all, err := ReplicationAddresses(tx, nodes)
-			if got := strings.Join(all[1], " "); got != want {
+			all, err := ReplicationRoutes(tx, nodes, 1)
+			if got := strings.Join(all.Addresses[1], " "); got != want {
 				t.Errorf("among %d nodes: %q, want %q", len(nodes), got, want)
 			}
 			return err
 		})
+	}
+}
+
+// A pair leaves its network if either interface has failed. Other pairs stay.
+func TestFailedAddresses(t *testing.T) {
+	var interfaces []schema.NetworkInterface
+	for node := range uint32(3) {
+		for i, network := range []string{"fast", "slow"} {
+			address := netip.AddrFrom4([4]byte{10, byte(i), 0, byte(node + 1)})
+			interfaces = append(interfaces, schema.NetworkInterface{Node: node + 1, Network: network, Addresses: []netip.Addr{address}})
+		}
+	}
+	failures := []schema.NetworkInterface{{Node: 3, Network: "fast"}}
+	for pair, want := range map[[2]uint32]string{{1, 2}: "", {1, 3}: "10.0.0.3", {3, 1}: "10.0.0.1", {1, 1}: "10.0.0.1", {3, 3}: "10.0.0.3"} {
+		if got := strings.Join(distinctTexts(failedAddresses(interfaces, failures, pair[0], pair[1])), " "); got != want {
+			t.Errorf("node %d cannot use %q of node %d, want %q", pair[0], got, pair[1], want)
+		}
 	}
 }
