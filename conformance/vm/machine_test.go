@@ -222,13 +222,19 @@ func (m *machine) failSector(t *testing.T, offset int64) (repair func()) {
 // slowDisk limits the writes to the data disk.
 func (m *machine) slowDisk(t *testing.T, bytesPerSecond int) (restore func()) {
 	t.Helper()
+	return m.throttle(t, 0, bytesPerSecond)
+}
+
+// throttle limits the bytes that the data disk reads and writes in a second. 0 is no limit.
+func (m *machine) throttle(t *testing.T, reads, writes int) (restore func()) {
+	t.Helper()
 	disk := m.data
-	limit := func(rate int) {
+	limit := func(reads, writes int) {
 		m.controlWith(t, "block_set_io_throttle", fmt.Sprintf(
-			`{"id": "%s-device/virtio-backend", "bps_wr": %d, "bps": 0, "bps_rd": 0, "iops": 0, "iops_rd": 0, "iops_wr": 0}`, disk, rate))
+			`{"id": "%s-device/virtio-backend", "bps_wr": %d, "bps": 0, "bps_rd": %d, "iops": 0, "iops_rd": 0, "iops_wr": 0}`, disk, writes, reads))
 	}
-	limit(bytesPerSecond)
-	return endOnce(t, func() { limit(0) })
+	limit(reads, writes)
+	return endOnce(t, func() { limit(0, 0) })
 }
 
 // endOnce makes sure that a fault ends once, at the latest with the test.

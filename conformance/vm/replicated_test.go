@@ -65,6 +65,9 @@ var replicatedCases = []struct {
 }{
 	{"Grow", testGrow},
 	{"Compare", testCompare},
+	{"DifferenceIsKept", testDifferenceIsKept},
+	{"CompareResumes", testCompareResumes},
+	{"SecondNetwork", testSecondNetwork},
 	{"BadSectorCompare", testBadSectorCompare},
 	{"BadSectorCopy", testBadSectorCopy},
 	{"LargePackets", testLargePackets},

@@ -258,7 +258,7 @@ func TestGrowDiskWithoutFileSystem(t *testing.T) {
 	succeed(t, d.set(sizeProperty(2*diskcluster.Size)))
 	succeed(t, d.set(numberProperty(drbd.PropCompareDays, 7)))
 	d.refused(d.set(numberProperty(drbd.PropCompareDays, drbd.MaxCompareDays+1)), drbd.PropCompareDays)
-	if chores := d.record().Chores; chores != (rule.Chores{}) {
+	if chores := d.record().Chores; chores != (rule.Chores{FileSystemSize: 2 * diskcluster.Size}) {
 		t.Errorf("the record orders %+v", chores)
 	}
 
@@ -313,4 +313,25 @@ func TestCompareAndRepairDisk(t *testing.T) {
 	differing.Connected = false
 	d.report(1, differing)
 	refuseBoth("it is not connected")
+}
+
+func TestDifferenceNeedsChoice(t *testing.T) {
+	d := newDiskTest(t)
+	succeed(t, d.replicate("data", twoCopies, drbd.CreateRequest{}))
+	d.use()
+	for _, n := range d.nodes {
+		n.SetSurvey(drbd.Survey{Size: 2 * diskcluster.Size})
+	}
+	d.stand(rule.Current, rule.Behind)
+	record := d.record()
+	record.Chores.DifferingKiB = 4
+	d.nodes[0].SetRecord(t, "data", &record)
+	d.refused(d.grow(0), "its copies differ")
+
+	apart := firstCopy
+	apart.Connected, apart.Apart = false, drbd.ApartToChoose
+	d.report(0, apart)
+	d.refused(d.s.RepairDisk(drbd.RepairRequest{Name: "data", Node: "N2"}), "lacks the latest writes")
+	succeed(t, d.s.RepairDisk(drbd.RepairRequest{Name: "data", Node: "N1"}))
+	succeed(t, d.grow(0))
 }

@@ -19,7 +19,7 @@ func (s *Session) CompareDisk(name string) (number uint64, err error) {
 		// A report can outlive the record that it has counted by.
 		number = max(chores.Ordered, chores.Compared, state.copies[0].report.Compared, state.copies[1].report.Compared) + 1
 		chores.Ordered = number
-		return nil
+		return state.requireConnected("compare")
 	})
 	return number, err
 }
@@ -27,7 +27,7 @@ func (s *Session) CompareDisk(name string) (number uint64, err error) {
 func describeComparison(name *string) string { return "compare the copies of disk " + *name }
 
 // RepairDisk overwrites the blocks in which the copies of a replicated disk differ with those of the
-// primary, which the request must name. It does not wait for that.
+// named copy. That must be the primary, or the only current copy. It does not wait for the resync.
 func (s *Session) RepairDisk(req drbd.RepairRequest) error {
 	s.ask("%s", describeRepair(&req))
 	return s.orderWork(req.Name, "repair", func(state *diskState) error {
@@ -38,15 +38,36 @@ func (s *Session) RepairDisk(req drbd.RepairRequest) error {
 		switch {
 		case !registry.SameName(kept.Node, req.Node):
 			return refusef(win32.ErrInvalidParameter, "%q has no copy on %q: name %s or %s", req.Name, req.Node, other.Node, kept.Node)
-		case kept.report.DifferingBytes == 0 && other.report.DifferingBytes == 0:
-			return refusef(win32.ErrInvalidState, "the copies of disk %q are not known to differ: see clusctl disk compare %[1]s", req.Name)
-		case !kept.promoted:
-			return refusef(win32.ErrInvalidState, "only the primary of disk %q can repair the other copy: first bring its group online on %s",
-				req.Name, kept.Node)
+		case other.report.Apart == drbd.ApartToChoose:
+			return refusef(win32.ErrInvalidState, "the copy on %s lacks the latest writes of disk %q: save what you need from it, and name %s",
+				kept.Node, req.Name, other.Node)
+		case kept.report.Apart != drbd.ApartToChoose:
+			if err := state.checkRepairFrom(kept); err != nil {
+				return err
+			}
 		}
+		state.record.Chores.DifferingKiB = 0
 		state.record.Epoch++ // the copies connect again, and DRBD then copies the blocks that it has marked
 		return nil
 	})
+}
+
+func (s *diskState) checkRepairFrom(kept *copyState) error {
+	switch err := s.requireConnected("repair"); {
+	case err != nil:
+		return err
+	case !s.differs():
+		return refusef(win32.ErrInvalidState, "the copies of disk %q are not known to differ: see clusctl disk compare %[1]s", s.clone.Name)
+	case !kept.promoted:
+		return refusef(win32.ErrInvalidState, "only the primary of disk %q can repair the other copy: first bring its group online on %s",
+			s.clone.Name, kept.Node)
+	}
+	return nil
+}
+
+// differs reports whether a comparison has found a difference that is not repaired.
+func (s *diskState) differs() bool {
+	return s.record.Chores.DifferingKiB != 0 || s.copies[0].report.DifferingBytes != 0 || s.copies[1].report.DifferingBytes != 0
 }
 
 // repairDisk implements control.RepairDisk.
@@ -56,7 +77,7 @@ func describeRepair(r *drbd.RepairRequest) string {
 	return fmt.Sprintf("repair disk %s from the copy on %s", r.Name, r.Node)
 }
 
-// orderWork changes the record of a disk for work that needs two current and connected copies.
+// orderWork changes the record of a disk for some work.
 func (s *Session) orderWork(name, work string, order func(*diskState) error) error {
 	d, err := s.editDisk(name)
 	if err != nil {
@@ -66,7 +87,7 @@ func (s *Session) orderWork(name, work string, order func(*diskState) error) err
 		return err
 	}
 	return s.Update(func(tx *registry.Tx) error {
-		state, failed := d.readConnected(tx, work)
+		state, failed := d.readUnchanged(tx)
 		if failed != nil {
 			return failed
 		}
@@ -77,8 +98,8 @@ func (s *Session) orderWork(name, work string, order func(*diskState) error) err
 	})
 }
 
-// readConnected is readState, but refuses the work unless both copies are current and connected.
-func (d *diskPlan) readConnected(tx *registry.Tx, work string) (*diskState, error) {
+// readUnchanged is readState, but refuses a disk whose layout has changed since the plan was made.
+func (d *diskPlan) readUnchanged(tx *registry.Tx) (*diskState, error) {
 	now, _, err := readLayout(tx, d.name, nil)
 	if err != nil {
 		return nil, err
@@ -86,20 +107,21 @@ func (d *diskPlan) readConnected(tx *registry.Tx, work string) (*diskState, erro
 	if now != d.was {
 		return nil, d.errChangedMeanwhile()
 	}
-	state, err := d.readState(tx)
-	if err != nil {
-		return nil, err
-	}
-	for i := range state.copies {
-		c := &state.copies[i]
+	return d.readState(tx)
+}
+
+// requireConnected refuses some work unless both copies are current and connected.
+func (s *diskState) requireConnected(work string) error {
+	for i := range s.copies {
+		c := &s.copies[i]
 		why := c.whyNotCurrent()
 		if why == "" && !c.report.Connected {
 			why = "it is not connected"
 		}
 		if why != "" {
-			return nil, refusef(win32.ErrInvalidState, "cannot %s disk %q without the copy on %s (%s): "+
-				"wait until clusctl clone show %[2]s calls both copies current and connected", work, d.name, c.Node, why)
+			return refusef(win32.ErrInvalidState, "cannot %s disk %q without the copy on %s (%s): "+
+				"wait until clusctl clone show %[2]s calls both copies current and connected", work, s.clone.Name, c.Node, why)
 		}
 	}
-	return state, nil
+	return nil
 }

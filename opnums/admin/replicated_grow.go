@@ -90,6 +90,9 @@ func (d *diskPlan) checkGrowth(s *diskState) {
 	if size := s.reportedSize(); d.will.size < size {
 		d.fault("a copy has %s already: Size must be at least that", sizeText(size))
 	}
+	if s.differs() {
+		d.fault("its copies differ, and a growth would separate them: first choose one with clusctl disk repair %s NODE", s.clone.Name)
+	}
 	a, b := &s.copies[0], &s.copies[1]
 	if a.whyNotCurrent() != "" && b.whyNotCurrent() != "" {
 		d.fault("no copy is current (%s: %s; %s: %s): wait until clusctl clone show %s calls one current",
@@ -108,8 +111,6 @@ func (d *diskPlan) confirmGrowth(tx *registry.Tx) error {
 	if err = d.refusal(); err != nil {
 		return err
 	}
-	if d.will.fileSystem != drbd.NoFileSystem {
-		s.record.Chores.FileSystemSize = d.will.size
-	}
+	s.record.Chores.FileSystemSize = d.will.size // also without FileSystem, because a user may have made one
 	return s.store(tx)
 }

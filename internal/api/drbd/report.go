@@ -61,7 +61,7 @@ type Report struct {
 	// Compared is the number of the last comparison that has ended, and ComparedAt its end.
 	Compared   uint64    `json:"compared,omitempty"`
 	ComparedAt time.Time `json:"comparedAt,omitzero"`
-	// DifferingBytes counts the blocks in which two current copies are known to differ.
+	// DifferingBytes counts the blocks in which a comparison has found the copies to differ.
 	DifferingBytes uint64 `json:"differingBytes,omitempty"`
 }
 
@@ -72,6 +72,7 @@ type Separation string
 const (
 	ApartToGrow      Separation = "growth"      // until both copies have the new size
 	ApartToRead      Separation = "reading"     // until it has read its whole device without an error
+	ApartToChoose    Separation = "difference"  // until an administrator lets it overwrite the differing blocks
 	ApartInterrupted Separation = "interrupted" // for a while, after resyncs that have not finished
 	ApartStalled     Separation = "stalled"     // for a while, after a resync that did not advance
 )

@@ -36,10 +36,21 @@ func (a *assessment) judgeData(d *ReplicatedDisk) {
 		}
 	}
 	if differing > 0 {
-		a.add(CopiesDiffer, d.object(), fmt.Sprintf("the copies of disk %q differ in %s", d.Name, humanize.IBytes(differing)),
-			"one of them has wrong data, and a failover changes what clients read",
-			fmt.Sprintf("find out which is right, and name it as NODE, the copy to keep: clusctl disk repair %s NODE", reason.ShellQuote(d.Name)))
+		a.judgeDifference(d, differing)
 	}
+}
+
+func (a *assessment) judgeDifference(d *ReplicatedDisk, bytes uint64) {
+	detail := "one of them has wrong data, a failover changes what clients read, and after any interruption they stay apart"
+	repair := "clusctl disk repair " + reason.ShellQuote(d.Name)
+	advice := "find out which is right, and name it as NODE, the copy to keep: " + repair + " NODE"
+	if at := slices.IndexFunc(d.Copies, func(c DiskCopy) bool { return c.runs() && c.Report.Apart == drbd.ApartToChoose }); at >= 0 {
+		current := d.Copies[at]
+		detail = fmt.Sprintf("only %s has the latest writes, but its differing blocks may be the wrong ones", current.Node)
+		advice = fmt.Sprintf("save what you need from the copy on %s, and then overwrite it: %s %s",
+			d.other(current).Node, repair, reason.ShellQuote(current.Node))
+	}
+	a.add(CopiesDiffer, d.object(), fmt.Sprintf("the copies of disk %q differ in %s", d.Name, humanize.IBytes(bytes)), detail, advice)
 }
 
 func (a *assessment) judgeUnreadableCopy(d *ReplicatedDisk, c DiskCopy) {
@@ -71,6 +82,8 @@ func (d *ReplicatedDisk) separation() (cause, advice string) {
 		return c.Node + " connects when both copies have grown", ""
 	case drbd.ApartToRead:
 		return c.Node + " connects when it has read its whole device without an error", ""
+	case drbd.ApartToChoose:
+		return c.Node + " stays away, because a resync would overwrite the blocks that differ", ""
 	case drbd.ApartStalled:
 		return c.Node + " pauses after a resync that did not advance",
 			"check that the link carries large packets (its MTU), and that the disk on " + d.other(c).Node + " does not hang"

@@ -22,6 +22,8 @@ type comparison struct {
 	started uint64    // the number of the one that DRBD runs, or 0
 	dialed  time.Time // of the connection on which it runs
 	ended   uint64    // the number of the last one that DRBD has finished
+
+	interrupted uint64 // the number of the last one that has lost its connection
 }
 
 func (s *supervisor) comparisonIsDue() bool {
@@ -40,7 +42,7 @@ func (s *supervisor) observeComparison() {
 		*c = comparison{}
 	case c.started == 0:
 	case !s.facts.InSync() || !s.link.dialed.Equal(c.dialed):
-		c.started = 0
+		c.interrupted, c.started = c.started, 0
 		c.fail(minRetryDelay, maxComparisonDelay)
 	case !s.facts.Comparing:
 		s.log(fmt.Sprintf("the comparison has ended, and %d KiB of the copies differ", s.counters.OutOfSyncKiB))
@@ -63,7 +65,7 @@ func (s *supervisor) comparisonAction() rule.Action {
 
 func (s *supervisor) startComparison(ctx context.Context, h *held) error {
 	c := &s.comparison
-	if err := h.Compare(ctx); err != nil {
+	if err := h.Compare(ctx, c.interrupted == s.record.Chores.Ordered); err != nil {
 		c.fail(minRetryDelay, maxComparisonDelay)
 		return err
 	}
@@ -88,11 +90,6 @@ func (s *supervisor) noteComparison(c *rule.Chores) {
 func (s *supervisor) describeComparison(r *drbd.Report) {
 	if c := s.record.Chores; c.Compared > 0 {
 		r.Compared, r.ComparedAt = c.Compared, time.Unix(c.Since, 0).UTC()
-	}
-	if s.facts.Comparing { // a count that rises would cost a commit each second
-		r.DifferingBytes = s.voice.last.DifferingBytes
-	} else if s.bothCurrent() {
-		r.DifferingBytes = s.counters.OutOfSyncKiB << 10
 	}
 	switch {
 	case s.facts.Comparing:

@@ -59,7 +59,10 @@ func TestInterruptedComparisonIsRepeated(t *testing.T) {
 		w.until(t, "DRBD compares", func() bool { return w.nodes[0].comparing })
 		w.nodes[0].hangUp(listening)
 		w.awaitComparison(t, 1)
-		w.wantEvents(t, map[string]int{"compare": 2})
+		w.wantEvents(t, map[string]int{"compare": 2, "resume the comparison": 1})
+		w.orderComparison()
+		w.awaitComparison(t, 2)
+		w.wantEvents(t, map[string]int{"compare": 3, "resume the comparison": 1})
 	})
 }
 

@@ -7,10 +7,12 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"clusd/internal/workload/drbd/drbddev"
 	"clusd/internal/workload/drbd/rule"
+	"clusd/resmon/types"
 )
 
 const (
@@ -64,7 +66,7 @@ func (s *supervisor) endpoints() (drbddev.Endpoints, error) {
 	var both [2]netip.AddrPort
 	for i, c := range s.record.Copies {
 		node, address := s.node(c.Node), s.config.addresses[c.Node]
-		if len(s.config.addresses) == 0 && len(node.Addresses) > 0 {
+		if len(node.Addresses) > 0 && (len(s.config.addresses) == 0 || hasDetour(node, address)) {
 			address, _ = netip.ParseAddr(node.Addresses[0]) // checked below
 		}
 		if !address.IsValid() {
@@ -75,9 +77,19 @@ func (s *supervisor) endpoints() (drbddev.Endpoints, error) {
 	return drbddev.Endpoints{Local: both[s.facts.Self], Remote: both[1-s.facts.Self]}, nil
 }
 
+// hasDetour reports whether the network of a configured address has failed, and another one works.
+func hasDetour(node types.PeerView, configured netip.Addr) bool {
+	return slices.Contains(node.Failed, configured.String()) && !slices.Contains(node.Failed, node.Addresses[0])
+}
+
 func (s *supervisor) endpointsChanged() bool {
 	now, unknown := s.endpoints()
 	return unknown == nil && now != s.claim.Endpoints
+}
+
+// linkIsOutdated reports whether a new connection would have other settings.
+func (s *supervisor) linkIsOutdated() bool {
+	return s.endpointsChanged() || s.facts.Paused && !s.holdsResync()
 }
 
 func (s *supervisor) connect(ctx context.Context, h *held) (err error) {
@@ -99,10 +111,10 @@ func (s *supervisor) connect(ctx context.Context, h *held) (err error) {
 	return err
 }
 
-// setPause keeps the next connection from reading a device that may have a bad sector. Its handshake
-// can still prove that the copy is current.
+// setPause keeps the next connection from copying. Its handshake can still prove that the copy is
+// current.
 func (s *supervisor) setPause(ctx context.Context, h *held) error {
-	switch pause := s.mustReadFirst(); {
+	switch pause := s.holdsResync(); {
 	case pause == h.status.Paused:
 		return nil
 	case pause:

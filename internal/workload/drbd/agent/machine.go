@@ -43,7 +43,7 @@ type device interface {
 	Thaw(context.Context) error
 	DropDisk(context.Context) error
 	Resize(ctx context.Context, size uint64) error
-	Compare(context.Context) error
+	Compare(ctx context.Context, resume bool) error
 	PauseResync(context.Context) error
 	ResumeResync(context.Context) error
 	Remove(context.Context) error

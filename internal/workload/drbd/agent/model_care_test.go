@@ -93,7 +93,7 @@ func (w *world) orderComparison() {
 // orderRepair has fewer conditions than the server's, because it must be safe at any moment.
 func (w *world) orderRepair() {
 	if !w.record.New() {
-		w.editRecord(func(r *rule.Record) { r.Epoch++ })
+		w.editRecord(func(r *rule.Record) { r.Epoch, r.Chores.DifferingKiB = r.Epoch+1, 0 })
 	}
 }
 
@@ -179,7 +179,10 @@ func (d modelDevice) Resize(_ context.Context, size uint64) error {
 	})
 }
 
-func (d modelDevice) Compare(context.Context) error {
+func (d modelDevice) Compare(_ context.Context, resume bool) error {
+	if resume {
+		d.p.n.w.note("resume the comparison")
+	}
 	return d.p.command("compare", func(n *node) bool {
 		n.comparing = n.status().InSync()
 		return n.comparing

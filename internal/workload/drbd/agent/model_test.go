@@ -22,7 +22,7 @@ var (
 )
 
 // sharpSeeds catch mutants that few runs do. A change of the agent or the model can blunt them.
-var sharpSeeds = []uint64{162, 1069, 2510}
+var sharpSeeds = []uint64{162, 1069, 2510, 6470}
 
 type node struct {
 	kernel

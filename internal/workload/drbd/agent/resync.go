@@ -119,6 +119,9 @@ func (s *supervisor) mustReadFirst() bool {
 	return s.mayBeSource() && (s.resync.inDoubt || s.peer.Unfilled && !s.resync.readable)
 }
 
+// holdsResync reports whether no block may be copied from this device at present.
+func (s *supervisor) holdsResync() bool { return s.mustReadFirst() || s.awaitsChoice() }
+
 // separation returns why a current copy is to go on without a connection, or "". Only a primary that
 // grows leaves a current peer.
 func (s *supervisor) separation() drbd.Separation {
@@ -129,6 +132,8 @@ func (s *supervisor) separation() drbd.Separation {
 		return drbd.ApartToGrow
 	case !s.mayBeSource():
 		return ""
+	case s.awaitsChoice():
+		return drbd.ApartToChoose
 	case s.mustReadFirst():
 		return drbd.ApartToRead
 	case s.peer.Size != 0 && s.peer.Size < s.size && !s.facts.Linked():

@@ -42,14 +42,15 @@ type supervisor struct {
 	size     uint64      // of the data, or 0 without an attached device
 	peer     drbd.Report // zero if the peer has none
 
-	disk       disk
-	link       link
-	resync     resync
-	reading    reading
-	growth     growth
-	comparison comparison
-	voice      voice
-	trouble    error // of the last action
+	disk        disk
+	link        link
+	resync      resync
+	reading     reading
+	growth      growth
+	comparison  comparison
+	markedSince time.Time // since when blocks are marked although both copies are current
+	voice       voice
+	trouble     error // of the last action
 
 	formatted        bool // the file system exists, but the record may not say so yet
 	failedPromotions int
@@ -240,7 +241,7 @@ func (s *supervisor) decide() rule.Step {
 		return rule.Step{Action: rule.Abandon}
 	case !f.Primary && (f.Disk == rule.DiskDetached || s.movesToOtherDevice()):
 		return rule.Step{Action: rule.Detach}
-	case f.Link != rule.StandAlone && f.Disk != rule.DiskDetached && (s.endpointsChanged() || f.Paused && !s.mustReadFirst()):
+	case f.Link != rule.StandAlone && f.Disk != rule.DiskDetached && s.linkIsOutdated():
 		return rule.Step{Action: rule.Disconnect}
 	}
 	next := rule.Next(s.record, f)
@@ -270,6 +271,7 @@ func (s *supervisor) addChores(step rule.Step) rule.Step {
 	s.noteClaimedDevice(&next)
 	s.noteGrowth(&next.Chores)
 	s.noteComparison(&next.Chores)
+	s.noteDifference(&next.Chores)
 	if next == before {
 		return step
 	}
@@ -281,6 +283,7 @@ func (s *supervisor) swap(ctx context.Context, next *rule.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, candidacy.CallTime)
 	defer cancel()
 	s.link.permit = rule.Record{}
+	forgetDifference(next)
 	if err := s.env.RecordKeeper().SwapRecord(ctx, s.id, s.view.Record, next.Encode()); err != nil {
 		return fmt.Errorf("store the record of the disk: %w", err)
 	}

@@ -42,6 +42,7 @@ func (s *supervisor) report() drbd.Report {
 	}
 	s.describeGrowth(&r)
 	s.describeComparison(&r)
+	s.describeDifference(&r)
 	r.State, r.Detail = rule.Describe(s.record, f, peer.Name)
 	switch failure := cmp.Or(s.trouble, s.disk.refused); {
 	case s.disk.hung || s.handover.givenUp:

@@ -119,10 +119,11 @@ resource %q {
 func (d *Device) Attach(ctx context.Context, name string, layout Layout) error {
 	config, link := d.file(".conf"), filepath.Join(registry, "drbd-minor-"+d.minor+".conf")
 	err := errors.Join(os.WriteFile(config, fmt.Appendf(nil, helperConfig, name, d.minor), 0o644), os.RemoveAll(link), os.Symlink(config, link))
+	attach := []string{"attach", d.minor, layout.Path, layout.Path, "internal", fmt.Sprintf("--size=%ds", layout.Size/sectorSize)}
 	for _, command := range [][]string{
 		{"new-resource", d.resource, "--on-no-data-accessible=suspend-io"},
 		{"new-minor", d.resource, d.minor, "0"},
-		append([]string{"attach", d.minor, layout.Path, layout.Path, "internal", fmt.Sprintf("--size=%ds", layout.Size/sectorSize)}, diskOptions...),
+		slices.Concat(attach, diskOptions, thinOptions(ctx, layout.Path)),
 	} {
 		if err == nil {
 			err = d.setup(ctx, command[0], command[1:]...)
@@ -140,8 +141,13 @@ func (d *Device) Resize(ctx context.Context, size uint64) error {
 	return d.setup(ctx, "resize", d.minor, fmt.Sprintf("--size=%ds", size/sectorSize), "--assume-peer-has-space")
 }
 
-// Compare starts a comparison of all blocks with the peer's. DRBD marks those that differ.
-func (d *Device) Compare(ctx context.Context) error {
+// Compare starts a comparison of all blocks with the peer's. DRBD marks those that differ. With
+// resume, it goes on where the last one was interrupted, which it remembers until the device is
+// removed.
+func (d *Device) Compare(ctx context.Context, resume bool) error {
+	if resume {
+		return d.setup(ctx, "verify", d.minor)
+	}
 	return d.setup(ctx, "verify", d.minor, "--start=0")
 }
 

@@ -3,6 +3,8 @@ package drbddev
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path/filepath"
 	"slices"
 
 	"clusd/internal/api/drbd"
@@ -35,13 +37,30 @@ func GrowFileSystem(ctx context.Context, minor uint32) error {
 	number := blockdev.Number(device)
 	at := slices.IndexFunc(table, func(m mounts.Mount) bool { return m.Device == number })
 	if at < 0 {
-		return ErrNotMounted
+		return awaitMount(ctx, device)
 	}
 	switch table[at].Type {
 	case "ext3", "ext4":
-		_, err = run(ctx, nil, "resize2fs", device)
+		if _, err = run(ctx, nil, "resize2fs", device); err != nil && hasNotedErrors(device) {
+			err = fmt.Errorf("its file system has noted errors, so it must first be unmounted and checked with e2fsck -f %s", device)
+		}
 	case "xfs":
 		_, err = run(ctx, nil, "xfs_growfs", "-d", table[at].Point)
 	}
 	return err
+}
+
+// awaitMount returns ErrNotMounted if a device has a file system that GrowFileSystem can grow.
+func awaitMount(ctx context.Context, device string) error {
+	kinds, err := signatures(ctx, device)
+	if slices.ContainsFunc(kinds, func(kind string) bool { return kind == "ext3" || kind == "ext4" || kind == "xfs" }) {
+		return ErrNotMounted
+	}
+	return err
+}
+
+// hasNotedErrors reports whether a mounted ext4 has met an error since its last check.
+func hasNotedErrors(device string) bool {
+	count := blockdev.Attribute(filepath.Join("/sys/fs/ext4", filepath.Base(blockdev.Resolved(device))), "errors_count")
+	return count != "" && count != "0"
 }

@@ -127,14 +127,19 @@ func (d *rawDevice) hasHeader() (bool, error) {
 	return !isZero(data), err
 }
 
+// signatures returns the kinds of data that are found on a device, such as ext4.
+func signatures(ctx context.Context, device string) ([]string, error) {
+	out, err := run(ctx, nil, "wipefs", "--no-act", "--noheadings", "--output", "TYPE", device)
+	return strings.Fields(out), err
+}
+
 // describeData names what the device holds, or returns "" if it is blank. Only the first KiB must be
 // zero, because a new logical volume has the remains of old ones.
 func (d *rawDevice) describeData(ctx context.Context) (string, error) {
-	out, err := run(ctx, nil, "wipefs", "--no-act", "--noheadings", "--output", "TYPE", d.Name())
+	kinds, err := signatures(ctx, d.Name())
 	if err != nil {
 		return "", err
 	}
-	kinds := strings.Fields(out)
 	if d.super != nil {
 		kinds = append(kinds, "drbd")
 	}

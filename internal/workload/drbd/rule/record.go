@@ -65,6 +65,9 @@ type Chores struct {
 	// Since is the Unix time of the end of the last comparison. Before the first one, it is the time
 	// at which the schedule began.
 	Since int64 `json:"since,omitempty"`
+	// DifferingKiB is what a comparison has found, until an administrator has chosen a side. An
+	// instance of 0.5.0 deletes it.
+	DifferingKiB uint64 `json:"differingKiB,omitempty"`
 }
 
 // DecodeRecord parses a stored record. A missing one is "", and gives the zero Record.
